@@ -159,6 +159,11 @@ void OutgoingLink::on_timer() {
   if (!queue_.empty()) mark_dirty();
 }
 
+void OutgoingLink::retry_soon() {
+  if (state_ != State::kBackoff) return;
+  start_timer(std::min(uv_timer_get_due_in(timer_.get()), limits_.backoff_ms_min));
+}
+
 void OutgoingLink::lose(const char* reason) {
   // A connection that lasted proves that the peer was there; one that breaks at once does not.
   if (state_ == State::kConnected && uv_now(loop_) - connected_at_ms_ >= limits_.backoff_ms_max) {

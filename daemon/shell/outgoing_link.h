@@ -68,6 +68,8 @@ class OutgoingLink {
   bool is_dirty() const { return dirty_; }
   // The cluster key of the connection; empty without one.
   std::string_view key_id() const;
+  // The peer may be back: the next attempt waits no longer than the shortest backoff.
+  void retry_soon();
   // Ends the connection. Whatever is queued is dropped.
   void lose(const char* reason);
 

@@ -219,6 +219,10 @@ void PeerTransport::close(Incoming::iterator at) {
 
 void PeerTransport::on_link_read(uint64_t id) {
   IncomingLink& link = *incoming_.at(id);
+  if (link.counted.stranger && link.has_spoken()) {
+    // A daemon that has just started serves nothing until it has this one's answer.
+    for (const auto& [to, outgoing] : outgoing_) outgoing->retry_soon();
+  }
   count_unfinished(link, {.bytes = link.held_bytes(), .stranger = !link.has_spoken()});
   while (stranger_bytes_ > limits_.stranger_bytes_max) cut_off_largest(true);
   while (unfinished_bytes_ > limits_.unfinished_bytes_max) cut_off_largest(false);

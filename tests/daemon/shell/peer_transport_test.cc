@@ -82,6 +82,28 @@ TEST_CASE("peer transport: a peer that dies is lost at once, and a restarted one
   CHECK(receiver->numbers.front() == 2);
 }
 
+TEST_CASE("peer transport: the answer to a peer that is back does not wait for the backoff") {
+  Loop loop;
+  PeerLimits limits = quick_limits();
+  limits.outgoing.backoff_ms_max = 100 * kPatienceMs;
+  Peer stayed(loop, limits);
+  const Address here = stayed.listen();
+  const Address there = Peer(loop).listen();
+  // Each failure doubles the backoff, in the end far beyond the patience of this test.
+  for (size_t failures = 0; failures < 20; ++failures) {
+    const Stranger calls(loop, here, frame_of(message(1), kCluster));
+    stayed.transport.send(there, message(2));
+    REQUIRE(stayed.run_until(
+        [&] { return stayed.lost.size() > failures && stayed.numbers.size() > failures; }));
+  }
+  Peer back(loop);
+  back.listen(there, there.port);
+  back.transport.send(here, message(3));
+  REQUIRE(back.run_until([&] { return stayed.numbers.back() == 3; }));
+  stayed.transport.send(there, message(4));
+  CHECK(stayed.run_until([&] { return !back.numbers.empty(); }));
+}
+
 TEST_CASE("peer transport: a full queue drops messages, counts them, and goes on") {
   Loop loop;
   PeerLimits limits = quick_limits();
