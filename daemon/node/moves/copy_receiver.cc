@@ -38,7 +38,12 @@ std::vector<NodeId> CopyReceiver::copied_from(uint32_t partition) const {
 }
 
 size_t CopyReceiver::quorum_of(const Move& move) const {
-  return context_.keeps(Rule::kMergeSources) ? read_quorum(move.from.size()) : 1;
+  if (!context_.keeps(Rule::kMergeSources)) return 1;
+  const auto staying = std::ranges::count_if(move.from, [this](NodeId owner) {
+    return context_.named_in_topology(owner)->role() != pb::LEAVING;
+  });
+  return sources_needed(move.from.size(), static_cast<size_t>(staying),
+                        context_.view->source_ring().replication());
 }
 
 bool CopyReceiver::has_copied(uint32_t partition) const {

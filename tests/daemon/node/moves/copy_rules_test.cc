@@ -125,5 +125,13 @@ TEST_CASE("copy rules: a whole copy holds what any write quorum of the old owner
   }));
 }
 
+TEST_CASE("copy rules: a partition that lacks owners is merged from a majority of those left") {
+  CHECK(sources_needed(2, 2, 2) == 1);
+  CHECK(sources_needed(2, 2, 3) == 2);
+  CHECK(sources_needed(2, 1, 3) == 1);  // the other one is being replaced
+  CHECK(sources_needed(1, 0, 3) == 1);
+  CHECK(sources_needed(4, 4, 5) == 3);
+}
+
 }  // namespace
 }  // namespace torc::node
