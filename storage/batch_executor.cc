@@ -212,6 +212,7 @@ Result<PurgeRecordsResult> BatchExecutor::purge(const PurgeRecords& request) {
   if (Status removed = remove(*found, request.partition, *purged); !removed.ok()) {
     return std::unexpected(std::move(removed));
   }
+  if (!found->keys.empty()) give_back(request.is_disk_low);
   return PurgeRecordsResult{found->next, found->keys.size()};
 }
 
@@ -234,17 +235,16 @@ Status BatchExecutor::remove(const Garbage& garbage, uint32_t partition, uint64_
   if (Status written = write(std::move(mutations), false); !written.ok()) return written;
   overview_.keys = keys;
   keys_ = keys.estimate();
-  give_back(garbage.bytes);
+  deleted_bytes_ += garbage.bytes;
   return {};
 }
 
-void BatchExecutor::give_back(uint64_t bytes) {
-  deleted_bytes_ += bytes;
+void BatchExecutor::give_back(bool is_disk_low) {
   const KeyRange all = data_range();
-  if (deleted_bytes_ < kDeletedBytesMin ||
-      deleted_bytes_ * kDeletedShare < engine_.approximate_bytes(all.begin, all.end)) {
-    return;
-  }
+  const bool is_much =
+      deleted_bytes_ >= kDeletedBytesMin &&
+      deleted_bytes_ * kDeletedShare >= engine_.approximate_bytes(all.begin, all.end);
+  if (!is_much && !is_disk_low) return;
   engine_.give_back(all.begin, all.end);
   deleted_bytes_ = 0;
 }

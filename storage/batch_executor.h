@@ -75,8 +75,8 @@ class BatchExecutor {
   Status remove(const Garbage& garbage, uint32_t partition, uint64_t purged);
   // Returns up to which version the partition is purged now. `block` is all MergeRecords.
   Result<uint64_t> drop_purged(const PurgedRange& range, const std::vector<StorageRequest>& block);
-  // So many bytes were purged.
-  void give_back(uint64_t bytes);
+  // Has the space of what was deleted given back, if that is worth the work.
+  void give_back(bool is_disk_low);
 
   Engine& engine_;
   BulkExecutor bulk_{engine_};

@@ -183,6 +183,7 @@ struct PurgeRecords {
   uint64_t end = 0;
   PurgeMark mark{};
   size_t bytes_max = 1 << 20;
+  bool is_disk_low = false;  // the space is given back however little it is
 };
 struct PurgeRecordsResult {
   uint64_t next = 0;     // the position to go on at; `end` when nothing is left

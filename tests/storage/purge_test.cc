@@ -93,6 +93,18 @@ TEST_CASE("purge: the space of deleted values is given back once their tombstone
   CHECK(bench.engine.given_back == 1);
 }
 
+TEST_CASE("purge: a disk that is nearly full gets its space back, however little was deleted") {
+  for (const bool is_disk_low : {false, true}) {
+    PurgeBench bench;
+    bench.store("k", tombstone_of(6));
+    bench.ask<PurgeRecordsResult>(PurgeRecords{.partition = kPartition,
+                                               .end = kPositionsEnd,
+                                               .mark = {10, 0},
+                                               .is_disk_low = is_disk_low});
+    CHECK(bench.engine.given_back == (is_disk_low ? 1 : 0));
+  }
+}
+
 TEST_CASE("purge: a value whose expiry was changed lately stays") {
   PurgeBench bench;
   RecordView record = value_of(5);

@@ -99,7 +99,8 @@ void DigestDesk::purge_on(uint64_t from) {
       storage::PurgeRecords{.partition = task.partition,
                             .from = std::max(from, storage::leaf_begin(task.leaf, leaves)),
                             .end = storage::leaf_begin(task.leaf + 1, leaves),
-                            .mark = task.mark});
+                            .mark = task.mark,
+                            .is_disk_low = context_.is_disk_low});
 }
 
 void DigestDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
