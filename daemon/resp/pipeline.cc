@@ -182,6 +182,11 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   assert(sequence - head_ < count_);
   Entry& running = entry(sequence);
   assert(running.state == State::kRunning);
+  // The write that follows a read does not show how large values are.
+  if (running.reads && !std::holds_alternative<node::PutReply>(reply)) {
+    read_bytes_expected_ =
+        std::max(bytes_of(reply), read_bytes_expected_ - read_bytes_expected_ / 4);
+  }
   const auto* read = std::get_if<node::GetReply>(&reply);
   if (!running.read_first || read == nullptr) return complete(sequence, std::move(reply));
 
@@ -222,11 +227,7 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   done.state = State::kDone;
   running_bytes_ -= done.request_bytes;
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);
-  if (done.reads) {
-    --reads_;
-    const size_t read = bytes_of(shows_what_was_read ? std::get<node::Reply>(done.content) : reply);
-    read_bytes_expected_ = std::max(read, read_bytes_expected_ - read_bytes_expected_ / 4);
-  }
+  reads_ -= done.reads ? 1 : 0;
   const bool failed = std::holds_alternative<node::ErrorReply>(reply);
   if (shows_what_was_read && failed) {
     waiting_bytes_ -= bytes_of(std::get<node::Reply>(done.content));

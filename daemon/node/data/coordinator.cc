@@ -13,7 +13,7 @@
 namespace torc::node {
 namespace {
 
-// Bytes of running writes beside which another large write begins.
+// Bytes of running large writes beside which another one begins.
 constexpr size_t kLargeWritesMax = 16 << 20;
 
 }  // namespace
@@ -50,8 +50,7 @@ void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
 
 void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   if (!takes_value(id, bytes)) return;
-  const bool is_large = bytes > services_.context.config.summary_bytes_min;
-  if (is_large && (!waiting_.empty() || !may_run(bytes))) {
+  if (is_large(bytes) && (!waiting_.empty() || !may_run(bytes))) {
     held_bytes_ += bytes;
     waiting_.push_back({id, std::move(request), bytes});
   } else {
@@ -77,6 +76,16 @@ void Coordinator::follow_up() {
     waiting_.pop_front();
     held_bytes_ -= next.bytes;
     run_write(next.id, std::move(next.request), next.bytes);
+  }
+}
+
+void Coordinator::refuse_waiting() {
+  for (const Waiting& write : std::exchange(waiting_, {})) {
+    held_bytes_ -= write.bytes;
+    ++services_.context.metrics.unavailable;
+    services_.context.env.answer(
+        write.id, ErrorReply{ErrorReply::kUnavailable,
+                             "nothing was written: earlier large writes took too long"});
   }
 }
 
@@ -132,9 +141,10 @@ void Coordinator::relay(RequestId id, pb::MergeRequest write) {
 }
 
 void Coordinator::start(std::unique_ptr<Operation> operation, size_t bytes) {
-  const OperationId id = table_.insert({std::move(operation), true, bytes, bytes});
+  const size_t large_bytes = is_large(bytes) ? bytes : 0;
+  const OperationId id = table_.insert({std::move(operation), true, bytes, large_bytes});
   held_bytes_ += bytes;
-  writing_bytes_ += bytes;
+  writing_bytes_ += large_bytes;
   ++running_;
   table_.find(id)->operation->start(id);
   settle(OperationTable::slot_of(id));
@@ -232,7 +242,10 @@ size_t Coordinator::room_for(const OperationEntry& entry, size_t bytes) const {
 void Coordinator::on_deadline(uint64_t cookie) {
   // Finished operations cancel their timer, so the slot is in use.
   assert(table_.at(cookie) != nullptr);
-  table_.at(cookie)->operation->on_timer();
+  const OperationEntry& entry = *table_.at(cookie);
+  entry.operation->on_timer();
+  // Else each of them would use up its whole time, one after the other.
+  if (entry.value_bytes > 0 && entry.operation->finished()) refuse_waiting();
   settle(cookie);
 }
 

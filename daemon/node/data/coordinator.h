@@ -89,7 +89,9 @@ class Coordinator final : public ReplicaSink, public Part {
   // Large writes wait for each other: all at once, none might be done in the time that it has.
   void on_write(RequestId id, Write request, size_t bytes);
   void run_write(RequestId id, Write request, size_t bytes);
+  bool is_large(size_t bytes) const { return bytes > services_.context.config.summary_bytes_min; }
   bool may_run(size_t bytes) const;
+  void refuse_waiting();
   // False when a value of so many bytes is too large, or there is no memory left for it; the client
   // has its answer then.
   bool takes_value(RequestId id, size_t bytes);
@@ -112,7 +114,7 @@ class Coordinator final : public ReplicaSink, public Part {
   OperationTable table_;
   size_t running_ = 0;
   size_t held_bytes_ = 0;
-  size_t writing_bytes_ = 0;     // of them, the values of running writes
+  size_t writing_bytes_ = 0;     // of them, the large values of running writes
   std::deque<Waiting> waiting_;  // their bytes are held, too
 };
 

@@ -89,7 +89,7 @@ struct OperationEntry {
   std::unique_ptr<Operation> operation;
   bool running = true;     // its client waits
   size_t bytes = 0;        // values and records held for it, while it is running
-  size_t value_bytes = 0;  // of them, the value that it writes
+  size_t value_bytes = 0;  // of them, the value that it writes, if that is large
 };
 using OperationTable = SlotTable<OperationEntry, 20>;
 

@@ -175,6 +175,19 @@ TEST_CASE("pipeline: a client that reads many large values at once is slowed dow
   CHECK(received > 64 * value.size());
 }
 
+TEST_CASE("pipeline: few large values get an expiry at once, though the answers are small") {
+  Talk talk;
+  std::string commands;
+  std::string answers;
+  for (int i = 0; i < 50; ++i) {
+    talk.node.store["k" + std::to_string(i)] = {.value = std::string(1 << 20, 'v'), .version = 1};
+    commands += command({"EXPIRE", "k" + std::to_string(i), "100"});
+    answers += ":1\r\n";
+  }
+  CHECK(talk.say(commands) == answers);
+  CHECK(talk.node.submitted_max <= 3);
+}
+
 TEST_CASE("pipeline: a client that takes no answers has few large values under way") {
   Talk talk;
   talk.node.store["k"].value = std::string(1'000'000, 'v');

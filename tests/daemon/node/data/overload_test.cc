@@ -82,6 +82,25 @@ TEST_CASE("large write: those beyond 16 MiB wait for others, and small ones do n
   CHECK(env.coordinator->held_bytes() == 0);
 }
 
+TEST_CASE("large write: when one times out, those that wait for it are answered, too") {
+  DataEnv env;
+  const std::string value(9 << 20, 'v');
+  const RequestId running = env.put("a", value);
+  const RequestId waiting[] = {env.put("b", value), env.put("c", value)};
+  env.wait_ms(5000);
+  env.error(running, ErrorReply::kTimeout);
+  for (const RequestId write : waiting) env.error(write, ErrorReply::kUnavailable);
+  CHECK(env.coordinator->held_bytes() == 0);
+}
+
+TEST_CASE("large write: the largest one does not wait for small ones") {
+  DataEnv env;
+  env.put("small", "v");
+  env.sent.clear();
+  env.put("large", std::string(kValueBytesMax, 'v'));
+  CHECK_FALSE(env.sent.empty());
+}
+
 TEST_CASE("large write: does not wait for reads that hold large records") {
   DataEnv env;
   env.store("k", record_of(std::string(15 << 20, 'v'), version_at(200, 3)));
