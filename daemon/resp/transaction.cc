@@ -56,6 +56,7 @@ void Transaction::on_watched(const node::Reply& reply) {
   command.set_watched_hlc(read->version.hlc);
   command.set_watched_node(read->version.node.value);
   command.set_had_value(read->found);
+  if (read->found) command.set_watched_expiry(static_cast<uint64_t>(read->expires_at_ms));
 }
 
 }  // namespace torc::resp

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/resp/transaction.h"
 #include "tests/scenarios/story.h"
 
 namespace torc::sim {
@@ -34,6 +35,17 @@ struct AtomicStory : Story {
   }
   std::string increment(size_t i, const std::string& key) {
     return heard_of(call(i, step(key, pb::AtomicStep::ADD)));
+  }
+  // What the leader of "k" is asked for when an owner lacks its record.
+  static node::AtomicRequest rewrite() { return {.key = "k", .command = {}}; }
+  // Whether another daemon's request counts as a change of "k" for a client that watches it.
+  bool ends_watch(node::Request meanwhile) {
+    resp::Transaction watching;
+    watching.on_watched(*get(0, "k"));
+    watching.command.add_steps();
+    REQUIRE(call(1, std::move(meanwhile)));
+    const auto reply = call(0, node::AtomicRequest{"k", watching.command});
+    return std::get<node::AtomicReply>(*reply).outcome.is_changed();
   }
 };
 
@@ -81,24 +93,52 @@ TEST_CASE("atomic: a key that is used again after it was deleted has a version f
 TEST_CASE("atomic: a watched key has changed when it was written, be it the same value") {
   AtomicStory story;
   story.increment(0, "k");
-  // Whether another daemon's command counts as a change of the watched key.
-  const auto changes = [&](node::AtomicRequest meanwhile) {
-    const auto read = story.get(0, "k");
-    const auto& found = std::get<node::GetReply>(*read);
-    node::AtomicRequest watching = AtomicStory::step("k", pb::AtomicStep::GET);
-    watching.command.set_is_watched(true);
-    watching.command.set_watched_hlc(found.version.hlc);
-    watching.command.set_watched_node(found.version.node.value);
-    watching.command.set_had_value(found.found);
-    REQUIRE(story.call(1, std::move(meanwhile)));
-    const auto reply = story.call(0, std::move(watching));
-    return std::get<node::AtomicReply>(*reply).outcome.is_changed();
+  CHECK_FALSE(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::GET)));
+  CHECK(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::SET, "1")));
+  CHECK(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::APPEND)));
+  CHECK(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::DELETE)));
+  CHECK_FALSE(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::DELETE)));
+}
+
+TEST_CASE("atomic: a watched key has not changed when its leader writes it again") {
+  AtomicStory story;
+  CHECK(story.set(0, "k", "1") == "OK");
+  CHECK_FALSE(story.ends_watch(AtomicStory::rewrite()));
+  CHECK(story.ends_watch(AtomicStory::step("k", pb::AtomicStep::ADD)));
+  for (int i = 0; i < 2; ++i) CHECK_FALSE(story.ends_watch(AtomicStory::rewrite()));
+}
+
+TEST_CASE("atomic: a watched plain key has changed when it got an expiry") {
+  AtomicStory story;
+  const storage::Version version = std::get<node::PutReply>(*story.put(0, "k", "v")).version;
+  node::Request expire = put_request("k", "v", 60'000);
+  std::get<node::PutRequest>(expire).expiry_of = version;
+  CHECK(story.ends_watch(expire));
+}
+
+TEST_CASE("atomic: a kept write loses only to what a client wrote after it") {
+  AtomicStory story;
+  story.increment(0, "k");
+  const auto kept_now = [&](const std::string& value) {
+    story.run_for(seconds(1));
+    const auto version = std::get<node::PutReply>(*story.put(0, "clock", "")).version;
+    node::AtomicRequest request = AtomicStory::step("k", pb::AtomicStep::SET, value);
+    request.command.set_kept_hlc(version.hlc);
+    request.command.set_kept_node(version.node.value);
+    return request;
   };
-  CHECK_FALSE(changes(AtomicStory::step("k", pb::AtomicStep::GET)));
-  CHECK(changes(AtomicStory::step("k", pb::AtomicStep::SET, "1")));
-  CHECK(changes(AtomicStory::step("k", pb::AtomicStep::APPEND)));
-  CHECK(changes(AtomicStory::step("k", pb::AtomicStep::DELETE)));
-  CHECK_FALSE(changes(AtomicStory::step("k", pb::AtomicStep::DELETE)));
+  const auto after = [&](const node::AtomicRequest& request) {
+    REQUIRE(story.call(0, request));
+    return story.read(1, "k");
+  };
+  const node::AtomicRequest kept[] = {kept_now("10"), kept_now("20"), kept_now("30"),
+                                      kept_now("40")};
+  CHECK(after(AtomicStory::rewrite()) == "1");
+  CHECK(after(kept[0]) == "10");
+  CHECK(after(kept[2]) == "30");
+  CHECK(after(kept[1]) == "30");
+  CHECK(story.increment(0, "k") == "31");
+  CHECK(after(kept[3]) == "31");
 }
 
 TEST_CASE("atomic: an answer that comes late does not hide what a later sending has done") {

@@ -30,6 +30,23 @@ AtomicLog::Found AtomicLog::find(NodeId node, uint64_t id,
   return id <= log_.forgotten() ? Found::kUnknown : Found::kNothing;
 }
 
+AtomicLog::LastWrite AtomicLog::last_write(const storage::Version& record) const {
+  const pb::AtomicLog::LastWrite& noted = log_.last_write();
+  if (noted.record_hlc() != record.hlc) return {record, record};
+  return {{noted.stored_hlc(), NodeId{noted.stored_node()}},
+          {noted.made_hlc(), NodeId{noted.made_node()}}};
+}
+
+void AtomicLog::set_last_write(const storage::Version& record, const LastWrite& write) {
+  if (write.stored == record && write.made == record) return log_.clear_last_write();
+  pb::AtomicLog::LastWrite& noted = *log_.mutable_last_write();
+  noted.set_record_hlc(record.hlc);
+  noted.set_stored_hlc(write.stored.hlc);
+  noted.set_stored_node(write.stored.node.value);
+  noted.set_made_hlc(write.made.hlc);
+  noted.set_made_node(write.made.node.value);
+}
+
 void AtomicLog::add(NodeId node, uint64_t id, const RepeatedPtrField<pb::AtomicOutcome>& outcomes) {
   auto& entries = *log_.mutable_entries();
   const int64_t oldest_ms = storage::Hlc::to_ms(id) - kKeptMs;

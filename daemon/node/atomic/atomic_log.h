@@ -33,6 +33,16 @@ class AtomicLog {
     return log_.plain_hlc() == hlc && log_.plain_node() == node.value;
   }
 
+  // The last write of a client to the key. It can be older than the record: a leader also writes a
+  // record again, under a new version, for an owner that lacks it or to note an outcome.
+  struct LastWrite {
+    storage::Version stored;  // of the first record that held it
+    storage::Version made;    // the same, or the older one under which it was kept for the owners
+  };
+  // `record` is the version of the record that this log is, or will be, part of.
+  LastWrite last_write(const storage::Version& record) const;
+  void set_last_write(const storage::Version& record, const LastWrite& write);
+
   // The bundle is carried out by the record that this log will be part of.
   void add(NodeId node, uint64_t id,
            const google::protobuf::RepeatedPtrField<pb::AtomicOutcome>& outcomes);

@@ -173,9 +173,11 @@ bool AtomicRound::decide() {
   }
   // That a value has expired is written down, so no other daemon's clock finds it alive again.
   const bool has_expired = !base->tombstone && base->version && !state.value;
+  AtomicLog::LastWrite last;
+  if (base->version != claim_) last = log.last_write(base->version);
   bool is_changed = false;
   for (Bundle& bundle : work_.bundles) {
-    if (!run(bundle, log, state, is_changed, *now_ms)) continue;
+    if (!run(bundle, log, state, last, *now_ms)) continue;
     log.add(bundle.from, bundle.commands.id(), bundle.reply.outcomes());
     is_changed = true;
   }
@@ -199,6 +201,7 @@ bool AtomicRound::decide() {
   const auto hlc = services().clock.mint();
   if (!hlc) return false;
   const storage::Version version{*hlc, context().self};
+  log.set_last_write(version, {std::min(last.stored, version), std::min(last.made, version)});
   const std::string log_bytes = log.encode();
   RecordView record{.version = version,
                     .tombstone = !state.value,

@@ -66,6 +66,9 @@ class AtomicRound final : public Operation {
     kResting,     // others want the key, too
   };
 
+  // Stands for the version of this round's record until that is minted. Above all others.
+  static constexpr storage::Version kThisRound{UINT64_MAX, {}};
+
   void advance() override;
   void restart() override;
   void resend() override;
@@ -82,9 +85,8 @@ class AtomicRound final : public Operation {
   void join_in(uint32_t index, std::string record);
   // Runs the commands. False while it cannot, or when it has ended.
   bool decide();
-  // Fills in the bundle's reply; true: the record has to be written for it. `is_changed`: an
-  // earlier bundle has changed the value.
-  bool run(Bundle& bundle, const AtomicLog& log, AtomicState& state, bool is_changed,
+  // Fills in the bundle's reply; true: the record has to be written for it.
+  bool run(Bundle& bundle, const AtomicLog& log, AtomicState& state, AtomicLog::LastWrite& last,
            uint64_t now_ms);
   // Whether a quorum of all owners holds the base as it is, so that it can be answered from.
   bool is_confirmed() const;

@@ -29,12 +29,20 @@ bool has_written(const pb::AtomicCommand& command, const pb::AtomicOutcome& outc
   return false;
 }
 
+// The records from `first` to `newest` all hold the last write.
+bool is_as_watched(const pb::AtomicCommand& command, const AtomicState& state,
+                   const storage::Version& first, const storage::Version& newest) {
+  const storage::Version watched{command.watched_hlc(), NodeId{command.watched_node()}};
+  if (watched < first || watched > newest || (command.had_value() && !state.value)) return false;
+  return !command.has_watched_expiry() || command.watched_expiry() == state.expires_at_ms;
+}
+
 }  // namespace
 
 using storage::RecordView;
 
-bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state, bool is_changed,
-                      uint64_t now_ms) {
+bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
+                      AtomicLog::LastWrite& last, uint64_t now_ms) {
   pb::AtomicReply& reply = bundle.reply;
   const auto& commands = bundle.commands.commands();
   const bool is_read = std::ranges::all_of(commands, only_reads);
@@ -53,18 +61,14 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state, 
       break;
   }
   bool is_written = false;
-  storage::Version version = RecordView::parse(work_.lead->record)->version;
-  if (version == claim_) version = {};
+  const storage::Version version = RecordView::parse(work_.lead->record)->version;
   size_t bytes = 0;
   for (const pb::AtomicCommand& command : commands) {
     if (bytes > kOutcomeBytesTarget) break;
     pb::AtomicOutcome& outcome = *reply.add_outcomes();
-    const storage::Version watched{command.watched_hlc(), NodeId{command.watched_node()}};
-    const bool is_gone = command.had_value() && !state.value;
     const storage::Version kept{command.kept_hlc(), NodeId{command.kept_node()}};
-    const bool is_late =
-        kept && (is_changed || is_written || version >= kept || log.has_plain(kept.node, kept.hlc));
-    if (command.is_watched() && (watched != version || is_changed || is_written || is_gone)) {
+    const bool is_late = kept && last.made >= kept;
+    if (command.is_watched() && !is_as_watched(command, state, last.stored, version)) {
       outcome.set_is_changed(true);
     } else if (is_late || std::ranges::any_of(command.sent_as(), [&](uint64_t hlc) {
                  return log.has_plain(bundle.from, hlc);
@@ -72,11 +76,14 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state, 
       outcome.add_steps()->set_is_done(true);
     } else {
       outcome = apply(command, state, now_ms);
-      if (only_reads(command) && !is_changed && !is_written) {
+      if (only_reads(command) && last.stored != kThisRound && version != claim_) {
         outcome.set_hlc(version.hlc);
         outcome.set_node(version.node.value);
       }
-      is_written |= has_written(command, outcome);
+      if (kept || has_written(command, outcome)) {
+        is_written = true;
+        last = {kThisRound, kept ? kept : kThisRound};
+      }
     }
     bytes += outcome.ByteSizeLong();
   }

@@ -99,5 +99,16 @@ TEST_CASE("atomic log: one that cannot be read has forgotten everything") {
   CHECK(AtomicLog("\xff\xff", {}, 0).find(kN1, at_ms(1), outcomes) == Found::kUnknown);
 }
 
+TEST_CASE("atomic log: the last write is noted for one record, and void in a later one") {
+  const storage::Version written{5, NodeId{1}};
+  const storage::Version rewritten{7, NodeId{2}};
+  const storage::Version later{9, NodeId{3}};
+  AtomicLog log("", {}, 0);
+  log.set_last_write(rewritten, {written, written});
+  const AtomicLog read(log.encode(), {}, 0);
+  CHECK(read.last_write(rewritten).stored == written);
+  CHECK(read.last_write(later).stored == later);
+}
+
 }  // namespace
 }  // namespace torc::node
