@@ -3,9 +3,11 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/flush_block_policy.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
+#include <memory>
 
 namespace torc::storage {
 namespace {
@@ -21,6 +23,34 @@ constexpr int kMemtablesMax = 3 * kMemtablesOfTable;
 constexpr uint64_t kTableBytesMin = 4 << 20;
 constexpr uint64_t kTableBytesMax = 64 << 20;
 constexpr uint64_t kTablesOfDisk = 160;
+
+// The index of a table stays in memory, and holds the first key of each block. So a block begins
+// with a long key only after so many times its length: else all long keys would be in memory.
+constexpr size_t kBytesPerIndexByte = 64;
+
+class BlockPolicy : public rocksdb::FlushBlockPolicy {
+ public:
+  explicit BlockPolicy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
+  // True: this record begins a block.
+  bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+    const bool begins = by_size_->Update(key, value) && bytes_ >= key.size() * kBytesPerIndexByte;
+    bytes_ = (begins ? 0 : bytes_) + key.size() + value.size();
+    return begins;
+  }
+
+ private:
+  const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+  size_t bytes_ = 0;  // of the present block
+};
+
+// Keeps the name of its base, so that RocksDB's tools understand the store's options.
+struct BlockPolicyFactory : rocksdb::FlushBlockBySizePolicyFactory {
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(
+      const rocksdb::BlockBasedTableOptions& options,
+      const rocksdb::BlockBuilder& block) const override {
+    return new BlockPolicy(FlushBlockBySizePolicyFactory::NewFlushBlockPolicy(options, block));
+  }
+};
 
 }  // namespace
 
@@ -76,6 +106,7 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   // The index has the first key of each block, so an iterator whose range ends before it does not
   // read the block. Else each look at an empty partition reads the next value, of up to 16 MiB.
   table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
+  table.flush_block_policy_factory = std::make_shared<BlockPolicyFactory>();
   table.format_version = 5;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
 

@@ -157,6 +157,19 @@ bool is_never_queued(const Command& command) {
   return std::ranges::find(kHandlers, command.handler) != kHandlers.end();
 }
 
+// Names, patterns and passwords wait in queues that count requests, not bytes.
+constexpr size_t kWordsBytesMax = 64 * 1024;
+
+// Whether a command without keys and values has more bytes than any use of it needs.
+bool is_too_long(const Command& command, const Arguments& arguments) {
+  const bool has_values = command.first_key != 0 || command.handler == handlers::echo ||
+                          command.handler == handlers::ping;
+  if (has_values) return false;
+  size_t bytes = 0;
+  for (size_t i = 1; i < arguments.size(); ++i) bytes += arguments[i].size() + 1;
+  return bytes > kWordsBytesMax;
+}
+
 // Fills in the action of the command, or the error. False when the command has not run: it was
 // refused before, or queued.
 bool run(const Command& command, const Arguments& arguments, Connection& connection,
@@ -166,6 +179,12 @@ bool run(const Command& command, const Arguments& arguments, Connection& connect
   if (!enough) {
     command.handler == handlers::exec ? abort_exec(connection, action)
                                       : answer_wrong_arity(lower_case(command.name), action);
+    return false;
+  }
+  if (is_too_long(command, arguments)) {
+    answer_error("TOOBIG the arguments of '" + lower_case(command.name) + "' have more than " +
+                     std::to_string(kWordsBytesMax) + " bytes",
+                 action);
     return false;
   }
   const UserPtr user = connection.user;

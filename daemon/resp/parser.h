@@ -58,6 +58,9 @@ class Parser {
   // After kError: the reason, without the prefix "Protocol error".
   const std::string& error() const { return error_; }
 
+  // Memory for the arguments that were found so far.
+  size_t held_bytes() const { return spans_.capacity() * sizeof(Arguments::Span); }
+
   // Forgets the request: the next parse() begins with another one.
   void reset();
 

@@ -39,6 +39,10 @@ size_t bytes_of(const node::Request& request) {
   if (const auto* atomic = std::get_if<node::AtomicRequest>(&request)) {
     return atomic->key.size() + atomic->command.ByteSizeLong();
   }
+  if (const auto* scan = std::get_if<node::ScanRequest>(&request)) return scan->pattern.size();
+  if (const auto* keys = std::get_if<node::KeysRequest>(&request)) return keys->pattern.size();
+  if (const auto* owners = std::get_if<node::OwnersRequest>(&request)) return owners->key.size();
+  if (const auto* info = std::get_if<node::InfoRequest>(&request)) return bytes_of(info->sections);
   return 0;
 }
 
@@ -170,9 +174,27 @@ void Pipeline::submit(uint32_t sequence) {
     env_.submit(id, node::GetRequest{*key_of(request), parked.read_level});
     return;
   }
+  if (std::holds_alternative<node::GetRequest>(request)) return env_.submit(id, request);
   node::Request moved = std::move(request);
   parked.content = std::monostate();
   env_.submit(id, std::move(moved));
+}
+
+bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
+  const auto sequence = static_cast<uint32_t>(id);
+  Entry& running = entry(sequence);
+  if (!std::holds_alternative<node::Request>(running.content) || is_next(sequence)) return false;
+  const size_t bytes = bytes_of(reply);
+  // The value of a ReadThenWrite goes on as a request.
+  const size_t held = output_.size() + waiting_bytes_ + (running.read_first ? running_bytes_ : 0);
+  if (bytes == 0 || held + bytes <= limits_.output_bytes_max / 4) return false;
+  running.state = State::kPostponed;
+  read_bytes_expected_ = std::max(bytes, read_bytes_expected_);
+  return true;
+}
+
+void Pipeline::read_again() {
+  if (count_ > 0 && entry(head_).state == State::kPostponed && is_next(head_)) submit(head_);
 }
 
 void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
@@ -250,6 +272,7 @@ void Pipeline::flush() {
     --count_;
   }
   check_output();
+  read_again();
 }
 
 void Pipeline::write(Entry& front) {

@@ -60,6 +60,11 @@ class Pipeline {
   // requested.
   bool unfinished_command_failed() const { return ends_ == 0 && gather_.failed(); }
 
+  // Reads run ahead of the client on a guess of their size. True: there is no room for the value in
+  // this reply, which is to be dropped. The key is read again when its answer is the next one.
+  bool postpone(node::RequestId id, const node::Reply& reply);
+  // Submits such a read, if its turn has come and the output has room.
+  void read_again();
   void on_reply(node::RequestId id, node::Reply reply);
 
   std::string& output() { return output_; }
@@ -71,7 +76,7 @@ class Pipeline {
   size_t waiting_bytes() const { return running_bytes_ + waiting_bytes_ + gather_.bytes(); }
 
  private:
-  enum class State : uint8_t { kParked, kRunning, kDone };
+  enum class State : uint8_t { kParked, kRunning, kPostponed, kDone };
 
   struct Entry {
     State state = State::kDone;
@@ -86,7 +91,7 @@ class Pipeline {
     uint32_t follower = 0;     // the next entry of the same key
     size_t request_bytes = 0;  // counted in running_bytes_ until done
     uint64_t key_hash = 0;
-    // Nothing, or what waits to be submitted, or the answer (a Reply, or its text).
+    // Nothing, or what may be submitted yet, or the answer (a Reply, or its text).
     std::variant<std::monostate, node::Request, node::Reply, std::string> content;
   };
 
@@ -95,6 +100,10 @@ class Pipeline {
   void enqueue(Entry& added, node::Request request);
   void submit(uint32_t sequence);
   void complete(uint32_t sequence, node::Reply reply);
+  // Whether the client waits for this answer, and for no other before it.
+  bool is_next(uint32_t sequence) const {
+    return sequence == head_ && output_.size() < limits_.output_bytes_pause;
+  }
   // Writes all answers that are next in order.
   void flush();
   void write(Entry& front);

@@ -220,6 +220,7 @@ void Gather::finish(Rendering end, std::string& out, Protocol protocol) {
   } else {
     writer.simple("OK");
   }
+  std::string().swap(values_);  // an assignment would keep its memory
   *this = Gather(bytes_max_);
 }
 

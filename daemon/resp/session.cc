@@ -21,6 +21,12 @@ void release_if_large(std::string& buffer) {
   if (buffer.capacity() > kBufferBytesKept) std::string().swap(buffer);
 }
 
+// An assignment would leave its strings their memory.
+template <typename Value>
+void release(Value& value) {
+  const Value old = std::exchange(value, {});
+}
+
 }  // namespace
 
 class Session::Impl {
@@ -57,7 +63,7 @@ class Session::Impl {
   }
 
   void on_reply(node::RequestId id, node::Reply reply) {
-    if (pipeline_.overflowed()) return;
+    if (pipeline_.overflowed() || pipeline_.postpone(id, reply)) return;
     if (!scans_.empty() && scans_.front().command == pipeline_.command_of(id)) {
       hide_keys(*scans_.front().user, reply);
       scans_.pop_front();
@@ -83,7 +89,7 @@ class Session::Impl {
     } else {
       ReplyWriter(text, connection_.protocol).error(result.error());
     }
-    action_.login = {};
+    release(action_.login);
     pipeline_.add_text(text);
   }
 
@@ -96,6 +102,7 @@ class Session::Impl {
   }
 
   std::string& output() { return pipeline_.output(); }
+  void on_output_taken() { pipeline_.read_again(); }
   CommandNumber command_of(node::RequestId id) const { return pipeline_.command_of(id); }
 
   bool wants_bytes() const {
@@ -108,7 +115,7 @@ class Session::Impl {
   bool overflowed() const { return pipeline_.overflowed(); }
   void trim() { pipeline_.trim(); }
   size_t input_bytes() const { return input_.size() - consumed_; }
-  size_t input_capacity() const { return input_.capacity(); }
+  size_t input_capacity() const { return input_.capacity() + parser_.held_bytes(); }
   size_t waiting_bytes() const {
     return pipeline_.waiting_bytes() + connection_.transaction.held_bytes();
   }
@@ -162,6 +169,8 @@ class Session::Impl {
         [[fallthrough]];
       case Action::Kind::kAnswer:
         pipeline_.add_text(action_.answer);
+        release(action_.request);  // of a command that was refused
+        release(action_.read_then_write);
         action_.answer.clear();
         return release_if_large(action_.answer);
       case Action::Kind::kRequest:
@@ -266,6 +275,10 @@ void Session::set_user(UserPtr user) {
 
 std::string& Session::output() {
   return impl_->output();
+}
+
+void Session::on_output_taken() {
+  impl_->on_output_taken();
 }
 
 CommandNumber Session::command_of(node::RequestId id) const {

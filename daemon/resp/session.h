@@ -71,8 +71,9 @@ class Session {
   // The same user with other rights.
   void set_user(UserPtr user);
 
-  // Bytes ready for the socket, in order; the caller removes what it has taken.
+  // Bytes ready for the socket, in order; the caller removes what it has taken, and says so.
   std::string& output();
+  void on_output_taken();
   // Of a request that is submitted or running.
   CommandNumber command_of(node::RequestId id) const;
   // False while the pipeline or the output is full: stop reading from the socket. When it turns

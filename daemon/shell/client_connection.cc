@@ -146,6 +146,7 @@ bool ClientConnection::write_output() {
   if (tls_ && !tls_failed_ && !session_.output().empty()) tls_->send(session_.output());
   if (!writer_.write(tls_ ? tls_->output() : session_.output())) return false;
   if (writer_.busy()) unsent_since_ms_ = uv_now(socket_->loop);
+  session_.on_output_taken();
   return true;
 }
 
@@ -195,7 +196,7 @@ bool ClientConnection::flush() {
 
 size_t ClientConnection::held_bytes() {
   return session_.input_capacity() + session_.waiting_bytes() + session_.output().capacity() +
-         writer_.bytes_under_way() + (tls_ ? tls_->held_bytes() : 0);
+         writer_.held_bytes() + (tls_ ? tls_->held_bytes() : 0);
 }
 
 // If the socket were closed while the client is still sending, the kernel would discard the last

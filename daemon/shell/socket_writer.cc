@@ -41,6 +41,7 @@ bool SocketWriter::write(std::string& bytes) {
     return true;
   }
 
+  write_bytes_ = bytes.size();
   auto request = std::make_unique<Request>();
   request->writer = this;
   request->bytes.swap(bytes);

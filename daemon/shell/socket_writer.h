@@ -28,6 +28,8 @@ class SocketWriter {
 
   bool busy() const { return bytes_under_way_ > 0; }
   size_t bytes_under_way() const { return bytes_under_way_; }
+  // All of a write stays in memory until its last byte is sent.
+  size_t held_bytes() const { return busy() ? write_bytes_ : 0; }
 
   // Takes all of `bytes` and leaves it empty. False: the stream is broken. REQUIRES: !busy().
   bool write(std::string& bytes);
@@ -44,6 +46,7 @@ class SocketWriter {
   const size_t slice_bytes_;
   std::function<void(int)> on_done_;
   size_t bytes_under_way_ = 0;
+  size_t write_bytes_ = 0;  // of the last delayed write
 };
 
 }  // namespace torc::shell

@@ -1,6 +1,4 @@
 // What gossip costs while nothing happens: bytes on the wire, and memory.
-#include <malloc.h>
-
 #include <algorithm>
 #include <cstdio>
 #include <ctime>
@@ -8,6 +6,7 @@
 
 #include "tests/gossip_sim/experiment.h"
 #include "tests/gossip_sim/settled_swarm.h"
+#include "tests/heap.h"
 
 namespace torc::sim {
 namespace {
@@ -112,10 +111,7 @@ Figures weigh_memory(const ExperimentOptions& options) {
   const size_t members = options.quick ? 100 : 1000;
   const size_t ended = members / 10;
   const auto settled = settled_swarm(members, options.seed);
-  const auto in_use = [] {
-    const struct mallinfo2 info = mallinfo2();
-    return static_cast<double>(info.uordblks + info.hblkhd);
-  };
+  const auto in_use = [] { return static_cast<double>(heap_bytes()); };
   const double before = in_use();
   for (size_t member = 0; member < ended; ++member) settled->kill(member);
   const double each = (before - in_use()) / static_cast<double>(ended);

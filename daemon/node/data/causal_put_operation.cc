@@ -165,7 +165,7 @@ bool CausalPutOperation::use_read() {
     return false;
   }
   build_on(*CausalValue::parse(record->causal));
-  read_ = std::string();
+  std::string().swap(read_);
   return true;
 }
 

@@ -15,6 +15,8 @@ namespace {
 
 // Bytes of running large writes beside which another one begins.
 constexpr size_t kLargeWritesMax = 16 << 20;
+// For keys up to this size, the limit on the number of requests is enough.
+constexpr size_t kShortKeyBytesMax = 256;
 
 }  // namespace
 
@@ -32,20 +34,20 @@ Coordinator::~Coordinator() = default;
 
 void Coordinator::on_get(RequestId id, GetRequest request) {
   ++services_.context.metrics.gets;
-  run<GetOperation>(id, std::move(request), 0);
+  if (takes_key(id, request.key)) run<GetOperation>(id, std::move(request), 0);
 }
 
 void Coordinator::on_put(RequestId id, PutRequest request) {
   ++services_.context.metrics.puts;
   const size_t bytes = request.value.size();
-  on_write(id, std::move(request), bytes);
+  if (takes_key(id, request.key)) on_write(id, std::move(request), bytes);
 }
 
 void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
   ++services_.context.metrics.puts;
   size_t bytes = 0;
   for (const std::string& value : request.values) bytes += value.size();
-  on_write(id, std::move(request), bytes);
+  if (takes_key(id, request.key)) on_write(id, std::move(request), bytes);
 }
 
 void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
@@ -89,6 +91,22 @@ void Coordinator::refuse_waiting() {
   }
 }
 
+bool Coordinator::takes_key(RequestId id, const std::string& key) {
+  NodeContext& context = services_.context;
+  if (key.size() > kKeyBytesMax) {
+    context.env.answer(id,
+                       ErrorReply{ErrorReply::kTooBig,
+                                  "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"});
+    return false;
+  }
+  if (key.size() <= kShortKeyBytesMax || key_bytes_ < context.config.operation_bytes_max)
+    return true;
+  context.env.answer(id, ErrorReply{ErrorReply::kUnavailable,
+                                    "this daemon already holds " + std::to_string(key_bytes_) +
+                                        " bytes of keys of running requests"});
+  return false;
+}
+
 bool Coordinator::takes_value(RequestId id, size_t bytes) {
   if (bytes > kValueBytesMax) {
     services_.context.env.answer(
@@ -109,15 +127,10 @@ bool Coordinator::takes_value(RequestId id, size_t bytes) {
 
 template <typename Kind, typename Request>
 void Coordinator::run(RequestId request_id, Request request, size_t bytes) {
-  NodeContext& context = services_.context;
-  if (request.key.size() > kKeyBytesMax) {
-    context.env.answer(request_id,
-                       ErrorReply{ErrorReply::kTooBig,
-                                  "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"});
-    return;
-  }
-  const uint32_t partition = context.view->partition_of(request.key);
-  start(std::make_unique<Kind>(services_, request_id, partition, std::move(request)), bytes);
+  const size_t key_bytes = request.key.size();
+  const uint32_t partition = services_.context.view->partition_of(request.key);
+  start(std::make_unique<Kind>(services_, request_id, partition, std::move(request)), bytes,
+        key_bytes);
 }
 
 void Coordinator::read_page(RequestId id, uint32_t partition, PageQuery query) {
@@ -140,9 +153,10 @@ void Coordinator::relay(RequestId id, pb::MergeRequest write) {
   start(std::make_unique<RelayOperation>(services_, id, partition, std::move(write)), bytes);
 }
 
-void Coordinator::start(std::unique_ptr<Operation> operation, size_t bytes) {
+void Coordinator::start(std::unique_ptr<Operation> operation, size_t bytes, size_t key_bytes) {
   const size_t large_bytes = is_large(bytes) ? bytes : 0;
-  const OperationId id = table_.insert({std::move(operation), true, bytes, large_bytes});
+  const OperationId id = table_.insert({std::move(operation), true, bytes, large_bytes, key_bytes});
+  key_bytes_ += key_bytes;
   held_bytes_ += bytes;
   writing_bytes_ += large_bytes;
   ++running_;
@@ -221,6 +235,7 @@ void Coordinator::on_read_outcome(NodeId from, OperationId id, ReadOutcome outco
     const size_t more = bytes - entry->bytes;
     if (held_bytes_ == entry->bytes || held_bytes_ + more <= room_for(*entry, bytes)) {
       entry->bytes = bytes;
+      entry->has_record = true;
       held_bytes_ += more;
     } else {
       outcome = {.status = pb::BUSY, .epoch = outcome.epoch, .no_room = true};
@@ -233,7 +248,7 @@ void Coordinator::on_read_outcome(NodeId from, OperationId id, ReadOutcome outco
 size_t Coordinator::room_for(const OperationEntry& entry, size_t bytes) const {
   const NodeContext& context = services_.context;
   const size_t bytes_max = context.config.operation_bytes_max;
-  if (entry.bytes > 0) return 2 * bytes_max;
+  if (entry.has_record) return 2 * bytes_max;
   // Clients that do not take their large answers hold up large ones only.
   if (bytes <= context.config.summary_bytes_min) return bytes_max;
   return bytes_max - std::min(bytes_max, context.client_bytes);
@@ -274,7 +289,9 @@ void Coordinator::settle(size_t slot) {
     writing_bytes_ -= std::exchange(entry.value_bytes, 0);
     --running_;
   }
-  if (finished) table_.erase(table_.id_at(slot));
+  if (!finished) return;
+  key_bytes_ -= entry.key_bytes;
+  table_.erase(table_.id_at(slot));
 }
 
 template <typename Event>

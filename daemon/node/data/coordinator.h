@@ -95,9 +95,10 @@ class Coordinator final : public ReplicaSink, public Part {
   // False when a value of so many bytes is too large, or there is no memory left for it; the client
   // has its answer then.
   bool takes_value(RequestId id, size_t bytes);
+  bool takes_key(RequestId id, const std::string& key);  // likewise
   template <typename Kind, typename Request>
   void run(RequestId request_id, Request request, size_t bytes);
-  void start(std::unique_ptr<Operation> operation, size_t bytes);
+  void start(std::unique_ptr<Operation> operation, size_t bytes, size_t key_bytes = 0);
   void on_page_outcome(NodeId from, OperationId id, PageOutcome outcome);
   // The limit of `held_bytes_` for this operation to keep a record of `bytes`.
   size_t room_for(const OperationEntry& entry, size_t bytes) const;
@@ -113,6 +114,7 @@ class Coordinator final : public ReplicaSink, public Part {
   OperationServices services_;  // outlives the operations
   OperationTable table_;
   size_t running_ = 0;
+  size_t key_bytes_ = 0;  // of clients' operations, those in the background included
   size_t held_bytes_ = 0;
   size_t writing_bytes_ = 0;     // of them, the large values of running writes
   std::deque<Waiting> waiting_;  // their bytes are held, too

@@ -90,6 +90,8 @@ struct OperationEntry {
   bool running = true;     // its client waits
   size_t bytes = 0;        // values and records held for it, while it is running
   size_t value_bytes = 0;  // of them, the value that it writes, if that is large
+  size_t key_bytes = 0;
+  bool has_record = false;  // that a replica has sent
 };
 using OperationTable = SlotTable<OperationEntry, 20>;
 

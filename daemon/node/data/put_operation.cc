@@ -226,7 +226,7 @@ std::string PutOperation::make_record(const storage::Version& version) {
   }
   std::string encoded = storage::encode(record);
   value_offset_ = encoded.size() - value.size();
-  value_ = std::string();
+  std::string().swap(value_);
   return encoded;
 }
 

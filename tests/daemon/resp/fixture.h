@@ -168,7 +168,11 @@ struct Talk {
       if (session.wants_bytes()) session.resume();
     }
   }
-  std::string take() { return std::exchange(session.output(), {}); }
+  std::string take() {
+    std::string taken = std::exchange(session.output(), {});
+    session.on_output_taken();
+    return taken;
+  }
 
   // Sends, lets everything run, and returns what comes back.
   std::string say(std::string_view bytes) {

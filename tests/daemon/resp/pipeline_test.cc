@@ -206,7 +206,7 @@ TEST_CASE("pipeline: whoever does not read the answers is cut off, and their mem
   talk.session.on_bytes(command({"GET", "k"}));
   talk.answer(0);
   CHECK_FALSE(talk.session.overflowed());
-  talk.session.on_bytes(command({"GET", "k"}) + command({"GET", "j"}));
+  talk.session.on_bytes(command({"GETDEL", "k"}) + command({"GET", "j"}));
   talk.answer(0);
   CHECK(talk.session.overflowed());
   CHECK_FALSE(talk.session.wants_bytes());
@@ -230,10 +230,10 @@ TEST_CASE("pipeline: answers that wait for their turn count as unsent") {
   Talk talk({.output_bytes_max = 1000});
   talk.node.store["a"].value = std::string(600, 'v');
   talk.node.store["b"].value = std::string(600, 'v');
-  talk.session.on_bytes(command({"SET", "slow", "v"}) + command({"GET", "a"}));
+  talk.session.on_bytes(command({"SET", "slow", "v"}) + command({"GETDEL", "a"}));
   talk.answer(1);
   CHECK_FALSE(talk.session.overflowed());
-  talk.session.on_bytes(command({"GET", "b"}));
+  talk.session.on_bytes(command({"GETDEL", "b"}));
   talk.answer(1);
   CHECK(talk.session.overflowed());
 }

@@ -114,7 +114,7 @@ TEST_CASE("users: a client that is cut off with a SCAN under way does no harm") 
   GuardedTalk talk({.output_bytes_max = 1000});
   talk.log_in("default");
   talk.node.store["k"].value = std::string(2000, 'v');
-  talk.session.on_bytes(command({"SCAN", "0"}) + command({"GET", "k"}));
+  talk.session.on_bytes(command({"SCAN", "0"}) + command({"GETDEL", "k"}));
   REQUIRE(talk.node.running.size() == 2);
   talk.answer(1);
   CHECK(talk.session.overflowed());

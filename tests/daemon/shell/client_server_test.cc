@@ -249,6 +249,19 @@ TEST_CASE(
   CHECK(daemon.run_until([&] { return daemon.server->stats().held_bytes < 1024 * 1024; }));
 }
 
+TEST_CASE("client server: an answer counts as held until all of it is sent") {
+  constexpr size_t kBytes = 16 << 20;
+  Daemon daemon;
+  Client client(daemon);
+  client.write(set_command("k", std::string(kBytes, 'v')) + "GET k\r\n");
+  REQUIRE(daemon.run_until([&] { return client.received.size() > (1 << 20); }));
+  client.stop_reading();
+  client.write("GET none\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().commands == 3; }));
+  daemon.server->flush();
+  CHECK(daemon.server->stats().held_bytes >= kBytes);
+}
+
 TEST_CASE("client server: what is under way counts as held, and so do answers out of turn") {
   ClientLimits limits;
   limits.held_bytes_max = 8 * 1024 * 1024;

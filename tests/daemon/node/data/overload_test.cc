@@ -36,6 +36,18 @@ pb::Envelope read_from(const DataEnv& env, int member, const std::string& key, u
   return message;
 }
 
+TEST_CASE("long keys: those of running requests are limited, and short ones are still served") {
+  DataEnv env;
+  env.config.operation_bytes_max = 2 * kKeyBytesMax;
+  const std::string key(kKeyBytesMax, 'k');
+  env.get(key);
+  env.put(key, "v");
+  env.error(env.get(key), ErrorReply::kUnavailable);
+  CHECK_FALSE(env.answered(env.get("short")));
+  env.wait_ms(5000);
+  CHECK_FALSE(env.answered(env.get(key)));
+}
+
 }  // namespace
 
 TEST_CASE("large read: this daemon's record and the summary of another are the answer") {

@@ -1,0 +1,80 @@
+// What a connection keeps in memory is counted, or small.
+#include <doctest/doctest.h>
+
+#include <memory>
+#include <string>
+
+#include "tests/daemon/resp/fixture.h"
+#include "tests/heap.h"
+
+namespace torc::resp {
+namespace {
+
+constexpr size_t kMib = 1 << 20;
+
+TEST_CASE(
+    "session memory: large values after small ones are read again, in the order of their key") {
+  for (const bool is_in_order : {true, false}) {
+    Talk talk({.output_bytes_max = 4 * kMib});
+    for (int i = 0; i < 50; ++i) talk.say({"GET", "none"});
+    const std::string value(100'000, 'v');
+    std::string commands;
+    std::string wanted;
+    for (int i = 0; i < 100; ++i) {
+      const std::string key = std::to_string(i);
+      talk.node.store[key].value = value;
+      commands += command({"GET", key}) + command({"DEL", key});
+      wanted += "$100000\r\n" + value + "\r\n:1\r\n";
+    }
+    talk.session.on_bytes(commands);
+    std::string said;
+    while (!talk.node.running.empty()) {
+      while (!talk.node.running.empty())
+        talk.answer(is_in_order ? 0 : talk.node.running.size() - 1);
+      said += talk.take();
+    }
+    CHECK((said == wanted));
+  }
+}
+
+TEST_CASE("session memory: nothing stays of a large MGET") {
+  Talk talk;
+  talk.node.store["k"].value = std::string(4 * kMib, 'v');
+  const size_t before = heap_bytes();
+  CHECK(talk.say({"MGET", "k", "k"}).size() > 8 * kMib);
+  CHECK(heap_bytes() < before + kMib);
+}
+
+TEST_CASE("session memory: nothing stays of a command that its user may not run") {
+  Talk talk({}, true);
+  User writer;
+  writer.password = "p";
+  writer.may_write = true;
+  writer.keys.emplace_back("*");
+  talk.node.users["writer"] = std::make_shared<const User>(writer);
+  REQUIRE(talk.say({"AUTH", "writer", "p"}) == "+OK\r\n");
+  const size_t before = heap_bytes();
+  CHECK(talk.say({"GETSET", "k", std::string(4 * kMib, 'v')}).starts_with("-NOPERM"));
+  CHECK(heap_bytes() < before + kMib);
+}
+
+TEST_CASE("session memory: patterns, names and passwords are short, and count while they wait") {
+  Talk talk;
+  for (const char* name : {"KEYS", "AUTH", "INFO", "TORC.COMMIT", "TORC.ACCEPTLOSS"}) {
+    CHECK(talk.say({name, std::string(kMib, 'x')}).starts_with("-TOOBIG the arguments of"));
+  }
+  talk.session.on_bytes(command({"KEYS", std::string(1000, 'x')}));
+  CHECK(talk.session.waiting_bytes() >= 1000);
+}
+
+TEST_CASE("session memory: the arguments of an unfinished command count, though they are empty") {
+  std::string bytes = "*1000000\r\n";
+  for (int i = 0; i < 500'000; ++i) bytes += "$0\r\n\r\n";
+  Talk talk;
+  const size_t before = heap_bytes();
+  talk.session.on_bytes(bytes);
+  CHECK(heap_bytes() < before + talk.session.input_capacity() + kMib);
+}
+
+}  // namespace
+}  // namespace torc::resp
