@@ -111,6 +111,7 @@ std::string_view Node::Impl::unready() const {
   if (keeper_.dismissal() != nullptr) return "no longer a member of the cluster";
   if (context_.is_doubtful) return "others have yet to confirm that the disk is not an old one";
   if (context_.is_disk_stuck) return "the disk takes no writes, or only after seconds";
+  if (context_.clock_lead_ms) return "the clock is too far ahead to coordinate writes";
   if (!clock_ready_) return "the daemon is starting";
   return {};
 }

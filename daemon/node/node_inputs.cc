@@ -60,9 +60,11 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kGossip:
       // By a stream, only to see whether the sender lives.
       if (message.wall_ms() == 0) return gossip_.on_packet(message);
+      if (context_.named_in_topology(from) != nullptr)
+        clock_watch_.on_reached(message.reached_ms());
       clock_watch_.on_sample(from, message.wall_ms(), message.cluster_ms(),
                              message.gossip().topology_epoch());
-      expiry_clock_.on_peer_floor(from, message.expiry_floor());
+      expiry_clock_.on_peer_floor(from, message.expiry_floor(), message.majority_floor());
       service_.on_refusals(
           from,
           {.reads = {}, .values = message.is_disk_low(), .is_stuck = message.is_disk_stuck()});

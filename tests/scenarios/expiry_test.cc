@@ -7,26 +7,13 @@
 #include <variant>
 #include <vector>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/expiry_story.h"
 
 namespace torc::sim {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-constexpr int64_t kHourMs = 3'600'000;
-
-struct ExpiryStory : Story {
-  explicit ExpiryStory(size_t nodes = 3) : Story(nodes) { form(); }
-  void set_for(size_t i, const std::string& key, int64_t ms) {
-    CHECK(heard(call(i, put_request(key, "v", ms))) == "OK");
-  }
-  // What every daemon says.
-  void check_all(const std::string& key, const std::string& what) {
-    for (size_t i = 0; i < size(); ++i) CHECK(read(i, key) == what);
-  }
-};
 
 TEST_CASE("expiry: eighteen quick restarts neither shorten a key's life nor lengthen it") {
   ExpiryStory story;

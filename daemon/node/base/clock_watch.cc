@@ -51,10 +51,10 @@ void ClockWatch::on_view_changed(const ClusterView& before) {
 }
 
 void ClockWatch::doubt_time() {
-  reached_ahead_ms_ = context_.cluster_ahead_ms.value_or(reached_ahead_ms_);
+  if (context_.cluster_ahead_ms) context_.reached_ahead_ms = context_.cluster_ahead_ms;
   context_.cluster_ahead_ms.reset();
   context_.is_time_sure = false;
-  may_end_keys_ = false;
+  guessed_from_ = 0;
   samples_.clear();
   doubted_at_ = context_.now.at;
   doubted_in_ = context_.view->epoch();
@@ -106,9 +106,14 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   steer();
   keep_reached();
   keep_moving();
+  // A guess does not tell which clock is wrong.
+  const bool is_guess = !context_.is_time_sure && may_end_keys();
+  context_.restate(
+      guess_alarm_,
+      is_guess ? "the time by which keys expire is a guess: too few clocks of members agree" : "");
   const std::optional<int64_t> ahead = lead_ms();
   context_.metrics.clock_ahead_ms = ahead.value_or(0);
-  if (ahead && *ahead > kLeadMsMax) {
+  if (ahead && *ahead > kLeadMsMax && !is_guess) {
     context_.clock_lead_ms = ahead;
     context_.alarm(alarm_text());
   } else if (context_.clock_lead_ms) {
@@ -130,9 +135,13 @@ void ClockWatch::on_storage_done(uint64_t cookie, storage::StorageResult& result
   if (cookie != kRead || !result.status.ok()) return;
   const auto& kept = std::get<storage::ReadMetaResult>(result.value).values[0];
   const auto ms = kept ? decode_counter(*kept) : std::nullopt;
-  if (!ms) return;
-  reached_ahead_ms_ =
-      std::max(reached_ahead_ms_, static_cast<int64_t>(*ms) - context_.monotonic_ms());
+  on_reached(static_cast<int64_t>(ms.value_or(0)));
+}
+
+void ClockWatch::on_reached(int64_t ms) {
+  if (!is_time(ms)) return;
+  context_.reached_ahead_ms =
+      std::max(context_.reached_ahead_ms, std::optional(ms - context_.monotonic_ms()));
 }
 
 void ClockWatch::notice_sleep() {
@@ -203,17 +212,28 @@ void ClockWatch::find_time() {
   if (known) {
     context_.cluster_ahead_ms = known;
     context_.is_time_sure = true;
-    may_end_keys_ = true;
+    context_.is_time_weak = false;
     agreed_at_ = context_.now.at;
   } else if (context_.now.at - doubted_at_ >= kPatience) {
-    std::vector<int64_t> clocks = clocks_since(Instant{});
-    const size_t count = clocks.size();
-    const auto [low, high] = *median_of(std::move(clocks), count);
-    const bool is_high_closer = reached_ahead_ms_ - low > high - reached_ahead_ms_;
-    context_.cluster_ahead_ms = is_high_closer ? high : std::max(low, reached_ahead_ms_);
-    const uint32_t replication = context_.view->topology().body().parameters().replication();
-    may_end_keys_ = count > std::min<size_t>(members(), replication) / 2;
+    guess_time(median);
   }
+}
+
+void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
+  const std::vector<int64_t> clocks = clocks_since(Instant{});
+  // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
+  if (clocks.size() < guessed_from_) return;
+  guessed_from_ = clocks.size();
+  const MedianBounds bounds = median ? *median : *median_of(clocks, clocks.size());
+  const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
+  int64_t closest = bounds.low;
+  for (const int64_t clock : clocks) {
+    const int64_t candidate = std::clamp(clock, bounds.low, bounds.high);
+    if (std::abs(candidate - reached) < std::abs(closest - reached)) closest = candidate;
+  }
+  context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
+  const uint32_t replication = context_.view->topology().body().parameters().replication();
+  context_.is_time_weak = clocks.size() <= std::min<size_t>(members(), replication) / 2;
 }
 
 std::optional<int64_t> ClockWatch::told_ahead_ms() const {

@@ -45,8 +45,8 @@ class ClockWatch final : public Part {
   static constexpr size_t kMembersEnough = 9;
   // A daemon that starts takes the median for the cluster's time once it is known this closely, or
   // else the time that another member is sure of. After a while it guesses from the clocks that it
-  // has heard. Of two it takes the one that is closer to the time that the cluster had reached
-  // before, and goes on from there if that clock is behind it.
+  // has heard. Of those that can be the median it takes the closest to the time that the cluster
+  // had reached before, and goes on from there if that clock is behind it.
   static constexpr int64_t kClocksAgreeMs = 1000;
   static constexpr Duration kPatience = std::chrono::seconds(3);
   static constexpr int64_t kSlowDown = 2;
@@ -65,6 +65,9 @@ class ClockWatch final : public Part {
   // A peer that holds this epoch sent a message at this wall time, and this was the cluster's time
   // for it (ms since the Unix epoch; 0: unknown).
   void on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms = 0, uint64_t epoch = 0);
+  // The cluster's time had got so far (0: unknown). Members that guess tell this to each other, so
+  // that all guess the same.
+  void on_reached(int64_t ms);
   // A message was ignored because its clock is implausibly far ahead.
   void on_absurd_clock(NodeId from);
   // Compares the clocks, once per interval.
@@ -74,7 +77,7 @@ class ClockWatch final : public Part {
   // Whether a key may expire by the cluster's time. A guess from fewer clocks than a majority of a
   // key's owners has is not enough: after a blackout the first daemon up may be the one whose clock
   // is wrong.
-  bool may_end_keys() const { return may_end_keys_; }
+  bool may_end_keys() const { return context_.cluster_ahead_ms && !context_.is_time_weak; }
 
  private:
   enum Request : uint64_t { kRead, kKeep };
@@ -117,6 +120,7 @@ class ClockWatch final : public Part {
   int64_t step_since(Instant since) const;
   // The same while the time is in doubt.
   void find_time();
+  void guess_time(const std::optional<MedianBounds>& median);
   // The cluster's time as those tell it who are sure.
   std::optional<int64_t> told_ahead_ms() const;
   // A hybrid clock that is ahead of the time, since some clock was wrong, goes on at a part of its
@@ -128,13 +132,12 @@ class ClockWatch final : public Part {
   std::map<NodeId, Sample> samples_;  // of the topology's members only
   // The alarms about implausible clocks, and when each was last confirmed.
   std::map<std::string, Instant> absurd_;
-  bool may_end_keys_ = false;
+  size_t guessed_from_ = 0;   // so many clocks
+  std::string guess_alarm_;   // empty when there is none
   uint64_t moved_clock_ = 0;  // the hybrid clock when it was last moved
   int64_t moved_at_ms_ = 0;   // and when that was, monotonic
   Instant doubted_at_;
   uint64_t doubted_in_ = 0;  // the epoch; what members of earlier ones say of the time is older
-  // How far the cluster's time had got, at least, ahead of the monotonic clock.
-  int64_t reached_ahead_ms_ = 0;
   Instant kept_at_;
   Instant agreed_at_;  // when the median was last close to the time
   Instant judge_at_ = kNever;

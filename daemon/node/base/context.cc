@@ -39,7 +39,7 @@ std::optional<int64_t> NodeContext::cluster_ms() const {
 int64_t NodeContext::time_ms() const {
   const uint64_t last = hlc.read(0);
   const std::optional<int64_t> ms = cluster_ms();
-  if (!ms) return last == 0 ? now.wall_ms : 0;
+  if (!ms || is_time_weak) return last == 0 ? now.wall_ms : 0;
   const bool is_absurd = last != 0 && *ms - storage::Hlc::to_ms(last) > kClockLeadMsMax;
   return is_absurd ? 0 : *ms;
 }

@@ -34,6 +34,22 @@ struct DiskMark {
   uint32_t start = 0;   // of the daemon: a random number
 };
 
+// A floor of the expiry clock, which goes on from when it was seen (expiry_clock.h).
+struct RunningFloor {
+  static constexpr int64_t kSlowDown = 8;  // it loses one second in so many
+
+  uint64_t ms = 0;         // since the Unix epoch; 0: there is none
+  int64_t seen_at_ms = 0;  // monotonic
+
+  uint64_t at(int64_t monotonic_ms) const {
+    const int64_t passed_ms = monotonic_ms - seen_at_ms;
+    return ms == 0 ? 0 : ms + static_cast<uint64_t>(passed_ms * (kSlowDown - 1) / kSlowDown);
+  }
+  void raise(uint64_t floor, int64_t monotonic_ms) {
+    if (floor > at(monotonic_ms)) *this = {floor, monotonic_ms};
+  }
+};
+
 constexpr size_t kAlarmsMax = 32;
 // How far ahead another member's clock may be. Clocks that are wrong by decades exist and are
 // followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.
@@ -62,8 +78,14 @@ class NodeContext {
   std::optional<int64_t> cluster_ahead_ms{};
   // Whether that is more than a guess. Set by ClockWatch.
   bool is_time_sure = false;
-  // What expires at or before it is past here for ever. Set by ExpiryClock.
-  uint64_t expiry_floor = 0;
+  // It is a guess from fewer clocks than a majority of a key's owners has. Set by ClockWatch.
+  bool is_time_weak = false;
+  // How far the cluster's time had got, at least, ahead of the monotonic clock. Set by ClockWatch.
+  std::optional<int64_t> reached_ahead_ms{};
+  // This daemon's floor, and the highest that a majority of the members is known to have. Set by
+  // ExpiryClock.
+  RunningFloor own_floor{};
+  RunningFloor majority_floor{};
   // How long requests of clients wait for this daemon's disk, smoothed over the last few dozen, and
   // how many have waited so far. Set by the Replica.
   Duration storage_wait{};

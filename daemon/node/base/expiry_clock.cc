@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <vector>
 
 #include "daemon/node/base/durable_counter.h"
 
@@ -18,7 +19,7 @@ uint64_t expiry_in(int64_t in_ms, uint64_t now_ms) {
 }
 
 void ExpiryClock::start(uint64_t stored_floor) {
-  context_.expiry_floor = stored_floor;
+  floor_ = stored_floor;
   go_on_from(stored_floor);
   on_deadline(0);
 }
@@ -38,32 +39,32 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
                              std::to_string(minutes) + " min early");
 }
 
-void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor) {
+void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority) {
   if (context_.named_in_topology(peer) == nullptr) return;
   peer_floors_[peer] = {floor, context_.monotonic_ms()};
-  if (floor <= ahead_ms()) return;
-  const auto& members = context_.view->topology().body().members();
-  const auto has_it = [&](const pb::TopologyMember& member) {
-    const auto known = peer_floors_.find(NodeId{member.id()});
-    return known != peer_floors_.end() && known->second.ms >= floor;
-  };
-  // This daemon's own is lower.
-  const auto count = static_cast<size_t>(std::ranges::count_if(members, has_it));
-  if (count >= membership::majority_of(static_cast<size_t>(members.size()))) go_on_from(floor);
+  if (floor <= cluster_ms().value_or(0)) return;  // as usual: the time decides
+  context_.majority_floor.raise(std::max(of_majority, floor_of_majority()),
+                                context_.monotonic_ms());
+  go_on_from(now_at(context_.majority_floor));
+}
+
+uint64_t ExpiryClock::floor_of_majority() const {
+  std::vector<uint64_t> floors;
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    const auto told = peer_floors_.find({member.id()});
+    const uint64_t untold = member.id() == context_.self.value ? ahead_ms() : 0;
+    floors.push_back(told == peer_floors_.end() ? untold : now_at(told->second));
+  }
+  std::ranges::sort(floors, std::greater());
+  return floors[membership::majority_of(floors.size()) - 1];
 }
 
 void ExpiryClock::go_on_from(uint64_t floor) {
-  if (floor > ahead_ms()) ahead_ = {floor, context_.monotonic_ms()};
-}
-
-uint64_t ExpiryClock::now_at(const Floor& floor) const {
-  if (floor.ms == 0) return 0;
-  const int64_t passed_ms = context_.monotonic_ms() - floor.seen_at_ms;
-  return floor.ms + static_cast<uint64_t>(passed_ms - passed_ms / kSlowDown);
+  context_.own_floor.raise(floor, context_.monotonic_ms());
 }
 
 uint64_t ExpiryClock::ahead_ms() const {
-  return now_at(ahead_);
+  return now_at(context_.own_floor);
 }
 
 uint64_t ExpiryClock::floor_of_most(std::span<const NodeId> members) const {
@@ -99,7 +100,7 @@ std::optional<uint64_t> ExpiryClock::now_ms() const {
 }
 
 ExpiryClock::Verdict ExpiryClock::judge(uint64_t expires_at) {
-  if (expires_at <= context_.expiry_floor) return Verdict::kSettled;
+  if (expires_at <= floor_) return Verdict::kSettled;
   const std::optional<uint64_t> time = now_ms();
   if (!time) return Verdict::kUnknown;
   if (expires_at > *time || !watch_.may_end_keys()) return Verdict::kSettled;
@@ -109,7 +110,7 @@ ExpiryClock::Verdict ExpiryClock::judge(uint64_t expires_at) {
 }
 
 void ExpiryClock::raise(uint64_t floor) {
-  if (proposed_ == 0 && floor > context_.expiry_floor) store(floor);
+  if (proposed_ == 0 && floor > floor_) store(floor);
 }
 
 void ExpiryClock::store(uint64_t floor) {
@@ -121,7 +122,7 @@ void ExpiryClock::store(uint64_t floor) {
 void ExpiryClock::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   const uint64_t proposed = std::exchange(proposed_, 0);
   if (result.status.ok()) {
-    context_.expiry_floor = proposed;
+    floor_ = proposed;
     go_on_from(proposed);
   }
   ended_ = true;

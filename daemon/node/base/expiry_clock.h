@@ -28,7 +28,7 @@
 // rise all the while. The lifetime of a key is counted from the floor that a majority of its owners
 // has reached, since they decide when it ends; a single owner may have been wrong. A daemon that
 // has just started, and does not know the owners' floors, counts from its own. Therefore each
-// daemon raises its own to what a majority of the members has.
+// daemon raises its own to what a majority of the members has, as it or any other member knows.
 #pragma once
 
 #include <cstdint>
@@ -58,9 +58,7 @@ class ExpiryClock final : public Part {
 
   ExpiryClock(NodeContext& context, const ClockWatch& watch) : context_(context), watch_(watch) {}
 
-  // While it is ahead of the time it loses one second in so many. An alarm tells when it is far
-  // ahead.
-  static constexpr int64_t kSlowDown = 8;
+  // An alarm tells when it is far ahead of the time.
   static constexpr Duration kLookInterval = std::chrono::seconds(1);
   static constexpr uint64_t kAheadMsMax = 60'000;
 
@@ -77,7 +75,7 @@ class ExpiryClock final : public Part {
   // Whether it is more than the guess of a daemon that has heard too few clocks.
   bool may_end_keys() const { return watch_.may_end_keys(); }
   // Durable.
-  uint64_t floor() const { return context_.expiry_floor; }
+  uint64_t floor() const { return floor_; }
 
   enum class Verdict {
     kSettled,  // it is past and at or below the floor, or it is not past, or that is a mere guess
@@ -86,8 +84,8 @@ class ExpiryClock final : public Part {
   };
   Verdict judge(uint64_t expires_at);
 
-  // Another member has this floor now.
-  void on_peer_floor(NodeId peer, uint64_t floor);
+  // Another member has this floor now, and knows that a majority has `of_majority`.
+  void on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority = 0);
 
   // Begins to raise the floor to one that another daemon has, unless it is as high or being raised:
   // then the caller tries again.
@@ -100,12 +98,9 @@ class ExpiryClock final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
-  // A floor goes on from when it was seen, as long as it is ahead of the time.
-  struct Floor {
-    uint64_t ms = 0;
-    int64_t seen_at_ms = 0;  // monotonic
-  };
-  uint64_t now_at(const Floor& floor) const;
+  uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
+  // The highest that a majority of all members has told.
+  uint64_t floor_of_majority() const;
   // The highest that a majority of these members has.
   uint64_t floor_of_most(std::span<const NodeId> members) const;
 
@@ -117,11 +112,11 @@ class ExpiryClock final : public Part {
 
   NodeContext& context_;
   const ClockWatch& watch_;
+  uint64_t floor_ = 0;
   uint64_t proposed_ = 0;  // being stored; 0 when no write is in flight
   bool ended_ = false;
-  Floor ahead_;                          // the floor from which this clock went on last
-  std::map<NodeId, Floor> peer_floors_;  // of the topology's members, as they last told
-  std::string ahead_alarm_;              // empty when there is none
+  std::map<NodeId, RunningFloor> peer_floors_;  // of the topology's members, as they last told
+  std::string ahead_alarm_;                     // empty when there is none
 };
 
 }  // namespace torc::node

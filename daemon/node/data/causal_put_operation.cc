@@ -150,7 +150,8 @@ void CausalPutOperation::ask(uint32_t index) {
 bool CausalPutOperation::use_read() {
   const auto record = RecordView::parse(read_);
   assert(record.has_value());
-  const uint64_t now = services().expiry.now_for(partition()).value_or(services().expiry.floor());
+  const ExpiryClock& expiry = services().expiry;
+  const uint64_t now = expiry.may_end_keys() ? *expiry.now_for(partition()) : expiry.floor();
   const bool is_plain = !record->has_siblings() && record->is_live(now);
   // The new version must be above it.
   if (is_plain || !context().observe(record->version.hlc)) {

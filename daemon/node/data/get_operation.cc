@@ -69,7 +69,7 @@ void GetOperation::on_read_outcome(NodeId from, ReadOutcome outcome) {
   const auto index = index_of(from);
   if (stage_ == Stage::kAsking || !index) return;
   expiry_floors_[*index] = std::max(expiry_floors_[*index], outcome.expiry_floor);
-  expiry_times_[*index] = std::max(expiry_times_[*index], outcome.expiry_time);
+  if (outcome.expiry_time != 0) expiry_times_[*index] = outcome.expiry_time;  // it can be corrected
   if (replies_.agreed(*index) || replies_.failed(*index)) {
     if (stage_ != Stage::kExpiring) return;  // a duplicated reply
     heard_from(*index);

@@ -204,7 +204,8 @@ bool PutOperation::may_be_newer() const {
 bool PutOperation::prepare() {
   if (!expires_in_ms_) return true;
   const auto now = services().expiry.now_for(partition());
-  if (!now) return false;
+  // Where other members must answer, their clocks are heard soon.
+  if (!now || (level_.kind != Level::kOne && !services().expiry.may_end_keys())) return false;
   expires_at_ = expiry_in(*expires_in_ms_, *now);
   expires_in_ms_.reset();
   return true;

@@ -142,7 +142,11 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
   *packet_.mutable_gossip() = packet;
   packet_.set_wall_ms(context_.now.wall_ms);
   packet_.set_cluster_ms(context_.is_time_sure ? context_.cluster_ms().value_or(0) : 0);
-  packet_.set_expiry_floor(context_.expiry_floor);
+  const int64_t monotonic_ms = context_.monotonic_ms();
+  const bool tells_reached = !context_.is_time_sure && context_.reached_ahead_ms;
+  packet_.set_reached_ms(tells_reached ? monotonic_ms + *context_.reached_ahead_ms : 0);
+  packet_.set_expiry_floor(context_.own_floor.at(monotonic_ms));
+  packet_.set_majority_floor(context_.majority_floor.at(monotonic_ms));
   packet_.set_is_disk_low(context_.is_disk_low);
   packet_.set_is_disk_stuck(context_.is_disk_stuck);
   // No two datagrams have the same clock, so that one which is sent again can be told.

@@ -1,0 +1,116 @@
+// Members go by one time, also where the median of their clocks does not tell it.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "tests/scenarios/expiry_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+struct ClockStory : ExpiryStory {
+  explicit ClockStory(size_t nodes = 3) : ExpiryStory(nodes) { run_for(seconds(12)); }
+  void black_out() {
+    for (size_t i = 0; i < size(); ++i) {
+      if (node(i).running()) crash(i);
+    }
+    run_for(seconds(1));
+  }
+  // All clocks are an hour ahead while a key expires, and then right again.
+  void gain_an_hour() {
+    for (size_t i = 0; i < size(); ++i) node(i).wall().jump(kHourMs);
+    run_for(seconds(4));
+    set_for(0, "old", 100);
+    run_for(seconds(1));
+    check_all("old", "(nothing)");
+    for (size_t i = 0; i < size(); ++i) node(i).wall().correct();
+    run_for(seconds(4));
+  }
+  // Of a key that is written through daemon i, as n1 reads it.
+  void check_lifetime(size_t i, int64_t ms) {
+    set_for(i, "k", ms);
+    run_for(milliseconds(ms * 9 / 10));
+    CHECK(read(0, "k") == "v");
+    run_for(milliseconds(ms * 4 / 10));
+    CHECK(read(0, "k") == "(nothing)");
+  }
+};
+
+TEST_CASE("clocks: two members that stopped at different times guess the same, and both write") {
+  ClockStory story;
+  story.crash(1);
+  story.run_for(seconds(30));
+  story.black_out();
+  story.node(1).wall().jump(-35'000);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(7));
+  for (const size_t i : {0, 1}) story.check_lifetime(i, 5000);
+  const auto status = story.call(0, node::StatusRequest{});
+  CHECK(std::get<node::TextReply>(*status).text.contains("is a guess"));
+}
+
+TEST_CASE("clocks: a member that guesses does not fall back on its own clock after a pause") {
+  ClockStory story;
+  story.black_out();
+  story.node(1).wall().jump(kHourMs);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(7));
+  story.node(1).pause();
+  story.run_for(milliseconds(2200));
+  story.node(1).resume();
+  story.run_for(milliseconds(200));
+  story.check_lifetime(1, 5000);
+}
+
+TEST_CASE("clocks: two of five that are ahead, and among the first three up, end no key") {
+  ClockStory story(5);
+  for (int k = 0; k < 20; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);
+  story.black_out();
+  story.node(0).wall().jump(kHourMs);
+  story.node(1).wall().jump(2 * kHourMs);
+  for (const size_t i : {0, 1, 2}) story.start(i);
+  story.run_for(seconds(8));
+  for (int k = 0; k < 20; ++k) story.read(2, std::to_string(k));
+  for (const size_t i : {3, 4}) story.start(i);
+  story.run_for(seconds(5));
+  for (int k = 0; k < 20; ++k) story.check_all(std::to_string(k), "v");
+}
+
+TEST_CASE("clocks: the first daemon up, a day ahead, is not ready and leaves the versions alone") {
+  ClockStory story;
+  const auto version_ms = [&] {
+    return storage::Hlc::to_ms(std::get<node::PutReply>(*story.put(0, "k", "v")).version.hlc);
+  };
+  const int64_t before_ms = version_ms();
+  story.black_out();
+  story.node(1).wall().jump(24 * kHourMs);
+  story.start(1);
+  story.run_for(seconds(6));
+  for (const size_t i : {0, 2}) story.start(i);
+  story.run_for(seconds(6));
+  CHECK(version_ms() - before_ms < 60'000);
+  CHECK_FALSE(story.node(1).metrics().ready);
+}
+
+TEST_CASE("clocks: after all were ahead, a member that was down catches up with one other") {
+  ClockStory story;
+  story.gain_an_hour();
+  story.crash(2);
+  story.run_for(seconds(20));
+  story.crash(1);
+  story.start(2);
+  story.run_for(seconds(4));
+  for (const size_t i : {0, 2}) story.check_lifetime(i, 5000);
+}
+
+TEST_CASE("clocks: after all were ahead, short lifetimes are not shorter") {
+  ClockStory story;
+  story.gain_an_hour();
+  for (size_t i = 0; i < 30; ++i) story.check_lifetime(i % 3, 500);
+}
+
+}  // namespace
+}  // namespace torc::sim

@@ -1,0 +1,23 @@
+// ExpiryStory: a cluster whose keys have lifetimes. For the scenarios.
+#pragma once
+
+#include <string>
+
+#include "tests/scenarios/story.h"
+
+namespace torc::sim {
+
+constexpr int64_t kHourMs = 3'600'000;
+
+struct ExpiryStory : Story {
+  explicit ExpiryStory(size_t nodes = 3) : Story(nodes) { form(); }
+  void set_for(size_t i, const std::string& key, int64_t ms) {
+    CHECK(heard(call(i, put_request(key, "v", ms))) == "OK");
+  }
+  // What every daemon says.
+  void check_all(const std::string& key, const std::string& what) {
+    for (size_t i = 0; i < size(); ++i) CHECK(read(i, key) == what);
+  }
+};
+
+}  // namespace torc::sim
