@@ -49,8 +49,8 @@ struct GossipConfig {
   uint32_t retransmit_multiplier = 4;
   Duration push_pull_interval = std::chrono::seconds(30);
   Duration redial_interval = std::chrono::seconds(30);
-  size_t packet_bytes_max =
-      1300;  // of the GossipPacket; leaves room for envelope and frame in 1400
+  // Of the GossipPacket; leaves room for envelope and frame in 1400.
+  size_t packet_bytes_max = 1260;
   // The Lifeguard extensions: local health, suspicions that others confirm, suspects that are told
   // at once, and no early verdicts. Without them this is plain SWIM, for comparison.
   bool lifeguard = true;

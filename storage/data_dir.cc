@@ -1,6 +1,7 @@
 #include "storage/data_dir.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -101,6 +102,12 @@ bool is_store_file(std::string_view name) {
          std::ranges::find(kNamed, name) != kNamed.end() ||
          std::ranges::any_of(kBegun,
                              [&](std::string_view begin) { return name.starts_with(begin); });
+}
+
+// RocksDB keeps this file open, so no other file gets its number.
+uint64_t lock_inode(const fs::path& dir) {
+  struct stat lock{};
+  return ::stat((dir / "LOCK").c_str(), &lock) == 0 ? lock.st_ino : 0;
 }
 
 bool has_tables(const fs::path& dir) {

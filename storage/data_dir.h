@@ -26,6 +26,9 @@ Status write_format(const std::filesystem::path& dir, uint32_t format);
 // log of their own.
 bool is_store_file(std::string_view name);
 
+// Tells the store that is open in `dir` from a copy that was put in its place; 0: there is none.
+uint64_t lock_inode(const std::filesystem::path& dir);
+
 // Whether there are tables of a store.
 bool has_tables(const std::filesystem::path& dir);
 

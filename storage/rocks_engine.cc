@@ -1,6 +1,7 @@
 #include "storage/rocks_engine.h"
 
 #include <rocksdb/db.h>
+#include <rocksdb/transaction_log.h>
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
@@ -116,11 +117,20 @@ struct RocksEngine::Impl {
     db->GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
     const bool is_full = bytes >= memtable_bytes;
     // Each request begins a new memtable and log, so one under way is enough.
-    if (bytes < memtable_bytes / 3 || (flushes > 0 && !is_full)) return;
+    if (is_full || (bytes >= memtable_bytes / 3 && flushes == 0)) flush(is_full);
+  }
+  void flush(bool waits) {
     rocksdb::FlushOptions options;
-    options.wait = is_full;
+    options.wait = waits;
     options.allow_write_stall = true;
     db->Flush(options);  // what fails here fails the next write
+  }
+
+  // A cleaner of *.log files may have deleted the log. What it held is still in memory: a flush
+  // makes a table of that, and begins a new log.
+  void replace_deleted_log() {
+    std::unique_ptr<rocksdb::LogFile> log;
+    if (db->GetCurrentWalFile(&log).IsPathNotFound()) flush(false);
   }
 
   Status write(rocksdb::WriteBatch& batch, bool sync) {
@@ -375,6 +385,7 @@ EngineFigures RocksEngine::figures() {
 }
 
 std::string RocksEngine::damage() {
+  impl_->replace_deleted_log();
   std::string words = impl_->damage->words();
   if (!words.empty()) {
     std::call_once(impl_->damage_noted, [this] {

@@ -57,6 +57,9 @@ std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
       !told.value("path", Json()).is_string()) {
     return std::unexpected("the answer to TORC.BACKUP is not understood");
   }
+  if (const Json me = told.value("me", Json()); me != holder.name) {
+    return std::unexpected(holder.address + " is now the address of " + me.dump());
+  }
   return told;
 }
 
@@ -92,7 +95,8 @@ std::string delete_everywhere(const Client& client, std::vector<Holder>& holders
   return failures;
 }
 
-// Has every member make its part. The error says why the backup would not be whole.
+// Has every member that has listed its backups make its part. The error says why the backup would
+// not be whole.
 Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::string& name,
                      std::string& warning) {
   const auto before = fetch_ring(client);
@@ -100,7 +104,7 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
   std::vector<std::string> present;
   std::string absent;
   for (Holder& holder : holders) {
-    holder.told = ask(client, holder, {"CREATE", name});
+    if (holder.told) holder.told = ask(client, holder, {"CREATE", name});
     if (interrupted != 0) return std::unexpected("interrupted");
     if (holder.told) {
       present.push_back(holder.name);

@@ -161,7 +161,9 @@ Outcome accept_loss(Client& client, const std::string& name, bool json) {
   const auto done = ask(client, {"TORC.ACCEPTLOSS", name});
   if (!done) return std::unexpected(done.error());
   print(json ? done->dump(2) + "\n"
-             : name + " serves again with what its disk holds; an alarm records what it lost\n");
+             : name +
+                   " serves again with what its disk holds, keys that were deleted since included; "
+                   "an alarm records what it lost\n");
   return {};
 }
 

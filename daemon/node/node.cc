@@ -19,6 +19,7 @@ void Node::Impl::follow_up() {
   if (!status_.damage().empty()) disk_doubt_.on_damage(status_.damage());
   if (disk_doubt_.take_changed()) {
     proposer_.on_doubt_changed();
+    service_.look();
     coordinator_.on_clock_ready();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();

@@ -37,7 +37,10 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   const bool is_gossip = message.has_gossip() || message.has_push_pull();
   const bool is_elsewhere = context_.is_elsewhere(from, Address::from_bytes(message.sender()));
   if (is_elsewhere && !is_gossip) return;
-  if (!is_elsewhere) disk_doubt_.note_mark(message);
+  if (!is_elsewhere) {
+    disk_doubt_.note_mark(message);
+    service_.on_doubt(from, message.disk_start() != 0 && message.disk_mark() == 0);
+  }
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
   if (context_.liveness_of(from) == membership::Liveness::kDead) redialer_.redial(from);
   switch (message.message_case()) {

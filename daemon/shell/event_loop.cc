@@ -44,6 +44,7 @@ std::mt19937_64 seeded_random() {
 
 EventLoop::EventLoop(EventLoopConfig config)
     : config_(std::move(config)),
+      lock_inode_(storage::lock_inode(config_.data_dir)),
       random_(seeded_random()),
       lost_store_(config_.data_dir),
       board_([this] { wake_->notify(); }) {
@@ -362,6 +363,11 @@ void EventLoop::publish() {
     // RocksDB would go on writing to files that nobody finds again.
     stop(node::ExitCode::kDataLost,
          "the files of data directory " + config_.data_dir + " were deleted while it was in use");
+  }
+  if (const uint64_t lock = storage::lock_inode(config_.data_dir);
+      lock != 0 && lock != lock_inode_) {
+    stop(node::ExitCode::kFailed,
+         "data directory " + config_.data_dir + " was replaced while it was in use");
   }
   if (config_.cluster_key.refresh()) use_cluster_key();
   MetricsSnapshot snapshot;

@@ -103,6 +103,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   const Now& now();
 
   EventLoopConfig config_;
+  const uint64_t lock_inode_;  // of the store that is open
   uv_loop_t loop_{};
   ReadBuffer buffer_;
   std::mt19937_64 random_;

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "storage/hlc.h"
 #include "tests/scenarios/expiry_story.h"
 
 namespace torc::sim {

@@ -147,6 +147,7 @@ TEST_CASE("cluster: a coordinator that slept through a newer write does not hide
     story.submit(2, put_request("k", "sleeper"), [&](const node::Reply* reply) { late = *reply; });
     story.run_for(Duration(static_cast<int64_t>(seed * 100)));
     story.node(2).pause();
+    story.run_for(milliseconds(5));  // within one millisecond either version may be the higher
     const auto newer = std::get<node::PutReply>(*story.put(0, "k", "newer"));
     CHECK(heard(story.get(1, "k")) == "newer");
     story.run_for(milliseconds(1500));

@@ -139,7 +139,12 @@ TEST_CASE("expiry: a founder a day ahead leaves nothing of it to those who join"
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Story story(3, seed);
     story.node(0).wall().jump(24 * kHourMs);
-    story.form();
+    story.start_all();
+    const auto has_joined = [&](size_t i) {
+      const node::NodeMetrics metrics = story.node(i).metrics();
+      return metrics.ready && metrics.members_alive == 3 && metrics.partitions_moving == 0;
+    };
+    REQUIRE(story.run_until([&] { return has_joined(1) && has_joined(2); }, seconds(60)));
     for (size_t i = 0; i < 10; ++i) {  // not through the founder, whose clock is too far ahead
       const std::string key = std::to_string(i);
       CHECK(heard(story.call(1 + i % 2, put_request("short" + key, "v", 200))) == "OK");

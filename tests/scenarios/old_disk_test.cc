@@ -356,5 +356,29 @@ TEST_CASE("old disk: who was told of a loss knows it when those who told are dow
   story.check_all(1);
 }
 
+TEST_CASE("old disk: one of two keeps its store, and the other says that nothing is served") {
+  OldDiskStory story(2);
+  story.keep_copy(1);
+  story.write_keys(0, 10, "new");
+  story.run_for(seconds(2));
+  story.go_back(1);
+  story.run_for(seconds(20));
+  CHECK(story.repairs() == 0);
+  CHECK(story.node(0).metrics().partitions_unavailable == story.node(0).metrics().partitions);
+  story.call(1, node::AcceptLossRequest{"n2"});
+  story.settle();
+  story.check_all(0);
+  CHECK(story.node(0).metrics().partitions_unavailable == 0);
+}
+
+TEST_CASE(
+    "old disk: a damaged copy of a member that runs gives up, and does not wait for its place") {
+  OldDiskStory story(3);
+  story.set_up_anew(3, true, "its store is damaged");
+  story.node(3).rename("n2");
+  story.start(3);
+  CHECK(story.run_until([&] { return !story.node(3).running(); }, seconds(30)));
+}
+
 }  // namespace
 }  // namespace torc::sim

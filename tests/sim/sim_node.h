@@ -74,6 +74,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void move(const Address& peer, std::vector<Address> join);
   // The next life runs another version of torc.
   void install(std::string version) { config_.version = std::move(version); }
+  // With an empty disk it joins under this name.
+  void rename(std::string name) { config_.name = std::move(name); }
   // SIGTERM. Harmless when it is not running.
   void stop();
   // SIGSTOP and SIGCONT.

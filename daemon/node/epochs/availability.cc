@@ -20,12 +20,13 @@ std::string numbers(const std::vector<uint32_t>& partitions) {
 
 }  // namespace
 
+PartitionSet all_partitions(const ClusterView& view) {
+  return PartitionSet(std::string(view.partitions() / 8 + 1, '\xff'), view.partitions());
+}
+
 Refusals refusals_of(const NodeContext& context) {
   Refusals refusals{context.unreadable, context.is_disk_low, context.is_disk_stuck};
-  if (context.is_doubtful) {
-    const uint32_t partitions = context.view->partitions();
-    refusals.reads = PartitionSet(std::string(partitions / 8 + 1, '\xff'), partitions);
-  }
+  if (context.is_doubtful) refusals.reads = all_partitions(*context.view);
   return refusals;
 }
 

@@ -19,6 +19,8 @@ struct Refusals {
   bool values = false;    // all new ones: its disk is nearly full
   bool is_stuck = false;  // all writes: its disk does not answer
 };
+// The reads that a member refuses while its disk is in doubt.
+PartitionSet all_partitions(const ClusterView& view);
 // Of this daemon. REQUIRES: the view is set.
 Refusals refusals_of(const NodeContext& context);
 

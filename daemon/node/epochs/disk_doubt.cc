@@ -204,10 +204,16 @@ void DiskDoubt::lose(std::string words) {
 
 void DiskDoubt::repair() {
   if (lost_.empty()) return;
-  const auto can_give = [this](NodeId member) {
+  const auto answers = [this](NodeId member) {
     const auto answer = answers_.find(member);
-    return answer != answers_.end() && answer->second.is_sound &&
-           context_.now.at - answer->second.at < kFresh;
+    return answer != answers_.end() && context_.now.at - answer->second.at < kFresh;
+  };
+  // The others have to admit the empty daemon without this one's vote.
+  const std::vector<NodeId> voters = membership::voters(context_.view->topology());
+  const auto votes = static_cast<size_t>(std::ranges::count_if(voters, answers));
+  if (votes < membership::majority_of(voters.size())) return;
+  const auto can_give = [&](NodeId member) {
+    return answers(member) && answers_.at(member).is_sound;
   };
   if (!has_spare_copies(*context_.view, context_.self, can_give)) return;
   // Nobody can take the place of one that leaves; the others have its data.
@@ -225,6 +231,7 @@ void DiskDoubt::show() {
                                 "; it waits until enough other owners of its data can give it "
                                 "a copy";
     if (context_.is_doubtful) words += ", or: torc accept-loss " + context_.config.name;
+    if (context_.has_lost_writes) words += " (deleted keys can come back then)";
   }
   context_.restate(alarm_, std::move(words));
   if (has_its_data()) context_.restate(repairs_, {});

@@ -134,6 +134,10 @@ void JoinDesk::refuse(const Address& to, const pb::TopologyMember& newcomer,
   if (kind != JoinRefused::FOR_GOOD) {
     message.mutable_join_refused()->set_cluster_id(context_.view->topology().cluster_id());
     add_others(*message.mutable_join_refused());
+    const pb::TopologyMember* const namesake = context_.view->topology().find(newcomer.name());
+    message.mutable_join_refused()->set_is_name_in_use(namesake != nullptr &&
+                                                       context_.liveness_of({namesake->id()}) ==
+                                                           membership::Liveness::kAlive);
   }
   context_.send(to, Channel::kStream, message);
 }

@@ -63,8 +63,9 @@ void Joiner::on_refused(const pb::Envelope& message) {
   const JoinRefused::Kind kind = refusal.kind();
   if (kind != JoinRefused::UNLESS_IT_PASSES) refused_since_.reset();
   if (kind == JoinRefused::UNLESS_IT_PASSES && !refused_since_) refused_since_ = context_.now.at;
-  // One that has lost its data has nothing better to do than to ask on.
-  const bool is_patient = !context_.config.repairs.empty();
+  // One that has lost its data has nothing better to do than to ask on. But a damaged copy of a
+  // member that runs would take its place at its next restart.
+  const bool is_patient = !context_.config.repairs.empty() && !refusal.is_name_in_use();
   const bool passes =
       refused_since_ && (is_patient || context_.now.at - *refused_since_ < kRefusedMax);
   if (kind != JoinRefused::WAIT && !passes) {

@@ -10,15 +10,30 @@ void ServiceWatch::on_refusals(NodeId member, Refusals refusals) {
   }
 }
 
+void ServiceWatch::on_doubt(NodeId member, bool is_doubtful) {
+  if (is_doubtful == doubtful_.contains(member)) return;
+  if (!is_doubtful) {
+    doubtful_.erase(member);
+  } else if (context_.named_in_topology(member) != nullptr) {
+    doubtful_.insert(member);
+  } else {
+    return;
+  }
+  look();
+}
+
 void ServiceWatch::look() {
   std::erase_if(refusals_, [this](const auto& told) {
     return context_.named_in_topology(told.first) == nullptr;
   });
-  refusals_[context_.self] = refusals_of(context_);
+  std::erase_if(doubtful_, [this](NodeId id) { return context_.named_in_topology(id) == nullptr; });
+  std::map<NodeId, Refusals> refusals = refusals_;
+  for (const NodeId member : doubtful_) refusals[member].reads = all_partitions(*context_.view);
+  refusals[context_.self] = refusals_of(context_);
   const Availability found = availability_of(
       *context_.view,
       [this](NodeId member) { return membership::is_live(context_.liveness_of(member)); },
-      refusals_);
+      refusals);
   context_.metrics.partitions = found.partitions;
   context_.metrics.partitions_unavailable = found.unavailable;
   context_.metrics.partitions_full = found.full;
@@ -42,8 +57,8 @@ void ServiceWatch::look() {
 void ServiceWatch::on_foreign_call() {
   foreign_at_ = context_.now.at;
   context_.restate(foreign_,
-                   "daemons of another cluster call this one: if it was a member there, it runs "
-                   "without its data directory");
+                   "daemons of another cluster call this one: either it or they run on the wrong "
+                   "data directory");
 }
 
 void ServiceWatch::on_deadline(uint64_t /*cookie*/) {

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "daemon/node/base/context.h"
@@ -28,12 +29,15 @@ class ServiceWatch final : public Part {
   void look();
   // What another member refuses, but for reads: those alarm there.
   void on_refusals(NodeId member, Refusals refusals);
+  // Whether its disk is in doubt, so that it serves nothing. Each of its messages tells.
+  void on_doubt(NodeId member, bool is_doubtful);
   void on_foreign_call();
   void on_deadline(uint64_t cookie) override;
 
  private:
   NodeContext& context_;
-  std::map<NodeId, Refusals> refusals_;  // of this one, and the others that refuse something
+  std::map<NodeId, Refusals> refusals_;  // of the others that refuse something
+  std::set<NodeId> doubtful_;
   std::optional<Instant> missing_since_;
   std::string raised_;
   std::string stuck_;    // likewise an alarm; empty: none

@@ -8,6 +8,8 @@
 
 #include "daemon/node/data/replica.h"
 
+#include "membership/gossip.h"
+
 namespace torc::node {
 namespace {
 
@@ -241,6 +243,28 @@ TEST_CASE("frame: garbage never crashes a reader and never makes a message") {
     }
     RC_ASSERT(reading.messages.empty());
   }));
+}
+
+TEST_CASE("frame: the largest gossip packet fits a datagram, with all that its envelope can hold") {
+  constexpr int64_t kLatestMs = (int64_t{1} << 48) - 1;
+  pb::Envelope message;
+  const auto* const fields = message.GetDescriptor();
+  const auto* const access = message.GetReflection();
+  for (int i = 0; i < fields->field_count(); ++i) {
+    const auto* const field = fields->field(i);
+    if (field->cpp_type() == field->CPPTYPE_INT64) access->SetInt64(&message, field, kLatestMs);
+    if (field->cpp_type() == field->CPPTYPE_UINT64) access->SetUInt64(&message, field, kLatestMs);
+    if (field->cpp_type() == field->CPPTYPE_UINT32) access->SetUInt32(&message, field, 1);
+    if (field->cpp_type() == field->CPPTYPE_BOOL) access->SetBool(&message, field, true);
+  }
+  message.set_sender(Address::parse("[::1]:7101")->to_bytes());
+  std::string& name = *message.mutable_gossip()->add_rumors()->mutable_name();
+  while (message.gossip().ByteSizeLong() < membership::GossipConfig().packet_bytes_max) name += 'n';
+  std::string bytes;
+  FrameWriter writer(bytes);
+  writer.append(message, 1);
+  writer.finish();
+  CHECK(bytes.size() <= kDatagramBytesMax);
 }
 
 }  // namespace
