@@ -34,6 +34,10 @@ void set_causal(const Arguments& arguments, Connection&, Action& action) {
   for (size_t i = 3; i < arguments.size() && is_understood; i += 2) {
     if (equals_word(arguments[i], "AND")) {
       if (!check_value(arguments[i + 1], action)) return;
+      if (put.values.size() == node::kSiblingsMax) {
+        return answer_error(
+            "TOOBIG a key has at most " + std::to_string(node::kSiblingsMax) + " values", action);
+      }
       put.values.emplace_back(arguments[i + 1]);
     } else {
       is_understood = equals_word(arguments[i], "CONTEXT") && !std::exchange(has_context, true);

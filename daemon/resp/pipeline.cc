@@ -13,6 +13,9 @@ namespace {
 // The assumed size of a value until the connection has read some. The first reads are so few that
 // the largest values fit into the output; after some small ones the estimate has adapted.
 constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
+// An atomic command cannot run again, so its value is kept whatever its size. So many of them fit
+// into the output with values of 1 MiB.
+constexpr size_t kAtomicReadsMax = 32;
 
 const std::string* key_of(const node::Request& request) {
   if (const auto* get = std::get_if<node::GetRequest>(&request)) return &get->key;
@@ -59,6 +62,12 @@ size_t bytes_of(const node::Reply& reply) {
   return 0;
 }
 
+bool reads_all_keys(const node::Request& request) {
+  return std::holds_alternative<node::ScanRequest>(request) ||
+         std::holds_alternative<node::KeysRequest>(request) ||
+         std::holds_alternative<node::BackupRequest>(request);
+}
+
 bool returns_value(const node::Request& request) {
   const auto* atomic = std::get_if<node::AtomicRequest>(&request);
   if (atomic == nullptr) return std::holds_alternative<node::GetRequest>(request);
@@ -81,6 +90,7 @@ Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv&
 bool Pipeline::has_room_for_part() const {
   if (overflowed_ || count_ >= limits_.pipeline_max) return false;
   if (running_bytes_ >= limits_.running_bytes_pause) return false;
+  if (atomic_reads_ >= kAtomicReadsMax) return false;
   // One read may always run; more run only while all their replies should fit.
   const size_t expected = reads_ * read_bytes_expected_;
   return reads_ == 0 ||
@@ -107,6 +117,8 @@ void Pipeline::add_text(std::string_view text) {
 void Pipeline::add(Rendering rendering, Protocol protocol, node::Request request) {
   Entry& added = push(rendering, protocol);
   added.reads = returns_value(request);
+  added.reads_atomically = added.reads && std::holds_alternative<node::AtomicRequest>(request);
+  atomic_reads_ += added.reads_atomically ? 1 : 0;
   enqueue(added, std::move(request));
 }
 
@@ -156,8 +168,11 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
   const std::string* key = key_of(request);
   added.key_hash = key == nullptr ? 0 : std::hash<std::string_view>()(*key);
   const std::optional<uint32_t> before = key_order_.enter(added.key_hash, sequence);
+  const bool waits_for_all = sequence != head_ && reads_all_keys(request);
   added.content = std::move(request);
-  if (before) {
+  if (waits_for_all) {
+    added.state = State::kPostponed;
+  } else if (before) {
     entry(*before).has_follower = true;
     entry(*before).follower = sequence;
   } else {
@@ -250,6 +265,7 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   running_bytes_ -= done.request_bytes;
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);
   reads_ -= done.reads ? 1 : 0;
+  atomic_reads_ -= done.reads_atomically ? 1 : 0;
   const bool failed = std::holds_alternative<node::ErrorReply>(reply);
   if (shows_what_was_read && failed) {
     waiting_bytes_ -= bytes_of(std::get<node::Reply>(done.content));

@@ -1,7 +1,8 @@
 // Pipeline: the commands of one connection from their arrival to their answer. Requests on the same
 // key run one after another, and so do those without a key: they are about the whole cluster, and a
-// thousand at once would hold up all clients. Others run concurrently. Answers leave in the order
-// of the commands. The caller limits entries and bytes by asking has_room(). Owned by a Session.
+// thousand at once would hold up all clients. Those that read all keys wait for all before them.
+// Others run concurrently. Answers leave in the order of the commands. The caller limits entries
+// and bytes by asking has_room(). Owned by a Session.
 #pragma once
 
 #include <cstdint>
@@ -63,7 +64,7 @@ class Pipeline {
   // Reads run ahead of the client on a guess of their size. True: there is no room for the value in
   // this reply, which is to be dropped. The key is read again when its answer is the next one.
   bool postpone(node::RequestId id, const node::Reply& reply);
-  // Submits such a read, if its turn has come and the output has room.
+  // Submits such a read, or one of all keys, if its turn has come and the output has room.
   void read_again();
   void on_reply(node::RequestId id, node::Reply reply);
 
@@ -83,8 +84,9 @@ class Pipeline {
     Rendering rendering = Rendering::kText;
     Protocol protocol = Protocol::kResp2;
     CommandNumber command = 0;
-    bool reads = false;       // counted in reads_ until done
-    bool read_first = false;  // a ReadThenWrite that has not read yet
+    bool reads = false;             // counted in reads_ until done
+    bool reads_atomically = false;  // and in atomic_reads_
+    bool read_first = false;        // a ReadThenWrite that has not read yet
     ExpiryRule expiry_rule;
     bool has_follower = false;
     node::Level read_level;
@@ -133,6 +135,7 @@ class Pipeline {
   size_t running_bytes_ = 0;  // keys and values of requests without a reply
   size_t waiting_bytes_ = 0;  // answers that wait for their turn
   size_t reads_ = 0;          // requests under way that return a value
+  size_t atomic_reads_ = 0;   // of them
   size_t read_bytes_expected_;
   bool overflowed_ = false;
 };

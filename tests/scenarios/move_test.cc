@@ -179,26 +179,31 @@ TEST_CASE("moves: a majority that is lost meanwhile can be given up by force") {
 TEST_CASE("moves: after force, every quorum has the writes that one survivor held") {
   // No comparison helps, and the hints are lost with their coordinator.
   const Duration never = std::chrono::hours(1);
-  MoveStory story(ClusterOptions{
-      .nodes = 5, .partitions = 64, .repair = {.pass_interval = never, .settle_time = never}});
-  story.begin(5);
-  story.crash(0);
-  for (auto& [key, value] : story.written) REQUIRE(story.set(4, key, value = "second") == "OK");
-  std::erase_if(story.written, [&](const auto& entry) {
-    const auto reply = story.call(4, node::OwnersRequest{entry.first});
-    return std::ranges::none_of(std::get<node::OwnersReply>(*reply).owners, [](const auto& owner) {
-      return owner.name == "n2" || owner.name == "n3";
+  for (const size_t missed : {0, 1}) {
+    MoveStory story(
+        ClusterOptions{.nodes = 5, .repair = {.pass_interval = never, .settle_time = never}});
+    story.begin(4);
+    const size_t holder = 1 - missed;
+    story.crash(missed);
+    story.run_for(seconds(20));
+    std::erase_if(story.written, [&](const auto& entry) {
+      const auto reply = story.call(3, node::OwnersRequest{entry.first});
+      return std::ranges::count(std::get<node::OwnersReply>(*reply).owners,
+                                "n" + std::to_string(holder + 1),
+                                &node::OwnersReply::Owner::name) == 0;
     });
-  });
-  story.run_for(seconds(1));
-  story.crash(3);
-  story.crash(4);
-  story.start(0);
-  story.run_for(seconds(30));
-  story.change(0, {.removes = {"n4", "n5"}, .force = true});
-  REQUIRE(story.run_until([&] { return story.is_at_rest(0, 3); }, seconds(60)));
-  story.crash(1);
-  story.check_all(0);
+    for (auto& [key, value] : story.written) REQUIRE(story.set(3, key, value = "second") == "OK");
+    story.run_for(seconds(1));
+    for (const size_t lost : {2, 3}) story.crash(lost);
+    story.start(missed);
+    story.run_for(seconds(30));
+    story.call(missed, node::AcceptLossRequest{"n" + std::to_string(missed + 1)});
+    story.change(0, {.removes = {"n3", "n4"}, .force = true});
+    story.start(4);
+    REQUIRE(story.run_until([&] { return story.is_at_rest(4, 3); }, seconds(60)));
+    story.crash(holder);
+    story.check_all(4);
+  }
 }
 
 // Each key has one owner. n4 owns none; it hears that it was removed, but too few others are there

@@ -223,6 +223,10 @@ void AtomicDesk::on_reply(pb::AtomicReply& reply) {
   // What an earlier sending has found may not be what a later one does.
   const bool is_only_one = queue->times_sent == 1;
   if (reply.result() == pb::AtomicReply::DONE && !is_only_one && !reply.is_final()) return;
+  // Outcomes that were too large for the log may be on their way: small replies overtake large
+  // ones.
+  const bool is_cut = reply.result() == pb::AtomicReply::UNKNOWN && reply.is_final();
+  if (is_cut && !is_only_one && queue->times_sent <= kTriesMax + 1) return;
   switch (reply.result()) {
     case pb::AtomicReply::BUSY:
       return arm(id, kSoon + carrying_time(queue->bytes));

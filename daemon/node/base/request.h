@@ -22,6 +22,7 @@ using RequestId = uint64_t;
 
 constexpr size_t kKeyBytesMax = 64 * 1024;
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
+constexpr size_t kSiblingsMax = 100;  // values of a causal key
 
 // How many replicas must answer: a majority, all, or a number. At kSloppy, for writes only, other
 // members make up for owners that do not answer, and keep the write for them. kLinear is a

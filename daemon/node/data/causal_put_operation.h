@@ -19,11 +19,10 @@
 
 namespace torc::node {
 
-// A client that writes without having read adds a value each time. At the first number of values
-// there is a warning in the log, at the second its writes are refused. Daemons that cannot hear
+// A client that writes without having read adds a value each time. At this number of values
+// there is a warning in the log, at kSiblingsMax its writes are refused. Daemons that cannot hear
 // each other may exceed it together.
 constexpr size_t kSiblingsWarned = 25;
-constexpr size_t kSiblingsMax = 100;
 // Of all values of one key, for the same writes: what several daemons accept at once must still fit
 // into a record.
 constexpr size_t kSiblingBytesMax = 1024 * 1024;

@@ -235,7 +235,7 @@ void Coordinator::on_read_outcome(NodeId from, OperationId id, ReadOutcome outco
     const size_t more = bytes - entry->bytes;
     if (held_bytes_ == entry->bytes || held_bytes_ + more <= room_for(*entry, bytes)) {
       entry->bytes = bytes;
-      entry->has_record = true;
+      entry->has_record |= outcome.left_out == 0;
       held_bytes_ += more;
     } else {
       outcome = {.status = pb::BUSY, .epoch = outcome.epoch, .no_room = true};
@@ -288,6 +288,9 @@ void Coordinator::settle(size_t slot) {
     held_bytes_ -= std::exchange(entry.bytes, 0);
     writing_bytes_ -= std::exchange(entry.value_bytes, 0);
     --running_;
+  }
+  if (entry.value_bytes > 0 && entry.operation->is_on_majority()) {
+    writing_bytes_ -= std::exchange(entry.value_bytes, 0);
   }
   if (!finished) return;
   key_bytes_ -= entry.key_bytes;

@@ -91,7 +91,7 @@ struct OperationEntry {
   size_t bytes = 0;        // values and records held for it, while it is running
   size_t value_bytes = 0;  // of them, the value that it writes, if that is large
   size_t key_bytes = 0;
-  bool has_record = false;  // that a replica has sent
+  bool has_record = false;  // a whole one, that a replica has sent
 };
 using OperationTable = SlotTable<OperationEntry, 20>;
 
@@ -142,6 +142,8 @@ class Operation {
   OperationId id() const { return id_; }
   // The client has its answer, and the operation goes on within the repair budget.
   bool in_background() const { return kept_bytes_ != 0; }
+  // A majority has stored what it writes. It may wait for more, but no longer keeps them busy.
+  virtual bool is_on_majority() const { return false; }
   // The operation has ended; the Coordinator erases it.
   bool finished() const { return finished_; }
 

@@ -20,6 +20,9 @@ class PutOperation : public Operation {
 
   void on_merge_outcome(NodeId from, const MergeOutcome& outcome) override;
   void on_read_outcome(NodeId /*from*/, ReadOutcome /*outcome*/) override {}  // it sends none
+  bool is_on_majority() const override {
+    return stage_ == Stage::kPlacing && majority().is_met_by(tally_.agreed_set());
+  }
 
  protected:
   void advance() override;

@@ -76,5 +76,22 @@ TEST_CASE("session memory: the arguments of an unfinished command count, though 
   CHECK(heap_bytes() < before + talk.session.input_capacity() + kMib);
 }
 
+TEST_CASE("session memory: few atomic commands that return values run at once") {
+  Talk talk;
+  for (int i = 0; i < 50; ++i) talk.say({"GET", "none"});
+  std::string commands;
+  for (int i = 0; i < 600; ++i) commands += command({"GETDEL", std::to_string(i)});
+  CHECK(talk.say(commands).size() == 600 * 5);
+  CHECK(talk.node.submitted_max == 32);
+}
+
+TEST_CASE("session memory: a write has no more values than a causal key can hold") {
+  std::string line = "TORC.SETV k v";
+  for (size_t i = 1; i < node::kSiblingsMax; ++i) line += " AND v";
+  Talk talk;
+  CHECK(talk.say(line + "\r\n") == "+OK\r\n");
+  CHECK(talk.say(line + " AND v\r\n") == "-TOOBIG a key has at most 100 values\r\n");
+}
+
 }  // namespace
 }  // namespace torc::resp

@@ -57,6 +57,16 @@ TEST_CASE("pipeline: both halves of a read then a write come before what follows
   CHECK(talk.take() == "+OK\r\n:1\r\n:1\r\n");
 }
 
+TEST_CASE("pipeline: SCAN and KEYS see the writes before them") {
+  for (const char* name : {"SCAN", "KEYS"}) {
+    Talk talk;
+    talk.session.on_bytes(command({"SET", "k", "v"}) + command({name, "0"}));
+    CHECK(talk.node.submitted == 1);
+    talk.answer(0);
+    CHECK(talk.node.submitted == 2);
+  }
+}
+
 TEST_CASE("pipeline: answers of the session itself keep their place") {
   Talk talk;
   talk.session.on_bytes(command({"GET", "k"}) + command({"PING"}) + command({"NOSUCH"}) +

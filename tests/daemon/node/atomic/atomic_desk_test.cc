@@ -105,5 +105,27 @@ TEST_CASE("atomic desk: too few owners alive is UNAVAILABLE, however long they a
   for (const auto& sent : env.sent) CHECK_FALSE(sent.message.has_atomic_bundle());
 }
 
+TEST_CASE("atomic desk: a large answer counts though the reply to a later sending overtakes it") {
+  DataEnv env(4);
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::DELETE);
+  desk.on_request({AtomicTurn::As::kAtomic, 1, {env.key_owned_by({2, 3, 4}), command}, {}});
+  env.wait_ms(500);
+  const pb::AtomicBundle bundle = env.sent.back().message.atomic_bundle();
+  REQUIRE(bundle.is_repeated());
+  pb::Envelope message;
+  pb::AtomicReply& reply = *message.mutable_atomic_reply();
+  reply.set_operation(bundle.operation());
+  reply.set_id(bundle.id());
+  reply.set_is_final(true);
+  reply.set_result(pb::AtomicReply::UNKNOWN);
+  desk.on_reply(message);
+  reply.set_result(pb::AtomicReply::DONE);
+  reply.add_outcomes()->add_steps();
+  desk.on_reply(message);
+  CHECK(env.reply<AtomicReply>(1) != nullptr);
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -105,6 +105,17 @@ TEST_CASE("large write: when one times out, those that wait for it are answered,
   CHECK(env.coordinator->held_bytes() == 0);
 }
 
+TEST_CASE("large write: one at level all that waits for its last owner holds up no other") {
+  DataEnv env;
+  const std::string value(9 << 20, 'v');
+  env.put("a", value, {Level::kAll});
+  env.run_storage();
+  env.reply_merge(2, env.sent.front().message.merge().operation());
+  env.sent.clear();
+  env.put("b", value);
+  CHECK_FALSE(env.sent.empty());
+}
+
 TEST_CASE("large write: the largest one does not wait for small ones") {
   DataEnv env;
   env.put("small", "v");

@@ -52,6 +52,14 @@ TEST_CASE("scanner: a few keys in many partitions are found in a few rounds") {
   CHECK(story.reply<ScanReply>(2)->keys.size() >= 10);
 }
 
+TEST_CASE("scanner: many KEYS leave room for a SCAN") {
+  ScannerStory story;
+  for (RequestId id = 1; id <= Scanner::kCallsMax; ++id) story.scanner.on_keys(id, {"*", {}});
+  story.error(Scanner::kCallsMax, ErrorReply::kBusy);
+  story.scanner.on_scan(100, {.count = 10, .level = {}});
+  CHECK_FALSE(story.answered(100));
+}
+
 TEST_CASE("scanner: a scan reads little more than it answers") {
   ScannerStory story;
   story.add_keys(16'384, 0);
