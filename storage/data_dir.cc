@@ -130,6 +130,18 @@ uint64_t log_bytes(const fs::path& dir) {
   return bytes;
 }
 
+bool has_room_to_rewrite(const fs::path& dir) {
+  uint64_t shared = 0;
+  std::error_code error;
+  for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
+    struct stat table{};
+    const bool is_table =
+        at->path().extension() == ".sst" && ::stat(at->path().c_str(), &table) == 0;
+    if (is_table && table.st_nlink > 1) shared += static_cast<uint64_t>(table.st_size);
+  }
+  return shared <= fs::space(dir, error).available / 2;
+}
+
 Status check_room_to_open(const fs::path& dir) {
   const uint64_t needed = kOpenBytes + log_bytes(dir);
   std::error_code error;

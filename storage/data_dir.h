@@ -36,6 +36,10 @@ bool has_tables(const std::filesystem::path& dir);
 // the store runs or when it is opened, and needs as much room again.
 uint64_t log_bytes(const std::filesystem::path& dir);
 
+// Tables that a backup shares stay on the disk when the store rewrites them. False if that would
+// take more than half of the free space.
+bool has_room_to_rewrite(const std::filesystem::path& dir);
+
 // RocksDB aborts the process when the disk fills up while it opens. It then writes what the logs
 // hold to tables, and a new log and manifest.
 Status check_room_to_open(const std::filesystem::path& dir);

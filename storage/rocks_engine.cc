@@ -126,8 +126,7 @@ struct RocksEngine::Impl {
     db->Flush(options);  // what fails here fails the next write
   }
 
-  // A cleaner of *.log files may have deleted the log. What it held is still in memory: a flush
-  // makes a table of that, and begins a new log.
+  // What a deleted log held is still in memory. A flush saves that, and begins a new log.
   void replace_deleted_log() {
     std::unique_ptr<rocksdb::LogFile> log;
     if (db->GetCurrentWalFile(&log).IsPathNotFound()) flush(false);
@@ -386,6 +385,7 @@ EngineFigures RocksEngine::figures() {
 
 std::string RocksEngine::damage() {
   impl_->replace_deleted_log();
+  impl_->damage->look_for_deleted_files(*impl_->db);
   std::string words = impl_->damage->words();
   if (!words.empty()) {
     std::call_once(impl_->damage_noted, [this] {

@@ -4,10 +4,13 @@
 #include <chrono>
 #include <utility>
 
+#include "storage/data_dir.h"
+
 namespace torc::storage {
 namespace {
 
 constexpr auto kGatherTime = std::chrono::milliseconds(500);
+constexpr auto kRoomInterval = std::chrono::seconds(2);
 // After each table it rests this many times as long as the table took.
 constexpr int kRest = 3;
 
@@ -71,6 +74,9 @@ std::vector<std::string> SpaceReclaimer::table_ends(std::string_view begin,
 }
 
 bool SpaceReclaimer::rewrite(std::string_view begin, std::string_view end) {
+  while (!has_room_to_rewrite(db_.GetName())) {
+    if (!rest(kRoomInterval)) return false;
+  }
   const rocksdb::Slice first(begin.data(), begin.size());
   const rocksdb::Slice last(end.data(), end.size());
   rocksdb::CompactRangeOptions options;
@@ -80,8 +86,12 @@ bool SpaceReclaimer::rewrite(std::string_view begin, std::string_view end) {
   // A failure costs space, and shows in the store's other compactions.
   [[maybe_unused]] const rocksdb::Status compacted = db_.CompactRange(options, &first, &last);
   const auto took = std::chrono::steady_clock::now() - started;
+  return rest(took * kRest);
+}
+
+bool SpaceReclaimer::rest(std::chrono::nanoseconds time) {
   std::unique_lock lock(mutex_);
-  return !changed_.wait_for(lock, took * kRest, [this] { return stopping_.load(); });
+  return !changed_.wait_for(lock, time, [this] { return stopping_.load(); });
 }
 
 }  // namespace torc::storage

@@ -7,6 +7,7 @@
 #include <rocksdb/db.h>
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <mutex>
 #include <string>
@@ -31,6 +32,7 @@ class SpaceReclaimer {
   void run();
   // Rewrites the tables that hold keys of [begin, end]. False when it was stopped.
   bool rewrite(std::string_view begin, std::string_view end);
+  bool rest(std::chrono::nanoseconds time);  // likewise
   // The last keys of the tables in the lowest level, between the two, in order.
   std::vector<std::string> table_ends(std::string_view begin, std::string_view end) const;
 

@@ -14,6 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "storage/data_dir.h"
+
 namespace torc::storage {
 namespace {
 
@@ -35,6 +37,26 @@ std::vector<fs::path> files_of(const fs::path& dir, const char* extension) {
   return files;
 }
 
+std::string manifest_of(const fs::path& dir) {
+  std::string name;
+  std::getline(std::ifstream(dir / "CURRENT"), name);
+  return name;
+}
+
+std::set<fs::path> tables_of(rocksdb::DB& db) {
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db.GetLiveFilesMetaData(&files);
+  std::set<fs::path> names;
+  for (const auto& file : files) names.insert(fs::path(file.name).filename());
+  return names;
+}
+
+std::set<fs::path> needed_files(rocksdb::DB& db) {
+  std::set<fs::path> names = tables_of(db);
+  names.insert({"CURRENT", manifest_of(db.GetName())});
+  return names;
+}
+
 bool link_logs(const fs::path& dir, const fs::path& trial) {
   std::error_code error;
   for (const fs::path& log : files_of(dir, ".log")) {
@@ -52,8 +74,7 @@ bool replay(const fs::path& dir, const fs::path& trial, const rocksdb::Options& 
 
 // The manifest of `dir` in the new directory `trial`. Empty when it cannot be read.
 std::string link_manifest(const fs::path& dir, const fs::path& trial) {
-  std::string name;
-  std::getline(std::ifstream(dir / "CURRENT"), name);
+  const std::string name = manifest_of(dir);
   std::error_code error;
   fs::create_directory(trial, error);
   if (!error) fs::copy_file(dir / "CURRENT", trial / "CURRENT", error);
@@ -66,10 +87,7 @@ bool has_lost_writes(const fs::path& dir, const fs::path& trial, const rocksdb::
   rocksdb::DB* opened = nullptr;
   if (!rocksdb::DB::OpenForReadOnly(options, trial, &opened).ok()) return false;
   const std::unique_ptr<rocksdb::DB> db(opened);
-  std::set<fs::path> listed;
-  std::vector<rocksdb::LiveFileMetaData> files;
-  db->GetLiveFilesMetaData(&files);
-  for (const auto& file : files) listed.insert(fs::path(file.name).filename());
+  const std::set<fs::path> listed = tables_of(*db);
   std::set<fs::path> present;
   for (const fs::path& table : files_of(dir, ".sst")) present.insert(table.filename());
   const bool has_unlisted = !std::ranges::includes(listed, present);
@@ -96,6 +114,25 @@ void TableDamage::note(std::string words) {
 std::string TableDamage::words() const {
   const std::lock_guard lock(mutex_);
   return words_;
+}
+
+void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
+  constexpr auto kInterval = std::chrono::seconds(5);
+  const auto now = std::chrono::steady_clock::now();
+  {
+    const std::lock_guard lock(mutex_);
+    if (!words_.empty() || now < look_at_) return;
+    look_at_ = now + kInterval;
+  }
+  const fs::path dir = db.GetName();
+  for (const fs::path& name : needed_files(db)) {
+    std::error_code error;
+    // A compaction may have replaced it meanwhile.
+    if (fs::exists(dir / name, error) || error || !needed_files(db).contains(name)) continue;
+    // Without its format the whole directory is gone, and the daemon stops.
+    if (read_format(dir).value_or(std::nullopt)) note((dir / name).string() + " was deleted");
+    return;
+  }
 }
 
 bool are_logs_whole(const std::string& dir, rocksdb::Options options) {

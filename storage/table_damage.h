@@ -6,6 +6,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
 
+#include <chrono>
 #include <mutex>
 #include <string>
 
@@ -19,9 +20,14 @@ class TableDamage : public rocksdb::EventListener {
   // What was found last, and in which file; empty when nothing was.
   std::string words() const;
 
+  // Notes a table or the manifest that was deleted under the open store, which goes on without
+  // noticing until its next start. Looks at most once in some seconds.
+  void look_for_deleted_files(rocksdb::DB& db);
+
  private:
   mutable std::mutex mutex_;
   std::string words_;
+  std::chrono::steady_clock::time_point look_at_;
 };
 
 // Whether the logs of a store that does not open can be replayed whole, so that the damage must be

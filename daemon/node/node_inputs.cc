@@ -68,9 +68,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       clock_watch_.on_sample(from, message.wall_ms(), message.cluster_ms(),
                              message.gossip().topology_epoch());
       expiry_clock_.on_peer_floor(from, message.expiry_floor(), message.majority_floor());
-      service_.on_refusals(
-          from,
-          {.reads = {}, .values = message.is_disk_low(), .is_stuck = message.is_disk_stuck()});
+      service_.on_disk(from, message.is_disk_low(), message.is_disk_stuck());
       return gossip_.on_packet(message);
     case Message::kPushPull:
       return gossip_.on_push_pull(message);
@@ -103,6 +101,8 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kPlanAnswer:
       return changes_.on_answer(message);
     case Message::kDiskQuestion:
+      service_.on_damage(from, message.disk_question().unreadable());
+      return disk_doubt_.on_message(message);
     case Message::kDiskAnswer:
       return disk_doubt_.on_message(message);
     case Message::kJoinRefused:  // a late answer: this daemon has joined since

@@ -2,7 +2,7 @@
 #include <map>
 #include <string>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/old_disk_story.h"
 #include "tests/sim/random.h"
 
 namespace torc::sim {
@@ -10,45 +10,6 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-struct OldDiskStory : Story {
-  // Beside the daemons there are as many machines that never run, and keep copies of their disks.
-  explicit OldDiskStory(size_t nodes, uint64_t seed = 1)
-      : Story(ClusterOptions{.seed = seed, .nodes = nodes, .spares = nodes}), daemons(nodes) {
-    form();
-  }
-
-  void write(size_t i, const std::string& key, const std::string& value) {
-    REQUIRE(set(i, key, value) == "OK");
-    written[key] = value;
-  }
-  // Through n1: k<first> to k<end - 1>.
-  void write_keys(int first, int end, const std::string& value) {
-    for (int k = first; k < end; ++k) write(0, "k" + std::to_string(k), value);
-  }
-  void erase(size_t i, const std::string& key) {
-    REQUIRE(heard(del(i, key)) == "OK");
-    written[key] = "(nothing)";
-  }
-  void keep_copy(size_t i) { copy_disk(i, daemons + i); }
-  // It is killed, and starts again with the copy.
-  void go_back(size_t i) {
-    crash(i);
-    copy_disk(daemons + i, i);
-    start(i);
-  }
-  // A read is right or refused, never old.
-  void check_all(size_t i, bool may_be_refused = false) {
-    for (const auto& [key, value] : written) {
-      const std::string answer = read(i, key);
-      if (may_be_refused && (refused(answer) || answer == "(died)")) continue;
-      CHECK_MESSAGE(answer == value, "n", i + 1, " ", key);
-    }
-  }
-
-  const size_t daemons;
-  std::map<std::string, std::string> written;  // what a read must return
-};
 
 TEST_CASE("old disk: one of three notices it, gets a copy, and nothing is lost or comes back") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
@@ -378,6 +339,25 @@ TEST_CASE(
   story.node(3).rename("n2");
   story.start(3);
   CHECK(story.run_until([&] { return !story.node(3).running(); }, seconds(30)));
+}
+
+TEST_CASE("old disk: a loss that was accepted does not cover a later one") {
+  OldDiskStory story(3);
+  story.keep_copy(1);
+  story.write_keys(0, 200, "old");
+  story.run_for(seconds(2));
+  story.crash(2);
+  story.go_back(1);
+  story.run_for(seconds(3));
+  story.call(1, node::AcceptLossRequest{"n2"});
+  story.run_for(seconds(1));
+  story.keep_copy(1);
+  story.go_back(1);
+  story.run_for(seconds(3));
+  story.write_keys(0, 10, "new");
+  story.go_back(1);
+  story.run_for(seconds(4));
+  CHECK_FALSE(story.node(1).metrics().ready);
 }
 
 }  // namespace

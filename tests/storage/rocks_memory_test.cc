@@ -1,7 +1,4 @@
 #include <doctest/doctest.h>
-#include <unistd.h>
-
-#include <filesystem>
 
 #include "storage/rocks_engine.h"
 #include "tests/heap.h"
@@ -32,22 +29,6 @@ TEST_CASE("rocks: long keys do not stay in memory with the index of their table"
   const size_t before = heap_bytes();
   engine = *RocksEngine::open(dir.data(), {.cache_bytes = 2 << 20});  // makes a table of the log
   CHECK(heap_bytes() < before + (10 << 20));
-}
-
-TEST_CASE("rocks: the memtables are saved when their log was deleted under the store") {
-  const TempDir dir;
-  auto engine = *RocksEngine::open(dir.data());
-  const Mutation mutation{"key", "value"};
-  REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
-  for (const auto& file : std::filesystem::directory_iterator(dir.data())) {
-    if (file.path().extension() == ".log") std::filesystem::remove(file);
-  }
-  CHECK(engine->damage().empty());
-  for (int ms = 0; ms < 20'000 && engine->figures().flushes == 0; ++ms) usleep(1000);
-  engine.reset();
-  const auto again = RocksEngine::open(dir.data());
-  REQUIRE(again);
-  CHECK((*again)->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 // The rule that no reader finds alive what an earlier one was told has expired:
 //
 // Each daemon keeps a *floor*: every expiry at or below it is past here for ever. It is durable
-// before another daemon hears of it, and rises only to times that the cluster's time has reached.
+// before an answer to a read tells it, and rises only to times that the cluster's time has reached.
 // An owner that reads a record whose expiry is past by the cluster's time first raises its floor to
 // it, and every answer carries the floor and the time. A reader says
 //

@@ -205,7 +205,8 @@ bool PutOperation::prepare() {
   if (!expires_in_ms_) return true;
   const auto now = services().expiry.now_for(partition());
   // Where other members must answer, their clocks are heard soon.
-  if (!now || (level_.kind != Level::kOne && !services().expiry.may_end_keys())) return false;
+  const bool needs_others = replicas_needed(level_, owner_count()).value_or(0) > 1;
+  if (!now || (needs_others && !services().expiry.may_end_keys())) return false;
   expires_at_ = expiry_in(*expires_in_ms_, *now);
   expires_in_ms_.reset();
   return true;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <vector>
 
 #include "daemon/node/base/text.h"
@@ -80,6 +81,7 @@ void DiskDoubt::ask(NodeId member) {
   pb::DiskQuestion& question = *message.mutable_disk_question();
   question.set_asker(context_.disk_mark.start);
   question.set_is_doubtful(context_.is_doubtful);
+  if (!lost_.empty()) question.set_unreadable(context_.unreadable.bytes());
   const auto answer = answers_.find(member);
   const bool is_judged = answer != answers_.end() && is_sound() && !twin_.is_contested();
   question.set_judged_start(is_judged ? answer->second.seen.start : 0);
@@ -130,7 +132,12 @@ void DiskDoubt::judge() {
   if (!lost_.empty()) return;
   uint64_t seen = history_.seen();
   for (const auto& [member, answer] : answers_) {
-    if (answer.seen.stored > held_of(answer.seen.start)) seen = std::max(seen, answer.seen.stored);
+    const bool is_given_up =
+        std::ranges::any_of(history_.given_up(), [&](const pb::DiskMark& lost) {
+          return lost.start() == answer.seen.start && lost.mark() >= answer.seen.stored;
+        });
+    if (!is_given_up && answer.seen.stored > held_of(answer.seen.start))
+      seen = std::max(seen, answer.seen.stored);
   }
   if (seen > 0) {
     set_doubtful(true);
@@ -300,14 +307,25 @@ void DiskDoubt::accept() {
   context_.alarm("an operator has accepted that this daemon lost data: " +
                  (lost_.empty() ? "nobody could confirm its disk" : lost_));
   lost_.clear();
-  // As if the disk had held at this start all that others told.
-  uint64_t held = std::max(history_.starts().rbegin()->mark(), history_.seen());
-  for (const auto& [member, answer] : answers_) held = std::max(held, answer.seen.stored);
+  // As if the starts known so far had left all that others told. Not so for later starts: their
+  // marks go on from this disk's, which may be far lower.
+  const pb::DiskMark present = *history_.starts().rbegin();
+  uint64_t held = std::max(present.mark(), history_.seen());
+  std::set<uint32_t> starts;
+  for (const pb::DiskMark& start : history_.starts()) starts.insert(start.start());
+  for (const auto& [member, answer] : answers_) {
+    held = std::max(held, answer.seen.stored);
+    starts.insert(answer.seen.start);
+  }
+  starts.erase(present.start());
   history_.Clear();
+  *history_.add_starts() = present;
+  for (const uint32_t start : starts) {
+    pb::DiskMark& given_up = *history_.add_given_up();
+    given_up.set_start(start);
+    given_up.set_mark(held);
+  }
   context_.has_lost_writes = false;
-  pb::DiskMark& present = *history_.add_starts();
-  present.set_start(context_.disk_mark.start);
-  present.set_mark(held);
   store(kNote);
   set_doubtful(false);
   show();

@@ -66,8 +66,8 @@ void Joiner::on_refused(const pb::Envelope& message) {
   // One that has lost its data has nothing better to do than to ask on. But a damaged copy of a
   // member that runs would take its place at its next restart.
   const bool is_patient = !context_.config.repairs.empty() && !refusal.is_name_in_use();
-  const bool passes =
-      refused_since_ && (is_patient || context_.now.at - *refused_since_ < kRefusedMax);
+  if (is_patient && refused_since_) refused_since_ = context_.now.at;
+  const bool passes = refused_since_ && context_.now.at - *refused_since_ < kRefusedMax;
   if (kind != JoinRefused::WAIT && !passes) {
     finish();
     context_.env.stop(ExitCode::kRefused, "the cluster refused this daemon: " + reason);

@@ -1,4 +1,6 @@
 // The progress of the CopyReceiver: how it becomes durable, and who is told.
+#include <algorithm>
+
 #include "daemon/node/base/text.h"
 #include "daemon/node/moves/copy_receiver.h"
 #include "daemon/node/moves/copy_state.pb.h"
@@ -44,7 +46,12 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
   std::vector<std::string> dead;
   for (const Source& source : sources_) {
     const bool lives = membership::is_live(context_.liveness_of(source.id));
-    if (source.stream) streams.push_back(context_.name_of(source.id));
+    const bool fails =
+        lives && std::ranges::any_of(source.failed.partitions(), [this](uint32_t partition) {
+          return !copied_.contains(partition);
+        });
+    if (source.stream || fails)
+      streams.push_back(context_.name_of(source.id) + (fails ? " (damaged)" : ""));
     if (!lives) dead.push_back(context_.name_of(source.id) + " (dead)");
   }
   // The dead are waited for only where the living are not enough.

@@ -2,12 +2,17 @@
 
 namespace torc::node {
 
-void ServiceWatch::on_refusals(NodeId member, Refusals refusals) {
-  if (!refusals.values && !refusals.is_stuck) {
-    refusals_.erase(member);
-  } else if (context_.named_in_topology(member) != nullptr) {
-    refusals_[member] = std::move(refusals);
-  }
+void ServiceWatch::on_disk(NodeId member, bool is_low, bool is_stuck) {
+  if (context_.named_in_topology(member) == nullptr) return;
+  Refusals& refusals = refusals_[member];
+  refusals.values = is_low;
+  refusals.is_stuck = is_stuck;
+}
+
+void ServiceWatch::on_damage(NodeId member, const std::string& partitions) {
+  if (context_.named_in_topology(member) == nullptr) return;
+  refusals_[member].reads =
+      partitions.empty() ? PartitionSet() : PartitionSet(partitions, context_.view->partitions());
 }
 
 void ServiceWatch::on_doubt(NodeId member, bool is_doubtful) {

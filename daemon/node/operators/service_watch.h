@@ -27,8 +27,9 @@ class ServiceWatch final : public Part {
   void start() { on_deadline(0); }
   // The view, or who lives, has changed.
   void look();
-  // What another member refuses, but for reads: those alarm there.
-  void on_refusals(NodeId member, Refusals refusals);
+  // What another member tells of its disk, as in Refusals; `partitions` are PartitionSet::bytes().
+  void on_disk(NodeId member, bool is_low, bool is_stuck);
+  void on_damage(NodeId member, const std::string& partitions);
   // Whether its disk is in doubt, so that it serves nothing. Each of its messages tells.
   void on_doubt(NodeId member, bool is_doubtful);
   void on_foreign_call();
@@ -36,7 +37,7 @@ class ServiceWatch final : public Part {
 
  private:
   NodeContext& context_;
-  std::map<NodeId, Refusals> refusals_;  // of the others that refuse something
+  std::map<NodeId, Refusals> refusals_;  // of the others
   std::set<NodeId> doubtful_;
   std::optional<Instant> missing_since_;
   std::string raised_;

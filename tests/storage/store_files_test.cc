@@ -1,0 +1,60 @@
+// Files of an open store that others delete or share.
+#include <doctest/doctest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+
+#include "storage/data_dir.h"
+#include "storage/rocks_engine.h"
+#include "tests/storage/temp_dir.h"
+
+namespace torc::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+void remove_files(const std::string& dir, const char* part_of_name) {
+  for (const auto& file : fs::directory_iterator(dir)) {
+    if (file.path().filename().string().contains(part_of_name)) fs::remove(file);
+  }
+}
+
+TEST_CASE("rocks: the memtables are saved when their log was deleted under the store") {
+  const TempDir dir;
+  auto engine = *RocksEngine::open(dir.data());
+  const Mutation mutation{"key", "value"};
+  REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
+  remove_files(dir.data(), ".log");
+  CHECK(engine->damage().empty());
+  for (int ms = 0; ms < 20'000 && engine->figures().flushes == 0; ++ms) usleep(1000);
+  engine.reset();
+  const auto again = RocksEngine::open(dir.data());
+  REQUIRE(again);
+  CHECK((*again)->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
+}
+
+TEST_CASE("rocks: a table or the manifest that was deleted under the store is damage") {
+  for (const char* name : {".sst", "MANIFEST", "CURRENT"}) {
+    const TempDir dir;
+    const Mutation mutation{"key", "value"};
+    REQUIRE((*RocksEngine::open(dir.data()))->write(std::span(&mutation, 1), true).ok());
+    const auto engine = *RocksEngine::open(dir.data());
+    remove_files(dir.data(), name);
+    CHECK(engine->damage().contains(name));
+  }
+}
+
+TEST_CASE("rocks: there is no room to rewrite tables that a backup keeps, if they fill the disk") {
+  const TempDir dir;
+  fs::create_directories(dir.data());
+  const fs::path table = fs::path(dir.data()) / "000001.sst";
+  std::ofstream(table).flush();
+  fs::resize_file(table, fs::space(dir.data()).available);  // sparse: it takes no room
+  CHECK(has_room_to_rewrite(dir.data()));
+  fs::create_hard_link(table, fs::path(dir.data()) / "backup");
+  CHECK_FALSE(has_room_to_rewrite(dir.data()));
+}
+
+}  // namespace
+}  // namespace torc::storage
