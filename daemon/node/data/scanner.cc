@@ -46,8 +46,7 @@ void Scanner::begin(Call call) {
   if (call.pattern.size() > kPatternBytesMax) {
     finish(call, ErrorReply{ErrorReply::kTooBig, "a pattern has at most " +
                                                      std::to_string(kPatternBytesMax) + " bytes"});
-  } else if (calls_.size() >= (call.wants_all ? kCallsMax / 4 * 3 : kCallsMax)) {
-    // KEYS takes long, and leaves room for SCAN.
+  } else if (calls_.size() >= (call.wants_all ? kKeysCallsMax : kCallsMax)) {
     finish(call, ErrorReply{ErrorReply::kBusy, "this daemon already runs " +
                                                    std::to_string(calls_.size()) + " scans"});
   } else if (call.cursor >> kPositionBits >= context_.view->partitions()) {

@@ -22,6 +22,7 @@ class Scanner {
   static constexpr uint32_t kCountMax = 10'000;  // of one SCAN
   static constexpr uint32_t kKeysMax = 100'000;  // of the cluster, for KEYS
   static constexpr size_t kCallsMax = 64;        // running at once
+  static constexpr size_t kKeysCallsMax = 48;    // KEYS takes long, and leaves room for SCAN
   // Few keys are in many partitions, and a busy machine makes each batch wait for its turn.
   static constexpr uint32_t kPartitionsAtOnce = 256;
   static constexpr uint32_t kPagesAtOnce = 512;  // of all calls, about

@@ -100,6 +100,15 @@ void advance_and_forget(ReceiverBench& bench, Duration time) {
   });
 }
 
+TEST_CASE("copy pace: a source that cannot read what is wanted is named as damaged") {
+  ReceiverBench bench(joining(*founded(77, 1, 16), {4}));
+  bench.load();
+  fail(bench, bench.only_asked());
+  pb::StatusReply status;
+  bench.receiver.describe(status);
+  CHECK(status.copy_waits_for() == "n1 (damaged)");
+}
+
 TEST_CASE("copy pace: however many partitions cannot be read, the others are copied") {
   ReceiverBench bench(joining(*founded(77, 1, 4096), {4}));
   bench.load();
