@@ -25,7 +25,9 @@
 #include "daemon/shell/recent_log.h"
 #include "daemon/shell/socket_address.h"
 #include "storage/batch_executor.h"
+#include "storage/data_dir.h"
 #include "storage/key_codec.h"
+#include "storage/purge.h"
 #include "storage/rocks_engine.h"
 
 namespace torc {
@@ -148,20 +150,30 @@ std::string facts_of(const std::string& error) {
   return facts;
 }
 
+Status note_loss(storage::Engine& engine) {
+  const std::vector<std::string> keys{storage::meta_key(node::DiskDoubt::kName)};
+  const auto stored = std::move(engine.multi_get(keys).front());
+  if (!stored) return stored.error();
+  const storage::Mutation noted{keys.front(), node::DiskDoubt::note_loss(stored->value_or(""))};
+  return engine.write(std::span(&noted, 1), true);
+}
+
+// Such a store may lack records of any age, which no disk mark shows.
+Status note_repair_by_hand(storage::Engine& engine, const std::string& dir, bool has_copies) {
+  spdlog::warn("the store was repaired by hand, and may lack records");
+  Status status = storage::forget_purges(engine);
+  if (status.ok() && has_copies) status = note_loss(engine);
+  return status.ok() ? storage::end_repair_by_hand(dir) : status;
+}
+
 // Opens a store whose log has lost acknowledged writes. Whether the others can make up for that is
 // known once this daemon has asked them: they may have lost theirs at the same time.
 Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
                                                         const storage::StoreMemory& memory) {
   auto engine = storage::RocksEngine::open(dir, memory, storage::LogLoss::kAccept);
   if (!engine) return engine;
-  const std::vector<std::string> keys{storage::meta_key(node::DiskDoubt::kName)};
-  const auto stored = std::move((*engine)->multi_get(keys).front());
-  if (!stored) return std::unexpected(stored.error());
   // Before anything else is written: later starts cannot tell that something is missing.
-  const storage::Mutation noted{keys.front(), node::DiskDoubt::note_loss(stored->value_or(""))};
-  if (Status status = (*engine)->write(std::span(&noted, 1), true); !status.ok()) {
-    return std::unexpected(std::move(status));
-  }
+  if (Status noted = note_loss(**engine); !noted.ok()) return std::unexpected(std::move(noted));
   return engine;
 }
 
@@ -194,6 +206,10 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
   }
   if (past.is_known && !has_identity(**engine)) {
     return {kFailed, "the store in " + config.data_dir + " has lost its newest data", true};
+  }
+  if (storage::is_repaired_by_hand(config.data_dir)) {
+    const Status noted = note_repair_by_hand(**engine, config.data_dir, past.has_copies);
+    if (!noted.ok()) return {kFailed, noted.message()};
   }
   storage::BatchExecutor executor(**engine, value_bytes_max);
 

@@ -205,14 +205,15 @@ Result<ReadRecordResult> Batch::run_one(const ReadRecord& request) {
   if (!slot.value) return std::unexpected(slot.value.error());
   const auto record = parse_stored(*slot.value);
   if (!record) return std::unexpected(record.error());
-  if (!*slot.value) return ReadRecordResult{};
+  ReadRecordResult result;
+  const bool is_large = *slot.value && (*slot.value)->size() >= kLargeRecordBytes;
+  if (is_large != request.is_large) result.key = request.key;
+  if (!*slot.value) return result;
   std::string& stored = **slot.value;
-  if (stored.size() > request.record_bytes_max && !record->value.empty()) {
-    const size_t left_out = record->value.size();
-    return ReadRecordResult{stored.substr(0, stored.size() - left_out), left_out};
-  }
-  if (slot.uses_left > 0 || slot.changed) return ReadRecordResult{stored};
-  return ReadRecordResult{std::move(stored)};
+  if (stored.size() > request.record_bytes_max) result.left_out = record->value.size();
+  const bool is_kept = result.left_out > 0 || slot.uses_left > 0 || slot.changed;
+  result.record = is_kept ? stored.substr(0, stored.size() - result.left_out) : std::move(stored);
+  return result;
 }
 
 Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {

@@ -112,7 +112,9 @@ Status BatchExecutor::write(std::vector<Mutation> mutations, bool sync) {
 }
 
 std::vector<StorageResult> BatchExecutor::execute_reads(std::vector<StorageRequest>& requests) {
-  assert(std::ranges::all_of(requests, [](const auto& r) { return lane_of(r) == Lane::kReads; }));
+  assert(std::ranges::all_of(requests, [](const auto& r) {
+    return lane_of(r) == Lane::kReads || lane_of(r) == Lane::kLargeReads;
+  }));
   Batch batch(std::move(requests));
   requests = batch.load(engine_, value_bytes_max_);
   batch.run();
@@ -121,7 +123,8 @@ std::vector<StorageResult> BatchExecutor::execute_reads(std::vector<StorageReque
 
 std::optional<StorageResult> BatchExecutor::execute_cached(const StorageRequest& request) const {
   const auto* const read = std::get_if<ReadRecord>(&request.op);
-  if (read == nullptr || read->in_order || read->partition >= kPartitionsMax) return {};
+  if (read == nullptr || read->in_order || read->is_large || read->partition >= kPartitionsMax)
+    return {};
   auto record = engine_.find_cached(data_key(read->partition, read->key));
   if (!record || record->size() > read->record_bytes_max) return {};
   if (!RecordView::parse(*record)) return {};  // whoever reads it again says what it is
@@ -264,6 +267,10 @@ Result<StoreBlockResult> BatchExecutor::store(StoreBlock& request) {
     return std::unexpected(Status(StatusCode::kCorruption, "the block is not what was sent"));
   }
   for (const PurgedRange& range : request.purged) {
+    if (request.is_catch_up) {
+      if (Status dropped = drop_missed(range); !dropped.ok()) return std::unexpected(dropped);
+      continue;
+    }
     const auto purged = drop_purged(range, requests);
     if (!purged) return std::unexpected(purged.error());
     request.values.emplace_back(purged_name(range.partition), std::to_string(*purged));
@@ -271,6 +278,7 @@ Result<StoreBlockResult> BatchExecutor::store(StoreBlock& request) {
   if (!request.values.empty()) requests.push_back({0, WriteMeta{std::move(request.values)}});
   while (!requests.empty()) {
     for (const StorageResult& result : execute_batch(requests, false, true)) {
+      if (request.is_catch_up && result.status.code() == StatusCode::kCorruption) continue;
       if (!result.status.ok()) return std::unexpected(result.status);
     }
   }
@@ -296,6 +304,11 @@ Result<uint64_t> BatchExecutor::drop_purged(const PurgedRange& range,
     return std::unexpected(std::move(removed));
   }
   return purged;
+}
+
+Status BatchExecutor::drop_missed(const PurgedRange& range) {
+  return remove(*find_purged(engine_, range, true), range.partition,
+                purged_with(range.partition, 0).value_or(0));
 }
 
 std::vector<StorageResult> BatchExecutor::execute_batch(std::vector<StorageRequest>& requests,

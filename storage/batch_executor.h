@@ -34,7 +34,7 @@ class BatchExecutor {
   // Both take at least one request from the front of `requests`, and leave those that need another
   // call because of their size.
 
-  // Results in order. REQUIRES: all requests are of Lane::kReads; there is one.
+  // Results in order. REQUIRES: all requests are of the lanes of reads; there is one.
   std::vector<StorageResult> execute_reads(std::vector<StorageRequest>& requests);
 
   // Any thread. The result of a read of Lane::kReads whose record is in memory; nullopt for others.
@@ -75,6 +75,7 @@ class BatchExecutor {
   Status remove(const Garbage& garbage, uint32_t partition, uint64_t purged);
   // Returns up to which version the partition is purged now. `block` is all MergeRecords.
   Result<uint64_t> drop_purged(const PurgedRange& range, const std::vector<StorageRequest>& block);
+  Status drop_missed(const PurgedRange& range);  // for StoreBlock::is_catch_up
   // Has the space of what was deleted given back, if that is worth the work.
   void give_back(bool is_disk_low);
 

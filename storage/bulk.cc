@@ -3,6 +3,7 @@
 #include "storage/key_codec.h"
 #include "storage/purge.h"
 #include "storage/record_block.h"
+#include "storage/salvage.h"
 #include "storage/stored_number.h"
 
 namespace torc::storage {
@@ -39,20 +40,33 @@ Result<ReadBlockResult> BulkExecutor::read_block(const ReadBlock& request) {
   for (const uint32_t partition : request.partitions) {
     const KeyRange range = partition_range(
         partition, result.finished == 0 ? request.after : std::nullopt, std::nullopt);
+    auto purged = read_number(engine_, purged_name(partition), snapshot->get());
+    if (!purged && request.skips_damage) purged = 0;
+    if (purged && !request.if_purged_above.empty() &&
+        *purged <= request.if_purged_above[result.finished]) {
+      result.purged.push_back(0);
+      ++result.finished;
+      continue;
+    }
     bool cut = false;
+    std::optional<std::string> gap_end;
     const auto take = [&](std::string_view key, std::string_view record) {
       cut = !has_room(key.size() + record.size());
       if (cut) return false;
       block.add(key, record);
       result.last_key = decode_data_key(key)->key;
-      return true;
+      cut = gap_end && key >= *gap_end;
+      return !cut;
     };
-    const auto purged = read_number(engine_, purged_name(partition), snapshot->get());
     const Status scanned =
         purged ? engine_.scan(range.begin, range.end, take, snapshot->get()) : purged.error();
-    if (!scanned.ok()) {
-      if (result.finished == 0 && block.summary().records == 0) return std::unexpected(scanned);
-      cut = true;  // the next block begins with what cannot be read, and is refused
+    if (!scanned.ok() && (result.finished > 0 || block.summary().records > 0)) {
+      cut = true;  // the next block begins with what cannot be read
+    } else if (!scanned.ok()) {
+      if (!request.skips_damage) return std::unexpected(scanned);
+      purged = 0;  // the receiver must not take what is missing for deleted
+      salvage(engine_, snapshot->get(), partition, range, take,
+              [&](const std::string& end) { gap_end = end; });
     }
     if (!cut || !result.last_key.empty()) result.purged.push_back(*purged);
     if (cut) break;
@@ -72,7 +86,9 @@ Status BulkExecutor::drop(const DropPartitions& request) {
       holds_any = true;
       return false;
     });
-    if (status.ok() && holds_any) status = engine_.delete_range(range.begin, range.end, false);
+    if (holds_any || status.code() == StatusCode::kCorruption) {
+      status = engine_.delete_range(range.begin, range.end, false);
+    }
     if (!status.ok()) return status;
   }
   return {};

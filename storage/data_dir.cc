@@ -110,6 +110,23 @@ uint64_t lock_inode(const fs::path& dir) {
   return ::stat((dir / "LOCK").c_str(), &lock) == 0 ? lock.st_ino : 0;
 }
 
+bool is_repaired_by_hand(const fs::path& dir) {
+  std::error_code error;
+  const fs::directory_iterator files(dir / "lost", error);
+  return std::ranges::any_of(
+      files, [](const auto& file) { return is_store_file(file.path().filename().native()); });
+}
+
+Status end_repair_by_hand(const fs::path& dir) {
+  std::error_code error;
+  int number = 1;
+  const auto kept = [&] { return dir / ("lost." + std::to_string(number)); };
+  while (fs::exists(kept(), error)) ++number;
+  fs::rename(dir / "lost", kept(), error);
+  if (!error) return sync_path(dir);
+  return {StatusCode::kIoError, "cannot make " + kept().string() + ": " + error.message()};
+}
+
 bool has_tables(const fs::path& dir) {
   std::error_code error;
   const fs::directory_iterator files(dir, error);

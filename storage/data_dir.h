@@ -44,4 +44,9 @@ bool has_room_to_rewrite(const std::filesystem::path& dir);
 // hold to tables, and a new log and manifest.
 Status check_room_to_open(const std::filesystem::path& dir);
 
+// `ldb repair` drops what it cannot read, and leaves the folder `lost`. The second function gives
+// that another name, once the store has noted its loss.
+bool is_repaired_by_hand(const std::filesystem::path& dir);
+Status end_repair_by_hand(const std::filesystem::path& dir);
+
 }  // namespace torc::storage

@@ -75,6 +75,13 @@ class Engine {
     return scan(begin, end, visit, nullptr);
   }
 
+  // The first keys, at most `count`, that undamaged parts of the store have in [begin, end), which
+  // a scan cannot cross. Only multi_get() tells whether they still exist.
+  virtual std::vector<std::string> keys_in_gap(std::string_view /*begin*/, std::string_view /*end*/,
+                                               size_t /*count*/) {
+    return {};
+  }
+
   // Deletes every key in [begin, end). Their space is given back later, in the background.
   // REQUIRES: end is not empty.
   virtual Status delete_range(std::string_view begin, std::string_view end, bool sync) = 0;

@@ -1,6 +1,7 @@
 #include "storage/purge.h"
 
 #include "storage/reconcile.h"
+#include "storage/salvage.h"
 #include "storage/visit_records.h"
 
 namespace torc::storage {
@@ -23,20 +24,28 @@ Result<Garbage> find_garbage(Engine& engine, const PurgeRecords& request) {
   return garbage;
 }
 
-Result<Garbage> find_purged(Engine& engine, const PurgedRange& range) {
+Result<Garbage> find_purged(Engine& engine, const PurgedRange& range, bool skips_damage) {
   Garbage garbage;
   const KeyRange keys = partition_range(range.partition, range.after, range.last);
-  const Status scanned =
-      engine.scan(keys.begin, keys.end, [&](std::string_view key, std::string_view encoded) {
-        const auto record = RecordView::parse(encoded);
-        if (record && newest_hlc(*record) <= range.hlc) {
-          garbage.keys.push_back({std::string(key), is_key(*record)});
-          garbage.bytes += key.size() + encoded.size();
-        }
-        return true;
-      });
-  if (!scanned.ok()) return std::unexpected(scanned);
+  const auto visit = [&](std::string_view key, std::string_view encoded) {
+    const auto record = RecordView::parse(encoded);
+    if (record && newest_hlc(*record) <= range.hlc) {
+      garbage.keys.push_back({std::string(key), is_key(*record)});
+      garbage.bytes += key.size() + encoded.size();
+    }
+    return true;
+  };
+  if (skips_damage) {
+    salvage(engine, nullptr, range.partition, keys, visit, [](const auto&) {});
+  } else if (Status scanned = engine.scan(keys.begin, keys.end, visit); !scanned.ok()) {
+    return std::unexpected(std::move(scanned));
+  }
   return garbage;
+}
+
+Status forget_purges(Engine& engine) {
+  const std::string begin = meta_key("purged/");
+  return engine.delete_range(begin, begin + '\xff', true);
 }
 
 std::string purged_name(uint32_t partition) {
@@ -56,6 +65,9 @@ Result<ReadDigestResult> read_digest(Engine& engine, const ReadDigest& request) 
       [&](const StoredRecord& stored) {
         digest.add(stored.key.position, stored.engine_key, stored.encoded, stored.record,
                    request.mark);
+        if (stored.encoded.size() >= kLargeRecordBytes) {
+          result.large.emplace_back(stored.key.key, stored.encoded.size());
+        }
         return true;
       });
   if (!next) return std::unexpected(next.error());

@@ -1,6 +1,6 @@
 // Purge: finds the garbage of a partition, and sums up what a copy holds (garbage.h,
 // partition_digest.h). For each partition the store keeps up to which version garbage was purged:
-// what is older and not there is gone for good. Used by BatchExecutor and BulkExecutor only.
+// what is older and not there is gone for good.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,9 @@ struct Garbage {
 
 Result<Garbage> find_garbage(Engine& engine, const PurgeRecords& request);
 // What the source of a copy does not have because it was purged there, unless it is in the block.
-Result<Garbage> find_purged(Engine& engine, const PurgedRange& range);
+Result<Garbage> find_purged(Engine& engine, const PurgedRange& range, bool skips_damage = false);
+// For a store that has lost old records: others must not take them for deleted.
+Status forget_purges(Engine& engine);
 
 // The name of the number (stored_number.h): an HLC.
 std::string purged_name(uint32_t partition);

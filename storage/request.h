@@ -21,6 +21,9 @@
 
 namespace torc::storage {
 
+// From this size on, a record is read in a lane of its own.
+constexpr size_t kLargeRecordBytes = 256 << 10;
+
 // The stored record of one key.
 struct ReadRecord {
   uint32_t partition;
@@ -28,10 +31,12 @@ struct ReadRecord {
   bool in_order = false;  // after every write that was submitted before; else it may overtake them
   // The value of a larger record is left out: its version says which it is.
   size_t record_bytes_max = std::numeric_limits<size_t>::max();
+  bool is_large = false;  // it was, when it was last seen
 };
 struct ReadRecordResult {
-  std::string record;   // encoded (record.h); empty = absent
-  size_t left_out = 0;  // bytes of the value, which are missing at the end of `record`
+  std::string record;                // encoded (record.h); empty = absent
+  size_t left_out = 0;               // bytes of the value, which are missing at the end of `record`
+  std::optional<std::string> key{};  // of the request, if its `is_large` was wrong
 };
 
 // Why a record is written here.
@@ -135,6 +140,12 @@ struct ReadBlock {
   // The block ends before the record that would exceed one of these; it has at least one.
   size_t bytes_max = 1 << 20;
   size_t records_max = SIZE_MAX;
+  // None, or one version for each partition. One that is purged no further here counts as empty,
+  // and as never purged.
+  std::vector<uint64_t> if_purged_above{};
+  // What cannot be read is left out. A gap (salvage.h) begins a block, in which its partition
+  // counts as never purged.
+  bool skips_damage = false;
 };
 struct ReadBlockResult {
   std::string block{};
@@ -152,6 +163,10 @@ struct StoreBlock {
   BlockSummary expected{};  // of the block; else nothing is stored, and it is kCorruption
   std::vector<std::pair<std::string, std::string>> values{};
   std::vector<PurgedRange> purged{};
+  // This store has missed these purges. All that it holds at or below them goes, even under a key
+  // that the block has: that may have been deleted and written anew. Bad blocks here are passed
+  // over. How far a partition is purged changes only by `values`.
+  bool is_catch_up = false;
 };
 struct StoreBlockResult {
   uint64_t bytes = 0;  // of the block
@@ -174,6 +189,7 @@ struct ReadDigest {
 struct ReadDigestResult {
   PartitionDigest digest{};
   uint64_t next = 0;  // the position to go on at; kPositionsEnd when the partition ends here
+  std::vector<std::pair<std::string, size_t>> large{};  // keys of large records, and their bytes
 };
 
 // Deletes the garbage of a partition in [from, end), until `bytes_max` were read.
@@ -211,9 +227,9 @@ struct StorageResult {
   uint64_t disk_mark = 0;
 };
 
-// Reads run beside writes, and scans beside both; everything else goes through the writer, in
-// order.
-enum class Lane { kReads, kWrites, kScans };
+// The lanes run beside each other. All that is no read or scan goes through the writer, in order.
+enum class Lane { kReads, kWrites, kScans, kLargeReads };
+constexpr size_t kLanes = 4;
 inline Lane lane_of(const StorageRequest& request) {
   if (std::holds_alternative<ReadPage>(request.op) ||
       std::holds_alternative<ReadBlock>(request.op) ||
@@ -222,9 +238,11 @@ inline Lane lane_of(const StorageRequest& request) {
     return Lane::kScans;
   }
   const auto* record = std::get_if<ReadRecord>(&request.op);
-  const bool is_read = (record != nullptr && !record->in_order) ||
-                       std::holds_alternative<ReadMeta>(request.op) ||
-                       std::holds_alternative<ReadUsage>(request.op);
+  if (record != nullptr && !record->in_order) {
+    return record->is_large ? Lane::kLargeReads : Lane::kReads;
+  }
+  const bool is_read =
+      std::holds_alternative<ReadMeta>(request.op) || std::holds_alternative<ReadUsage>(request.op);
   return is_read ? Lane::kReads : Lane::kWrites;
 }
 

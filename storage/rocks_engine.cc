@@ -37,13 +37,6 @@ std::string_view view(const rocksdb::Slice& bytes) {
   return {bytes.data(), bytes.size()};
 }
 
-// RocksDB has no error code for a LOCK held by another process, only this text (env/fs_posix.cc).
-bool is_lock_refused(const rocksdb::Status& status) {
-  const std::string text = status.ToString();
-  return status.IsIOError() && (text.find("lock hold by current process") != std::string::npos ||
-                                text.find("While lock file") != std::string::npos);
-}
-
 // A table that cannot be read cannot be merged with the newer ones above it. These then pile up,
 // and must not hold up the writes.
 constexpr const char* kTablesBeforeStall = "1000000";
@@ -139,7 +132,9 @@ struct RocksEngine::Impl {
     return from_rocks(written);
   }
   // REQUIRES: everything written is durable, and this is the one thread that writes.
-  void mark_synced() { mark.set(db->GetLatestSequenceNumber()); }
+  void mark_synced() {
+    if (!mark.set(db->GetLatestSequenceNumber())) flush(true);  // the log may be overwritten too
+  }
 };
 
 RocksEngine::RocksEngine(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -340,6 +335,11 @@ Status RocksEngine::scan(std::string_view begin, std::string_view end, const Vis
   }
   if (it->status().IsCorruption()) impl_->damage->note(it->status().ToString());
   return from_rocks(it->status());
+}
+
+std::vector<std::string> RocksEngine::keys_in_gap(std::string_view begin, std::string_view end,
+                                                  size_t count) {
+  return keys_table_by_table(*impl_->db, begin, end, count);
 }
 
 Status RocksEngine::delete_range(std::string_view begin, std::string_view end, bool sync) {

@@ -51,6 +51,8 @@ class RocksEngine : public Engine {
   std::shared_ptr<const Snapshot> snapshot() override;
   Status scan(std::string_view begin, std::string_view end, const Visitor& visit,
               const Snapshot* at) override;
+  std::vector<std::string> keys_in_gap(std::string_view begin, std::string_view end,
+                                       size_t count) override;
   Status delete_range(std::string_view begin, std::string_view end, bool sync) override;
   void give_back(std::string_view begin, std::string_view end) override;
   uint64_t approximate_bytes(std::string_view begin, std::string_view end) override;

@@ -17,4 +17,11 @@ inline Status from_rocks(const rocksdb::Status& status) {
   return {StatusCode::kIoError, status.ToString()};
 }
 
+// RocksDB has no error code for a LOCK held by another process, only this text (env/fs_posix.cc).
+inline bool is_lock_refused(const rocksdb::Status& status) {
+  const std::string text = status.ToString();
+  return status.IsIOError() && (text.find("lock hold by current process") != std::string::npos ||
+                                text.find("While lock file") != std::string::npos);
+}
+
 }  // namespace torc::storage

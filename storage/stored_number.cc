@@ -6,13 +6,19 @@
 
 namespace torc::storage {
 
+uint64_t parse_number(std::string_view stored) {
+  uint64_t number = 0;
+  std::from_chars(stored.data(), stored.data() + stored.size(), number);
+  return number;
+}
+
 Result<uint64_t> read_number(Engine& engine, std::string_view name, const Snapshot* at) {
   const std::string key = meta_key(name);
   uint64_t number = 0;
   const Status scanned = engine.scan(
       key, key + '\0',
       [&](std::string_view, std::string_view text) {
-        std::from_chars(text.data(), text.data() + text.size(), number);
+        number = parse_number(text);
         return false;
       },
       at);

@@ -9,6 +9,8 @@
 
 namespace torc::storage {
 
+// 0 when it is none.
+uint64_t parse_number(std::string_view stored);
 // 0 when there is none. `at`: as a snapshot holds it.
 Result<uint64_t> read_number(Engine& engine, std::string_view name, const Snapshot* at = nullptr);
 Mutation number_mutation(std::string_view name, uint64_t number);

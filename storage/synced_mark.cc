@@ -45,11 +45,12 @@ Result<SyncedMark> SyncedMark::open(const std::string& path) {
 }
 
 SyncedMark::SyncedMark(SyncedMark&& other) noexcept
-    : fd_(std::exchange(other.fd_, -1)), found_(other.found_) {}
+    : fd_(std::exchange(other.fd_, -1)), found_(other.found_), written_(other.written_) {}
 
 SyncedMark& SyncedMark::operator=(SyncedMark&& other) noexcept {
   std::swap(fd_, other.fd_);
   std::swap(found_, other.found_);
+  std::swap(written_, other.written_);
   return *this;
 }
 
@@ -57,9 +58,14 @@ SyncedMark::~SyncedMark() {
   if (fd_ >= 0) ::close(fd_);
 }
 
-void SyncedMark::set(uint64_t sequence) {
-  const Content content{sequence, hash_of(sequence)};
-  [[maybe_unused]] const ssize_t bytes = ::pwrite(fd_, content.data(), sizeof content, 0);
+bool SyncedMark::set(uint64_t sequence) {
+  Content content{};
+  const bool is_own =
+      !written_ || ::pread(fd_, content.data(), sizeof content, 0) < 0 || content[0] == *written_;
+  content = {sequence, hash_of(sequence)};
+  const bool is_written = ::pwrite(fd_, content.data(), sizeof content, 0) == sizeof content;
+  written_ = is_written ? std::optional(sequence) : std::nullopt;
+  return is_own;
 }
 
 }  // namespace torc::storage

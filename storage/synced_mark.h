@@ -26,13 +26,15 @@ class SyncedMark {
   std::optional<uint64_t> found() const { return found_; }
 
   // Everything up to `sequence` is durable. A mark that cannot be written stays behind.
-  void set(uint64_t sequence);
+  // False: somebody else has written the file since the last call, as by copying an old store here.
+  bool set(uint64_t sequence);
 
  private:
   explicit SyncedMark(int fd) : fd_(fd) {}
 
   int fd_ = -1;
   std::optional<uint64_t> found_;
+  std::optional<uint64_t> written_;
 };
 
 }  // namespace torc::storage

@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/metadata.h>
+#include <rocksdb/sst_file_reader.h>
 #include <rocksdb/transaction_log.h>
 
 #include <algorithm>
@@ -55,6 +56,17 @@ std::set<fs::path> needed_files(rocksdb::DB& db) {
   std::set<fs::path> names = tables_of(db);
   names.insert({"CURRENT", manifest_of(db.GetName())});
   return names;
+}
+
+// Whether the files name another manifest than the open store, or a shorter one.
+bool has_other_manifest(rocksdb::DB& db) {
+  std::vector<std::string> files;
+  uint64_t bytes = 0;
+  if (!db.GetLiveFiles(files, &bytes, false).ok()) return false;
+  const std::string name = manifest_of(db.GetName());
+  std::error_code error;
+  const uintmax_t found = fs::file_size(fs::path(db.GetName()) / name, error);
+  return !error && (found < bytes || std::ranges::count(files, "/" + name) == 0);
 }
 
 bool link_logs(const fs::path& dir, const fs::path& trial) {
@@ -133,6 +145,38 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
     if (read_format(dir).value_or(std::nullopt)) note((dir / name).string() + " was deleted");
     return;
   }
+  // Twice in a row: RocksDB itself begins a new manifest now and then.
+  const bool is_other = has_other_manifest(db);
+  if (had_other_manifest_.exchange(is_other) && is_other) {
+    note("other files were copied over the store in " + dir.string());
+  }
+}
+
+std::vector<std::string> keys_table_by_table(rocksdb::DB& db, std::string_view begin,
+                                             std::string_view end, size_t count) {
+  std::set<std::string> keys;
+  const auto take = [&](rocksdb::Iterator* made) {
+    const std::unique_ptr<rocksdb::Iterator> it(made);
+    it->Seek(begin);
+    for (size_t i = 0; i < count && it->Valid() && it->key().compare(end) < 0; ++i, it->Next()) {
+      keys.insert(it->key().ToString());
+      if (keys.size() > count) keys.erase(std::prev(keys.end()));
+    }
+  };
+  db.DisableFileDeletions();  // a compaction must not take a table away before it is read
+  rocksdb::ReadOptions in_memory;
+  in_memory.read_tier = rocksdb::kMemtableTier;
+  take(db.NewIterator(in_memory));
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db.GetLiveFilesMetaData(&tables);
+  const rocksdb::ReadOptions whole;
+  for (const auto& table : tables) {
+    if (table.largestkey < begin || table.smallestkey >= end) continue;
+    rocksdb::SstFileReader reader{rocksdb::Options()};
+    if (reader.Open(table.db_path + table.name).ok()) take(reader.NewIterator(whole));
+  }
+  db.EnableFileDeletions(false);
+  return {keys.begin(), keys.end()};
 }
 
 bool are_logs_whole(const std::string& dir, rocksdb::Options options) {

@@ -6,9 +6,12 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
 
+#include <atomic>
 #include <chrono>
 #include <mutex>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace torc::storage {
 
@@ -20,15 +23,20 @@ class TableDamage : public rocksdb::EventListener {
   // What was found last, and in which file; empty when nothing was.
   std::string words() const;
 
-  // Notes a table or the manifest that was deleted under the open store, which goes on without
-  // noticing until its next start. Looks at most once in some seconds.
+  // Notes a table that was deleted, or a manifest that was deleted or replaced, under the open
+  // store, which goes on without noticing until its next start. Looks at most once in some seconds.
   void look_for_deleted_files(rocksdb::DB& db);
 
  private:
   mutable std::mutex mutex_;
   std::string words_;
   std::chrono::steady_clock::time_point look_at_;
+  std::atomic<bool> had_other_manifest_ = false;
 };
+
+// As Engine::keys_in_gap: reads the memtables and each table by itself, as far as that goes.
+std::vector<std::string> keys_table_by_table(rocksdb::DB& db, std::string_view begin,
+                                             std::string_view end, size_t count);
 
 // Whether the logs of a store that does not open can be replayed whole, so that the damage must be
 // in a table. Tries it in a store of its own, below `dir`.

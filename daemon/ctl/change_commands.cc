@@ -162,7 +162,7 @@ Outcome accept_loss(Client& client, const std::string& name, bool json) {
   if (!done) return std::unexpected(done.error());
   print(json ? done->dump(2) + "\n"
              : name +
-                   " serves again with what its disk holds, keys that were deleted since included; "
+                   " goes on with what is left on its disk; "
                    "an alarm records what it lost\n");
   return {};
 }

@@ -102,7 +102,7 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
   command("abort", "end the moving of data: what has not moved stays where it is",
           [&json](Client& client) { return abort_change(client, json); });
 
-  command("accept-loss", "give up what a member's disk has lost, so that it serves again",
+  command("accept-loss", "give up what a member's disk has lost or cannot read",
           [&given, &json](Client& client) { return accept_loss(client, given.name, json); })
       ->add_option("NAME", given.name)
       ->required();

@@ -17,6 +17,9 @@ void Node::Impl::follow_up() {
   }
   if (expiry_clock_.take_ended()) replica_.on_expiry_clock();
   if (!status_.damage().empty()) disk_doubt_.on_damage(status_.damage());
+  follow_catch_up();
+  if (disk_doubt_.take_wants_comparison()) repairer_.compare_own();
+  if (repairer_.take_compared_own()) disk_doubt_.on_compared();
   if (disk_doubt_.take_changed()) {
     proposer_.on_doubt_changed();
     service_.look();
@@ -34,6 +37,16 @@ void Node::Impl::follow_up() {
   scanner_.follow_up();
   atomic_.follow_up();
   repairer_.follow_up();
+}
+
+void Node::Impl::follow_catch_up() {
+  while (true) {
+    if (const NodeId source = disk_doubt_.catches_up_with()) catch_up_.begin(source);
+    const auto end = catch_up_.take_end();
+    if (!end) return;
+    disk_doubt_.on_caught_up(end->source, end->is_whole);
+    repairer_.on_caught_up();
+  }
 }
 
 void Node::Impl::on_state_ready() {
@@ -69,6 +82,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   if (before == nullptr) {
     context_.env.set_cluster(view.topology().cluster_id());
     joiner_.finish();
+    clock_.keep_ahead();
     status_.start();
     changes_.start();
     clock_watch_.start();
@@ -110,6 +124,7 @@ void Node::Impl::on_time() {
 std::string_view Node::Impl::unready() const {
   if (!is_member()) return "not a member of a cluster yet";
   if (keeper_.dismissal() != nullptr) return "no longer a member of the cluster";
+  if (disk_doubt_.catches_up_with()) return "the disk catches up with deletions that it has lost";
   if (context_.is_doubtful) return "others have yet to confirm that the disk is not an old one";
   if (context_.is_disk_stuck) return "the disk takes no writes, or only after seconds";
   if (context_.clock_lead_ms) return "the clock is too far ahead to coordinate writes";

@@ -29,6 +29,7 @@
 #include "daemon/node/epochs/topology_keeper.h"
 #include "daemon/node/epochs/twin.h"
 #include "daemon/node/epochs/version_watch.h"
+#include "daemon/node/moves/catch_up.h"
 #include "daemon/node/moves/cleanup.h"
 #include "daemon/node/moves/copy_receiver.h"
 #include "daemon/node/moves/copy_source.h"
@@ -121,6 +122,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
 
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
+  void follow_catch_up();
   void on_state_ready();
   void on_view_changed(const ClusterView* before);
   void refuse(RequestId id, std::string words) {
@@ -157,6 +159,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Throttle throttle_{context_};
   CopyReceiver copy_receiver_{context_, expiry_clock_, fence_, cutover_, throttle_};
   CopySource copy_source_{context_, expiry_clock_, keeper_, throttle_};
+  CatchUp catch_up_{context_, fence_};
   Cleanup cleanup_{context_};
   Repairer repairer_{context_, expiry_clock_, fence_, replica_, coordinator_, throttle_, *this};
   MoveLog move_log_{context_};

@@ -28,7 +28,10 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     return;
   }
   if (!is_member()) {
-    if (message.message_case() == Message::kTopology) keeper_.on_record(message);
+    if (message.message_case() == Message::kTopology) {
+      clock_.keep_ahead();  // by the clock of the cluster, and on disk before the topology
+      keeper_.on_record(message);
+    }
     if (message.message_case() == Message::kJoinRefused) joiner_.on_refused(message);
     if (message.message_case() == Message::kGossip) joiner_.on_ping(message);
     return;
@@ -84,6 +87,10 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       return copy_source_.on_request(message);
     case Message::kCopyReply:
       return copy_receiver_.on_reply(message);
+    case Message::kCatchUp:
+      return catch_up_.on_request(message);
+    case Message::kCatchUpReply:
+      return catch_up_.on_reply(message);
     case Message::kCopyProgress:
       return cutover_.on_progress(message);
     case Message::kDigestRequest:

@@ -11,7 +11,7 @@ namespace {
 // "*" or "$", up to nineteen digits, a sign, CR LF: nothing longer can be a number.
 constexpr size_t kNumberLineBytesMax = 32;
 // The memory for arguments is released after a request with more than this.
-constexpr size_t kSpansKept = 1024;
+constexpr size_t kSpansKept = 256;
 constexpr size_t kUnquotedBytesKept = 4096;
 
 bool is_space(char c) {

@@ -13,8 +13,8 @@ namespace {
 // The assumed size of a value until the connection has read some. The first reads are so few that
 // the largest values fit into the output; after some small ones the estimate has adapted.
 constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
-// An atomic command cannot run again, so its value is kept whatever its size. So many of them fit
-// into the output with values of 1 MiB.
+// An atomic command cannot run again, so its value must be kept. So many share half of the output;
+// one whose value is above its share does not happen until its answer is the next one.
 constexpr size_t kAtomicReadsMax = 32;
 
 const std::string* key_of(const node::Request& request) {
@@ -189,7 +189,12 @@ void Pipeline::submit(uint32_t sequence) {
     env_.submit(id, node::GetRequest{*key_of(request), parked.read_level});
     return;
   }
-  if (std::holds_alternative<node::GetRequest>(request)) return env_.submit(id, request);
+  const bool may_be_postponed = parked.reads && !is_next(sequence);
+  if (parked.reads_atomically) {
+    std::get<node::AtomicRequest>(request).command.set_returned_bytes_max(
+        may_be_postponed ? limits_.output_bytes_max / 2 / kAtomicReadsMax : 0);
+  }
+  if (may_be_postponed) return env_.submit(id, request);
   node::Request moved = std::move(request);
   parked.content = std::monostate();
   env_.submit(id, std::move(moved));
@@ -198,13 +203,19 @@ void Pipeline::submit(uint32_t sequence) {
 bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   const auto sequence = static_cast<uint32_t>(id);
   Entry& running = entry(sequence);
-  if (!std::holds_alternative<node::Request>(running.content) || is_next(sequence)) return false;
-  const size_t bytes = bytes_of(reply);
-  // The value of a ReadThenWrite goes on as a request.
-  const size_t held = output_.size() + waiting_bytes_ + (running.read_first ? running_bytes_ : 0);
-  if (bytes == 0 || held + bytes <= limits_.output_bytes_max / 4) return false;
+  if (!std::holds_alternative<node::Request>(running.content)) return false;
+  size_t bytes = 0;  // for which there is no room
+  if (const auto* atomic = std::get_if<node::AtomicReply>(&reply)) {
+    bytes = atomic->outcome.refused_bytes();
+  } else if (!is_next(sequence)) {
+    // The value of a ReadThenWrite goes on as a request.
+    const size_t held = output_.size() + waiting_bytes_ + (running.read_first ? running_bytes_ : 0);
+    if (held + bytes_of(reply) > limits_.output_bytes_max / 4) bytes = bytes_of(reply);
+  }
+  if (bytes == 0) return false;
   running.state = State::kPostponed;
   read_bytes_expected_ = std::max(bytes, read_bytes_expected_);
+  read_again();
   return true;
 }
 

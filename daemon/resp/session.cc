@@ -106,14 +106,23 @@ class Session::Impl {
   CommandNumber command_of(node::RequestId id) const { return pipeline_.command_of(id); }
 
   bool wants_bytes() const {
-    if (stopped() || logging_in_ || watching_) return false;
+    if (stopped() || logging_in_ || watching_ || env_.has_had_its_share()) return false;
     return in_parts_ ? pipeline_.has_room_for_part() : pipeline_.has_room();
   }
 
   bool is_behind() const { return is_behind_; }
   bool closing() const { return stopping_ && pipeline_.empty(); }
   bool overflowed() const { return pipeline_.overflowed(); }
-  void trim() { pipeline_.trim(); }
+  void trim() {
+    pipeline_.trim();
+    // A buffer that grows is at least half full.
+    if (input_bytes() < input_.capacity() / 4) {
+      input_.erase(0, std::exchange(consumed_, 0));
+      input_.shrink_to_fit();
+    }
+    action_.answer.shrink_to_fit();
+    if (output().empty()) output().shrink_to_fit();
+  }
   size_t input_bytes() const { return input_.size() - consumed_; }
   size_t input_capacity() const { return input_.capacity() + parser_.held_bytes(); }
   size_t waiting_bytes() const {
@@ -207,7 +216,7 @@ class Session::Impl {
         if (!name_next_keys(arguments, action_)) break;
         next_part_ = 0;
       }
-      if (!pipeline_.has_room_for_part()) return false;
+      if (!wants_bytes()) return false;
       pipeline_.add(action_.rendering, connection_.protocol,
                     part_request(action_, arguments, next_part_, connection_));
       ++next_part_;

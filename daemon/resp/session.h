@@ -40,6 +40,8 @@ class SessionEnv {
   virtual ~SessionEnv() = default;
   // Answered by Session::on_reply with the same id, never before submit() returns.
   virtual void submit(node::RequestId id, node::Request request) = 0;
+  // No further command begins while this is true. It must be false while no request runs.
+  virtual bool has_had_its_share() const { return false; }
   // Without a result the answer comes later, by Session::on_login. The session runs nothing until
   // then. Only called if the session needs a user.
   virtual std::optional<LoginResult> log_in(const std::string& user,
@@ -88,7 +90,7 @@ class Session {
   bool closing() const;
   // The connection is to be closed at once: its output is over the limit.
   bool overflowed() const;
-  // Gives back memory that only a long pipeline needs. To be called now and then.
+  // Gives back memory that only a long pipeline or a large value needed. To be called now and then.
   void trim();
   // Received bytes that have not become commands yet, and the memory held for them.
   size_t input_bytes() const;

@@ -17,6 +17,11 @@ constexpr size_t kReadBytesMax = 64 * 1024;
 constexpr size_t kInputBytesMax = 64 * 1024 * 1024;
 // The most bytes accepted from a client after its connection was closed for writing.
 constexpr size_t kThrownAwayBytesMax = 16 * 1024 * 1024;
+// Requests that a client may have running however many the others have.
+constexpr uint32_t kShareMin = 16;
+// An unfinished command or transaction of this size has stalled, until so much more of it has come.
+constexpr size_t kUnfinishedBytesMin = 2 * 1024;
+constexpr size_t kProgressBytes = 64 * 1024;
 
 constexpr char kTlsHandshake = 0x16;  // the first byte of every TLS connection
 constexpr std::string_view kPlainWords =
@@ -75,6 +80,10 @@ void ClientConnection::submit(node::RequestId id, node::Request request) {
   owner_.on_client_command(id, std::move(request));
 }
 
+bool ClientConnection::has_had_its_share() const {
+  return running_ >= kShareMin && owner_.is_crowded();
+}
+
 void ClientConnection::on_reply(node::RequestId id, node::Reply reply) {
   assert(running_ > 0);
   --running_;
@@ -116,6 +125,7 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   }
   std::string_view received(data, static_cast<size_t>(bytes));
   if (tls_) received = decrypt(received);
+  received_since_ += received.size();
   session_.on_bytes(received);
   const bool may_go_on = owner_.on_client_read(static_cast<size_t>(bytes));
   const bool keeps_up = session_.wants_bytes() && !session_.is_behind() && !session_.closing();
@@ -180,6 +190,7 @@ bool ClientConnection::flush() {
   if (paused_ && !reading_ && state_ == State::kOpen && sends_before_it_reads()) {
     if (!start_reading()) return false;
   }
+  note_unfinished();
   const bool all_said = running_ == 0 && session_.output().empty() && !writer_.busy();
   if (!all_said) return true;
   if (session_.closing()) {
@@ -192,6 +203,22 @@ bool ClientConnection::flush() {
     return state_ != State::kBroken;
   }
   return state_ != State::kHalfClosed || paused_;
+}
+
+void ClientConnection::note_unfinished() {
+  const bool waits_for_client = running_ == 0 && !paused_;
+  if (!waits_for_client ||
+      session_.input_bytes() + session_.waiting_bytes() < kUnfinishedBytesMin) {
+    unfinished_since_ms_ = 0;
+  } else if (unfinished_since_ms_ == 0 || received_since_ >= kProgressBytes) {
+    unfinished_since_ms_ = uv_now(socket_->loop);
+    received_since_ = 0;
+  }
+}
+
+void ClientConnection::trim() {
+  session_.trim();
+  if (tls_) tls_->trim();
 }
 
 size_t ClientConnection::held_bytes() {

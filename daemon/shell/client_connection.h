@@ -26,6 +26,8 @@ class ClientConnection : private resp::SessionEnv {
    public:
     virtual ~Owner() = default;
     virtual void on_client_command(node::RequestId id, node::Request request) = 0;
+    // All clients together have so many requests running that each gets only a few more.
+    virtual bool is_crowded() const = 0;
     // flush() is to be called before the loop sleeps.
     virtual void on_client_dirty(uint32_t id) = 0;
     // So many bytes were read. False: no more in this turn of the loop, others wait.
@@ -45,7 +47,8 @@ class ClientConnection : private resp::SessionEnv {
   bool start_reading();
   void on_reply(node::RequestId id, node::Reply reply);
   void on_login(resp::LoginResult result);
-  void trim() { session_.trim(); }
+  // Gives back memory that is not in use.
+  void trim();
   const resp::UserPtr& user() const { return session_.user(); }
   void set_user(resp::UserPtr user) { session_.set_user(std::move(user)); }
   resp::CommandNumber command_of(node::RequestId id) const { return session_.command_of(id); }
@@ -64,8 +67,11 @@ class ClientConnection : private resp::SessionEnv {
   uint64_t stranger_since_ms = 0;
   std::string remote() const;
 
-  // Since when output waits for the client to take it; 0 when none does.
-  uint64_t unsent_since_ms() const { return unsent_since_ms_; }
+  // Since when memory is held because the client does not go on: it leaves output untaken, or a
+  // command or transaction unfinished. 0: it is not.
+  uint64_t stalled_since_ms() const {
+    return unsent_since_ms_ != 0 ? unsent_since_ms_ : unfinished_since_ms_;
+  }
 
   // All output has been sent; waits for the client to close.
   bool is_draining() const { return state_ == State::kDraining; }
@@ -80,6 +86,7 @@ class ClientConnection : private resp::SessionEnv {
   };
 
   void submit(node::RequestId id, node::Request request) override;
+  bool has_had_its_share() const override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;
   void on_read(ssize_t bytes, const char* data);
@@ -90,6 +97,7 @@ class ClientConnection : private resp::SessionEnv {
   bool sends_before_it_reads() const;
   // False: the connection is broken.
   bool write_output();
+  void note_unfinished();
   void stop_reading();
   void drain();
   void mark_dirty();
@@ -106,6 +114,8 @@ class ClientConnection : private resp::SessionEnv {
   size_t thrown_away_ = 0;  // bytes, while draining
   uint64_t draining_since_ms_ = 0;
   uint64_t unsent_since_ms_ = 0;
+  uint64_t unfinished_since_ms_ = 0;
+  size_t received_since_ = 0;  // bytes, since then
   bool tls_begun_ = false;
   bool tls_failed_ = false;
   std::unique_ptr<TlsChannel> tls_;

@@ -144,6 +144,7 @@ void ClientServer::end_strangers() {
 
 void ClientServer::on_client_command(node::RequestId id, node::Request request) {
   ++stats_.commands;
+  ++running_;
   if (id % kTimedEvery == 0) {
     const bool is_read = std::holds_alternative<node::GetRequest>(request);
     const bool is_write = std::holds_alternative<node::PutRequest>(request);
@@ -157,6 +158,7 @@ void ClientServer::on_client_command(node::RequestId id, node::Request request) 
 }
 
 void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
+  --running_;
   if (id % kTimedEvery == 0) {
     if (const auto timed = timed_.extract(id); !timed.empty()) {
       const uint64_t us = (uv_hrtime() - timed.mapped().since_ns) / 1000;
@@ -182,6 +184,7 @@ void ClientServer::flush() {
     const auto at = connections_.find(id);
     if (at == connections_.end()) continue;
     if (at->second->flush()) {
+      if (totals_.held_bytes > limits_.held_bytes_tight) at->second->trim();
       count_held(*at->second, at->second->held_bytes());
       count_stranger(id, *at->second, at->second->is_stranger());
     } else {
@@ -224,23 +227,22 @@ void ClientServer::cut_off_heaviest() {
   ++stats_.cut_off;
 }
 
-// While memory is tight, an answer that nobody takes must not stand in the way of others.
+// While memory is tight, a client that has stalled must not stand in the way of others.
 void ClientServer::cut_off_slowest(uint64_t now_ms) {
-  while (totals_.held_bytes > limits_.held_bytes_tight && !connections_.empty()) {
-    const auto since = [](const auto& entry) {
-      const uint64_t unsent_since_ms = entry.second->unsent_since_ms();
-      return unsent_since_ms == 0 ? UINT64_MAX : unsent_since_ms;
-    };
-    const auto slowest = std::ranges::min_element(connections_, {}, since);
-    if (since(*slowest) > now_ms || now_ms - since(*slowest) < limits_.unsent_ms_max) return;
-    end(slowest);
+  std::set<std::pair<uint64_t, uint32_t>> stalled;  // since when, and their ids
+  for (const auto& [id, connection] : connections_) {
+    const uint64_t since_ms = connection->stalled_since_ms();
+    if (since_ms != 0 && since_ms + limits_.unsent_ms_max <= now_ms) stalled.emplace(since_ms, id);
+  }
+  for (const auto& [since_ms, id] : stalled) {
+    if (totals_.held_bytes <= limits_.held_bytes_tight) return;
+    end(connections_.find(id));
     ++stats_.cut_off;
   }
 }
 
 void ClientServer::sweep() {
   const uint64_t now_ms = uv_now(loop_);
-  cut_off_slowest(now_ms);
   end_strangers();
   if (access_.accounts &&
       std::exchange(users_read_, access_.accounts->times_read()) != users_read_) {
@@ -249,10 +251,12 @@ void ClientServer::sweep() {
   for (auto at = connections_.begin(); at != connections_.end();) {
     ClientConnection& connection = *at->second;
     connection.trim();
+    count_held(connection, connection.held_bytes());
     const bool over =
         connection.is_draining() && now_ms - connection.draining_since_ms() > limits_.drain_ms_max;
     at = over ? end(at) : std::next(at);
   }
+  cut_off_slowest(now_ms);
 }
 
 void ClientStats::add(const ClientStats& other) {

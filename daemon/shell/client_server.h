@@ -31,8 +31,11 @@ namespace torc::shell {
 struct ClientLimits {
   unsigned threads = 0;  // that serve clients; 0: the loop's own
   size_t clients_max = 10'000;
+  // While so many requests run, those of closed connections included, pipelines are kept short.
+  size_t running_crowded = 8192;
   size_t held_bytes_max = size_t{1} << 30;  // of all clients; beyond it the largest is closed
-  // Beyond this, clients are closed that have not taken a reply for `unsent_ms_max`.
+  // Beyond this, clients are closed that have not taken a reply, or gone on with a command, for
+  // `unsent_ms_max`.
   size_t held_bytes_tight = 256 << 20;
   uint64_t unsent_ms_max = 3000;
   unsigned stalled_ms_max = 60'000;  // how long a client may leave its answers unread
@@ -109,6 +112,7 @@ class ClientServer : private ClientConnection::Owner {
 
  private:
   void on_client_command(node::RequestId id, node::Request request) override;
+  bool is_crowded() const override { return running_ >= limits_.running_crowded / servers_; }
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool on_client_read(size_t bytes) override {
     read_bytes_ += bytes;
@@ -154,6 +158,7 @@ class ClientServer : private ClientConnection::Owner {
 
   Connections connections_;
   size_t held_bytes_ = 0;  // of all connections, as last counted
+  size_t running_ = 0;     // requests without a reply
   size_t read_bytes_ = 0;  // in this turn of the loop
   uint32_t last_id_;
   uint64_t users_read_ = 0;  // the state of the users' file that the clients' users are of

@@ -10,6 +10,7 @@
 
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/data/replica.h"
+#include "daemon/shell/clocks.h"
 #include "storage/data_dir.h"
 
 namespace torc::shell {
@@ -137,11 +138,7 @@ node::ExitCode EventLoop::run() {
 }
 
 const Now& EventLoop::now() {
-  if (!turn_at_) {
-    const auto wall = std::chrono::system_clock::now().time_since_epoch();
-    turn_at_ = Now{Instant(Duration(uv_hrtime() / 1000)),
-                   std::chrono::duration_cast<std::chrono::milliseconds>(wall).count()};
-  }
+  if (!turn_at_) turn_at_ = read_clocks();
   return *turn_at_;
 }
 
@@ -254,7 +251,7 @@ void EventLoop::flush() {
     clients_->flush();
     node_->on_client_bytes(clients_->held_bytes());
     if (answers_.empty() && !has_read) break;
-    if (Instant(Duration(uv_hrtime() / 1000)) - now().at > kTurnMax) break;
+    if (monotonic_now() - now().at > kTurnMax) break;
   }
   peers_->flush();
   bulk_->flush();
@@ -315,8 +312,7 @@ void EventLoop::arm_timer() {
   armed_for_ = deadline;
   uv_update_time(&loop_);
   // Not the turn's time: the turn may have been long.
-  const Instant at{Duration(uv_hrtime() / 1000)};
-  const Duration wait = std::max(deadline - at, Duration(0));
+  const Duration wait = std::max(deadline - monotonic_now(), Duration(0));
   uv_timer_start(
       timer_.get(), [](uv_timer_t* timer) { static_cast<EventLoop*>(timer->data)->on_timer(); },
       static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(wait).count()), 0);

@@ -64,7 +64,7 @@ void StorageQueue::submit(StorageRequest request) {
 }
 
 void StorageQueue::submit(std::vector<StorageRequest>& requests) {
-  std::array<size_t, 3> counts{};
+  std::array<size_t, storage::kLanes> counts{};
   for (const StorageRequest& request : requests) {
     ++counts[static_cast<size_t>(storage::lane_of(request))];
   }
@@ -200,13 +200,13 @@ bool StorageQueue::take_waiting(Lane& lane, std::vector<StorageRequest>& taken) 
 }
 
 std::vector<StorageResult> StorageQueue::execute(Lane& lane, std::vector<StorageRequest>& batch) {
-  if (&lane == &this->lane(storage::Lane::kReads)) return executor_.execute_reads(batch);
-  if (!writes(lane)) {
+  if (&lane == &this->lane(storage::Lane::kScans)) {
     std::vector<StorageResult> result;
     result.push_back(executor_.execute_scan(batch.front()));
     batch.erase(batch.begin());
     return result;
   }
+  if (!writes(lane)) return executor_.execute_reads(batch);
   std::vector<StorageResult> results = executor_.execute_writes(batch, sync_);
   if (!sync_) {
     if (!next_sync_)
@@ -283,7 +283,8 @@ Status StorageQueue::stop() {
 
 StorageQueue::Counters StorageQueue::counters() const {
   Counters counters;
-  LaneCounters* const by_lane[] = {&counters.reads, &counters.writes, &counters.scans};
+  LaneCounters* const by_lane[] = {&counters.reads, &counters.writes, &counters.scans,
+                                   &counters.large_reads};
   for (size_t i = 0; i < lanes_.size(); ++i) {
     const std::lock_guard lock(lanes_[i].mutex);
     *by_lane[i] = lanes_[i].counters;

@@ -1,9 +1,9 @@
-// StorageQueue: carries storage requests from the event loop to three threads and the results back:
-// a lane for reads, one for scans and one for everything else. Each lane takes all that waits as
-// one batch, so the longer a sync takes, the more writes share the next one; the lane of writes
-// keeps their order, every request is answered exactly once, and requests and results are bounded
-// in bytes: the lanes of reads and scans wait until their results are taken. submit, take_completed
-// and stop are for the loop's thread (any one thread).
+// StorageQueue: carries storage requests from the event loop to four threads and the results back:
+// a lane each for reads, large reads and scans, and one for everything else. Each lane takes all
+// that waits as one batch, so the longer a sync takes, the more writes share the next one; the lane
+// of writes keeps their order, every request is answered exactly once, and requests and results are
+// bounded in bytes: the lanes of reads and scans wait until their results are taken. submit,
+// take_completed and stop are for the loop's thread (any one thread).
 #pragma once
 
 #include <array>
@@ -51,6 +51,7 @@ class StorageQueue {
   };
   struct Counters {
     LaneCounters reads;
+    LaneCounters large_reads;
     LaneCounters scans;
     LaneCounters writes;
     uint64_t failed_syncs = 0;
@@ -130,7 +131,7 @@ class StorageQueue {
   bool writes(const Lane& lane) const { return &lane == &lanes_[kWrites]; }
 
   static constexpr auto kWrites = static_cast<size_t>(storage::Lane::kWrites);
-  std::array<Lane, 3> lanes_;  // by storage::Lane
+  std::array<Lane, storage::kLanes> lanes_;  // by storage::Lane
   mutable std::mutex completed_mutex_;
   std::condition_variable taken_;
   std::vector<storage::StorageResult> completed_;

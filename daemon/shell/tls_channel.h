@@ -37,6 +37,11 @@ class TlsChannel {
   bool is_ended() const { return (SSL_get_shutdown(ssl_.get()) & SSL_RECEIVED_SHUTDOWN) != 0; }
   const std::string& error() const { return error_; }
   size_t held_bytes() const { return waiting_.capacity() + wire_->output.capacity(); }
+  // Gives back the memory of empty buffers.
+  void trim() {
+    if (waiting_.empty()) waiting_.shrink_to_fit();
+    if (wire_->output.empty()) wire_->output.shrink_to_fit();
+  }
   SSL* ssl() const { return ssl_.get(); }
 
  private:

@@ -311,5 +311,52 @@ TEST_CASE("rules: an atomic value that few have would win over plain writes") {
   CHECK(lost_plain_writes(node::RuleSet::all_but(node::Rule::kClaimFirst)) > 0);
 }
 
+TEST_CASE("atomic: a command that would return more than its limit does not happen") {
+  AtomicStory story;
+  story.set(0, "k", "12345");
+  node::AtomicRequest take = AtomicStory::step("k", pb::AtomicStep::DELETE);
+  take.command.mutable_steps(0)->set_wants_value(true);
+  take.command.set_returned_bytes_max(4);
+  for (size_t i = 0; i < 3; ++i) {
+    CHECK(std::get<node::AtomicReply>(*story.call(i, take)).outcome.refused_bytes() == 5);
+  }
+  take.command.set_returned_bytes_max(5);
+  CHECK(std::get<node::AtomicReply>(*story.call(0, take)).outcome.steps(0).value() == "12345");
+}
+
+TEST_CASE("atomic: commands on large values take turns, and those on small ones pass them") {
+  AtomicStory story;
+  const std::vector<std::string> keys{"a", "b", "c", "d", "e", "f"};
+  for (const std::string& key : keys) story.set(0, key, std::string(9 << 20, 'v'));
+  story.run_for(seconds(1));
+  std::vector<std::string> done;
+  for (const std::string& key : keys) {
+    story.submit(0, AtomicStory::step(key, pb::AtomicStep::APPEND, "v"),
+                 [&done, key](const node::Reply* reply) {
+                   if (std::holds_alternative<node::AtomicReply>(*reply)) done.push_back(key);
+                 });
+  }
+  CHECK(story.increment(0, "small") == "1");
+  CHECK(done.size() < 3);
+  story.run_for(seconds(5));
+  CHECK(done == keys);
+}
+
+TEST_CASE("atomic: WATCH of a deleted key notices a value that came and was purged") {
+  AtomicStory story;
+  story.del(0, "k");
+  resp::Transaction watching;
+  watching.on_watched(*story.get(0, "k"));
+  watching.command.add_steps();
+  story.set(1, "k", "v");
+  story.del(1, "k");
+  REQUIRE(
+      story.run_until([&] { return story.node(0).metrics().purged_records > 0; }, seconds(200)));
+  story.run_for(seconds(1));
+  story.call(1, AtomicStory::rewrite());
+  const auto reply = story.call(0, node::AtomicRequest{"k", watching.command});
+  CHECK(std::get<node::AtomicReply>(*reply).outcome.is_changed());
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "storage/hlc.h"
 #include "tests/scenarios/story.h"
 
 namespace torc::sim {
@@ -93,6 +94,23 @@ TEST_CASE(
   CHECK(story.read(2, "k") == "client's");
   CHECK(story.set_at("absent", "restored", wall_ms(story) - 1000) == "OK");
   CHECK(story.read(2, "absent") == "restored");
+}
+
+TEST_CASE(
+    "backdated: a newcomer whose clock was ahead does not move the versions when it restarts") {
+  Story story(4);
+  for (size_t i = 0; i < 3; ++i) story.start(i);
+  story.run_for(seconds(30));
+  story.node(3).wall().jump(86'400'000);
+  story.start(3);
+  story.settle();
+  story.node(3).wall().correct();
+  story.crash(3);
+  story.start(3);
+  story.settle();
+  REQUIRE(story.set(0, "k", "v") == "OK");
+  const storage::Version version = std::get<node::GetReply>(*story.get(0, "k")).version;
+  CHECK(storage::Hlc::to_ms(version.hlc) < wall_ms(story) + 60'000);
 }
 
 }  // namespace

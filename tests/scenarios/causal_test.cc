@@ -142,7 +142,10 @@ TEST_CASE("causal: a value that one owner has beside a plain one can be read and
   for (int i = 0; i < 100; ++i) {
     keys.push_back("k" + std::to_string(i));
     story.submit(0, CausalStory::putv(keys.back(), "causal", ""), [](const node::Reply*) {});
-    story.run_for(microseconds(100));
+  }
+  // Until n1 stores the first one, which is then on its way to the others.
+  for (int i = 0; i < 100'000 && story.node(0).metrics().replica_merges == 0; ++i) {
+    story.run_for(microseconds(10));
   }
   story.isolate(0);
   story.run_for(seconds(6));

@@ -228,5 +228,31 @@ TEST_CASE("moves: a daemon that is no longer a member sends clients to the other
   CHECK(story.run_until([&] { return story.is_gone(3); }, seconds(60)));
 }
 
+TEST_CASE("moves: after force, a survivor that leaves hands over what only it holds") {
+  const Duration never = std::chrono::hours(1);
+  MoveStory story(
+      ClusterOptions{.nodes = 4, .repair = {.pass_interval = never, .settle_time = never}});
+  story.begin(4);
+  story.crash(0);
+  story.run_for(seconds(20));
+  std::erase_if(story.written, [&](const auto& entry) {
+    const auto reply = story.call(3, node::OwnersRequest{entry.first});
+    const auto& owners = std::get<node::OwnersReply>(*reply).owners;
+    return std::ranges::count(owners, "n2", &node::OwnersReply::Owner::name) == 0;
+  });
+  for (auto& [key, value] : story.written) REQUIRE(story.set(3, key, value = "second") == "OK");
+  story.run_for(seconds(1));
+  for (const size_t lost : {2, 3}) story.crash(lost);
+  story.start(0);
+  story.run_for(seconds(30));
+  story.call(0, node::AcceptLossRequest{"n1"});
+  story.change(0, {.removes = {"n3", "n4"}, .force = true});
+  REQUIRE(story.run_until([&] { return story.is_at_rest(0, 2); }, seconds(60)));
+  story.may_be_removed(1);
+  story.change(0, {.leaves = {"n2"}, .replication = 1});
+  REQUIRE(story.run_until([&] { return story.is_at_rest(0, 1); }, seconds(60)));
+  story.check_all(0);
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -11,7 +11,8 @@ namespace torc::sim {
 struct OldDiskStory : Story {
   // Beside the daemons there are as many machines that never run, and keep copies of their disks.
   explicit OldDiskStory(size_t nodes, uint64_t seed = 1)
-      : Story(ClusterOptions{.seed = seed, .nodes = nodes, .spares = nodes}), daemons(nodes) {
+      : OldDiskStory(ClusterOptions{.seed = seed, .nodes = nodes, .spares = nodes}) {}
+  explicit OldDiskStory(const ClusterOptions& options) : Story(options), daemons(options.nodes) {
     form();
   }
 

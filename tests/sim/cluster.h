@@ -76,6 +76,11 @@ class Cluster : private SimNodeHost {
   void copy_disk(size_t from, size_t to);
   // Its disk becomes what it was when this copy was made. REQUIRES: it does not run.
   void put_back(size_t i, const Disk::Copy& copy);
+  // A bad block: node i cannot read this key any more.
+  void spoil(size_t i, uint32_t partition, std::string_view key) {
+    node(i).disk().spoil(partition, key);
+    aged_.insert(i);
+  }
   // From now on node i may find out that it is no member any more, and stop.
   void may_be_removed(size_t i) { removable_.insert(i); }
   // It did.
@@ -146,7 +151,7 @@ class Cluster : private SimNodeHost {
   size_t repairs_ = 0;
   std::set<size_t> removable_;
   std::set<size_t> copied_;  // whose node id is on several disks
-  std::set<size_t> aged_;    // whose disk is an old copy
+  std::set<size_t> aged_;    // whose disk is an old copy, or damaged
   std::set<size_t> gone_;
   std::map<uint64_t, uint64_t> epochs_;  // epoch -> digest, as reported by any node
   std::vector<uint64_t> spoken_;         // the newest epoch each node spoke of

@@ -8,7 +8,17 @@ namespace torc::sim {
 
 std::vector<Result<std::optional<std::string>>> CrashEngine::multi_get(
     std::span<const std::string> keys) {
-  return memory_.multi_get(keys);
+  auto values = memory_.multi_get(keys);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (meets_damage(keys[i])) values[i] = std::unexpected(damage_);
+  }
+  return values;
+}
+
+bool CrashEngine::meets_damage(std::string_view key) {
+  if (!spoiled_.contains(key)) return false;
+  damage_ = Status(StatusCode::kCorruption, "a bad block");
+  return true;
 }
 
 void CrashEngine::remember(const std::string& key) {
@@ -37,7 +47,23 @@ std::shared_ptr<const storage::Snapshot> CrashEngine::snapshot() {
 
 Status CrashEngine::scan(std::string_view begin, std::string_view end, const Visitor& visit,
                          const storage::Snapshot* at) {
-  return memory_.scan(begin, end, visit, at);
+  bool is_damaged = false;
+  const auto visit_sound = [&](std::string_view key, std::string_view value) {
+    is_damaged = meets_damage(key);
+    return !is_damaged && visit(key, value);
+  };
+  const Status scanned = memory_.scan(begin, end, visit_sound, at);
+  return is_damaged ? damage_ : scanned;
+}
+
+std::vector<std::string> CrashEngine::keys_in_gap(std::string_view begin, std::string_view end,
+                                                  size_t count) {
+  std::vector<std::string> keys;
+  (void)memory_.scan(begin, end, [&](std::string_view key, std::string_view) {
+    keys.emplace_back(key);
+    return keys.size() < count;
+  });
+  return keys;
 }
 
 Status CrashEngine::delete_range(std::string_view begin, std::string_view end, bool sync) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,17 +25,25 @@ class CrashEngine : public storage::Engine {
   std::shared_ptr<const storage::Snapshot> snapshot() override;
   Status scan(std::string_view begin, std::string_view end, const Visitor& visit,
               const storage::Snapshot* at) override;
+  std::vector<std::string> keys_in_gap(std::string_view begin, std::string_view end,
+                                       size_t count) override;
   Status delete_range(std::string_view begin, std::string_view end, bool sync) override;
   uint64_t approximate_bytes(std::string_view begin, std::string_view end) override {
     return memory_.approximate_bytes(begin, end);
   }
 
   void lose_unsynced();
+  // The key cannot be read any more, as if it lay in a bad block.
+  void spoil(std::string key) { spoiled_.insert(std::move(key)); }
+  std::string damage() override { return damage_.message(); }
 
  private:
   void remember(const std::string& key);
+  bool meets_damage(std::string_view key);
 
   storage::MemoryEngine memory_;
+  std::set<std::string, std::less<>> spoiled_;
+  Status damage_;                        // once a read has met it
   std::vector<storage::Mutation> undo_;  // what stood there before, oldest first
 };
 

@@ -63,6 +63,10 @@ std::optional<std::string> Disk::read(const std::string& engine_key) {
   return std::move(*engine_->multi_get(std::span(&engine_key, 1)).front());
 }
 
+void Disk::spoil(uint32_t partition, std::string_view key) {
+  engine_->spoil(storage::data_key(partition, key));
+}
+
 void Disk::submit(storage::StorageRequest request) {
   assert(executor_);
   if (auto* merge = std::get_if<storage::MergeRecord>(&request.op);
@@ -77,7 +81,7 @@ void Disk::submit(storage::StorageRequest request) {
                    results.push_back(executor_->execute_scan(scan));
                    sink_(std::move(results));
                  });
-  } else if (storage::lane_of(request) == storage::Lane::kReads) {
+  } else if (storage::lane_of(request) != storage::Lane::kWrites) {
     waiting_reads_.push_back(std::move(request));
     begin_reads();
   } else {

@@ -64,6 +64,8 @@ class Disk {
 
   // What the engine holds now; nullopt: nothing.
   std::optional<std::string> read(const std::string& engine_key);
+  // The record of this key of a client cannot be read any more, until the disk is replaced.
+  void spoil(uint32_t partition, std::string_view key);
 
   DiskConfig& config() { return config_; }
   const DiskFigures& figures() const { return figures_; }

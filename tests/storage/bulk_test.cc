@@ -309,5 +309,13 @@ TEST_CASE("bulk: a block of several records keeps its limit, a large record has 
   CHECK(records == 20);
 }
 
+TEST_CASE("bulk: a store that has forgotten its purges makes no receiver delete anything") {
+  Disk disk;
+  REQUIRE(disk.ask(StoreBlock{.purged = {{.partition = 7, .hlc = 9}}}).status.ok());
+  CHECK(disk.read({.partitions = {7}}).purged.at(0) == 9);
+  REQUIRE(forget_purges(disk.engine).ok());
+  CHECK(disk.read({.partitions = {7}}).purged.at(0) == 0);
+}
+
 }  // namespace
 }  // namespace torc::storage

@@ -56,5 +56,35 @@ TEST_CASE("rocks: there is no room to rewrite tables that a backup keeps, if the
   CHECK_FALSE(has_room_to_rewrite(dir.data()));
 }
 
+TEST_CASE("rocks: an old copy that is written over the open store is damage") {
+  const TempDir dir;
+  REQUIRE(RocksEngine::open(dir.data()));
+  fs::copy(dir.data(), dir.path() / "old");
+  const auto engine = *RocksEngine::open(dir.data());
+  fs::copy(dir.path() / "old", dir.data(),
+           fs::copy_options::overwrite_existing | fs::copy_options::recursive);
+  for (int tries = 0; tries < 600 && engine->damage().empty(); ++tries) usleep(100'000);
+  CHECK(engine->damage().contains("copied over"));
+}
+
+TEST_CASE("rocks: no write is lost when an older copy of the same log is written over it") {
+  const TempDir dir;
+  auto engine = *RocksEngine::open(dir.data());
+  const std::vector<std::string> keys{"a", "b", "c"};
+  const auto write = [&](const std::string& key) {
+    REQUIRE(engine->write(std::vector<Mutation>{{key, "value"}}, true).ok());
+  };
+  write("a");
+  fs::copy(dir.data(), dir.path() / "old");
+  write("b");
+  fs::copy(dir.path() / "old", dir.data(),
+           fs::copy_options::overwrite_existing | fs::copy_options::recursive);
+  write("c");
+  engine.reset();
+  const auto again = RocksEngine::open(dir.data());
+  REQUIRE(again);
+  for (const auto& value : (*again)->multi_get(keys)) CHECK(value.value() == "value");
+}
+
 }  // namespace
 }  // namespace torc::storage

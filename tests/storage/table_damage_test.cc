@@ -7,7 +7,11 @@
 #include <fstream>
 #include <set>
 
+#include "storage/bulk.h"
+#include "storage/key_codec.h"
+#include "storage/purge.h"
 #include "storage/rocks_engine.h"
+#include "storage/stored_number.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage {
@@ -78,6 +82,16 @@ TEST_CASE("rocks engine: a list of tables that has lost its end is refused, and 
   CHECK(refused > 0);
 }
 
+// Of a closed store that has only a log.
+void damage_middle(const fs::path& dir) {
+  REQUIRE(RocksEngine::open(dir));  // turns the log into a table
+  const fs::path table = *tables_in(dir).begin();
+  std::fstream file(table, std::ios::in | std::ios::out | std::ios::binary);
+  const auto middle = static_cast<std::streamoff>(fs::file_size(table) / 2);
+  const int byte = file.seekg(middle).get();
+  file.seekp(middle).put(static_cast<char>(byte ^ 1));
+}
+
 // If it did, each look at an empty partition would cost as much as the next large value.
 TEST_CASE("rocks engine: a scan does not read a value behind its end") {
   const TempDir temp;
@@ -94,13 +108,7 @@ TEST_CASE("rocks engine: a scan does not read a value behind its end") {
     const Mutation large{"x", value};
     REQUIRE((*engine)->write(std::span(&large, 1), true).ok());
   }
-  REQUIRE(RocksEngine::open(dir));  // turns the log into a table
-  const fs::path table = *tables_in(dir).begin();
-  std::fstream file(table, std::ios::in | std::ios::out | std::ios::binary);
-  const auto middle = static_cast<std::streamoff>(fs::file_size(table) / 2);
-  const int byte = file.seekg(middle).get();
-  file.seekp(middle).put(static_cast<char>(byte ^ 1));
-  file.close();
+  damage_middle(dir);
 
   const auto engine = RocksEngine::open(dir);
   REQUIRE(engine);
@@ -125,6 +133,43 @@ TEST_CASE("rocks engine: a file that cannot be read is not called damaged") {
     fs::rename(away, file);
   }
   CHECK(RocksEngine::open(temp.data()));
+}
+
+TEST_CASE("rocks engine: a copy that skips damage leaves out the bad block and no more") {
+  const TempDir temp;
+  std::vector<std::string> keys;
+  std::vector<Mutation> mutations{number_mutation(purged_name(0), 7)};
+  for (int k = 0; k < 5000; ++k) {
+    mutations.push_back({keys.emplace_back(data_key(0, std::to_string(k))), "value"});
+  }
+  REQUIRE((*RocksEngine::open(temp.data()))->write(mutations, true).ok());
+  damage_middle(temp.data());
+  // The range of the bad block also has keys in a newer table, and in memory.
+  std::unique_ptr<RocksEngine> engine;
+  for (const char* place : {"table", "memory"}) {
+    engine.reset();
+    engine = *RocksEngine::open(temp.data());
+    mutations.clear();
+    for (int k = 0; k < 10'000; ++k) {
+      mutations.push_back({keys.emplace_back(data_key(0, place + std::to_string(k))), "value"});
+    }
+    REQUIRE(engine->write(mutations, true).ok());
+  }
+  const auto readable = static_cast<size_t>(std::ranges::count_if(keys, [&](const auto& key) {
+    return engine->multi_get(std::span(&key, 1)).front().has_value();
+  }));
+  REQUIRE(readable < keys.size());
+
+  BulkExecutor bulk(*engine);
+  ReadBlock request{.partitions = {0}, .skips_damage = true};
+  size_t records = 0;
+  for (const uint64_t purged : {7, 0, 7}) {  // before the gap, in it, and behind it
+    const ReadBlockResult block = *bulk.read_block(request);
+    CHECK(block.purged.at(0) == purged);
+    records += block.summary.records;
+    request.after = block.last_key;
+  }
+  CHECK(records == readable);
 }
 
 }  // namespace

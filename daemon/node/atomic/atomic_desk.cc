@@ -21,6 +21,7 @@ constexpr size_t kBundleBytesMax = kValueBytesMax;
 
 // Whether it can have come of the command.
 bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& command) {
+  if (outcome.refused_bytes() > 0) return command.returned_bytes_max() > 0;
   return outcome.is_changed() ? command.is_watched() : outcome.steps_size() == command.steps_size();
 }
 
@@ -56,7 +57,7 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   Queue& queue = *queues_.find(at->second);
   const Instant deadline = command.deadline;
   queue.waiting.push_back(std::move(command));
-  if (queue.sent.empty()) {
+  if (queue.sent.empty() && !queue.is_in_line) {
     go_on(at->second);
   } else if (deadline < queue.wakes_at) {
     wake_at(at->second, deadline);
@@ -65,12 +66,15 @@ void AtomicDesk::on_request(AtomicTurn turn) {
 
 void AtomicDesk::go_on(Queues::Id id) {
   Queue& queue = *queues_.find(id);
+  large_bytes_ -= std::exchange(queue.large_bytes, 0);
   if (queue.waiting.empty()) {
+    if (queue.is_in_line) line_.erase(std::ranges::find(line_, id));
     context_.deadlines.cancel(queue.timer);
     by_key_.erase(queue.key);
     queues_.erase(id);
     return;
   }
+  if (!take_turn(id)) return arm(id, kResendMax);
   const auto bundle_id = clock_.mint();
   if (!bundle_id) return arm(id, kSoon);
   auto end = queue.waiting.begin();
@@ -89,6 +93,30 @@ void AtomicDesk::go_on(Queues::Id id) {
   for (Command& command : queue.sent) *bundle.add_commands() = std::move(command.command);
   queue.times_sent = 0;
   send(id);
+}
+
+size_t AtomicDesk::large_bytes_of(const Queue& queue) const {
+  const size_t bytes = queue.waiting.front().bytes;
+  return std::max(context_.large_records.bytes_of(queue.key),
+                  bytes >= storage::kLargeRecordBytes ? bytes : 0);
+}
+
+bool AtomicDesk::has_turn(Queues::Id id) {
+  const size_t bytes = large_bytes_of(*queues_.find(id));
+  const bool is_first = line_.empty() || line_.front() == id;
+  return bytes == 0 || (is_first && may_write_beside(large_bytes_, bytes));
+}
+
+bool AtomicDesk::take_turn(Queues::Id id) {
+  Queue& queue = *queues_.find(id);
+  if (!has_turn(id)) {
+    if (!std::exchange(queue.is_in_line, true)) line_.push_back(id);
+    return false;
+  }
+  if (std::exchange(queue.is_in_line, false)) line_.erase(std::ranges::find(line_, id));
+  queue.large_bytes = large_bytes_of(queue);
+  large_bytes_ += queue.large_bytes;
+  return true;
 }
 
 NodeId AtomicDesk::choose_leader(const Queue& queue) const {
@@ -120,7 +148,7 @@ void AtomicDesk::send(Queues::Id id) {
   const Duration delay = kResendFirst * (1u << std::min(queue.times_sent, 4u));
   queue.bundle.mutable_atomic_bundle()->set_is_repeated(queue.times_sent > 0);
   ++queue.times_sent;
-  arm(id, std::min(delay, kResendMax) + carrying_time(queue.bytes));
+  arm(id, std::min(delay, kResendMax) + carrying_time(std::max(queue.bytes, queue.large_bytes)));
   if (queue.leader == context_.self) {
     leader_.add({.from = context_.self, .commands = queue.bundle.atomic_bundle()});
   } else {
@@ -170,7 +198,7 @@ void AtomicDesk::expire(Queue& queue) {
   std::erase_if(queue.waiting, [&](Command& command) {
     if (now < command.deadline) return false;
     answer(command, ErrorReply{ErrorReply::kUnavailable,
-                               "nothing has happened: earlier commands on the key took too long"});
+                               "nothing has happened: earlier commands took too long"});
     return true;
   });
 }
@@ -198,11 +226,13 @@ void AtomicDesk::on_bundle(pb::Envelope& message) {
 void AtomicDesk::follow_up() {
   while (true) {
     for (AtomicTurn& turn : coordinator_.take_atomic()) on_request(std::move(turn));
+    while (!line_.empty() && has_turn(line_.front())) go_on(line_.front());
     std::vector<Bundle> done = leader_.take_done();
     if (done.empty()) return;
     for (Bundle& bundle : done) {
       bundle.reply.set_operation(bundle.commands.operation());
       bundle.reply.set_id(bundle.commands.id());
+      bundle.reply.set_large_bytes(context_.large_records.bytes_of(bundle.commands.key()));
       if (bundle.from == context_.self) {
         on_reply(bundle.reply);
       } else {
@@ -220,6 +250,7 @@ void AtomicDesk::on_reply(pb::AtomicReply& reply) {
   if (queue == nullptr || queue->sent.empty() || queue->bundle.atomic_bundle().id() != reply.id()) {
     return;  // of an earlier bundle
   }
+  if (reply.has_large_bytes()) context_.large_records.note(queue->key, reply.large_bytes());
   // What an earlier sending has found may not be what a later one does.
   const bool is_only_one = queue->times_sent == 1;
   if (reply.result() == pb::AtomicReply::DONE && !is_only_one && !reply.is_final()) return;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <string>
 #include <unordered_map>
@@ -61,8 +62,10 @@ class AtomicDesk final : public Part {
     std::string key;
     std::vector<Command> waiting{};
     std::vector<Command> sent{};
-    pb::Envelope bundle{};  // of those; holds them until they are answered
-    size_t bytes = 0;       // of those
+    pb::Envelope bundle{};   // of those; holds them until they are answered
+    size_t bytes = 0;        // of those
+    size_t large_bytes = 0;  // its part of large_bytes_
+    bool is_in_line = false;
     NodeId leader{};
     uint32_t times_sent = 0;
     Deadlines::Handle timer = 0;
@@ -71,6 +74,11 @@ class AtomicDesk final : public Part {
   using Queues = SlotTable<Queue, 20>;
 
   void go_on(Queues::Id id);
+  // A round reads and writes the whole record. Those of large ones wait for each other: all at
+  // once, none might be done in time. REQUIRES: a command waits.
+  size_t large_bytes_of(const Queue& queue) const;
+  bool has_turn(Queues::Id id);
+  bool take_turn(Queues::Id id);  // false: it is in the line now
   void send(Queues::Id id);
   // To whom the bundle goes next.
   NodeId choose_leader(const Queue& queue) const;
@@ -98,6 +106,8 @@ class AtomicDesk final : public Part {
   std::map<NodeId, Instant> lost_;  // members of the topology, and when their streams last broke
   size_t running_ = 0;
   size_t bytes_ = 0;
+  size_t large_bytes_ = 0;       // of large records whose commands are under way
+  std::deque<Queues::Id> line_;  // those that wait for them
 };
 
 }  // namespace torc::node

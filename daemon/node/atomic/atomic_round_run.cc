@@ -20,7 +20,7 @@ bool only_reads(const pb::AtomicCommand& command) {
 
 // Whether it has written to the key, be it the value that was there.
 bool has_written(const pb::AtomicCommand& command, const pb::AtomicOutcome& outcome) {
-  for (int i = 0; i < command.steps_size(); ++i) {
+  for (int i = 0; i < outcome.steps_size(); ++i) {
     const pb::AtomicStep::Kind kind = command.steps(i).kind();
     const pb::StepOutcome& step = outcome.steps(i);
     if (kind == pb::AtomicStep::GET || !step.is_done()) continue;
@@ -29,10 +29,12 @@ bool has_written(const pb::AtomicCommand& command, const pb::AtomicOutcome& outc
   return false;
 }
 
-// The records from `first` to `newest` all hold the last write.
+// The records from `first` to `newest` all hold the last write. Without `first`, that is unknown:
+// it may have been purged, at or below `purged` (HLC).
 bool is_as_watched(const pb::AtomicCommand& command, const AtomicState& state,
-                   const storage::Version& first, const storage::Version& newest) {
+                   const storage::Version& first, const storage::Version& newest, uint64_t purged) {
   const storage::Version watched{command.watched_hlc(), NodeId{command.watched_node()}};
+  if (watched && !first && watched.hlc <= purged) return false;
   if (watched < first || watched > newest || (command.had_value() && !state.value)) return false;
   return !command.has_watched_expiry() || command.watched_expiry() == state.expires_at_ms;
 }
@@ -68,7 +70,8 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
     pb::AtomicOutcome& outcome = *reply.add_outcomes();
     const storage::Version kept{command.kept_hlc(), NodeId{command.kept_node()}};
     const bool is_late = kept && last.made >= kept;
-    if (command.is_watched() && !is_as_watched(command, state, last.stored, version)) {
+    if (command.is_watched() &&
+        !is_as_watched(command, state, last.stored, version, work_.lead->purged)) {
       outcome.set_is_changed(true);
     } else if (is_late || std::ranges::any_of(command.sent_as(), [&](uint64_t hlc) {
                  return log.has_plain(bundle.from, hlc);

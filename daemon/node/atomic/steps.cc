@@ -189,10 +189,22 @@ pb::StepOutcome run(const pb::AtomicStep& step, AtomicState& state, uint64_t now
   return outcome;
 }
 
+// What the command would return of the present value, if that is above its limit; else 0.
+size_t refused_bytes(const pb::AtomicCommand& command, const AtomicState& state) {
+  if (command.returned_bytes_max() == 0 || !state.value) return 0;
+  const auto times = std::ranges::count_if(command.steps(), [](const pb::AtomicStep& step) {
+    return step.wants_value() || (step.kind() == pb::AtomicStep::GET && !step.omits_value());
+  });
+  const size_t bytes = static_cast<size_t>(times) * state.value->size();
+  return bytes > command.returned_bytes_max() ? bytes : 0;
+}
+
 }  // namespace
 
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms) {
   pb::AtomicOutcome outcome;
+  outcome.set_refused_bytes(refused_bytes(command, state));
+  if (outcome.refused_bytes() > 0) return outcome;
   size_t room = kValueBytesMax;
   for (const pb::AtomicStep& step : command.steps()) {
     *outcome.add_steps() = run(step, state, now_ms, room);

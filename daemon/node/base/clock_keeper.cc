@@ -13,7 +13,7 @@ void ClockKeeper::start(uint64_t stored_ceiling) {
   // This daemon may have used every time up to the ceiling before its restart.
   context_.hlc.observe(stored_ceiling);
   ceiling_ = stored_ceiling;
-  raise_ceiling();
+  if (stored_ceiling != 0 || context_.config.join.empty()) raise_ceiling();
 }
 
 std::optional<uint64_t> ClockKeeper::mint() {

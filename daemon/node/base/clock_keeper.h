@@ -23,8 +23,11 @@ class ClockKeeper final : public Part {
 
   explicit ClockKeeper(NodeContext& context) : context_(context) {}
 
-  // `stored_ceiling` is the ceiling on disk, 0 if there is none. Begins to raise it.
+  // `stored_ceiling` is the ceiling on disk, 0 if there is none. Begins to raise it, except in a
+  // newcomer: its wall clock may be wrong, and it has seen no other yet.
   void start(uint64_t stored_ceiling);
+  // Begins to raise the ceiling when little is left below it, so that minting does not wait.
+  void keep_ahead();
 
   // A time that no other call ever returns, above everything the clock has seen. Nullopt while the
   // clock has reached the ceiling, which is then being raised, and while this daemon's disk is in
@@ -42,8 +45,6 @@ class ClockKeeper final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
-  // Begins to raise the ceiling when little is left below it, so that minting does not wait.
-  void keep_ahead();
   void raise_ceiling();
 
   NodeContext& context_;

@@ -13,6 +13,7 @@
 #include "daemon/node/base/cluster_view.h"
 #include "daemon/node/base/deadlines.h"
 #include "daemon/node/base/env.h"
+#include "daemon/node/base/large_records.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/base/node_metrics.h"
 #include "daemon/node/base/part.h"
@@ -98,6 +99,9 @@ class NodeContext {
   DiskMark disk_mark{};
   // Partitions of which this daemon could not read something when it last tried.
   PartitionSet unreadable{};
+  // An operator has given up what cannot be read: copies from here leave it out. Set by DiskDoubt.
+  bool skips_damage = false;
+  LargeRecords large_records{};
   // It refuses new values. Set by the Replica.
   bool is_disk_low = false;
   bool is_disk_stuck = false;  // it has taken no write for some seconds

@@ -19,6 +19,8 @@ struct RepairConfig {
   // Deleted and expired records are kept so long at least: a write that is on its way when its time
   // is closed has to begin anew.
   Duration purge_age = std::chrono::seconds(30);
+  // A partition that nobody writes is read again after so long, so that damage is found.
+  Duration scrub_interval = std::chrono::days(7);
 };
 
 struct NodeConfig {

@@ -13,8 +13,6 @@
 namespace torc::node {
 namespace {
 
-// Bytes of running large writes beside which another one begins.
-constexpr size_t kLargeWritesMax = 16 << 20;
 // For keys up to this size, the limit on the number of requests is enough.
 constexpr size_t kShortKeyBytesMax = 256;
 
@@ -54,7 +52,9 @@ void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   if (!takes_value(id, bytes)) return;
   if (is_large(bytes) && (!waiting_.empty() || !may_run(bytes))) {
     held_bytes_ += bytes;
-    waiting_.push_back({id, std::move(request), bytes});
+    const size_t key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request);
+    key_bytes_ += key_bytes;
+    waiting_.push_back({id, std::move(request), bytes, key_bytes});
   } else {
     run_write(id, std::move(request), bytes);
   }
@@ -68,15 +68,12 @@ void Coordinator::run_write(RequestId id, Write request, size_t bytes) {
   }
 }
 
-bool Coordinator::may_run(size_t bytes) const {
-  return writing_bytes_ == 0 || writing_bytes_ + bytes <= kLargeWritesMax;
-}
-
 void Coordinator::follow_up() {
   while (!waiting_.empty() && may_run(waiting_.front().bytes)) {
     Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
     held_bytes_ -= next.bytes;
+    key_bytes_ -= next.key_bytes;
     run_write(next.id, std::move(next.request), next.bytes);
   }
 }
@@ -84,6 +81,7 @@ void Coordinator::follow_up() {
 void Coordinator::refuse_waiting() {
   for (const Waiting& write : std::exchange(waiting_, {})) {
     held_bytes_ -= write.bytes;
+    key_bytes_ -= write.key_bytes;
     ++services_.context.metrics.unavailable;
     services_.context.env.answer(
         write.id, ErrorReply{ErrorReply::kUnavailable,

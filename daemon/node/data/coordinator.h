@@ -17,6 +17,12 @@
 
 namespace torc::node {
 
+// Whether a large write may begin beside so many bytes of others.
+constexpr bool may_write_beside(size_t running_bytes, size_t bytes) {
+  constexpr size_t kLargeWritesMax = 16 << 20;
+  return running_bytes == 0 || running_bytes + bytes <= kLargeWritesMax;
+}
+
 class Coordinator final : public ReplicaSink, public Part {
  public:
   // Attaches itself to `replica`.
@@ -84,13 +90,14 @@ class Coordinator final : public ReplicaSink, public Part {
     RequestId id;
     Write request;
     size_t bytes;
+    size_t key_bytes;
   };
 
   // Large writes wait for each other: all at once, none might be done in the time that it has.
   void on_write(RequestId id, Write request, size_t bytes);
   void run_write(RequestId id, Write request, size_t bytes);
   bool is_large(size_t bytes) const { return bytes > services_.context.config.summary_bytes_min; }
-  bool may_run(size_t bytes) const;
+  bool may_run(size_t bytes) const { return may_write_beside(writing_bytes_, bytes); }
   void refuse_waiting();
   // False when a value of so many bytes is too large, or there is no memory left for it; the client
   // has its answer then.

@@ -94,12 +94,11 @@ void Replica::on_read(pb::Envelope& message) {
                   .ballot = request.ballot(),
                   .reply_to = sender};
   if (!asked_.insert(key_of(pending)).second) return;  // the first will be answered
-  const uint64_t cookie = admit(std::move(pending));
   storage::ReadRecord read{.partition = request.partition(),
                            .key = std::move(*request.mutable_key()),
                            .in_order = bool{ballot}};
   if (request.summary()) read.record_bytes_max = context_.config.summary_bytes_min;
-  submit_read(cookie, std::move(read));
+  submit_read(std::move(pending), std::move(read));
 }
 
 void Replica::on_page(const pb::Envelope& message) {
@@ -149,19 +148,19 @@ pb::ReplicaStatus Replica::merge_local(uint64_t operation, uint64_t epoch, uint3
 pb::ReplicaStatus Replica::read_local(uint64_t operation, uint64_t epoch, uint32_t partition,
                                       ReadCommand command) {
   pb::ReplicaStatus status = check_stamp(epoch, partition);
-  if (status == pb::OK) status = check_room(false);
+  if (status == pb::OK) status = check_room(false, is_large(command.key));
   if (status == pb::OK) {
     status = prepare_read(command.key, command.closed, {command.ballot, context_.self});
   }
   if (status != pb::OK) return status;
-  const uint64_t cookie = admit({.local = true,
-                                 .operation = operation,
-                                 .partition = partition,
-                                 .bytes = command.key.size(),
-                                 .expires_at = command.expires_at,
-                                 .ballot = command.ballot});
+  const Pending pending{.local = true,
+                        .operation = operation,
+                        .partition = partition,
+                        .bytes = command.key.size(),
+                        .expires_at = command.expires_at,
+                        .ballot = command.ballot};
   submit_read(
-      cookie,
+      pending,
       {.partition = partition, .key = std::move(command.key), .in_order = command.ballot != 0});
   return pb::OK;
 }
@@ -211,6 +210,7 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
                           : storage::Origin::kRepair;
   const bool must_be_held = may_be_purged(command);
   take_disk_room(command.record.size());
+  context_.large_records.note(command.key, command.record.size());
   context_.submit(*this, cookie,
                   storage::MergeRecord{.partition = partition,
                                        .key = std::move(command.key),
@@ -220,10 +220,11 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
                                        .must_be_held = must_be_held});
 }
 
-void Replica::submit_read(uint64_t cookie, storage::ReadRecord read) {
-  if (!read.in_order) read_since_.push_back(context_.now.at);
+void Replica::submit_read(Pending request, storage::ReadRecord read) {
+  request.is_large = read.is_large = is_large(read.key);
+  if (!read.in_order) read_since_[read.is_large].push_back(context_.now.at);
   ++context_.metrics.replica_reads;
-  context_.submit(*this, cookie, std::move(read));
+  context_.submit(*this, admit(std::move(request)), std::move(read));
 }
 
 void Replica::submit_page(uint64_t cookie, uint32_t partition, uint32_t from, uint32_t keys_max) {
@@ -243,7 +244,9 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   context_.storage_wait += (context_.now.at - request.since - context_.storage_wait) / kSmoothing;
   ++context_.storage_waits;
   if (!request.local) asked_.erase(key_of(request));
-  if (!request.is_merge && !request.is_page && request.ballot == 0) read_since_.pop_front();
+  if (!request.is_merge && !request.is_page && request.ballot == 0) {
+    read_since_[request.is_large].pop_front();
+  }
 
   watch_disk(request, result.status);
   if (!request.is_merge) context_.note_read(request.partition, result.status, false);
@@ -308,6 +311,7 @@ void Replica::finish_read(Pending request, storage::StorageResult& result) {
   if (result.status.ok()) {
     outcome.status = pb::OK;
     auto& read = std::get<storage::ReadRecordResult>(result.value);
+    if (read.key) context_.large_records.note(*read.key, read.record.size() + read.left_out);
     outcome.record = std::move(read.record);
     outcome.left_out = read.left_out;
     switch (judge(request, outcome.record)) {

@@ -31,8 +31,8 @@ constexpr size_t kLogBytesMax = 256 * 1024;
 constexpr size_t kStraySiblingBytesMax = 4 * 1024 * 1024;
 // The largest value, its header and log, with room for fields of later versions.
 constexpr size_t kRecordBytesMax = kValueBytesMax + kLogBytesMax + kStraySiblingBytesMax + 1024;
-// While the oldest read has waited longer for storage, new ones get BUSY: their coordinators would
-// have given up when their turn came.
+// While the oldest read of a lane has waited longer for storage, new ones get BUSY: their
+// coordinators would have given up when their turn came.
 constexpr Duration kReadWaitMax = std::chrono::seconds(1);
 
 // The rate that even a slow network reaches. A message is sent again only after the time that it
@@ -165,7 +165,8 @@ class Replica final : public Part {
     bool is_merge = false;
     bool is_page = false;
     bool local = false;
-    bool summary = false;  // may leave out the value
+    bool summary = false;   // may leave out the value
+    bool is_large = false;  // the record that is read, as far as is known
     Instant since{};
     uint64_t operation = 0;
     uint32_t partition = 0;
@@ -187,7 +188,7 @@ class Replica final : public Part {
   // Whether a request stamped with `epoch` may enter the partition's queue: OK, or the reason
   // against it.
   pb::ReplicaStatus check_stamp(uint64_t epoch, uint32_t partition) const;
-  pb::ReplicaStatus check_room(bool is_write) const;
+  pb::ReplicaStatus check_room(bool is_write, bool is_large = false) const;
   bool can_read() const { return !context_.is_doubtful && cleared_.may_read(); }
   // OK, or why a peer's request does not enter the queue; tells the hooks of a newer epoch.
   pb::ReplicaStatus check_peer(const Address& sender, uint64_t epoch, uint32_t partition,
@@ -195,6 +196,7 @@ class Replica final : public Part {
   static uint64_t key_of(const Pending& request);
   // The cookie for the storage queue.
   uint64_t admit(Pending request);
+  bool is_large(const std::string& key) const { return context_.large_records.bytes_of(key) > 0; }
   // Closes as far as another replica, and promises the key to the ballot; OK, or why not now.
   pb::ReplicaStatus prepare_read(const std::string& key, uint64_t closed,
                                  const storage::Version& ballot);
@@ -207,7 +209,7 @@ class Replica final : public Part {
   // It may have been purged here since it was read elsewhere.
   bool may_be_purged(const MergeCommand& command) const;
   void submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command);
-  void submit_read(uint64_t cookie, storage::ReadRecord read);
+  void submit_read(Pending request, storage::ReadRecord read);
   void submit_page(uint64_t cookie, uint32_t partition, uint32_t from, uint32_t keys_max);
 
   void watch_disk(const Pending& request, const Status& status);
@@ -234,7 +236,8 @@ class Replica final : public Part {
   std::vector<Expired> expired_;
   // Peers' requests among them, by key_of(): one that is sent again meanwhile is not run again.
   std::unordered_set<uint64_t> asked_;
-  std::deque<Instant> read_since_;  // when the reads among them came; storage keeps their order
+  // When the reads among them came, by Pending::is_large; storage keeps their order.
+  std::array<std::deque<Instant>, 2> read_since_;
   std::array<uint32_t, 4096> writes_{};  // partitions beyond that share a counter
   bool alarmed_ = false;
   std::string full_disk_;  // the current alarm; withdrawn when a write succeeds

@@ -44,10 +44,11 @@ pb::ReplicaStatus Replica::check_stamp(uint64_t epoch, uint32_t partition) const
   return owns ? pb::OK : pb::NOT_OWNER;
 }
 
-pb::ReplicaStatus Replica::check_room(bool is_write) const {
+pb::ReplicaStatus Replica::check_room(bool is_write, bool is_large) const {
   const bool has_room = pending_.size() < context_.config.replica_requests_max &&
                         pending_bytes_ < context_.config.replica_bytes_max;
-  const bool is_late = !read_since_.empty() && context_.now.at - read_since_.front() > kReadWaitMax;
+  const std::deque<Instant>& since = read_since_[is_large];
+  const bool is_late = !since.empty() && context_.now.at - since.front() > kReadWaitMax;
   return has_room && (is_write || (!is_late && can_read())) ? pb::OK : pb::BUSY;
 }
 
@@ -64,7 +65,7 @@ pb::ReplicaStatus Replica::check_peer(const Address& sender, uint64_t epoch, uin
     return pb::STORAGE_ERROR;
   }
   const pb::ReplicaStatus status = check_stamp(epoch, partition);
-  return status == pb::OK ? check_room(is_write) : status;
+  return status == pb::OK ? check_room(is_write, !is_write && is_large(key)) : status;
 }
 
 pb::ReplicaStatus Replica::check_write(const std::string& key, const MergeCommand& command) {

@@ -2,19 +2,11 @@
 
 #include <algorithm>
 #include <limits>
-#include <set>
 #include <vector>
 
-#include "daemon/node/base/text.h"
 #include "daemon/node/epochs/spare_copies.h"
 
 namespace torc::node {
-namespace {
-
-// A member that has not asked, or answered, for so long has nothing to say any more.
-constexpr Duration kFresh = DiskDoubt::kAskLast * 3;
-
-}  // namespace
 
 std::string DiskDoubt::note_loss(const std::string& stored) {
   pb::DiskHistory history;
@@ -81,6 +73,7 @@ void DiskDoubt::ask(NodeId member) {
   pb::DiskQuestion& question = *message.mutable_disk_question();
   question.set_asker(context_.disk_mark.start);
   question.set_is_doubtful(context_.is_doubtful);
+  question.set_is_damaged(is_damaged());
   if (!lost_.empty()) question.set_unreadable(context_.unreadable.bytes());
   const auto answer = answers_.find(member);
   const bool is_judged = answer != answers_.end() && is_sound() && !twin_.is_contested();
@@ -113,7 +106,13 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   DiskMark seen{answer.seen(), answer.start()};
   // An older version does not tell starts apart, so only its first answer is about earlier ones.
   if (seen.start == 0 && before != answers_.end()) seen = before->second.seen;
-  answers_[member] = {seen, answer.is_sound(), context_.now.at};
+  answers_[member] = {seen, answer.is_sound(), answer.skips_damage(), context_.now.at};
+  if (!answer.serves_catch_up()) {
+    silent_.insert(member);
+    if (sources_.contains(member)) on_caught_up(member, false);
+  } else if (!answer.is_unasked() && silent_.erase(member) > 0) {
+    catch_up_with(member);
+  }
   if (answer.accepts_loss()) return accept();
   judge();
   if (answer.is_unasked() && is_sound()) ask(member);
@@ -129,7 +128,7 @@ uint64_t DiskDoubt::held_of(uint32_t start) const {
 }
 
 void DiskDoubt::judge() {
-  if (!lost_.empty()) return;
+  if (context_.has_lost_writes) return;
   uint64_t seen = history_.seen();
   for (const auto& [member, answer] : answers_) {
     const bool is_given_up =
@@ -140,7 +139,7 @@ void DiskDoubt::judge() {
       seen = std::max(seen, answer.seen.stored);
   }
   if (seen > 0) {
-    set_doubtful(true);
+    set_confirmed(false);
     // Others may have seen another process, which is still there.
     if (twin_.is_contested()) return keep_asking();
     context_.has_lost_writes = true;
@@ -152,7 +151,7 @@ void DiskDoubt::judge() {
         "the disk of this daemon has gone back in time: it lacks writes that others saw it store");
   }
   if (twin_.is_contested()) return;
-  if (!context_.is_doubtful) return forget_starts();
+  if (is_confirmed_) return forget_starts();
 
   const std::vector<NodeId> voters = membership::voters(context_.view->topology());
   size_t heard = 0;
@@ -164,13 +163,19 @@ void DiskDoubt::judge() {
   }
   if (heard < membership::majority_of(voters.size())) return;
   if (may_hear_more && context_.now.at - since_ < kPatience) return;
-  set_doubtful(false);
+  set_confirmed(true);
   show();
   // From now on the marks of this start count.
   for (const auto& [member, answer] : answers_) ask(member);
 }
 
-void DiskDoubt::set_doubtful(bool is_doubtful) {
+void DiskDoubt::set_confirmed(bool is_confirmed) {
+  is_confirmed_ = is_confirmed;
+  update_doubt();
+}
+
+void DiskDoubt::update_doubt() {
+  const bool is_doubtful = !is_confirmed_ || !sources_.empty();
   if (context_.is_doubtful == is_doubtful) return;
   context_.is_doubtful = is_doubtful;
   changed_ = true;
@@ -213,34 +218,63 @@ void DiskDoubt::repair() {
   if (lost_.empty()) return;
   const auto answers = [this](NodeId member) {
     const auto answer = answers_.find(member);
-    return answer != answers_.end() && context_.now.at - answer->second.at < kFresh;
+    // One from before the loss may be of a member that is about to do the same.
+    return answer != answers_.end() && answer->second.at > since_ &&
+           context_.now.at - answer->second.at < kFresh;
   };
   // The others have to admit the empty daemon without this one's vote.
   const std::vector<NodeId> voters = membership::voters(context_.view->topology());
   const auto votes = static_cast<size_t>(std::ranges::count_if(voters, answers));
-  if (votes < membership::majority_of(voters.size())) return;
   const auto can_give = [&](NodeId member) {
-    return answers(member) && answers_.at(member).is_sound;
+    if (!answers(member)) return false;
+    // Of two that would copy from each other, the one with the lower id goes first.
+    const bool stays = !context_.skips_damage || context_.self < member;
+    return answers_.at(member).is_sound || (answers_.at(member).skips_damage && stays);
   };
-  if (!has_spare_copies(*context_.view, context_.self, can_give)) return;
+  if (votes < membership::majority_of(voters.size()) ||
+      !has_spare_copies(*context_.view, context_.self, can_give)) {
+    comparison_ = Comparison::kNone;
+    return;
+  }
+  // A store that is only damaged may hold writes that the others lack.
+  if (!context_.has_lost_writes && comparison_ != Comparison::kDone) {
+    if (!context_.is_doubtful && comparison_ == Comparison::kNone) comparison_ = Comparison::kDue;
+    return;
+  }
   // Nobody can take the place of one that leaves; the others have its data.
   const bool leaves = context_.named_in_topology(context_.self)->role() == pb::LEAVING;
   context_.gossip->leave(context_.now.at);
   context_.env.stop(leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_);
 }
 
+bool DiskDoubt::take_wants_comparison() {
+  if (comparison_ != Comparison::kDue) return false;
+  comparison_ = Comparison::kRuns;
+  return true;
+}
+
+void DiskDoubt::on_compared() {
+  if (comparison_ == Comparison::kRuns) comparison_ = Comparison::kDone;
+}
+
 void DiskDoubt::show() {
   std::string words;
-  if (!is_sound() && context_.now.at - since_ >= kAlarmAfter) {
-    words = lost_.empty() ? "this daemon serves no reads or writes until a majority of the members "
-                            "has confirmed that its disk has not gone back in time"
-                          : lost_ +
-                                "; it waits until enough other owners of its data can give it "
-                                "a copy";
-    if (context_.is_doubtful) words += ", or: torc accept-loss " + context_.config.name;
-    if (context_.has_lost_writes) words += " (deleted keys can come back then)";
+  if (!is_sound() && context_.now.at - since_ >= kAlarmAfter && comparison_ == Comparison::kNone) {
+    if (!lost_.empty()) {
+      words = lost_ + "; it waits until enough other owners of its data can give it a copy";
+    } else if (is_confirmed_) {
+      words =
+          "this daemon serves no reads or writes until it has caught up with the deletions of " +
+          context_.name_of(catches_up_with());
+    } else {
+      words =
+          "this daemon serves no reads or writes until a majority of the members "
+          "has confirmed that its disk has not gone back in time";
+    }
+    if (!is_confirmed_ || is_damaged()) words += ", or: torc accept-loss " + context_.config.name;
   }
   context_.restate(alarm_, std::move(words));
+  show_catch_up();
   if (has_its_data()) context_.restate(repairs_, {});
 }
 
@@ -249,6 +283,7 @@ void DiskDoubt::show() {
 void DiskDoubt::note_mark(const pb::Envelope& message) {
   const DiskMark mark{message.disk_mark(), message.disk_start()};
   if (marks_.note({message.from()}, mark)) tell(message, message.disk_start(), true);
+  if (!message.has_gossip()) catch_up_with({message.from()});  // it takes a stream
 }
 
 void DiskDoubt::on_question(const pb::Envelope& message) {
@@ -258,9 +293,13 @@ void DiskDoubt::on_question(const pb::Envelope& message) {
   if (!question.is_doubtful()) {
     marks_.follow(asker, question.judged_start(), {message.disk_mark(), message.disk_start()});
   }
-  // Nobody can accept that data cannot be read.
-  if (question.is_doubtful()) {
-    askers_[asker] = context_.now.at;
+  if (question.is_doubtful() || question.is_damaged()) {
+    // What an operator has accepted covers no other loss.
+    Asker& known = askers_[asker];
+    const bool is_same =
+        known.start == question.asker() && known.is_doubtful == question.is_doubtful();
+    known = {question.asker(), question.is_doubtful(), context_.now.at,
+             is_same ? known.forgiven_until : Instant{}};
   } else {
     askers_.erase(asker);
   }
@@ -270,65 +309,19 @@ void DiskDoubt::on_question(const pb::Envelope& message) {
 void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unasked) {
   const NodeId member{message.from()};
   const DiskMark seen = marks_.seen(member);
-  const auto forgiven = forgiven_.find(member);
+  const auto known = askers_.find(member);
   pb::Envelope reply;
   pb::DiskAnswer& answer = *reply.mutable_disk_answer();
   answer.set_asker(asker);
   answer.set_seen(seen.stored);
   answer.set_start(seen.start);
   answer.set_is_sound(is_sound());
-  answer.set_accepts_loss(forgiven != forgiven_.end() &&
-                          context_.now.at - forgiven->second < kFresh);
+  answer.set_skips_damage(context_.skips_damage && !context_.is_doubtful);
+  answer.set_serves_catch_up(true);
+  answer.set_accepts_loss(!is_unasked && known != askers_.end() &&
+                          context_.now.at < known->second.forgiven_until);
   answer.set_is_unasked(is_unasked);
   context_.send(Address::from_bytes(message.sender()), Channel::kStream, reply);
-}
-
-void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
-  const pb::TopologyMember* const member = context_.view->topology().find(name);
-  const NodeId id{member != nullptr ? member->id() : 0};
-  const auto asked = askers_.find(id);
-  const bool is_asker = asked != askers_.end() && context_.now.at - asked->second < kFresh;
-  if (id == context_.self ? !context_.is_doubtful : !is_asker) {
-    return context_.env.answer(
-        client, ErrorReply{ErrorReply::kError, "the disk of '" + printable(name, 300) +
-                                                   "' is not in doubt, as far as " +
-                                                   context_.config.name + " knows"});
-  }
-  if (id == context_.self) {
-    accept();
-  } else {
-    forgiven_[id] = context_.now.at;
-  }
-  context_.env.answer(client, TextReply{"{\"accepted\":true}"});
-}
-
-void DiskDoubt::accept() {
-  if (!context_.is_doubtful) return;
-  context_.alarm("an operator has accepted that this daemon lost data: " +
-                 (lost_.empty() ? "nobody could confirm its disk" : lost_));
-  lost_.clear();
-  // As if the starts known so far had left all that others told. Not so for later starts: their
-  // marks go on from this disk's, which may be far lower.
-  const pb::DiskMark present = *history_.starts().rbegin();
-  uint64_t held = std::max(present.mark(), history_.seen());
-  std::set<uint32_t> starts;
-  for (const pb::DiskMark& start : history_.starts()) starts.insert(start.start());
-  for (const auto& [member, answer] : answers_) {
-    held = std::max(held, answer.seen.stored);
-    starts.insert(answer.seen.start);
-  }
-  starts.erase(present.start());
-  history_.Clear();
-  *history_.add_starts() = present;
-  for (const uint32_t start : starts) {
-    pb::DiskMark& given_up = *history_.add_given_up();
-    given_up.set_start(start);
-    given_up.set_mark(held);
-  }
-  context_.has_lost_writes = false;
-  store(kNote);
-  set_doubtful(false);
-  show();
 }
 
 }  // namespace torc::node

@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -29,6 +30,8 @@ class DiskDoubt final : public Part {
   // Between two questions; each interval is twice as long as the one before.
   static constexpr Duration kAskFirst = std::chrono::milliseconds(50);
   static constexpr Duration kAskLast = std::chrono::seconds(1);
+  // A member that has not asked, or answered, for so long has nothing to say any more.
+  static constexpr Duration kFresh = kAskLast * 3;
   // For the answers of members that may live, once a majority has confirmed the disk: one may have
   // seen more.
   static constexpr Duration kPatience = std::chrono::seconds(2);
@@ -56,8 +59,20 @@ class DiskDoubt final : public Part {
   void on_message(const pb::Envelope& message);
   // Some data cannot be read here any more. Harmless to repeat.
   void on_damage(const std::string& words);
-  // TORC.ACCEPTLOSS: this member, or one that asks this daemon, gives up what its disk has lost.
+  // TORC.ACCEPTLOSS: this member, or one that asks this daemon, gives up what its disk has lost
+  // or cannot read.
   void accept_loss(RequestId client, const std::string& member);
+
+  // After an accepted loss the daemon catches up with each other member (moves/catch_up.h), as soon
+  // as it hears of it, and is doubtful meanwhile. This is the next one; none: nothing is to do now.
+  NodeId catches_up_with() const { return sources_.empty() ? NodeId() : *sources_.begin(); }
+  // Unless it is whole, it begins again when that member next answers.
+  void on_caught_up(NodeId source, bool is_whole);
+
+  // Before a damaged store is given up, the others get what it can read and they lack. True once,
+  // when all its partitions are to be compared; on_compared() says that they were.
+  bool take_wants_comparison();
+  void on_compared();
 
   // Whether the doubt has ended, or begun again, since the last call.
   bool take_changed() { return std::exchange(changed_, false); }
@@ -69,10 +84,19 @@ class DiskDoubt final : public Part {
 
  private:
   enum Request : uint64_t { kRead, kStart, kNote };
+  enum class Comparison { kNone, kDue, kRuns, kDone };
   struct Answer {
     DiskMark seen{};
     bool is_sound = false;
+    bool skips_damage = false;
     Instant at{};
+  };
+  // A member in doubt, or else with damage.
+  struct Asker {
+    uint64_t start = 0;
+    bool is_doubtful = false;
+    Instant at{};
+    Instant forgiven_until{};
   };
 
   void on_question(const pb::Envelope& message);
@@ -84,18 +108,24 @@ class DiskDoubt final : public Part {
   uint64_t held_of(uint32_t start) const;
   // Ends the doubt, or finds the loss, if the answers are enough.
   void judge();
-  void set_doubtful(bool is_doubtful);
+  void set_confirmed(bool is_confirmed);
+  void update_doubt();
+  // The member was heard of.
+  void catch_up_with(NodeId member);
   // Once nobody speaks of an earlier start.
   void forget_starts();
   void lose(std::string words);
   // Stops, if the others can replace what is lost.
   void repair();
+  bool is_damaged() const { return is_confirmed_ && !lost_.empty() && !context_.skips_damage; }
   void accept();
+  void give_up_writes();
   void ask();
   // Unless a question is under way, and with it the next one.
   void keep_asking();
   void ask(NodeId member);
   void show();
+  void show_catch_up();
   void store(Request request);
 
   NodeContext& context_;
@@ -107,11 +137,15 @@ class DiskDoubt final : public Part {
   pb::DiskHistory history_;
   Instant since_{};  // when the doubt, or the search for a copy, began
   std::map<NodeId, Answer> answers_;
-  std::string lost_;                    // what this daemon has lost, in words; empty: nothing
-  std::map<NodeId, Instant> askers_;    // members in doubt, or with a loss, and when they asked
-  std::map<NodeId, Instant> forgiven_;  // whose loss was accepted here, and when
-  std::string alarm_;                   // the one that stands
-  std::string repairs_;                 // likewise
+  std::string lost_;  // what this daemon has lost, in words; empty: nothing
+  std::map<NodeId, Asker> askers_;
+  bool is_confirmed_ = false;  // by the others, or by an operator
+  std::set<NodeId> sources_;   // to catch up with now
+  std::set<NodeId> silent_;    // that did not answer then, or are of a version that cannot
+  Comparison comparison_ = Comparison::kNone;
+  std::string alarm_;    // the one that stands
+  std::string repairs_;  // likewise
+  std::string behind_;   // likewise
   Duration interval_ = kAskFirst;
   Deadlines::Handle timer_ = 0;  // 0: nothing is asked
 };

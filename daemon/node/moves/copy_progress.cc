@@ -44,16 +44,20 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
   if (confirmed_.size() >= wanted_.size()) return;
   std::vector<std::string> streams;
   std::vector<std::string> dead;
+  bool advances = false;
   for (const Source& source : sources_) {
     const bool lives = membership::is_live(context_.liveness_of(source.id));
     const bool fails =
         lives && std::ranges::any_of(source.failed.partitions(), [this](uint32_t partition) {
           return !copied_.contains(partition);
         });
+    advances |= !fails && source.stream;
     if (source.stream || fails)
       streams.push_back(context_.name_of(source.id) + (fails ? " (damaged)" : ""));
     if (!lives) dead.push_back(context_.name_of(source.id) + " (dead)");
   }
+  // What is read again and again up to the same damage gives no time of arrival.
+  if (!advances && !streams.empty()) reply.set_copy_rate(0);
   // The dead are waited for only where the living are not enough.
   reply.set_copy_waits_for(list_of(std::move(streams.empty() ? dead : streams)));
 }

@@ -40,10 +40,12 @@ std::vector<NodeId> CopyReceiver::copied_from(uint32_t partition) const {
 size_t CopyReceiver::quorum_of(const Move& move) const {
   if (!context_.keeps(Rule::kMergeSources)) return 1;
   const auto staying = std::ranges::count_if(move.from, [this](NodeId owner) {
-    return context_.named_in_topology(owner)->role() != pb::LEAVING;
+    return context_.named_in_topology(owner)->role() != pb::LEAVING || may_live(owner);
   });
+  // The replication may have been lowered since force was used, and a shrink drops copies for good.
+  const bool shrinks = move.to.size() < move.from.size();
   return sources_needed(move.from.size(), static_cast<size_t>(staying),
-                        context_.view->source_ring().replication());
+                        shrinks ? SIZE_MAX : context_.view->source_ring().replication());
 }
 
 bool CopyReceiver::has_copied(uint32_t partition) const {
@@ -51,8 +53,9 @@ bool CopyReceiver::has_copied(uint32_t partition) const {
   return is_copied(move, context_.self, copied_from(partition), quorum_of(move));
 }
 
-bool CopyReceiver::may_live(const Source& source) const {
-  return is_live(source) || (context_.now.at < hears_all_at_ && context_.may_live(source.id));
+bool CopyReceiver::may_live(NodeId member) const {
+  return membership::is_live(context_.liveness_of(member)) ||
+         (context_.now.at < hears_all_at_ && context_.may_live(member));
 }
 
 // ---- the transition ----
@@ -136,14 +139,18 @@ void CopyReceiver::on_loaded(const storage::StorageResult& result) {
     stored.begun = state->partition();
     stored.after = state->after();
   }
-  // Whole copies that were not confirmed before the daemon stopped.
+  if (context_.now.at < hears_all_at_) look_at(hears_all_at_);
+  look();
+  tell();
+}
+
+void CopyReceiver::look() {
+  if (!loaded_) return;
   for (const uint32_t partition : wanted_.partitions()) {
     if (!context_.view->is_settled(partition) && has_copied(partition)) copied_.insert(partition);
   }
   confirm_soon(Duration(0));
-  if (context_.now.at < hears_all_at_) look_at(hears_all_at_);
   begin_streams();
-  tell();
 }
 
 // ---- sessions ----
@@ -163,7 +170,7 @@ void CopyReceiver::begin_streams() {
 
   std::vector<const Source*> living;
   for (const Source& source : sources_) {
-    if (may_live(source)) living.push_back(&source);
+    if (may_live(source.id)) living.push_back(&source);
   }
   std::map<NodeId, std::vector<uint32_t>> wanted;
   for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
@@ -197,8 +204,8 @@ std::vector<NodeId> CopyReceiver::sources_of(uint32_t partition,
 void CopyReceiver::begin(Source& source, std::vector<uint32_t> partitions) {
   // What failed is asked for again when everything else has had its turn.
   const auto has_failed = [&](uint32_t partition) { return source.failed.contains(partition); };
-  if (std::ranges::all_of(partitions, has_failed))
-    source.failed = PartitionSet(context_.view->partitions());
+  source.is_last_resort = std::ranges::all_of(partitions, has_failed);
+  if (source.is_last_resort) source.failed = PartitionSet(context_.view->partitions());
   std::erase_if(partitions, has_failed);
   if (partitions.size() > kSessionPartitionsMax) partitions.resize(kSessionPartitionsMax);
   std::optional<std::string> after;
@@ -255,6 +262,7 @@ void CopyReceiver::ask(Source& source) {
   pb::CopyRequest& request = *message.mutable_copy_request();
   request.set_transition(transition_);
   request.set_epoch(context_.view->epoch());
+  request.set_takes_rest(source.is_last_resort);
   source.stream->ask(request);
   context_.send(context_.address_of(source.id), Channel::kStream, message);
   source.asked = true;
@@ -372,7 +380,7 @@ void CopyReceiver::on_deadline(uint64_t cookie) {
   if (task == kLoad) return load();
   if (task == kLook) {
     look_timer_ = 0;
-    return begin_streams();
+    return look();
   }
   if (task == kConfirm) {
     confirm_timer_ = 0;

@@ -62,7 +62,7 @@ class CopyReceiver final : public Part {
   }
 
   void on_view_changed();
-  void on_liveness_changed() { begin_streams(); }
+  void on_liveness_changed() { look(); }
   void on_reply(pb::Envelope& message);
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   void on_deadline(uint64_t cookie) override;
@@ -105,7 +105,8 @@ class CopyReceiver final : public Part {
     bool asked = false;              // and not answered
     Duration ask_again = kAskAgain;
     Duration not_yet = kNotYet;
-    PartitionSet failed;  // that it could not read
+    PartitionSet failed;          // that it could not read
+    bool is_last_resort = false;  // the session asks for those again
     TokenBucket bucket{};
     Deadlines::Handle timer = 0;
   };
@@ -119,13 +120,15 @@ class CopyReceiver final : public Part {
     return membership::is_live(context_.liveness_of(source.id));
   }
   // Or has not been heard of, because this daemon has just started.
-  bool may_live(const Source& source) const;
+  bool may_live(NodeId member) const;
 
   void load();
   void on_loaded(const storage::StorageResult& result);
   bool is_paused() const;
   // Keeps some of the disk free: RocksDB aborts the process on a full one. An alarm tells.
   bool has_disk_space();
+  // Finds copies that are whole, as after a restart or when a leaving source has died, and goes on.
+  void look();
   void look_at(Instant time);  // looks again then whether a session can begin
   void begin_streams();
   // Those to copy a partition from next. One that could not read it is asked again only when the

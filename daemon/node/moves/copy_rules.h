@@ -31,7 +31,7 @@ size_t read_quorum(size_t owners);
 // From how many of a partition's owners a copy is merged: a read quorum. A partition with fewer
 // owners than the replication may have lost one by force, and then only half of the rest hold a
 // write. It needs a majority, as a client's read does, but no more than the `staying` owners: the
-// others may be dead.
+// others are dead, and leave.
 size_t sources_needed(size_t owners, size_t staying, size_t replication);
 
 // Whether the member holds all that it needs once it has copied from these sources. Its own data

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/base/owners.h"
+#include "daemon/node/moves/copy_stream.h"
 
 namespace torc::node {
 
@@ -77,11 +78,9 @@ void CopySource::read(Session& session) {
     return;
   }
   session.reading = true;
-  const pb::CopyRequest& request = *session.request;
-  storage::ReadBlock block{.snapshot = session.snapshot,
-                           .partitions = {request.partitions().begin(), request.partitions().end()},
-                           .bytes_max = context_.config.copy_block_bytes};
-  if (request.has_after()) block.after = request.after();
+  storage::ReadBlock block = block_of(*session.request, context_.config.copy_block_bytes);
+  block.snapshot = session.snapshot;
+  block.skips_damage = context_.skips_damage && session.request->takes_rest();
   context_.submit(*this, session.id, std::move(block));
 }
 
@@ -103,42 +102,30 @@ void CopySource::on_storage_done(uint64_t cookie, storage::StorageResult& result
 bool CopySource::on_read(Session& session, storage::StorageResult& result) {
   session.reading = false;
   const pb::CopyRequest request = *std::exchange(session.request, std::nullopt);
+  context_.note_read(request.partitions(0), result.status, false);
+  pb::Envelope message;
+  pb::CopyReply& reply = *message.mutable_copy_reply() = reply_to(request, result);
+  if (reply.status() == pb::CopyReply::FAILED) {
+    context_.env.log(LogLevel::kError,
+                     "data that moves away cannot be read: " + result.status.message());
+  }
   if (!result.status.ok()) {
-    const bool is_busy = result.status.code() == StatusCode::kBusy;
-    if (!is_busy) {
-      context_.env.log(LogLevel::kError,
-                       "data that moves away cannot be read: " + result.status.message());
-    }
-    reply(session.receiver, request, is_busy ? pb::CopyReply::NOT_YET : pb::CopyReply::FAILED);
+    context_.send(session.receiver, Channel::kStream, message);
     return session.snapshot != 0;
   }
-  auto& read = std::get<storage::ReadBlockResult>(result.value);
-  throttle_.take(session.bucket, read.block.size());
-  context_.metrics.served_bytes += read.block.size();
-  pb::Envelope message;
-  pb::CopyReply& reply = *message.mutable_copy_reply();
-  reply.set_session(request.session());
-  reply.set_partition(request.partitions(0));
-  if (request.has_after()) reply.set_after(request.after());
-  reply.set_records(read.summary.records);
-  reply.set_digest(read.summary.digest);
-  reply.set_block(std::move(read.block));
-  reply.set_finished(static_cast<uint32_t>(read.finished));
-  reply.set_last_key(std::move(read.last_key));
+  throttle_.take(session.bucket, reply.block().size());
+  context_.metrics.served_bytes += reply.block().size();
+  // With gaps the receiver does not have all that lives below the purge, and must not say so.
+  if (context_.skips_damage && request.takes_rest()) reply.clear_purged();
   reply.set_expiry_floor(expiry_.floor());
-  reply.mutable_purged()->Assign(read.purged.begin(), read.purged.end());
   context_.send(session.receiver, Channel::kBulk, message);
-  return read.finished < static_cast<size_t>(request.partitions_size());
+  return reply.finished() < static_cast<size_t>(request.partitions_size());
 }
 
 void CopySource::reply(const Address& to, const pb::CopyRequest& request,
                        pb::CopyReply::Status status) {
   pb::Envelope message;
-  pb::CopyReply& reply = *message.mutable_copy_reply();
-  reply.set_session(request.session());
-  reply.set_status(status);
-  reply.set_partition(request.partitions(0));
-  if (request.has_after()) reply.set_after(request.after());
+  *message.mutable_copy_reply() = reply_to(request, status);
   context_.send(to, Channel::kStream, message);
 }
 

@@ -4,6 +4,36 @@
 
 namespace torc::node {
 
+storage::ReadBlock block_of(const pb::CopyRequest& request, size_t bytes_max) {
+  storage::ReadBlock block{.partitions = {request.partitions().begin(), request.partitions().end()},
+                           .bytes_max = bytes_max};
+  if (request.has_after()) block.after = request.after();
+  return block;
+}
+
+pb::CopyReply reply_to(const pb::CopyRequest& request, pb::CopyReply::Status status) {
+  pb::CopyReply reply;
+  reply.set_session(request.session());
+  reply.set_status(status);
+  reply.set_partition(request.partitions(0));
+  if (request.has_after()) reply.set_after(request.after());
+  return reply;
+}
+
+pb::CopyReply reply_to(const pb::CopyRequest& request, storage::StorageResult& result) {
+  if (result.status.code() == StatusCode::kBusy) return reply_to(request, pb::CopyReply::NOT_YET);
+  if (!result.status.ok()) return reply_to(request, pb::CopyReply::FAILED);
+  auto& read = std::get<storage::ReadBlockResult>(result.value);
+  pb::CopyReply reply = reply_to(request, pb::CopyReply::OK);
+  reply.set_records(read.summary.records);
+  reply.set_digest(read.summary.digest);
+  reply.set_block(std::move(read.block));
+  reply.set_finished(static_cast<uint32_t>(read.finished));
+  reply.set_last_key(std::move(read.last_key));
+  reply.mutable_purged()->Assign(read.purged.begin(), read.purged.end());
+  return reply;
+}
+
 void CopyStream::ask(pb::CopyRequest& request) const {
   request.set_session(session_);
   request.mutable_partitions()->Assign(partitions_.begin() + static_cast<ptrdiff_t>(next_),

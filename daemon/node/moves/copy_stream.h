@@ -1,6 +1,6 @@
 // CopyStream: where the receiver of one session stands: which partitions it still has to ask its
 // source for, and behind which key of the first one. A reply counts only when it continues there,
-// so that late, doubled and foreign blocks change nothing. Pure; owned by the CopyReceiver.
+// so that late, doubled and foreign blocks change nothing. Pure.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,12 @@
 #include "storage/request.h"
 
 namespace torc::node {
+
+// The source's side: what it reads for a request, and what it answers without or after a read.
+// REQUIRES: the request names a partition.
+storage::ReadBlock block_of(const pb::CopyRequest& request, size_t bytes_max);
+pb::CopyReply reply_to(const pb::CopyRequest& request, pb::CopyReply::Status status);
+pb::CopyReply reply_to(const pb::CopyRequest& request, storage::StorageResult& result);
 
 class CopyStream {
  public:

@@ -62,6 +62,20 @@ void Comparer::suspect_all() {
   if (!round_ && next_ == 0) look_at(std::max(pass_at_, bucket_.free_at()));
 }
 
+void Comparer::compare_own() {
+  compares_own_ = true;
+  own_advanced_at_ = context_.now.at;
+  for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
+    if (!contains(context_.view->owners(partition), context_.self)) continue;
+    own_.insert(partition);
+    suspect(partition);
+  }
+}
+
+void Comparer::note_compared(uint32_t partition) {
+  if (own_.erase(partition) > 0) own_advanced_at_ = context_.now.at;
+}
+
 void Comparer::on_request(RequestId id, const RepairRequest& request) {
   if (request.partition && *request.partition >= context_.view->partitions()) {
     return context_.env.answer(
@@ -125,6 +139,7 @@ std::optional<uint32_t> Comparer::next_partition() {
     suspects_.erase(partition);
     if (context_.view->is_settled(partition)) return partition;
     unproven_.erase(partition);  // its new owners compare it
+    note_compared(partition);
   }
   if (context_.now.at < pass_at_ && next_ == 0) return std::nullopt;
   if (next_ == 0) pass_began_ = context_.now.at;
@@ -145,6 +160,7 @@ std::optional<uint32_t> Comparer::next_partition() {
 
 void Comparer::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
+  if (context_.now.at - own_advanced_at_ >= kOwnPatience) own_.clear();
   if (!round_) {
     if (!to_purge_.empty() && to_purge_.front().close < purge_hlc()) {
       Round round = std::move(to_purge_.front());
@@ -230,7 +246,7 @@ void Comparer::on_reply(const pb::Envelope& message) {
   const NodeId from{message.from()};
   if (!round_ || reply.round() != round_->number || !contains(round_->owners, from)) return;
   const bool purges = round_->stage == Stage::kPurging;
-  if (reply.status() == pb::DigestReply::REFUSED) return finish(false);
+  if (reply.status() == pb::DigestReply::REFUSED) return finish_unequal();
   if (reply.status() != (purges ? pb::DigestReply::PURGED : pb::DigestReply::OK)) return;
   if (!purges && reply.live_size() != static_cast<int>(round_->leaves)) return;  // a late one
   round_->comparison.add(from, reply);
@@ -289,7 +305,7 @@ void Comparer::heal_on() {
     // The next round sees whether they are equal; once, or a busy partition would never end.
     if (std::exchange(healed_, round.partition) != round.partition)
       suspects_.insert(round.partition);
-    return finish(false);
+    return finish_unequal();
   }
   ++round.running;
   const auto owners = static_cast<uint8_t>(round.owners.size());
@@ -315,9 +331,14 @@ void Comparer::take_differences(const ScanReply& found) {
 void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
   if (!round_ || cookie != round_->number || round_->stage != Stage::kHealing) return;
   --round_->running;
-  if (std::holds_alternative<ErrorReply>(reply)) return finish(false);
+  if (std::holds_alternative<ErrorReply>(reply)) return finish_unequal();
   if (const auto* found = std::get_if<ScanReply>(&reply)) take_differences(*found);
   heal_on();
+}
+
+void Comparer::finish_unequal() {
+  note_compared(round_->partition);
+  finish(false);
 }
 
 void Comparer::finish(bool is_equal) {
@@ -326,6 +347,7 @@ void Comparer::finish(bool is_equal) {
   // When garbage goes, the digests may be old.
   if (is_equal && round.stage != Stage::kPurging) {
     found_equal_.insert(round.partition);
+    note_compared(round.partition);
     if (!suspects_.contains(round.partition)) unproven_.erase(round.partition);
     const bool is_whole = round.owners.size() == context_.view->owners(round.partition).size();
     const bool is_timeless = round.stage == Stage::kDigests && !round.comparison.has_passing();

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,7 @@ class Comparer final : public Part, public HealClient {
  public:
   static constexpr Duration kAskAgain = std::chrono::milliseconds(100);
   static constexpr Duration kRoundMax = std::chrono::seconds(30);
+  static constexpr Duration kOwnPatience = std::chrono::minutes(10);
   static constexpr uint32_t kRecordsPerLeaf = 32;
   // Every so many passes look at all partitions; the others leave out those that were equal and
   // have not been written here since. An unchanged one costs its owners a message, and no read.
@@ -63,6 +65,13 @@ class Comparer final : public Part, public HealClient {
   // Some copies of this partition may differ.
   void suspect(uint32_t partition);
   void suspect_all();
+  // Gives each partition that this daemon owns a round, whoever is its first owner. Then
+  // take_compared_own() is true once, also if some could not be read, or none ended in
+  // kOwnPatience.
+  void compare_own();
+  bool take_compared_own() {
+    return compares_own_ && own_.empty() && std::exchange(compares_own_, false);
+  }
   // An operator wants to know now; the other members are told.
   void on_request(RequestId id, const RepairRequest& request);
   void on_order(const pb::RepairOrder& order);
@@ -108,7 +117,10 @@ class Comparer final : public Part, public HealClient {
   // The time up to which garbage may go, and owners close.
   uint64_t purge_hlc() const;
   void purge(Round round);
+  void note_compared(uint32_t partition);
   void finish(bool is_equal);
+  // The copies may differ, but the round has done what it could.
+  void finish_unequal();
 
   NodeContext& context_;
   ExpiryClock& expiry_;
@@ -135,6 +147,9 @@ class Comparer final : public Part, public HealClient {
   PartitionSet found_equal_;        // since they were suspected
   PartitionSet unproven_;           // suspected one by one, here, and not found equal since
   std::optional<uint32_t> healed_;  // compared again at once, to see that it is equal
+  bool compares_own_ = false;
+  std::set<uint32_t> own_;  // what is left of that
+  Instant own_advanced_at_{};
   std::vector<NodeId> living_;
   TokenBucket bucket_{};
   Deadlines::Handle timer_ = 0;

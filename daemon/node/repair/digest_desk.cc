@@ -65,6 +65,7 @@ void DigestDesk::on_request(const pb::Envelope& message) {
 const storage::PartitionDigest* DigestDesk::remembered(const Task& task, uint32_t leaves) const {
   const Remembered& known = remembered_[task.partition];
   if (leaves != 1 || !known.is_valid || known.writes != task.writes) return nullptr;
+  if (context_.now.at - known.read_at >= context_.config.repair.scrub_interval) return nullptr;
   const bool is_timeless = known.digest.garbage == 0 && known.digest.passing == 0;
   return is_timeless || known.mark == task.mark ? &known.digest : nullptr;
 }
@@ -119,11 +120,12 @@ void DigestDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
   }
   const auto& read = std::get<storage::ReadDigestResult>(result.value);
   task.digest.add(read.digest);
+  for (const auto& [key, bytes] : read.large) context_.large_records.note(key, bytes);
   context_.metrics.compared_bytes += read.digest.bytes;
   if (read.next < storage::kPositionsEnd) return read_on(read.next);
   if (task.purges) return purge_on(0);
   if (task.digest.leaves.size() == 1) {
-    remembered_[task.partition] = {true, task.writes, task.mark, task.digest};
+    remembered_[task.partition] = {true, task.writes, task.mark, task.digest, context_.now.at};
   }
   finish(pb::DigestReply::OK);
 }

@@ -1,6 +1,7 @@
 // DigestDesk: tells other owners what this daemon's copy of a partition holds, as a digest, and
 // purges what they have agreed on. A digest is remembered until the partition's next write, so an
-// idle partition is read once. Driven by its Node; the local Comparer asks it like everyone else.
+// idle partition is read once in a scrub interval. Driven by its Node; the local Comparer asks it
+// like everyone else.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +33,7 @@ class DigestDesk final : public Part {
   std::vector<pb::Envelope> take_replies() { return std::exchange(replies_, {}); }
 
   void on_view_changed();
+  void forget() { remembered_.assign(remembered_.size(), {}); }
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
@@ -51,6 +53,7 @@ class DigestDesk final : public Part {
     uint32_t writes = 0;
     storage::PurgeMark mark{};
     storage::PartitionDigest digest{};
+    Instant read_at{};
   };
 
   // OK when a task may begin.

@@ -19,6 +19,11 @@ void Repairer::on_liveness_changed() {
   hints_.on_liveness_changed();
 }
 
+void Repairer::on_caught_up() {
+  digests_.forget();
+  comparer_.suspect_all();
+}
+
 void Repairer::on_message(const pb::Envelope& message) {
   if (message.has_digest_reply()) return comparer_.on_reply(message);
   if (message.has_repair_order()) return comparer_.on_order(message.repair_order());

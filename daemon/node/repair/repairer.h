@@ -25,6 +25,11 @@ class Repairer {
   void start();
   void on_view_changed();
   void on_liveness_changed();
+  // Records have changed without the Replica.
+  void on_caught_up();
+  // As the Comparer tells.
+  void compare_own() { comparer_.compare_own(); }
+  bool take_compared_own() { return comparer_.take_compared_own(); }
   void on_peer_lost(const Address& peer) { hints_.on_peer_lost(peer); }
   void on_message(const pb::Envelope& message);
   void on_request(RequestId id, const RepairRequest& request) { comparer_.on_request(id, request); }

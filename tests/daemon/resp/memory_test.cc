@@ -93,5 +93,19 @@ TEST_CASE("session memory: a write has no more values than a causal key can hold
   CHECK(talk.say(line + " AND v\r\n") == "-TOOBIG a key has at most 100 values\r\n");
 }
 
+TEST_CASE("session memory: pipelined GETDELs of large values after small ones lose none") {
+  Talk talk;
+  for (int i = 0; i < 50; ++i) talk.say({"GET", "none"});
+  std::string commands;
+  for (int i = 0; i < 32; ++i) {
+    talk.node.store[std::to_string(i)].value.assign(3 * kMib, 'v');
+    commands += command({"GETDEL", std::to_string(i)});
+  }
+  size_t bytes = talk.say(commands).size();
+  for (int i = 0; i < 32; ++i) bytes += talk.say("").size();
+  CHECK(bytes == 32 * (3 * kMib + std::string("$3145728\r\n\r\n").size()));
+  CHECK(talk.node.store.empty());
+}
+
 }  // namespace
 }  // namespace torc::resp

@@ -238,13 +238,10 @@ TEST_CASE("pipeline: an MGET of too many bytes gets an error, and the connection
 
 TEST_CASE("pipeline: answers that wait for their turn count as unsent") {
   Talk talk({.output_bytes_max = 1000});
-  talk.node.store["a"].value = std::string(600, 'v');
-  talk.node.store["b"].value = std::string(600, 'v');
-  talk.session.on_bytes(command({"SET", "slow", "v"}) + command({"GETDEL", "a"}));
-  talk.answer(1);
+  const std::string echo = command({"ECHO", std::string(600, 'v')});
+  talk.session.on_bytes(command({"SET", "slow", "v"}) + echo);
   CHECK_FALSE(talk.session.overflowed());
-  talk.session.on_bytes(command({"GETDEL", "b"}));
-  talk.answer(1);
+  talk.session.on_bytes(echo);
   CHECK(talk.session.overflowed());
 }
 

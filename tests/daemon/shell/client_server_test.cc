@@ -29,6 +29,56 @@ ClientLimits each_way(ClientLimits limits = {}) {
   return limits;
 }
 
+TEST_CASE("client server: idle clients that once sent much leave the memory to others") {
+  ClientLimits limits;
+  limits.held_bytes_tight = 256 * 1024;
+  limits.held_bytes_max = 1024 * 1024;
+  Daemon daemon(each_way(limits));
+  std::vector<std::unique_ptr<Client>> clients;
+  for (int i = 0; i < 30; ++i) {
+    Client& client = *clients.emplace_back(std::make_unique<Client>(daemon));
+    client.write(set_command("k", std::string(100'000, 'v')));
+    REQUIRE(daemon.run_until([&] { return client.closed || client.received == "+OK\r\n"; }));
+  }
+  CHECK(daemon.run_until([&] { return daemon.server->stats().held_bytes < 64 * 1024; }));
+  CHECK(daemon.server->stats().connected == 30);
+}
+
+TEST_CASE(
+    "client server: who leaves a command or transaction unfinished goes when memory is tight") {
+  ClientLimits limits;
+  limits.held_bytes_tight = 16 * 1024;
+  limits.unsent_ms_max = 100;
+  Daemon daemon(each_way(limits));
+  Client idle(daemon);
+  Client halfway(daemon);
+  Client queuing(daemon);
+  const std::string command = set_command("k", std::string(60'000, 'v'));
+  halfway.write(command.substr(0, 50'000));
+  queuing.write("MULTI\r\n" + command);
+  CHECK(daemon.run_until([&] { return halfway.closed && queuing.closed; }));
+  CHECK_FALSE(idle.closed);
+}
+
+TEST_CASE("client server: while many requests run, each pipeline gets only a few more") {
+  ClientLimits limits;
+  limits.running_crowded = 100;
+  Daemon daemon(limits);
+  daemon.answering = false;
+  std::string commands;
+  for (int i = 0; i < 500; ++i) commands += "SET " + std::to_string(i) + " v\r\n";
+  Client first(daemon);
+  Client second(daemon);
+  first.write(commands);
+  std::string many = "MSET";
+  for (int i = 0; i < 500; ++i) many += " " + std::to_string(i) + " v";
+  second.write(many + "\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() >= 116; }));
+  CHECK(daemon.waiting() == 116);
+  daemon.answering = true;
+  CHECK(daemon.run_until([&] { return first.received.size() + second.received.size() == 2505; }));
+}
+
 }  // namespace
 
 TEST_CASE("client server: what was set is got, and each client hears only its own answers") {

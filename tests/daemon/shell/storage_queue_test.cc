@@ -208,7 +208,8 @@ TEST_CASE_FIXTURE(Fixture, "storage queue: a batch is bounded in requests and in
 TEST_CASE_FIXTURE(Fixture,
                   "storage queue: a full lane refuses records, but never the daemon's state") {
   for (const StorageQueueLimits limits :
-       {StorageQueueLimits{.queue_requests_max = 8}, StorageQueueLimits{.queue_bytes_max = 8000}}) {
+       {StorageQueueLimits{.queue_requests_max = 8},
+        StorageQueueLimits{.queue_bytes_max = 8 * (1000 + sizeof(StorageRequest))}}) {
     const auto q = queue(true, limits);
     engine.gate.shut();
     for (uint64_t tag = 0; tag < 8; ++tag) {

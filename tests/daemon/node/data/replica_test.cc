@@ -203,5 +203,30 @@ TEST_CASE("replica: a large record asked for again is sent again only when the f
   CHECK(ask(250) == 1);
 }
 
+TEST_CASE("replica: reads of records that were seen to be large hold up no others") {
+  DataEnv env;
+  const auto lane_of_read = [&](const std::string& key, uint64_t operation) {
+    pb::Envelope read = read_from(env, 2, key);
+    read.mutable_read()->set_operation(operation);
+    env.replica.on_read(read);
+    REQUIRE_FALSE(env.submitted.empty());
+    return storage::lane_of(env.submitted.back());
+  };
+  const std::string large = record_of(std::string(1 << 20, 'v'), version_at(5, 2));
+  SUBCASE("by a write") {
+    merge_reply(env, merge_from(env, 2, "k", large));
+  }
+  SUBCASE("by a read") {
+    env.store("k", large);
+    read_reply(env, read_from(env, 2, "k"));
+  }
+  CHECK(lane_of_read("k", 7) == storage::Lane::kLargeReads);
+  env.wait_ms(1001);
+  CHECK(lane_of_read("small", 8) == storage::Lane::kReads);
+  env.store("k", record_of("v", version_at(6, 2)));
+  env.run_storage();
+  CHECK(lane_of_read("k", 9) == storage::Lane::kReads);
+}
+
 }  // namespace
 }  // namespace torc::node

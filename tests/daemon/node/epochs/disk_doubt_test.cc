@@ -214,27 +214,37 @@ TEST_CASE("disk doubt: without self-repair a daemon that is behind stops with ad
   CHECK(bench.env.stopped->second.find("--replace") != std::string::npos);
 }
 
-TEST_CASE("disk doubt: that data cannot be read is nothing to accept, and no alarm offers it") {
+TEST_CASE("disk doubt: damage that the others cannot make up for can be accepted") {
   DoubtBench bench;
   bench.answer(2, 100);
   bench.answer(3, 0);
-  REQUIRE(!bench.context.is_doubtful);
   bench.doubt.on_damage("a table is damaged");
-  const pb::DiskQuestion for_a_copy = bench.asked();
+  CHECK(bench.asked().is_damaged());
   bench.advance(DiskDoubt::kAlarmAfter * 2);
   REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms.front().find("accept-loss") == std::string::npos);
+  CHECK(bench.context.alarms.front().contains("accept-loss"));
+  bench.doubt.accept_loss(1, bench.config.name);
+  CHECK(bench.context.skips_damage);
+}
 
-  // Nor do others say that it serves again.
-  pb::Envelope question = Bench::message(2);
-  *question.mutable_disk_question() = for_a_copy;
-  bench.doubt.on_message(question);
-  bench.doubt.accept_loss(1, "n2");
-  CHECK(std::holds_alternative<ErrorReply>(bench.env.answers.at(1)));
-  question.mutable_disk_question()->set_is_doubtful(true);
-  bench.doubt.on_message(question);
-  bench.doubt.accept_loss(2, "n2");
-  CHECK(std::holds_alternative<TextReply>(bench.env.answers.at(2)));
+TEST_CASE("disk doubt: damage does not hide that the disk is an old one") {
+  DoubtBench bench;
+  bench.doubt.on_damage("a table is damaged");
+  bench.answer(2, 101);
+  CHECK(bench.context.has_lost_writes);
+}
+
+TEST_CASE("disk doubt: a member that speaks but does not answer holds up an accepted disk once") {
+  DoubtBench bench;
+  bench.answer(2, 101);  // as an older version does
+  bench.doubt.accept_loss(1, bench.config.name);
+  CHECK(!bench.context.is_doubtful);
+  CHECK(bench.context.alarms.back().contains("deleted keys can come back"));
+  bench.doubt.note_mark(Bench::message(3));
+  CHECK(bench.context.is_doubtful);
+  bench.doubt.on_caught_up(bench.doubt.catches_up_with(), false);
+  bench.doubt.note_mark(Bench::message(3));
+  CHECK(!bench.context.is_doubtful);
 }
 
 TEST_CASE("disk marks: others are told what was seen of them, also after a restart") {

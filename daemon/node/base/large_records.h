@@ -1,0 +1,51 @@
+// LargeRecords: which keys had a large record when this daemon last saw them, and how large. A
+// request does not show how much work it makes; with this, large ones can wait for each other and
+// let small ones pass. It is a cache: a wrong answer costs time and nothing else.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "daemon/node/base/key_hash.h"
+#include "storage/request.h"
+
+namespace torc::node {
+
+class LargeRecords {
+ public:
+  // The key's record has so many bytes now.
+  void note(std::string_view key, size_t bytes) {
+    const bool is_large = bytes >= storage::kLargeRecordBytes;
+    if (entries_.empty() && !is_large) return;
+    entries_.resize(kEntries);
+    const uint64_t hash = KeyHash()(key);
+    Entry& entry = entries_[hash % kEntries];
+    if (is_large) {
+      entry = {tag_of(hash), static_cast<uint32_t>(bytes)};
+    } else if (entry.tag == tag_of(hash)) {
+      entry = {};
+    }
+  }
+
+  // 0: the record is small, or unknown.
+  size_t bytes_of(std::string_view key) const {
+    if (entries_.empty()) return 0;
+    const uint64_t hash = KeyHash()(key);
+    const Entry& entry = entries_[hash % kEntries];
+    return entry.tag == tag_of(hash) ? entry.bytes : 0;
+  }
+
+ private:
+  static constexpr size_t kEntries = 1 << 17;  // 1 MiB, for 32 GiB of records or more
+  struct Entry {
+    uint32_t tag = 0;
+    uint32_t bytes = 0;
+  };
+  static uint32_t tag_of(uint64_t hash) { return static_cast<uint32_t>(hash >> 32); }
+
+  std::vector<Entry> entries_;  // empty until there is a large record
+};
+
+}  // namespace torc::node

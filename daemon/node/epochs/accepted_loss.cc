@@ -1,0 +1,114 @@
+// What DiskDoubt does when an operator accepts a loss.
+#include <algorithm>
+
+#include "daemon/node/base/text.h"
+#include "daemon/node/epochs/disk_doubt.h"
+
+namespace torc::node {
+
+void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
+  const pb::TopologyMember* const member = context_.view->topology().find(name);
+  const NodeId id{member != nullptr ? member->id() : 0};
+  const auto asked = askers_.find(id);
+  const bool is_asker = asked != askers_.end() && context_.now.at - asked->second.at < kFresh;
+  if (id == context_.self ? !context_.is_doubtful && !is_damaged() : !is_asker) {
+    return context_.env.answer(
+        client, ErrorReply{ErrorReply::kError, "the disk of '" + printable(name, 300) +
+                                                   "' has no loss to accept, as far as " +
+                                                   context_.config.name + " knows"});
+  }
+  if (id == context_.self) {
+    accept();
+  } else {
+    asked->second.forgiven_until = context_.now.at + kFresh;
+  }
+  context_.env.answer(client, TextReply{"{\"accepted\":true}"});
+}
+
+void DiskDoubt::accept() {
+  const bool is_damage = is_damaged() && !context_.is_doubtful;
+  if (is_confirmed_ && !is_damage) return;
+  context_.alarm("an operator has accepted that this daemon lost data: " +
+                 (lost_.empty() ? "nobody could confirm its disk" : lost_));
+  if (is_damage) {
+    context_.skips_damage = true;
+  } else {
+    give_up_writes();
+  }
+  show();
+}
+
+void DiskDoubt::give_up_writes() {
+  lost_.clear();
+  // As if the starts known so far had left all that others told. Not so for later starts: their
+  // marks go on from this disk's, which may be far lower.
+  const pb::DiskMark present = *history_.starts().rbegin();
+  uint64_t held = std::max(present.mark(), history_.seen());
+  std::set<uint32_t> starts;
+  for (const pb::DiskMark& start : history_.starts()) starts.insert(start.start());
+  for (const auto& [member, answer] : answers_) {
+    held = std::max(held, answer.seen.stored);
+    starts.insert(answer.seen.start);
+  }
+  starts.erase(present.start());
+  history_.clear_seen();
+  history_.clear_starts();
+  *history_.add_starts() = present;
+  for (const uint32_t start : starts) {
+    pb::DiskMark& given_up = *history_.add_given_up();
+    given_up.set_start(start);
+    given_up.set_mark(held);
+  }
+  const int kept = std::max(static_cast<int>(starts.size()), kStartsMax);
+  history_.mutable_given_up()->DeleteSubrange(0, std::max(history_.given_up_size() - kept, 0));
+  if (std::exchange(context_.has_lost_writes, false)) {
+    history_.clear_to_catch_up();
+    for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+      if (member.id() != context_.self.value) history_.add_to_catch_up(member.id());
+    }
+  }
+  store(kNote);
+  for (const auto& [member, answer] : answers_) {
+    if (context_.now.at - answer.at < kFresh) catch_up_with(member);
+  }
+  since_ = context_.now.at;
+  set_confirmed(true);
+}
+
+void DiskDoubt::catch_up_with(NodeId member) {
+  if (std::ranges::count(history_.to_catch_up(), member.value) == 0) return;
+  if (!silent_.contains(member)) sources_.insert(member);
+  update_doubt();
+  keep_asking();
+}
+
+void DiskDoubt::on_caught_up(NodeId source, bool is_whole) {
+  auto& members = *history_.mutable_to_catch_up();
+  if (is_whole) {
+    members.erase(std::remove(members.begin(), members.end(), source.value), members.end());
+    store(kNote);
+  } else {
+    silent_.insert(source);
+  }
+  sources_.erase(source);
+  update_doubt();
+  show();
+  // As when the doubt of a start ends: from now on the marks of this start count.
+  if (!is_whole || !is_sound()) return;
+  for (const auto& [member, answer] : answers_) ask(member);
+}
+
+void DiskDoubt::show_catch_up() {
+  std::vector<std::string> names;
+  for (const uint64_t id : history_.to_catch_up()) {
+    const pb::TopologyMember* const member = context_.named_in_topology({id});
+    if (member != nullptr && !sources_.contains({id})) names.push_back(member->name());
+  }
+  std::string words;
+  if (!names.empty()) {
+    words = "deleted keys can come back if only these members know of it: " + list_of(names);
+  }
+  context_.restate(behind_, std::move(words));
+}
+
+}  // namespace torc::node

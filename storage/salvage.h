@@ -1,0 +1,21 @@
+// Salvage: reads what is left of a partition that has bad blocks. A gap is a range of keys that a
+// scan cannot cross; some keys in it can still be read one by one. Any thread.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "storage/engine.h"
+#include "storage/key_codec.h"
+
+namespace torc::storage {
+
+// Called before the keys of a gap are visited, with the key at which it ends.
+using GapVisitor = std::function<void(const std::string& end)>;
+
+// As Engine::scan, for a range of one partition. Keys in a gap are visited as they are now, which
+// may be newer than `at`.
+void salvage(Engine& engine, const Snapshot* at, uint32_t partition, const KeyRange& range,
+             const Engine::Visitor& visit, const GapVisitor& on_gap);
+
+}  // namespace torc::storage

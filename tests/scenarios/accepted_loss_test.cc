@@ -1,0 +1,198 @@
+// Stories of losses that no daemon can make up for, and that an operator accepts: old copies of
+// disks, and bad blocks.
+#include <string>
+
+#include "tests/scenarios/old_disk_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+struct LossStory : OldDiskStory {
+  explicit LossStory(uint64_t seed, uint32_t partitions = 4)
+      : OldDiskStory(ClusterOptions{.seed = seed,
+                                    .spares = 3,
+                                    .partitions = partitions,
+                                    .copy_block_bytes = 128,
+                                    .repair = {.pass_interval = seconds(5),
+                                               .settle_time = seconds(1),
+                                               .purge_age = seconds(1),
+                                               .scrub_interval = seconds(300)}}) {
+    write_keys(0, 60, "v");
+    run_for(seconds(10));
+  }
+
+  // n2 and n3 keep copies of their disks. Then k0 to k19 are deleted, and their tombstones purged.
+  void purge_behind_copies() {
+    keep_copy(1);
+    keep_copy(2);
+    for (int k = 0; k < 20; ++k) erase(0, "k" + std::to_string(k));
+    REQUIRE(run_until([&] { return node(0).metrics().purged_records == 20; }, seconds(120)));
+    run_for(seconds(2));
+  }
+  // Through node `at`, of node `i`.
+  void accept(size_t at, size_t i) {
+    const auto reply = call(at, node::AcceptLossRequest{"n" + std::to_string(i + 1)});
+    REQUIRE(reply);
+    REQUIRE(std::holds_alternative<node::TextReply>(*reply));
+  }
+  void spoil_key(size_t i, const std::string& key) {
+    spoil(i, std::get<node::OwnersReply>(*call(i, node::OwnersRequest{key})).partition, key);
+  }
+  void check_ending() {
+    settle();
+    for (size_t i = 0; i < 3; ++i) check_all(i);
+    run_for(seconds(30));
+    check_all(0);
+  }
+};
+
+TEST_CASE("accepted loss: keys whose deletion the others have purged do not come back") {
+  for (const uint32_t partitions : {4, 512}) {
+    LossStory story(1, partitions);
+    story.purge_behind_copies();
+    story.crash(2);
+    story.go_back(1);
+    story.run_for(seconds(3));
+    story.accept(0, 1);
+    story.check_all(0);
+    story.start(2);
+    story.check_ending();
+  }
+}
+
+TEST_CASE("accepted loss: an atomic key that was purged does not replace its plain successor") {
+  LossStory story(1);
+  node::AtomicRequest append{.key = "k0", .command = {}};
+  append.command.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  story.call(0, append);
+  story.run_for(seconds(1));
+  story.purge_behind_copies();
+  for (size_t i = 0; i < 3; ++i) {  // they forget their promises
+    story.crash(i);
+    story.start(i);
+    story.settle();
+  }
+  story.run_for(seconds(20));
+  story.write(0, "k0", "plain");
+  story.crash(2);
+  story.go_back(1);
+  story.run_for(seconds(3));
+  story.accept(1, 1);
+  story.check_all(1);
+}
+
+TEST_CASE("accepted loss: a daemon that is killed while it catches up goes on with it") {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    LossStory story(seed);
+    story.purge_behind_copies();
+    story.crash(2);
+    story.go_back(1);
+    story.run_for(seconds(3));
+    story.accept(1, 1);
+    story.run_for(milliseconds(3) * seed);
+    story.crash(1);
+    story.start(1);
+    story.run_for(seconds(3));
+    story.call(1, node::AcceptLossRequest{"n2"});  // in case that was not stored
+    story.check_all(1);
+  }
+}
+
+TEST_CASE("accepted loss: the only member that knows of the deletions returns later") {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    CAPTURE(seed);
+    LossStory story(seed);
+    story.purge_behind_copies();
+    story.go_back(1);
+    story.go_back(2);
+    story.run_for(seconds(3));
+    story.crash(0);
+    story.accept(1, 1);
+    story.accept(2, 2);
+    story.run_for(seconds(10));
+    story.write(1, "meanwhile", "v");
+    story.start(0);
+    story.check_ending();
+  }
+}
+
+TEST_CASE("bad block: it is found though nobody reads or writes, and the daemon gets a copy") {
+  LossStory story(1);
+  story.spoil_key(1, "k7");
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(400)));
+  story.check_ending();
+}
+
+TEST_CASE("bad block: a copy that meets one on a second disk goes on when that loss is accepted") {
+  LossStory story(1);
+  story.spoil_key(1, "k7");
+  story.spoil_key(2, "k8");
+  story.read(1, "k7");
+  story.run_for(seconds(40));
+  REQUIRE(story.repairs() == 1);
+  REQUIRE(story.node(0).metrics().partitions_moving == 1);
+  story.accept(0, 2);
+  CHECK(story.run_until([&] { return story.repairs() == 2; }, seconds(60)));
+  story.check_ending();
+}
+
+TEST_CASE("bad block: with some in one partition of all disks, one after the other gets a copy") {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    LossStory story(seed);
+    story.purge_behind_copies();  // what a source leaves out must not count as purged
+    for (size_t k = 20; k < 50; ++k) story.spoil_key(k % 3, "k" + std::to_string(k));
+    for (size_t i = 0; i < 3; ++i) story.isolate(i);
+    for (size_t i = 0; i < 3; ++i) {
+      story.submit(i, get_request("k" + std::to_string(21 + i)), [](auto) {});
+    }
+    story.run_for(seconds(10));
+    story.heal_network();
+    story.run_for(seconds(40));
+    REQUIRE(story.repairs() == 0);
+    for (size_t i = 0; i < 3; ++i) story.accept(i, i);
+    CHECK(story.run_until([&] { return story.repairs() == 3; }, seconds(120)));
+    story.check_ending();
+  }
+}
+
+TEST_CASE("bad block: on the accepted disk, it neither loses other keys nor brings them back") {
+  LossStory story(1);
+  story.purge_behind_copies();
+  story.crash(2);
+  story.go_back(1);
+  story.run_for(seconds(3));
+  story.spoil_key(1, "k30");
+  story.written.erase("k30");
+  story.accept(1, 1);
+  story.check_all(1);
+}
+
+TEST_CASE(
+    "bad block: the only up-to-date member hands on its writes before it gives up its store") {
+  LossStory story(1);
+  story.keep_copy(1);
+  story.crash(2);
+  story.write_keys(0, 60, "new");
+  story.go_back(1);
+  story.run_for(seconds(3));
+  const auto partition_of = [&](const std::string& key) {
+    return std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{key})).partition;
+  };
+  // A partition with a bad block cannot be compared.
+  std::erase_if(story.written,
+                [&](const auto& key) { return partition_of(key.first) == partition_of("k7"); });
+  story.spoil_key(0, "k7");
+  story.read(0, "k7");
+  story.start(2);
+  story.accept(1, 1);
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(60)));
+  story.check_ending();
+}
+
+}  // namespace
+}  // namespace torc::sim
