@@ -29,10 +29,6 @@ constexpr std::string_view kSyncedFile = "SYNCED";
 // A batch of so many bytes holds large values.
 constexpr size_t kLargeBatchBytes = 1 << 20;
 
-rocksdb::Slice slice(std::string_view bytes) {
-  return {bytes.data(), bytes.size()};
-}
-
 std::string_view view(const rocksdb::Slice& bytes) {
   return {bytes.data(), bytes.size()};
 }
@@ -133,7 +129,9 @@ struct RocksEngine::Impl {
   }
   // REQUIRES: everything written is durable, and this is the one thread that writes.
   void mark_synced() {
-    if (!mark.set(db->GetLatestSequenceNumber())) flush(true);  // the log may be overwritten too
+    if (mark.set(db->GetLatestSequenceNumber())) return;
+    damage->note_overwritten(*db);
+    flush(true);  // saves what the log held
   }
 };
 
@@ -327,10 +325,10 @@ Status RocksEngine::scan(std::string_view begin, std::string_view end, const Vis
   rocksdb::ReadOptions options;
   if (at != nullptr) options.snapshot = static_cast<const RocksSnapshot*>(at)->get();
   options.fill_cache = false;
-  const rocksdb::Slice bound = slice(end);
+  const rocksdb::Slice bound = end;
   if (!end.empty()) options.iterate_upper_bound = &bound;
   const std::unique_ptr<rocksdb::Iterator> it(impl_->db->NewIterator(options));
-  for (it->Seek(slice(begin)); it->Valid(); it->Next()) {
+  for (it->Seek(begin); it->Valid(); it->Next()) {
     if (!visit(view(it->key()), view(it->value()))) break;
   }
   if (it->status().IsCorruption()) impl_->damage->note(it->status().ToString());
@@ -346,7 +344,7 @@ Status RocksEngine::delete_range(std::string_view begin, std::string_view end, b
   assert(!end.empty());
   if (begin >= end) return {};
   rocksdb::WriteBatch batch;
-  const rocksdb::Status added = batch.DeleteRange(slice(begin), slice(end));
+  const rocksdb::Status added = batch.DeleteRange(begin, end);
   if (!added.ok()) return from_rocks(added);
   const Status written = impl_->write(batch, sync);
   impl_->values.erase_range(begin, end);
@@ -362,7 +360,7 @@ uint64_t RocksEngine::approximate_bytes(std::string_view begin, std::string_view
   assert(!end.empty());
   rocksdb::SizeApproximationOptions options;
   options.include_memtables = true;
-  const rocksdb::Range range(slice(begin), slice(end));
+  const rocksdb::Range range(begin, end);
   uint64_t bytes = 0;
   rocksdb::DB& db = *impl_->db;
   const rocksdb::Status status =

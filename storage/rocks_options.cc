@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 namespace torc::storage {
 namespace {
@@ -24,8 +25,9 @@ constexpr uint64_t kTableBytesMin = 4 << 20;
 constexpr uint64_t kTableBytesMax = 64 << 20;
 constexpr uint64_t kTablesOfDisk = 160;
 
-// The index of a table stays in memory, and holds the first key of each block. So a block begins
-// with a long key only after so many times its length: else all long keys would be in memory.
+// The index of a table stays in memory, and holds the first and last key of each block. So one
+// begins or ends with a long key only after so many times its length: else all long keys would be
+// in memory.
 constexpr size_t kBytesPerIndexByte = 64;
 
 class BlockPolicy : public rocksdb::FlushBlockPolicy {
@@ -33,7 +35,8 @@ class BlockPolicy : public rocksdb::FlushBlockPolicy {
   explicit BlockPolicy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
   // True: this record begins a block.
   bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
-    const bool begins = by_size_->Update(key, value) && bytes_ >= key.size() * kBytesPerIndexByte;
+    const size_t longest = std::max(key.size(), std::exchange(last_key_bytes_, key.size()));
+    const bool begins = by_size_->Update(key, value) && bytes_ >= longest * kBytesPerIndexByte;
     bytes_ = (begins ? 0 : bytes_) + key.size() + value.size();
     return begins;
   }
@@ -41,6 +44,7 @@ class BlockPolicy : public rocksdb::FlushBlockPolicy {
  private:
   const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
   size_t bytes_ = 0;  // of the present block
+  size_t last_key_bytes_ = 0;
 };
 
 // Keeps the name of its base, so that RocksDB's tools understand the store's options.
@@ -106,6 +110,8 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   // The index has the first key of each block, so an iterator whose range ends before it does not
   // read the block. Else each look at an empty partition reads the next value, of up to 16 MiB.
   table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
+  // And the last one, so that a range that begins behind it does not read the block either.
+  table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
   table.flush_block_policy_factory = std::make_shared<BlockPolicyFactory>();
   table.format_version = 5;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));

@@ -147,9 +147,11 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
   }
   // Twice in a row: RocksDB itself begins a new manifest now and then.
   const bool is_other = has_other_manifest(db);
-  if (had_other_manifest_.exchange(is_other) && is_other) {
-    note("other files were copied over the store in " + dir.string());
-  }
+  if (had_other_manifest_.exchange(is_other) && is_other) note_overwritten(db);
+}
+
+void TableDamage::note_overwritten(const rocksdb::DB& db) {
+  note("other files were copied over the store in " + db.GetName());
 }
 
 std::vector<std::string> keys_table_by_table(rocksdb::DB& db, std::string_view begin,

@@ -20,6 +20,7 @@ class TableDamage : public rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
 
   void note(std::string words);
+  void note_overwritten(const rocksdb::DB& db);
   // What was found last, and in which file; empty when nothing was.
   std::string words() const;
 

@@ -33,7 +33,7 @@ class Node {
   void on_command(RequestId id, Request request, Now now);
   void on_storage_done(storage::StorageResult result, Now now);
   void on_time(Now now);
-  // How much the world holds of what clients sent and were answered. Large records are read only
+  // How much the world holds of answers that clients have not taken. Large records are read only
   // while there is room for their answers.
   void on_client_bytes(size_t bytes);
   // The stream to this address broke or cannot be made; what was sent on it may be lost.

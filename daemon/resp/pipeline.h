@@ -75,6 +75,8 @@ class Pipeline {
   bool overflowed() const { return overflowed_; }
   // Bytes of running requests, and of answers that are not in output() yet.
   size_t waiting_bytes() const { return running_bytes_ + waiting_bytes_ + gather_.bytes(); }
+  // Bytes of answers that have not been taken.
+  size_t answer_bytes() const { return output_.size() + waiting_bytes_ + gather_.bytes(); }
 
  private:
   enum class State : uint8_t { kParked, kRunning, kPostponed, kDone };
@@ -112,8 +114,6 @@ class Pipeline {
   void count(CommandNumber command, bool failed);
   void count_key(CommandNumber command, const node::Reply& reply);
   void check_output();
-  // Bytes of answers that have not been taken.
-  size_t answer_bytes() const { return output_.size() + waiting_bytes_ + gather_.bytes(); }
 
   const uint32_t session_id_;
   const SessionLimits limits_;

@@ -14,6 +14,9 @@ namespace {
 
 // Empty buffers larger than this are released.
 constexpr size_t kBufferBytesKept = 256 * 1024;
+// Beyond this the input grows by a quarter: twice the most that a client may send ahead can be all
+// the memory that clients have.
+constexpr size_t kDoublingBytesMax = 16 << 20;
 // After so many bytes of commands other clients have their turn.
 constexpr size_t kTurnBytes = 64 * 1024;
 
@@ -49,6 +52,11 @@ class Session::Impl {
     if (consumed_ > input_.size() - consumed_) {
       input_.erase(0, consumed_);
       consumed_ = 0;
+    }
+    if (input_.size() + bytes.size() > std::max(input_.capacity(), kDoublingBytesMax)) {
+      std::string larger;
+      larger.reserve((input_bytes() + bytes.size()) / 4 * 5);
+      input_.swap(larger.append(input_, std::exchange(consumed_, 0)));
     }
     input_.append(bytes);
     resume();
@@ -125,6 +133,7 @@ class Session::Impl {
   }
   size_t input_bytes() const { return input_.size() - consumed_; }
   size_t input_capacity() const { return input_.capacity() + parser_.held_bytes(); }
+  size_t answer_bytes() const { return pipeline_.answer_bytes(); }
   size_t waiting_bytes() const {
     return pipeline_.waiting_bytes() + connection_.transaction.held_bytes();
   }
@@ -328,6 +337,10 @@ size_t Session::input_capacity() const {
 
 size_t Session::waiting_bytes() const {
   return impl_->waiting_bytes();
+}
+
+size_t Session::answer_bytes() const {
+  return impl_->answer_bytes();
 }
 
 }  // namespace torc::resp

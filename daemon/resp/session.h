@@ -97,6 +97,8 @@ class Session {
   size_t input_capacity() const;
   // Bytes of running requests, of queued commands, and of answers that wait for earlier ones.
   size_t waiting_bytes() const;
+  // Bytes of answers that have not been taken, in output() or behind it.
+  size_t answer_bytes() const;
 
  private:
   class Impl;

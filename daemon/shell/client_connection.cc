@@ -15,6 +15,9 @@ namespace {
 constexpr size_t kReadBytesMax = 64 * 1024;
 // The most bytes kept from a client that does not read its answers yet.
 constexpr size_t kInputBytesMax = 64 * 1024 * 1024;
+// Until an answer has been on its way for so long, the client may be reading it: then only so many.
+constexpr uint64_t kUnreadMs = 200;
+constexpr size_t kInputBytesFirst = 2 * 1024 * 1024;
 // The most bytes accepted from a client after its connection was closed for writing.
 constexpr size_t kThrownAwayBytesMax = 16 * 1024 * 1024;
 // Requests that a client may have running however many the others have.
@@ -135,8 +138,14 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
 }
 
 bool ClientConnection::sends_before_it_reads() const {
+  const bool is_unread = uv_now(socket_->loop) - unsent_since_ms_ >= kUnreadMs;
   return writer_.busy() && !is_stranger() && !session_.closing() && !tls_failed_ &&
-         session_.input_bytes() < kInputBytesMax;
+         session_.input_bytes() < (is_unread ? kInputBytesMax : kInputBytesFirst);
+}
+
+void ClientConnection::on_time() {
+  trim();
+  if (paused_ && !reading_ && sends_before_it_reads()) mark_dirty();
 }
 
 std::string_view ClientConnection::decrypt(std::string_view bytes) {

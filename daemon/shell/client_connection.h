@@ -49,6 +49,8 @@ class ClientConnection : private resp::SessionEnv {
   void on_login(resp::LoginResult result);
   // Gives back memory that is not in use.
   void trim();
+  // To be called some times a second.
+  void on_time();
   const resp::UserPtr& user() const { return session_.user(); }
   void set_user(resp::UserPtr user) { session_.set_user(std::move(user)); }
   resp::CommandNumber command_of(node::RequestId id) const { return session_.command_of(id); }
@@ -56,8 +58,11 @@ class ClientConnection : private resp::SessionEnv {
   bool flush();
   // Memory of unparsed input, running requests, waiting replies and unsent output.
   size_t held_bytes();
-  // The held bytes as its owner last counted them.
+  // Of these, answers.
+  size_t answer_bytes() const { return session_.answer_bytes() + writer_.held_bytes(); }
+  // Both as its owner last counted them.
   size_t counted_bytes = 0;
+  size_t counted_answer_bytes = 0;
 
   // It must log in, or begin TLS, before anything else.
   bool is_stranger() const {

@@ -31,8 +31,8 @@ class ClientPool {
   // Writes ready output, or passes it on. Call once per turn of the loop.
   void flush();
 
-  // Memory held for all clients.
-  size_t held_bytes() const { return totals_.held_bytes; }
+  // Of answers that clients have not taken.
+  size_t answer_bytes() const { return totals_.answer_bytes; }
   ClientStats stats() const;
 
  private:

@@ -185,7 +185,7 @@ void ClientServer::flush() {
     if (at == connections_.end()) continue;
     if (at->second->flush()) {
       if (totals_.held_bytes > limits_.held_bytes_tight) at->second->trim();
-      count_held(*at->second, at->second->held_bytes());
+      count_held(*at->second);
       count_stranger(id, *at->second, at->second->is_stranger());
     } else {
       end(at);
@@ -204,14 +204,17 @@ void ClientServer::flush() {
   }
 }
 
-void ClientServer::count_held(ClientConnection& connection, size_t bytes) {
+void ClientServer::count_held(ClientConnection& connection, bool is_open) {
+  const size_t answers = is_open ? connection.answer_bytes() : 0;
+  totals_.answer_bytes += answers - std::exchange(connection.counted_answer_bytes, answers);
+  const size_t bytes = is_open ? connection.held_bytes() : 0;
   held_bytes_ += bytes - connection.counted_bytes;
   totals_.held_bytes += bytes - connection.counted_bytes;
   connection.counted_bytes = bytes;
 }
 
 ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) {
-  count_held(*at->second, 0);
+  count_held(*at->second, false);
   count_stranger(at->first, *at->second, false);
   if (logins_) logins_->drop(at->first);
   --totals_.connected;
@@ -250,8 +253,8 @@ void ClientServer::sweep() {
   }
   for (auto at = connections_.begin(); at != connections_.end();) {
     ClientConnection& connection = *at->second;
-    connection.trim();
-    count_held(connection, connection.held_bytes());
+    connection.on_time();
+    count_held(connection);
     const bool over =
         connection.is_draining() && now_ms - connection.draining_since_ms() > limits_.drain_ms_max;
     at = over ? end(at) : std::next(at);

@@ -73,7 +73,8 @@ struct ClientStats {
 // What all servers of a daemon hold together. Each changes it on its own thread.
 struct ClientTotals {
   std::atomic<size_t> connected = 0;
-  std::atomic<size_t> held_bytes = 0;  // as last counted
+  std::atomic<size_t> held_bytes = 0;    // as last counted
+  std::atomic<size_t> answer_bytes = 0;  // of these
 };
 
 class CommandSink {
@@ -125,7 +126,7 @@ class ClientServer : private ClientConnection::Owner {
   using Connections = std::unordered_map<uint32_t, std::unique_ptr<ClientConnection>>;
 
   void sweep();
-  void count_held(ClientConnection& connection, size_t bytes);
+  void count_held(ClientConnection& connection, bool is_open = true);
   void count_stranger(uint32_t id, ClientConnection& connection, bool is_stranger);
   void end_strangers();
   void on_login(uint32_t id, resp::UserPtr user);

@@ -249,7 +249,7 @@ void EventLoop::flush() {
     const bool has_read = read_cached();
     deliver_answers();
     clients_->flush();
-    node_->on_client_bytes(clients_->held_bytes());
+    node_->on_client_bytes(clients_->answer_bytes());
     if (answers_.empty() && !has_read) break;
     if (monotonic_now() - now().at > kTurnMax) break;
   }

@@ -322,6 +322,10 @@ TEST_CASE("atomic: a command that would return more than its limit does not happ
   }
   take.command.set_returned_bytes_max(5);
   CHECK(std::get<node::AtomicReply>(*story.call(0, take)).outcome.steps(0).value() == "12345");
+  // What it writes itself counts, too.
+  node::AtomicRequest both = AtomicStory::step("k", pb::AtomicStep::SET, "123456");
+  both.command.MergeFrom(take.command);
+  CHECK(std::get<node::AtomicReply>(*story.call(0, both)).outcome.refused_bytes() == 6);
 }
 
 TEST_CASE("atomic: commands on large values take turns, and those on small ones pass them") {

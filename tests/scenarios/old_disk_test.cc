@@ -360,5 +360,16 @@ TEST_CASE("old disk: a loss that was accepted does not cover a later one") {
   CHECK_FALSE(story.node(1).metrics().ready);
 }
 
+TEST_CASE("old disk: that of a replaced member stops, and does not wait for its own address") {
+  OldDiskStory story(ClusterOptions{.spares = 3, .replication = 2});
+  story.keep_copy(1);
+  story.write_keys(0, 20, "new");
+  story.go_back(1);
+  REQUIRE(story.run_until([&] { return story.repairs() == 1; }, seconds(20)));
+  story.settle();
+  story.go_back(1);
+  CHECK(story.run_until([&] { return !story.node(1).running(); }, seconds(30)));
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -80,6 +80,7 @@ TEST_CASE("rocks: no write is lost when an older copy of the same log is written
   fs::copy(dir.path() / "old", dir.data(),
            fs::copy_options::overwrite_existing | fs::copy_options::recursive);
   write("c");
+  CHECK(engine->damage().contains("copied over"));
   engine.reset();
   const auto again = RocksEngine::open(dir.data());
   REQUIRE(again);

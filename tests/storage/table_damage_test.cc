@@ -93,7 +93,7 @@ void damage_middle(const fs::path& dir) {
 }
 
 // If it did, each look at an empty partition would cost as much as the next large value.
-TEST_CASE("rocks engine: a scan does not read a value behind its end") {
+TEST_CASE("rocks engine: a scan does not read a value outside its range") {
   const TempDir temp;
   const fs::path dir = temp.data();
   {
@@ -105,8 +105,9 @@ TEST_CASE("rocks engine: a scan does not read a value behind its end") {
     for (uint32_t state = 1; value.size() < 200'000; state = state * 1664525u + 1013904223u) {
       value.push_back(static_cast<char>(state >> 24));  // it does not compress
     }
-    const Mutation large{"x", value};
+    const Mutation large{"x00", value};
     REQUIRE((*engine)->write(std::span(&large, 1), true).ok());
+    write(**engine, "z00");
   }
   damage_middle(dir);
 
@@ -114,6 +115,7 @@ TEST_CASE("rocks engine: a scan does not read a value behind its end") {
   REQUIRE(engine);
   const auto go_on = [](std::string_view, std::string_view) { return true; };
   CHECK((*engine)->scan("b", "c", go_on).ok());
+  CHECK((*engine)->scan("x1", "x2", go_on).ok());
   CHECK((*engine)->damage().empty());
   CHECK((*engine)->scan("b", "y", go_on).code() == StatusCode::kCorruption);
 }

@@ -189,13 +189,17 @@ pb::StepOutcome run(const pb::AtomicStep& step, AtomicState& state, uint64_t now
   return outcome;
 }
 
-// What the command would return of the present value, if that is above its limit; else 0.
+// What the command can return at most, if that is above its limit; else 0.
 size_t refused_bytes(const pb::AtomicCommand& command, const AtomicState& state) {
-  if (command.returned_bytes_max() == 0 || !state.value) return 0;
-  const auto times = std::ranges::count_if(command.steps(), [](const pb::AtomicStep& step) {
-    return step.wants_value() || (step.kind() == pb::AtomicStep::GET && !step.omits_value());
-  });
-  const size_t bytes = static_cast<size_t>(times) * state.value->size();
+  if (command.returned_bytes_max() == 0) return 0;
+  size_t value = state.value ? state.value->size() : 0;
+  size_t bytes = 0;
+  for (const pb::AtomicStep& step : command.steps()) {
+    const bool is_get = step.kind() == pb::AtomicStep::GET && !step.omits_value();
+    if (is_get || step.wants_value()) bytes += value;
+    const bool appends = step.kind() == pb::AtomicStep::APPEND;
+    value = appends ? value + step.value().size() : std::max(value, step.value().size());
+  }
   return bytes > command.returned_bytes_max() ? bytes : 0;
 }
 

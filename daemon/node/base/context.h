@@ -70,7 +70,7 @@ class NodeContext {
   Deadlines deadlines{};
   NodeMetrics metrics{};
   std::vector<std::string> alarms{};  // oldest first, each text once
-  size_t client_bytes = 0;  // held by clients' connections: requests, and replies not yet taken
+  size_t client_bytes = 0;            // of answers that clients have not taken yet
   // How far this daemon's wall clock is ahead of its peers', while it is too far. Set by
   // ClockWatch.
   std::optional<int64_t> clock_lead_ms{};

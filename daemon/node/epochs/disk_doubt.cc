@@ -259,8 +259,10 @@ void DiskDoubt::on_compared() {
 
 void DiskDoubt::show() {
   std::string words;
-  if (!is_sound() && context_.now.at - since_ >= kAlarmAfter && comparison_ == Comparison::kNone) {
-    if (!lost_.empty()) {
+  if (!is_sound() && context_.now.at - since_ >= kAlarmAfter) {
+    if (comparison_ != Comparison::kNone) {
+      words = lost_ + "; it hands its data to the other owners, and then gets a copy";
+    } else if (!lost_.empty()) {
       words = lost_ + "; it waits until enough other owners of its data can give it a copy";
     } else if (is_confirmed_) {
       words =
@@ -271,7 +273,8 @@ void DiskDoubt::show() {
           "this daemon serves no reads or writes until a majority of the members "
           "has confirmed that its disk has not gone back in time";
     }
-    if (!is_confirmed_ || is_damaged()) words += ", or: torc accept-loss " + context_.config.name;
+    const bool waits = is_damaged() && comparison_ == Comparison::kNone;
+    if (!is_confirmed_ || waits) words += ", or: torc accept-loss " + context_.config.name;
   }
   context_.restate(alarm_, std::move(words));
   show_catch_up();

@@ -12,14 +12,23 @@ void Farewell::begin(std::shared_ptr<const membership::Topology> topology) {
   topology_ = std::move(topology);
   holders_.clear();
   is_done_ = false;
-  groups_ = {membership::voters(*topology_)};
+  // On an old copy of its disk, this daemon may run where its successor would have to answer.
+  const auto add_group = [this](std::vector<NodeId> group) {
+    std::erase_if(group, [this](NodeId id) {
+      return Address::from_bytes(topology_->find(id)->peer()) == context_.config.peer &&
+             context_.named_in_topology(id) == nullptr;
+    });
+    groups_.insert(std::move(group));
+  };
+  groups_.clear();
+  add_group(membership::voters(*topology_));
   // A newcomer may be removed before it has its first view.
   const auto after = ClusterView::build(topology_);
   if (context_.view != nullptr && after) {
     for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
       if (!contains(context_.view->owners(partition), context_.self)) continue;
       const auto owners = (*after)->owners(partition);
-      groups_.emplace(owners.begin(), owners.end());
+      add_group({owners.begin(), owners.end()});
     }
   }
   context_.env.log(

@@ -135,6 +135,14 @@ std::optional<uint32_t> Comparer::next_partition() {
     suspects_.insert(std::exchange(failed_, PartitionSet(context_.view->partitions())));
     retry_at_ = context_.now.at + context_.config.repair.settle_time;
   }
+  // Those of compare_own() go first: under load others are suspected again and again.
+  const auto own = std::ranges::find_if(own_, [this](uint32_t partition) {
+    return suspects_.contains(partition) && context_.view->is_settled(partition);
+  });
+  if (own != own_.end()) {
+    suspects_.erase(*own);
+    return *own;
+  }
   for (const uint32_t partition : suspects_.partitions()) {
     suspects_.erase(partition);
     if (context_.view->is_settled(partition)) return partition;
@@ -160,7 +168,7 @@ std::optional<uint32_t> Comparer::next_partition() {
 
 void Comparer::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
-  if (context_.now.at - own_advanced_at_ >= kOwnPatience) own_.clear();
+  if (context_.skips_damage && context_.now.at - own_advanced_at_ >= kOwnPatience) own_.clear();
   if (!round_) {
     if (!to_purge_.empty() && to_purge_.front().close < purge_hlc()) {
       Round round = std::move(to_purge_.front());
@@ -331,7 +339,9 @@ void Comparer::take_differences(const ScanReply& found) {
 void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
   if (!round_ || cookie != round_->number || round_->stage != Stage::kHealing) return;
   --round_->running;
-  if (std::holds_alternative<ErrorReply>(reply)) return finish_unequal();
+  if (std::holds_alternative<ErrorReply>(reply)) {
+    return context_.unreadable.contains(round_->partition) ? finish_unequal() : finish(false);
+  }
   if (const auto* found = std::get_if<ScanReply>(&reply)) take_differences(*found);
   heal_on();
 }

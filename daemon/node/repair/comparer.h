@@ -66,8 +66,8 @@ class Comparer final : public Part, public HealClient {
   void suspect(uint32_t partition);
   void suspect_all();
   // Gives each partition that this daemon owns a round, whoever is its first owner. Then
-  // take_compared_own() is true once, also if some could not be read, or none ended in
-  // kOwnPatience.
+  // take_compared_own() is true once, also if some could not be read. Where an operator has
+  // accepted the damage, it gives up when no round has succeeded for kOwnPatience.
   void compare_own();
   bool take_compared_own() {
     return compares_own_ && own_.empty() && std::exchange(compares_own_, false);

@@ -107,5 +107,14 @@ TEST_CASE("session memory: pipelined GETDELs of large values after small ones lo
   CHECK(talk.node.store.empty());
 }
 
+TEST_CASE("session memory: much input that waits takes little more than its size") {
+  Talk talk({.pipeline_max = 1});
+  talk.session.on_bytes(command({"GET", "k"}));
+  const std::string set = command({"SET", "k", std::string(kMib, 'v')});
+  for (int i = 0; i < 65; ++i) talk.session.on_bytes(set);
+  CHECK(talk.session.input_capacity() < 82 * kMib);
+  CHECK(talk.say("").size() == 66 * 5);
+}
+
 }  // namespace
 }  // namespace torc::resp

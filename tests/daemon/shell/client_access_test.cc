@@ -166,7 +166,7 @@ TEST_CASE("client access: who has not logged in cannot send much before it reads
   int turns = 0;
   REQUIRE(daemon.run_until([&] { return ++turns == 2000; }));
   CHECK(stranger.unsent() > 0);
-  CHECK(daemon.server->held_bytes() < 4 << 20);
+  CHECK(daemon.server->stats().held_bytes < 4 << 20);
 }
 
 TEST_CASE("client access: of those that do not log in the oldest leave, the others stay") {

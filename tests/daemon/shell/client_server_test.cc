@@ -75,6 +75,9 @@ TEST_CASE("client server: while many requests run, each pipeline gets only a few
   second.write(many + "\r\n");
   REQUIRE(daemon.run_until([&] { return daemon.waiting() >= 116; }));
   CHECK(daemon.waiting() == 116);
+  // Reads wait for room that answers take. If commands behind them counted, that would be for ever.
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().held_bytes > 5000; }));
+  CHECK(daemon.server->answer_bytes() == 0);
   daemon.answering = true;
   CHECK(daemon.run_until([&] { return first.received.size() + second.received.size() == 2505; }));
 }
