@@ -176,9 +176,11 @@ TEST_CASE(
     "bad block: the only up-to-date member hands on its writes before it gives up its store") {
   LossStory story(1);
   story.keep_copy(1);
-  story.crash(2);
+  story.keep_copy(2);
   story.write_keys(0, 60, "new");
+  story.run_for(seconds(3));  // no hints are left
   story.go_back(1);
+  story.go_back(2);
   story.run_for(seconds(3));
   const auto partition_of = [&](const std::string& key) {
     return std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{key})).partition;
@@ -188,9 +190,13 @@ TEST_CASE(
                 [&](const auto& key) { return partition_of(key.first) == partition_of("k7"); });
   story.spoil_key(0, "k7");
   story.read(0, "k7");
-  story.start(2);
+  story.run_for(seconds(5));  // it knows of the damage
+  // So slow that the usual comparison has not ended when a copy can begin.
+  for (const size_t i : {1, 2}) story.node(i).disk().config().slowdown = 300;
   story.accept(1, 1);
-  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(60)));
+  story.accept(2, 2);
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(300)));
+  for (const size_t i : {1, 2}) story.node(i).disk().config().slowdown = 1;
   story.check_ending();
 }
 
