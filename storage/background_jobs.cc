@@ -4,6 +4,9 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <string>
+
+#include "storage/engine.h"
 
 namespace torc::storage {
 
@@ -49,8 +52,12 @@ void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/
                                        rocksdb::Status* error) {
   const bool is_final = error->severity() >= rocksdb::Status::Severity::kFatalError;
   if (!is_final || !error->IsIOError() || error->IsNoSpace()) return;
-  std::fprintf(stderr, "torcd: ends, since its store takes no more writes; start it again: %s\n",
-               error->ToString().c_str());
+  const std::string why =
+      error->IsPathNotFound()
+          ? "files of its store were deleted while it was in use: " + error->ToString() + ". " +
+                std::string(kDamageAdvice)
+          : "its store takes no more writes; start it again: " + error->ToString();
+  std::fprintf(stderr, "torcd: ends, since %s\n", why.c_str());
   std::_Exit(EXIT_FAILURE);
 }
 

@@ -16,6 +16,8 @@ constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
 // An atomic command cannot run again, so its value must be kept. So many share half of the output;
 // one whose value is above its share does not happen until its answer is the next one.
 constexpr size_t kAtomicReadsMax = 32;
+// So many bytes of values may always wait, whatever other clients hold.
+constexpr size_t kHeldBytesMin = 16 * 1024;
 
 const std::string* key_of(const node::Request& request) {
   if (const auto* get = std::get_if<node::GetRequest>(&request)) return &get->key;
@@ -88,7 +90,7 @@ Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv&
       read_bytes_expected_(kReadBytesExpectedFirst) {}
 
 bool Pipeline::has_room_for_part() const {
-  if (overflowed_ || count_ >= limits_.pipeline_max) return false;
+  if (overflowed_ || count_ >= limits_.pipeline_max || turn_ == Turn::kAsked) return false;
   if (running_bytes_ >= limits_.running_bytes_pause) return false;
   if (atomic_reads_ >= kAtomicReadsMax) return false;
   // One read may always run; more run only while all their replies should fit.
@@ -194,15 +196,23 @@ void Pipeline::submit(uint32_t sequence) {
     std::get<node::AtomicRequest>(request).command.set_returned_bytes_max(
         may_be_postponed ? limits_.output_bytes_max / 2 / kAtomicReadsMax : 0);
   }
-  if (may_be_postponed) return env_.submit(id, request);
+  if (may_be_postponed || parked.rendering == Rendering::kPartValue)
+    return env_.submit(id, request);
   node::Request moved = std::move(request);
   parked.content = std::monostate();
   env_.submit(id, std::move(moved));
 }
 
+bool Pipeline::may_hold(size_t bytes) const {
+  const size_t held = waiting_bytes_ + gather_.bytes() + bytes;
+  return bytes == 0 || held <= kHeldBytesMin || turn_ == Turn::kBegun ||
+         env_.has_room_to_hold(held);
+}
+
 bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   const auto sequence = static_cast<uint32_t>(id);
   Entry& running = entry(sequence);
+  if (turn_ == Turn::kAsked && sequence == head_) turn_ = Turn::kBegun;
   if (!std::holds_alternative<node::Request>(running.content)) return false;
   size_t bytes = 0;  // for which there is no room
   if (const auto* atomic = std::get_if<node::AtomicReply>(&reply)) {
@@ -210,7 +220,12 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   } else if (!is_next(sequence)) {
     // The value of a ReadThenWrite goes on as a request.
     const size_t held = output_.size() + waiting_bytes_ + (running.read_first ? running_bytes_ : 0);
-    if (held + bytes_of(reply) > limits_.output_bytes_max / 4) bytes = bytes_of(reply);
+    const size_t more = bytes_of(reply);
+    if (held + more > limits_.output_bytes_max / 4 || !may_hold(more)) bytes = more;
+  } else if (running.rendering == Rendering::kPartValue && !may_hold(bytes_of(reply))) {
+    turn_ = Turn::kAsked;
+    env_.submit_in_turn(id, std::get<node::Request>(running.content));
+    return true;
   }
   if (bytes == 0) return false;
   running.state = State::kPostponed;
@@ -311,6 +326,7 @@ void Pipeline::write(Entry& front) {
   }
   if (is_end(front.rendering)) {
     --ends_;
+    if (std::exchange(turn_, Turn::kNone) != Turn::kNone) env_.end_turn();
     count(front.command, gather_.failed());
     return gather_.finish(front.rendering, output_, front.protocol);
   }

@@ -62,7 +62,8 @@ class Pipeline {
   bool unfinished_command_failed() const { return ends_ == 0 && gather_.failed(); }
 
   // Reads run ahead of the client on a guess of their size. True: there is no room for the value in
-  // this reply, which is to be dropped. The key is read again when its answer is the next one.
+  // this reply, which is to be dropped. The key is read again when its answer is the next one, or
+  // its MGET has its turn.
   bool postpone(node::RequestId id, const node::Reply& reply);
   // Submits such a read, or one of all keys, if its turn has come and the output has room.
   void read_again();
@@ -75,11 +76,10 @@ class Pipeline {
   bool overflowed() const { return overflowed_; }
   // Bytes of running requests, and of answers that are not in output() yet.
   size_t waiting_bytes() const { return running_bytes_ + waiting_bytes_ + gather_.bytes(); }
-  // Bytes of answers that have not been taken.
-  size_t answer_bytes() const { return output_.size() + waiting_bytes_ + gather_.bytes(); }
 
  private:
   enum class State : uint8_t { kParked, kRunning, kPostponed, kDone };
+  enum class Turn : uint8_t { kNone, kAsked, kBegun };
 
   struct Entry {
     State state = State::kDone;
@@ -99,6 +99,10 @@ class Pipeline {
     std::variant<std::monostate, node::Request, node::Reply, std::string> content;
   };
 
+  // Bytes of answers that have not been taken.
+  size_t answer_bytes() const { return output_.size() + waiting_bytes_ + gather_.bytes(); }
+  // Whether a value of this size may wait for the answers before it, or the rest of its MGET.
+  bool may_hold(size_t bytes) const;
   Entry& entry(uint32_t sequence) { return ring_[sequence & (ring_.size() - 1)]; }
   Entry& push(Rendering rendering, Protocol protocol);
   void enqueue(Entry& added, node::Request request);
@@ -130,6 +134,7 @@ class Pipeline {
 
   std::deque<std::vector<Rendering>> transactions_;  // of the entries with kTransaction, in order
   Gather gather_;
+  Turn turn_ = Turn::kNone;  // of the MGET that is gathered
   std::string output_;
   size_t ends_ = 0;           // ends of commands among the entries
   size_t running_bytes_ = 0;  // keys and values of requests without a reply

@@ -133,7 +133,6 @@ class Session::Impl {
   }
   size_t input_bytes() const { return input_.size() - consumed_; }
   size_t input_capacity() const { return input_.capacity() + parser_.held_bytes(); }
-  size_t answer_bytes() const { return pipeline_.answer_bytes(); }
   size_t waiting_bytes() const {
     return pipeline_.waiting_bytes() + connection_.transaction.held_bytes();
   }
@@ -337,10 +336,6 @@ size_t Session::input_capacity() const {
 
 size_t Session::waiting_bytes() const {
   return impl_->waiting_bytes();
-}
-
-size_t Session::answer_bytes() const {
-  return impl_->answer_bytes();
 }
 
 }  // namespace torc::resp

@@ -28,6 +28,10 @@ class ClientConnection : private resp::SessionEnv {
     virtual void on_client_command(node::RequestId id, node::Request request) = 0;
     // All clients together have so many requests running that each gets only a few more.
     virtual bool is_crowded() const = 0;
+    // As in resp::SessionEnv.
+    virtual bool has_room_to_hold(size_t bytes) const = 0;
+    virtual void on_client_turn(node::RequestId id, node::Request request) = 0;
+    virtual void on_client_turn_ended(uint32_t id) = 0;
     // flush() is to be called before the loop sleeps.
     virtual void on_client_dirty(uint32_t id) = 0;
     // So many bytes were read. False: no more in this turn of the loop, others wait.
@@ -58,8 +62,8 @@ class ClientConnection : private resp::SessionEnv {
   bool flush();
   // Memory of unparsed input, running requests, waiting replies and unsent output.
   size_t held_bytes();
-  // Of these, answers.
-  size_t answer_bytes() const { return session_.answer_bytes() + writer_.held_bytes(); }
+  // Of these, answers that wait for nothing but the client.
+  size_t answer_bytes() { return session_.output().size() + writer_.held_bytes(); }
   // Both as its owner last counted them.
   size_t counted_bytes = 0;
   size_t counted_answer_bytes = 0;
@@ -91,6 +95,9 @@ class ClientConnection : private resp::SessionEnv {
   };
 
   void submit(node::RequestId id, node::Request request) override;
+  bool has_room_to_hold(size_t bytes) const override { return owner_.has_room_to_hold(bytes); }
+  void submit_in_turn(node::RequestId id, node::Request request) override;
+  void end_turn() override { owner_.on_client_turn_ended(id_); }
   bool has_had_its_share() const override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;

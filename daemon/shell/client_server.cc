@@ -157,6 +157,29 @@ void ClientServer::on_client_command(node::RequestId id, node::Request request) 
   sink_.on_command(id, std::move(request));
 }
 
+// Half of the memory is for those who come first, the other half for all in equal shares.
+bool ClientServer::has_room_to_hold(size_t bytes) const {
+  const size_t half = limits_.held_bytes_tight / 2;
+  return totals_.held_bytes + bytes <= half || bytes * totals_.connected <= half;
+}
+
+void ClientServer::on_client_turn(node::RequestId id, node::Request request) {
+  turns_.emplace_back(id, std::move(request));
+  if (turns_.size() == 1) begin_turn();
+}
+
+void ClientServer::on_client_turn_ended(uint32_t id) {
+  const auto turn = std::ranges::find(turns_, id, [](const auto& one) { return one.first >> 32; });
+  if (turn == turns_.end()) return;
+  const bool had_begun = turn == turns_.begin();
+  turns_.erase(turn);
+  if (had_begun && !turns_.empty()) begin_turn();
+}
+
+void ClientServer::begin_turn() {
+  on_client_command(turns_.front().first, std::move(turns_.front().second));
+}
+
 void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
   --running_;
   if (id % kTimedEvery == 0) {
@@ -167,7 +190,11 @@ void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
     }
   }
   const auto at = connections_.find(static_cast<uint32_t>(id >> 32));
-  if (at != connections_.end()) at->second->on_reply(id, std::move(reply));
+  if (at == connections_.end()) return;
+  const auto* read = std::get_if<node::GetReply>(&reply);
+  const bool is_large = read != nullptr && read->record.size() > kCountedAtOnceBytes;
+  at->second->on_reply(id, std::move(reply));
+  if (is_large) count_held(*at->second);
 }
 
 void ClientServer::flush() {
@@ -217,6 +244,7 @@ ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) 
   count_held(*at->second, false);
   count_stranger(at->first, *at->second, false);
   if (logins_) logins_->drop(at->first);
+  on_client_turn_ended(at->first);
   --totals_.connected;
   return connections_.erase(at);
 }

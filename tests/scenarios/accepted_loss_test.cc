@@ -195,6 +195,16 @@ TEST_CASE(
   for (const size_t i : {1, 2}) story.node(i).disk().config().slowdown = 300;
   story.accept(1, 1);
   story.accept(2, 2);
+  SUBCASE("the others stay") {}
+  SUBCASE("the others restart meanwhile") {
+    REQUIRE(
+        story.run_until([&] { return story.node(0).metrics().healed_records > 0; }, seconds(60)));
+    story.run_for(seconds(2));
+    for (const size_t i : {1, 2}) story.node(i).stop();
+    story.run_for(seconds(2));
+    CHECK(story.repairs() == 0);
+    for (const size_t i : {1, 2}) story.start(i);
+  }
   CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(300)));
   for (const size_t i : {1, 2}) story.node(i).disk().config().slowdown = 1;
   story.check_ending();

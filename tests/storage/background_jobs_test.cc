@@ -4,7 +4,10 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <cstdio>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -14,6 +17,13 @@
 
 namespace torc::storage {
 namespace {
+
+[[noreturn]] void write_until_the_end(Engine& engine) {
+  const std::vector<Mutation> large{{"large", std::string(4 << 20, 'v')}};
+  constexpr int kWritesMax = 100;  // more than the memtables hold
+  for (int i = 0; i < kWritesMax; ++i) static_cast<void>(engine.write(large, false));
+  ::_exit(0);
+}
 
 TEST_CASE("background jobs: a process whose store takes no more writes ends, and loses nothing") {
   const TempDir temp;
@@ -36,10 +46,26 @@ TEST_CASE("helper: a writer without file descriptors" * doctest::skip()) {
   getrlimit(RLIMIT_NOFILE, &files);
   files.rlim_cur = 3;
   setrlimit(RLIMIT_NOFILE, &files);
-  const std::vector<Mutation> large{{"large", std::string(4 << 20, 'v')}};
-  constexpr int kWritesMax = 100;  // more than the memtables hold
-  for (int i = 0; i < kWritesMax; ++i) static_cast<void>(engine->write(large, false));
-  ::_exit(0);
+  write_until_the_end(*engine);
+}
+
+TEST_CASE("background jobs: a write that finds its directory deleted advises a replacement") {
+  const TempDir temp;
+  run_helper("helper: a writer without a directory", temp.data());
+  std::string said;
+  std::getline(std::ifstream(temp.data() + ".err"), said);
+  CHECK(said.contains("were deleted while it was in use"));
+  CHECK(said.ends_with(kDamageAdvice));
+}
+
+TEST_CASE("helper: a writer without a directory" * doctest::skip()) {
+  const char* dir = helper_dir();
+  if (dir == nullptr) return;
+  const auto engine = RocksEngine::open(dir).value();
+  if (std::freopen((std::string(dir) + ".err").c_str(), "w", stderr) == nullptr) ::_exit(126);
+  std::setbuf(stderr, nullptr);
+  std::filesystem::remove_all(dir);
+  write_until_the_end(*engine);
 }
 
 }  // namespace

@@ -12,4 +12,9 @@ inline bool contains(std::span<const NodeId> owners, NodeId member) {
   return std::ranges::find(owners, member) != owners.end();
 }
 
+// So many of `owners` include one of every majority of them.
+constexpr size_t read_quorum(size_t owners) {
+  return (owners + 1) / 2;
+}
+
 }  // namespace torc::node

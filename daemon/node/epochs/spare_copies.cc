@@ -19,7 +19,7 @@ bool has_spare_copies(const ClusterView& view, NodeId member,
     if (!contains(owners, member)) continue;
     const auto copies = static_cast<size_t>(
         std::ranges::count_if(owners, [&](NodeId owner) { return givers[owner]; }));
-    if (copies < owners.size() - membership::majority_of(owners.size()) + 1) return false;
+    if (copies < read_quorum(owners.size())) return false;
   }
   return true;
 }

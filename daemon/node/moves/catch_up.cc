@@ -30,7 +30,7 @@ void CatchUp::next_stream() {
     read.names.push_back(storage::purged_name(partition));
   }
   if (partitions.empty()) return end(true);
-  stream_.emplace(context_.env.random(), std::move(partitions), std::nullopt);
+  stream_.emplace(context_.env.random(), std::move(partitions));
   context_.submit(*this, kReadPurged, std::move(read));
 }
 

@@ -37,10 +37,6 @@ NodeId replaced_by(const Move& move, NodeId member) {
   return {};
 }
 
-size_t read_quorum(size_t owners) {
-  return owners - membership::majority_of(owners) + 1;
-}
-
 size_t sources_needed(size_t owners, size_t staying, size_t replication) {
   if (owners >= replication) return read_quorum(owners);
   return std::max(read_quorum(owners), std::min(membership::majority_of(owners), staying));

@@ -24,10 +24,6 @@ bool must_copy(const Move& move, NodeId member);
 // not copy. The new owners are paired with those that go, in order.
 NodeId replaced_by(const Move& move, NodeId member);
 
-// How many of so many owners make a read quorum: each write quorum of them has one of these in
-// common.
-size_t read_quorum(size_t owners);
-
 // From how many of a partition's owners a copy is merged: a read quorum. A partition with fewer
 // owners than the replication may have lost one by force, and then only half of the rest hold a
 // write. It needs a majority, as a client's read does, but no more than the `staying` owners: the

@@ -22,7 +22,10 @@ pb::CopyReply reply_to(const pb::CopyRequest& request, storage::StorageResult& r
 
 class CopyStream {
  public:
-  // The first partition begins behind `after`. REQUIRES: there is one.
+  // REQUIRES: there is a partition.
+  CopyStream(uint64_t session, std::vector<uint32_t> partitions)
+      : session_(session), partitions_(std::move(partitions)) {}
+  // The first one begins behind `after`.
   CopyStream(uint64_t session, std::vector<uint32_t> partitions, std::optional<std::string> after)
       : session_(session), partitions_(std::move(partitions)), after_(std::move(after)) {}
 

@@ -346,8 +346,18 @@ void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
   heal_on();
 }
 
+void Comparer::note_round(const Round& round) {
+  if (!own_.contains(round.partition)) return;
+  const size_t others = round.owners.size() - contains(round.owners, context_.self);
+  if (others >= read_quorum(context_.view->owners(round.partition).size())) {
+    note_compared(round.partition);
+  } else {
+    failed_.insert(round.partition);
+  }
+}
+
 void Comparer::finish_unequal() {
-  note_compared(round_->partition);
+  note_round(*round_);
   finish(false);
 }
 
@@ -357,7 +367,7 @@ void Comparer::finish(bool is_equal) {
   // When garbage goes, the digests may be old.
   if (is_equal && round.stage != Stage::kPurging) {
     found_equal_.insert(round.partition);
-    note_compared(round.partition);
+    note_round(round);
     if (!suspects_.contains(round.partition)) unproven_.erase(round.partition);
     const bool is_whole = round.owners.size() == context_.view->owners(round.partition).size();
     const bool is_timeless = round.stage == Stage::kDigests && !round.comparison.has_passing();

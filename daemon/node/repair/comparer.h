@@ -118,6 +118,8 @@ class Comparer final : public Part, public HealClient {
   uint64_t purge_hlc() const;
   void purge(Round round);
   void note_compared(uint32_t partition);
+  // It counts for compare_own() if enough other owners took part.
+  void note_round(const Round& round);
   void finish(bool is_equal);
   // The copies may differ, but the round has done what it could.
   void finish_unequal();

@@ -226,6 +226,23 @@ TEST_CASE("large read: those that hold a record finish when all the memory is ta
   CHECK(env.coordinator->held_bytes() == 0);
 }
 
+TEST_CASE("large read: one that finds no room in time says so, and names no member") {
+  DataEnv env(4);
+  const std::string key = env.key_owned_by({2, 3, 4});
+  env.config.operation_bytes_max = large_record().size();
+  const RequestId get = env.get(key);
+  const uint64_t operation = env.take_read(2).operation();
+  env.wait_ms(10);
+  env.get(key);
+  env.reply_read(2, env.take_read(2).operation(), large_record());
+  for (int i = 0; i < 20'000 && env.reply<ErrorReply>(get) == nullptr; ++i) {
+    env.reply_read(2, operation, large_record());
+    env.wait_ms(1);
+  }
+  REQUIRE(env.reply<ErrorReply>(get) != nullptr);
+  CHECK(env.reply<ErrorReply>(get)->message.contains("no memory"));
+}
+
 TEST_CASE("large read: a record larger than any that can be stored is no answer") {
   DataEnv env;
   const RequestId get = env.get("k");

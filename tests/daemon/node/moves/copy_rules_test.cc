@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <string>
 
+#include "daemon/node/base/owners.h"
 #include "membership/topology.h"
 
 namespace torc::node {
