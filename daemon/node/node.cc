@@ -29,6 +29,7 @@ void Node::Impl::follow_up() {
   if (gossip_.take_liveness_changed()) {
     coordinator_.on_liveness_changed();
     atomic_.on_liveness_changed();
+    proposer_.on_liveness_changed();
     service_.look();
     copy_receiver_.on_liveness_changed();
     repairer_.on_liveness_changed();

@@ -126,7 +126,10 @@ void Node::Impl::on_command(RequestId id, Request request) {
   if (std::holds_alternative<TimeRequest>(request)) {
     return context_.env.answer(id, IntegerReply{context_.now.wall_ms});
   }
-  if (!is_member()) return refuse(id, "this daemon is not yet a member of a cluster");
+  if (!is_member()) {
+    return refuse(id, "this daemon is not yet a member of a cluster" +
+                          (config_.repairs.empty() ? "" : ": " + config_.repairs));
+  }
   // The members would not answer it.
   if (keeper_.dismissal() != nullptr && !std::holds_alternative<StatusRequest>(request)) {
     return refuse(id, "this daemon is no longer a member of its cluster");

@@ -16,7 +16,7 @@ constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
 // An atomic command cannot run again, so its value must be kept. So many share half of the output;
 // one whose value is above its share does not happen until its answer is the next one.
 constexpr size_t kAtomicReadsMax = 32;
-// So many bytes of values may always wait, whatever other clients hold.
+// A value, or the beginning of an MGET, of this size may wait whatever other clients hold.
 constexpr size_t kHeldBytesMin = 16 * 1024;
 
 const std::string* key_of(const node::Request& request) {
@@ -86,17 +86,17 @@ Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv&
       limits_(limits),
       env_(env),
       counts_(counts),
-      gather_(limits.output_bytes_max / 4 * 3),  // the rest is for what is read meanwhile
       read_bytes_expected_(kReadBytesExpectedFirst) {}
 
 bool Pipeline::has_room_for_part() const {
-  if (overflowed_ || count_ >= limits_.pipeline_max || turn_ == Turn::kAsked) return false;
+  if (overflowed_ || count_ >= limits_.pipeline_max) return false;
   if (running_bytes_ >= limits_.running_bytes_pause) return false;
   if (atomic_reads_ >= kAtomicReadsMax) return false;
+  if (gather_.is_streaming() && answer_bytes() >= limits_.output_bytes_pause) return false;
   // One read may always run; more run only while all their replies should fit.
   const size_t expected = reads_ * read_bytes_expected_;
   return reads_ == 0 ||
-         (expected < limits_.output_bytes_pause &&
+         (waiting_bytes_ + expected < limits_.output_bytes_pause &&
           answer_bytes() + expected + read_bytes_expected_ <= limits_.output_bytes_max);
 }
 
@@ -157,6 +157,7 @@ Pipeline::Entry& Pipeline::push(Rendering rendering, Protocol protocol) {
   added = fresh;
   added.rendering = rendering;
   added.command = command_;
+  added.arguments = arguments_;
   added.protocol = protocol;
   return added;
 }
@@ -196,23 +197,15 @@ void Pipeline::submit(uint32_t sequence) {
     std::get<node::AtomicRequest>(request).command.set_returned_bytes_max(
         may_be_postponed ? limits_.output_bytes_max / 2 / kAtomicReadsMax : 0);
   }
-  if (may_be_postponed || parked.rendering == Rendering::kPartValue)
-    return env_.submit(id, request);
+  if (may_be_postponed) return env_.submit(id, request);
   node::Request moved = std::move(request);
   parked.content = std::monostate();
   env_.submit(id, std::move(moved));
 }
 
-bool Pipeline::may_hold(size_t bytes) const {
-  const size_t held = waiting_bytes_ + gather_.bytes() + bytes;
-  return bytes == 0 || held <= kHeldBytesMin || turn_ == Turn::kBegun ||
-         env_.has_room_to_hold(held);
-}
-
 bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   const auto sequence = static_cast<uint32_t>(id);
   Entry& running = entry(sequence);
-  if (turn_ == Turn::kAsked && sequence == head_) turn_ = Turn::kBegun;
   if (!std::holds_alternative<node::Request>(running.content)) return false;
   size_t bytes = 0;  // for which there is no room
   if (const auto* atomic = std::get_if<node::AtomicReply>(&reply)) {
@@ -221,11 +214,8 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
     // The value of a ReadThenWrite goes on as a request.
     const size_t held = output_.size() + waiting_bytes_ + (running.read_first ? running_bytes_ : 0);
     const size_t more = bytes_of(reply);
-    if (held + more > limits_.output_bytes_max / 4 || !may_hold(more)) bytes = more;
-  } else if (running.rendering == Rendering::kPartValue && !may_hold(bytes_of(reply))) {
-    turn_ = Turn::kAsked;
-    env_.submit_in_turn(id, std::get<node::Request>(running.content));
-    return true;
+    const bool is_tight = more > kHeldBytesMin && !may_hold(more);
+    if (is_tight || held + more > limits_.output_bytes_max / 4) bytes = more;
   }
   if (bytes == 0) return false;
   running.state = State::kPostponed;
@@ -326,17 +316,13 @@ void Pipeline::write(Entry& front) {
   }
   if (is_end(front.rendering)) {
     --ends_;
-    if (std::exchange(turn_, Turn::kNone) != Turn::kNone) env_.end_turn();
     count(front.command, gather_.failed());
     return gather_.finish(front.rendering, output_, front.protocol);
   }
   auto& reply = std::get<node::Reply>(front.content);
   waiting_bytes_ -= bytes_of(reply);
   count_key(front.command, reply);
-  if (is_part(front.rendering)) {
-    gather_.take(front.rendering, reply, front.protocol);
-    return;
-  }
+  if (is_part(front.rendering)) return write_part(front, reply);
   count(front.command, std::holds_alternative<node::ErrorReply>(reply));
   if (front.rendering == Rendering::kTransaction) {
     render_transaction(transactions_.front(), reply, ReplyWriter(output_, front.protocol));
@@ -344,6 +330,16 @@ void Pipeline::write(Entry& front) {
   } else {
     render(front.rendering, reply, ReplyWriter(output_, front.protocol));
   }
+}
+
+void Pipeline::write_part(const Entry& front, node::Reply& reply) {
+  const size_t more = front.rendering == Rendering::kPartValue ? bytes_of(reply) : 0;
+  const size_t gathered = gather_.bytes() + more;
+  if (more > 0 && gathered > kHeldBytesMin &&
+      (gathered > limits_.output_bytes_pause || !may_hold(more))) {
+    gather_.stream(front.arguments, output_, front.protocol);
+  }
+  gather_.take(front.rendering, reply, output_, front.protocol);
 }
 
 void Pipeline::count(CommandNumber command, bool failed) {
@@ -371,7 +367,7 @@ void Pipeline::check_output() {
   overflowed_ = true;
   std::string().swap(output_);
   std::vector<Entry>().swap(ring_);
-  gather_ = Gather(0);
+  gather_ = {};
   count_ = 0;
   waiting_bytes_ = 0;
 }

@@ -33,8 +33,11 @@ class Pipeline {
   bool has_room() const;
   bool has_room_for_part() const;
 
-  // What is added from now on belongs to this command.
-  void begin(CommandNumber command) { command_ = command; }
+  // What is added from now on belongs to this command, which has so many arguments behind its name.
+  void begin(CommandNumber command, size_t arguments) {
+    command_ = command;
+    arguments_ = static_cast<uint32_t>(arguments);
+  }
   // REQUIRES: the request is submitted or running.
   CommandNumber command_of(node::RequestId id) const {
     return ring_[static_cast<uint32_t>(id) & (ring_.size() - 1)].command;
@@ -62,8 +65,7 @@ class Pipeline {
   bool unfinished_command_failed() const { return ends_ == 0 && gather_.failed(); }
 
   // Reads run ahead of the client on a guess of their size. True: there is no room for the value in
-  // this reply, which is to be dropped. The key is read again when its answer is the next one, or
-  // its MGET has its turn.
+  // this reply, which is to be dropped. The key is read again when its answer is the next one.
   bool postpone(node::RequestId id, const node::Reply& reply);
   // Submits such a read, or one of all keys, if its turn has come and the output has room.
   void read_again();
@@ -79,7 +81,6 @@ class Pipeline {
 
  private:
   enum class State : uint8_t { kParked, kRunning, kPostponed, kDone };
-  enum class Turn : uint8_t { kNone, kAsked, kBegun };
 
   struct Entry {
     State state = State::kDone;
@@ -92,6 +93,7 @@ class Pipeline {
     ExpiryRule expiry_rule;
     bool has_follower = false;
     node::Level read_level;
+    uint32_t arguments = 0;    // of its command
     uint32_t follower = 0;     // the next entry of the same key
     size_t request_bytes = 0;  // counted in running_bytes_ until done
     uint64_t key_hash = 0;
@@ -102,7 +104,9 @@ class Pipeline {
   // Bytes of answers that have not been taken.
   size_t answer_bytes() const { return output_.size() + waiting_bytes_ + gather_.bytes(); }
   // Whether a value of this size may wait for the answers before it, or the rest of its MGET.
-  bool may_hold(size_t bytes) const;
+  bool may_hold(size_t bytes) const {
+    return env_.has_room_to_hold(waiting_bytes_ + gather_.bytes() + bytes);
+  }
   Entry& entry(uint32_t sequence) { return ring_[sequence & (ring_.size() - 1)]; }
   Entry& push(Rendering rendering, Protocol protocol);
   void enqueue(Entry& added, node::Request request);
@@ -115,6 +119,7 @@ class Pipeline {
   // Writes all answers that are next in order.
   void flush();
   void write(Entry& front);
+  void write_part(const Entry& front, node::Reply& reply);
   void count(CommandNumber command, bool failed);
   void count_key(CommandNumber command, const node::Reply& reply);
   void check_output();
@@ -124,6 +129,7 @@ class Pipeline {
   SessionEnv& env_;
   CommandCounts* const counts_;
   CommandNumber command_ = 0;
+  uint32_t arguments_ = 0;
 
   // Entries by sequence number, which is also the low half of their request's id; size a power of
   // two.
@@ -134,7 +140,6 @@ class Pipeline {
 
   std::deque<std::vector<Rendering>> transactions_;  // of the entries with kTransaction, in order
   Gather gather_;
-  Turn turn_ = Turn::kNone;  // of the MGET that is gathered
   std::string output_;
   size_t ends_ = 0;           // ends of commands among the entries
   size_t running_bytes_ = 0;  // keys and values of requests without a reply

@@ -181,24 +181,18 @@ void render_transaction(const std::vector<Rendering>& renderings, node::Reply& r
   }
 }
 
-void Gather::take(Rendering part, node::Reply& reply, Protocol protocol) {
-  ++parts_;
+void Gather::take(Rendering part, node::Reply& reply, std::string& out, Protocol protocol) {
   if (failed()) return;
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) {
     error_ = *error;
     std::string().swap(values_);
     return;
   }
+  ++parts_;
   switch (part) {
-    case Rendering::kPartValue: {
-      render(Rendering::kValue, reply, ReplyWriter(values_, protocol));
-      if (values_.size() <= bytes_max_) return;
-      error_ = {node::ErrorReply::kTooBig, "the values have more than " +
-                                               std::to_string(bytes_max_ >> 20) +
-                                               " MiB together: ask for fewer keys at once"};
-      std::string().swap(values_);
-      return;
-    }
+    case Rendering::kPartValue:
+      return render(Rendering::kValue, reply,
+                    ReplyWriter(is_streaming() ? out : values_, protocol));
     case Rendering::kPartFound:
     case Rendering::kPartExisted:
       count_ += existed(reply) ? 1 : 0;
@@ -208,20 +202,27 @@ void Gather::take(Rendering part, node::Reply& reply, Protocol protocol) {
   }
 }
 
+void Gather::stream(size_t keys, std::string& out, Protocol protocol) {
+  if (failed() || is_streaming()) return;
+  keys_ = keys;
+  ReplyWriter(out, protocol).array(keys);
+  out.append(values_);
+  std::string().swap(values_);
+}
+
 void Gather::finish(Rendering end, std::string& out, Protocol protocol) {
   ReplyWriter writer(out, protocol);
   if (failed()) {
     writer.error(*error_);
+    for (size_t key = parts_ + 1; key < keys_; ++key) writer.error("ERR not read");
   } else if (end == Rendering::kEndValues) {
-    writer.array(parts_);
-    out.append(values_);
+    stream(parts_, out, protocol);
   } else if (end == Rendering::kEndCount) {
     writer.integer(count_);
   } else {
     writer.simple("OK");
   }
-  std::string().swap(values_);  // an assignment would keep its memory
-  *this = Gather(bytes_max_);
+  *this = {};
 }
 
 }  // namespace torc::resp

@@ -38,7 +38,7 @@ enum class Rendering : uint8_t {
   kOwners,       // TORC.OWNERS
   kCausal,       // TORC.GETV: the context, then the values
   kTransaction,  // EXEC: see render_transaction()
-  // One key of several: Gather keeps the reply, and nothing is written yet.
+  // One key of several: Gather takes the reply.
   kPartValue,
   kPartFound,
   kPartExisted,
@@ -65,21 +65,23 @@ void render_transaction(const std::vector<Rendering>& renderings, node::Reply& r
 
 class Gather {
  public:
-  // Values of more bytes together are answered with an error.
-  explicit Gather(size_t bytes_max) : bytes_max_(bytes_max) {}
-
   // May take the value out of `reply`.
-  void take(Rendering part, node::Reply& reply, Protocol protocol);
+  void take(Rendering part, node::Reply& reply, std::string& out, Protocol protocol);
+  // Writes the beginning of an array of so many values, and from now on each as it is taken. If a
+  // key fails then, it and all behind it are errors within the array. Does nothing after a failure,
+  // or a second time.
+  void stream(size_t keys, std::string& out, Protocol protocol);
   // Writes the command's reply, or the first error, and starts over.
   void finish(Rendering end, std::string& out, Protocol protocol);
 
   bool failed() const { return error_.has_value(); }
+  bool is_streaming() const { return keys_ != 0; }
   size_t bytes() const { return values_.size(); }
 
  private:
-  size_t bytes_max_;
   std::string values_;  // as they will be sent
-  size_t parts_ = 0;
+  size_t parts_ = 0;    // before the first error
+  size_t keys_ = 0;     // while it streams
   int64_t count_ = 0;
   std::optional<node::ErrorReply> error_;
 };

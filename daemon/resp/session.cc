@@ -179,7 +179,7 @@ class Session::Impl {
     if (arguments.size() == 0) return;
     interpret(arguments, connection_, action_);
     if (connection_.info.needs_user) choose_limits();  // RESET ends a login
-    pipeline_.begin(action_.command);
+    pipeline_.begin(action_.command, arguments.size() - 1);
     switch (action_.kind) {
       case Action::Kind::kAnswerAndClose:
         stopping_ = true;

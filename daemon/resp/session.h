@@ -42,12 +42,6 @@ class SessionEnv {
   virtual void submit(node::RequestId id, node::Request request) = 0;
   // Whether the session may hold so many bytes of values that it cannot send yet.
   virtual bool has_room_to_hold(size_t /*bytes*/) const { return true; }
-  // Commands that need more take turns. As submit(), once the sessions that asked earlier have
-  // called end_turn(). A turn never waits for a client.
-  virtual void submit_in_turn(node::RequestId id, node::Request request) {
-    submit(id, std::move(request));
-  }
-  virtual void end_turn() {}
   // No further command begins while this is true. It must be false while no request runs.
   virtual bool has_had_its_share() const { return false; }
   // Without a result the answer comes later, by Session::on_login. The session runs nothing until

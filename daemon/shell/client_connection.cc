@@ -83,11 +83,6 @@ void ClientConnection::submit(node::RequestId id, node::Request request) {
   owner_.on_client_command(id, std::move(request));
 }
 
-void ClientConnection::submit_in_turn(node::RequestId id, node::Request request) {
-  ++running_;
-  owner_.on_client_turn(id, std::move(request));
-}
-
 bool ClientConnection::has_had_its_share() const {
   return running_ >= kShareMin && owner_.is_crowded();
 }

@@ -30,8 +30,6 @@ class ClientConnection : private resp::SessionEnv {
     virtual bool is_crowded() const = 0;
     // As in resp::SessionEnv.
     virtual bool has_room_to_hold(size_t bytes) const = 0;
-    virtual void on_client_turn(node::RequestId id, node::Request request) = 0;
-    virtual void on_client_turn_ended(uint32_t id) = 0;
     // flush() is to be called before the loop sleeps.
     virtual void on_client_dirty(uint32_t id) = 0;
     // So many bytes were read. False: no more in this turn of the loop, others wait.
@@ -96,8 +94,6 @@ class ClientConnection : private resp::SessionEnv {
 
   void submit(node::RequestId id, node::Request request) override;
   bool has_room_to_hold(size_t bytes) const override { return owner_.has_room_to_hold(bytes); }
-  void submit_in_turn(node::RequestId id, node::Request request) override;
-  void end_turn() override { owner_.on_client_turn_ended(id_); }
   bool has_had_its_share() const override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;

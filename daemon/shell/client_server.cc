@@ -163,23 +163,6 @@ bool ClientServer::has_room_to_hold(size_t bytes) const {
   return totals_.held_bytes + bytes <= half || bytes * totals_.connected <= half;
 }
 
-void ClientServer::on_client_turn(node::RequestId id, node::Request request) {
-  turns_.emplace_back(id, std::move(request));
-  if (turns_.size() == 1) begin_turn();
-}
-
-void ClientServer::on_client_turn_ended(uint32_t id) {
-  const auto turn = std::ranges::find(turns_, id, [](const auto& one) { return one.first >> 32; });
-  if (turn == turns_.end()) return;
-  const bool had_begun = turn == turns_.begin();
-  turns_.erase(turn);
-  if (had_begun && !turns_.empty()) begin_turn();
-}
-
-void ClientServer::begin_turn() {
-  on_client_command(turns_.front().first, std::move(turns_.front().second));
-}
-
 void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
   --running_;
   if (id % kTimedEvery == 0) {
@@ -244,7 +227,6 @@ ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) 
   count_held(*at->second, false);
   count_stranger(at->first, *at->second, false);
   if (logins_) logins_->drop(at->first);
-  on_client_turn_ended(at->first);
   --totals_.connected;
   return connections_.erase(at);
 }

@@ -8,7 +8,6 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
-#include <list>
 #include <memory>
 #include <optional>
 #include <set>
@@ -116,8 +115,6 @@ class ClientServer : private ClientConnection::Owner {
   void on_client_command(node::RequestId id, node::Request request) override;
   bool is_crowded() const override { return running_ >= limits_.running_crowded / servers_; }
   bool has_room_to_hold(size_t bytes) const override;
-  void on_client_turn(node::RequestId id, node::Request request) override;
-  void on_client_turn_ended(uint32_t id) override;
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool on_client_read(size_t bytes) override {
     read_bytes_ += bytes;
@@ -129,7 +126,6 @@ class ClientServer : private ClientConnection::Owner {
   void on_client_refused(const std::string& remote, std::string_view why) override;
   using Connections = std::unordered_map<uint32_t, std::unique_ptr<ClientConnection>>;
 
-  void begin_turn();
   void sweep();
   void count_held(ClientConnection& connection, bool is_open = true);
   void count_stranger(uint32_t id, ClientConnection& connection, bool is_stranger);
@@ -172,8 +168,6 @@ class ClientServer : private ClientConnection::Owner {
   uint64_t users_read_ = 0;  // the state of the users' file that the clients' users are of
   std::unordered_map<node::RequestId, Timed> timed_;   // running
   std::set<std::pair<uint64_t, uint32_t>> strangers_;  // since when, and their ids
-  // With which read each MGET goes on; the first one has. At most one of each connection.
-  std::list<std::pair<node::RequestId, node::Request>> turns_;
   std::unique_ptr<LoginQueue> logins_;
   uint64_t refusals_second_ = 0;  // of the loop's time
   uint64_t refusals_ = 0;         // in it

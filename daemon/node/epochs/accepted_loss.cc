@@ -7,11 +7,14 @@
 namespace torc::node {
 
 void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
-  const pb::TopologyMember* const member = context_.view->topology().find(name);
-  const NodeId id{member != nullptr ? member->id() : 0};
-  const auto asked = askers_.find(id);
-  const bool is_asker = asked != askers_.end() && context_.now.at - asked->second.at < kFresh;
-  if (id == context_.self ? !context_.is_doubtful && !is_damaged() : !is_asker) {
+  // While one member takes the place of another, both have the name.
+  NodeId id;
+  for (const auto& [member, asker] : askers_) {
+    if (context_.name_of(member) == name && context_.now.at - asker.at < kFresh) id = member;
+  }
+  if (context_.name_of(context_.self) == name && (context_.is_doubtful || is_damaged()))
+    id = context_.self;
+  if (!id) {
     return context_.env.answer(
         client, ErrorReply{ErrorReply::kError, "the disk of '" + printable(name, 300) +
                                                    "' has no loss to accept, as far as " +
@@ -20,7 +23,7 @@ void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
   if (id == context_.self) {
     accept();
   } else {
-    asked->second.forgiven_until = context_.now.at + kFresh;
+    askers_.at(id).forgiven_until = context_.now.at + kFresh;
   }
   context_.env.answer(client, TextReply{"{\"accepted\":true}"});
 }

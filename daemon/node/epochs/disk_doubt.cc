@@ -274,7 +274,8 @@ void DiskDoubt::show() {
           "has confirmed that its disk has not gone back in time";
     }
     const bool waits = is_damaged() && comparison_ == Comparison::kNone;
-    if (!is_confirmed_ || waits) words += ", or: torc accept-loss " + context_.config.name;
+    if (!is_confirmed_ || waits)
+      words += ", or: torc accept-loss " + context_.name_of(context_.self);
   }
   context_.restate(alarm_, std::move(words));
   show_catch_up();

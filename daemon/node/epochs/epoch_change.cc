@@ -203,8 +203,11 @@ std::string force_objection(const membership::Topology& before,
   for (const pb::TopologyMember& member : before.body().members()) {
     if (!membership::is_voter(member) || lost.contains({member.id()})) continue;
     if (const Liveness now = liveness_of(NodeId{member.id()}); now != Liveness::kAlive) {
-      return called(member.name()) + " is " + membership::to_string(now) +
-             ", and all remaining members have to agree; name every lost member";
+      const bool is_former = before.find(member.name()) != &member;
+      return (is_former ? "the former " : "") + called(member.name()) + " is " +
+             membership::to_string(now) +
+             ", and all remaining members have to agree; name every lost member" +
+             (is_former ? " (the daemon that takes its place stays)" : "");
     }
   }
   return {};

@@ -36,8 +36,9 @@ struct EpochChange {
   // These change the transition of this id, while it runs. REQUIRES: one of them, and nothing
   // above.
   uint64_t transition = 0;
-  PartitionSet copied{};  // all receivers hold their copies of these: their new owners take over
-  bool abort = false;     // what has not moved stays where it is
+  PartitionSet copied{};    // all receivers hold their copies of these: their new owners take over
+  bool abort = false;       // what has not moved stays where it is
+  std::set<NodeId> down{};  // for an abort: see rename_doubles()
 
   // REQUIRES: nothing else.
   std::optional<MigrationSettings> migration{};

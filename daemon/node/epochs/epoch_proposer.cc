@@ -54,6 +54,7 @@ void EpochProposer::on_join(const pb::Envelope& message) {
 void EpochProposer::advance() {
   if (run_ != Run::kNone && !agreement_.is_running()) run_ = Run::kNone;
   give_way_to_force();
+  drop_stale_joins();
   if (run_ == Run::kNone && agreement_.may_propose()) begin_proposal();
   if (run_ == Run::kNone && agreement_.may_propose() && joins_.has_any() &&
       joins_.window_is_over()) {
@@ -67,6 +68,20 @@ void EpochProposer::give_way_to_force() {
   if (!in_the_way || proposals_.empty() || !proposals_.front().proposal.change.steps.force) return;
   (void)agreement_.withdraw();
   if (!agreement_.is_running()) run_ = Run::kNone;
+}
+
+void EpochProposer::drop_stale_joins() {
+  if (!joins_.has_any() || (run_ == Run::kJoins && agreement_.own_is_out())) return;
+  std::string why =
+      liveness_objection(context_.view->topology(), joins_.change(),
+                         [this](NodeId member) { return context_.liveness_of(member); });
+  if (joins_.has_silent()) why = "no majority of the members has agreed yet";
+  if (why.empty()) return;
+  joins_.drop_all(why);
+  if (run_ != Run::kJoins) return;
+  (void)agreement_.withdraw();
+  run_ = agreement_.is_running() ? Run::kFinishing : Run::kNone;
+  show_what_is_stuck();
 }
 
 SealedTopology EpochProposer::make(const EpochChange& change) const {

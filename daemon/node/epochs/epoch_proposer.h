@@ -43,6 +43,7 @@ class EpochProposer final : public Part {
 
   // The agreement has handled a message, or its state was stored.
   void on_agreement() { look_later(); }
+  void on_liveness_changed() { drop_stale_joins(); }
   // Whether this daemon's vote is in doubt has changed.
   void on_doubt_changed() {
     agreement_.on_doubt_changed();
@@ -65,6 +66,8 @@ class EpochProposer final : public Part {
   // The only place that begins a proposal.
   void advance();
   void give_way_to_force();
+  // While they wait for a majority, a newcomer may end, or the member it would replace return.
+  void drop_stale_joins();
   // The record of the next epoch with the change. Checks liveness again, since the change may have
   // waited.
   SealedTopology make(const EpochChange& change) const;

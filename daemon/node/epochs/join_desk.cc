@@ -28,6 +28,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   const NodeId id{newcomer.id()};
   const membership::Topology& topology = context_.view->topology();
   if (topology.find(id) != nullptr) return keeper_.tell(to);
+  if (is_waiting(id)) asked_at_[id] = context_.now.at;
   // It listens elsewhere, and is told there.
   const Address listens = Address::from_bytes(message.join().listens());
   if (const std::string owner = living_member_at(to); listens && !owner.empty()) {
@@ -82,6 +83,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   if (!wrong.empty()) return refuse(to, newcomer, wrong, JoinRefused::UNLESS_IT_PASSES);
   joins_ = std::move(trial.joins);
   heirs_ = std::move(trial.replaces);
+  asked_at_[id] = context_.now.at;
   if (window_timer_ == 0) {
     window_timer_ = context_.deadlines.set(context_.now.at + kWindow, owner_, kWindowTimer);
   }
@@ -103,8 +105,15 @@ bool JoinDesk::is_waiting(NodeId newcomer) const {
   return std::ranges::any_of(joins_, same_id) || std::ranges::any_of(heirs_, same_id);
 }
 
+bool JoinDesk::has_silent() const {
+  return std::ranges::any_of(asked_at_, [this](const auto& asked) {
+    return context_.now.at - asked.second > kSilenceMax;
+  });
+}
+
 void JoinDesk::drop_all(const std::string& reason) {
   context_.deadlines.cancel(std::exchange(window_timer_, 0));
+  asked_at_.clear();
   for (auto* const waiting : {&joins_, &heirs_}) {
     for (const auto& join : std::exchange(*waiting, {})) {
       refuse(address_of(join), join, reason, JoinRefused::WAIT);
@@ -119,10 +128,12 @@ void JoinDesk::on_view_changed() {
       return view.topology().find(NodeId{join.id()}) != nullptr;
     });
   }
-  if (view.transition_id() == 0) return;
-  for (const pb::TopologyMember& join : std::exchange(joins_, {})) {
-    refuse(address_of(join), join, kBusyWords, JoinRefused::WAIT);
+  if (view.transition_id() != 0) {
+    for (const pb::TopologyMember& join : std::exchange(joins_, {})) {
+      refuse(address_of(join), join, kBusyWords, JoinRefused::WAIT);
+    }
   }
+  std::erase_if(asked_at_, [this](const auto& asked) { return !is_waiting(asked.first); });
 }
 
 void JoinDesk::refuse(const Address& to, const pb::TopologyMember& newcomer,

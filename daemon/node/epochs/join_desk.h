@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,8 @@ class JoinDesk {
  public:
   // Requests that arrive within this window share one epoch.
   static constexpr Duration kWindow = std::chrono::milliseconds(200);
+  // A newcomer that has not asked again for so long may have ended.
+  static constexpr Duration kSilenceMax = std::chrono::seconds(5);
   static constexpr size_t kJoinsMax = 256;  // waiting; more are dropped, and come again
   static constexpr int kOthersMax = 16;     // members that a waiting newcomer is told
   static constexpr uint64_t kWindowTimer = 0;
@@ -33,6 +36,7 @@ class JoinDesk {
   void on_join(const pb::Envelope& message, const std::string& wait);
 
   bool has_any() const { return !joins_.empty() || !heirs_.empty(); }
+  bool has_silent() const;
   bool window_is_over() const { return window_timer_ == 0; }
   // All waiting requests as one change. They keep waiting until a view names the members.
   EpochChange change() const { return {.joins = joins_, .replaces = heirs_}; }
@@ -59,6 +63,7 @@ class JoinDesk {
   Part& owner_;
   std::vector<pb::TopologyMember> joins_;
   std::vector<pb::TopologyMember> heirs_;  // to take over the name of a dead member
+  std::map<NodeId, Instant> asked_at_;     // last, by each of them
   Deadlines::Handle window_timer_ = 0;
 };
 

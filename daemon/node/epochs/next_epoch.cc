@@ -70,9 +70,7 @@ bool needs_force(const ClusterView& view, const std::vector<std::string>& remove
 SealedTopology change_members(const ClusterView& view, const EpochChange& change) {
   if (view.transition_id() != 0 && !may_interrupt(change)) return std::unexpected(kBusyWords);
   if (change.steps.force && !needs_force(view, change.steps.removes)) {
-    return std::unexpected(
-        "a majority of the members would remain, and of the owners of each partition; remove "
-        "without force");
+    return std::unexpected(kNoForceWords);
   }
   pb::TopologyBody body = view.topology().next_body();
   body.clear_transition();
@@ -127,7 +125,7 @@ SealedTopology settle(const ClusterView& view, const PartitionSet& copied) {
 
 // What has not moved stays where it is. A joining member that owns nothing by now is dropped, a
 // leaving one that still owns something is active again, and what the change altered is restored.
-SealedTopology abort(const ClusterView& view) {
+SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
   pb::TopologyBody body = view.topology().next_body();
   const auto owned = view.owned_counts();
   std::vector<NodeId> gone;
@@ -137,7 +135,7 @@ SealedTopology abort(const ClusterView& view) {
     if (member.role() == pb::JOINING) member.set_role(pb::ACTIVE);
   }
   for (const NodeId id : gone) erase_member(body, id);
-  rename_doubles(body);  // while the roles tell who came later
+  rename_doubles(body, down);  // while the roles tell who came later
   for (pb::TopologyMember& member : *body.mutable_members()) member.set_role(pb::ACTIVE);
   for (const pb::Transition::Attributes& before : view.transition().before()) {
     const auto member =
@@ -191,7 +189,7 @@ SealedTopology next_epoch(const ClusterView& view, const EpochChange& change) {
     return std::unexpected("the transition of epoch " + std::to_string(change.transition) +
                            " has ended");
   }
-  return change.abort ? abort(view) : settle(view, change.copied);
+  return change.abort ? abort(view, change.down) : settle(view, change.copied);
 }
 
 uint64_t plan_digest(const ClusterView& view) {

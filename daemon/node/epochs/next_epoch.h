@@ -31,7 +31,11 @@ struct NewCluster {
 
 using SealedTopology = std::expected<std::shared_ptr<const membership::Topology>, std::string>;
 
-inline constexpr const char* kBusyWords = "data is being moved to its new owners";
+inline constexpr const char* kBusyWords =
+    "data is being moved to its new owners (torc migration shows it, torc abort ends it)";
+inline constexpr const char* kNoForceWords =
+    "a majority of the members would remain, and of the owners of each partition; remove without "
+    "force";
 
 // Epoch 1: the founder is the only member and owns everything.
 SealedTopology first_epoch(const NewCluster& cluster);

@@ -27,7 +27,7 @@ bool has_spare_copies(const ClusterView& view, NodeId member,
 pb::Place place_of_self(const NodeContext& context) {
   constexpr int kOthersMax = 16;
   pb::Place place;
-  place.set_name(context.config.name);
+  place.set_name(context.name_of(context.self));
   if (!has_spare_copies(*context.view, context.self, [](NodeId) { return true; })) return place;
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {
     const NodeId id{member.id()};

@@ -102,14 +102,17 @@ RingSnapshot stamped(const RingSnapshot& ring,
           std::move(owners), std::move(counts),  std::move(epochs)};
 }
 
-void rename_doubles(pb::TopologyBody& body) {
+void rename_doubles(pb::TopologyBody& body, const std::set<NodeId>& down) {
   std::map<std::string, pb::TopologyMember*> named;
   for (pb::TopologyMember& member : *body.mutable_members()) {
     if (member.role() == pb::JOINING) continue;
     const auto [other, is_new] = named.emplace(member.name(), &member);
     if (is_new) continue;
     // The one that came later leaves later, if at all; of two alike the smaller id keeps the name.
-    pb::TopologyMember* renamed = member.role() == pb::LEAVING ? &member : other->second;
+    const bool is_down = down.contains({member.id()});
+    const bool yields =
+        is_down != down.contains({other->second->id()}) ? is_down : member.role() == pb::LEAVING;
+    pb::TopologyMember* renamed = yields ? &member : other->second;
     if (renamed == other->second) other->second = &member;
     const std::string suffix = "-" + NodeId{renamed->id()}.to_string().substr(0, kIdDigits);
     renamed->set_name(renamed->name().substr(0, placement::kNameBytesMax - suffix.size()) + suffix);

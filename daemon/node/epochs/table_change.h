@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <vector>
 
 #include "daemon/node/base/cluster_view.h"
@@ -39,8 +40,9 @@ placement::RingSnapshot stamped(const placement::RingSnapshot& ring,
                                 const std::function<uint64_t(uint32_t)>& changed_at);
 
 // Where one member takes over another's name and both own something, both stand in one table. Of
-// two such members the one that was there first gets another name, under which it can be removed.
-void rename_doubles(pb::TopologyBody& body);
+// two such members one gets another name, under which it can be removed: the one that is `down`, or
+// else that was there first.
+void rename_doubles(pb::TopologyBody& body, const std::set<NodeId>& down = {});
 
 // The owners of this moment, in a transition of which some partitions are settled, as a table of
 // the members of `body`. Partitions that were not settled have changed their owners' roles in its

@@ -13,9 +13,12 @@ AbortReport report_abort(const ClusterView& before, const ClusterView& after,
     }
   }
   if (report.moved == 0) return report;
-  // A newcomer that owns something by now gives it back when it leaves, but not to a dead member
-  // whose place it was taking: that one is removed. Whatever else was changed is as before, and
-  // only the table is uneven.
+  const auto step_out = [&](const pb::TopologyMember& member) {
+    return (runs({member.id()}) ? "leave " : "remove ") + member.name();
+  };
+  // A newcomer that owns something by now gives it back when it leaves. Where it was taking the
+  // place of a member, the one that has lost the name goes. Whatever else was changed is as before,
+  // and only the table is uneven.
   const auto& members = before.topology().body().members();
   for (const pb::TopologyMember& member : members) {
     const pb::TopologyMember* const now = after.topology().find(NodeId{member.id()});
@@ -23,11 +26,12 @@ AbortReport report_abort(const ClusterView& before, const ClusterView& after,
     const auto former = std::ranges::find_if(members, [&](const pb::TopologyMember& other) {
       return other.id() != member.id() && other.name() == member.name();
     });
-    std::string step = (runs(NodeId{now->id()}) ? "leave " : "remove ") + now->name();
+    std::string step = step_out(*now);
     if (former != members.end()) {
       const pb::TopologyMember* const rest = after.topology().find(NodeId{former->id()});
       if (rest == nullptr) continue;  // it owned nothing any more, and is gone
-      step = "remove " + rest->name();
+      const pb::TopologyMember* const renamed = rest->name() == member.name() ? now : rest;
+      step = step_out(*renamed);
     }
     report.next += (report.next.empty() ? "" : " ") + step;
   }

@@ -74,7 +74,12 @@ void ChangeDesk::on_abort(RequestId id) {
         id, ErrorReply{ErrorReply::kError, "there is nothing to abort: no data is being moved"});
   }
   if (CommitOperation* const commit = begin_commit(id, "")) {
-    commit->start({.transition = transition, .abort = true}, "abort");
+    EpochChange change{.transition = transition, .abort = true};
+    for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+      if (!membership::is_live(context_.liveness_of({member.id()})))
+        change.down.insert({member.id()});
+    }
+    commit->start(std::move(change), "abort");
   }
 }
 

@@ -21,7 +21,7 @@ std::string called(const std::string& plan_id) {
 
 void CommitOperation::start() {
   const std::string maker(maker_of(plan_id_));
-  if (maker == context_.config.name) {
+  if (maker == context_.name_of(context_.self)) {
     const pb::Plan* const plan = shelf_.find(plan_id_);
     if (plan != nullptr) return propose(*plan);
     return fail(ErrorReply::kError,

@@ -37,7 +37,7 @@ std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t 
   std::string id;
   do {
     const std::string digits = NodeId{context_.env.random()}.to_string();
-    id = context_.config.name + "-" + digits.substr(digits.size() - kMarkBytes);
+    id = context_.name_of(context_.self) + "-" + digits.substr(digits.size() - kMarkBytes);
   } while (find(id) != nullptr);
   pb::Plan& plan = *plans_.add_plans();
   plan.set_id(id);

@@ -59,6 +59,22 @@ void ServiceWatch::look() {
   context_.restate(raised_, is_lasting ? context_.metrics.service : std::string());
 }
 
+void ServiceWatch::show_returned() {
+  const membership::Topology& topology = context_.view->topology();
+  std::string words;
+  for (const pb::TopologyMember& member : topology.body().members()) {
+    if (member.role() != pb::LEAVING) continue;
+    const NodeId heir{topology.find(member.name())->id()};
+    if (context_.liveness_of({member.id()}) == membership::Liveness::kAlive &&
+        !membership::is_live(context_.liveness_of(heir))) {
+      words = member.name() +
+              " runs again, and the daemon that was to take its place is down: torc abort";
+    }
+  }
+  returned_for_ = words.empty() ? Duration() : returned_for_ + kInterval;
+  context_.restate(returned_, returned_for_ > kPatience ? words : std::string());
+}
+
 void ServiceWatch::on_foreign_call() {
   foreign_at_ = context_.now.at;
   context_.restate(foreign_,
@@ -68,6 +84,7 @@ void ServiceWatch::on_foreign_call() {
 
 void ServiceWatch::on_deadline(uint64_t /*cookie*/) {
   look();
+  show_returned();
   if (context_.now.at - foreign_at_ > kForeignMax) context_.restate(foreign_, {});
   context_.deadlines.set(context_.now.at + kInterval, *this, 0);
 }

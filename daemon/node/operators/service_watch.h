@@ -36,14 +36,19 @@ class ServiceWatch final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
+  // A member runs again, and the move waits for a daemon that was taking its place.
+  void show_returned();
+
   NodeContext& context_;
   std::map<NodeId, Refusals> refusals_;  // of the others
   std::set<NodeId> doubtful_;
   std::optional<Instant> missing_since_;
   std::string raised_;
-  std::string stuck_;    // likewise an alarm; empty: none
-  Instant foreign_at_;   // the last call
-  std::string foreign_;  // likewise
+  std::string stuck_;     // likewise an alarm; empty: none
+  Instant foreign_at_;    // the last call
+  std::string foreign_;   // likewise
+  std::string returned_;  // likewise
+  Duration returned_for_{};
 };
 
 }  // namespace torc::node

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "daemon/resp/key_order.h"
+#include "daemon/resp/rendering.h"
 #include "tests/daemon/resp/fixture.h"
 
 namespace torc::resp {
@@ -226,14 +227,34 @@ TEST_CASE("pipeline: whoever does not read the answers is cut off, and their mem
   CHECK(talk.session.output().empty());
 }
 
-TEST_CASE("pipeline: an MGET of too many bytes gets an error, and the connection goes on") {
+TEST_CASE("pipeline: a large MGET is read as fast as its client takes it") {
   Talk talk({.output_bytes_max = 4 << 20});
-  talk.node.store["k"].value = std::string(1 << 20, 'v');
+  const std::string value(1 << 20, 'v');
+  talk.node.store["k"].value = value;
   talk.session.on_bytes(command({"MGET", "k", "k", "k", "k", "k", "k"}) + command({"PING"}));
-  talk.answer_all();
-  CHECK(
-      talk.session.output() ==
-      "-TOOBIG the values have more than 3 MiB together: ask for fewer keys at once\r\n+PONG\r\n");
+  std::string received, wanted = "*6\r\n";
+  for (int i = 0; i < 6; ++i) {
+    talk.answer_all();
+    received += std::exchange(talk.session.output(), {});
+    talk.session.on_output_taken();
+    talk.session.resume();
+    wanted += "$1048576\r\n" + value + "\r\n";
+  }
+  CHECK((received + talk.session.output() == wanted + "+PONG\r\n"));
+}
+
+TEST_CASE(
+    "pipeline: a key that fails after an MGET has begun to be sent is an error in its place") {
+  Gather gather;
+  std::string out;
+  node::Reply missing = node::GetReply{};
+  node::Reply late = node::ErrorReply{node::ErrorReply::kTimeout, "late"};
+  gather.take(Rendering::kPartValue, missing, out, Protocol::kResp2);
+  gather.stream(4, out, Protocol::kResp2);
+  gather.take(Rendering::kPartValue, late, out, Protocol::kResp2);
+  gather.take(Rendering::kPartValue, missing, out, Protocol::kResp2);
+  gather.finish(Rendering::kEndValues, out, Protocol::kResp2);
+  CHECK(out == "*4\r\n$-1\r\n-TIMEOUT late\r\n-ERR not read\r\n-ERR not read\r\n");
 }
 
 TEST_CASE("pipeline: answers that wait for their turn count as unsent") {

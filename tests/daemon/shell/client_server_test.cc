@@ -82,29 +82,27 @@ TEST_CASE("client server: while many requests run, each pipeline gets only a few
   CHECK(daemon.run_until([&] { return first.received.size() + second.received.size() == 2505; }));
 }
 
-TEST_CASE("client server: large MGETs that do not fit together take turns") {
+TEST_CASE("client server: large MGETs that do not fit together are sent while they are read") {
   ClientLimits limits;
   limits.held_bytes_tight = 1 << 20;
-  limits.held_bytes_max = 12 << 20;
+  limits.held_bytes_max = 64 << 20;
   Daemon daemon(each_way(limits));
   const std::string value(100'000, 'v');
   Client writer(daemon);
-  std::string command = "MGET", answer = "*10\r\n";
-  for (int k = 0; k < 10; ++k) {
+  std::string command = "MGET", answer = "*150\r\n";
+  for (int k = 0; k < 150; ++k) {
     writer.write(set_command(std::to_string(k), value));
     command += " " + std::to_string(k);
     answer += bulk(value);
   }
-  REQUIRE(daemon.run_until([&] { return writer.received.size() == 50; }));
-  std::vector<std::unique_ptr<Client>> clients(40);
+  REQUIRE(daemon.run_until([&] { return writer.received.size() == 750; }));
+  std::vector<std::unique_ptr<Client>> clients(8);
   for (auto& client : clients) client = std::make_unique<Client>(daemon);
-  for (auto& client : clients) client->write(command + "\r\n" + command + "\r\n");
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().commands > 150; }));
-  clients.erase(clients.begin(), clients.begin() + 10);  // they leave while they wait
+  for (auto& client : clients) client->write(command + "\r\n");
   for (auto& client : clients) {
     client->half_close();
     REQUIRE(daemon.run_until([&] { return client->closed; }));
-    CHECK((client->received == answer + answer));
+    CHECK((client->received == answer));
   }
 }
 

@@ -220,7 +220,10 @@ TEST_CASE("proposer: a stuck agreement is an alarm with names, withdrawn when it
   REQUIRE(bench.context.alarms.size() == 1);
   CHECK(bench.context.alarms[0] == "the agreement on epoch 4 is stuck: waits for n2, n3");
   bench.env.take_sent();
-  bench.wait(seconds(10));
+  for (int i = 0; i < 10; ++i) {
+    bench.ask_to_join(member(4));
+    bench.wait(seconds(1));
+  }
   bench.agree({2});
   CHECK(bench.has("n4"));
   CHECK(bench.context.alarms.empty());

@@ -43,9 +43,9 @@ TEST_CASE("joins: one that comes while others join waits until their data has mo
   bench.ask_to_join(member(3));  // while an epoch is voted on
   bench.agree();
   CHECK(bench.context.view->epoch() == 2);
-  CHECK(bench.refusal() == "wait: data is being moved to its new owners");
+  CHECK(bench.refusal() == std::string("wait: ") + kBusyWords);
   bench.ask_to_join(member(3));
-  CHECK(bench.refusal() == "wait: data is being moved to its new owners");
+  CHECK(bench.refusal() == std::string("wait: ") + kBusyWords);
   bench.publish(settled(bench.context.view));
   bench.ask_to_join(member(3));
   bench.wait(JoinDesk::kWindow);
@@ -176,7 +176,7 @@ TEST_CASE("joins: without a majority the newcomer hears for whom it waits") {
   bench.ask_to_join(member(4));
   bench.wait(JoinDesk::kWindow);
   bench.agree();
-  bench.wait(EpochProposer::kStuckAfter * 2);
+  bench.wait(EpochProposer::kStuckAfter * 3 / 2);
   bench.env.take_sent();
   bench.ask_to_join(member(4));
   CHECK(bench.refusal() == "wait: the agreement on epoch 4 is stuck: waits for n2, n3");

@@ -53,7 +53,8 @@ TEST_CASE("abort report: a dead member that was being replaced is to be removed"
   replace.replaces[0].set_id(id_of(9).value);
   const auto moving = view_of(next_epoch(*cluster, replace));
   const auto after = aborted(*one_moved(*moving));
-  const AbortReport report = report_abort(*moving, *after, all_run);
+  const AbortReport report =
+      report_abort(*moving, *after, [](NodeId member) { return member != id_of(3); });
   const std::string& former = after->topology().find(id_of(3))->name();
   CHECK(former != "n3");
   CHECK(report.next == "remove " + former);

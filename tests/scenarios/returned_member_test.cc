@@ -1,0 +1,119 @@
+// Stories of a machine that starts without its disk, to take its own place, and gets the disk back.
+#include <string>
+
+#include "tests/scenarios/move_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::seconds;
+
+struct ReturnStory : MoveStory {
+  explicit ReturnStory(size_t nodes, uint64_t seed = 1)
+      : MoveStory(ClusterOptions{.seed = seed, .nodes = nodes, .partitions = 64}) {
+    begin(nodes);
+    run_for(seconds(3));
+  }
+
+  // Of n2, as the next two.
+  void lose_disk() {
+    crash(1);
+    disk = node(1).disk().copy();
+    set_up_anew(1, true, "its disk is lost");
+    start(1);
+  }
+  void return_disk() {
+    crash(1);
+    put_back(1, disk);
+    start(1);
+  }
+  // Until it owns some partitions, and not all.
+  void begin_replacement() {
+    for (auto& [key, value] : written) {
+      value.assign(30'000, 'v');
+      REQUIRE(set(0, key, value) == "OK");
+    }
+    steer(0, {.rate = node::kMigrationRateMin});
+    lose_disk();
+    REQUIRE(run_until([&] { return is_moving(0) && node(0).metrics().partitions_moving < 64; },
+                      seconds(90)));
+  }
+  std::string alarms() { return status(0)["alarms"].dump(); }
+  // The steps that it advises.
+  std::string abort() {
+    return nlohmann::json::parse(
+        std::get<node::TextReply>(*call(0, node::AbortRequest{})).text)["back"];
+  }
+  std::string refusal(size_t i, node::Request request) {
+    return std::get<node::ErrorReply>(*call(i, std::move(request))).message;
+  }
+
+  Disk::Copy disk;
+};
+
+TEST_CASE("returned member: its vote does not admit the daemon that was to take its place") {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    ReturnStory story(2, seed);
+    story.lose_disk();
+    story.run_for(seconds(20));
+    CHECK(story.refusal(1, get_request("k0")).contains("its disk is lost"));
+    story.return_disk();
+    story.run_for(seconds(10));
+    REQUIRE(story.members(0) == "n1 n2");
+    story.check_all(0);
+  }
+}
+
+TEST_CASE("returned member: its vote does not admit a newcomer that has ended") {
+  MoveStory story(3);
+  story.begin(2);
+  story.crash(1);
+  story.start(2);
+  story.run_for(seconds(5));
+  story.crash(2);
+  story.run_for(seconds(10));
+  story.start(1);
+  story.run_for(seconds(10));
+  CHECK(story.members(0) == "n1 n2");
+}
+
+TEST_CASE("returned member: an alarm advises an abort, after which it keeps its name") {
+  ReturnStory story(3);
+  story.begin_replacement();
+  story.return_disk();
+  story.run_for(seconds(20));
+  CHECK(story.alarms().contains("is down: torc abort"));
+  const std::string next = story.abort();
+  REQUIRE(next.starts_with("remove n2-"));
+  story.change(0, {.removes = {next.substr(next.find(' ') + 1)}});
+  CHECK(story.run_until([&] { return story.is_at_rest(0, 3); }, seconds(120)));
+  CHECK(story.members(0) == "n1 n2 n3");
+  story.check_all(1);
+}
+
+TEST_CASE("returned member: its loss can be accepted, though another member has its name") {
+  ReturnStory story(3);
+  const Disk::Copy old = story.node(1).disk().copy();
+  story.begin_replacement();
+  story.crash(2);
+  story.disk = old;
+  story.return_disk();
+  story.run_for(seconds(20));
+  REQUIRE(story.alarms().contains("torc accept-loss n2"));
+  REQUIRE(std::holds_alternative<node::TextReply>(*story.call(0, node::AcceptLossRequest{"n2"})));
+  story.run_for(seconds(5));
+  CHECK(story.abort().starts_with("remove n2-"));
+}
+
+TEST_CASE("former member: a removal by force that leaves it out is told to name it") {
+  ReturnStory story(3);
+  story.begin_replacement();
+  story.crash(2);
+  story.run_for(seconds(20));
+  CHECK(story.refusal(0, node::PlanRequest{{.removes = {"n3"}, .force = true}})
+            .starts_with("the former 'n2' is dead"));
+}
+
+}  // namespace
+}  // namespace torc::sim
