@@ -102,11 +102,12 @@ class Session::Impl {
   }
 
   const UserPtr& user() const { return connection_.user; }
-  void set_user(UserPtr user) {
+  bool set_user(UserPtr user) {
     if (connection_.transaction.is_open && *connection_.user != *user) {
       connection_.transaction.refuse(": the rights of its user have changed");
     }
-    connection_.user = std::move(user);
+    const UserPtr before = std::exchange(connection_.user, std::move(user));
+    return (!in_parts_ && pipeline_.empty()) || connection_.user->has_rights_of(*before);
   }
 
   std::string& output() { return pipeline_.output(); }
@@ -286,8 +287,8 @@ const UserPtr& Session::user() const {
   return impl_->user();
 }
 
-void Session::set_user(UserPtr user) {
-  impl_->set_user(std::move(user));
+bool Session::set_user(UserPtr user) {
+  return impl_->set_user(std::move(user));
 }
 
 std::string& Session::output() {

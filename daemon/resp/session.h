@@ -72,8 +72,9 @@ class Session {
 
   // Null before AUTH, and where there are no users.
   const UserPtr& user() const;
-  // The same user with other rights.
-  void set_user(UserPtr user);
+  // The same user with other rights. False: the connection is to be closed, since it has lost
+  // rights under which requests wait, for as long as the client likes.
+  bool set_user(UserPtr user);
 
   // Bytes ready for the socket, in order; the caller removes what it has taken, and says so.
   std::string& output();

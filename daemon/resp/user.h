@@ -23,6 +23,12 @@ struct User {
   bool may_use(std::string_view key) const {
     return std::ranges::any_of(keys, [&](const node::Glob& glob) { return glob.matches(key); });
   }
+  // Patterns are compared as they are written.
+  bool has_rights_of(const User& other) const {
+    const auto is_kept = [&](const node::Glob& glob) { return std::ranges::count(keys, glob) > 0; };
+    return may_read >= other.may_read && may_write >= other.may_write &&
+           is_admin >= other.is_admin && std::ranges::all_of(other.keys, is_kept);
+  }
   bool operator==(const User&) const = default;
 };
 using UserPtr = std::shared_ptr<const User>;

@@ -20,8 +20,6 @@ constexpr uint64_t kUnreadMs = 200;
 constexpr size_t kInputBytesFirst = 2 * 1024 * 1024;
 // The most bytes accepted from a client after its connection was closed for writing.
 constexpr size_t kThrownAwayBytesMax = 16 * 1024 * 1024;
-// Requests that a client may have running however many the others have.
-constexpr uint32_t kShareMin = 16;
 // An unfinished command or transaction of this size has stalled, until so much more of it has come.
 constexpr size_t kUnfinishedBytesMin = 2 * 1024;
 constexpr size_t kProgressBytes = 64 * 1024;
@@ -84,7 +82,7 @@ void ClientConnection::submit(node::RequestId id, node::Request request) {
 }
 
 bool ClientConnection::has_had_its_share() const {
-  return running_ >= kShareMin && owner_.is_crowded();
+  return running_ > 0 && owner_.is_crowded(running_);
 }
 
 void ClientConnection::on_reply(node::RequestId id, node::Reply reply) {

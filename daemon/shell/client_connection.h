@@ -26,8 +26,8 @@ class ClientConnection : private resp::SessionEnv {
    public:
     virtual ~Owner() = default;
     virtual void on_client_command(node::RequestId id, node::Request request) = 0;
-    // All clients together have so many requests running that each gets only a few more.
-    virtual bool is_crowded() const = 0;
+    // Whether a client with so many requests running has to wait, since all together have many.
+    virtual bool is_crowded(size_t running) const = 0;
     // As in resp::SessionEnv.
     virtual bool has_room_to_hold(size_t bytes) const = 0;
     // flush() is to be called before the loop sleeps.
@@ -54,7 +54,7 @@ class ClientConnection : private resp::SessionEnv {
   // To be called some times a second.
   void on_time();
   const resp::UserPtr& user() const { return session_.user(); }
-  void set_user(resp::UserPtr user) { session_.set_user(std::move(user)); }
+  bool set_user(resp::UserPtr user) { return session_.set_user(std::move(user)); }
   resp::CommandNumber command_of(node::RequestId id) const { return session_.command_of(id); }
   // False: the connection has ended and must be destroyed.
   bool flush();

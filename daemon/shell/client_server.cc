@@ -115,8 +115,7 @@ void ClientServer::renew_users() {
   for (auto at = connections_.begin(); at != connections_.end();) {
     const resp::UserPtr user = at->second->user();
     resp::UserPtr renewed = user ? access_.accounts->renewed(*user) : nullptr;
-    const bool is_gone = user && !renewed;
-    if (renewed) at->second->set_user(std::move(renewed));
+    const bool is_gone = user && (!renewed || !at->second->set_user(std::move(renewed)));
     at = is_gone ? end(at) : std::next(at);
   }
 }
@@ -157,6 +156,15 @@ void ClientServer::on_client_command(node::RequestId id, node::Request request) 
   sink_.on_command(id, std::move(request));
 }
 
+bool ClientServer::is_crowded(size_t running) const {
+  const auto are_many = [this](size_t requests) {
+    return requests >= limits_.running_crowded ||
+           requests * reply_bytes_ >= limits_.reply_bytes_crowded;
+  };
+  return are_many(running_ * servers_) &&
+         (running >= kShareMax || are_many(running * totals_.connected));
+}
+
 // Half of the memory is for those who come first, the other half for all in equal shares.
 bool ClientServer::has_room_to_hold(size_t bytes) const {
   const size_t half = limits_.held_bytes_tight / 2;
@@ -175,9 +183,10 @@ void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
   const auto at = connections_.find(static_cast<uint32_t>(id >> 32));
   if (at == connections_.end()) return;
   const auto* read = std::get_if<node::GetReply>(&reply);
-  const bool is_large = read != nullptr && read->record.size() > kCountedAtOnceBytes;
+  const size_t bytes = read != nullptr ? read->record.size() : 0;
+  reply_bytes_ = (reply_bytes_ * 63 + std::min(bytes, kSmallBytesMax)) / 64;
   at->second->on_reply(id, std::move(reply));
-  if (is_large) count_held(*at->second);
+  if (bytes > kSmallBytesMax) count_held(*at->second);
 }
 
 void ClientServer::flush() {

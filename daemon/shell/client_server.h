@@ -33,6 +33,8 @@ struct ClientLimits {
   size_t clients_max = 10'000;
   // While so many requests run, those of closed connections included, pipelines are kept short.
   size_t running_crowded = 8192;
+  // Or so many that their replies, judged by the last ones, would fill the queues of the peers.
+  size_t reply_bytes_crowded = 8 << 20;
   size_t held_bytes_max = size_t{1} << 30;  // of all clients; beyond it the largest is closed
   // Beyond this, clients are closed that have not taken a reply, or gone on with a command, for
   // `unsent_ms_max`.
@@ -113,7 +115,7 @@ class ClientServer : private ClientConnection::Owner {
 
  private:
   void on_client_command(node::RequestId id, node::Request request) override;
-  bool is_crowded() const override { return running_ >= limits_.running_crowded / servers_; }
+  bool is_crowded(size_t running) const override;
   bool has_room_to_hold(size_t bytes) const override;
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool on_client_read(size_t bytes) override {
@@ -147,8 +149,10 @@ class ClientServer : private ClientConnection::Owner {
   // Beyond this each client is read from once in a turn of the loop, so that large uploads neither
   // hold up everybody else nor take more memory than is counted.
   static constexpr size_t kReadBytesPerTurn = 4 << 20;
-  // Smaller values are counted at the end of the turn of the loop.
-  static constexpr size_t kCountedAtOnceBytes = 16 * 1024;
+  // A larger value is counted at once, not at the end of the turn. Only one replica sends it.
+  static constexpr size_t kSmallBytesMax = 16 * 1024;
+  // Requests that a client may have running in a crowd; fewer if there are too many clients.
+  static constexpr size_t kShareMax = 16;
 
   uv_loop_t* loop_;
   ReadBuffer& buffer_;
@@ -161,9 +165,10 @@ class ClientServer : private ClientConnection::Owner {
   ClientStats stats_;
 
   Connections connections_;
-  size_t held_bytes_ = 0;  // of all connections, as last counted
-  size_t running_ = 0;     // requests without a reply
-  size_t read_bytes_ = 0;  // in this turn of the loop
+  size_t held_bytes_ = 0;   // of all connections, as last counted
+  size_t running_ = 0;      // requests without a reply
+  size_t reply_bytes_ = 0;  // a moving average, each up to kSmallBytesMax
+  size_t read_bytes_ = 0;   // in this turn of the loop
   uint32_t last_id_;
   uint64_t users_read_ = 0;  // the state of the users' file that the clients' users are of
   std::unordered_map<node::RequestId, Timed> timed_;   // running

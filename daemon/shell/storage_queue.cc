@@ -76,9 +76,12 @@ void StorageQueue::submit(std::vector<StorageRequest>& requests) {
 
 void StorageQueue::run_cached(std::vector<StorageRequest>& requests,
                               std::vector<StorageResult>& results) {
+  size_t bytes = 0;
   std::erase_if(requests, [&](const StorageRequest& request) {
+    if (bytes >= limits_.completed_bytes_max) return false;
     auto result = executor_.execute_cached(request);
     if (!result) return false;
+    bytes += bytes_of(*result);
     results.push_back(*std::move(result));
     return true;
   });

@@ -115,5 +115,48 @@ TEST_CASE("former member: a removal by force that leaves it out is told to name 
             .starts_with("the former 'n2' is dead"));
 }
 
+TEST_CASE("half a replacement: a daemon that is lost in turn does not cost the majority") {
+  ReturnStory story(3);
+  const Disk::Copy old = story.node(1).disk().copy();
+  story.begin_replacement();
+  SUBCASE("it is replaced") {
+    story.lose_disk();
+  }
+  SUBCASE("an old disk is put back") {
+    story.disk = old;
+    story.return_disk();
+  }
+  SUBCASE("the move is aborted first") {
+    story.crash(1);
+    story.run_for(seconds(20));
+    const std::string next = story.abort();
+    story.change(0, {.removes = {next.substr(next.find(' ') + 1)}});
+    story.lose_disk();
+  }
+  story.run_for(seconds(200));
+  CHECK(story.members(0) == "n1 n2 n3");
+  story.crash(2);
+  story.check_all(1);
+  story.pause_moves(0, true);  // with the vote of n2
+}
+
+TEST_CASE("half a replacement: an abort waits until it is known who runs") {
+  ReturnStory story(3);
+  story.begin_replacement();
+  story.return_disk();
+  story.run_for(seconds(2));
+  CHECK(story.refusal(0, node::AbortRequest{}).contains("try again"));
+}
+
+TEST_CASE("half a replacement: after an abort the lost store is kept until the rest has moved") {
+  ReturnStory story(3);
+  story.begin_replacement();
+  const std::string next = story.abort();
+  story.run_for(seconds(5));
+  CHECK_FALSE(story.node(1).metrics().has_its_data);
+  story.change(0, {.removes = {next.substr(next.find(' ') + 1)}});
+  CHECK(story.run_until([&] { return story.node(1).metrics().has_its_data; }, seconds(120)));
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "daemon/node/epochs/spare_copies.h"
+#include "daemon/node/epochs/table_change.h"
 
 namespace torc::node {
 
@@ -55,7 +56,7 @@ void DiskDoubt::on_view_changed() {
 bool DiskDoubt::has_its_data() const {
   const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
   return self != nullptr && self->role() == pb::ACTIVE && context_.view->transition_id() == 0 &&
-         is_sound();
+         is_sound() && !has_renamed_double(context_.view->topology().body(), self->name());
 }
 
 // ---- Asking
@@ -241,8 +242,14 @@ void DiskDoubt::repair() {
     if (!context_.is_doubtful && comparison_ == Comparison::kNone) comparison_ = Comparison::kDue;
     return;
   }
-  // Nobody can take the place of one that leaves; the others have its data.
-  const bool leaves = context_.named_in_topology(context_.self)->role() == pb::LEAVING;
+  // Nobody can take the place of one that leaves; the others have its data. But if its place was
+  // being taken at its own address, that daemon has ended, and the copy begins again.
+  const pb::TopologyMember& holder =
+      *context_.view->topology().find(context_.name_of(context_.self));
+  const bool is_here = holder.id() == context_.self.value ||
+                       context_.address_of({holder.id()}) == context_.config.peer;
+  const bool leaves = holder.role() == pb::LEAVING || !is_here;
+  if (leaves) lost_ += "; it was leaving, and the others have its data";
   context_.gossip->leave(context_.now.at);
   context_.env.stop(leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_);
 }

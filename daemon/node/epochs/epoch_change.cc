@@ -130,6 +130,7 @@ class Application {
     heir.set_weight(old->weight());
     heir.set_rack(old->rack());
     heir.set_role(pb::JOINING);
+    heir.clear_has_no_vote();
     if (old->role() == pb::JOINING) {
       erase_member(body_, {old->id()});  // it owns nothing yet
     } else {
@@ -155,6 +156,7 @@ class Application {
     pb::TopologyMember& added = *body_.add_members();
     added = newcomer;
     added.set_role(pb::JOINING);
+    added.clear_has_no_vote();
   }
 
   bool is_new(const pb::TopologyMember& newcomer) {
@@ -279,6 +281,7 @@ void finish_roles(pb::TopologyBody& body) {
   for (pb::TopologyMember& member : *body.mutable_members()) {
     if (member.role() == pb::LEAVING) gone.push_back({member.id()});
     if (member.role() == pb::JOINING) member.set_role(pb::ACTIVE);
+    member.clear_has_no_vote();
   }
   for (const NodeId id : gone) erase_member(body, id);
 }

@@ -50,6 +50,16 @@ void promote_owners(const ClusterView& view, pb::TopologyBody& body) {
   }
 }
 
+// A joining member that is down must not gain a vote: the live voters may then be no majority.
+void withhold_vote(const ClusterView& view, NodeId down, pb::TopologyBody& body) {
+  const pb::TopologyMember* const was = view.topology().find(down);
+  auto& members = *body.mutable_members();
+  const auto member = std::ranges::find(members, down.value, &pb::TopologyMember::id);
+  if (was == nullptr || was->role() != pb::JOINING || member == members.end()) return;
+  if (std::ranges::none_of(members, &pb::TopologyMember::has_no_vote))
+    member->set_has_no_vote(true);
+}
+
 // Force is for a lost majority, of all members or of the owners of some data.
 bool needs_force(const ClusterView& view, const std::vector<std::string>& removes) {
   size_t voters = 0;
@@ -77,6 +87,9 @@ SealedTopology change_members(const ClusterView& view, const EpochChange& change
   promote_owners(view, body);
   if (std::string wrong = apply_change(view.topology(), change, body); !wrong.empty()) {
     return std::unexpected(std::move(wrong));
+  }
+  for (const pb::TopologyMember& member : body.members()) {
+    if (member.role() == pb::LEAVING) withhold_vote(view, {member.id()}, body);  // it is replaced
   }
   rename_doubles(body);
   const auto target = claim(&view.ring(), body);
@@ -135,6 +148,7 @@ SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
     if (member.role() == pb::JOINING) member.set_role(pb::ACTIVE);
   }
   for (const NodeId id : gone) erase_member(body, id);
+  for (const NodeId id : down) withhold_vote(view, id, body);
   rename_doubles(body, down);  // while the roles tell who came later
   for (pb::TopologyMember& member : *body.mutable_members()) member.set_role(pb::ACTIVE);
   for (const pb::Transition::Attributes& before : view.transition().before()) {

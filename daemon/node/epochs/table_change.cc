@@ -16,6 +16,11 @@ using placement::RingSnapshot;
 
 constexpr size_t kIdDigits = 8;  // of a name that is made up
 
+std::string made_up_name(const std::string& name, NodeId member) {
+  const std::string suffix = "-" + member.to_string().substr(0, kIdDigits);
+  return name.substr(0, placement::kNameBytesMax - suffix.size()) + suffix;
+}
+
 struct Row {
   std::vector<NodeId> owners;
   uint64_t changed_at = 0;
@@ -114,9 +119,14 @@ void rename_doubles(pb::TopologyBody& body, const std::set<NodeId>& down) {
         is_down != down.contains({other->second->id()}) ? is_down : member.role() == pb::LEAVING;
     pb::TopologyMember* renamed = yields ? &member : other->second;
     if (renamed == other->second) other->second = &member;
-    const std::string suffix = "-" + NodeId{renamed->id()}.to_string().substr(0, kIdDigits);
-    renamed->set_name(renamed->name().substr(0, placement::kNameBytesMax - suffix.size()) + suffix);
+    renamed->set_name(made_up_name(renamed->name(), {renamed->id()}));
   }
+}
+
+bool has_renamed_double(const pb::TopologyBody& body, const std::string& name) {
+  return std::ranges::any_of(body.members(), [&](const pb::TopologyMember& member) {
+    return member.name() == made_up_name(name, {member.id()});
+  });
 }
 
 RingSnapshot present_table(const ClusterView& view, const pb::TopologyBody& body) {

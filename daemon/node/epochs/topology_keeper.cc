@@ -44,7 +44,9 @@ void TopologyKeeper::resume(const pb::TopologyRecord& record) {
 }
 
 void TopologyKeeper::dismiss(const Topology& topology) {
-  const pb::TopologyMember* const heir = topology.find(context_.config.name);
+  // An abort may have renamed this daemon.
+  const pb::TopologyMember* heir = topology.find(context_.name_of(context_.self));
+  if (heir == nullptr) heir = topology.find(context_.config.name);
   if (heir == nullptr) return context_.env.stop(ExitCode::kRefused, removed_words("this daemon"));
   const NodeConfig& config = context_.config;
   const bool is_at_home = heir->peer() == config.peer.to_bytes();

@@ -73,12 +73,19 @@ void ChangeDesk::on_abort(RequestId id) {
     return context_.env.answer(
         id, ErrorReply{ErrorReply::kError, "there is nothing to abort: no data is being moved"});
   }
-  if (CommitOperation* const commit = begin_commit(id, "")) {
-    EpochChange change{.transition = transition, .abort = true};
-    for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-      if (!membership::is_live(context_.liveness_of({member.id()})))
-        change.down.insert({member.id()});
+  EpochChange change{.transition = transition, .abort = true};
+  std::set<std::string> addresses;
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    if (!membership::is_live(context_.liveness_of({member.id()}))) {
+      change.down.insert({member.id()});
+    } else if (!addresses.insert(context_.address_of({member.id()}).to_bytes()).second) {
+      return context_.env.answer(
+          id,
+          ErrorReply{ErrorReply::kBusy, "it is not yet known which member runs at the address of " +
+                                            member.name() + "; try again in some seconds"});
     }
+  }
+  if (CommitOperation* const commit = begin_commit(id, "")) {
     commit->start(std::move(change), "abort");
   }
 }

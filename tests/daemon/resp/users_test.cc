@@ -182,6 +182,15 @@ TEST_CASE("users: other rights hold at once") {
   CHECK(talk.say({"SET", "other", "v"}) == "+OK\r\n");
 }
 
+TEST_CASE("users: a command that is under way does not outlast the rights it began with") {
+  GuardedTalk talk;
+  talk.log_in("reader");
+  CHECK(talk.session.set_user(make_user("reader", "r", {"a*"})));
+  talk.session.on_bytes(command({"MGET", "a1", "a2"}));
+  CHECK(talk.session.set_user(make_user("reader", "rw", {"a*", "b*"})));
+  CHECK_FALSE(talk.session.set_user(make_user("reader", "rw", {"b*"})));
+}
+
 TEST_CASE("users: a transaction that was queued under other rights does not run") {
   GuardedTalk talk;
   talk.log_in("reader");

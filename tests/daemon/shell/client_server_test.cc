@@ -115,6 +115,27 @@ TEST_CASE("client server: values that wait for the rest of their MGET hold up no
   CHECK(daemon.server->answer_bytes() < 100'000);
 }
 
+TEST_CASE("client server: many clients together read only as much at once as the peers can queue") {
+  ClientLimits limits;
+  limits.reply_bytes_crowded = 300'000;
+  Daemon daemon(limits);
+  std::vector<std::unique_ptr<Client>> clients(20);
+  for (auto& client : clients) client = std::make_unique<Client>(daemon);
+  std::string command = "MGET";
+  for (int k = 0; k < 100; ++k) {
+    clients[0]->write(set_command(std::to_string(k), std::string(15'000, 'v')));
+    command += " " + std::to_string(k);
+  }
+  REQUIRE(daemon.run_until([&] { return clients[0]->received.size() == 500; }));
+  for (auto& client : clients) client->write(command + "\r\n");
+  size_t most = 0;
+  REQUIRE(daemon.run_until([&] {
+    most = std::max(most, daemon.waiting());
+    return daemon.server->stats().commands == 2100;
+  }));
+  CHECK(most <= 100);
+}
+
 }  // namespace
 
 TEST_CASE("client server: what was set is got, and each client hears only its own answers") {

@@ -10,6 +10,8 @@
 
 #include "storage/memory_engine.h"
 #include "storage/record.h"
+#include "storage/rocks_engine.h"
+#include "tests/storage/temp_dir.h"
 
 namespace torc::shell {
 namespace {
@@ -375,6 +377,21 @@ TEST_CASE("storage queue: threads that submit and take at once lose nothing") {
   CHECK(std::ranges::count_if(answers, [](int n) { return n == 1; }) == std::ssize(answers));
   CHECK(queue.stop().ok());
   CHECK(queue.counters().writes.queued == 0);
+}
+
+TEST_CASE("storage queue: reads from memory stop at the limit of completed bytes, too") {
+  const storage::TempDir dir;
+  const auto engine = *storage::RocksEngine::open(dir.path());
+  BatchExecutor executor(*engine);
+  std::vector<StorageRequest> requests{
+      {0, MergeRecord{0, "k", record(1, std::string(10'000, 'v')), 0, storage::Origin::kClient}}};
+  REQUIRE(executor.execute_writes(requests, true).front().status.ok());
+  StorageQueue queue(executor, true, [] {}, {.completed_bytes_max = 25'000});
+  requests.assign(10, read(1, "k"));
+  std::vector<StorageResult> results;
+  queue.run_cached(requests, results);
+  CHECK(results.size() == 3);
+  CHECK(requests.size() == 7);
 }
 
 }  // namespace
