@@ -342,8 +342,9 @@ int run(const Config& config) {
 // Read by jemalloc before main: memory that was freed goes back to the system although nothing is
 // allocated any more, and large values reuse theirs like small ones.
 extern "C" {
+// Freed pages go back within 1 s: in the default of 10 s a burst can exceed --memory.
 extern const char* malloc_conf;
-const char* malloc_conf = "background_thread:true,oversize_threshold:0";
+const char* malloc_conf = "background_thread:true,oversize_threshold:0,dirty_decay_ms:1000";
 }
 
 int main(int argc, char** argv) {

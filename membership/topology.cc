@@ -154,7 +154,7 @@ pb::TopologyBody Topology::next_body() const {
 }
 
 bool is_voter(const pb::TopologyMember& member) {
-  return (member.role() == pb::ACTIVE || member.role() == pb::LEAVING) && !member.has_no_vote();
+  return member.role() == pb::ACTIVE || (member.role() == pb::LEAVING && !member.has_no_vote());
 }
 
 std::vector<NodeId> voters(const Topology& topology) {

@@ -51,7 +51,7 @@ class Topology {
   pb::TopologyBody body_;
 };
 
-// Whether this member votes on the next epoch: active and leaving members do, unless has_no_vote.
+// Whether this member votes on the next epoch: active members do, and leaving ones that had a vote.
 bool is_voter(const pb::TopologyMember& member);
 // The smallest majority of `count`.
 constexpr size_t majority_of(size_t count) {

@@ -148,12 +148,14 @@ Outcome abort_change(Client& client, bool json) {
   }
   print("aborted in epoch " + text(done->value("epoch", Json())) + "\n");
   const Json back = done->value("back", Json());
-  print(back.is_null()
-            ? "no partition had moved\n"
-            : text(done->value("partitions_moved", Json())) +
-                  " partitions had moved and stay with their new owners; this gives every "
-                  "member its share again: torc plan " +
-                  text(back) + "\n");
+  const std::string advice =
+      text(back).ends_with(" --force")
+          ? "no majority of the members runs now. Start one, or if they are lost for good: torc "
+          : "this gives every member its share again: torc plan ";
+  print(back.is_null() ? "no partition had moved\n"
+                       : text(done->value("partitions_moved", Json())) +
+                             " partitions had moved and stay with their new owners; " + advice +
+                             text(back) + "\n");
   return {};
 }
 

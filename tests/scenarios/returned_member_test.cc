@@ -126,13 +126,6 @@ TEST_CASE("half a replacement: a daemon that is lost in turn does not cost the m
     story.disk = old;
     story.return_disk();
   }
-  SUBCASE("the move is aborted first") {
-    story.crash(1);
-    story.run_for(seconds(20));
-    const std::string next = story.abort();
-    story.change(0, {.removes = {next.substr(next.find(' ') + 1)}});
-    story.lose_disk();
-  }
   story.run_for(seconds(200));
   CHECK(story.members(0) == "n1 n2 n3");
   story.crash(2);
@@ -156,6 +149,20 @@ TEST_CASE("half a replacement: after an abort the lost store is kept until the r
   CHECK_FALSE(story.node(1).metrics().has_its_data);
   story.change(0, {.removes = {next.substr(next.find(' ') + 1)}});
   CHECK(story.run_until([&] { return story.node(1).metrics().has_its_data; }, seconds(120)));
+}
+
+TEST_CASE("half a replacement: an abort that leaves no live majority advises force") {
+  ReturnStory story(3);
+  story.begin_replacement();
+  story.crash(1);
+  story.run_for(seconds(20));
+  const std::string next = story.abort();
+  const std::string former = next.substr(next.find("n2-"), 11);
+  REQUIRE(next == "remove n2 " + former + " --force");
+  story.change(0, {.removes = {"n2", former}, .force = true});
+  story.run_for(seconds(60));
+  CHECK(story.members(0) == "n1 n3");
+  story.check_all(0);
 }
 
 }  // namespace

@@ -38,7 +38,7 @@ struct EpochChange {
   uint64_t transition = 0;
   PartitionSet copied{};    // all receivers hold their copies of these: their new owners take over
   bool abort = false;       // what has not moved stays where it is
-  std::set<NodeId> down{};  // at an abort these gain no vote, and yield their names
+  std::set<NodeId> down{};  // for an abort: see rename_doubles()
 
   // REQUIRES: nothing else.
   std::optional<MigrationSettings> migration{};

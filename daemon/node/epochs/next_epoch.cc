@@ -50,14 +50,14 @@ void promote_owners(const ClusterView& view, pb::TopologyBody& body) {
   }
 }
 
-// A joining member that is down must not gain a vote: the live voters may then be no majority.
-void withhold_vote(const ClusterView& view, NodeId down, pb::TopologyBody& body) {
-  const pb::TopologyMember* const was = view.topology().find(down);
-  auto& members = *body.mutable_members();
-  const auto member = std::ranges::find(members, down.value, &pb::TopologyMember::id);
-  if (was == nullptr || was->role() != pb::JOINING || member == members.end()) return;
-  if (std::ranges::none_of(members, &pb::TopologyMember::has_no_vote))
-    member->set_has_no_vote(true);
+// A joining member that is replaced is dead. With its vote the live voters may be no majority.
+void withhold_vote(const ClusterView& view, pb::TopologyBody& body) {
+  if (std::ranges::any_of(body.members(), &pb::TopologyMember::has_no_vote)) return;
+  for (pb::TopologyMember& member : *body.mutable_members()) {
+    if (member.role() != pb::LEAVING) continue;
+    if (view.topology().find(NodeId{member.id()})->role() == pb::JOINING)
+      return member.set_has_no_vote(true);
+  }
 }
 
 // Force is for a lost majority, of all members or of the owners of some data.
@@ -88,9 +88,7 @@ SealedTopology change_members(const ClusterView& view, const EpochChange& change
   if (std::string wrong = apply_change(view.topology(), change, body); !wrong.empty()) {
     return std::unexpected(std::move(wrong));
   }
-  for (const pb::TopologyMember& member : body.members()) {
-    if (member.role() == pb::LEAVING) withhold_vote(view, {member.id()}, body);  // it is replaced
-  }
+  withhold_vote(view, body);
   rename_doubles(body);
   const auto target = claim(&view.ring(), body);
   if (!target) return std::unexpected(target.error());
@@ -148,9 +146,11 @@ SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
     if (member.role() == pb::JOINING) member.set_role(pb::ACTIVE);
   }
   for (const NodeId id : gone) erase_member(body, id);
-  for (const NodeId id : down) withhold_vote(view, id, body);
   rename_doubles(body, down);  // while the roles tell who came later
-  for (pb::TopologyMember& member : *body.mutable_members()) member.set_role(pb::ACTIVE);
+  for (pb::TopologyMember& member : *body.mutable_members()) {
+    member.set_role(pb::ACTIVE);
+    member.clear_has_no_vote();
+  }
   for (const pb::Transition::Attributes& before : view.transition().before()) {
     const auto member =
         std::ranges::find(*body.mutable_members(), before.member(), &pb::TopologyMember::id);

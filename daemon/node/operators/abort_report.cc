@@ -1,6 +1,7 @@
 #include "daemon/node/operators/abort_report.h"
 
 #include <algorithm>
+#include <set>
 
 namespace torc::node {
 
@@ -13,6 +14,18 @@ AbortReport report_abort(const ClusterView& before, const ClusterView& after,
     }
   }
   if (report.moved == 0) return report;
+  // A dead newcomer that owns something has a vote now, and may be needed for a majority.
+  const std::vector<NodeId> voters = membership::voters(after.topology());
+  std::set<std::string> down;
+  for (const NodeId voter : voters) {
+    if (!runs(voter)) down.insert(after.topology().find(voter)->name());
+  }
+  if (voters.size() - down.size() < membership::majority_of(voters.size())) {
+    report.next = "remove";
+    for (const std::string& name : down) report.next += " " + name;
+    report.next += " --force";
+    return report;
+  }
   const auto step_out = [&](const pb::TopologyMember& member) {
     return (runs({member.id()}) ? "leave " : "remove ") + member.name();
   };

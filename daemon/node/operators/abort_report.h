@@ -12,7 +12,8 @@ namespace torc::node {
 
 struct AbortReport {
   uint32_t moved = 0;  // partitions
-  std::string next{};  // the plan's steps, as they are typed; empty when nothing had moved
+  // The plan's steps, or a removal by force, as they are typed; empty when nothing had moved.
+  std::string next{};
 };
 
 // `before` is any epoch of the transition, `after` the one that ended it.
