@@ -156,13 +156,14 @@ void ClientServer::on_client_command(node::RequestId id, node::Request request) 
   sink_.on_command(id, std::move(request));
 }
 
+// Only by what this thread changes: a session and its connection must get the same answer.
 bool ClientServer::is_crowded(size_t running) const {
   const auto are_many = [this](size_t requests) {
     return requests >= limits_.running_crowded ||
            requests * reply_bytes_ >= limits_.reply_bytes_crowded;
   };
   return are_many(running_ * servers_) &&
-         (running >= kShareMax || are_many(running * totals_.connected));
+         (running >= kShareMax || are_many(running * connections_.size() * servers_));
 }
 
 // Half of the memory is for those who come first, the other half for all in equal shares.
