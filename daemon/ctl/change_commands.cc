@@ -149,7 +149,7 @@ Outcome abort_change(Client& client, bool json) {
   print("aborted in epoch " + text(done->value("epoch", Json())) + "\n");
   const Json back = done->value("back", Json());
   const std::string advice =
-      text(back).ends_with(" --force")
+      done->value("has_majority", Json()) == false
           ? "no majority of the members runs now. Start one, or if they are lost for good: torc "
           : "this gives every member its share again: torc plan ";
   print(back.is_null() ? "no partition had moved\n"

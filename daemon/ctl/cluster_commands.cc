@@ -112,7 +112,8 @@ std::string repair_text(const Json& status) {
     text += ", " + hints + " writes kept for members that missed them";
   const Json waits = status.value("purge_waits_for", Json::array());
   if (!waits.empty())
-    text += "; deleted records are kept until " + names(waits) + " is back or removed";
+    text += "; deleted records are kept until " + names(waits) +
+            (waits.size() == 1 ? " is" : " are") + " back or removed";
   return text;
 }
 

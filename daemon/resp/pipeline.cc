@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "daemon/node/base/node_config.h"
 #include "daemon/resp/atomic_form.h"
 
 namespace torc::resp {
@@ -16,8 +17,6 @@ constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
 // An atomic command cannot run again, so its value must be kept. So many share half of the output;
 // one whose value is above its share does not happen until its answer is the next one.
 constexpr size_t kAtomicReadsMax = 32;
-// A value, or the beginning of an MGET, of this size may wait whatever other clients hold.
-constexpr size_t kHeldBytesMin = 16 * 1024;
 
 const std::string* key_of(const node::Request& request) {
   if (const auto* get = std::get_if<node::GetRequest>(&request)) return &get->key;
@@ -214,7 +213,7 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
     // The value of a ReadThenWrite goes on as a request.
     const size_t held = output_.size() + waiting_bytes_ + (running.read_first ? running_bytes_ : 0);
     const size_t more = bytes_of(reply);
-    const bool is_tight = more > kHeldBytesMin && !may_hold(more);
+    const bool is_tight = more > node::kSmallBytesMax && !may_hold(more);
     if (is_tight || held + more > limits_.output_bytes_max / 4) bytes = more;
   }
   if (bytes == 0) return false;
@@ -335,7 +334,7 @@ void Pipeline::write(Entry& front) {
 void Pipeline::write_part(const Entry& front, node::Reply& reply) {
   const size_t more = front.rendering == Rendering::kPartValue ? bytes_of(reply) : 0;
   const size_t gathered = gather_.bytes() + more;
-  if (more > 0 && gathered > kHeldBytesMin &&
+  if (more > 0 && gathered > node::kSmallBytesMax &&
       (gathered > limits_.output_bytes_pause || !may_hold(more))) {
     gather_.stream(front.arguments, output_, front.protocol);
   }

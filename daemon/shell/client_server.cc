@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/node/base/node_config.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
 
@@ -185,9 +186,10 @@ void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
   if (at == connections_.end()) return;
   const auto* read = std::get_if<node::GetReply>(&reply);
   const size_t bytes = read != nullptr ? read->record.size() : 0;
-  reply_bytes_ = (reply_bytes_ * 63 + std::min(bytes, kSmallBytesMax)) / 64;
+  // Only one replica sends a large value. It is counted at once, not at the end of the turn.
+  reply_bytes_ = (reply_bytes_ * 63 + std::min(bytes, node::kSmallBytesMax)) / 64;
   at->second->on_reply(id, std::move(reply));
-  if (bytes > kSmallBytesMax) count_held(*at->second);
+  if (bytes > node::kSmallBytesMax) count_held(*at->second);
 }
 
 void ClientServer::flush() {

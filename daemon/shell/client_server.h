@@ -149,8 +149,6 @@ class ClientServer : private ClientConnection::Owner {
   // Beyond this each client is read from once in a turn of the loop, so that large uploads neither
   // hold up everybody else nor take more memory than is counted.
   static constexpr size_t kReadBytesPerTurn = 4 << 20;
-  // A larger value is counted at once, not at the end of the turn. Only one replica sends it.
-  static constexpr size_t kSmallBytesMax = 16 * 1024;
   // Requests that a client may have running in a crowd; fewer if there are too many clients.
   static constexpr size_t kShareMax = 16;
 

@@ -49,13 +49,6 @@ class StoreLock {
   const int fd_;
 };
 
-void sync_dir(const fs::path& dir) {
-  const int fd = ::open(dir.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return;
-  ::fsync(fd);
-  ::close(fd);
-}
-
 }  // namespace
 
 LostStore::LostStore(const std::string& data_dir)
@@ -91,12 +84,11 @@ Status LostStore::set_aside(const std::string& reason) {
     if (error) break;
   }
   if (!error && !is_copy) {
-    sync_dir(draft_);
+    if (Status synced = storage::sync_path(draft_); !synced.ok()) return synced;
     fs::rename(draft_, aside_, error);
   }
-  sync_dir(dir_);
   if (error) return {StatusCode::kIoError, "its store cannot be set aside: " + error.message()};
-  return {};
+  return storage::sync_path(dir_);
 }
 
 bool LostStore::is_in_the_way(uint64_t free, uint64_t total) {
@@ -137,6 +129,11 @@ std::optional<pb::Place> LostStore::place() const {
 void LostStore::set_place(const pb::Place& place) {
   std::string bytes = place.SerializeAsString();
   if (place.name().empty() || bytes == written_) return;
+  // The loop does not wait for a sync, so a power loss may empty a file that was just written.
+  if (read_text(dir_ / kPlace) == bytes) {
+    written_ = std::move(bytes);
+    return;
+  }
   const fs::path draft = dir_ / (std::string(kPlace) + ".new");
   std::ofstream file(draft, std::ios::binary | std::ios::trunc);
   file << bytes;

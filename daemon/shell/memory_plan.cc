@@ -17,7 +17,7 @@ constexpr size_t kFrameBytes = 48 * kMib;
 
 }  // namespace
 
-// The shares are hundredths, at most 88 together: the program, its threads and what malloc keeps
+// The shares are hundredths, at most 92 together: the program, its threads and what malloc keeps
 // take the rest. Not all are used at once, since a value goes from one to the next.
 size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& store) {
   assert(bytes >= kMemoryMibMin * kMib);
@@ -35,7 +35,8 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   // More would not make reads faster, but turns of the loop longer.
   loop.storage.completed_bytes_max = std::min(loop.storage.completed_bytes_max, share(2));
 
-  loop.peers.queued_bytes_max = share(2);  // twice: moving data has connections of its own
+  // Four times: it has a reserve, and moving data has connections of its own.
+  loop.peers.queued_bytes_max = share(2);
   loop.peers.unfinished_bytes_max = std::max(share(5), 2 * kFrameBytes);
   loop.peers.stranger_bytes_max = kFrameBytes;
   return std::min(storage::BatchExecutor::kValueBytesMax, share(1));

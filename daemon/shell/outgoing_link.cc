@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "daemon/node/base/node_config.h"
 #include "daemon/shell/peer_tls.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
@@ -32,7 +33,8 @@ OutgoingLink::OutgoingLink(uv_loop_t* loop, const Address& to, const OutgoingLim
 bool OutgoingLink::send(const pb::Envelope& message, uint64_t cluster_id) {
   const size_t queued = queued_bytes();
   if (queued >= limits_.queue_bytes_max) return false;
-  if (queued >= limits_.large_bytes_max && message.ByteSizeLong() > kSmallBytesMax) return false;
+  if (queued >= limits_.large_bytes_max && message.ByteSizeLong() > node::kSmallBytesMax)
+    return false;
   if (!frames_.append(message, cluster_id)) {
     spdlog::error("a message of {} bytes to {} was not sent", message.ByteSizeLong(),
                   to_.to_string());

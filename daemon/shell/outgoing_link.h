@@ -46,7 +46,6 @@ class OutgoingLink {
     virtual const TlsContext& tls() const = 0;  // null without a cluster key
   };
 
-  static constexpr size_t kSmallBytesMax = 16 * 1024;
   static constexpr size_t kRefusalBytesMax = 160;
 
   OutgoingLink(uv_loop_t* loop, const Address& to, const OutgoingLimits& limits, Owner& owner);

@@ -12,6 +12,7 @@
 namespace torc::shell {
 namespace {
 
+constexpr size_t kControlBytesMax = 256;  // of a message without a value
 constexpr uint64_t kSweepMs = 1000;
 constexpr int kBacklog = 512;
 constexpr uint64_t kWarningEveryMs = 1000;
@@ -45,10 +46,6 @@ std::expected<Address, std::string> PeerTransport::listen(const Address& address
 }
 
 bool PeerTransport::send(const Address& to, const pb::Envelope& message) {
-  if (queued_bytes_ >= limits_.queued_bytes_max) {
-    ++stats_.messages_dropped;
-    return false;
-  }
   auto at = outgoing_.find(to);
   if (at == outgoing_.end()) {
     if (!to || (outgoing_.size() >= limits_.links_out_max && !drop_idlest_link())) {
@@ -60,13 +57,23 @@ bool PeerTransport::send(const Address& to, const pb::Envelope& message) {
                                                          static_cast<OutgoingLink::Owner&>(*this)))
              .first;
   }
-  if (!at->second->send(message, cluster_id_)) {
+  if (!has_room(*at->second, message) || !at->second->send(message, cluster_id_)) {
     ++stats_.messages_dropped;
     return false;
   }
   ++stats_.messages_sent;
   count_queued(*at->second);
   return true;
+}
+
+// A peer that takes nothing must not use up the room of the others, nor values the room of votes,
+// acknowledgements and refusals.
+bool PeerTransport::has_room(const OutgoingLink& link, const pb::Envelope& message) const {
+  const size_t shared = limits_.queued_bytes_max;
+  if (queued_bytes_ < shared) return true;
+  if (queued_bytes_ >= 2 * shared) return false;
+  if (link.counted_bytes < shared / outgoing_.size()) return true;
+  return queued_bytes_ < shared + shared / 2 && message.ByteSizeLong() <= kControlBytesMax;
 }
 
 // Closes one outgoing link to make room, so that messages from ever new addresses cannot block

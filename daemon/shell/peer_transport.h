@@ -28,7 +28,9 @@ namespace torc::shell {
 struct PeerLimits {
   Address clients;  // where clients are served; told to those that come to the wrong port
   OutgoingLimits outgoing;
-  size_t queued_bytes_max = 512 << 20;  // for all peers together; further messages are dropped
+  // For all peers together. Beyond it, up to twice as much, only a peer with less than an equal
+  // share gets more, and messages without a value pass. All else is dropped.
+  size_t queued_bytes_max = 512 << 20;
   size_t links_out_max = 4096;
   size_t links_in_max = 4096;
   // The most bytes of incomplete frames on all incoming links; beyond it the largest is closed.
@@ -110,6 +112,7 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   void on_link_read(uint64_t id) override;
 
   using Incoming = std::map<uint64_t, std::unique_ptr<IncomingLink>>;  // the oldest first
+  bool has_room(const OutgoingLink& link, const pb::Envelope& message) const;
   void count_queued(OutgoingLink& link);
   void count_unfinished(IncomingLink& link, IncomingLink::Counted now);
   void close(Incoming::iterator at);

@@ -135,6 +135,10 @@ TEST_CASE("bad block: a copy that meets one on a second disk goes on when that l
   story.run_for(seconds(40));
   REQUIRE(story.repairs() == 1);
   REQUIRE(story.node(0).metrics().partitions_moving == 1);
+  for (int look = 0; look < 20; ++look) {
+    story.run_for(milliseconds(500));
+    REQUIRE(story.status(0)["transition"].at("eta_s").is_null());
+  }
   story.accept(0, 2);
   CHECK(story.run_until([&] { return story.repairs() == 2; }, seconds(60)));
   story.check_ending();

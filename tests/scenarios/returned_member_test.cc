@@ -165,5 +165,14 @@ TEST_CASE("half a replacement: an abort that leaves no live majority advises for
   story.check_all(0);
 }
 
+TEST_CASE("half a replacement: a member that was renamed would repair itself under its new name") {
+  ReturnStory story(3);
+  story.begin_replacement();
+  const std::string former = story.abort().substr(std::string("remove ").size());
+  story.return_disk();
+  story.run_for(seconds(20));
+  CHECK(story.node(1).place().name() == former);
+}
+
 }  // namespace
 }  // namespace torc::sim

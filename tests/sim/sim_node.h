@@ -94,6 +94,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   // REQUIRES: running().
   void command(node::RequestId id, node::Request request);
   node::NodeMetrics metrics() const { return node_->metrics(); }
+  pb::Place place() const { return node_->place(); }
 
   const Address& peer() const { return config_.peer; }
   size_t index() const { return index_; }

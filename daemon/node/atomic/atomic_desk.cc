@@ -371,8 +371,7 @@ void AtomicDesk::on_peer_lost(const Address& peer) {
 void AtomicDesk::on_liveness_changed() {
   for (size_t slot = 0; slot < queues_.slots(); ++slot) {
     const Queue* const queue = queues_.at(slot);
-    if (queue != nullptr && !queue->sent.empty() &&
-        !membership::is_live(context_.liveness_of(queue->leader))) {
+    if (queue != nullptr && !queue->sent.empty() && !context_.is_live(queue->leader)) {
       send(queues_.id_at(slot));
     }
   }

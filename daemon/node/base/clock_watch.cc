@@ -164,7 +164,7 @@ int64_t ClockWatch::own_ahead_ms() const {
 std::vector<int64_t> ClockWatch::peers_ahead_ms(Instant since) const {
   std::vector<int64_t> peers;
   for (const auto& [id, sample] : samples_) {
-    const bool counts = sample.heard_at >= since && membership::is_live(context_.liveness_of(id));
+    const bool counts = sample.heard_at >= since && context_.is_live(id);
     if (counts) peers.push_back(sample.ahead_ms);
   }
   return peers;

@@ -135,6 +135,7 @@ class NodeContext {
   Address client_address_of(NodeId id) const;
   // This daemon counts as alive, members that gossip does not know as dead.
   membership::Liveness liveness_of(NodeId id) const;
+  bool is_live(NodeId id) const { return membership::is_live(liveness_of(id)); }
   // False once gossip has told that the member is dead or has left.
   bool may_live(NodeId id) const;
   // The member's name for logs and errors; its id when the topology does not contain it.

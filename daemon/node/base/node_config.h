@@ -12,6 +12,9 @@
 
 namespace torc::node {
 
+// Values and messages up to this size are small: limits that hold back large ones let them pass.
+constexpr size_t kSmallBytesMax = 16 << 10;
+
 // How copies are kept equal in the background (repair/comparer.h).
 struct RepairConfig {
   Duration pass_interval = std::chrono::seconds(60);  // between two looks at all partitions
@@ -65,7 +68,7 @@ struct NodeConfig {
   size_t replica_requests_max = 65'536;
   size_t replica_bytes_max = 256 << 20;
   // Of a record beyond this, one replica sends all of it, and the others what it takes to compare.
-  size_t summary_bytes_min = 16 << 10;
+  size_t summary_bytes_min = kSmallBytesMax;
 };
 
 }  // namespace torc::node

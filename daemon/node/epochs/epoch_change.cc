@@ -4,6 +4,7 @@
 #include <set>
 #include <string_view>
 
+#include "daemon/node/base/context.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/join_check.h"
 #include "placement/claim.h"
@@ -329,6 +330,11 @@ std::string liveness_objection(const membership::Topology& before, const EpochCh
            "; --replace takes over the name of a dead member";
   }
   return {};
+}
+
+std::string liveness_objection(const NodeContext& context, const EpochChange& change) {
+  return liveness_objection(context.view->topology(), change,
+                            [&](NodeId member) { return context.liveness_of(member); });
 }
 
 }  // namespace torc::node

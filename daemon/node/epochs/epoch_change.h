@@ -17,6 +17,8 @@
 
 namespace torc::node {
 
+class NodeContext;
+
 // The cluster-wide throttle of moving data.
 struct MigrationSettings {
   uint64_t rate = 0;  // bytes/s of each stream; 0 = the default
@@ -64,6 +66,8 @@ void finish_roles(pb::TopologyBody& body);
 // Says nothing of members that are unknown.
 std::string liveness_objection(const membership::Topology& before, const EpochChange& change,
                                const std::function<membership::Liveness(NodeId)>& liveness_of);
+// The same in the epoch of this daemon, with the liveness that it knows.
+std::string liveness_objection(const NodeContext& context, const EpochChange& change);
 
 // The message that `who` is no longer a member, and how it can join again.
 std::string removed_words(const std::string& who);

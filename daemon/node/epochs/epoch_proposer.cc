@@ -72,9 +72,7 @@ void EpochProposer::give_way_to_force() {
 
 void EpochProposer::drop_stale_joins() {
   if (!joins_.has_any() || (run_ == Run::kJoins && agreement_.own_is_out())) return;
-  std::string why =
-      liveness_objection(context_.view->topology(), joins_.change(),
-                         [this](NodeId member) { return context_.liveness_of(member); });
+  std::string why = liveness_objection(context_, joins_.change());
   if (joins_.has_silent()) why = "no majority of the members has agreed yet";
   if (why.empty()) return;
   joins_.drop_all(why);
@@ -85,9 +83,7 @@ void EpochProposer::drop_stale_joins() {
 }
 
 SealedTopology EpochProposer::make(const EpochChange& change) const {
-  std::string objection =
-      liveness_objection(context_.view->topology(), change,
-                         [this](NodeId member) { return context_.liveness_of(member); });
+  std::string objection = liveness_objection(context_, change);
   if (!objection.empty()) return std::unexpected(std::move(objection));
   return next_epoch(*context_.view, change);
 }

@@ -65,8 +65,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   EpochChange trial = change();
   (message.join().replace() ? trial.replaces : trial.joins).push_back(newcomer);
   // A request that cannot be granted must not spoil the epoch for the others.
-  std::string wrong = liveness_objection(
-      topology, trial, [this](NodeId member) { return context_.liveness_of(member); });
+  std::string wrong = liveness_objection(context_, trial);
   if (wrong.empty()) {
     const auto next = next_epoch(*context_.view, trial);
     if (!next) {
@@ -74,7 +73,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
     } else if (const auto after = ClusterView::build(*next)) {
       const std::string lost = service_lost(*context_.view, **after, [this](NodeId member) {
         const bool is_new = context_.view->topology().find(member) == nullptr;
-        return is_new || membership::is_live(context_.liveness_of(member));
+        return is_new || context_.is_live(member);
       });
       if (!lost.empty()) return refuse(to, newcomer, lost, JoinRefused::WAIT);
     }
@@ -156,7 +155,7 @@ void JoinDesk::refuse(const Address& to, const pb::TopologyMember& newcomer,
 std::string JoinDesk::living_member_at(const Address& address) const {
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (membership::is_live(context_.liveness_of(id)) && context_.address_of(id) == address) {
+    if (context_.is_live(id) && context_.address_of(id) == address) {
       return member.name();
     }
   }
@@ -168,7 +167,7 @@ void JoinDesk::add_others(pb::JoinRefused& message) const {
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     if (message.members_size() == kOthersMax) return;
     const NodeId id{member.id()};
-    if (id == context_.self || !membership::is_live(context_.liveness_of(id))) continue;
+    if (id == context_.self || !context_.is_live(id)) continue;
     message.add_members(context_.address_of(id).to_bytes());
   }
 }

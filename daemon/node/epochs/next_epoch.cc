@@ -60,27 +60,12 @@ void withhold_vote(const ClusterView& view, pb::TopologyBody& body) {
   }
 }
 
-// Force is for a lost majority, of all members or of the owners of some data.
-bool needs_force(const ClusterView& view, const std::vector<std::string>& removes) {
-  size_t voters = 0;
-  size_t left = 0;
-  const std::set<NodeId> gone = lost_members(view.topology().body(), removes);
-  for (const pb::TopologyMember& member : view.topology().body().members()) {
-    if (!membership::is_voter(member)) continue;
-    ++voters;
-    left += !gone.contains({member.id()});
-  }
-  return left < membership::majority_of(voters) || availability_of(
-                                                       view,
-                                                       [&](NodeId member) {
-                                                         return !gone.contains(member);
-                                                       }).unavailable > 0;
-}
-
 SealedTopology change_members(const ClusterView& view, const EpochChange& change) {
   if (view.transition_id() != 0 && !may_interrupt(change)) return std::unexpected(kBusyWords);
-  if (change.steps.force && !needs_force(view, change.steps.removes)) {
-    return std::unexpected(kNoForceWords);
+  if (is_force_needless(view, change.steps)) {
+    return std::unexpected(
+        "a majority of the members would remain, and of the owners of each partition; "
+        "remove without force");
   }
   pb::TopologyBody body = view.topology().next_body();
   body.clear_transition();
@@ -165,6 +150,16 @@ SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
 }
 
 }  // namespace
+
+bool is_force_needless(const ClusterView& view, const ChangeSteps& steps) {
+  if (!steps.force) return false;
+  const std::set<NodeId> gone = lost_members(view.topology().body(), steps.removes);
+  const auto stays = [&](NodeId member) { return !gone.contains(member); };
+  const std::vector<NodeId> voters = membership::voters(view.topology());
+  const auto left = static_cast<size_t>(std::ranges::count_if(voters, stays));
+  return left >= membership::majority_of(voters.size()) &&
+         availability_of(view, stays).unavailable == 0;
+}
 
 bool may_interrupt(const EpochChange& change) {
   return change.steps.empty() ? !change.replaces.empty() : change.steps.force;

@@ -33,15 +33,14 @@ using SealedTopology = std::expected<std::shared_ptr<const membership::Topology>
 
 inline constexpr const char* kBusyWords =
     "data is being moved to its new owners (torc migration shows it, torc abort ends it)";
-inline constexpr const char* kNoForceWords =
-    "a majority of the members would remain, and of the owners of each partition; remove without "
-    "force";
 
 // Epoch 1: the founder is the only member and owns everything.
 SealedTopology first_epoch(const NewCluster& cluster);
 
 // What replaces or gives up lost members does not wait until their data has moved.
 bool may_interrupt(const EpochChange& change);
+// Force is for a lost majority, of all members or of the owners of some data.
+bool is_force_needless(const ClusterView& view, const ChangeSteps& steps);
 
 // The epoch after `view` with the change; or why there is none. While a transition runs, only
 // changes of that transition and its throttle are possible.

@@ -7,7 +7,7 @@ namespace torc::node {
 void SeedCaller::on_deadline(uint64_t /*cookie*/) {
   const auto& members = context_.view->topology().body().members();
   const bool is_whole = std::ranges::all_of(members, [this](const pb::TopologyMember& member) {
-    return membership::is_live(context_.liveness_of({member.id()}));
+    return context_.is_live({member.id()});
   });
   for (const Address& seed : context_.config.join) {
     if (!is_whole && seed != context_.config.peer && !is_met(seed)) context_.gossip->greet(seed);
@@ -20,7 +20,7 @@ bool SeedCaller::is_met(const Address& seed) const {
   const auto& members = context_.view->topology().body().members();
   return std::ranges::any_of(members, [&](const pb::TopologyMember& member) {
     const NodeId id{member.id()};
-    return membership::is_live(context_.liveness_of(id)) && context_.address_of(id) == seed;
+    return context_.is_live(id) && context_.address_of(id) == seed;
   });
 }
 

@@ -46,7 +46,7 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
   std::vector<std::string> dead;
   bool advances = false;
   for (const Source& source : sources_) {
-    const bool lives = membership::is_live(context_.liveness_of(source.id));
+    const bool lives = context_.is_live(source.id);
     const bool fails =
         lives && std::ranges::any_of(source.failed.partitions(), [this](uint32_t partition) {
           return !copied_.contains(partition);
@@ -71,7 +71,7 @@ void CopyReceiver::tell() {
   size_t told = 0;
   for (const NodeId voter : membership::voters(context_.view->topology())) {
     if (told == kListenersMax) return;
-    if (!membership::is_live(context_.liveness_of(voter))) continue;
+    if (!context_.is_live(voter)) continue;
     ++told;
     if (voter == context_.self) {
       cutover_.note(voter, transition_, confirmed_);

@@ -54,8 +54,7 @@ bool CopyReceiver::has_copied(uint32_t partition) const {
 }
 
 bool CopyReceiver::may_live(NodeId member) const {
-  return membership::is_live(context_.liveness_of(member)) ||
-         (context_.now.at < hears_all_at_ && context_.may_live(member));
+  return context_.is_live(member) || (context_.now.at < hears_all_at_ && context_.may_live(member));
 }
 
 // ---- the transition ----

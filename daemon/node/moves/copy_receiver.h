@@ -116,9 +116,7 @@ class CopyReceiver final : public Part {
   bool has_copied(uint32_t partition) const;
   std::vector<NodeId> copied_from(uint32_t partition) const;
 
-  bool is_live(const Source& source) const {
-    return membership::is_live(context_.liveness_of(source.id));
-  }
+  bool is_live(const Source& source) const { return context_.is_live(source.id); }
   // Or has not been heard of, because this daemon has just started.
   bool may_live(NodeId member) const;
 

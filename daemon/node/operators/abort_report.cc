@@ -21,6 +21,7 @@ AbortReport report_abort(const ClusterView& before, const ClusterView& after,
     if (!runs(voter)) down.insert(after.topology().find(voter)->name());
   }
   if (voters.size() - down.size() < membership::majority_of(voters.size())) {
+    report.has_majority = false;
     report.next = "remove";
     for (const std::string& name : down) report.next += " " + name;
     report.next += " --force";

@@ -14,6 +14,7 @@ struct AbortReport {
   uint32_t moved = 0;  // partitions
   // The plan's steps, or a removal by force, as they are typed; empty when nothing had moved.
   std::string next{};
+  bool has_majority = true;  // false: too few voters run, and `next` is the removal by force
 };
 
 // `before` is any epoch of the transition, `after` the one that ended it.

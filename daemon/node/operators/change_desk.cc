@@ -76,7 +76,7 @@ void ChangeDesk::on_abort(RequestId id) {
   EpochChange change{.transition = transition, .abort = true};
   std::set<std::string> addresses;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    if (!membership::is_live(context_.liveness_of({member.id()}))) {
+    if (!context_.is_live({member.id()})) {
       change.down.insert({member.id()});
     } else if (!addresses.insert(context_.address_of({member.id()}).to_bytes()).second) {
       return context_.env.answer(

@@ -78,9 +78,7 @@ void CommitOperation::propose(const pb::Plan& plan) {
   if (!topology.body().transition().empty() && !may_interrupt(change)) {
     return fail(ErrorReply::kBusy, kBusyWords);
   }
-  if (std::string objection = liveness_objection(
-          topology, change, [this](NodeId id) { return context_.liveness_of(id); });
-      !objection.empty()) {
+  if (std::string objection = liveness_objection(context_, change); !objection.empty()) {
     return fail(ErrorReply::kError, std::move(objection));
   }
   state_ = State::kProposing;
@@ -98,10 +96,10 @@ void CommitOperation::on_outcome(const ProposalOutcome& outcome) {
           {"epoch", outcome.epoch},
           {"partitions_moving", context_.view->unsettled_count()}};
       if (aborted_) {
-        const AbortReport report = report_abort(*aborted_, *context_.view, [this](NodeId id) {
-          return membership::is_live(context_.liveness_of(id));
-        });
+        const AbortReport report = report_abort(*aborted_, *context_.view,
+                                                [this](NodeId id) { return context_.is_live(id); });
         json["partitions_moved"] = report.moved;
+        json["has_majority"] = report.has_majority;
         json["back"] =
             report.next.empty() ? nlohmann::ordered_json() : nlohmann::ordered_json(report.next);
       }

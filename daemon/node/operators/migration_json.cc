@@ -112,7 +112,7 @@ ordered_json transition_json(const NodeContext& context, const StatusOperation::
     if (copies.total == 0) continue;
     all.add(copies);
     if (copies.copied < copies.total && !is_paused) {
-      const bool lives = membership::is_live(context.liveness_of(id));
+      const bool lives = context.is_live(id);
       if (!has_answered) {
         waits_for.push_back(member.name() + (lives ? " (does not answer)" : " (dead)"));
       } else if (!waits.empty()) {
@@ -127,9 +127,7 @@ ordered_json transition_json(const NodeContext& context, const StatusOperation::
     members.push_back(std::move(row));
   }
   if (waits_for.empty()) {
-    const auto runs = [&](NodeId id) {
-      return replies.contains(id) || membership::is_live(context.liveness_of(id));
-    };
+    const auto runs = [&](NodeId id) { return replies.contains(id) || context.is_live(id); };
     const Availability service = availability_of(view, runs);
     if (service.unavailable > 0) {
       for (const std::string& name : service.down) waits_for.push_back(name + " (dead)");

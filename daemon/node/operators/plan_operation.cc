@@ -13,19 +13,18 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   change.steps = steps_;
   const ClusterView& view = *context_.view;
   auto plan = plan_change(view, change, held);
-  std::string objection = liveness_objection(
-      view.topology(), change, [this](NodeId id) { return context_.liveness_of(id); });
+  std::string objection = liveness_objection(context_, change);
   if (!plan) {
     // Force may be needed after all, once every lost member is named.
-    const bool is_premature = plan.error() == kNoForceWords && !objection.empty();
-    const bool is_busy = plan.error() == kBusyWords;
+    const bool is_premature = is_force_needless(view, steps_) && !objection.empty();
+    const bool is_busy = view.transition_id() != 0 && !may_interrupt(change);
     context_.env.answer(client_, ErrorReply{is_busy ? ErrorReply::kBusy : ErrorReply::kError,
                                             is_premature ? objection : plan.error()});
     return true;
   }
   plan_ = *std::move(plan);
   if (plan_.objection.empty()) plan_.objection = std::move(objection);
-  const auto runs = [this](NodeId id) { return membership::is_live(context_.liveness_of(id)); };
+  const auto runs = [this](NodeId id) { return context_.is_live(id); };
   // Nobody is in a hurry to have fewer copies; one that leaves may be.
   std::string& words = steps_.replication ? plan_.objection : plan_.warning;
   if (words.empty()) words = service_lost(view, *plan_.next, runs);

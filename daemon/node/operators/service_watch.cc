@@ -36,9 +36,7 @@ void ServiceWatch::look() {
   for (const NodeId member : doubtful_) refusals[member].reads = all_partitions(*context_.view);
   refusals[context_.self] = refusals_of(context_);
   const Availability found = availability_of(
-      *context_.view,
-      [this](NodeId member) { return membership::is_live(context_.liveness_of(member)); },
-      refusals);
+      *context_.view, [this](NodeId member) { return context_.is_live(member); }, refusals);
   context_.metrics.partitions = found.partitions;
   context_.metrics.partitions_unavailable = found.unavailable;
   context_.metrics.partitions_full = found.full;
@@ -66,7 +64,7 @@ void ServiceWatch::show_returned() {
     if (member.role() != pb::LEAVING) continue;
     const NodeId heir{topology.find(member.name())->id()};
     if (context_.liveness_of({member.id()}) == membership::Liveness::kAlive &&
-        !membership::is_live(context_.liveness_of(heir))) {
+        !context_.is_live(heir)) {
       words = member.name() +
               " runs again, and the daemon that was to take its place is down: torc abort";
     }

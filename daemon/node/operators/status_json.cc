@@ -146,8 +146,8 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
     refusals[id] = {PartitionSet(reply.unreadable(), view.partitions()), reply.is_disk_low(),
                     reply.is_disk_stuck()};
   }
-  const Availability service = availability_of(
-      view, [&](NodeId id) { return membership::is_live(context.liveness_of(id)); }, refusals);
+  const Availability service =
+      availability_of(view, [&](NodeId id) { return context.is_live(id); }, refusals);
 
   ordered_json removed = ordered_json::array();
   for (const pb::RemovedMember& member : body.removed()) {
@@ -161,7 +161,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
   for (const pb::TopologyMember& member : body.members()) {
     // Who has not answered may have something to compare.
     const NodeId id{member.id()};
-    to_compare += !replies.contains(id) && membership::is_live(context.liveness_of(id));
+    to_compare += !replies.contains(id) && context.is_live(id);
   }
   for (const auto& [id, reply] : replies) {
     hints += reply.hints();

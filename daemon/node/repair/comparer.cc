@@ -34,7 +34,7 @@ void Comparer::on_liveness_changed() {
   std::vector<NodeId> living;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (membership::is_live(context_.liveness_of(id))) living.push_back(id);
+    if (context_.is_live(id)) living.push_back(id);
   }
   if (living == living_) return;
   living_ = std::move(living);
@@ -117,7 +117,7 @@ bool Comparer::is_mine(uint32_t partition) const {
   const ClusterView& view = *context_.view;
   if (!view.is_settled(partition)) return false;
   for (const NodeId owner : view.owners(partition)) {
-    if (membership::is_live(context_.liveness_of(owner))) return owner == context_.self;
+    if (context_.is_live(owner)) return owner == context_.self;
   }
   return false;
 }
@@ -125,7 +125,7 @@ bool Comparer::is_mine(uint32_t partition) const {
 std::vector<NodeId> Comparer::living_owners(uint32_t partition) const {
   std::vector<NodeId> living;
   for (const NodeId owner : context_.view->owners(partition)) {
-    if (membership::is_live(context_.liveness_of(owner))) living.push_back(owner);
+    if (context_.is_live(owner)) living.push_back(owner);
   }
   return living;
 }

@@ -121,8 +121,7 @@ void Hints::on_deadline(uint64_t /*cookie*/) {
 }
 
 void Hints::replay(NodeId member, Log& log) {
-  if (log.stored.next() == log.stored.first() ||
-      !membership::is_live(context_.liveness_of(member))) {
+  if (log.stored.next() == log.stored.first() || !context_.is_live(member)) {
     return;
   }
   if (log.replaying.empty() && log.running == 0) {

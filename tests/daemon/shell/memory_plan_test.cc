@@ -15,7 +15,7 @@ TEST_CASE("memory plan: the shares leave room for the program, and each is enoug
     const size_t all = store.cache_bytes + store.memtable_bytes + tables +
                        loop.clients.held_bytes_max + loop.node.operation_bytes_max +
                        loop.node.replica_bytes_max + 3 * loop.storage.queue_bytes_max +
-                       loop.storage.completed_bytes_max + 2 * loop.peers.queued_bytes_max +
+                       loop.storage.completed_bytes_max + 4 * loop.peers.queued_bytes_max +
                        loop.peers.unfinished_bytes_max + values;
     CHECK(all <= (mib << 20) / 100 * 97);
     CHECK(all >= (mib << 20) / 2);

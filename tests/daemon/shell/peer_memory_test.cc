@@ -71,22 +71,35 @@ TEST_CASE("peer transport: what waits for all peers together is bounded") {
   Peer sender(loop, limits);
   std::vector<std::unique_ptr<Peer>> receivers;
   std::vector<Address> to;
-  for (int i = 0; i < 4; ++i) {
+  for (int i = 0; i < 8; ++i) {
     receivers.push_back(std::make_unique<Peer>(loop));
     to.push_back(receivers.back()->listen());
   }
-  for (uint64_t i = 0; i < 8; ++i) sender.transport.send(to[i % 4], message(i, 400));
-  CHECK(sender.transport.stats().messages_sent == 3);
-  CHECK(sender.transport.stats().messages_dropped == 5);
-  CHECK(sender.transport.stats().queued_bytes >= 1000);
+  for (uint64_t i = 0; i < 8; ++i) sender.transport.send(to[i], message(i, 400));
+  CHECK(sender.transport.stats().messages_sent == 5);
+  CHECK(sender.transport.stats().messages_dropped == 3);
+  CHECK(sender.transport.stats().queued_bytes >= 2000);
   REQUIRE(sender.run_until([&] { return sender.transport.stats().queued_bytes == 0; }));
 
   // A peer that is lost takes along what waited for it.
   receivers.clear();
-  REQUIRE(sender.run_until([&] { return sender.lost.size() == 3; }));
+  REQUIRE(sender.run_until([&] { return sender.lost.size() == 5; }));
   for (const Address& gone : to) sender.transport.send(gone, message(9, 400));
-  REQUIRE(sender.run_until([&] { return sender.lost.size() >= 6; }));
+  REQUIRE(sender.run_until([&] { return sender.lost.size() >= 10; }));
   CHECK(sender.transport.stats().queued_bytes == 0);
+}
+
+TEST_CASE("peer transport: a peer that takes nothing leaves room for the others") {
+  Loop loop;
+  PeerLimits limits = quick_limits();
+  limits.queued_bytes_max = 100'000;
+  Peer sender(loop, limits), stalled(loop), healthy(loop);
+  const Address to = stalled.listen();
+  while (sender.transport.send(to, message(1, 10'000))) continue;
+  CHECK(sender.transport.send(to, message(2)));  // such as a refusal
+  while (sender.transport.send(to, message(2))) continue;
+  CHECK(sender.transport.send(healthy.listen(), message(3, 10'000)));
+  CHECK(sender.run_until([&] { return healthy.numbers.size() == 1; }));
 }
 
 }  // namespace

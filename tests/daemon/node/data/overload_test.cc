@@ -48,6 +48,16 @@ TEST_CASE("long keys: those of running requests are limited, and short ones are 
   CHECK_FALSE(env.answered(env.get(key)));
 }
 
+TEST_CASE("long keys: those of writes that wait for their turn count too") {
+  DataEnv env;
+  env.config.operation_bytes_max = 8 * kKeyBytesMax;
+  const std::string key(kKeyBytesMax, 'k');
+  const std::string value(kSmallBytesMax + 1, 'v');
+  env.put("short", std::string(4 * kKeyBytesMax, 'v'));
+  for (int i = 0; i < 8; ++i) REQUIRE_FALSE(env.answered(env.put(key, value)));
+  env.error(env.get(key), ErrorReply::kUnavailable);
+}
+
 }  // namespace
 
 TEST_CASE("large read: this daemon's record and the summary of another are the answer") {

@@ -43,9 +43,13 @@ TEST_CASE("joins: one that comes while others join waits until their data has mo
   bench.ask_to_join(member(3));  // while an epoch is voted on
   bench.agree();
   CHECK(bench.context.view->epoch() == 2);
-  CHECK(bench.refusal() == std::string("wait: ") + kBusyWords);
+  CHECK(
+      bench.refusal() ==
+      "wait: data is being moved to its new owners (torc migration shows it, torc abort ends it)");
   bench.ask_to_join(member(3));
-  CHECK(bench.refusal() == std::string("wait: ") + kBusyWords);
+  CHECK(
+      bench.refusal() ==
+      "wait: data is being moved to its new owners (torc migration shows it, torc abort ends it)");
   bench.publish(settled(bench.context.view));
   bench.ask_to_join(member(3));
   bench.wait(JoinDesk::kWindow);

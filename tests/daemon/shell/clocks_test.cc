@@ -1,0 +1,41 @@
+#include "daemon/shell/clocks.h"
+
+#include <doctest/doctest.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <string_view>
+
+namespace torc::shell {
+namespace {
+
+// For this process alone: a time namespace in which the machine was suspended for an hour.
+bool suspend_for_an_hour() {
+  constexpr std::string_view kOffset = "boottime 3600 0";
+  return unshare(CLONE_NEWUSER | CLONE_NEWTIME) == 0 &&
+         write(open("/proc/self/timens_offsets", O_WRONLY), kOffset.data(), kOffset.size()) > 0 &&
+         setns(open("/proc/self/ns/time_for_children", O_RDONLY), CLONE_NEWTIME) == 0;
+}
+
+TEST_CASE("clocks: the time of a suspend counts") {
+  enum { kCounts, kStoodStill, kNoNamespace };
+  const Instant before = monotonic_now();
+  const pid_t child = fork();
+  if (child == 0) {
+    if (!suspend_for_an_hour()) _exit(kNoNamespace);
+    _exit(monotonic_now() - before >= std::chrono::hours(1) ? kCounts : kStoodStill);
+  }
+  int status = 0;
+  REQUIRE(waitpid(child, &status, 0) == child);
+  REQUIRE(WIFEXITED(status));
+  if (WEXITSTATUS(status) == kNoNamespace) {
+    MESSAGE("skipped: no time namespace can be made here");
+    return;
+  }
+  CHECK(WEXITSTATUS(status) == kCounts);
+}
+
+}  // namespace
+}  // namespace torc::shell
