@@ -194,8 +194,10 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
     value_bytes_max = shell::plan_memory(size_t{config.memory_mib} << 20, settings, memory);
   }
   if (config.cache_mib != 0) memory.cache_bytes = size_t{config.cache_mib} << 20;
+  const bool may_lack_writes = storage::has_lost_synced_file(config.data_dir);
   auto engine = storage::RocksEngine::open(config.data_dir, memory);
-  if (!engine && engine.error().code() == StatusCode::kCorruption && past.has_copies) {
+  const bool is_damaged = !engine && engine.error().code() == StatusCode::kCorruption;
+  if (is_damaged && past.has_copies && config.self_repair) {
     const std::string facts = facts_of(engine.error().message());
     engine = open_rest(config.data_dir, memory);
     if (engine) spdlog::error("{}: opens with what is left", facts);
@@ -210,6 +212,10 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
   if (storage::is_repaired_by_hand(config.data_dir)) {
     const Status noted = note_repair_by_hand(**engine, config.data_dir, past.has_copies);
     if (!noted.ok()) return {kFailed, noted.message()};
+  }
+  if (may_lack_writes && past.has_copies) {
+    spdlog::warn("the store has lost its file SYNCED, and may lack records");
+    if (const Status noted = note_loss(**engine); !noted.ok()) return {kFailed, noted.message()};
   }
   storage::BatchExecutor executor(**engine, value_bytes_max);
 
@@ -235,10 +241,12 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
 // The same settings, with the last addresses of the other members: the topology knows only where
 // each of them joined.
 Config with_others(Config config, const pb::Place& place) {
-  for (const std::string& bytes : place.others()) {
-    const Address other = Address::from_bytes(bytes);
-    if (other && std::ranges::find(config.join, other) == config.join.end()) {
-      config.join.push_back(other);
+  for (const auto* addresses : {&place.seeds(), &place.others()}) {
+    for (const std::string& bytes : *addresses) {
+      const Address other = Address::from_bytes(bytes);
+      if (other && std::ranges::find(config.join, other) == config.join.end()) {
+        config.join.push_back(other);
+      }
     }
   }
   return config;
@@ -303,13 +311,14 @@ int run(const Config& config) {
           *reason + "; what is left of the store lies in " + lost.path() +
           " until this daemon has a copy of its data from the others, or until the disk has no "
           "room for both";
-      ending = serve(as_heir(config, *place), secrets, {.repairs = repairs}, crash_at);
+      ending = serve(as_heir(config, *place), secrets, {.repairs = repairs, .has_copies = true},
+                     crash_at);
     } else if (!config.bootstrap && config.join.empty() && is_new) {
       return fail(kRefused, std::string(node::kNoClusterWords));
     } else {
-      const StorePast past{.is_known = lost.place().has_value(),
-                           .has_copies = place && config.self_repair};
-      ending = serve(place ? with_others(config, *place) : config, secrets, past, crash_at);
+      const auto known = lost.place();
+      const StorePast past{.is_known = known.has_value(), .has_copies = place.has_value()};
+      ending = serve(known ? with_others(config, *known) : config, secrets, past, crash_at);
     }
     if (!ending.is_lost) {
       return ending.error.empty() ? ending.exit_code : fail(ending.exit_code, ending.error);
@@ -317,9 +326,12 @@ int run(const Config& config) {
 
     damaged += !ending.is_replaced;
     if (!config.self_repair || !place_to_take(lost) || damaged == kDamagedMax) {
+      // To open what is left would hide writes that others have.
+      if (place_to_take(lost)) ending.error = facts_of(ending.error);
       if (ending.error.find(storage::kDamageAdvice) == std::string::npos) {
         ending.error += ". " + std::string(storage::kDamageAdvice);
       }
+      if (!config.self_repair && place_to_take(lost)) ending.error += node::kSelfRepairAdvice;
       return fail(ending.exit_code, ending.error);
     }
     // This daemon does now what the advice says.

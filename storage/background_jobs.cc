@@ -46,12 +46,12 @@ EngineFigures BackgroundJobs::figures() const {
 
 // After some errors, as when it could not open a file, RocksDB refuses all writes until it is
 // opened again. The daemon would live, vote and own data, and store nothing, so it ends, as by kill
-// -9: nothing that was acknowledged is lost, and it can be started again. A full disk is different:
-// RocksDB goes on by itself when there is room.
+// -9: nothing that was acknowledged is lost, and it can be started again. A full disk is not final,
+// unless a new log cannot be created: RocksDB goes on by itself when there is room.
 void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
                                        rocksdb::Status* error) {
   const bool is_final = error->severity() >= rocksdb::Status::Severity::kFatalError;
-  if (!is_final || !error->IsIOError() || error->IsNoSpace()) return;
+  if (!is_final || !error->IsIOError()) return;
   const std::string why =
       error->IsPathNotFound()
           ? "files of its store were deleted while it was in use: " + error->ToString() + ". " +

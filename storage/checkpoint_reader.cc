@@ -4,6 +4,7 @@
 #include <rocksdb/env.h>
 
 #include <filesystem>
+#include <fstream>
 
 #include "storage/checkpoints.h"
 #include "storage/data_dir.h"
@@ -27,6 +28,22 @@ class NoLog : public rocksdb::Logger {
 
 Status read_only() {
   return {StatusCode::kUnsupported, "a backup cannot be written to"};
+}
+
+// RocksDB takes a file that has lost its end for one that was being written, and opens an older
+// state. Backups of older versions have no list.
+Status check_sizes(const fs::path& dir) {
+  std::ifstream list(dir / Checkpoints::kSizesFile);
+  std::string name;
+  for (uintmax_t bytes = 0; list >> name >> bytes;) {
+    std::error_code error;
+    const uintmax_t found = fs::file_size(dir / name, error);
+    if (found == bytes) continue;
+    return {StatusCode::kCorruption, "the backup in " + dir.string() + " is damaged: " + name +
+                                         " had " + std::to_string(bytes) + " bytes, and " +
+                                         (error ? "is missing" : "has " + std::to_string(found))};
+  }
+  return {};
 }
 
 class ReadOnlyEngine final : public Engine {
@@ -88,6 +105,7 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
                                              std::to_string(**format) + ", this program knows " +
                                              std::to_string(RocksEngine::kFormatVersion)));
   }
+  if (Status whole = check_sizes(dir); !whole.ok()) return std::unexpected(std::move(whole));
   rocksdb::Options options;
   options.max_open_files = kOpenFilesMax;
   options.info_log = std::make_shared<NoLog>();

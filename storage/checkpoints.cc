@@ -41,6 +41,22 @@ uint64_t bytes_in(const fs::path& dir) {
   return bytes;
 }
 
+std::string sizes_in(const fs::path& dir) {
+  std::string lines;
+  std::error_code error;
+  for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
+    lines += at->path().filename().string() + " " + std::to_string(at->file_size(error)) + "\n";
+  }
+  return lines;
+}
+
+Status write_file(const fs::path& path, const std::string& text) {
+  std::ofstream file(path, std::ios::binary);
+  file << text;
+  file.close();
+  return file ? sync_path(path) : Status(StatusCode::kIoError, "cannot write " + path.string());
+}
+
 Status io_error(const std::string& what, const std::error_code& error) {
   const bool is_full = error == std::errc::no_space_on_device;
   return {is_full ? StatusCode::kDiskFull : StatusCode::kIoError, what + ": " + error.message()};
@@ -100,12 +116,10 @@ Status Checkpoints::create(const BackupStep& step) {
   if (Status status = from_rocks(checkpoint->CreateCheckpoint(draft().string())); !status.ok()) {
     return status;
   }
-  std::ofstream about(draft() / kAboutFile, std::ios::binary);
-  about << step.about;
-  about.close();
-  if (!about) return {StatusCode::kIoError, "cannot write " + (draft() / kAboutFile).string()};
-  // Its directory is synced with it, and the file above as well.
-  if (Status status = sync_path(draft() / kAboutFile); !status.ok()) return status;
+  if (Status status = write_file(draft() / kSizesFile, sizes_in(draft())); !status.ok())
+    return status;
+  if (Status status = write_file(draft() / kAboutFile, step.about); !status.ok()) return status;
+  // It syncs the directory, too.
   if (Status status = write_format(draft(), RocksEngine::kFormatVersion); !status.ok()) {
     return status;
   }

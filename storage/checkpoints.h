@@ -17,6 +17,7 @@ class Checkpoints {
  public:
   static constexpr const char* kFolder = "backups";
   static constexpr const char* kAboutFile = "ABOUT";  // BackupStep::about
+  static constexpr const char* kSizesFile = "SIZES";  // a line "NAME BYTES" for each of RocksDB's
 
   // Deletes what a step left that was cut short.
   Checkpoints(rocksdb::DB& db, const std::filesystem::path& data_dir)

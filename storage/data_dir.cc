@@ -94,7 +94,7 @@ bool is_store_file(std::string_view name) {
   // RocksDB's are in file/filename.cc.
   constexpr std::array<std::string_view, 5> kNumbered{".sst", ".ldb", ".log", ".blob", ".dbtmp"};
   constexpr std::array<std::string_view, 8> kNamed{"CURRENT",   "FORMAT",        "FORMAT.new",
-                                                   "IDENTITY",  "LOG",           "SYNCED",
+                                                   "IDENTITY",  "LOG",           kSyncedFile,
                                                    "log-trial", "manifest-trial"};
   constexpr std::array<std::string_view, 3> kBegun{"LOG.old.", "MANIFEST-", "OPTIONS-"};
   const size_t digits = std::min(name.find_first_not_of("0123456789"), name.size());
@@ -125,6 +125,11 @@ Status end_repair_by_hand(const fs::path& dir) {
   fs::rename(dir / "lost", kept(), error);
   if (!error) return sync_path(dir);
   return {StatusCode::kIoError, "cannot make " + kept().string() + ": " + error.message()};
+}
+
+bool has_lost_synced_file(const fs::path& dir) {
+  std::error_code error;
+  return fs::exists(dir / kFormatFile, error) && !fs::exists(dir / kSyncedFile, error) && !error;
 }
 
 bool has_tables(const fs::path& dir) {

@@ -12,6 +12,8 @@
 
 namespace torc::storage {
 
+constexpr std::string_view kSyncedFile = "SYNCED";  // synced_mark.h
+
 // The directory and its missing parents, each durably entered in its own.
 Status create_dir_durably(const std::filesystem::path& dir);
 
@@ -28,6 +30,9 @@ bool is_store_file(std::string_view name);
 
 // Tells the store that is open in `dir` from a copy that was put in its place; 0: there is none.
 uint64_t lock_inode(const std::filesystem::path& dir);
+
+// Then a store cannot tell whether its logs are whole. It gets a new one when it is opened.
+bool has_lost_synced_file(const std::filesystem::path& dir);
 
 // Whether there are tables of a store.
 bool has_tables(const std::filesystem::path& dir);

@@ -22,7 +22,7 @@ class LogHoles final : public rocksdb::WalFilter {
   void ColumnFamilyLogNumberMap(const std::map<uint32_t, uint64_t>& log_numbers,
                                 const std::map<std::string, uint32_t>& names) override;
   // A hole in what was synced is damage. Another is what a power cut has left of unsynced writes:
-  // the store then ends before it.
+  // the store then ends before it. A number that goes back is of another store, and damage too.
   WalProcessingOption LogRecordFound(unsigned long long log, const std::string& file,
                                      const rocksdb::WriteBatch& batch,
                                      rocksdb::WriteBatch* new_batch, bool* batch_changed) override;

@@ -25,7 +25,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view kSyncedFile = "SYNCED";
 // A batch of so many bytes holds large values.
 constexpr size_t kLargeBatchBytes = 1 << 20;
 

@@ -3,6 +3,7 @@
 #include <csignal>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <random>
 #include <set>
 #include <string>
 #include <utility>
@@ -101,10 +102,15 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
                      std::string& warning) {
   const auto before = fetch_ring(client);
   if (!before) return std::unexpected(before.error());
+  const std::string id = std::to_string(std::random_device()());
   std::vector<std::string> present;
   std::string absent;
   for (Holder& holder : holders) {
-    if (holder.told) holder.told = ask(client, holder, {"CREATE", name});
+    if (holder.told) {
+      std::vector<std::string> words{"CREATE", name};
+      if (holder.told->value("takes_id", Json()) == true) words.insert(words.end(), {"ID", id});
+      holder.told = ask(client, holder, words);
+    }
     if (interrupted != 0) return std::unexpected("interrupted");
     if (holder.told) {
       present.push_back(holder.name);
@@ -239,7 +245,10 @@ Outcome delete_backup(Client& client, const std::string& name) {
   for (Holder& holder : *holders) holder.told = ask(client, holder, {});
   const auto held = std::ranges::count_if(*holders, [&](const Holder& h) { return h.has(name); });
   if (held == 0) return std::unexpected("no member has a backup '" + name + "'");
-  const std::string failures = delete_everywhere(client, *holders, name);
+  std::string failures = delete_everywhere(client, *holders, name);
+  for (const Holder& holder : *holders) {
+    if (!holder.told) failures += "; " + holder.name + " may have a part: " + holder.told.error();
+  }
   if (!failures.empty()) return std::unexpected("not deleted everywhere" + failures);
   print("deleted " + std::to_string(held) + (held == 1 ? " part\n" : " parts\n"));
   return {};

@@ -44,9 +44,12 @@ std::expected<BackupReader, std::string> BackupReader::open(const std::vector<st
     reader.parts_.push_back({dir, *std::move(ring), *std::move(store)});
   }
   if (reader.parts_.empty()) return std::unexpected("no part of a backup is named");
+  std::string id;
   for (const Part& part : reader.parts_) {
     const LiveRing& first = reader.parts_.front().ring;
-    if (part.ring.cluster_id != first.cluster_id || part.ring.epoch != first.epoch ||
+    if (id.empty()) id = part.ring.backup_id;
+    if ((part.ring.backup_id != id && !part.ring.backup_id.empty()) ||
+        part.ring.cluster_id != first.cluster_id || part.ring.epoch != first.epoch ||
         part.ring.backup != first.backup) {
       return std::unexpected(part.dir + " and " + reader.parts_.front().dir +
                              " are not of one backup");

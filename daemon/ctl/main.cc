@@ -1,9 +1,9 @@
 // torc: the command-line tool of a torc cluster. Exit codes: 0 done, 1 refused or failed, 2 usage
 // error.
 #include <CLI/CLI.hpp>
+#include <charconv>
 #include <csignal>
 #include <cstdio>
-#include <cstdlib>
 #include <exception>
 #include <expected>
 #include <functional>
@@ -14,7 +14,6 @@
 #include "daemon/ctl/change_commands.h"
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/commands.h"
-#include "daemon/ctl/files.h"
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/placement_commands.h"
 #include "daemon/ctl/plan_words.h"
@@ -30,6 +29,19 @@ constexpr int kUsage = 2;
 int fail(const std::string& why, int code) {
   std::fprintf(stderr, "torc: %s\n", why.c_str());
   return code;
+}
+
+// CLI11 takes an empty text for no number, wraps a large one, and its words name the largest
+// double.
+auto at_least(uint32_t least) {
+  return [least](const std::string& text) {
+    uint32_t number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    const bool fits = error == std::errc() && end == text.data() + text.size() && number >= least;
+    return fits ? ""
+                : "a number " + (least == 0 ? "" : "above " + std::to_string(least - 1) + " and ") +
+                      "below 2^32 is needed";
+  };
 }
 
 void add_compare_options(CLI::App& compare, PlacementFlags& flags, ComparisonOutput& output) {
@@ -124,7 +136,8 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
 
   command("repair", "compare all copies now, and wait until they are equal",
           [&given, &json](Client& client) { return repair(client, given.partition, json); })
-      ->add_option("--partition", given.partition, "only this one");
+      ->add_option("--partition", given.partition, "only this one")
+      ->check(at_least(0));
 
   CLI::App* leave = command(
       "leave", "take a live member out of the cluster",
@@ -190,18 +203,6 @@ void add_credentials(CLI::App& app, Credentials& credentials, std::string& passw
                  "holds the password; else TORC_PASSWORD in the environment does");
 }
 
-// The password is the first line, or what the environment says.
-std::expected<std::string, std::string> find_password(const std::string& file) {
-  constexpr size_t kFileBytesMax = 16 * 1024;
-  const char* given = std::getenv("TORC_PASSWORD");
-  if (file.empty()) return given == nullptr ? "" : given;
-  auto text = read_file(file, kFileBytesMax);
-  if (!text) return text;
-  std::string line = text->substr(0, text->find_first_of("\r\n"));
-  if (line.empty()) return std::unexpected("--password-file " + file + " holds no password");
-  return line;
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -238,17 +239,11 @@ int main(int argc, char** argv) {
   };
   command("status", "the cluster as one daemon sees it",
           [&](Client& client) { return status(client, {json, verbose}); });
-  // CLI11's own words name the largest double.
-  const auto at_least_one = [](const std::string& text) {
-    const bool is_number = text.find_first_not_of("0123456789") == std::string::npos;
-    const bool is_zero = text.find_first_not_of('0') == std::string::npos;
-    return is_number && !is_zero ? "" : "a number above 0 is needed";
-  };
   std::optional<uint32_t> looks;
   command("top", "traffic, members and alarms, renewed each second",
           [&](Client& client) { return top(client, looks); })
       ->add_option("--count", looks, "how many times [until it is interrupted]")
-      ->check(at_least_one);
+      ->check(at_least(1));
   command("members", "the members, their liveness and epochs",
           [&](Client& client) { return members(client, {json, verbose}); });
   command("ring", "each member's share of the partitions; with --json the owners of each",
@@ -289,7 +284,7 @@ int main(int argc, char** argv) {
   CLI::Option* const name_option = backup_command->add_option("NAME", backup_name, "[the time]");
   CLI::Option* const keep_option = backup_command->add_option(
       "--keep", keep, "then delete all but the newest N that are named after the time");
-  keep_option->check(at_least_one)->excludes(name_option);
+  keep_option->check(at_least(1))->excludes(name_option);
   CLI::Option* const list_option = backup_command->add_flag("--list", lists, "show what there is");
   list_option->excludes(name_option)->excludes(keep_option);
   backup_command->add_flag("--delete", deletes, "delete the backup NAME")

@@ -71,6 +71,7 @@ std::expected<LiveRing, std::string> read_live_ring(std::string_view json) {
       .me = text("me"),
       .moving = moving != head.end() && moving->is_number_unsigned() ? moving->get<uint64_t>() : 0,
       .backup = text("backup"),
+      .backup_id = text("backup_id"),
       .saved = *std::move(saved)};
 }
 

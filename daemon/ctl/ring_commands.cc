@@ -86,7 +86,8 @@ std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
   std::vector<AskedDaemon> daemons;
   for (const Json& member : status["members"]) {
     const bool is_leaving = field(member, "state") == "leaving";
-    if (is_leaving && field(member, "liveness") == "dead") continue;
+    const std::string liveness = field(member, "liveness");
+    if (is_leaving && (liveness == "dead" || liveness == "left")) continue;
     const std::string address = field(member, "client");
     daemons.push_back({field(member, "name"), address, ask_ring(asker, address)});
   }

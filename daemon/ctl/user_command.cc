@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
@@ -58,6 +59,17 @@ std::expected<void, std::string> make_user(const UserFlags& flags) {
   print(to_toml(flags.name) + " = { password = " + to_toml(hash_password(password, salt)) +
         ", rights = " + to_toml(flags.rights) + ", keys = " + to_toml(flags.keys) + " }\n");
   return {};
+}
+
+std::expected<std::string, std::string> find_password(const std::string& file) {
+  constexpr size_t kFileBytesMax = 16 * 1024;
+  const char* given = std::getenv("TORC_PASSWORD");
+  if (file.empty()) return given == nullptr ? "" : given;
+  auto text = read_file(file, kFileBytesMax);
+  if (!text) return text;
+  std::string line = text->substr(0, text->find_first_of("\r\n"));
+  if (line.empty()) return std::unexpected("--password-file " + file + " holds no password");
+  return line;
 }
 
 }  // namespace torc::ctl

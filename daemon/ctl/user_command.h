@@ -17,4 +17,7 @@ struct UserFlags {
 // Prints the line.
 std::expected<void, std::string> make_user(const UserFlags& flags);
 
+// The password that `torc` logs in with: the first line of the file, or without one TORC_PASSWORD.
+std::expected<std::string, std::string> find_password(const std::string& file);
+
 }  // namespace torc::ctl

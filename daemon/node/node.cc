@@ -23,7 +23,7 @@ void Node::Impl::follow_up() {
   if (disk_doubt_.take_changed()) {
     proposer_.on_doubt_changed();
     service_.look();
-    coordinator_.on_clock_ready();
+    coordinator_.on_doubt_changed();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
   if (gossip_.take_liveness_changed()) {
@@ -129,6 +129,7 @@ std::string_view Node::Impl::unready() const {
   if (context_.is_doubtful) return "others have yet to confirm that the disk is not an old one";
   if (context_.is_disk_stuck) return "the disk takes no writes, or only after seconds";
   if (context_.clock_lead_ms) return "the clock is too far ahead to coordinate writes";
+  if (clock_watch_.hears_no_clocks()) return kNoClocksWords;
   if (!clock_ready_) return "the daemon is starting";
   return {};
 }

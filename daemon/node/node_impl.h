@@ -96,7 +96,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
 
   template <typename Handle>
   void input(Now now, Handle handle) {
-    context_.now = now;
+    const Instant before = std::exchange(context_.now, now).at;
+    if (now.at - before >= Twin::kPauseMin) twin_.on_pause();
     handle();
     follow_up();
     if (keeper_.dismissal() != nullptr) {

@@ -5,6 +5,16 @@
 #include "daemon/node/node_impl.h"
 
 namespace torc::node {
+namespace {
+
+// Whether the sender's disk becomes part of a quorum, with this message or the answer to it.
+bool relies_on_disk(const pb::Envelope& message) {
+  return message.has_read() || message.has_read_reply() || message.has_merge() ||
+         message.has_merge_reply() || message.has_page() || message.has_page_reply() ||
+         message.has_copy_reply() || message.has_agreement();
+}
+
+}  // namespace
 
 void Node::Impl::on_peer_message(pb::Envelope& message) {
   const NodeId from{message.from()};
@@ -46,6 +56,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   }
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
   if (context_.liveness_of(from) == membership::Liveness::kDead) redialer_.redial(from);
+  if (disk_doubt_.is_unjudged(message) && relies_on_disk(message)) return;  // it is sent again
   switch (message.message_case()) {
     case Message::kMerge:
       return replica_.on_merge(message);

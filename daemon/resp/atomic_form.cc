@@ -44,9 +44,10 @@ std::optional<node::AtomicRequest> atomic_form(node::Request request) {
   return with_step(std::move(put->key), std::move(step));
 }
 
-node::AtomicRequest atomic_form(Pipeline::ReadThenWrite command) {
+node::AtomicRequest atomic_form(Pipeline::ReadThenWrite command, Rendering rendering) {
   node::PutRequest& put = command.put;
   pb::AtomicStep step;
+  step.set_wants_value(rendering == Rendering::kValue);
   if (put.expiry_of) {
     step.set_kind(pb::AtomicStep::EXPIRE);
     step.set_if_none(command.expiry_rule.if_none);

@@ -11,7 +11,7 @@ namespace torc::resp {
 
 // Without a result there is none: the request is of another kind, or counts as made earlier.
 std::optional<node::AtomicRequest> atomic_form(node::Request request);
-node::AtomicRequest atomic_form(Pipeline::ReadThenWrite command);
+node::AtomicRequest atomic_form(Pipeline::ReadThenWrite command, Rendering rendering);
 
 // In its atomic form if its level is `linear`, else as it is.
 node::Request as_its_level_wants(node::Request request);

@@ -66,15 +66,20 @@ void migration(const Arguments& arguments, Connection&, Action& action) {
 // [CREATE name | DELETE name]
 void backup(const Arguments& arguments, Connection&, Action& action) {
   storage::BackupStep step;
+  std::optional<int64_t> id = 0;
   if (arguments.size() > 1) {
     const bool creates = equals_word(arguments[1], "CREATE");
-    if (arguments.size() != 3 || (!creates && !equals_word(arguments[1], "DELETE"))) {
-      return answer_error("ERR syntax error: TORC.BACKUP [CREATE name | DELETE name]", action);
+    const bool has_id = creates && arguments.size() == 5 && equals_word(arguments[3], "ID");
+    if (has_id) id = parse_integer(arguments[4]);
+    if ((arguments.size() != 3 && !has_id) || !id ||
+        (!creates && !equals_word(arguments[1], "DELETE"))) {
+      return answer_error("ERR syntax error: TORC.BACKUP [CREATE name [ID number] | DELETE name]",
+                          action);
     }
     step.kind = creates ? storage::BackupStep::kCreate : storage::BackupStep::kDelete;
     step.name = arguments[2];
   }
-  request_document(node::BackupRequest{std::move(step)}, action);
+  request_document(node::BackupRequest{std::move(step), *id}, action);
 }
 
 // [PARTITION p]

@@ -18,10 +18,7 @@ void request_expiry(std::string_view key, node::PutRequest put, ExpiryRule rule,
   put.key = key;
   put.level = connection.write_level;
   put.expiry_of.emplace();  // the read tells which
-  action.kind = Action::Kind::kReadThenWrite;
-  action.rendering = rendering;
-  action.read_then_write = {
-      .expiry_rule = rule, .read_level = connection.read_level, .put = std::move(put)};
+  request_read_then_write({rule, connection.read_level, std::move(put)}, rendering, action);
 }
 
 // Without a result the action holds the error.

@@ -109,6 +109,7 @@ bool check_value(std::string_view value, Action& action, size_t other_bytes = 0)
 void request_get(std::string_view key, node::Level level, Rendering rendering, Action& action,
                  node::ValueKind wanted = node::ValueKind::kPlain);
 void request_put(node::PutRequest put, Rendering rendering, Action& action);
+void request_read_then_write(Pipeline::ReadThenWrite command, Rendering rendering, Action& action);
 void request_step(std::string_view key, pb::AtomicStep step, Rendering rendering, Action& action);
 
 }  // namespace torc::resp

@@ -142,6 +142,17 @@ void request_put(node::PutRequest put, Rendering rendering, Action& action) {
   action.request = as_its_level_wants(std::move(put));
 }
 
+void request_read_then_write(Pipeline::ReadThenWrite command, Rendering rendering, Action& action) {
+  action.rendering = rendering;
+  if (command.put.level.kind == node::Level::kLinear) {
+    action.kind = Action::Kind::kRequest;
+    action.request = atomic_form(std::move(command), rendering);
+  } else {
+    action.kind = Action::Kind::kReadThenWrite;
+    action.read_then_write = std::move(command);
+  }
+}
+
 bool name_next_keys(const Arguments& arguments, Action& action) {
   constexpr size_t kKeysAtOnce = 1024;
   const size_t step = action.part == Action::Part::kSet ? 2 : 1;
@@ -198,8 +209,7 @@ void set(const Arguments& arguments, Connection& connection, Action& action) {
   put.value = arguments[2];
   put.level = connection.write_level;
   const bool keeps_expiry = options->expiry.word == "KEEPTTL";
-  if (options->get || options->condition != pb::AtomicStep::ALWAYS ||
-      (keeps_expiry && put.level.kind == node::Level::kLinear)) {
+  if (options->get || options->condition != pb::AtomicStep::ALWAYS) {
     if (!check_value(options->expected, action, arguments[2].size())) return;
     pb::AtomicStep step = std::move(*atomic_form(std::move(put))->command.mutable_steps(0));
     step.set_condition(options->condition);
@@ -210,10 +220,7 @@ void set(const Arguments& arguments, Connection& connection, Action& action) {
                         options->get ? Rendering::kValue : Rendering::kOk, action);
   }
   if (!keeps_expiry) return request_put(std::move(put), Rendering::kOk, action);
-  action.kind = Action::Kind::kReadThenWrite;
-  action.rendering = Rendering::kOk;
-  action.read_then_write = {
-      .expiry_rule = {}, .read_level = connection.read_level, .put = std::move(put)};
+  request_read_then_write({{}, connection.read_level, std::move(put)}, Rendering::kOk, action);
 }
 
 void setex(const Arguments& arguments, Connection& connection, Action& action) {

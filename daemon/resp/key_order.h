@@ -15,6 +15,7 @@ class KeyOrder {
   std::optional<uint32_t> enter(uint64_t key_hash, uint32_t sequence);
   // The request `sequence` has ended.
   void leave(uint64_t key_hash, uint32_t sequence);
+  size_t bytes() const { return slots_.size() * sizeof(Slot); }
 
  private:
   struct Slot {

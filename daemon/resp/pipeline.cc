@@ -17,6 +17,8 @@ constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
 // An atomic command cannot run again, so its value must be kept. So many share half of the output;
 // one whose value is above its share does not happen until its answer is the next one.
 constexpr size_t kAtomicReadsMax = 32;
+// So many commands may run however little memory the clients have left.
+constexpr size_t kEntriesMin = 16;
 
 const std::string* key_of(const node::Request& request) {
   if (const auto* get = std::get_if<node::GetRequest>(&request)) return &get->key;
@@ -40,9 +42,7 @@ size_t bytes_of(const node::Request& request) {
   if (const auto* put = std::get_if<node::CausalPutRequest>(&request)) {
     return put->key.size() + put->context.size() + bytes_of(put->values);
   }
-  if (const auto* atomic = std::get_if<node::AtomicRequest>(&request)) {
-    return atomic->key.size() + atomic->command.ByteSizeLong();
-  }
+  if (const auto* atomic = std::get_if<node::AtomicRequest>(&request)) return atomic->held_bytes();
   if (const auto* scan = std::get_if<node::ScanRequest>(&request)) return scan->pattern.size();
   if (const auto* keys = std::get_if<node::KeysRequest>(&request)) return keys->pattern.size();
   if (const auto* owners = std::get_if<node::OwnersRequest>(&request)) return owners->key.size();
@@ -89,6 +89,7 @@ Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv&
 
 bool Pipeline::has_room_for_part() const {
   if (overflowed_ || count_ >= limits_.pipeline_max) return false;
+  if (count_ == ring_.size() && !may_grow_) return false;
   if (running_bytes_ >= limits_.running_bytes_pause) return false;
   if (atomic_reads_ >= kAtomicReadsMax) return false;
   if (gather_.is_streaming() && answer_bytes() >= limits_.output_bytes_pause) return false;
@@ -152,6 +153,7 @@ Pipeline::Entry& Pipeline::push(Rendering rendering, Protocol protocol) {
     ring_ = std::move(larger);
   }
   Entry& added = entry(head_ + count_++);
+  if (count_ == ring_.size()) may_grow_ = count_ < kEntriesMin || may_hold(2 * entry_bytes());
   const Entry fresh;  // no temporary: GCC 12.2 under -fsanitize=thread takes one for uninitialized
   added = fresh;
   added.rendering = rendering;
@@ -245,32 +247,30 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   // The read of a ReadThenWrite.
   running.read_first = false;
   auto put = std::move(std::get<node::PutRequest>(std::get<node::Request>(running.content)));
-  const bool is_atomic = put.expiry_of && !read->version;
+  running.content = std::monostate();
   if (put.expiry_of) {
     if (!read->found || !running.expiry_rule.allows(*read, put)) {
-      running.content = std::monostate();
       return complete(sequence, std::move(reply));
     }
-    if (!is_atomic) {
-      put.expiry_of = read->version;
-      put.value = read->value();
-      running_bytes_ += put.value.size();
-      running.request_bytes += put.value.size();
-    }
+    // The value goes on in the request, or comes again in its answer.
+    running_bytes_ += read->value().size();
+    running.request_bytes += read->value().size();
+  }
+  if (read->is_atomic) {
+    return env_.submit(id,
+                       atomic_form({running.expiry_rule, {}, std::move(put)}, running.rendering));
+  }
+  if (put.expiry_of) {
+    put.expiry_of = read->version;
+    put.value = read->value();
   } else if (read->found && read->expires_at_ms != 0) {
     put.expires_at_ms = read->expires_at_ms;
   }
   if (running.rendering == Rendering::kValue) {
     waiting_bytes_ += bytes_of(reply);
     running.content = std::move(reply);
-  } else {
-    running.content = std::monostate();
   }
-  if (is_atomic) {
-    env_.submit(id, atomic_form({running.expiry_rule, {}, std::move(put)}));
-  } else {
-    env_.submit(id, std::move(put));
-  }
+  env_.submit(id, std::move(put));
   check_output();
 }
 
@@ -355,9 +355,9 @@ void Pipeline::count_key(CommandNumber command, const node::Reply& reply) {
 }
 
 void Pipeline::trim() {
-  constexpr size_t kEntriesKept = 32;
-  if (count_ > 0 || ring_.size() <= kEntriesKept) return;
+  if (count_ > 0) return;
   std::vector<Entry>().swap(ring_);
+  may_grow_ = true;
   key_order_ = {};
 }
 

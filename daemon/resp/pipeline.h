@@ -49,7 +49,7 @@ class Pipeline {
 
   // A read of the same key, then `put`: if that has `expiry_of` set, only another expiry for the
   // value that was found, else a value that inherits the expiry. The answer shows what was read if
-  // `rendering` is kValue.
+  // `rendering` is kValue. If the key turns out to be atomic, its leader does both in one step.
   struct ReadThenWrite {
     ExpiryRule expiry_rule;  // when the expiry may change
     node::Level read_level;
@@ -78,6 +78,10 @@ class Pipeline {
   bool overflowed() const { return overflowed_; }
   // Bytes of running requests, and of answers that are not in output() yet.
   size_t waiting_bytes() const { return running_bytes_ + waiting_bytes_ + gather_.bytes(); }
+  // Bytes of answers that have not been taken.
+  size_t answer_bytes() const { return output_.size() + waiting_bytes_ + gather_.bytes(); }
+  // Memory of the entries, in use or not.
+  size_t entry_bytes() const { return ring_.size() * sizeof(Entry) + key_order_.bytes(); }
 
  private:
   enum class State : uint8_t { kParked, kRunning, kPostponed, kDone };
@@ -101,8 +105,6 @@ class Pipeline {
     std::variant<std::monostate, node::Request, node::Reply, std::string> content;
   };
 
-  // Bytes of answers that have not been taken.
-  size_t answer_bytes() const { return output_.size() + waiting_bytes_ + gather_.bytes(); }
   // Whether a value of this size may wait for the answers before it, or the rest of its MGET.
   bool may_hold(size_t bytes) const {
     return env_.has_room_to_hold(waiting_bytes_ + gather_.bytes() + bytes);
@@ -136,6 +138,9 @@ class Pipeline {
   std::vector<Entry> ring_;
   uint32_t head_ = 0;  // the sequence of the oldest entry
   uint32_t count_ = 0;
+  // There was memory for a larger ring when this one last became full. It is kept, since other
+  // threads change what the env says, and has_room() must not change between two calls.
+  bool may_grow_ = true;
   KeyOrder key_order_;
 
   std::deque<std::vector<Rendering>> transactions_;  // of the entries with kTransaction, in order

@@ -17,7 +17,7 @@ constexpr size_t kBufferBytesKept = 256 * 1024;
 // Beyond this the input grows by a quarter: twice the most that a client may send ahead can be all
 // the memory that clients have.
 constexpr size_t kDoublingBytesMax = 16 << 20;
-// After so many bytes of commands other clients have their turn.
+// After so many bytes of commands and their answers other clients have their turn.
 constexpr size_t kTurnBytes = 64 * 1024;
 
 void release_if_large(std::string& buffer) {
@@ -48,6 +48,12 @@ class Session::Impl {
       input_.append(bytes.substr(used));
       return;
     }
+    keep(bytes);
+    resume();
+  }
+
+  void keep(std::string_view bytes) {
+    if (stopped()) return;
     // What was consumed is at least as much as is moved, so all moves together stay linear.
     if (consumed_ > input_.size() - consumed_) {
       input_.erase(0, consumed_);
@@ -59,7 +65,6 @@ class Session::Impl {
       input_.swap(larger.append(input_, std::exchange(consumed_, 0)));
     }
     input_.append(bytes);
-    resume();
   }
 
   void resume() {
@@ -116,6 +121,10 @@ class Session::Impl {
 
   bool wants_bytes() const {
     if (stopped() || logging_in_ || watching_ || env_.has_had_its_share()) return false;
+    if (connection_.is_stranger() &&
+        pipeline_.answer_bytes() >= kStrangerLimits.output_bytes_pause) {
+      return false;
+    }
     return in_parts_ ? pipeline_.has_room_for_part() : pipeline_.has_room();
   }
 
@@ -134,6 +143,9 @@ class Session::Impl {
   }
   size_t input_bytes() const { return input_.size() - consumed_; }
   size_t input_capacity() const { return input_.capacity() + parser_.held_bytes(); }
+  size_t held_bytes() {
+    return input_capacity() + waiting_bytes() + pipeline_.entry_bytes() + output().capacity();
+  }
   size_t waiting_bytes() const {
     return pipeline_.waiting_bytes() + connection_.transaction.held_bytes();
   }
@@ -155,6 +167,7 @@ class Session::Impl {
   // returns how many bytes were used.
   size_t consume(std::string_view bytes) {
     size_t used = 0;
+    const size_t turn_end = pipeline_.answer_bytes() + kTurnBytes;
     is_behind_ = false;
     while (wants_bytes() && !is_behind_) {
       const std::string_view rest = bytes.substr(used);
@@ -170,7 +183,7 @@ class Session::Impl {
       if (in_parts_ && !add_parts(parser_.arguments(rest))) return used;
       used += parser_.consumed();
       parser_.reset();
-      is_behind_ = used >= kTurnBytes && used < bytes.size();
+      is_behind_ = used + pipeline_.answer_bytes() >= turn_end && used < bytes.size();
     }
     // Bytes after the last command of a connection are ignored.
     return stopped() ? bytes.size() : used;
@@ -189,6 +202,7 @@ class Session::Impl {
         pipeline_.add_text(action_.answer);
         release(action_.request);  // of a command that was refused
         release(action_.read_then_write);
+        release(action_.login);
         action_.answer.clear();
         return release_if_large(action_.answer);
       case Action::Kind::kRequest:
@@ -275,6 +289,10 @@ void Session::on_bytes(std::string_view bytes) {
   impl_->on_bytes(bytes);
 }
 
+void Session::keep(std::string_view bytes) {
+  impl_->keep(bytes);
+}
+
 void Session::on_reply(node::RequestId id, node::Reply reply) {
   impl_->on_reply(id, std::move(reply));
 }
@@ -333,6 +351,10 @@ size_t Session::input_bytes() const {
 
 size_t Session::input_capacity() const {
   return impl_->input_capacity();
+}
+
+size_t Session::held_bytes() const {
+  return impl_->held_bytes();
 }
 
 size_t Session::waiting_bytes() const {

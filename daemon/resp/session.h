@@ -29,8 +29,10 @@ struct SessionLimits {
 };
 
 // What holds instead for a client that has to log in first.
-constexpr SessionLimits kStrangerLimits = {
-    .inline_bytes_max = 16 * 1024, .arguments_max = 10, .command_bytes_max = 16 * 1024};
+constexpr SessionLimits kStrangerLimits = {.inline_bytes_max = 16 * 1024,
+                                           .arguments_max = 10,
+                                           .command_bytes_max = 16 * 1024,
+                                           .output_bytes_pause = 16 * 1024};
 
 // The user, or the error for the client, which begins with its code.
 using LoginResult = std::expected<UserPtr, std::string_view>;
@@ -40,7 +42,7 @@ class SessionEnv {
   virtual ~SessionEnv() = default;
   // Answered by Session::on_reply with the same id, never before submit() returns.
   virtual void submit(node::RequestId id, node::Request request) = 0;
-  // Whether the session may hold so many bytes of values that it cannot send yet.
+  // Whether the session may hold so many bytes more than it needs to go on.
   virtual bool has_room_to_hold(size_t /*bytes*/) const { return true; }
   // No further command begins while this is true. It must be false while no request runs.
   virtual bool has_had_its_share() const { return false; }
@@ -67,6 +69,8 @@ class Session {
 
   // Accepts received bytes. Unless wants_bytes(), they are only kept.
   void on_bytes(std::string_view bytes);
+  // Only keeps them, until resume().
+  void keep(std::string_view bytes);
   void on_reply(node::RequestId id, node::Reply reply);
   void on_login(LoginResult result);
 
@@ -100,6 +104,8 @@ class Session {
   size_t input_capacity() const;
   // Bytes of running requests, of queued commands, and of answers that wait for earlier ones.
   size_t waiting_bytes() const;
+  // All of its memory that depends on the client.
+  size_t held_bytes() const;
 
  private:
   class Impl;

@@ -27,8 +27,7 @@ struct Transaction {
 
   // Memory, about.
   size_t held_bytes() const {
-    constexpr size_t kStepBytes = 256;
-    return (key ? key->size() : 0) + renderings.size() * kStepBytes + bytes;
+    return (key ? key->size() : 0) + renderings.size() * node::AtomicRequest::kStepBytes + bytes;
   }
   // Whether this can be a key of the transaction. If not, EXEC will say why.
   bool takes_key(std::string_view name);

@@ -19,7 +19,7 @@ std::optional<node::AtomicRequest> step_of(const Arguments& arguments, const Con
     case Action::Kind::kRequest:
       return atomic_form(std::move(action.request));
     case Action::Kind::kReadThenWrite:
-      return atomic_form(std::move(action.read_then_write));
+      return atomic_form(std::move(action.read_then_write), action.rendering);
     case Action::Kind::kEachKey:
       name_next_keys(arguments, action);
       if (action.keys.size() > 1 || action.next_key < arguments.size()) return std::nullopt;

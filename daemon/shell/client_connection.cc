@@ -13,6 +13,8 @@ namespace {
 // A session may have to keep the bytes of one read, so a read is small compared with its other
 // limits.
 constexpr size_t kReadBytesMax = 64 * 1024;
+// When the turn has no time left: enough to get in line, and little for thousands of clients.
+constexpr size_t kLateReadBytesMax = 4 * 1024;
 // The most bytes kept from a client that does not read its answers yet.
 constexpr size_t kInputBytesMax = 64 * 1024 * 1024;
 // Until an answer has been on its way for so long, the client may be reading it: then only so many.
@@ -56,8 +58,7 @@ bool ClientConnection::start_reading() {
   reading_ = uv_read_start(
                  as_stream(socket_.get()),
                  [](uv_handle_t* handle, size_t, uv_buf_t* out) {
-                   *out =
-                       static_cast<ClientConnection*>(handle->data)->buffer_.slice(kReadBytesMax);
+                   *out = static_cast<ClientConnection*>(handle->data)->begin_read();
                  },
                  [](uv_stream_t* stream, ssize_t bytes, const uv_buf_t* read) {
                    static_cast<ClientConnection*>(stream->data)->on_read(bytes, read->base);
@@ -110,6 +111,11 @@ std::string ClientConnection::remote() const {
   return remote_address(socket_.get()).to_string();
 }
 
+uv_buf_t ClientConnection::begin_read() {
+  has_time_ = owner_.has_time();
+  return buffer_.slice(has_time_ ? kReadBytesMax : kLateReadBytesMax);
+}
+
 void ClientConnection::on_read(ssize_t bytes, const char* data) {
   if (bytes == 0) return;
   mark_dirty();
@@ -127,8 +133,8 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   std::string_view received(data, static_cast<size_t>(bytes));
   if (tls_) received = decrypt(received);
   received_since_ += received.size();
-  session_.on_bytes(received);
-  const bool may_go_on = owner_.on_client_read(static_cast<size_t>(bytes));
+  has_time_ ? session_.on_bytes(received) : session_.keep(received);
+  const bool may_go_on = owner_.on_client_read(static_cast<size_t>(bytes)) && has_time_;
   const bool keeps_up = session_.wants_bytes() && !session_.is_behind() && !session_.closing();
   if (keeps_up && may_go_on && !tls_failed_) return;
   paused_ = true;
@@ -229,8 +235,7 @@ void ClientConnection::trim() {
 }
 
 size_t ClientConnection::held_bytes() {
-  return session_.input_capacity() + session_.waiting_bytes() + session_.output().capacity() +
-         writer_.held_bytes() + (tls_ ? tls_->held_bytes() : 0);
+  return session_.held_bytes() + writer_.held_bytes() + (tls_ ? tls_->held_bytes() : 0);
 }
 
 // If the socket were closed while the client is still sending, the kernel would discard the last

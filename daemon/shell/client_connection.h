@@ -32,6 +32,8 @@ class ClientConnection : private resp::SessionEnv {
     virtual bool has_room_to_hold(size_t bytes) const = 0;
     // flush() is to be called before the loop sleeps.
     virtual void on_client_dirty(uint32_t id) = 0;
+    // Whether commands may still run in this turn of the loop.
+    virtual bool has_time() = 0;
     // So many bytes were read. False: no more in this turn of the loop, others wait.
     virtual bool on_client_read(size_t bytes) = 0;
     // As resp::SessionEnv::log_in.
@@ -97,6 +99,7 @@ class ClientConnection : private resp::SessionEnv {
   bool has_had_its_share() const override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;
+  uv_buf_t begin_read();
   void on_read(ssize_t bytes, const char* data);
   // What the client said; nothing when the connection has to end.
   std::string_view decrypt(std::string_view bytes);
@@ -117,6 +120,7 @@ class ClientConnection : private resp::SessionEnv {
   State state_ = State::kOpen;
   bool dirty_ = false;
   bool reading_ = false;
+  bool has_time_ = false;   // when the last read began
   bool paused_ = false;     // the session did not want bytes, or others had to have their turn
   uint32_t running_ = 0;    // requests and logins without a reply
   size_t thrown_away_ = 0;  // bytes, while draining

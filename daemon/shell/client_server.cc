@@ -20,7 +20,7 @@ constexpr std::string_view kTooMany = "-ERR max number of clients reached\r\n";
 constexpr std::string_view kWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
 constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging in, try again";
-// How long clients with more commands than fit into their turn may hold up everything else.
+// How long the reads of one turn of the loop may hold up everything else; likewise its flush.
 constexpr uint64_t kTurnNsMax = 10'000'000;
 constexpr uint64_t kRefusalsLogged = 10;  // a second; strangers must not fill the log
 
@@ -192,13 +192,19 @@ void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
   if (bytes > node::kSmallBytesMax) count_held(*at->second);
 }
 
+bool ClientServer::has_time() {
+  const uint64_t now_ns = uv_hrtime();
+  if (!began_ns_) began_ns_ = now_ns;
+  return now_ns - *began_ns_ <= kTurnNsMax;
+}
+
 void ClientServer::flush() {
   read_bytes_ = 0;
   flushing_.swap(dirty_);
-  const uint64_t began_ns = uv_hrtime();
+  began_ns_.reset();
   for (auto next = flushing_.begin(); next != flushing_.end(); ++next) {
     // Those that are not reached come first in the next turn.
-    if (!dirty_.empty() && uv_hrtime() - began_ns > kTurnNsMax) {
+    if (!has_time()) {
       dirty_.insert(dirty_.begin(), next, flushing_.end());
       break;
     }
@@ -214,6 +220,7 @@ void ClientServer::flush() {
     }
   }
   flushing_.clear();
+  began_ns_.reset();
   if (dirty_.empty()) {
     uv_idle_stop(busy_.get());
   } else {

@@ -118,6 +118,7 @@ class ClientServer : private ClientConnection::Owner {
   bool is_crowded(size_t running) const override;
   bool has_room_to_hold(size_t bytes) const override;
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
+  bool has_time() override;
   bool on_client_read(size_t bytes) override {
     read_bytes_ += bytes;
     return read_bytes_ < kReadBytesPerTurn;
@@ -163,10 +164,11 @@ class ClientServer : private ClientConnection::Owner {
   ClientStats stats_;
 
   Connections connections_;
-  size_t held_bytes_ = 0;   // of all connections, as last counted
-  size_t running_ = 0;      // requests without a reply
-  size_t reply_bytes_ = 0;  // a moving average, each up to kSmallBytesMax
-  size_t read_bytes_ = 0;   // in this turn of the loop
+  size_t held_bytes_ = 0;             // of all connections, as last counted
+  size_t running_ = 0;                // requests without a reply
+  size_t reply_bytes_ = 0;            // a moving average, each up to kSmallBytesMax
+  size_t read_bytes_ = 0;             // in this turn of the loop
+  std::optional<uint64_t> began_ns_;  // the reads of this turn, or its flush()
   uint32_t last_id_;
   uint64_t users_read_ = 0;  // the state of the users' file that the clients' users are of
   std::unordered_map<node::RequestId, Timed> timed_;   // running

@@ -343,7 +343,8 @@ void EventLoop::use_cluster_key() {
 }
 
 void EventLoop::watch_disk(const StorageQueue::LaneCounters& writes) {
-  const bool is_waiting = writes.queued > 0 && writes.batches == batches_seen_;
+  const bool is_waiting =
+      writes.has_failed || (writes.queued > 0 && writes.batches == batches_seen_);
   batches_seen_ = writes.batches;
   waiting_ticks_ = is_waiting ? waiting_ticks_ + 1 : 0;
   const bool was_stuck = stuck_ticks_left_ > 0;

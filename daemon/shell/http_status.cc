@@ -49,7 +49,8 @@ Page refusal_page(int code) {
 }
 
 Page page_of(StatusBoard& board, std::string_view method, std::string_view path) {
-  if (method != "GET") return {405, kPlain, "only GET is answered here\n"};
+  if (method != "GET" && method != "HEAD")
+    return {405, kPlain, "only GET and HEAD are answered here\n"};
   if (path == "/healthz") {
     if (board.is_alive(kAliveWithin)) return {200, kPlain, "ok\n"};
     return {503, kPlain, "the daemon's event loop is stuck\n"};
@@ -140,7 +141,8 @@ int HttpStatus::answer(mg_connection* connection, void* http) {
             page.code, mg_get_response_code_text(connection, page.code), page.type,
             page.body.size(),
             verdict == 401 ? "WWW-Authenticate: Basic realm=\"torc\", charset=\"UTF-8\"\r\n" : "");
-  mg_write(connection, page.body.data(), page.body.size());
+  if (std::string_view(request->request_method) != "HEAD")
+    mg_write(connection, page.body.data(), page.body.size());
   return page.code;
 }
 

@@ -20,6 +20,11 @@ bool is_always_taken(const StorageRequest& request) {
          std::holds_alternative<storage::DropPartitions>(request.op);
 }
 
+bool is_disk_failure(const StorageResult& result) {
+  const StatusCode code = result.status.code();
+  return code == StatusCode::kIoError || code == StatusCode::kDiskFull;
+}
+
 size_t bytes_of(const StorageRequest& request) {
   size_t bytes = sizeof(StorageRequest);
   if (const auto* read = std::get_if<storage::ReadRecord>(&request.op)) {
@@ -120,38 +125,47 @@ void StorageQueue::run(Lane& lane) {
   if (&lane == &this->lane(storage::Lane::kScans)) setpriority(PRIO_PROCESS, 0, kScansNice);
   std::vector<StorageRequest> taken;
   size_t next = 0;
+  Clock::time_point late_at;
   for (;;) {
     if (next == taken.size()) {
       if (!take_waiting(lane, taken)) return;
       next = 0;
+      late_at = Clock::now() + std::chrono::milliseconds(limits_.read_wait_ms_max);
     }
     size_t bytes = 0;
     std::vector<StorageRequest> batch = cut_batch(taken, next, bytes);
     while (!batch.empty()) {
       if (!writes(lane) && !wait_for_room()) {
-        {
-          const std::lock_guard lock(lane.mutex);
-          lane.queued_bytes -= bytes;
-          lane.counters.queued -= batch.size();
-          lane.counters.refused += batch.size();
-        }
-        refuse(batch, "the daemon is stopping");
+        refuse_taken(lane, batch, "the daemon is stopping");
         break;
       }
       const Clock::time_point began = Clock::now();
+      if (!writes(lane) && began > late_at) {
+        const auto late = std::ranges::stable_partition(batch, [](const StorageRequest& request) {
+          return !std::holds_alternative<storage::ReadRecord>(request.op);
+        });
+        refuse_taken(lane, late, "it has waited too long");
+        batch.erase(late.begin(), late.end());
+        if (batch.empty()) break;
+      }
       std::vector<StorageResult> results = execute(lane, batch);
       const auto took = std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began);
       const size_t size = results.size();
       {
         const std::lock_guard lock(lane.mutex);
-        if (batch.empty()) lane.queued_bytes -= bytes;
+        if (batch.empty()) lane.queued_bytes -= std::exchange(bytes, 0);
         lane.counters.queued -= size;
         lane.counters.requests += size;
         lane.counters.batches += 1;
+        lane.counters.has_failed = std::ranges::all_of(results, is_disk_failure);
         if (writes(lane)) write_batches_.add(static_cast<uint64_t>(took.count()), 1);
         lane.counters.largest_batch = std::max<uint64_t>(lane.counters.largest_batch, size);
       }
       complete(std::move(results));
+    }
+    if (bytes > 0) {  // the rest was refused
+      const std::lock_guard lock(lane.mutex);
+      lane.queued_bytes -= bytes;
     }
   }
 }
@@ -245,6 +259,16 @@ void StorageQueue::complete(std::vector<StorageResult> results) {
     }
   }
   if (was_empty) wake_();
+}
+
+void StorageQueue::refuse_taken(Lane& lane, std::span<const StorageRequest> requests,
+                                const char* why) {
+  {
+    const std::lock_guard lock(lane.mutex);
+    lane.counters.queued -= requests.size();
+    lane.counters.refused += requests.size();
+  }
+  refuse(requests, why);
 }
 
 void StorageQueue::refuse(std::span<const StorageRequest> requests, const char* why) {

@@ -36,6 +36,9 @@ struct StorageQueueLimits {
   // When completed results of this size have not been taken, reads wait. One more batch of reads
   // can exceed this by BatchExecutor::kValueBytesMax.
   size_t completed_bytes_max = 16 << 20;
+  // A lane takes all that waits at once. The reads of records that it has not begun after so long
+  // are answered with kBusy, so none runs after twice that: its request would have timed out.
+  int64_t read_wait_ms_max = 2000;
   // With interval durability: how long an answered write may stay unsynced.
   int64_t sync_interval_ms = 1000;
 };
@@ -47,7 +50,8 @@ class StorageQueue {
     uint64_t requests = 0;  // ever finished
     uint64_t batches = 0;
     uint64_t largest_batch = 0;
-    uint64_t refused = 0;  // kBusy
+    uint64_t refused = 0;     // kBusy
+    bool has_failed = false;  // the disk took nothing of the last batch
   };
   struct Counters {
     LaneCounters reads;
@@ -121,6 +125,8 @@ class StorageQueue {
   // Moves those of `requests` that belong to the lane into it.
   void enqueue(Lane& lane, std::span<storage::StorageRequest> requests);
   void complete(std::vector<storage::StorageResult> results);
+  // Of requests that the lane has taken.
+  void refuse_taken(Lane& lane, std::span<const storage::StorageRequest> requests, const char* why);
   void refuse(std::span<const storage::StorageRequest> requests, const char* why);
 
   storage::BatchExecutor& executor_;

@@ -137,7 +137,8 @@ TEST_CASE("bad block: a copy that meets one on a second disk goes on when that l
   REQUIRE(story.node(0).metrics().partitions_moving == 1);
   for (int look = 0; look < 20; ++look) {
     story.run_for(milliseconds(500));
-    REQUIRE(story.status(0)["transition"].at("eta_s").is_null());
+    const auto status = story.call(0, node::StatusRequest{});
+    REQUIRE(std::get<node::TextReply>(*status).text.contains("\"eta_s\":null"));
   }
   story.accept(0, 2);
   CHECK(story.run_until([&] { return story.repairs() == 2; }, seconds(60)));

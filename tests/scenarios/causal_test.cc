@@ -184,6 +184,25 @@ TEST_CASE("causal: a key whose values are deleted takes atomic commands") {
   CHECK(std::get<node::AtomicReply>(*reply).outcome.steps(0).number() == 2);
 }
 
+TEST_CASE("causal: an atomic command that was refused does not keep a key from being repaired") {
+  for (size_t reader = 0; reader < 3; ++reader) {
+    CausalStory story;
+    story.run_for(seconds(10));
+    CHECK(story.setv(0, "k", "v") == "OK");
+    node::AtomicRequest count{.key = "k", .command = {}};
+    count.command.add_steps()->set_kind(pb::AtomicStep::ADD);
+    story.isolate(2);
+    story.run_for(seconds(30));
+    CHECK(story.setv(0, "k", "w") == "OK");
+    story.node(2).disk().config().sync_slowdown = 100;  // the promise comes before the hint
+    story.heal_network();
+    CHECK(is_wrong_type(story.call(2, count)));
+    story.run_for(seconds(10));
+    story.crash(reader == 0 ? 1 : 0);
+    CHECK(story.getv(reader, "k").values == Values{"v", "w"});
+  }
+}
+
 TEST_CASE("causal: after a restart of all daemons a plain write still does not overwrite the key") {
   CausalStory story;
   CHECK(story.setv(0, "k", "v") == "OK");

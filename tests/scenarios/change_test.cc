@@ -319,5 +319,36 @@ TEST_CASE("changes: nothing is forced without need, nor past somebody who has no
   CHECK(cluster.run_until([&] { return status(cluster, 1)["members"].size() == 2; }, seconds(10)));
 }
 
+TEST_CASE("changes: a plan warns if data is to move to a member that is down") {
+  Cluster cluster(options(1, 5));
+  cluster.form();
+  cluster.crash(2);
+  REQUIRE(finds_dead(cluster, 1, "n3"));
+  ChangeSteps steps;
+  steps.leaves = {"n1"};
+  CHECK(plan(cluster, 1, steps).dump().contains("data is to move to n3"));
+}
+
+TEST_CASE("changes: the status does not count on a suspect that has not answered it") {
+  Cluster cluster(options(1, 3));
+  cluster.form();
+  cluster.crash(2);
+  REQUIRE(cluster.run_until([&] { return cluster.node(0).metrics().members_suspect == 1; },
+                            seconds(10)));
+  const Json shown = status(cluster, 0);
+  REQUIRE(cluster.node(0).metrics().members_dead == 0);
+  CHECK(shown["failures_survived"] == 0);
+}
+
+TEST_CASE("changes: the status does not wait for a verdict when most members do not answer it") {
+  Cluster cluster(options(1, 5));
+  cluster.form();
+  for (size_t i = 1; i < 5; ++i) cluster.crash(i);
+  REQUIRE(cluster.run_until([&] { return cluster.node(0).metrics().members_suspect > 0; },
+                            seconds(10)));
+  const Json shown = status(cluster, 0);
+  CHECK(shown["partitions_unavailable"] == shown["partitions"]);
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -113,5 +113,52 @@ TEST_CASE("clocks: after all were ahead, short lifetimes are not shorter") {
   for (size_t i = 0; i < 30; ++i) story.check_lifetime(i % 3, 500);
 }
 
+TEST_CASE("clocks: a floor that one member alone has left ahead ends no new key") {
+  ClockStory story;
+  for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(4));
+  story.set_for(0, "old", 100);
+  story.isolate(0);
+  story.run_for(milliseconds(200));
+  story.call(0, node::GetRequest{"old", {node::Level::kOne}});
+  for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
+  story.heal_network();
+  story.run_for(seconds(3));
+  REQUIRE(story.node(0).metrics().alarms > 0);
+  story.run_for(seconds(15));
+  story.set_for(1, "k", 600'000);
+  story.crash(2);
+  CHECK(story.read(1, "k") == "v");
+}
+
+TEST_CASE("clocks: without copies, the first daemon up does not end its keys by its wrong clock") {
+  Story story(3, 1, 1);
+  story.form();
+  for (int k = 0; k < 20; ++k) story.call(0, put_request(std::to_string(k), "v", kHourMs / 2));
+  story.run_for(seconds(12));
+  for (size_t i = 0; i < 3; ++i) story.crash(i);
+  story.node(2).wall().jump(kHourMs);
+  story.start(2);
+  story.run_for(seconds(90));
+  story.node(2).wall().correct();
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(10));
+  for (int k = 0; k < 20; ++k) CHECK(story.read(0, std::to_string(k)) == "v");
+}
+
+TEST_CASE("clocks: a daemon that gets no datagrams is not ready, and says why") {
+  ClockStory story;
+  story.network().config().datagram_loss = 1'000'000;
+  story.crash(2);
+  story.start(2);
+  story.run_for(seconds(20));
+  CHECK(story.node(2).metrics().unready.contains("UDP"));
+  const auto refusal = story.call(2, put_request("k", "v", 1000));
+  CHECK(std::get<node::ErrorReply>(*refusal).message.contains("UDP"));
+  story.network().config().datagram_loss = 0;
+  story.run_for(seconds(5));
+  CHECK(story.node(2).metrics().ready);
+}
+
 }  // namespace
 }  // namespace torc::sim

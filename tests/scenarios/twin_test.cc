@@ -173,6 +173,37 @@ TEST_CASE("twin: a daemon that was frozen while a copy served for it gives no ol
   }
 }
 
+TEST_CASE("twin: a daemon that was away while a copy served for it is not counted on its return") {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    const bool is_frozen = seed % 2 == 0;
+    CopyStory story(seed);
+    CHECK(heard(story.put(0, "k", "old")) == "OK");
+    story.run_for(seconds(1));
+    is_frozen ? story.node(kOriginal).pause() : story.isolate(kOriginal);
+    story.copy_disk(kOriginal, kCopy);
+    story.start(kCopy);
+    story.run_for(seconds(10));
+    story.crash(2);
+    REQUIRE(story.run_until([&] { return heard(story.put(0, "k", "new")) == "OK"; }, seconds(30)));
+    story.crash(0);
+    story.start(2);
+    story.run_for(seconds(10));
+
+    is_frozen ? story.node(kOriginal).resume() : story.heal_network();
+    int old = 0;
+    for (int ms = 0; ms < 40'000; ms += 20, story.run_for(milliseconds(20))) {
+      story.submit(kOriginal, get_request("k"), [&](const node::Reply* reply) {
+        old += reply != nullptr && heard(*reply) == "old";
+      });
+    }
+    story.run_for(seconds(6));
+    CHECK(old == 0);
+    CHECK(story.running() == 1);
+    if (is_frozen) CHECK(story.node(kCopy).running());
+  }
+}
+
 TEST_CASE("twin: a copy that was paused for long does not take itself for the elder") {
   CopyStory story;
   story.run_for(seconds(10));

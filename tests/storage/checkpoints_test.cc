@@ -99,5 +99,21 @@ TEST_CASE("checkpoints: a directory without a backup is refused in words") {
   CHECK_FALSE(CheckpointReader::about(temp.path()));
 }
 
+TEST_CASE("checkpoints: a backup whose manifest has lost its end is refused") {
+  const TempDir temp;
+  const auto engine = RocksEngine::open(temp.data()).value();
+  const std::vector<Mutation> write{{"a", "1"}};
+  REQUIRE(engine->write(write, false).ok());
+  const fs::path path = fs::path(engine->backup({BackupStep::kCreate, "a", ""})->path) / "a";
+  for (const auto& file : fs::directory_iterator(path)) {
+    if (file.path().filename().string().starts_with("MANIFEST")) {
+      fs::resize_file(file.path(), file.file_size() - 60);
+    }
+  }
+  const auto opened = CheckpointReader::open(path);
+  REQUIRE_FALSE(opened);
+  CHECK(opened.error().message().contains("is damaged: MANIFEST"));
+}
+
 }  // namespace
 }  // namespace torc::storage

@@ -122,5 +122,12 @@ TEST_CASE("log holes: what a power cut took from writes that were not synced is 
   CHECK(store.count() == kKeysInFirst - 1);
 }
 
+TEST_CASE(
+    "log holes: a log whose numbers go back is damage, as when another store was copied over") {
+  const TwoLogs store;
+  fs::copy_file(store.first(), store.dir() / "000100.log");
+  CHECK(store.count() == -1);
+}
+
 }  // namespace
 }  // namespace torc::storage

@@ -29,7 +29,7 @@ bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& co
 
 void AtomicDesk::on_request(AtomicTurn turn) {
   const std::string& key = turn.command.key;
-  const size_t bytes = key.size() + turn.command.command.ByteSizeLong();
+  const size_t bytes = turn.command.held_bytes();
   Command command{.as = turn.as,
                   .request = turn.request,
                   .deadline = turn.deadline,
@@ -314,6 +314,7 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, pb::AtomicOut
       pb::StepOutcome& step = *outcome.mutable_steps(0);
       GetReply reply;
       reply.found = step.existed();
+      reply.is_atomic = true;
       reply.record = std::move(*step.mutable_value());
       reply.expires_at_ms = step.expires_at_ms();
       reply.now_ms = now_ms;

@@ -335,6 +335,10 @@ void AtomicRound::resend() {
 }
 
 void AtomicRound::give_up() {
+  if (!services().expiry.may_end_keys()) {
+    return fail(ErrorReply::kTimeout,
+                context().config.name + " leads the key, and says: " + kNoClocksWords);
+  }
   fail(ErrorReply::kTimeout, who_answered(replies_.agreed_set(), replies_.failed_set()));
 }
 

@@ -56,7 +56,7 @@ void ClockWatch::doubt_time() {
   context_.is_time_sure = false;
   guessed_from_ = 0;
   samples_.clear();
-  doubted_at_ = context_.now.at;
+  doubted_at_ = waits_since_ = context_.now.at;
   doubted_in_ = context_.view->epoch();
   steer();  // a cluster of one needs no other clock
 }
@@ -83,8 +83,9 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
 }
 
 void ClockWatch::on_absurd_clock(NodeId from) {
-  if (context_.named_in_topology(from) == nullptr) return;
-  std::string text = "the clock of " + context_.name_of(from) +
+  // A daemon that waits to join knows no members yet.
+  if (context_.view && context_.named_in_topology(from) == nullptr) return;
+  std::string text = "the clock of " + (context_.view ? context_.name_of(from) : "the cluster") +
                      " is more than a century ahead: its messages are ignored";
   context_.alarm(text);
   absurd_.insert_or_assign(std::move(text), context_.now.at);
@@ -106,11 +107,14 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   steer();
   keep_reached();
   keep_moving();
+  if (may_end_keys() || context_.is_doubtful) waits_since_ = context_.now.at;
   // A guess does not tell which clock is wrong.
   const bool is_guess = !context_.is_time_sure && may_end_keys();
-  context_.restate(
-      guess_alarm_,
-      is_guess ? "the time by which keys expire is a guess: too few clocks of members agree" : "");
+  context_.restate(guess_alarm_,
+                   is_guess
+                       ? "the time by which keys expire is a guess: too few clocks of members agree"
+                   : hears_no_clocks() ? kNoClocksWords
+                                       : "");
   const std::optional<int64_t> ahead = lead_ms();
   context_.metrics.clock_ahead_ms = ahead.value_or(0);
   if (ahead && *ahead > kLeadMsMax && !is_guess) {
@@ -120,6 +124,10 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
     context_.clock_lead_ms.reset();
     context_.withdraw(alarm_text());
   }
+}
+
+bool ClockWatch::hears_no_clocks() const {
+  return !may_end_keys() && !context_.is_doubtful && context_.now.at - waits_since_ >= kSilenceMax;
 }
 
 void ClockWatch::keep_reached() {
@@ -233,7 +241,9 @@ void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
   }
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
   const uint32_t replication = context_.view->topology().body().parameters().replication();
-  context_.is_time_weak = clocks.size() <= std::min<size_t>(members(), replication) / 2;
+  // While the disk is in doubt, the members that run may all be among the few with wrong clocks.
+  context_.is_time_weak =
+      context_.is_doubtful || clocks.size() <= std::min<size_t>(members(), replication) / 2;
 }
 
 std::optional<int64_t> ClockWatch::told_ahead_ms() const {

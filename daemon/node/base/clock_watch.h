@@ -30,6 +30,10 @@ struct MedianBounds {
 };
 std::optional<MedianBounds> median_of(std::vector<int64_t> known, size_t members);
 
+inline constexpr const char* kNoClocksWords =
+    "this daemon hears the clocks of too few members, so it sets no lifetimes and leads no atomic "
+    "keys: are they down, or is UDP blocked on the peer port?";
+
 class ClockWatch final : public Part {
  public:
   static constexpr int64_t kLeadMsMax = 10'000;
@@ -49,6 +53,8 @@ class ClockWatch final : public Part {
   // had reached before, and goes on from there if that clock is behind it.
   static constexpr int64_t kClocksAgreeMs = 1000;
   static constexpr Duration kPatience = std::chrono::seconds(3);
+  // After so long without a time that keys may expire by, an alarm says so.
+  static constexpr Duration kSilenceMax = std::chrono::seconds(10);
   static constexpr int64_t kSlowDown = 2;
   // So often it keeps on its disk how far the time has got, under this name, as a durable_counter.
   static constexpr Duration kKeepInterval = std::chrono::seconds(10);
@@ -78,6 +84,8 @@ class ClockWatch final : public Part {
   // key's owners has is not enough: after a blackout the first daemon up may be the one whose clock
   // is wrong.
   bool may_end_keys() const { return context_.cluster_ahead_ms && !context_.is_time_weak; }
+  // Clocks come by datagrams. Streams alone keep members alive, and plain requests going.
+  bool hears_no_clocks() const;
 
  private:
   enum Request : uint64_t { kRead, kKeep };
@@ -137,6 +145,7 @@ class ClockWatch final : public Part {
   uint64_t moved_clock_ = 0;  // the hybrid clock when it was last moved
   int64_t moved_at_ms_ = 0;   // and when that was, monotonic
   Instant doubted_at_;
+  Instant waits_since_;      // for enough clocks
   uint64_t doubted_in_ = 0;  // the epoch; what members of earlier ones say of the time is older
   Instant kept_at_;
   Instant agreed_at_;  // when the median was last close to the time

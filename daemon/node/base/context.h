@@ -51,6 +51,9 @@ struct RunningFloor {
   }
 };
 
+// Follows storage::kDamageAdvice.
+constexpr const char* kSelfRepairAdvice = ", or as it is without --no-self-repair";
+
 constexpr size_t kAlarmsMax = 32;
 // How far ahead another member's clock may be. Clocks that are wrong by decades exist and are
 // followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.

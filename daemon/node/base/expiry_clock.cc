@@ -28,27 +28,27 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   context_.deadlines.set(context_.now.at + kLookInterval, *this, 0);
   const std::optional<uint64_t> now = cluster_ms();
   if (!now) return;
+  drop_lone_floor(*now);
   const uint64_t ahead = ahead_ms();
   if (ahead > *now) judge(ahead);  // a restart must not lose it
   const uint64_t minutes = ahead > *now + kAheadMsMax ? (ahead - *now) / 60'000 + 1 : 0;
-  context_.restate(ahead_alarm_,
-                   minutes == 0
-                       ? ""
-                       : "the clocks of most members were ahead: keys that expire at a given "
-                         "time end up to " +
-                             std::to_string(minutes) + " min early");
+  context_.restate(ahead_alarm_, minutes == 0
+                                     ? ""
+                                     : "the cluster's time was ahead: keys that expire at a given "
+                                       "time end up to " +
+                                           std::to_string(minutes) + " min early");
 }
 
 void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority) {
   if (context_.named_in_topology(peer) == nullptr) return;
   peer_floors_[peer] = {floor, context_.monotonic_ms()};
   if (floor <= cluster_ms().value_or(0)) return;  // as usual: the time decides
-  context_.majority_floor.raise(std::max(of_majority, floor_of_majority()),
-                                context_.monotonic_ms());
+  const size_t majority = membership::majority_of(context_.view->topology().body().members_size());
+  context_.majority_floor.raise(std::max(of_majority, floor_of(majority)), context_.monotonic_ms());
   go_on_from(now_at(context_.majority_floor));
 }
 
-uint64_t ExpiryClock::floor_of_majority() const {
+uint64_t ExpiryClock::floor_of(size_t members) const {
   std::vector<uint64_t> floors;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     const auto told = peer_floors_.find({member.id()});
@@ -56,7 +56,28 @@ uint64_t ExpiryClock::floor_of_majority() const {
     floors.push_back(told == peer_floors_.end() ? untold : now_at(told->second));
   }
   std::ranges::sort(floors, std::greater());
-  return floors[membership::majority_of(floors.size()) - 1];
+  return floors[members - 1];
+}
+
+void ExpiryClock::drop_lone_floor(uint64_t now_ms) {
+  const std::optional<int64_t> since_ms = std::exchange(lone_since_ms_, std::nullopt);
+  if (ahead_ms() <= now_ms + kLoneMs) return;  // as usual
+  if (!context_.is_time_sure || context_.view->transition_id() != 0) return;
+  const pb::TopologyBody& body = context_.view->topology().body();
+  const size_t owners = std::min<size_t>(body.parameters().replication(), body.members_size());
+  const uint64_t shared = std::max(
+      {now_ms, now_at(context_.majority_floor), floor_of(membership::majority_of(owners))});
+  if (ahead_ms() <= shared + kLoneMs) return;
+  lone_since_ms_ = since_ms.value_or(context_.monotonic_ms());
+  const bool have_all_told = std::ranges::all_of(body.members(), [&](const auto& member) {
+    const auto told = peer_floors_.find({member.id()});
+    return member.id() == context_.self.value ||
+           (told != peer_floors_.end() && told->second.seen_at_ms >= *lone_since_ms_ + kLoneMs);
+  });
+  if (!have_all_told || proposed_ != 0) return;
+  floor_ = std::min(floor_, shared);
+  context_.own_floor = {shared, context_.monotonic_ms()};
+  store(shared);
 }
 
 void ExpiryClock::go_on_from(uint64_t floor) {

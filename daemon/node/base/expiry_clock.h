@@ -29,6 +29,10 @@
 // has reached, since they decide when it ends; a single owner may have been wrong. A daemon that
 // has just started, and does not know the owners' floors, counts from its own. Therefore each
 // daemon raises its own to what a majority of the members has, as it or any other member knows.
+//
+// One floor can fall: a floor ahead of the time that too few members have to be a majority of any
+// owners. No reader was told "expired" by it. If it stayed, a copy would pass it on and end new
+// keys, and with one owner down no read of these could be decided.
 #pragma once
 
 #include <cstdint>
@@ -61,6 +65,9 @@ class ExpiryClock final : public Part {
   // An alarm tells when it is far ahead of the time.
   static constexpr Duration kLookInterval = std::chrono::seconds(1);
   static constexpr uint64_t kAheadMsMax = 60'000;
+  // A floor falls if it is further ahead of the others than this, and all of them still say so this
+  // much later: by then none of them goes by the wrong time any more.
+  static constexpr int64_t kLoneMs = 5000;
 
   // `stored_floor` is what the disk holds, 0 on an empty one.
   void start(uint64_t stored_floor);
@@ -99,8 +106,9 @@ class ExpiryClock final : public Part {
 
  private:
   uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
-  // The highest that a majority of all members has told.
-  uint64_t floor_of_majority() const;
+  // The highest that so many members have, as far as they have told.
+  uint64_t floor_of(size_t members) const;
+  void drop_lone_floor(uint64_t now_ms);
   // The highest that a majority of these members has.
   uint64_t floor_of_most(std::span<const NodeId> members) const;
 
@@ -115,6 +123,7 @@ class ExpiryClock final : public Part {
   uint64_t floor_ = 0;
   uint64_t proposed_ = 0;  // being stored; 0 when no write is in flight
   bool ended_ = false;
+  std::optional<int64_t> lone_since_ms_;        // monotonic
   std::map<NodeId, RunningFloor> peer_floors_;  // of the topology's members, as they last told
   std::string ahead_alarm_;                     // empty when there is none
 };

@@ -23,7 +23,7 @@ struct MemberMetrics {
 struct NodeMetrics {
   bool ready = false;         // a member that can coordinate requests
   std::string_view unready;   // why it is not
-  bool has_its_data = false;  // a full member, with a sound disk, and no data moves
+  bool has_its_data = false;  // a full member, with a sound disk, and no data moves to it
   uint64_t epoch = 0;
   uint64_t digest = 0;
   uint64_t partitions_moving = 0;  // whose data has yet to reach its new owners

@@ -78,6 +78,11 @@ struct CausalPutRequest {
 struct AtomicRequest {
   std::string key;
   pb::AtomicCommand command;
+
+  static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
+  size_t held_bytes() const {
+    return key.size() + command.ByteSizeLong() + command.steps_size() * kStepBytes;
+  }
 };
 
 // SCAN: the next keys behind `cursor`, in an order of the daemon's own.
@@ -138,6 +143,7 @@ struct RepairRequest {
 // TORC.BACKUP: of this daemon alone.
 struct BackupRequest {
   storage::BackupStep step{};
+  int64_t id = 0;  // to create: the same in all parts of one backup; 0: none
 };
 
 using Request = std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, ScanRequest,
@@ -153,6 +159,7 @@ struct GetReply {
   int64_t now_ms = 0;          // the cluster's time, which the expiry goes by
   storage::Version version{};  // zero: not known, since the leader of an atomic key has answered
   bool causal = false;         // the value is not in the reply
+  bool is_atomic = false;      // a leader has written the key, or has answered
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
 };

@@ -270,6 +270,10 @@ void Coordinator::on_clock_ready() {
   for_each([](Operation& operation) { operation.on_clock_ready(); });
 }
 
+void Coordinator::on_doubt_changed() {
+  for_each([](Operation& operation) { operation.on_doubt_changed(); });
+}
+
 void Coordinator::on_peer_lost(const Address& peer) {
   for_each([&](Operation& operation) { operation.on_peer_lost(peer); });
 }

@@ -68,6 +68,7 @@ class Coordinator final : public ReplicaSink, public Part {
   void on_deadline(uint64_t cookie) override;
   void on_view_changed();
   void on_clock_ready();
+  void on_doubt_changed();
   void on_peer_lost(const Address& peer);
   void on_liveness_changed();
 

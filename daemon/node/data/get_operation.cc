@@ -336,6 +336,7 @@ void GetOperation::tell_client() {
   reply.version = record->version;
   reply.found = storage::is_key(*record);
   reply.causal = record->has_siblings();
+  reply.is_atomic = bool{record->ballot};
   if (record->expires_at() != 0) {
     // Below a majority one replica's word is enough.
     const Expiry judged = judge_expiry();

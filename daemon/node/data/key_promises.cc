@@ -33,9 +33,8 @@ bool KeyPromises::give_way(const std::string& key) {
 }
 
 bool KeyPromises::pass_on(const std::string& key, const Version& ballot, const Version& version) {
-  if (entries_.empty() && !ballot) return true;
+  if (!ballot) return is_free(key);
   Entry* const entry = entries_.find(key);
-  if (entry == nullptr && !ballot) return true;
   if (entry == nullptr ? ballot.hlc <= floor_ : ballot < entry->ballot) return false;
   if (entry != nullptr && entry->ballot == ballot) {
     entry->version = std::max(entry->version, version);

@@ -36,8 +36,8 @@ class KeyPromises {
     const Entry* const entry = entries_.empty() ? nullptr : entries_.find(key);
     return entry == nullptr || entry->gave_way;
   }
-  // Whether a causal write may be stored: the key is not atomic as long as its leader has written
-  // no value, and the promise gives way. Else neither kind of write might get through.
+  // Whether a causal write or repair may be stored: the key is not atomic as long as its leader has
+  // written no value, and the promise gives way. Else neither kind of write might get through.
   bool give_way(const std::string& key);
   // A ballot that is above this (HLC) will not be refused, unless there is a newer one by then.
   uint64_t newest() const { return newest_; }

@@ -74,6 +74,11 @@ void Operation::on_view_changed() {
   if (!finished_) advance();
 }
 
+void Operation::on_doubt_changed() {
+  if (context().is_doubtful && epoch_ != 0) restart();
+  if (!finished_) advance();
+}
+
 bool Operation::has_other_owners() const {
   return epoch_ != 0 && view().changed_at(partition_) > epoch_;
 }
@@ -285,6 +290,7 @@ pb::ReplicaStatus Operation::send_repair(uint32_t index, pb::Envelope& message) 
                                      .closed = merge.closed(),
                                      .ballot = record->ballot,
                                      .is_deletion = !storage::is_key(*record),
+                                     .is_causal = !record->causal.empty(),
                                      .key = merge.key(),
                                      .record = merge.record()});
   if (status == pb::PROMISED) return status;

@@ -133,6 +133,8 @@ class Operation {
   void on_timer();
   void on_view_changed();
   void on_clock_ready() { advance(); }
+  // When the doubt begins, what this daemon's disk has answered so far counts no more.
+  void on_doubt_changed();
   // What was sent there may be lost; the next resend is not brought forward, since the peer may be
   // down.
   void on_peer_lost(const Address& peer);

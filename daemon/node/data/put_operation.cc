@@ -130,8 +130,11 @@ void PutOperation::give_up() {
     if (tally_.agreed_set() != 0) note_missed();
     return fail_for_room(tally_);
   }
-  if (sent_.empty())
-    return fail(ErrorReply::kUnavailable, "the clock's ceiling could not be stored in time");
+  if (sent_.empty()) {
+    return fail(ErrorReply::kUnavailable, expires_in_ms_
+                                              ? kNoClocksWords
+                                              : "the clock's ceiling could not be stored in time");
+  }
   note_missed();
   fail(ErrorReply::kTimeout, "outcome unknown: " + who_answered(tally_.agreed_set() | stale_,
                                                                 tally_.failed_set() & ~stale_));
@@ -304,9 +307,9 @@ void PutOperation::ask_leader() {
   const pb::MergeRequest& merge = merge_.merge();
   pb::AtomicCommand command;
   for (const uint64_t hlc : sent_) command.add_sent_as(hlc);
-  if (is_handoff_ && is_kept_version_) {
-    command.set_kept_hlc(version_.hlc);
-    command.set_kept_node(version_.node.value);
+  if (written_at_ms_ || (is_handoff_ && is_kept_version_)) {
+    command.set_kept_hlc(first_version_.hlc);
+    command.set_kept_node(first_version_.node.value);
   }
   pb::AtomicStep& step = *command.add_steps();
   if (expiry_of_) {
@@ -317,8 +320,6 @@ void PutOperation::ask_leader() {
     step.set_kind(pb::AtomicStep::SET);
     step.set_value(merge.record().substr(value_offset_));
   }
-  // An atomic value counts as newer than a write of former times.
-  if (written_at_ms_) step.set_condition(pb::AtomicStep::ABSENT);
   if (expires_at_ != 0) step.set_expires_at_ms(static_cast<int64_t>(expires_at_));
   go_on_as(is_handoff_ ? AtomicTurn::As::kHandoff : AtomicTurn::As::kPut, merge.key(),
            std::move(command));

@@ -96,12 +96,12 @@ pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeComm
     const bool is_alive = command.alive_until == 0 || command.alive_until > expiry_.floor();
     may_store = (is_alive && promises_.accept(key, command.ballot, command.version)) ||
                 !context_.keeps(Rule::kPromiseAccepts);
-  } else if (command.kind == pb::MergeRequest::REPAIR) {
-    may_store = promises_.pass_on(key, command.ballot, command.version) ||
-                !context_.keeps(Rule::kPromiseRepairs);
   } else {
-    may_store = (command.is_causal ? promises_.give_way(key) : promises_.is_free(key)) ||
-                !context_.keeps(Rule::kPromiseWrites);
+    const bool is_repair = command.kind == pb::MergeRequest::REPAIR;
+    may_store = command.is_causal && !command.ballot ? promises_.give_way(key)
+                : is_repair ? promises_.pass_on(key, command.ballot, command.version)
+                            : promises_.is_free(key);
+    may_store |= !context_.keeps(is_repair ? Rule::kPromiseRepairs : Rule::kPromiseWrites);
   }
   return may_store ? pb::OK : pb::PROMISED;
 }

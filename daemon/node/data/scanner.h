@@ -27,7 +27,7 @@ class Scanner {
   static constexpr uint32_t kPartitionsAtOnce = 256;
   static constexpr uint32_t kPagesAtOnce = 512;  // of all calls, about
   // Of the keys that all calls have found.
-  static constexpr size_t kFoundBytesMax = 64 << 20;
+  static constexpr size_t kFoundBytesMax = 48 << 20;
   // After so long a SCAN answers what it has, and KEYS gives up.
   static constexpr Duration kScanTimeMax = std::chrono::milliseconds(250);
   static constexpr Duration kKeysTimeMax = std::chrono::seconds(4);

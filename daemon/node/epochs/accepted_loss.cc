@@ -53,7 +53,12 @@ void DiskDoubt::give_up_writes() {
     held = std::max(held, answer.seen.stored);
     starts.insert(answer.seen.start);
   }
-  starts.erase(present.start());
+  // Unless the memory went back with the disk, the present start has lost nothing.
+  const bool has_gone_back = std::ranges::any_of(answers_, [&](const auto& answer) {
+    const DiskMark& seen = answer.second.seen;
+    return seen.start == present.start() && seen.stored > context_.disk_mark.stored;
+  });
+  if (!has_gone_back) starts.erase(present.start());
   history_.clear_seen();
   history_.clear_starts();
   *history_.add_starts() = present;

@@ -1,11 +1,12 @@
 #include "daemon/node/epochs/disk_doubt.h"
 
 #include <algorithm>
-#include <limits>
 #include <vector>
 
+#include "daemon/node/base/owners.h"
 #include "daemon/node/epochs/spare_copies.h"
 #include "daemon/node/epochs/table_change.h"
+#include "storage/engine.h"
 
 namespace torc::node {
 
@@ -55,8 +56,14 @@ void DiskDoubt::on_view_changed() {
 
 bool DiskDoubt::has_its_data() const {
   const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
-  return self != nullptr && self->role() == pb::ACTIVE && context_.view->transition_id() == 0 &&
-         is_sound() && !has_renamed_double(context_.view->topology().body(), self->name());
+  if (self == nullptr || self->role() != pb::ACTIVE || !is_sound()) return false;
+  const ClusterView& view = *context_.view;
+  for (uint32_t p = 0; p < view.partitions() && view.transition_id() != 0; ++p) {
+    if (contains(view.next_owners(p), context_.self) && !contains(view.owners(p), context_.self)) {
+      return false;
+    }
+  }
+  return !has_renamed_double(view.topology().body(), self->name());
 }
 
 // ---- Asking
@@ -77,7 +84,7 @@ void DiskDoubt::ask(NodeId member) {
   question.set_is_damaged(is_damaged());
   if (!lost_.empty()) question.set_unreadable(context_.unreadable.bytes());
   const auto answer = answers_.find(member);
-  const bool is_judged = answer != answers_.end() && is_sound() && !twin_.is_contested();
+  const bool is_judged = answer != answers_.end() && !context_.is_doubtful && !twin_.is_contested();
   question.set_judged_start(is_judged ? answer->second.seen.start : 0);
   context_.send(context_.address_of(member), Channel::kStream, message);
 }
@@ -107,6 +114,9 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   DiskMark seen{answer.seen(), answer.start()};
   // An older version does not tell starts apart, so only its first answer is about earlier ones.
   if (seen.start == 0 && before != answers_.end()) seen = before->second.seen;
+  // Otherwise it hears of the verdict when the doubt ends.
+  const bool wants_verdict =
+      (answer.is_unasked() || before == answers_.end()) && !context_.is_doubtful;
   answers_[member] = {seen, answer.is_sound(), answer.skips_damage(), context_.now.at};
   if (!answer.serves_catch_up()) {
     silent_.insert(member);
@@ -116,7 +126,7 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   }
   if (answer.accepts_loss()) return accept();
   judge();
-  if (answer.is_unasked() && is_sound()) ask(member);
+  if (wants_verdict && !context_.is_doubtful) ask(member);
 }
 
 uint64_t DiskDoubt::held_of(uint32_t start) const {
@@ -125,7 +135,7 @@ uint64_t DiskDoubt::held_of(uint32_t start) const {
   const auto known = std::ranges::find(starts, start, &pb::DiskMark::start);
   if (known == starts.end()) return starts.begin()->mark();
   const auto next = std::next(known);
-  return next != starts.end() ? next->mark() : std::numeric_limits<uint64_t>::max();
+  return next != starts.end() ? next->mark() : context_.disk_mark.stored;
 }
 
 void DiskDoubt::judge() {
@@ -205,7 +215,8 @@ void DiskDoubt::on_damage(const std::string& words) {
 
 void DiskDoubt::lose(std::string words) {
   if (!context_.config.self_repair) {
-    return context_.stop_damaged(words);
+    return context_.env.stop(
+        ExitCode::kFailed, words + ". " + std::string(storage::kDamageAdvice) + kSelfRepairAdvice);
   }
   context_.env.log(LogLevel::kError, words);
   lost_ = std::move(words);
@@ -267,8 +278,13 @@ void DiskDoubt::on_compared() {
 void DiskDoubt::show() {
   std::string words;
   if (!is_sound() && context_.now.at - since_ >= kAlarmAfter) {
+    const bool is_pair = context_.view->topology().body().members_size() == 2;
     if (comparison_ != Comparison::kNone) {
       words = lost_ + "; it hands its data to the other owners, and then gets a copy";
+    } else if (!lost_.empty() && is_pair) {
+      words = lost_ +
+              "; one other member cannot admit an empty daemon: stop this one, torc remove " +
+              context_.name_of(context_.self) + " --force, and let it join with an empty directory";
     } else if (!lost_.empty()) {
       words = lost_ + "; it waits until enough other owners of its data can give it a copy";
     } else if (is_confirmed_) {
@@ -280,7 +296,7 @@ void DiskDoubt::show() {
           "this daemon serves no reads or writes until a majority of the members "
           "has confirmed that its disk has not gone back in time";
     }
-    const bool waits = is_damaged() && comparison_ == Comparison::kNone;
+    const bool waits = is_damaged() && comparison_ == Comparison::kNone && !is_pair;
     if (!is_confirmed_ || waits)
       words += ", or: torc accept-loss " + context_.name_of(context_.self);
   }
@@ -295,6 +311,12 @@ void DiskDoubt::note_mark(const pb::Envelope& message) {
   const DiskMark mark{message.disk_mark(), message.disk_start()};
   if (marks_.note({message.from()}, mark)) tell(message, message.disk_start(), true);
   if (!message.has_gossip()) catch_up_with({message.from()});  // it takes a stream
+}
+
+bool DiskDoubt::is_unjudged(const pb::Envelope& message) const {
+  const uint32_t followed = marks_.seen({message.from()}).start;
+  return message.disk_mark() != 0 && message.disk_start() != followed && followed != 0 &&
+         message.disk_start() != 0;
 }
 
 void DiskDoubt::on_question(const pb::Envelope& message) {

@@ -7,7 +7,8 @@
 // A disk mark alone does not tell a loss: the marks go on after one. So each start has a random
 // number, which every message carries, and the disk keeps the mark with which each start began.
 // Who speaks of a start that this disk knows can have seen no more than the next one began with.
-// A start that it does not know was before all of these, or was lost with the rest.
+// A start that it does not know was before all of these, or was lost with the rest. A
+// machine whose memory goes back with its disk keeps its start; its marks fall behind those seen.
 #pragma once
 
 #include <cstdint>
@@ -55,6 +56,9 @@ class DiskDoubt final : public Part {
   void on_view_changed();
   // Every message of a member tells how far its disk is.
   void note_mark(const pb::Envelope& message);
+  // Whether the sender takes its disk for sound, and has not yet heard what this daemon saw of
+  // another start under its id. That takes one and a half round trips.
+  bool is_unjudged(const pb::Envelope& message) const;
   // A member asks this daemon, or answers it.
   void on_message(const pb::Envelope& message);
   // Some data cannot be read here any more. Harmless to repeat.
@@ -76,7 +80,7 @@ class DiskDoubt final : public Part {
 
   // Whether the doubt has ended, or begun again, since the last call.
   bool take_changed() { return std::exchange(changed_, false); }
-  // A full member on a sound disk, and no data moves.
+  // A full member on a sound disk, and no data moves to it.
   bool has_its_data() const;
 
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;

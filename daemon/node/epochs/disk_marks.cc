@@ -19,11 +19,14 @@ bool DiskMarks::note(NodeId sender, DiskMark mark) {
     at = marks_.emplace(sender, Seen{}).first;
   }
   Seen& seen = at->second;
-  if (mark.start != seen.mark.start) {
-    if (context_.now.at < seen.tell_at) return false;
-    seen.tell_at = context_.now.at + kTellInterval;
+  const auto is_due = [this](Instant& due_at) {
+    if (context_.now.at < due_at) return false;
+    due_at = context_.now.at + kTellInterval;
     return true;
-  }
+  };
+  if (mark.start != seen.mark.start) return is_due(seen.tell_at);
+  // Mostly this is a message that was overtaken; its sender can tell.
+  if (mark.stored != 0 && mark.stored < seen.mark.stored) return is_due(seen.tell_lower_at);
   if (mark.stored > seen.mark.stored) {
     seen.mark = mark;
     store_later();

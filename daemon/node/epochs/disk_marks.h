@@ -19,15 +19,15 @@ class DiskMarks final : public Part {
  public:
   static constexpr std::string_view kName = "disk_marks";  // pb::DiskMarks
   static constexpr Duration kStoreDelay = std::chrono::seconds(1);
-  // Between two true answers of note().
+  // Between two true answers of note() for the same reason.
   static constexpr Duration kTellInterval = std::chrono::seconds(1);
 
   explicit DiskMarks(NodeContext& context) : context_(context) {}
 
   // `stored` is what was stored last, or empty.
   void start(const std::string& stored);
-  // A message of this daemon came with this mark. True: it has started anew, and is to be told what
-  // was seen before. Ignores those that are no members.
+  // A message of this daemon came with this mark. True: it has started anew, or its mark is lower
+  // than before, and it is to be told what was seen. Ignores those that are no members.
   bool note(NodeId sender, DiskMark mark);
   // The member knows what was seen of the start `judged`. If that is the last that was seen, the
   // marks of its present start count from now on.
@@ -40,7 +40,8 @@ class DiskMarks final : public Part {
  private:
   struct Seen {
     DiskMark mark;
-    Instant tell_at{};  // not before
+    Instant tell_at{};        // not before
+    Instant tell_lower_at{};  // likewise
   };
 
   void store_later();

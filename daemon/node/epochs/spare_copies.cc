@@ -28,11 +28,28 @@ pb::Place place_of_self(const NodeContext& context) {
   constexpr int kOthersMax = 16;
   pb::Place place;
   place.set_name(context.name_of(context.self));
-  if (!has_spare_copies(*context.view, context.self, [](NodeId) { return true; })) return place;
+  std::vector<Address> seeds;
+  bool has_heard_all = true;
+  const bool has_copies =
+      has_spare_copies(*context.view, context.self, [](NodeId) { return true; });
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {
     const NodeId id{member.id()};
     if (id == context.self || place.others_size() == kOthersMax) continue;
-    place.add_others(context.address_of(id).to_bytes());
+    if (has_copies) place.add_others(context.address_of(id).to_bytes());
+    const membership::MemberInfo* const heard = context.heard_of(id);
+    if (heard != nullptr && heard->incarnation > 0) {
+      seeds.push_back(heard->peer);
+    } else {
+      has_heard_all = false;
+    }
+  }
+  // These are the seeds that the last start has left.
+  if (!has_heard_all)
+    seeds.insert(seeds.end(), context.config.join.begin(), context.config.join.end());
+  for (const Address& seed : seeds) {
+    const std::string bytes = seed.to_bytes();
+    const bool is_new = std::ranges::find(place.seeds(), bytes) == place.seeds().end();
+    if (is_new && place.seeds_size() < 2 * kOthersMax) place.add_seeds(bytes);
   }
   return place;
 }

@@ -50,7 +50,7 @@ void Twin::on_message(const pb::Envelope& message) {
   }
   // One that lacks writes counts as the younger, whatever its age.
   const bool is_younger = word.has_lost_writes() == context_.has_lost_writes
-                              ? word.age_us() > age_us()
+                              ? word.age_us() - word.asleep_until_us() > age_us() - asleep_until_us_
                               : context_.has_lost_writes;
   say(other, word.start(), is_younger ? own : word.start());
   is_younger ? stop(other) : stay(other);
@@ -74,6 +74,7 @@ void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t hea
   word.set_start(context_.gossip->self().start);
   word.set_to(to);
   word.set_age_us(age_us());
+  word.set_asleep_until_us(asleep_until_us_);
   word.set_heard_us(heard_us);
   word.set_has_lost_writes(context_.has_lost_writes);
   word.set_stops(stops);

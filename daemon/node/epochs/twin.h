@@ -1,7 +1,8 @@
 // Twin: another live process with this daemon's node id, as when a data directory was copied and
-// both copies run. The one that has run for longer stays; the one whose start has the greater
-// number compares, so that exactly one is left. Two that hear of each other only through others
-// cannot compare; then the one at the address that the topology records stays. Driven by its Node.
+// both copies run. The one that has run for longer without a pause stays, since the other may have
+// served during a pause. The one whose start has the greater number compares, so that exactly one
+// is left. Two that hear of each other only through others cannot compare; then the one at the
+// address that the topology records stays. Driven by its Node.
 #pragma once
 
 #include "daemon/node/base/context.h"
@@ -20,11 +21,16 @@ class Twin final : public Part {
   // So often the other contradicts, through others, what gossip says of this daemon: it lives.
   static constexpr int kContradictionsMax = 3;
 
+  // A running daemon has an input at least once a second.
+  static constexpr Duration kPauseMin = std::chrono::seconds(2);
+
   explicit Twin(NodeContext& context) : context_(context) {}
 
   // This daemon begins to gossip. If the topology knows it at another address, it calls there: in a
   // cluster of one nobody else could tell. REQUIRES, as all below: the view and gossip are set.
   void start();
+  // The Node has just had its first input after kPauseMin or more.
+  void on_pause() { asleep_until_us_ = context_.gossip != nullptr ? age_us() : 0; }
   // Others believe that this daemon's id lives there.
   void heard_of(const membership::MemberInfo& other);
   // A message in this daemon's own name.
@@ -45,6 +51,7 @@ class Twin final : public Part {
 
   NodeContext& context_;
   Instant since_;
+  uint64_t asleep_until_us_ = 0;
   Instant call_at_;  // not before
   Instant contested_until_{};
   Deadlines::Handle timer_ = 0;  // until the other is taken for gone

@@ -22,7 +22,8 @@ void BackupDesk::on_request(RequestId id, BackupRequest request) {
     if (context_.is_doubtful) return refuse("the disk of this daemon may have lost writes");
     const std::string name = ordered_json(request.step.name)
                                  .dump(-1, ' ', false, ordered_json::error_handler_t::replace);
-    request.step.about = "{\"backup\":" + name + "," + ring_.text().substr(1);
+    request.step.about = "{\"backup\":" + name + ",\"backup_id\":\"" + std::to_string(request.id) +
+                         "\"," + ring_.text().substr(1);
   }
   running_.emplace(++last_cookie_, id);
   context_.submit(*this, last_cookie_, std::move(request.step));
@@ -43,6 +44,7 @@ void BackupDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result
   const ordered_json answer = {{"me", context_.name_of(context_.self)},
                                {"epoch", context_.view->epoch()},
                                {"path", list.path},
+                               {"takes_id", true},
                                {"backups", std::move(backups)}};
   context_.env.answer(
       id, TextReply{answer.dump(-1, ' ', false, ordered_json::error_handler_t::replace)});

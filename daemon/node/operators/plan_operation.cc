@@ -1,10 +1,30 @@
 #include "daemon/node/operators/plan_operation.h"
 
+#include <set>
 #include <utility>
 
+#include "daemon/node/base/owners.h"
+#include "daemon/node/base/text.h"
 #include "daemon/node/epochs/availability.h"
 
 namespace torc::node {
+namespace {
+
+// Empty if all members run to which data is to move.
+std::string receivers_down(const ClusterView& next, const std::function<bool(NodeId)>& runs) {
+  std::set<std::string> names;
+  for (uint32_t partition = 0; partition < next.partitions(); ++partition) {
+    for (const NodeId owner : next.next_owners(partition)) {
+      const bool is_new = !contains(next.owners(partition), owner);
+      if (is_new && !runs(owner)) names.insert(next.topology().find(owner)->name());
+    }
+  }
+  if (names.empty()) return {};
+  return "data is to move to " + list_of({names.begin(), names.end()}) +
+         ", so the change does not end until what is down runs again, or is replaced";
+}
+
+}  // namespace
 
 bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cookie) {
   BytesHeld held;
@@ -35,6 +55,7 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
                     " partitions cannot move until more of their owners run; if these are lost for "
                     "good, use --force";
   }
+  if (plan_.warning.empty()) plan_.warning = receivers_down(*plan_.next, runs);
   if (plan_.warning.empty() && plan_.moved > 0 &&
       view.topology().body().parameters().migration_paused()) {
     plan_.warning = "moving is paused: no data moves until `torc migration --resume`";

@@ -1,5 +1,7 @@
 #include "daemon/node/operators/service_watch.h"
 
+#include <algorithm>
+
 namespace torc::node {
 
 void ServiceWatch::on_disk(NodeId member, bool is_low, bool is_stuck) {
@@ -35,8 +37,18 @@ void ServiceWatch::look() {
   std::map<NodeId, Refusals> refusals = refusals_;
   for (const NodeId member : doubtful_) refusals[member].reads = all_partitions(*context_.view);
   refusals[context_.self] = refusals_of(context_);
+  // Where few are left to confirm a suspicion, it takes half a minute to become a verdict.
+  const auto& members = context_.view->topology().body().members();
+  const auto is_alive = [this](NodeId member) {
+    return context_.liveness_of(member) == membership::Liveness::kAlive;
+  };
+  const auto alive =
+      std::ranges::count_if(members, [&](const auto& one) { return is_alive({one.id()}); });
+  const bool are_few = 2 * alive < members.size();
   const Availability found = availability_of(
-      *context_.view, [this](NodeId member) { return context_.is_live(member); }, refusals);
+      *context_.view,
+      [&](NodeId member) { return are_few ? is_alive(member) : context_.is_live(member); },
+      refusals);
   context_.metrics.partitions = found.partitions;
   context_.metrics.partitions_unavailable = found.unavailable;
   context_.metrics.partitions_full = found.full;
@@ -73,6 +85,29 @@ void ServiceWatch::show_returned() {
   context_.restate(returned_, returned_for_ > kPatience ? words : std::string());
 }
 
+void ServiceWatch::show_shared_address() {
+  std::string words;
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (id == context_.self) continue;
+    const auto say = [&](const char* kind, const Address& address) {
+      words = "this daemon advertises " + address.to_string() + ", which is the " + kind +
+              " address of " + member.name();
+    };
+    // On different machines each daemon may serve its own machine's clients.
+    const bool is_own = context_.config.client.is_loopback() && !context_.config.peer.is_loopback();
+    if (!is_own && context_.is_live(id) &&
+        context_.client_address_of(id) == context_.config.client) {
+      say("client", context_.config.client);
+    }
+    // No answer reaches it then, so it stays in doubt.
+    if (context_.is_doubtful && context_.address_of(id) == context_.config.peer)
+      say("peer", context_.config.peer);
+  }
+  shared_for_ = words.empty() ? Duration() : shared_for_ + kInterval;
+  context_.restate(shared_, shared_for_ > kPatience ? words : std::string());
+}
+
 void ServiceWatch::on_foreign_call() {
   foreign_at_ = context_.now.at;
   context_.restate(foreign_,
@@ -83,6 +118,7 @@ void ServiceWatch::on_foreign_call() {
 void ServiceWatch::on_deadline(uint64_t /*cookie*/) {
   look();
   show_returned();
+  show_shared_address();
   if (context_.now.at - foreign_at_ > kForeignMax) context_.restate(foreign_, {});
   context_.deadlines.set(context_.now.at + kInterval, *this, 0);
 }

@@ -38,6 +38,8 @@ class ServiceWatch final : public Part {
  private:
   // A member runs again, and the move waits for a daemon that was taking its place.
   void show_returned();
+  // This daemon advertises an address of another member.
+  void show_shared_address();
 
   NodeContext& context_;
   std::map<NodeId, Refusals> refusals_;  // of the others
@@ -49,6 +51,8 @@ class ServiceWatch final : public Part {
   std::string foreign_;   // likewise
   std::string returned_;  // likewise
   Duration returned_for_{};
+  std::string shared_;  // likewise
+  Duration shared_for_{};
 };
 
 }  // namespace torc::node

@@ -146,8 +146,19 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
     refusals[id] = {PartitionSet(reply.unreadable(), view.partitions()), reply.is_disk_low(),
                     reply.is_disk_stuck()};
   }
-  const Availability service =
-      availability_of(view, [&](NodeId id) { return context.is_live(id); }, refusals);
+  // Members may just be slow to answer. But where most are silent, a verdict on each can take half
+  // a minute, so the first suspicion counts for all.
+  const auto is_suspect = [&](NodeId id) {
+    return context.liveness_of(id) == membership::Liveness::kSuspect;
+  };
+  const bool are_few =
+      2 * std::ssize(replies) < body.members_size() &&
+      std::ranges::any_of(body.members(), [&](const auto& one) { return is_suspect({one.id()}); });
+  const auto runs = [&](NodeId id) {
+    return id != context.self && (is_suspect(id) || are_few) ? replies.contains(id)
+                                                             : context.is_live(id);
+  };
+  const Availability service = availability_of(view, runs, refusals);
 
   ordered_json removed = ordered_json::array();
   for (const pb::RemovedMember& member : body.removed()) {

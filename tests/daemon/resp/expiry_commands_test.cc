@@ -146,5 +146,28 @@ TEST_CASE("scan commands: bad arguments get Redis's words") {
   CHECK(talk.say({"SCAN", "0", "FOO", "1"}) == "-ERR syntax error\r\n");
 }
 
+TEST_CASE("expiry commands: on an atomic key, or at level linear, nothing comes in between") {
+  Talk talk;
+  SUBCASE("an atomic key") {
+    talk.node.is_atomic = true;
+  }
+  SUBCASE("linear") {
+    talk.say({"TORC.CONSISTENCY", "WRITE", "linear"});
+  }
+  // Another client writes just before the command's own write.
+  const auto race = [&](std::initializer_list<std::string_view> arguments, int64_t expires_at_ms) {
+    talk.node.store["k"] = {"old", expires_at_ms == 0 ? 2'000'000 : 0, 1};
+    talk.session.on_bytes(command(arguments));
+    if (std::holds_alternative<node::GetRequest>(talk.node.running.at(0).request)) talk.answer(0);
+    talk.node.store["k"] = {"new", expires_at_ms, 2};
+    return talk.say("");
+  };
+  CHECK(race({"EXPIRE", "k", "100", "NX"}, 3'000'000) == kNo);
+  CHECK(race({"EXPIRE", "k", "5000", "GT"}, 0) == kNo);
+  CHECK(race({"GETEX", "k", "EX", "100"}, 0) == "$3\r\nnew\r\n");
+  CHECK(race({"SET", "k", "v", "KEEPTTL"}, 0) == "+OK\r\n");
+  CHECK(talk.node.store["k"].expires_at_ms == 0);
+}
+
 }  // namespace
 }  // namespace torc::resp

@@ -60,7 +60,8 @@ struct FakeNode : SessionEnv {
                             .value_offset = 4,
                             .expires_at_ms = found->second.expires_at_ms,
                             .now_ms = now_ms,
-                            .version = {knows_versions ? found->second.version : 0, NodeId{1}}};
+                            .version = {knows_versions ? found->second.version : 0, NodeId{1}},
+                            .is_atomic = is_atomic || !knows_versions};
     }
     if (const auto* put = std::get_if<node::PutRequest>(&request)) {
       if (broken.contains(put->key)) return broken[put->key];
@@ -128,6 +129,7 @@ struct FakeNode : SessionEnv {
   int64_t now_ms = 1'000'000;
   uint64_t version = 0;
   bool knows_versions = true;  // otherwise reads are answered as by the leader of an atomic key
+  bool is_atomic = false;      // every key is
   std::map<std::string, UserPtr> users;
   std::vector<std::string> logins;
   std::vector<Running> running;

@@ -116,5 +116,30 @@ TEST_CASE("session memory: much input that waits takes little more than its size
   CHECK(talk.say("").size() == 66 * 5);
 }
 
+TEST_CASE("session memory: small commands that wait for their key count with all that they take") {
+  std::string commands;
+  for (int i = 0; i < 1000; ++i) commands += "INCR k\r\n";
+  Talk talk;
+  const size_t before = heap_bytes();
+  talk.session.on_bytes(commands);
+  CHECK(heap_bytes() < before + talk.session.held_bytes() + 16 * 1024);
+}
+
+TEST_CASE("session memory: nothing stays of a HELLO that is refused") {
+  const std::string hello =
+      command({"HELLO", "3", "AUTH", "user", std::string(15'000, 'p'), "nonsense"});
+  Talk talk({}, true);
+  const size_t before = heap_bytes();
+  CHECK(talk.say(hello).starts_with("-ERR"));
+  CHECK(heap_bytes() < before + 8000);
+}
+
+TEST_CASE("session memory: a client that has not logged in gets few answers ahead") {
+  std::string commands;
+  for (int i = 0; i < 2000; ++i) commands += "a\r\n";
+  Talk talk({}, true);
+  CHECK(talk.say(commands).size() < 17 * 1024);
+}
+
 }  // namespace
 }  // namespace torc::resp

@@ -20,6 +20,14 @@ namespace torc::shell {
 // Only how long a broken test takes to fail.
 constexpr uint64_t kPatienceMs = 20'000;
 
+inline std::string set_command(const std::string& key, const std::string& value) {
+  return "*3\r\n$3\r\nSET\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n$" +
+         std::to_string(value.size()) + "\r\n" + value + "\r\n";
+}
+inline std::string bulk(const std::string& value) {
+  return "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
+}
+
 // A server over a node that knows three things: it stores, it reads, and it answers only when told
 // to.
 class Daemon : public CommandSink {
@@ -40,6 +48,7 @@ class Daemon : public CommandSink {
   }
 
   void on_command(node::RequestId id, node::Request request) override {
+    if (on_each_command) on_each_command();
     if (auto* put = std::get_if<node::PutRequest>(&request)) {
       values_[put->key] = put->value;
       answers_.emplace_back(id, node::PutReply{});
@@ -74,6 +83,7 @@ class Daemon : public CommandSink {
   size_t waiting() const { return answers_.size(); }
 
   bool answering = true;
+  std::function<void()> on_each_command;
   std::unique_ptr<ClientPool> server;
   Address address;
 

@@ -12,14 +12,6 @@
 namespace torc::shell {
 namespace {
 
-std::string set_command(const std::string& key, const std::string& value) {
-  return "*3\r\n$3\r\nSET\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n$" +
-         std::to_string(value.size()) + "\r\n" + value + "\r\n";
-}
-std::string bulk(const std::string& value) {
-  return "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
-}
-
 // Each test runs twice.
 ClientLimits each_way(ClientLimits limits = {}) {
   SUBCASE("the loop's thread serves the clients") {}

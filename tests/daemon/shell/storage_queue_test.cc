@@ -11,6 +11,7 @@
 #include "storage/memory_engine.h"
 #include "storage/record.h"
 #include "storage/rocks_engine.h"
+#include "tests/daemon/shell/gated_engine.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::shell {
@@ -34,64 +35,6 @@ StorageRequest merge(uint64_t tag, std::string key, uint64_t hlc) {
 StorageRequest read(uint64_t tag, std::string key) {
   return {tag, ReadRecord{0, std::move(key)}};
 }
-
-class Gate {
- public:
-  void shut() {
-    const std::lock_guard lock(mutex_);
-    open_ = false;
-  }
-  void wait_until_somebody_is_stuck() {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [&] { return stuck_ > 0; });
-  }
-  void open() {
-    const std::lock_guard lock(mutex_);
-    open_ = true;
-    changed_.notify_all();
-  }
-  void pass() {
-    std::unique_lock lock(mutex_);
-    ++stuck_;
-    changed_.notify_all();
-    changed_.wait(lock, [&] { return open_; });
-    --stuck_;
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  bool open_ = true;
-  int stuck_ = 0;
-};
-
-// A disk that stands still while its gate is shut; scans have one of their own.
-class GatedEngine : public storage::MemoryEngine {
- public:
-  Status write(std::span<const storage::Mutation> mutations, bool sync) override {
-    gate.pass();
-    return MemoryEngine::write(mutations, sync);
-  }
-  std::vector<Result<std::optional<std::string>>> multi_get(
-      std::span<const std::string> keys) override {
-    gate.pass();
-    return MemoryEngine::multi_get(keys);
-  }
-  using MemoryEngine::scan;
-  Status scan(std::string_view begin, std::string_view end, const Visitor& visit,
-              const storage::Snapshot* at) override {
-    scan_gate.pass();
-    return MemoryEngine::scan(begin, end, visit, at);
-  }
-  Status sync() override {
-    if (failing_syncs-- > 0) return {StatusCode::kIoError, "sync failed"};
-    return MemoryEngine::sync();
-  }
-
-  Gate gate;
-  Gate scan_gate;
-  std::atomic<int> failing_syncs = 0;
-};
 
 // Stands for the event loop: sleeps until it is woken, then takes what has completed.
 class Loop {
@@ -342,6 +285,35 @@ TEST_CASE_FIXTURE(Fixture, "storage queue: scans wait until somebody takes what 
     const auto results = loop.collect(*q, 1);
     REQUIRE(results.size() == 1);  // one block is all there is room for
     CHECK(results[0].tag == tag);
+  }
+}
+
+TEST_CASE_FIXTURE(Fixture, "storage queue: reads that have waited too long are not run") {
+  const auto q = queue(true, {.batch_requests_max = 2,
+                              .queue_bytes_max = 6 * sizeof(StorageRequest),
+                              .read_wait_ms_max = 200});
+  for (int round = 0; round < 2; ++round) {  // what was refused takes no room any more
+    std::vector<StorageRequest> requests{read(0, ""), read(1, ""),
+                                         read(2, ""), read(3, ""),
+                                         read(4, ""), {5, storage::ReadMeta{{"name"}}}};
+    engine.gate.shut();
+    q->submit(requests);
+    engine.gate.wait_until_somebody_is_stuck();
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    engine.gate.open();
+    for (const StorageResult& result : loop.collect(*q, 6)) {
+      CHECK(result.status.ok() == (result.tag < 2 || result.tag == 5));
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(Fixture, "storage queue: it tells while the disk takes nothing") {
+  const auto q = queue();
+  for (const bool is_full : {true, false}) {
+    engine.is_full = is_full;
+    q->submit(merge(1, "key", 1));
+    loop.collect(*q, 1);
+    CHECK(q->counters().writes.has_failed == is_full);
   }
 }
 

@@ -93,7 +93,7 @@ TEST_CASE("scanner: the keys that all calls have found take a limited memory") {
   story.scanner.on_keys(1, {"*", {}});
   story.run();
   CHECK(story.error(1, ErrorReply::kError).message ==
-        "the keys that KEYS finds here have more than 64 MiB: use SCAN");
+        "the keys that KEYS finds here have more than 48 MiB: use SCAN");
   // A scan goes on behind those that it has found.
   size_t found = 0;
   RequestId id = 1;

@@ -150,6 +150,7 @@ TEST_CASE("disk doubt: earlier starts are forgotten once every member speaks of 
   bench.answer(3, 0);
   REQUIRE(!bench.context.is_doubtful);
   bench.env.submitted.clear();
+  bench.context.disk_mark.stored = 102;
   bench.answer(2, 101, true, bench.present());
   CHECK(bench.env.submitted.empty());
   bench.answer(3, 102, true, bench.present());
@@ -274,6 +275,29 @@ TEST_CASE("disk marks: others are told what was seen of them, also after a resta
   follow(5, 6);
   bench.marks.note(id_of(2), {9, 6});
   CHECK(bench.marks.seen(id_of(2)).stored == 9);
+}
+
+TEST_CASE(
+    "disk doubt: a machine that goes back with its memory is told, and its loss can be accepted") {
+  DoubtBench bench;
+  bench.marks.follow(id_of(2), 0, {500, 9});
+  CHECK(bench.marks.note(id_of(2), {300, 9}));
+
+  for (const uint32_t member : {2, 3}) bench.answer(member, 100);
+  bench.answer(2, 100, true, bench.present());
+  CHECK_FALSE(bench.context.is_doubtful);
+  bench.answer(2, 500, true, bench.present());
+  CHECK(bench.context.has_lost_writes);
+  bench.doubt.accept_loss(1, "n1");
+  bench.answer(2, 500, true, bench.present());
+  CHECK_FALSE(bench.context.has_lost_writes);
+}
+
+TEST_CASE("disk doubt: a member has its data although others' data moves") {
+  DoubtBench bench;
+  for (const uint32_t member : {2, 3}) bench.answer(member, 100);
+  bench.context.view = joining(*bench.context.view, {4});
+  CHECK(bench.doubt.has_its_data());
 }
 
 }  // namespace

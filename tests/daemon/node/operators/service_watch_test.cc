@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "daemon/node/epochs/spare_copies.h"
 #include "tests/daemon/node/data/data_env.h"
 
 namespace torc::node {
@@ -34,6 +35,43 @@ TEST_CASE("service watch: what other members cannot read counts, until they say 
   watch.look();
   CHECK(env.context.metrics.partitions_unavailable == 0);
   CHECK(env.context.metrics.failures_survived == 0);
+}
+
+TEST_CASE("service watch: suspects count as down when they and the dead are most members") {
+  DataEnv env;
+  ServiceWatch watch(env.context);
+  env.set_liveness(2, pb::SUSPECT);
+  watch.look();
+  CHECK(env.context.metrics.copies_missing == 0);
+  env.set_liveness(3, pb::SUSPECT);
+  watch.look();
+  CHECK(env.context.metrics.partitions_unavailable == env.context.metrics.partitions);
+}
+
+TEST_CASE("service watch: an alarm names the member whose address this daemon advertises") {
+  DataEnv env;
+  SUBCASE("for clients") {
+    env.config.client = peer_of(2);
+  }
+  SUBCASE("for peers") {
+    env.config.peer = peer_of(2);
+    env.context.is_doubtful = true;
+  }
+  ServiceWatch watch(env.context);
+  watch.start();
+  env.wait_ms(7000);
+  CHECK(std::ranges::any_of(env.context.alarms, [](const std::string& alarm) {
+    return alarm.ends_with("address of n2");
+  }));
+}
+
+TEST_CASE("place: where members were heard is kept, also without copies and while they are down") {
+  DataEnv env;
+  env.set_view(2, {.replication = 1});
+  env.config.join = {peer_of(9)};
+  CHECK(place_of_self(env.context).seeds_size() == 2);
+  env.context.gossip = nullptr;  // as at a start
+  CHECK(place_of_self(env.context).seeds().at(0) == peer_of(9).to_bytes());
 }
 
 }  // namespace

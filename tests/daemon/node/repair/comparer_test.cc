@@ -1,0 +1,64 @@
+#include "daemon/node/repair/comparer.h"
+
+#include <doctest/doctest.h>
+
+#include "tests/daemon/node/data/data_env.h"
+
+namespace torc::node {
+namespace {
+
+// n1 hands its partitions over. The test answers for all owners, n1 included.
+struct HandoverEnv : DataEnv {
+  explicit HandoverEnv(uint32_t partitions) : DataEnv(3, 1, partitions) {
+    comparer.on_view_changed();
+    comparer.start();
+    comparer.compare_own();
+  }
+
+  pb::DigestRequest next_question() {
+    for (int waited_ms = 0; sent.empty() && waited_ms < 1000; waited_ms += 10) wait_ms(10);
+    REQUIRE_FALSE(sent.empty());
+    return std::exchange(sent, {}).back().message.digest_request();
+  }
+  void tell_digests(const pb::DigestRequest& question, bool are_equal) {
+    for (int member = 1; member <= 3; ++member) {
+      pb::Envelope message = from(member);
+      pb::DigestReply& reply = *message.mutable_digest_reply();
+      reply.set_round(question.round());
+      reply.mutable_live()->Resize(static_cast<int>(question.leaves()), are_equal ? 0 : member);
+      reply.mutable_garbage()->Resize(reply.live_size(), 0);
+      comparer.on_reply(message);
+    }
+  }
+
+  Healer healer{*coordinator};
+  DigestDesk desk{context, expiry, fence, replica, *this};
+  Throttle throttle{context};
+  Comparer comparer{context, expiry, replica, desk, healer, throttle};
+};
+
+TEST_CASE("handover: a partition that is suspected again and again does not hold it up") {
+  HandoverEnv env(16);
+  for (int round = 0; round < 16; ++round) {
+    CHECK_FALSE(env.comparer.take_compared_own());
+    env.tell_digests(env.next_question(), true);
+    env.comparer.suspect(0);
+  }
+  CHECK(env.comparer.take_compared_own());
+}
+
+TEST_CASE("handover: a partition whose healing has failed is compared again") {
+  HandoverEnv env(1);
+  env.tell_digests(env.next_question(), false);
+  const pb::DigestRequest leaves = env.next_question();
+  env.tell_digests(leaves, false);
+  env.comparer.on_healed(leaves.round(), ErrorReply{ErrorReply::kTimeout, "no answer"});
+  CHECK_FALSE(env.comparer.take_compared_own());
+
+  env.sent.clear();
+  env.tell_digests(env.next_question(), true);
+  CHECK(env.comparer.take_compared_own());
+}
+
+}  // namespace
+}  // namespace torc::node

@@ -1,0 +1,73 @@
+// Many clients at once, each within its own limits.
+#include <doctest/doctest.h>
+
+#include <chrono>
+#include <deque>
+#include <string>
+#include <thread>
+
+#include "tests/daemon/shell/client_fixture.h"
+
+namespace torc::shell {
+namespace {
+
+std::string times(int count, const std::string& text) {
+  std::string all;
+  for (int i = 0; i < count; ++i) all += text;
+  return all;
+}
+
+TEST_CASE("client crowd: commands that arrive together do not all run in one turn of the loop") {
+  Daemon daemon;
+  std::deque<Client> clients;
+  for (int i = 0; i < 100; ++i) clients.emplace_back(daemon);
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 100; }));
+  int commands = 0;
+  daemon.on_each_command = [&] {
+    ++commands;
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+  };
+  for (Client& client : clients) client.write("GET k\r\n");
+  int most = 0;
+  CHECK(daemon.run_until([&] {
+    most = std::max(most, std::exchange(commands, 0));
+    return std::ranges::all_of(clients,
+                               [](const Client& one) { return one.received == "$-1\r\n"; });
+  }));
+  CHECK(most <= 12);  // 10 ms of reads, and 10 ms of those that waited
+}
+
+TEST_CASE("client crowd: short commands with long answers run in turns") {
+  Daemon daemon;
+  Client client(daemon);
+  client.write(times(100, "COMMAND DOCS\r\n"));
+  const auto answered = [&] {
+    uint64_t count = 0;
+    for (const auto& command : daemon.server->stats().by_command) count += command.requests;
+    return count;
+  };
+  REQUIRE(daemon.run_until([&] { return answered() > 0; }));
+  CHECK(answered() < 30);
+  CHECK(daemon.run_until([&] { return answered() == 100; }));
+}
+
+TEST_CASE("client crowd: long pipelines get shorter when memory is tight, and none is cut off") {
+  ClientLimits limits;
+  limits.held_bytes_tight = 1 << 20;
+  limits.held_bytes_max = 2 << 20;
+  Daemon daemon(limits);
+  daemon.answering = false;
+  std::deque<Client> clients;
+  for (size_t i = 1; i <= 30; ++i) {
+    clients.emplace_back(daemon).write(times(1000, "SET k v\r\n"));
+    REQUIRE(daemon.run_until([&] { return daemon.waiting() == i; }));
+  }
+  daemon.answering = true;
+  for (const Client& client : clients) {
+    CHECK(daemon.run_until([&] { return client.closed || client.received.size() == 5000; }));
+  }
+  CHECK(daemon.server->stats().cut_off == 0);
+}
+
+}  // namespace
+}  // namespace torc::shell
