@@ -213,8 +213,9 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
     const Status noted = note_repair_by_hand(**engine, config.data_dir, past.has_copies);
     if (!noted.ok()) return {kFailed, noted.message()};
   }
+  if (may_lack_writes)
+    spdlog::warn("the file SYNCED is missing or damaged: the store may lack records");
   if (may_lack_writes && past.has_copies) {
-    spdlog::warn("the store has lost its file SYNCED, and may lack records");
     if (const Status noted = note_loss(**engine); !noted.ok()) return {kFailed, noted.message()};
   }
   storage::BatchExecutor executor(**engine, value_bytes_max);

@@ -283,6 +283,7 @@ Result<ReadMetaResult> Batch::run_one(const ReadMeta& request) {
 }
 
 Result<WriteMetaResult> Batch::run_one(WriteMeta& request) {
+  disk_mark_min_ = std::max(disk_mark_min_, request.disk_mark_min);
   for (auto& [name, value] : request.values) {
     Slot& slot = next_slot();
     slot.value = std::move(value);  // even if the old value is unreadable

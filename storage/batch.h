@@ -49,6 +49,7 @@ class Batch {
   // always synced.
   bool changes_records() const { return changes_records_; }
   bool changes_meta() const { return changes_meta_; }
+  uint64_t disk_mark_min() const { return disk_mark_min_; }
   // Of records that the mutations delete.
   uint64_t deleted_bytes() const { return deleted_bytes_; }
 
@@ -106,6 +107,7 @@ class Batch {
   size_t slots_used_ = 0;
   bool changes_records_ = false;
   bool changes_meta_ = false;
+  uint64_t disk_mark_min_ = 0;
   uint64_t deleted_bytes_ = 0;
 };
 

@@ -327,6 +327,7 @@ std::vector<StorageResult> BatchExecutor::execute_batch(std::vector<StorageReque
   }
   if (!mutations.empty()) {
     const bool synced = sync || (!is_bulk && batch.changes_meta());
+    const uint64_t batches = std::exchange(batches_, std::max(batches_, batch.disk_mark_min()));
     const Status written = write(std::move(mutations), synced);
     if (written.ok()) {
       if (batch.changes_records()) overview_.typed.set_saved();
@@ -334,6 +335,7 @@ std::vector<StorageResult> BatchExecutor::execute_batch(std::vector<StorageReque
       keys_ = keys.estimate();
       deleted_bytes_ += batch.deleted_bytes();
     } else {
+      batches_ = batches;
       batch.fail(written);
     }
   }

@@ -119,6 +119,13 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
   return std::make_unique<ReadOnlyEngine>(std::unique_ptr<rocksdb::DB>(db));
 }
 
+bool CheckpointReader::has_sizes(const std::string& dir) {
+  std::string sizes;
+  const fs::path path = fs::path(dir) / Checkpoints::kSizesFile;
+  return rocksdb::ReadFileToString(rocksdb::Env::Default(), path, &sizes).ok() &&
+         sizes.contains("MANIFEST-") && sizes.ends_with('\n');
+}
+
 Result<std::string> CheckpointReader::about(const std::string& dir) {
   const fs::path path = fs::path(dir) / Checkpoints::kAboutFile;
   std::string about;

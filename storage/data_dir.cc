@@ -13,6 +13,8 @@
 #include <fstream>
 #include <string_view>
 
+#include "storage/synced_mark.h"
+
 namespace torc::storage {
 namespace {
 
@@ -129,7 +131,7 @@ Status end_repair_by_hand(const fs::path& dir) {
 
 bool has_lost_synced_file(const fs::path& dir) {
   std::error_code error;
-  return fs::exists(dir / kFormatFile, error) && !fs::exists(dir / kSyncedFile, error) && !error;
+  return fs::exists(dir / kFormatFile, error) && !SyncedMark::read(dir / kSyncedFile);
 }
 
 bool has_tables(const fs::path& dir) {

@@ -31,7 +31,8 @@ bool is_store_file(std::string_view name);
 // Tells the store that is open in `dir` from a copy that was put in its place; 0: there is none.
 uint64_t lock_inode(const std::filesystem::path& dir);
 
-// Then a store cannot tell whether its logs are whole. It gets a new one when it is opened.
+// It is missing, or holds no mark: then a store cannot tell whether its logs are whole. It gets a
+// new one with its next synced write.
 bool has_lost_synced_file(const std::filesystem::path& dir);
 
 // Whether there are tables of a store.

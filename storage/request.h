@@ -100,6 +100,7 @@ struct ReadMetaResult {
 struct WriteMeta {
   std::vector<std::pair<std::string, std::string>> values;
   std::vector<std::string> removed{};  // names
+  uint64_t disk_mark_min = 0;  // the disk mark goes on above this; REQUIRES: something is written
 };
 struct WriteMetaResult {};
 

@@ -64,6 +64,8 @@ bool SyncedMark::set(uint64_t sequence) {
       !written_ || ::pread(fd_, content.data(), sizeof content, 0) < 0 || content[0] == *written_;
   content = {sequence, hash_of(sequence)};
   const bool is_written = ::pwrite(fd_, content.data(), sizeof content, 0) == sizeof content;
+  // Else a power cut could leave the file empty, which looks like damage.
+  if (!found_ && !written_) ::fdatasync(fd_);
   written_ = is_written ? std::optional(sequence) : std::nullopt;
   return is_own;
 }

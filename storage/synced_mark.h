@@ -1,7 +1,7 @@
 // SyncedMark: a small file beside a store with the sequence number up to which the store was
-// synced. It is written after each sync and not synced itself: it can be behind, is exact after
-// kill -9, and is never ahead. A store that ends before its mark has lost acknowledged writes. Used
-// by the engine's one writer.
+// synced. It is written after each sync and synced itself only the first time: it can be behind, is
+// exact after kill -9, and is never ahead. A store that ends before its mark has lost acknowledged
+// writes. Used by the engine's one writer.
 #pragma once
 
 #include <cstdint>

@@ -39,6 +39,9 @@ std::expected<BackupReader, std::string> BackupReader::open(const std::vector<st
     if (!about) return std::unexpected(about.error().message());
     auto ring = read_live_ring(*about);
     if (!ring) return std::unexpected(dir + ": " + ring.error());
+    if (!ring->backup_id.empty() && !storage::CheckpointReader::has_sizes(dir)) {
+      return std::unexpected("the backup in " + dir + " is damaged: its file SIZES is not whole");
+    }
     auto store = storage::CheckpointReader::open(dir);
     if (!store) return std::unexpected(store.error().message());
     reader.parts_.push_back({dir, *std::move(ring), *std::move(store)});

@@ -148,8 +148,9 @@ Outcome abort_change(Client& client, bool json) {
   }
   print("aborted in epoch " + text(done->value("epoch", Json())) + "\n");
   const Json back = done->value("back", Json());
+  // Older daemons do not tell, and only the plan shows it.
   const std::string advice =
-      done->value("has_majority", Json()) == false
+      !done->value("has_majority", !text(back).ends_with(" --force"))
           ? "no majority of the members runs now. Start one, or if they are lost for good: torc "
           : "this gives every member its share again: torc plan ";
   print(back.is_null() ? "no partition had moved\n"

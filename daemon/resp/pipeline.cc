@@ -63,8 +63,12 @@ size_t bytes_of(const node::Reply& reply) {
   return 0;
 }
 
-bool reads_all_keys(const node::Request& request) {
-  return std::holds_alternative<node::ScanRequest>(request) ||
+// It reads all keys, or its answer is long and cannot be asked for ahead of the client.
+bool runs_when_next(const node::Request& request) {
+  return std::holds_alternative<node::RingRequest>(request) ||
+         std::holds_alternative<node::StatusRequest>(request) ||
+         std::holds_alternative<node::InfoRequest>(request) ||
+         std::holds_alternative<node::ScanRequest>(request) ||
          std::holds_alternative<node::KeysRequest>(request) ||
          std::holds_alternative<node::BackupRequest>(request);
 }
@@ -172,7 +176,7 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
   const std::string* key = key_of(request);
   added.key_hash = key == nullptr ? 0 : std::hash<std::string_view>()(*key);
   const std::optional<uint32_t> before = key_order_.enter(added.key_hash, sequence);
-  const bool waits_for_all = sequence != head_ && reads_all_keys(request);
+  const bool waits_for_all = sequence != head_ && runs_when_next(request);
   added.content = std::move(request);
   if (waits_for_all) {
     added.state = State::kPostponed;

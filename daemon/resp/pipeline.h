@@ -1,8 +1,8 @@
 // Pipeline: the commands of one connection from their arrival to their answer. Requests on the same
 // key run one after another, and so do those without a key: they are about the whole cluster, and a
-// thousand at once would hold up all clients. Those that read all keys wait for all before them.
-// Others run concurrently. Answers leave in the order of the commands. The caller limits entries
-// and bytes by asking has_room(). Owned by a Session.
+// thousand at once would hold up all clients. Those that read all keys, or describe the cluster,
+// wait for all before them. Others run concurrently. Answers leave in the order of the commands.
+// The caller limits entries and bytes by asking has_room(). Owned by a Session.
 #pragma once
 
 #include <cstdint>

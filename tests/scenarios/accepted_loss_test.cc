@@ -215,5 +215,45 @@ TEST_CASE(
   story.check_ending();
 }
 
+TEST_CASE("bad block: one of two is advised to join anew only if the other has all its data") {
+  for (const uint32_t replication : {1, 2}) {
+    Story story(2, 1, replication);
+    story.form();
+    REQUIRE(story.set(0, "k", "v") == "OK");
+    const auto owners = std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k"}));
+    const size_t owner = owners.owners.at(0).name == "n1" ? 0 : 1;
+    story.spoil(owner, owners.partition, "k");
+    story.read(owner, "k");
+    story.run_for(seconds(15));
+    const auto status = std::get<node::TextReply>(*story.call(owner, node::StatusRequest{})).text;
+    CHECK(status.contains("let it join with an empty directory") == (replication == 2));
+    CHECK(status.contains("torc accept-loss") == (replication == 1));
+  }
+}
+
+TEST_CASE("accepted loss: the disk that was given up is behind when it is found again") {
+  LossStory story(1);
+  story.keep_copy(1);
+  story.write_keys(0, 200, "lost by n2");
+  story.crash(1);
+  story.start(1);  // its marks begin high
+  story.run_for(seconds(10));
+  story.crash(0);
+  const Disk::Copy found = story.node(1).disk().copy();
+  story.go_back(1);
+  story.run_for(seconds(3));
+  story.accept(1, 1);
+  story.run_for(seconds(3));
+  story.write(2, "k0", "new");
+  story.run_for(seconds(2));
+  story.crash(1);
+  story.put_back(1, found);
+  story.start(1);
+  story.run_for(milliseconds(2500));
+  CHECK_FALSE(story.node(1).metrics().ready);
+  story.start(0);
+  story.check_ending();
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -6,9 +6,12 @@
 #include <utility>
 #include <variant>
 
+#include "daemon/node/base/durable_counter.h"
+#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/frame.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "storage/record.h"
+#include "tests/sim/describe.h"
 
 namespace torc::sim {
 
@@ -33,41 +36,11 @@ bool stores_epoch(const storage::StorageRequest& request) {
   return write != nullptr && write->values.front().first == node::DurableState::kTopologyName;
 }
 
-std::string describe(const node::Request& request) {
-  if (const auto* put = std::get_if<node::PutRequest>(&request)) {
-    return put->tombstone ? "DEL " + put->key : "SET " + put->key + " " + put->value.substr(0, 40);
-  }
-  if (const auto* plan = std::get_if<node::PlanRequest>(&request)) {
-    return "PLAN " + plan->steps.to_string();
-  }
-  if (const auto* commit = std::get_if<node::CommitRequest>(&request)) {
-    return "COMMIT " + commit->plan;
-  }
-  if (const auto* put = std::get_if<node::CausalPutRequest>(&request)) {
-    std::string words = "SETV " + put->key;
-    for (const std::string& value : put->values) words += " " + value;
-    return words + (put->values.empty() ? " (deletes)" : "");
-  }
-  const auto* get = std::get_if<node::GetRequest>(&request);
-  return get != nullptr ? "GET " + get->key : "something";
-}
-
-std::string describe(const node::Reply& reply) {
-  if (const auto* error = std::get_if<node::ErrorReply>(&reply)) {
-    static constexpr const char* kNames[] = {"ERR",    "UNAVAILABLE", "TIMEOUT",     "DISKFULL",
-                                             "TOOBIG", "WRONGTYPE",   "PLANCHANGED", "BUSY"};
-    return std::string(kNames[error->code]) + " " + error->message;
-  }
-  if (const auto* got = std::get_if<node::GetReply>(&reply)) {
-    return got->found ? "'" + std::string(got->value().substr(0, 40)) + "'" : "absent";
-  }
-  if (const auto* causal = std::get_if<node::CausalReply>(&reply)) {
-    std::string text;
-    for (const std::string& value : causal->values) text += value + " ";
-    return text;
-  }
-  if (const auto* text = std::get_if<node::TextReply>(&reply)) return text->text;
-  return "OK";
+std::optional<uint64_t> stored_floor(const storage::StorageRequest& request) {
+  const auto* write = std::get_if<storage::WriteMeta>(&request.op);
+  if (write == nullptr || write->values.empty()) return std::nullopt;
+  const auto& [name, value] = write->values.front();
+  return name == node::ExpiryClock::kFloorName ? node::decode_counter(value) : std::nullopt;
 }
 
 }  // namespace
@@ -366,6 +339,10 @@ bool SimNode::send(const Address& to, node::Channel channel, const pb::Envelope&
 
 void SimNode::submit(storage::StorageRequest request) {
   if (trap_ && stores_epoch(request)) std::exchange(trap_, {})();
+  if (const auto floor = stored_floor(request); floor && *floor < expiry_floor_) {
+    world_.host.on_floor_dropped(index_, *floor);
+    expiry_floor_ = *floor;
+  }
   disk_.submit(std::move(request));
 }
 

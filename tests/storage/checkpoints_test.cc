@@ -113,6 +113,9 @@ TEST_CASE("checkpoints: a backup whose manifest has lost its end is refused") {
   const auto opened = CheckpointReader::open(path);
   REQUIRE_FALSE(opened);
   CHECK(opened.error().message().contains("is damaged: MANIFEST"));
+  CHECK(CheckpointReader::has_sizes(path));
+  fs::resize_file(path / Checkpoints::kSizesFile, 0);
+  CHECK_FALSE(CheckpointReader::has_sizes(path));
 }
 
 }  // namespace

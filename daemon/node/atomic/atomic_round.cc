@@ -306,8 +306,8 @@ void AtomicRound::note_missed() {
 }
 
 void AtomicRound::restart() {
-  // Nobody knows which owners have the record.
-  if (stage_ == Stage::kAccepting) work_.lead.reset();
+  // Its promises may be incomplete, or it is unknown which owners have the record.
+  work_.lead.reset();
   stage_ = Stage::kAddressing;
 }
 

@@ -229,9 +229,13 @@ void ClockWatch::find_time() {
 
 void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
   const std::vector<int64_t> clocks = clocks_since(Instant{});
+  guessed_from_ = std::max(guessed_from_, clocks.size());
+  const uint32_t replication = context_.view->topology().body().parameters().replication();
+  // While the disk is in doubt, the members that run may all be among the few with wrong clocks.
+  context_.is_time_weak =
+      context_.is_doubtful || guessed_from_ <= std::min<size_t>(members(), replication) / 2;
   // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
   if (clocks.size() < guessed_from_) return;
-  guessed_from_ = clocks.size();
   const MedianBounds bounds = median ? *median : *median_of(clocks, clocks.size());
   const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
   int64_t closest = bounds.low;
@@ -240,10 +244,6 @@ void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
     if (std::abs(candidate - reached) < std::abs(closest - reached)) closest = candidate;
   }
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
-  const uint32_t replication = context_.view->topology().body().parameters().replication();
-  // While the disk is in doubt, the members that run may all be among the few with wrong clocks.
-  context_.is_time_weak =
-      context_.is_doubtful || clocks.size() <= std::min<size_t>(members(), replication) / 2;
 }
 
 std::optional<int64_t> ClockWatch::told_ahead_ms() const {

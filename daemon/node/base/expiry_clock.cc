@@ -75,9 +75,11 @@ void ExpiryClock::drop_lone_floor(uint64_t now_ms) {
            (told != peer_floors_.end() && told->second.seen_at_ms >= *lone_since_ms_ + kLoneMs);
   });
   if (!have_all_told || proposed_ != 0) return;
-  floor_ = std::min(floor_, shared);
-  context_.own_floor = {shared, context_.monotonic_ms()};
-  store(shared);
+  // With the floor of a member whose time is slightly ahead, it may have made a majority.
+  const uint64_t kept = shared + ClockWatch::kClocksAgreeMs;
+  floor_ = std::min(floor_, kept);
+  context_.own_floor = {kept, context_.monotonic_ms()};
+  store(kept);
 }
 
 void ExpiryClock::go_on_from(uint64_t floor) {

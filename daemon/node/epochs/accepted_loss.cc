@@ -75,7 +75,7 @@ void DiskDoubt::give_up_writes() {
       if (member.id() != context_.self.value) history_.add_to_catch_up(member.id());
     }
   }
-  store(kNote);
+  store(kNote, held + kMarkLeap);
   for (const auto& [member, answer] : answers_) {
     if (context_.now.at - answer.at < kFresh) catch_up_with(member);
   }

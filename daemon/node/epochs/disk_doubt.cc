@@ -42,9 +42,10 @@ void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result)
   store(kStart);
 }
 
-void DiskDoubt::store(Request request) {
-  context_.submit(*this, request,
-                  storage::WriteMeta{{{std::string(kName), history_.SerializeAsString()}}});
+void DiskDoubt::store(Request request, uint64_t disk_mark_min) {
+  context_.submit(
+      *this, request,
+      storage::WriteMeta{{{std::string(kName), history_.SerializeAsString()}}, {}, disk_mark_min});
 }
 
 void DiskDoubt::on_view_changed() {
@@ -278,7 +279,14 @@ void DiskDoubt::on_compared() {
 void DiskDoubt::show() {
   std::string words;
   if (!is_sound() && context_.now.at - since_ >= kAlarmAfter) {
-    const bool is_pair = context_.view->topology().body().members_size() == 2;
+    const auto can_give = [this](NodeId member) {
+      const auto answer = answers_.find(member);
+      return answer != answers_.end() && answer->second.is_sound &&
+             context_.now.at - answer->second.at < kFresh;
+    };
+    // The other one has all the data, and only lacks a majority.
+    const bool is_pair = context_.view->topology().body().members_size() == 2 &&
+                         has_spare_copies(*context_.view, context_.self, can_give);
     if (comparison_ != Comparison::kNone) {
       words = lost_ + "; it hands its data to the other owners, and then gets a copy";
     } else if (!lost_.empty() && is_pair) {

@@ -40,6 +40,9 @@ class DiskDoubt final : public Part {
   // Of a daemon that starts more often while a member is away, the oldest starts are forgotten, and
   // with them what that member could tell.
   static constexpr int kStartsMax = 64;
+  // After an accepted loss the marks go on so far above all that is known: more batches than the
+  // lost disk can have written unseen. Should that disk come back, it is then behind.
+  static constexpr uint64_t kMarkLeap = uint64_t{1} << 32;
 
   DiskDoubt(NodeContext& context, DiskMarks& marks, const Twin& twin)
       : context_(context), marks_(marks), twin_(twin) {}
@@ -130,7 +133,7 @@ class DiskDoubt final : public Part {
   void ask(NodeId member);
   void show();
   void show_catch_up();
-  void store(Request request);
+  void store(Request request, uint64_t disk_mark_min = 0);
 
   NodeContext& context_;
   DiskMarks& marks_;

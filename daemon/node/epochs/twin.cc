@@ -48,9 +48,12 @@ void Twin::on_message(const pb::Envelope& message) {
   if (word.to() == 0 || word.start() > own || !is_answer) {
     return say(other, word.start(), 0, word.age_us());
   }
+  // A pause counts only if the other one may have served meanwhile.
+  const uint64_t own_us = age_us() - (word.is_confirmed() ? asleep_until_us_ : 0);
+  const uint64_t other_us = word.age_us() - (is_confirmed() ? word.asleep_until_us() : 0);
   // One that lacks writes counts as the younger, whatever its age.
   const bool is_younger = word.has_lost_writes() == context_.has_lost_writes
-                              ? word.age_us() - word.asleep_until_us() > age_us() - asleep_until_us_
+                              ? other_us > own_us
                               : context_.has_lost_writes;
   say(other, word.start(), is_younger ? own : word.start());
   is_younger ? stop(other) : stay(other);
@@ -68,6 +71,10 @@ bool Twin::gives_way_to(const membership::MemberInfo& other) const {
   return recorded != context_.config.peer && other.start < context_.gossip->self().start;
 }
 
+bool Twin::is_confirmed() const {
+  return !context_.is_doubtful && context_.view->topology().body().members_size() > 1;
+}
+
 void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t heard_us) {
   pb::Envelope message;
   pb::DuplicateIdentity& word = *message.mutable_duplicate_identity();
@@ -75,6 +82,7 @@ void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t hea
   word.set_to(to);
   word.set_age_us(age_us());
   word.set_asleep_until_us(asleep_until_us_);
+  word.set_is_confirmed(is_confirmed());
   word.set_heard_us(heard_us);
   word.set_has_lost_writes(context_.has_lost_writes);
   word.set_stops(stops);

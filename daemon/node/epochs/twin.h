@@ -46,6 +46,7 @@ class Twin final : public Part {
   void stop(const Address& other);
   // Of two that cannot reach each other, both decide alike.
   bool gives_way_to(const membership::MemberInfo& other) const;
+  bool is_confirmed() const;  // by other members
   // Never 0.
   uint64_t age_us() const { return static_cast<uint64_t>((context_.now.at - since_).count()) + 1; }
 

@@ -87,6 +87,7 @@ void CopyReceiver::on_view_changed() {
   context_.restate(low_disk_, {});
   sources_.clear();
   transition_ = transition;
+  expiry_floor_ = 0;
   loaded_ = false;
   confirming_.reset();
   bytes_ = 0;

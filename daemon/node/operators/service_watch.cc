@@ -89,7 +89,7 @@ void ServiceWatch::show_shared_address() {
   std::string words;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (id == context_.self) continue;
+    if (member.name() == context_.name_of(context_.self)) continue;  // or the one that it replaces
     const auto say = [&](const char* kind, const Address& address) {
       words = "this daemon advertises " + address.to_string() + ", which is the " + kind +
               " address of " + member.name();

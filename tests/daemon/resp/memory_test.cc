@@ -141,5 +141,16 @@ TEST_CASE("session memory: a client that has not logged in gets few answers ahea
   CHECK(talk.say(commands).size() < 17 * 1024);
 }
 
+TEST_CASE("session memory: long descriptions of the cluster wait until the client takes answers") {
+  Talk talk({.output_bytes_pause = 100});
+  std::string commands;
+  for (int i = 0; i < 100; ++i) commands += "TORC.RING\r\nTORC.STATUS\r\nINFO\r\n";
+  talk.session.on_bytes(commands);
+  talk.answer_all();
+  CHECK(talk.session.output().size() < 200);
+  while (!talk.say("").empty()) continue;
+  CHECK(talk.node.submitted == 300);
+}
+
 }  // namespace
 }  // namespace torc::resp

@@ -69,5 +69,22 @@ TEST_CASE("client crowd: long pipelines get shorter when memory is tight, and no
   CHECK(daemon.server->stats().cut_off == 0);
 }
 
+TEST_CASE("client crowd: an upload that is read slowly because of others has not stalled") {
+  ClientLimits limits;
+  limits.held_bytes_tight = 1;
+  limits.unsent_ms_max = 100;
+  Daemon daemon(limits);
+  daemon.on_each_command = [] { std::this_thread::sleep_for(std::chrono::milliseconds(11)); };
+  std::deque<Client> crowd;
+  for (int i = 0; i < 4; ++i) crowd.emplace_back(daemon);
+  Client uploader(daemon);
+  uploader.write(set_command("k", std::string(200'000, 'v')));
+  CHECK(daemon.run_until([&] {
+    for (Client& client : crowd) client.write("GET k\r\n");
+    return uploader.closed || !uploader.received.empty();
+  }));
+  CHECK(uploader.received == "+OK\r\n");
+}
+
 }  // namespace
 }  // namespace torc::shell

@@ -127,5 +127,21 @@ TEST_CASE("atomic desk: a large answer counts though the reply to a later sendin
   CHECK(env.reply<AtomicReply>(1) != nullptr);
 }
 
+TEST_CASE("atomic desk: a leader whose disk comes into doubt asks for promises again") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), std::move(command)}, {}});
+  env.run_storage();  // only its own promise has come
+  env.sent.clear();
+  for (const bool is_doubtful : {true, false}) {
+    env.context.is_doubtful = is_doubtful;
+    env.coordinator->on_doubt_changed();
+  }
+  REQUIRE(env.sent_to(2) == 1);
+  CHECK(env.sent.front().message.has_read());
+}
+
 }  // namespace
 }  // namespace torc::node

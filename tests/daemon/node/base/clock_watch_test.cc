@@ -364,5 +364,20 @@ TEST_CASE("clock watch: a daemon that hears too few clocks after its start is co
   CHECK(story.context.cluster_ms() == story.true_ms());
 }
 
+TEST_CASE(
+    "clock watch: a guess counts once the disk is confirmed, though a member has stopped since") {
+  Story story({60'000, -60'000, 0, 0});
+  story.context.is_doubtful = true;
+  for (int s = 0; s < 5; ++s) {
+    for (const int peer : {2, 3}) story.hear(peer);
+    story.wait_ms(1000);
+  }
+  CHECK_FALSE(story.watch.may_end_keys());
+  story.set_liveness(3, pb::DEAD);
+  story.context.is_doubtful = false;
+  story.wait_ms(1000);
+  CHECK(story.watch.may_end_keys());
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -118,5 +118,12 @@ TEST_CASE("twin: one that is heard of is called, and outbid when it does not ans
   CHECK(bench.context.gossip->self().incarnation > other.incarnation);
 }
 
+TEST_CASE("twin: a pause does not make it give way to a copy that no member has confirmed") {
+  TwinBench bench;
+  bench.twin.on_pause();
+  bench.hear(bench.own() - 1, bench.own(), seconds(1));
+  CHECK(bench.told().stops() == bench.own() - 1);
+}
+
 }  // namespace
 }  // namespace torc::node
