@@ -133,8 +133,8 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   std::string_view received(data, static_cast<size_t>(bytes));
   if (tls_) received = decrypt(received);
   // If more waits in the socket, it is not the client that is slow.
-  const bool was_cut_short = !has_time_ && static_cast<size_t>(bytes) == kLateReadBytesMax;
-  received_since_ += was_cut_short ? kProgressBytes : received.size();
+  if (!has_time_ && static_cast<size_t>(bytes) == kLateReadBytesMax) unfinished_since_ms_ = 0;
+  received_since_ += received.size();
   has_time_ ? session_.on_bytes(received) : session_.keep(received);
   const bool may_go_on = owner_.on_client_read(static_cast<size_t>(bytes)) && has_time_;
   const bool keeps_up = session_.wants_bytes() && !session_.is_behind() && !session_.closing();

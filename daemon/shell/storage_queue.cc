@@ -130,7 +130,7 @@ void StorageQueue::run(Lane& lane) {
     if (next == taken.size()) {
       if (!take_waiting(lane, taken)) return;
       next = 0;
-      late_at = Clock::now() + std::chrono::milliseconds(limits_.read_wait_ms_max);
+      late_at = Clock::now() + std::chrono::milliseconds(limits_.wait_ms_max);
     }
     size_t bytes = 0;
     std::vector<StorageRequest> batch = cut_batch(taken, next, bytes);
@@ -140,9 +140,10 @@ void StorageQueue::run(Lane& lane) {
         break;
       }
       const Clock::time_point began = Clock::now();
-      if (!writes(lane) && began > late_at) {
+      if (began > late_at) {
         const auto late = std::ranges::stable_partition(batch, [](const StorageRequest& request) {
-          return !std::holds_alternative<storage::ReadRecord>(request.op);
+          return !std::holds_alternative<storage::ReadRecord>(request.op) &&
+                 !std::holds_alternative<storage::MergeRecord>(request.op);
         });
         refuse_taken(lane, late, "it has waited too long");
         batch.erase(late.begin(), late.end());

@@ -36,9 +36,10 @@ struct StorageQueueLimits {
   // When completed results of this size have not been taken, reads wait. One more batch of reads
   // can exceed this by BatchExecutor::kValueBytesMax.
   size_t completed_bytes_max = 16 << 20;
-  // A lane takes all that waits at once. The reads of records that it has not begun after so long
-  // are answered with kBusy, so none runs after twice that: its request would have timed out.
-  int64_t read_wait_ms_max = 2000;
+  // A lane takes all that waits at once. The reads and merges of records that it has not begun
+  // after so long are answered with kBusy, so none runs after twice that: its request would have
+  // timed out.
+  int64_t wait_ms_max = 2000;
   // With interval durability: how long an answered write may stay unsynced.
   int64_t sync_interval_ms = 1000;
 };

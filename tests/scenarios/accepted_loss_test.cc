@@ -255,5 +255,24 @@ TEST_CASE("accepted loss: the disk that was given up is behind when it is found 
   story.check_ending();
 }
 
+TEST_CASE("accepted loss: if no member could tell of one, it is found when they return") {
+  LossStory story(1);
+  story.purge_behind_copies();
+  story.crash(0);
+  story.crash(2);
+  story.go_back(1);
+  for (int times = 0; times < 2; ++times) {
+    story.run_for(seconds(3));
+    story.accept(1, 1);
+    story.run_for(seconds(1));
+    story.crash(1);
+    story.start(1);
+  }
+  story.start(0);
+  story.start(2);
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(60)));
+  story.check_ending();
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -362,5 +362,17 @@ TEST_CASE("atomic: WATCH of a deleted key notices a value that came and was purg
   CHECK(std::get<node::AtomicReply>(*reply).outcome.is_changed());
 }
 
+TEST_CASE("atomic: counters go on when one owner has restarted and the next one stops") {
+  AtomicStory story;
+  story.run_for(std::chrono::seconds(10));
+  for (int k = 0; k < 12; ++k) REQUIRE(story.increment(0, std::to_string(k)) == "1");
+  story.crash(1);
+  story.start(1);
+  story.run_for(std::chrono::seconds(10));
+  story.node(2).stop();
+  story.run_for(std::chrono::seconds(1));
+  for (int k = 0; k < 12; ++k) CHECK(story.increment(0, std::to_string(k)) == "2");
+}
+
 }  // namespace
 }  // namespace torc::sim

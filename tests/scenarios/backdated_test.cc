@@ -1,6 +1,7 @@
 // Writes that count as made earlier, as `torc restore` sends them: whatever is newer stays.
 #include <doctest/doctest.h>
 
+#include <set>
 #include <string>
 
 #include "storage/hlc.h"
@@ -129,6 +130,20 @@ TEST_CASE("backdated: on an atomic key, too, the newer one stays") {
   CHECK(heard(story.del(0, "k")) == "OK");
   CHECK(story.set_at("k", "restored", wall_ms(story) - 300) == "OK");
   CHECK(story.read(2, "k") == "(nothing)");
+}
+
+TEST_CASE("backdated: two writes with one time have different versions") {
+  Story story;
+  story.form();
+  node::PutRequest put;
+  put.key = "k";
+  put.written_at_ms = wall_ms(story) - 10'000;
+  std::set<storage::Version> versions;
+  for (int i = 0; i < 10; ++i) {
+    story.run_for(seconds(1));
+    versions.insert(std::get<node::PutReply>(*story.call(1, put)).version);
+  }
+  CHECK(versions.size() == 10);
 }
 
 }  // namespace

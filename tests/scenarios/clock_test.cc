@@ -115,16 +115,19 @@ TEST_CASE("clocks: after all were ahead, short lifetimes are not shorter") {
 
 TEST_CASE("clocks: a floor that one member alone has left ahead ends no new key") {
   ClockStory story;
+  story.set_for(0, "old", 600'000);
+  story.run_for(seconds(10));
   for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(kHourMs);
   story.run_for(seconds(4));
-  story.set_for(0, "old", 100);
-  story.isolate(0);
-  story.run_for(milliseconds(200));
+  for (const size_t i : {1, 2}) story.crash(i);
   story.call(0, node::GetRequest{"old", {node::Level::kOne}});
+  story.run_for(milliseconds(100));
+  story.crash(0);
   for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
-  story.heal_network();
-  story.run_for(seconds(3));
-  REQUIRE(story.node(0).metrics().alarms > 0);
+  story.start_all();
+  story.run_for(seconds(4));
+  REQUIRE(story.node(0).metrics().alarms == 1);
+  REQUIRE(story.node(1).metrics().alarms == 0);
   story.run_for(seconds(15));
   story.set_for(1, "k", 600'000);
   story.crash(2);

@@ -324,6 +324,9 @@ void AtomicRound::start_over() {
 void AtomicRound::resend() {
   if (stage_ == Stage::kResting) stage_ = Stage::kAddressing;
   if (stage_ != Stage::kPreparing && stage_ != Stage::kAccepting) return;
+  // An owner that has restarted has forgotten its promise, and the others may be down.
+  const ReplicaSet may_agree = replies_.agreed_set() | (expected() & reachable());
+  if (replies_.failed_set() != 0 && !majority().is_met_by(may_agree)) return start_over();
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (replies_.agreed(i) || replies_.failed(i) || !reachable(i)) continue;
     if (stage_ == Stage::kPreparing) {

@@ -43,8 +43,6 @@ void DiskDoubt::accept() {
 
 void DiskDoubt::give_up_writes() {
   lost_.clear();
-  // As if the starts known so far had left all that others told. Not so for later starts: their
-  // marks go on from this disk's, which may be far lower.
   const pb::DiskMark present = *history_.starts().rbegin();
   uint64_t held = std::max(present.mark(), history_.seen());
   std::set<uint32_t> starts;
@@ -53,23 +51,25 @@ void DiskDoubt::give_up_writes() {
     held = std::max(held, answer.seen.stored);
     starts.insert(answer.seen.start);
   }
-  // Unless the memory went back with the disk, the present start has lost nothing.
-  const bool has_gone_back = std::ranges::any_of(answers_, [&](const auto& answer) {
-    const DiskMark& seen = answer.second.seen;
-    return seen.start == present.start() && seen.stored > context_.disk_mark.stored;
-  });
-  if (!has_gone_back) starts.erase(present.start());
-  history_.clear_seen();
-  history_.clear_starts();
-  *history_.add_starts() = present;
-  for (const uint32_t start : starts) {
-    pb::DiskMark& given_up = *history_.add_given_up();
-    given_up.set_start(start);
-    given_up.set_mark(held);
-  }
-  const int kept = std::max(static_cast<int>(starts.size()), kStartsMax);
-  history_.mutable_given_up()->DeleteSubrange(0, std::max(history_.given_up_size() - kept, 0));
+  // If no member has told of a loss, the starts stay known: one that returns may tell yet.
   if (std::exchange(context_.has_lost_writes, false)) {
+    // As if the starts known so far had left all that others told.
+    // Unless the memory went back with the disk, the present start has lost nothing.
+    const bool has_gone_back = std::ranges::any_of(answers_, [&](const auto& answer) {
+      const DiskMark& seen = answer.second.seen;
+      return seen.start == present.start() && seen.stored > context_.disk_mark.stored;
+    });
+    if (!has_gone_back) starts.erase(present.start());
+    history_.clear_seen();
+    history_.clear_starts();
+    *history_.add_starts() = present;
+    for (const uint32_t start : starts) {
+      pb::DiskMark& given_up = *history_.add_given_up();
+      given_up.set_start(start);
+      given_up.set_mark(held);
+    }
+    const int kept = std::max(static_cast<int>(starts.size()), kStartsMax);
+    history_.mutable_given_up()->DeleteSubrange(0, std::max(history_.given_up_size() - kept, 0));
     history_.clear_to_catch_up();
     for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
       if (member.id() != context_.self.value) history_.add_to_catch_up(member.id());

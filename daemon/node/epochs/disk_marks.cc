@@ -36,7 +36,9 @@ bool DiskMarks::note(NodeId sender, DiskMark mark) {
 
 void DiskMarks::follow(NodeId member, uint32_t judged, DiskMark present) {
   DiskMark& seen = marks_[member].mark;
-  if (judged != seen.start || present.start == seen.start) return;
+  // What was seen in the last second before a restart is not stored, and may have been all.
+  const bool knows_nothing = seen.start == 0 && seen.stored == 0;
+  if ((judged != seen.start && !knows_nothing) || present.start == seen.start) return;
   seen = present;
   store_later();
 }

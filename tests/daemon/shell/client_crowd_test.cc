@@ -72,17 +72,20 @@ TEST_CASE("client crowd: long pipelines get shorter when memory is tight, and no
 TEST_CASE("client crowd: an upload that is read slowly because of others has not stalled") {
   ClientLimits limits;
   limits.held_bytes_tight = 1;
-  limits.unsent_ms_max = 100;
+  limits.unsent_ms_max = 1000;
   Daemon daemon(limits);
-  daemon.on_each_command = [] { std::this_thread::sleep_for(std::chrono::milliseconds(11)); };
-  std::deque<Client> crowd;
-  for (int i = 0; i < 4; ++i) crowd.emplace_back(daemon);
+  // Each turn begins with a command that uses up its time.
+  daemon.on_each_command = [] { std::this_thread::sleep_for(std::chrono::milliseconds(100)); };
+  Client busy(daemon);
   Client uploader(daemon);
-  uploader.write(set_command("k", std::string(200'000, 'v')));
-  CHECK(daemon.run_until([&] {
-    for (Client& client : crowd) client.write("GET k\r\n");
-    return uploader.closed || !uploader.received.empty();
-  }));
+  const std::string command = set_command("k", std::string(64'000, 'v'));
+  for (size_t sent = 0; sent < command.size() && !uploader.closed; sent += 4096) {
+    busy.received.clear();
+    busy.write("GET k\r\n");
+    uploader.write(command.substr(sent, 4096));
+    REQUIRE(daemon.run_until([&] { return !busy.received.empty(); }));
+  }
+  CHECK(daemon.run_until([&] { return uploader.closed || !uploader.received.empty(); }));
   CHECK(uploader.received == "+OK\r\n");
 }
 

@@ -289,9 +289,9 @@ TEST_CASE_FIXTURE(Fixture, "storage queue: scans wait until somebody takes what 
 }
 
 TEST_CASE_FIXTURE(Fixture, "storage queue: reads that have waited too long are not run") {
-  const auto q = queue(true, {.batch_requests_max = 2,
-                              .queue_bytes_max = 6 * sizeof(StorageRequest),
-                              .read_wait_ms_max = 200});
+  const auto q = queue(
+      true,
+      {.batch_requests_max = 2, .queue_bytes_max = 6 * sizeof(StorageRequest), .wait_ms_max = 200});
   for (int round = 0; round < 2; ++round) {  // what was refused takes no room any more
     std::vector<StorageRequest> requests{read(0, ""), read(1, ""),
                                          read(2, ""), read(3, ""),
@@ -305,6 +305,18 @@ TEST_CASE_FIXTURE(Fixture, "storage queue: reads that have waited too long are n
       CHECK(result.status.ok() == (result.tag < 2 || result.tag == 5));
     }
   }
+}
+
+TEST_CASE_FIXTURE(Fixture, "storage queue: merges that have waited too long are not run either") {
+  const auto q = queue(true, {.batch_requests_max = 1, .wait_ms_max = 200});
+  std::vector<StorageRequest> requests{
+      merge(0, "a", 1), merge(1, "b", 1), {2, WriteMeta{{{"name", "v"}}}}};
+  engine.gate.shut();
+  q->submit(requests);
+  engine.gate.wait_until_somebody_is_stuck();
+  std::this_thread::sleep_for(std::chrono::milliseconds(250));
+  engine.gate.open();
+  for (const auto& result : loop.collect(*q, 3)) CHECK(result.status.ok() == (result.tag != 1));
 }
 
 TEST_CASE_FIXTURE(Fixture, "storage queue: it tells while the disk takes nothing") {

@@ -300,5 +300,23 @@ TEST_CASE("disk doubt: a member has its data although others' data moves") {
   CHECK(bench.doubt.has_its_data());
 }
 
+TEST_CASE("disk marks: a daemon that has forgotten all of a member follows it again") {
+  DoubtBench bench;
+  bench.marks.follow(id_of(2), 5, {70, 5});
+  CHECK(bench.marks.seen(id_of(2)).stored == 70);
+}
+
+TEST_CASE("disk marks: another start of a member counts once it has heard what was seen") {
+  DoubtBench bench;
+  bench.marks.follow(id_of(2), 0, {70, 5});
+  pb::Envelope message = Bench::message(2);
+  message.set_disk_start(6);
+  CHECK_FALSE(bench.doubt.is_unjudged(message));  // it is in doubt, and knows it
+  message.set_disk_mark(10);
+  CHECK(bench.doubt.is_unjudged(message));
+  bench.marks.follow(id_of(2), 5, {10, 6});
+  CHECK_FALSE(bench.doubt.is_unjudged(message));
+}
+
 }  // namespace
 }  // namespace torc::node
