@@ -164,6 +164,9 @@ void EventLoop::submit(storage::StorageRequest request) {
 }
 
 void EventLoop::answer(node::RequestId request, node::Reply reply) {
+  // Other reads of this turn must not take the room that its operation has just given up.
+  const auto* const read = std::get_if<node::GetReply>(&reply);
+  if (read != nullptr) node_->on_client_bytes(client_bytes_ += read->record.size());
   answers_.emplace_back(request, std::move(reply));
 }
 
@@ -249,7 +252,7 @@ void EventLoop::flush() {
     const bool has_read = read_cached();
     deliver_answers();
     clients_->flush();
-    node_->on_client_bytes(clients_->answer_bytes());
+    node_->on_client_bytes(client_bytes_ = clients_->answer_bytes());
     if (answers_.empty() && !has_read) break;
     if (monotonic_now() - now().at > kTurnMax) break;
   }

@@ -116,6 +116,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::string stop_reason_;
 
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;
+  size_t client_bytes_ = 0;  // of these, and of answers that clients have not taken
   std::vector<Address> lost_;
   std::vector<storage::StorageRequest> storage_requests_;
   std::vector<storage::StorageResult> storage_results_;
