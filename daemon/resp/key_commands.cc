@@ -76,6 +76,7 @@ void drop_repeated(const Arguments& arguments, std::vector<size_t>& keys) {
     size_t at;
   };
   std::vector<Named> named;
+  named.reserve(keys.size());
   for (const size_t i : keys) {
     named.push_back({std::hash<std::string_view>()(arguments[i]), arguments[i], i});
   }

@@ -30,7 +30,7 @@ const std::string* key_of(const node::Request& request) {
 
 size_t bytes_of(const std::vector<std::string>& texts) {
   size_t bytes = 0;
-  for (const std::string& text : texts) bytes += text.size() + sizeof(text);
+  for (const std::string& text : texts) bytes += text.size() + sizeof(std::string);
   return bytes;
 }
 
