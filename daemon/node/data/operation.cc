@@ -132,7 +132,7 @@ void Operation::address_stand_ins(ReplicaSet away) {
     const auto at = (partition_ + static_cast<uint32_t>(i)) % static_cast<uint32_t>(members.size());
     const NodeId id{members[static_cast<int>(at)].id()};
     const bool leaves = members[static_cast<int>(at)].role() == pb::LEAVING;
-    if (leaves || index_of(id) || !membership::is_live(context().liveness_of(id))) continue;
+    if (leaves || index_of(id) || !context().is_live(id)) continue;
     stand_ins_ |= 1u << owner_count_;
     owners_[owner_count_++] = id;
   }
@@ -157,7 +157,7 @@ std::optional<uint32_t> Operation::index_of(NodeId id) const {
 }
 
 bool Operation::reachable(uint32_t index) const {
-  return membership::is_live(context().liveness_of(owners_[index]));
+  return context().is_live(owners_[index]);
 }
 
 bool Operation::may_yet_be_heard(uint32_t index) const {

@@ -16,8 +16,7 @@ RelayOperation::RelayOperation(OperationServices& services, RequestId request_id
   if (members_.empty()) return;
   // From a member on that depends on the partition, so that all get their share; the living first.
   std::ranges::rotate(members_, members_.begin() + partition % members_.size());
-  std::ranges::stable_partition(
-      members_, [this](NodeId id) { return membership::is_live(context().liveness_of(id)); });
+  std::ranges::stable_partition(members_, [this](NodeId id) { return context().is_live(id); });
   const size_t owners = view().topology().body().parameters().replication();
   needed_ = membership::majority_of(std::min(owners, members_.size()));
   wanted_ = needed_;
