@@ -180,6 +180,7 @@ Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
 // What is known of a store before it is opened.
 struct StorePast {
   std::string repairs{};    // why the store that was here before is lost
+  pb::Place place{};        // that it had
   bool is_known = false;    // it belongs to a daemon that was in a cluster
   bool has_copies = false;  // others had all of its data
 };
@@ -221,6 +222,8 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
   storage::BatchExecutor executor(**engine, value_bytes_max);
 
   settings.node.repairs = past.repairs;
+  settings.node.former_cluster = past.place.cluster_id();
+  settings.node.former_id = {past.place.node_id()};
   settings.access = secrets.clients;
   settings.crash_at = std::move(crash_at);
   settings.cluster_key = secrets.peers;
@@ -312,8 +315,8 @@ int run(const Config& config) {
           *reason + "; what is left of the store lies in " + lost.path() +
           " until this daemon has a copy of its data from the others, or until the disk has no "
           "room for both";
-      ending = serve(as_heir(config, *place), secrets, {.repairs = repairs, .has_copies = true},
-                     crash_at);
+      ending = serve(as_heir(config, *place), secrets,
+                     {.repairs = repairs, .place = *place, .has_copies = true}, crash_at);
     } else if (!config.bootstrap && config.join.empty() && is_new) {
       return fail(kRefused, std::string(node::kNoClusterWords));
     } else {

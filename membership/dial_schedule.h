@@ -30,7 +30,7 @@ class DialSchedule {
   // for ten seconds, then like any other. `random`, any number, orders members that are due
   // together.
   void add_new(NodeId id, uint64_t random, Instant now);
-  // Just declared dead: every redial interval.
+  // Just declared dead, or has left: every redial interval.
   void add_dead(NodeId id, Instant now);
   // A rumor says that the member is alive: due as soon as allowed. Ignored if it is not on the
   // schedule.

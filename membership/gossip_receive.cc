@@ -275,9 +275,10 @@ void Gossip::Impl::follow_change(NodeId id, Liveness before, bool is_new, Instan
   } else if (before != Liveness::kSuspect) {
     suspect(rumor, now);
   }
-  if (after != Liveness::kDead) {
+  // One that has left may come back on an old disk, which knows none of the members.
+  if (is_live(after)) {
     dials_.remove(id);
-  } else if (before != Liveness::kDead) {
+  } else if (before != after) {
     dials_.add_dead(id, now);
   }
   const bool was_live = !is_new && is_live(before);

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <iterator>
 #include <span>
+#include <utility>
 
 #include "storage/key_codec.h"
 #include "storage/reconcile.h"
@@ -34,6 +35,11 @@ Result<RecordView> parse_stored(const std::optional<std::string>& value) {
   return RecordView::parse(*value);
 }
 
+// Siblings and the log of an atomic key are never left out.
+size_t left_out_of(const std::string& stored, const RecordView& record, const ReadRecord& read) {
+  return stored.size() > read.record_bytes_max ? record.value.size() : 0;
+}
+
 Status bad_partition(uint32_t partition) {
   return {StatusCode::kInvalidArgument, "partition " + std::to_string(partition) + " cannot exist"};
 }
@@ -59,7 +65,10 @@ Batch::Batch(std::vector<StorageRequest> requests, Overview* overview)
       result.status = bad_partition(partition);
       return nullptr;
     };
-    std::visit(Overloaded{[&](const ReadRecord& read) { add_record(read.partition, read.key); },
+    std::visit(Overloaded{[&](const ReadRecord& read) {
+                            Slot* const slot = add_record(read.partition, read.key);
+                            if (slot != nullptr) slot->head = nullptr;
+                          },
                           [&](const MergeRecord& merge) {
                             Slot* const slot = add_record(merge.partition, merge.key);
                             if (slot != nullptr) prepare(merge, *slot);
@@ -75,6 +84,7 @@ Batch::Batch(std::vector<StorageRequest> requests, Overview* overview)
                request.op);
     needs_.push_back({.slots = slots_.size(), .uses = slot_order_.size()});
   }
+  for (Slot& slot : slots_) use_head(slot);
 }
 
 Batch::Slot& Batch::add_key(std::string key) {
@@ -107,10 +117,20 @@ void Batch::prepare(const MergeRecord& merge, Slot& slot) {
     slot.is_replaced = true;
     slot.is_wanted = overview_->keys.follows(KeyCount::hash_of(engine_key));
   }
+  if (is_first) slot.head = overview_->heads.find(engine_key);
+  if (slot.head != nullptr && !slot.head->is_enough_for(*record, merge.origin)) slot.head = nullptr;
   overview_->bounds.raise(merge.partition, newest_hlc(*record));
   if (!record->causal.empty() || record->ballot || record->is_claimed) {
     overview_->typed.add(engine_key);
   }
+}
+
+void Batch::use_head(Slot& slot) {
+  const LargeHeads::Head* const head = std::exchange(slot.head, nullptr);
+  if (head == nullptr || slot.is_replaced) return;
+  slot.value = head->record;
+  slot.left_out = head->bytes - head->record.size();
+  slot.is_wanted = false;
 }
 
 std::vector<StorageRequest> Batch::load(Engine& engine, size_t value_bytes_max) {
@@ -127,6 +147,7 @@ std::vector<StorageRequest> Batch::load(Engine& engine, size_t value_bytes_max) 
     assert(values.size() == end - loaded);
     for (auto& value : values) {
       if (value && *value) bytes += (*value)->size();
+      if (value && *value && overview_ != nullptr) overview_->heads.note(keys_[loaded], **value);
       Slot& slot = slots_[loaded++];
       if (slot.is_replaced) {
         // What cannot be read was a key, most likely.
@@ -150,8 +171,9 @@ size_t Batch::fitting(size_t count, size_t copied_bytes_max) const {
     const bool is_copy = needs_[i].slots == needs_[i - 1].slots;
     if (read == nullptr || !is_copy || !results_[i].status.ok()) continue;
     const auto& value = slots_[slot_order_[needs_[i].uses - 1]].value;
-    if (!value || !*value || (*value)->size() > read->record_bytes_max) continue;
-    bytes += (*value)->size();
+    if (!value || !*value) continue;
+    const auto record = parse_stored(*value);
+    if (record) bytes += (*value)->size() - left_out_of(**value, *record, *read);
     if (bytes > copied_bytes_max) return i;
   }
   return count;
@@ -210,7 +232,7 @@ Result<ReadRecordResult> Batch::run_one(const ReadRecord& request) {
   if (is_large != request.is_large) result.key = request.key;
   if (!*slot.value) return result;
   std::string& stored = **slot.value;
-  if (stored.size() > request.record_bytes_max) result.left_out = record->value.size();
+  result.left_out = left_out_of(stored, *record, request);
   const bool is_kept = result.left_out > 0 || slot.uses_left > 0 || slot.changed;
   result.record = is_kept ? stored.substr(0, stored.size() - result.left_out) : std::move(stored);
   return result;
@@ -218,6 +240,14 @@ Result<ReadRecordResult> Batch::run_one(const ReadRecord& request) {
 
 Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
   Slot& slot = next_slot();
+  Result<MergeRecordResult> result = merge(request, slot);
+  if (!result) return result;
+  result->record_bytes = slot.bytes();
+  if ((slot.bytes() >= kLargeRecordBytes) != request.is_large) result->key = std::move(request.key);
+  return result;
+}
+
+Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
   if (!slot.value) return std::unexpected(slot.value.error());
   const auto stored = parse_stored(*slot.value);
   if (!stored) return std::unexpected(stored.error());
@@ -262,8 +292,8 @@ Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
   slot.changed = true;
   slot.is_key = is_key(joined);
   changes_records_ = true;
-  if (joined.tombstone && !stored->tombstone && *slot.value)
-    deleted_bytes_ += (*slot.value)->size();
+  if (joined.tombstone && !stored->tombstone) deleted_bytes_ += slot.bytes();
+  slot.left_out = 0;
   *slot.value = take_incoming ? std::move(request.record) : encode(joined);
   return result;
 }

@@ -12,6 +12,7 @@
 
 #include "storage/engine.h"
 #include "storage/key_count.h"
+#include "storage/large_heads.h"
 #include "storage/request.h"
 #include "storage/typed_keys.h"
 #include "storage/version_bounds.h"
@@ -23,6 +24,7 @@ struct Overview {
   VersionBounds bounds{0};
   TypedKeys typed;
   KeyCount keys;
+  LargeHeads heads;
 };
 
 // Call in order: load, run, take_mutations (once), take_results (last).
@@ -68,9 +70,15 @@ class Batch {
     // at all.
     bool is_replaced = false;
     bool is_wanted = true;  // must be read
+    // While the batch is made: it is enough for all requests so far.
+    const LargeHeads::Head* head = nullptr;
+    size_t left_out = 0;  // bytes that `value` lacks, since it is such a head
     bool changed = false;
     bool was_key = false;  // on disk
     bool is_key = false;
+
+    // Of the record. REQUIRES: `value` is no error.
+    size_t bytes() const { return *value ? (*value)->size() + left_out : 0; }
   };
 
   // Of all requests up to one: their slots, and how often they ask for one.
@@ -87,10 +95,12 @@ class Batch {
   // Keys are handed out in the order in which run() asks for their slots again.
   Slot& add_key(std::string key);
   void prepare(const MergeRecord& merge, Slot& slot);
+  static void use_head(Slot& slot);
   Slot& next_slot();
 
   Result<ReadRecordResult> run_one(const ReadRecord& request);
   Result<MergeRecordResult> run_one(MergeRecord& request);
+  Result<MergeRecordResult> merge(MergeRecord& request, Slot& slot);
   Result<ReadMetaResult> run_one(const ReadMeta& request);
   Result<WriteMetaResult> run_one(WriteMeta& request);
   Result<ReadUsageResult> run_one(const ReadUsage& request);

@@ -76,7 +76,8 @@ Overview read_overview(Engine& engine) {
   if (!is_sound) summary.set_version_bound(kEndOfTime);
   return {.bounds = VersionBounds(summary.version_bound()),
           .typed = typed ? *std::move(typed) : TypedKeys(),
-          .keys = KeyCount::load(summary)};
+          .keys = KeyCount::load(summary),
+          .heads = {}};
 }
 
 }  // namespace
@@ -104,7 +105,11 @@ std::vector<StorageResult> BatchExecutor::finish(Batch& batch) const {
 
 Status BatchExecutor::write(std::vector<Mutation> mutations, bool sync) {
   mutations.push_back(number_mutation(kDiskMarkName, batches_ + 1));
+  for (const Mutation& mutation : mutations) overview_.heads.forget(mutation.key);
   if (Status written = engine_.write(mutations, sync); !written.ok()) return written;
+  for (const Mutation& mutation : mutations) {
+    if (mutation.value) overview_.heads.note(mutation.key, *mutation.value);
+  }
   ++batches_;
   has_unsynced_ = !sync;  // a synced write takes everything before it along
   if (sync) disk_mark_ = batches_;
@@ -199,6 +204,7 @@ Status BatchExecutor::drop(const DropPartitions& request) {
         });
     if (counted.code() != StatusCode::kCorruption && !counted.ok()) return counted;
   }
+  overview_.heads.forget_all();
   if (Status dropped = bulk_.drop(request); !dropped.ok()) return dropped;
   const std::vector<Mutation> summary{{summary_key(), encode_summary(overview_, keys)}};
   if (Status written = write(summary, false); !written.ok()) return written;

@@ -5,7 +5,8 @@
 // beside it.
 //
 // A client's write above all versions of its partition replaces the record without reading it
-// (version_bounds.h). Every other merge reads the old record, and joins.
+// (version_bounds.h). Every other merge joins with the old record, or with what is known of a large
+// one (large_heads.h).
 #pragma once
 
 #include <atomic>

@@ -57,6 +57,7 @@ struct MergeRecord {
   // It may have been purged here since it was read elsewhere: it is refused unless a value at least
   // as new is stored; of a causal key, all that it has.
   bool must_be_held = false;
+  bool is_large = false;  // the stored record was, when it was last seen
 };
 struct MergeRecordResult {
   // The value version stored afterwards. Newer than the request's value version: the request was
@@ -71,6 +72,8 @@ struct MergeRecordResult {
   // What is stored was written under a newer ballot, and stays. Nobody knows whether it takes this
   // record into account.
   bool outvoted = false;
+  size_t record_bytes = 0;           // of what is stored afterwards
+  std::optional<std::string> key{};  // of the request, if its `is_large` is wrong now
 };
 
 // The keys of a partition from a position on (key_codec.h): whole positions, at least one, until

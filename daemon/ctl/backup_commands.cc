@@ -114,6 +114,9 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
     if (interrupted != 0) return std::unexpected("interrupted");
     if (holder.told) {
       present.push_back(holder.name);
+      if (holder.told->value("is_damaged", Json()) == true) {
+        warning += holder.name + " cannot read all of its data: its part is damaged likewise\n";
+      }
     } else {
       absent += (absent.empty() ? "" : "; ") + holder.name + ": " + holder.told.error();
     }
@@ -125,7 +128,7 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
     return std::unexpected("the topology has changed meanwhile; start it again");
   }
   if (!absent.empty()) {
-    warning = "it is whole without the part of " + absent + "\n";
+    warning += "it is whole without the part of " + absent + "\n";
   }
   return {};
 }

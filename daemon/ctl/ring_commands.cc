@@ -87,9 +87,15 @@ std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
   for (const Json& member : status["members"]) {
     const bool is_leaving = field(member, "state") == "leaving";
     const std::string liveness = field(member, "liveness");
-    if (is_leaving && (liveness == "dead" || liveness == "left")) continue;
-    const std::string address = field(member, "client");
-    daemons.push_back({field(member, "name"), address, ask_ring(asker, address)});
+    const bool is_down = liveness == "dead" || liveness == "left";
+    if (is_leaving && is_down) continue;
+    AskedDaemon& daemon = daemons.emplace_back(field(member, "name"), field(member, "client"));
+    daemon.ring = ask_ring(asker, daemon.address);
+    if (!is_down || !daemon.ring) continue;
+    const auto ring = read_live_ring(*daemon.ring);
+    if (ring && ring->me != daemon.name) {
+      daemon.ring = std::unexpected("it is down, and " + ring->me + " has an address that it had");
+    }
   }
   return daemons;
 }

@@ -94,7 +94,7 @@ Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv&
 bool Pipeline::has_room_for_part() const {
   if (overflowed_ || count_ >= limits_.pipeline_max) return false;
   if (count_ == ring_.size() && !may_grow_) return false;
-  if (running_bytes_ >= limits_.running_bytes_pause) return false;
+  if (running_bytes_ + value_bytes_ >= limits_.running_bytes_pause) return false;
   if (atomic_reads_ >= kAtomicReadsMax) return false;
   if (gather_.is_streaming() && answer_bytes() >= limits_.output_bytes_pause) return false;
   // One read may always run; more run only while all their replies should fit.
@@ -217,7 +217,8 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
     bytes = atomic->outcome.refused_bytes();
   } else if (!is_next(sequence)) {
     // The value of a ReadThenWrite goes on as a request.
-    const size_t held = output_.size() + waiting_bytes_ + (running.read_first ? running_bytes_ : 0);
+    const size_t held =
+        output_.size() + waiting_bytes_ + (running.read_first ? running_bytes_ + value_bytes_ : 0);
     const size_t more = bytes_of(reply);
     const bool is_tight = more > node::kSmallBytesMax && !may_hold(more);
     if (is_tight || held + more > limits_.output_bytes_max / 4) bytes = more;
@@ -257,8 +258,8 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
       return complete(sequence, std::move(reply));
     }
     // The value goes on in the request, or comes again in its answer.
-    running_bytes_ += read->value().size();
-    running.request_bytes += read->value().size();
+    running.value_bytes = read->value().size();
+    value_bytes_ += running.value_bytes;
   }
   if (read->is_atomic) {
     return env_.submit(id,
@@ -282,6 +283,7 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   Entry& done = entry(sequence);
   done.state = State::kDone;
   running_bytes_ -= done.request_bytes;
+  value_bytes_ -= done.value_bytes;
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);
   reads_ -= done.reads ? 1 : 0;
   atomic_reads_ -= done.reads_atomically ? 1 : 0;

@@ -100,6 +100,7 @@ class Pipeline {
     uint32_t arguments = 0;    // of its command
     uint32_t follower = 0;     // the next entry of the same key
     size_t request_bytes = 0;  // counted in running_bytes_ until done
+    size_t value_bytes = 0;    // that a ReadThenWrite has read; counted in value_bytes_ until done
     uint64_t key_hash = 0;
     // Nothing, or what may be submitted yet, or the answer (a Reply, or its text).
     std::variant<std::monostate, node::Request, node::Reply, std::string> content;
@@ -148,6 +149,7 @@ class Pipeline {
   std::string output_;
   size_t ends_ = 0;           // ends of commands among the entries
   size_t running_bytes_ = 0;  // keys and values of requests without a reply
+  size_t value_bytes_ = 0;    // values that were read and go on in requests; the Node holds them
   size_t waiting_bytes_ = 0;  // answers that wait for their turn
   size_t reads_ = 0;          // requests under way that return a value
   size_t atomic_reads_ = 0;   // of them

@@ -231,6 +231,10 @@ void ClientConnection::note_unfinished() {
   }
 }
 
+bool ClientConnection::has_backlog() const {
+  return paused_ && (session_.is_behind() || session_.input_bytes() >= kLateReadBytesMax);
+}
+
 void ClientConnection::trim() {
   session_.trim();
   if (tls_) tls_->trim();

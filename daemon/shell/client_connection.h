@@ -62,6 +62,8 @@ class ClientConnection : private resp::SessionEnv {
   bool flush();
   // Memory of unparsed input, running requests, waiting replies and unsent output.
   size_t held_bytes();
+  // Its next flush() may run commands for a whole turn.
+  bool has_backlog() const;
   // Of these, answers that wait for nothing but the client.
   size_t answer_bytes() { return session_.output().size() + writer_.held_bytes(); }
   // Both as its owner last counted them.

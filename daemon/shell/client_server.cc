@@ -20,7 +20,8 @@ constexpr std::string_view kTooMany = "-ERR max number of clients reached\r\n";
 constexpr std::string_view kWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
 constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging in, try again";
-// How long the reads of one turn of the loop may hold up everything else; likewise its flush.
+// How long the reads of one turn of the loop may hold up everything else; likewise each line of its
+// flush.
 constexpr uint64_t kTurnNsMax = 10'000'000;
 constexpr uint64_t kRefusalsLogged = 10;  // a second; strangers must not fill the log
 
@@ -198,20 +199,21 @@ bool ClientServer::has_time() {
   return now_ns - *began_ns_ <= kTurnNsMax;
 }
 
-void ClientServer::flush() {
-  read_bytes_ = 0;
-  flushing_.swap(dirty_);
+void ClientServer::serve(std::vector<uint32_t>& line) {
+  flushing_.swap(line);
   began_ns_.reset();
   for (auto next = flushing_.begin(); next != flushing_.end(); ++next) {
     // Those that are not reached come first in the next turn.
     if (!has_time()) {
-      dirty_.insert(dirty_.begin(), next, flushing_.end());
+      line.insert(line.begin(), next, flushing_.end());
       break;
     }
     const uint32_t id = *next;
     const auto at = connections_.find(id);
     if (at == connections_.end()) continue;
-    if (at->second->flush()) {
+    if (&line != &busy_line_ && at->second->has_backlog()) {
+      busy_line_.push_back(id);
+    } else if (at->second->flush()) {
       if (totals_.held_bytes > limits_.held_bytes_tight) at->second->trim();
       count_held(*at->second);
       count_stranger(id, *at->second, at->second->is_stranger());
@@ -221,7 +223,13 @@ void ClientServer::flush() {
   }
   flushing_.clear();
   began_ns_.reset();
-  if (dirty_.empty()) {
+}
+
+void ClientServer::flush() {
+  read_bytes_ = 0;
+  serve(dirty_);
+  serve(busy_line_);
+  if (dirty_.empty() && busy_line_.empty()) {
     uv_idle_stop(busy_.get());
   } else {
     uv_idle_start(busy_.get(), [](uv_idle_t*) {});

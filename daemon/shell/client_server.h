@@ -129,6 +129,8 @@ class ClientServer : private ClientConnection::Owner {
   void on_client_refused(const std::string& remote, std::string_view why) override;
   using Connections = std::unordered_map<uint32_t, std::unique_ptr<ClientConnection>>;
 
+  // Flushes the clients of this line, as many as the turn has time for.
+  void serve(std::vector<uint32_t>& line);
   void sweep();
   void count_held(ClientConnection& connection, bool is_open = true);
   void count_stranger(uint32_t id, ClientConnection& connection, bool is_stranger);
@@ -176,7 +178,10 @@ class ClientServer : private ClientConnection::Owner {
   std::unique_ptr<LoginQueue> logins_;
   uint64_t refusals_second_ = 0;  // of the loop's time
   uint64_t refusals_ = 0;         // in it
+  // Clients to flush. Those with many commands left have a line of their own, so that thousands of
+  // them keep no other client waiting.
   std::vector<uint32_t> dirty_;
+  std::vector<uint32_t> busy_line_;
   std::vector<uint32_t> flushing_;  // keeps its capacity between turns
   UvHandle<uv_idle_t> busy_;        // active while clients have commands left for the next turn
   UvHandle<uv_timer_t> sweeper_;

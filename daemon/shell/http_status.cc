@@ -57,9 +57,8 @@ Page page_of(StatusBoard& board, std::string_view method, std::string_view path)
   }
   if (path == "/readyz") {
     const auto snapshot = board.snapshot();
-    if (snapshot == nullptr || !board.is_alive(kAliveWithin)) {
-      return {503, kPlain, "the daemon's event loop is stuck\n"};
-    }
+    if (snapshot == nullptr) return {503, kPlain, "the daemon is starting\n"};
+    if (!board.is_alive(kAliveWithin)) return {503, kPlain, "the daemon's event loop is stuck\n"};
     if (!snapshot->node.ready) return {503, kPlain, std::string(snapshot->node.unready) + "\n"};
     // Where only a part is missing no other daemon has more to offer.
     const bool is_useful = 2 * snapshot->node.partitions_unavailable < snapshot->node.partitions;

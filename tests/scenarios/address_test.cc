@@ -45,5 +45,26 @@ TEST_CASE("address: a newcomer whose only contact has died is found by the other
   story.settle();
 }
 
+TEST_CASE(
+    "address: a member that was stopped, and is back on a disk that knows nobody, is called") {
+  Story story(ClusterOptions{.seed = 1, .nodes = 3, .spares = 1});
+  story.start(0);
+  story.run_for(seconds(2));
+  story.copy_disk(0, 3);
+  for (const size_t i : {1, 2}) story.start(i);
+  story.settle();
+  story.crash(0);
+  story.move(0, {});  // the others call the address of their --join anyway
+  story.start(0);
+  story.settle();
+  REQUIRE(story.set(0, "k", "v") == "OK");
+  story.run_for(seconds(2));
+  story.node(0).stop();
+  story.run_for(seconds(60));
+  story.copy_disk(3, 0);
+  story.start(0);
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(35)));
+}
+
 }  // namespace
 }  // namespace torc::sim

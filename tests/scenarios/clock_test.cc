@@ -163,5 +163,68 @@ TEST_CASE("clocks: a daemon that gets no datagrams is not ready, and says why") 
   CHECK(story.node(2).metrics().ready);
 }
 
+TEST_CASE(
+    "clocks: two of five that are ahead, first up and paused while the rest starts, end no key") {
+  ClockStory story(5);
+  for (int k = 0; k < 20; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);
+  story.black_out();
+  for (const size_t i : {3, 4}) {
+    story.node(i).wall().jump(kHourMs);
+    story.start(i);
+  }
+  story.run_for(seconds(5));
+  for (const size_t i : {3, 4}) story.node(i).pause();
+  for (const size_t i : {0, 1, 2}) story.start(i);
+  story.run_for(seconds(3));
+  for (const size_t i : {3, 4}) story.node(i).resume();
+  for (int k = 0; k < 200; ++k) {
+    CHECK(story.read(3, std::to_string(k % 20)) != "(nothing)");
+    story.run_for(milliseconds(20));
+  }
+  for (int k = 0; k < 20; ++k) story.check_all(std::to_string(k), "v");
+}
+
+TEST_CASE("clocks: a second blackout during a guess does not set the time back to the first") {
+  ClockStory story;
+  story.node(2).wall().jump(-60'000);
+  for (const int runs_for_s : {45, 5}) {
+    story.black_out();
+    for (const size_t i : {0, 2}) story.start(i);
+    for (int tenth = 0; tenth < 10 * runs_for_s; ++tenth) {
+      story.run_for(milliseconds(100));
+      REQUIRE_FALSE(story.node(0).metrics().unready.contains("ahead"));
+    }
+  }
+  story.set_for(0, "k", 20'000);
+  story.start(1);
+  story.run_for(seconds(15));
+  story.check_all("k", "v");
+}
+
+TEST_CASE("clocks: one that is corrected makes no majority with one that is wrong a moment later") {
+  ClockStory story;
+  for (int k = 0; k < 60; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);
+  for (size_t k = 0; k < 60; ++k) {
+    story.node(k % 3).wall().jump(kHourMs);
+    story.run_for(milliseconds(2037));
+    story.check_all(std::to_string(k), "v");
+    story.node(k % 3).wall().correct();
+    story.run_for(milliseconds(10));
+  }
+}
+
+TEST_CASE("clocks: a daemon whose clock is ahead does not become ready by a pause") {
+  ClockStory story;
+  story.node(1).wall().jump(kHourMs);
+  story.run_for(seconds(3));
+  story.node(1).pause();
+  story.run_for(milliseconds(2500));
+  story.node(1).resume();
+  for (int tenth = 0; tenth < 80; ++tenth) {
+    story.run_for(milliseconds(100));
+    REQUIRE_FALSE(story.node(1).metrics().ready);
+  }
+}
+
 }  // namespace
 }  // namespace torc::sim

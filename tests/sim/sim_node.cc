@@ -100,6 +100,7 @@ void SimNode::crash() {
 void SimNode::set_up_anew(std::vector<Address> join, bool replace, std::string repairs) {
   assert(!running());
   disk_.replace();
+  config_.former_id = {repairs.empty() ? 0 : self_};
   self_ = 0;
   expiry_floor_ = 0;
   clock_floor_ = 0;  // another node id

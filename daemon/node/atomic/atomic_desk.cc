@@ -17,6 +17,7 @@ constexpr uint32_t kTriesMax = 3;
 constexpr Duration kLost = std::chrono::seconds(1);
 // More wait for the next bundle. One command is always taken, so a bundle fits a frame (frame.h).
 constexpr size_t kBundleCommandsMax = 1024;
+constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
 constexpr size_t kBundleBytesMax = kValueBytesMax;
 
 // Whether it can have come of the command.
@@ -80,9 +81,12 @@ void AtomicDesk::go_on(Queues::Id id) {
   auto end = queue.waiting.begin();
   const auto last = end + std::min<std::ptrdiff_t>(std::ssize(queue.waiting), kBundleCommandsMax);
   queue.bytes = 0;
+  int steps = 0;
   do {
     queue.bytes += end->bytes;
-  } while (++end != last && queue.bytes + end->bytes <= kBundleBytesMax);
+    steps += end->command.steps_size();
+  } while (++end != last && queue.bytes + end->bytes <= kBundleBytesMax &&
+           steps + end->command.steps_size() <= kBundleStepsMax);
   queue.sent.assign(std::make_move_iterator(queue.waiting.begin()), std::make_move_iterator(end));
   queue.waiting.erase(queue.waiting.begin(), end);
   pb::AtomicBundle& bundle = *queue.bundle.mutable_atomic_bundle();

@@ -36,12 +36,12 @@ std::optional<long double> parse_float(const std::string& text) {
   if (std::isspace(static_cast<unsigned char>(text[0])) != 0) return std::nullopt;
   char* end = nullptr;
   errno = 0;
-  const long double number = std::strtold(text.c_str(), &end);
-  const bool is_out_of_range = errno == ERANGE && (number == 0 || std::isinf(number));
-  if (end != text.data() + text.size() || is_out_of_range || std::isnan(number)) {
-    return std::nullopt;
-  }
-  return number;
+  // Beyond the range of a double, strtold() takes up to 0.1 ms; strtod() gives up at once.
+  const double about = std::strtod(text.c_str(), &end);
+  const bool is_out_of_range = errno == ERANGE;
+  if (end != text.data() + text.size() || std::isnan(about)) return std::nullopt;
+  if (is_out_of_range) return std::isinf(about) ? std::nullopt : std::optional(0.0L);
+  return std::strtold(text.c_str(), nullptr);
 }
 
 // As Redis writes them: 17 digits, without an exponent, and without zeros at the end.

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "daemon/node/base/durable_counter.h"
-#include "daemon/node/base/owners.h"
 
 namespace torc::node {
 
@@ -16,10 +15,7 @@ void ClearedPartitions::on_view_changed() {
   transition_ = transition;
   std::vector<uint32_t> partitions;
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
-    const bool is_new = !view.is_settled(partition) &&
-                        contains(view.next_owners(partition), context_.self) &&
-                        !contains(view.owners(partition), context_.self);
-    if (is_new) partitions.push_back(partition);
+    if (view.is_new_owner(partition, context_.self)) partitions.push_back(partition);
   }
   if (partitions.empty()) return;
   ++dropping_;

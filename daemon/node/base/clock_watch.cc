@@ -55,6 +55,7 @@ void ClockWatch::doubt_time() {
   context_.cluster_ahead_ms.reset();
   context_.is_time_sure = false;
   guessed_from_ = 0;
+  is_guess_backed_ = false;
   samples_.clear();
   doubted_at_ = waits_since_ = context_.now.at;
   doubted_in_ = context_.view->epoch();
@@ -108,7 +109,6 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   keep_reached();
   keep_moving();
   if (may_end_keys() || context_.is_doubtful) waits_since_ = context_.now.at;
-  // A guess does not tell which clock is wrong.
   const bool is_guess = !context_.is_time_sure && may_end_keys();
   context_.restate(guess_alarm_,
                    is_guess
@@ -116,8 +116,10 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
                    : hears_no_clocks() ? kNoClocksWords
                                        : "");
   const std::optional<int64_t> ahead = lead_ms();
+  if (!ahead && context_.now.at < deaf_until_ + kPatience) return;  // the verdict stays
   context_.metrics.clock_ahead_ms = ahead.value_or(0);
-  if (ahead && *ahead > kLeadMsMax && !is_guess) {
+  // A guess does not tell which clock is wrong.
+  if (ahead && *ahead > kLeadMsMax && context_.is_time_sure) {
     context_.clock_lead_ms = ahead;
     context_.alarm(alarm_text());
   } else if (context_.clock_lead_ms) {
@@ -131,8 +133,10 @@ bool ClockWatch::hears_no_clocks() const {
 }
 
 void ClockWatch::keep_reached() {
+  // After a guess the next start is likely to guess, too, and to go on from here.
+  const Duration interval = context_.is_time_sure ? kKeepInterval : kInterval;
+  if (!may_end_keys() || context_.now.at - kept_at_ < interval) return;
   const std::optional<int64_t> ms = context_.cluster_ms();
-  if (!context_.is_time_sure || !ms || context_.now.at - kept_at_ < kKeepInterval) return;
   kept_at_ = context_.now.at;
   context_.submit(*this, kKeep,
                   storage::WriteMeta{
@@ -197,13 +201,18 @@ std::optional<int64_t> ClockWatch::lead_ms() const {
 }
 
 void ClockWatch::steer() {
+  if (context_.is_doubtful) doubtful_at_ = context_.now.at;
   if (!context_.is_time_sure) return find_time();
   int64_t step = step_since(Instant{});
-  if (std::abs(step) <= kClocksAgreeMs) {
-    agreed_at_ = context_.now.at;
-  } else {
-    step = step_since(agreed_at_);
+  if (std::abs(step) > kClocksAgreeMs) {
+    if (!disagrees_since_) {
+      disagrees_since_ = context_.now.at;
+      return;
+    }
+    step = step_since(*disagrees_since_);
+    if (step == 0) return;
   }
+  disagrees_since_.reset();
   *context_.cluster_ahead_ms += step;
 }
 
@@ -221,7 +230,7 @@ void ClockWatch::find_time() {
     context_.cluster_ahead_ms = known;
     context_.is_time_sure = true;
     context_.is_time_weak = false;
-    agreed_at_ = context_.now.at;
+    disagrees_since_.reset();
   } else if (context_.now.at - doubted_at_ >= kPatience) {
     guess_time(median);
   }
@@ -232,8 +241,12 @@ void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
   guessed_from_ = std::max(guessed_from_, clocks.size());
   const uint32_t replication = context_.view->topology().body().parameters().replication();
   // While the disk is in doubt, the members that run may all be among the few with wrong clocks.
-  context_.is_time_weak =
-      context_.is_doubtful || guessed_from_ <= std::min<size_t>(members(), replication) / 2;
+  // Those who end the doubt must be heard before that changes.
+  const bool has_listened =
+      !context_.is_doubtful && context_.now.at >= std::max(doubtful_at_, deaf_until_) + kPatience;
+  const bool are_enough = guessed_from_ > std::min<size_t>(members(), replication) / 2;
+  is_guess_backed_ |= (median && clocks.size() == guessed_from_) || (has_listened && are_enough);
+  context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
   // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
   if (clocks.size() < guessed_from_) return;
   const MedianBounds bounds = median ? *median : *median_of(clocks, clocks.size());

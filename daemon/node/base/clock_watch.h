@@ -122,7 +122,7 @@ class ClockWatch final : public Part {
   //
   // A sample can be old. A clock that was wrong when it was last heard, and is right again, would
   // make a majority with others that are wrong since. So a larger step must be confirmed by clocks
-  // heard after the median and the time last agreed.
+  // heard after it was first called for.
   void steer();
   // How far the time is from the median of these clocks; 0 while that is not known.
   int64_t step_since(Instant since) const;
@@ -140,15 +140,17 @@ class ClockWatch final : public Part {
   std::map<NodeId, Sample> samples_;  // of the topology's members only
   // The alarms about implausible clocks, and when each was last confirmed.
   std::map<std::string, Instant> absurd_;
-  size_t guessed_from_ = 0;   // so many clocks
-  std::string guess_alarm_;   // empty when there is none
-  uint64_t moved_clock_ = 0;  // the hybrid clock when it was last moved
-  int64_t moved_at_ms_ = 0;   // and when that was, monotonic
+  size_t guessed_from_ = 0;       // so many clocks
+  bool is_guess_backed_ = false;  // by enough of them
+  std::string guess_alarm_;       // empty when there is none
+  uint64_t moved_clock_ = 0;      // the hybrid clock when it was last moved
+  int64_t moved_at_ms_ = 0;       // and when that was, monotonic
   Instant doubted_at_;
   Instant waits_since_;      // for enough clocks
   uint64_t doubted_in_ = 0;  // the epoch; what members of earlier ones say of the time is older
   Instant kept_at_;
-  Instant agreed_at_;  // when the median was last close to the time
+  Instant doubtful_at_;                     // when the disk was last seen in doubt
+  std::optional<Instant> disagrees_since_;  // the median with the time
   Instant judge_at_ = kNever;
   Instant deaf_until_;
 };

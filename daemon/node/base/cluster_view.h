@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/node/base/owners.h"
 #include "daemon/node/base/partition_set.h"
 #include "daemon/node/base/transition.pb.h"
 #include "membership/topology.h"
@@ -44,6 +45,10 @@ class ClusterView {
   // While its data moves, those it moves to; else none.
   std::span<const NodeId> next_owners(uint32_t partition) const {
     return is_settled(partition) ? std::span<const NodeId>() : target_->row(partition);
+  }
+  // Whether its data moves to this member, which is no owner yet.
+  bool is_new_owner(uint32_t partition, NodeId member) const {
+    return contains(next_owners(partition), member) && !contains(owners(partition), member);
   }
   // Those it had when the transition began, whether its data has moved or not; owners() when
   // nothing moves.

@@ -44,6 +44,9 @@ struct NodeConfig {
   bool self_repair = true;
   // It has lost its data, and takes over its own name: why, in words for the alarm. Empty: not so.
   std::string repairs;
+  // Where and who it was then; zero: not known. It takes no other place.
+  uint64_t former_cluster = 0;
+  NodeId former_id{};
 
   // Only for bootstrap.
   uint32_t replication = 3;

@@ -35,6 +35,8 @@ class CausalPutOperation final : public PutOperation {
 
   void on_merge_outcome(NodeId from, const MergeOutcome& outcome) override;
   void on_read_outcome(NodeId from, ReadOutcome outcome) override;
+  const std::string* key_to_read() const override { return &ask_.read().key(); }
+  size_t copies_of_record() const override { return 4; }  // of three owners, and the new one
 
  private:
   enum class Reading { kToBegin, kRunning, kDone };

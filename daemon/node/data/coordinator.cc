@@ -1,6 +1,5 @@
 #include "daemon/node/data/coordinator.h"
 
-#include <algorithm>
 #include <cassert>
 #include <utility>
 
@@ -11,12 +10,6 @@
 #include "daemon/node/data/relay_operation.h"
 
 namespace torc::node {
-namespace {
-
-// For keys up to this size, the limit on the number of requests is enough.
-constexpr size_t kShortKeyBytesMax = 256;
-
-}  // namespace
 
 // Ids start at a random generation, so that a reply to a request from before a restart matches no
 // new operation.
@@ -49,7 +42,8 @@ void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
 }
 
 void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
-  if (!takes_value(id, bytes)) return;
+  const auto* const plain = std::get_if<PutRequest>(&request);
+  if (!takes_value(id, bytes, plain != nullptr && plain->expiry_of)) return;
   if (is_large(bytes) && (!waiting_.empty() || !may_run(bytes))) {
     held_bytes_ += bytes;
     const size_t key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request);
@@ -69,6 +63,7 @@ void Coordinator::run_write(RequestId id, Write request, size_t bytes) {
 }
 
 void Coordinator::follow_up() {
+  move_line();
   while (!waiting_.empty() && may_run(waiting_.front().bytes)) {
     Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
@@ -87,40 +82,6 @@ void Coordinator::refuse_waiting() {
         write.id, ErrorReply{ErrorReply::kUnavailable,
                              "nothing was written: earlier large writes took too long"});
   }
-}
-
-bool Coordinator::takes_key(RequestId id, const std::string& key) {
-  NodeContext& context = services_.context;
-  if (key.size() > kKeyBytesMax) {
-    context.env.answer(id,
-                       ErrorReply{ErrorReply::kTooBig,
-                                  "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"});
-    return false;
-  }
-  if (key.size() <= kShortKeyBytesMax || key_bytes_ < context.config.operation_bytes_max)
-    return true;
-  context.env.answer(id, ErrorReply{ErrorReply::kUnavailable,
-                                    "this daemon already holds " + std::to_string(key_bytes_) +
-                                        " bytes of keys of running requests"});
-  return false;
-}
-
-bool Coordinator::takes_value(RequestId id, size_t bytes) {
-  if (bytes > kValueBytesMax) {
-    services_.context.env.answer(
-        id, ErrorReply{ErrorReply::kTooBig,
-                       "a value has at most " + std::to_string(kValueBytesMax) + " bytes"});
-    return false;
-  }
-  const size_t bytes_max = services_.context.config.operation_bytes_max;
-  if (held_bytes_ > 0 && held_bytes_ + bytes > bytes_max) {
-    services_.context.env.answer(
-        id, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
-                                                     std::to_string(held_bytes_) +
-                                                     " bytes of running requests"});
-    return false;
-  }
-  return true;
 }
 
 template <typename Kind, typename Request>
@@ -158,6 +119,9 @@ void Coordinator::start(std::unique_ptr<Operation> operation, size_t bytes, size
   held_bytes_ += bytes;
   writing_bytes_ += large_bytes;
   ++running_;
+  const std::string* const key = table_.find(id)->operation->key_to_read();
+  const size_t record_bytes = key != nullptr ? services_.context.large_records.bytes_of(*key) : 0;
+  if (record_bytes > 0) take_turn(OperationTable::slot_of(id), record_bytes);
   table_.find(id)->operation->start(id);
   settle(OperationTable::slot_of(id));
 }
@@ -224,32 +188,14 @@ void Coordinator::on_local_read(uint64_t operation_id, ReadOutcome outcome) {
 void Coordinator::on_read_outcome(NodeId from, OperationId id, ReadOutcome outcome) {
   OperationEntry* entry = table_.find(id);
   if (entry == nullptr) return;
-  const size_t bytes = outcome.record.size();
-  if (bytes > kRecordBytesMax) {  // no replica can have stored it
+  note_size(*entry, outcome);
+  if (outcome.record.size() > kRecordBytesMax) {  // no replica can have stored it
     outcome = {.status = pb::STORAGE_ERROR, .epoch = outcome.epoch};
-  } else if (entry->running && bytes > entry->bytes) {
-    // An operation keeps one of the records it gets. Only the first record has to find room: if the
-    // later ones had to, operations that hold all the memory would wait for each other.
-    const size_t more = bytes - entry->bytes;
-    if (held_bytes_ == entry->bytes || held_bytes_ + more <= room_for(*entry, bytes)) {
-      entry->bytes = bytes;
-      entry->has_record |= outcome.left_out == 0;
-      held_bytes_ += more;
-    } else {
-      outcome = {.status = pb::BUSY, .epoch = outcome.epoch, .no_room = true};
-    }
+  } else if (entry->running && !takes_record(OperationTable::slot_of(id), outcome)) {
+    outcome = {.status = pb::BUSY, .epoch = outcome.epoch, .no_room = true};
   }
   entry->operation->on_read_outcome(from, std::move(outcome));
   settle(OperationTable::slot_of(id));
-}
-
-size_t Coordinator::room_for(const OperationEntry& entry, size_t bytes) const {
-  const NodeContext& context = services_.context;
-  const size_t bytes_max = context.config.operation_bytes_max;
-  if (entry.has_record) return 2 * bytes_max;
-  // Clients that do not take their large answers hold up large ones only.
-  if (bytes <= context.config.summary_bytes_min) return bytes_max;
-  return bytes_max - std::min(bytes_max, context.client_bytes);
 }
 
 void Coordinator::on_deadline(uint64_t cookie) {
@@ -289,6 +235,7 @@ void Coordinator::settle(size_t slot) {
     entry.running = false;
     held_bytes_ -= std::exchange(entry.bytes, 0);
     writing_bytes_ -= std::exchange(entry.value_bytes, 0);
+    end_turn(entry);
     --running_;
   }
   if (entry.value_bytes > 0 && entry.operation->is_on_majority()) {

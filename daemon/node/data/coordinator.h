@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -72,7 +73,7 @@ class Coordinator final : public ReplicaSink, public Part {
   void on_peer_lost(const Address& peer);
   void on_liveness_changed();
 
-  // Starts large writes that wait for others.
+  // Starts large writes that wait for others, and operations that wait for room.
   void follow_up();
 
   // Requests that a client waits for. Background repairs are not counted; they have a limit of
@@ -101,15 +102,25 @@ class Coordinator final : public ReplicaSink, public Part {
   bool may_run(size_t bytes) const { return may_write_beside(writing_bytes_, bytes); }
   void refuse_waiting();
   // False when a value of so many bytes is too large, or there is no memory left for it; the client
-  // has its answer then.
-  bool takes_value(RequestId id, size_t bytes);
+  // has its answer then. `was_read`: the first half of its command has had room for it.
+  bool takes_value(RequestId id, size_t bytes, bool was_read);
   bool takes_key(RequestId id, const std::string& key);  // likewise
   template <typename Kind, typename Request>
   void run(RequestId request_id, Request request, size_t bytes);
   void start(std::unique_ptr<Operation> operation, size_t bytes, size_t key_bytes = 0);
   void on_page_outcome(NodeId from, OperationId id, PageOutcome outcome);
+  // The next read of this key knows whether it needs a turn, also where this daemon is no owner.
+  void note_size(const OperationEntry& entry, const ReadOutcome& outcome);
+  // Counts the record for the operation in this slot; false when there is no room for it.
+  bool takes_record(size_t slot, const ReadOutcome& outcome);
   // The limit of `held_bytes_` for this operation to keep a record of `bytes`.
   size_t room_for(const OperationEntry& entry, size_t bytes) const;
+  // Operations that read large records get their room in the order in which they came, and before
+  // they read, if the size is known. False: this one waits in the line.
+  bool take_turn(size_t slot, size_t record_bytes);
+  bool reserve(OperationEntry& entry);
+  void move_line();
+  void end_turn(OperationEntry& entry);
   // Passes a replica's reply to its operation; when too many bytes are held already, drops the
   // record and passes BUSY.
   void on_read_outcome(NodeId from, OperationId id, ReadOutcome outcome);
@@ -124,8 +135,11 @@ class Coordinator final : public ReplicaSink, public Part {
   size_t running_ = 0;
   size_t key_bytes_ = 0;  // of clients' operations, those in the background included
   size_t held_bytes_ = 0;
-  size_t writing_bytes_ = 0;     // of them, the large values of running writes
-  std::deque<Waiting> waiting_;  // their bytes are held, too
+  size_t writing_bytes_ = 0;         // of them, the large values of running writes
+  std::deque<Waiting> waiting_;      // their bytes are held, too
+  size_t turn_bytes_ = 0;            // of the held bytes, those of operations whose turn has come
+  std::map<uint64_t, size_t> line_;  // slots of those that wait for it, by their place
+  uint64_t last_place_ = 0;
 };
 
 }  // namespace torc::node

@@ -134,7 +134,7 @@ void GetOperation::restart() {
 void GetOperation::resend() {
   if (stage_ == Stage::kExpiring) return ask_expiry();
   if (stage_ != Stage::kReading && stage_ != Stage::kPlacing) return;
-  no_room_ = false;
+  no_room_ = stage_ == Stage::kReading && waits_for_room();
   if (!summaries_.empty() && silence_of(source_) >= patience()) {
     source_ = summaries_.front().first;
   }
@@ -157,11 +157,7 @@ void GetOperation::give_up() {
                 "the value expires now, but too few replicas have confirmed whether it has: " +
                     who_answered(replies_.agreed_set(), replies_.failed_set()));
   }
-  if (no_room_) {
-    return fail(ErrorReply::kTimeout,
-                "this daemon had no memory for the value: other large "
-                "requests, or answers that clients have not taken, hold all of it");
-  }
+  if (no_room_) return fail(ErrorReply::kTimeout, kNoRoomWords);
   const QuorumTally& tally = stage_ == Stage::kPlacing ? placed_ : replies_;
   std::string who = who_answered(tally.agreed_set(), tally.failed_set());
   if (tally.state() == QuorumTally::State::kLost) {

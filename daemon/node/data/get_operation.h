@@ -25,6 +25,9 @@ class GetOperation final : public Operation {
 
   void on_merge_outcome(NodeId from, const MergeOutcome& outcome) override;
   void on_read_outcome(NodeId from, ReadOutcome outcome) override;
+  const std::string* key_to_read() const override { return &ask_.read().key(); }
+  // No summary leaves out siblings, so each owner sends them.
+  size_t copies_of_record() const override { return wanted_ == ValueKind::kCausal ? 3 : 1; }
 
  private:
   enum class Stage {

@@ -49,7 +49,19 @@ void Operation::start(OperationId id) {
   id_ = id;
   deadline_ = context().now.at + time_limit();
   arm(context().now.at + kRetryDelayFirst);
-  advance();
+  go_on();
+}
+
+void Operation::go_on() {
+  if (!finished_ && (epoch_ != 0 || !waits_for_room_)) advance();
+}
+
+void Operation::on_room() {
+  waits_for_room_ = false;
+  retry_delay_ = kRetryDelayFirst;
+  arm(context().now.at + retry_delay_);
+  resend();
+  go_on();
 }
 
 void Operation::on_timer() {
@@ -58,6 +70,8 @@ void Operation::on_timer() {
   if (now >= deadline_) {
     if (redialled_for_) {
       fail_unreachable();
+    } else if (waits_for_room_ && epoch_ == 0) {
+      fail(ErrorReply::kUnavailable, kNoRoomWords);
     } else {
       give_up();
     }
@@ -66,17 +80,17 @@ void Operation::on_timer() {
   retry_delay_ = std::min(retry_delay_ * 2, kRetryDelayMax);
   arm(now + retry_delay_);
   resend();
-  if (!finished_) advance();
+  go_on();
 }
 
 void Operation::on_view_changed() {
   if (has_other_owners()) restart();
-  if (!finished_) advance();
+  go_on();
 }
 
 void Operation::on_doubt_changed() {
   if (context().is_doubtful && epoch_ != 0) restart();
-  if (!finished_) advance();
+  go_on();
 }
 
 bool Operation::has_other_owners() const {
@@ -249,6 +263,7 @@ void Operation::send(uint32_t index, pb::Envelope& message) {
 
 pb::ReplicaStatus Operation::send_read(uint32_t index, pb::Envelope& message) {
   pb::ReadRequest& read = *message.mutable_read();
+  if (waits_for_room_ && !read.summary()) return pb::OK;
   read.set_operation(id_);
   read.set_epoch(epoch_);
   read.set_partition(partition_);

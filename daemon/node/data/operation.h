@@ -80,6 +80,10 @@ struct AtomicTurn {
   Instant deadline{};  // for the answer; the default: as long from now as any request has
 };
 
+constexpr const char* kNoRoomWords =
+    "this daemon had no memory for the value: other large "
+    "requests, or answers that clients have not taken, hold all of it";
+
 // How long a request may take.
 Duration request_timeout(const ClusterView& view);
 
@@ -92,6 +96,8 @@ struct OperationEntry {
   size_t value_bytes = 0;  // of them, the value that it writes, if that is large
   size_t key_bytes = 0;
   bool has_record = false;  // a whole one, that a replica has sent
+  size_t turn_bytes = 0;    // the room for a large record, which it has or waits for
+  uint64_t place = 0;       // in the line for that room; 0: it does not wait
 };
 using OperationTable = SlotTable<OperationEntry, 20>;
 
@@ -132,7 +138,7 @@ class Operation {
   // The one timer fired: a resend is due, or the deadline has come.
   void on_timer();
   void on_view_changed();
-  void on_clock_ready() { advance(); }
+  void on_clock_ready() { go_on(); }
   // When the doubt begins, what this daemon's disk has answered so far counts no more.
   void on_doubt_changed();
   // What was sent there may be lost; the next resend is not brought forward, since the peer may be
@@ -140,6 +146,17 @@ class Operation {
   void on_peer_lost(const Address& peer);
   // A member was found alive or dead.
   void on_liveness_changed();
+
+  // There is no room for the record: it asks for no whole one until on_room(). Before start(), it
+  // does not begin until then.
+  void wait_for_room() { waits_for_room_ = true; }
+  void on_room();
+  // It has too little time left to begin with a large record.
+  bool is_late() const { return context().now.at + time_limit() / 5 > deadline_; }
+  // Null unless it begins by reading a client's key.
+  virtual const std::string* key_to_read() const { return nullptr; }
+  // How many copies of the record it has on their way or in memory at once.
+  virtual size_t copies_of_record() const { return 1; }
 
   OperationId id() const { return id_; }
   // The client has its answer, and the operation goes on within the repair budget.
@@ -161,6 +178,7 @@ class Operation {
   NodeContext& context() const { return services_.context; }
   OperationServices& services() const { return services_; }
   const ClusterView& view() const { return *services_.context.view; }
+  bool waits_for_room() const { return waits_for_room_; }
   RequestId request() const { return request_; }
   uint32_t partition() const { return partition_; }
   // The epoch that this attempt's requests are stamped with.
@@ -255,6 +273,8 @@ class Operation {
   void finish();
 
  private:
+  // advance(), unless it has ended, or waits for room to begin.
+  void go_on();
   // Than when this attempt began.
   bool has_other_owners() const;
   void arm(Instant at);
@@ -269,6 +289,7 @@ class Operation {
   const uint32_t partition_;
   bool finished_ = false;
   bool is_promised_ = false;
+  bool waits_for_room_ = false;
   bool hurried_ = false;                   // a refusal has brought a retry forward
   std::optional<Quorum> redialled_for_{};  // while too few owners are reachable: what is needed
   uint32_t owner_count_ = 0;

@@ -174,9 +174,10 @@ bool PutOperation::mint() {
     version_ = {*hlc, context().self};
     if (written_at_ms_) {
       const int64_t at_ms = std::max(*written_at_ms_, storage::Hlc::to_ms(purged_hlc_) + 1);
-      // Keeps writes of one millisecond apart. The clock's own counter is mostly 0.
-      const uint64_t counter = context().env.random() >> 48;
-      version_.hlc = std::min(*hlc, storage::Hlc::from_ms(at_ms) | counter);
+      // A version has one value, and this time may have been given before: so it gets a node id
+      // that no other write has.
+      version_ = {std::min(*hlc, storage::Hlc::from_ms(at_ms + 1) - 1),
+                  NodeId{context().env.random()}};
       // It is from before a purge: what the replicas still hold may be newer.
       is_kept_version_ = static_cast<bool>(first_version_);
     }

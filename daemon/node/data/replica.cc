@@ -210,14 +210,19 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
                           : storage::Origin::kRepair;
   const bool must_be_held = may_be_purged(command);
   take_disk_room(command.record.size());
-  context_.large_records.note(command.key, command.record.size());
+  // A small one may lose; the result tells.
+  if (command.record.size() >= storage::kLargeRecordBytes) {
+    context_.large_records.note(command.key, command.record.size());
+  }
+  const bool was_large = is_large(command.key);
   context_.submit(*this, cookie,
                   storage::MergeRecord{.partition = partition,
                                        .key = std::move(command.key),
                                        .record = std::move(command.record),
                                        .now_ms = expiry_.now_ms().value_or(expiry_.floor()),
                                        .origin = origin,
-                                       .must_be_held = must_be_held});
+                                       .must_be_held = must_be_held,
+                                       .is_large = was_large});
 }
 
 void Replica::submit_read(Pending request, storage::ReadRecord read) {
@@ -286,6 +291,7 @@ void Replica::finish_merge(const Pending& request, const storage::StorageResult&
   MergeOutcome outcome{.status = refusal_of(result.status), .epoch = own_epoch()};
   if (result.status.ok()) {
     const auto& merged = std::get<storage::MergeRecordResult>(result.value);
+    if (merged.key) context_.large_records.note(*merged.key, merged.record_bytes);
     outcome.existed = merged.existed;
     outcome.before = merged.before;
     // A record with only an expiry has no value version, so it cannot be STALE.

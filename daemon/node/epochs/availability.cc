@@ -47,7 +47,10 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     }
     const auto refused = refusals.find(id);
     running[id] = refused == refusals.end() ? &none : &refused->second;
-    if (!running[id]->reads.empty()) result.unable_to_read.push_back(member.name());
+    if (const uint32_t refused_reads = running[id]->reads.size(); refused_reads > 0) {
+      auto& names = refused_reads == view.partitions() ? result.in_doubt : result.unable_to_read;
+      names.push_back(member.name());
+    }
     if (running[id]->is_stuck) result.stuck.push_back(member.name());
     if (running[id]->values) result.without_room.push_back(member.name());
   }
@@ -109,6 +112,8 @@ std::string Availability::to_string() const {
   };
   add(down, " is down", " are down");
   add(stuck, " waits for its disk", " wait for their disks");
+  add(in_doubt, " serves no reads while its disk is in doubt",
+      " serve no reads while their disks are in doubt");
   add(unable_to_read, " cannot read all of its data", " cannot read all of their data");
   add(without_room, " has no room for new values", " have no room for new values");
   if (unavailable > unreadable.size()) {

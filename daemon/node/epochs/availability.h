@@ -34,6 +34,7 @@ struct Availability {
   uint32_t failures_survived = 0;   // of any more members, until a partition lacks something
   std::vector<std::string> down{};  // names of members
   // Names of members that run, and refuse reads or values.
+  std::vector<std::string> in_doubt{};  // all reads
   std::vector<std::string> unable_to_read{};
   std::vector<std::string> without_room{};
   std::vector<std::string> stuck{};

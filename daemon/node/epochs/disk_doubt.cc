@@ -3,17 +3,19 @@
 #include <algorithm>
 #include <vector>
 
-#include "daemon/node/base/owners.h"
 #include "daemon/node/epochs/spare_copies.h"
 #include "daemon/node/epochs/table_change.h"
 #include "storage/engine.h"
 
 namespace torc::node {
 
+// In place of a mark that others saw: the store itself shows that something may be missing.
+constexpr uint64_t kSeenByItself = 1;
+
 std::string DiskDoubt::note_loss(const std::string& stored) {
   pb::DiskHistory history;
   history.ParseFromString(stored);
-  history.set_seen(std::max<uint64_t>(history.seen(), 1));
+  history.set_seen(std::max<uint64_t>(history.seen(), kSeenByItself));
   return history.SerializeAsString();
 }
 
@@ -60,9 +62,7 @@ bool DiskDoubt::has_its_data() const {
   if (self == nullptr || self->role() != pb::ACTIVE || !is_sound()) return false;
   const ClusterView& view = *context_.view;
   for (uint32_t p = 0; p < view.partitions() && view.transition_id() != 0; ++p) {
-    if (contains(view.next_owners(p), context_.self) && !contains(view.owners(p), context_.self)) {
-      return false;
-    }
+    if (view.is_new_owner(p, context_.self)) return false;
   }
   return !has_renamed_double(view.topology().body(), self->name());
 }
@@ -159,8 +159,10 @@ void DiskDoubt::judge() {
       history_.set_seen(seen);
       store(kNote);
     }
-    return lose(
-        "the disk of this daemon has gone back in time: it lacks writes that others saw it store");
+    return lose(seen == kSeenByItself ? "the disk of this daemon may have gone back in time: its "
+                                        "store was not whole when it opened"
+                                      : "the disk of this daemon has gone back in time: it lacks "
+                                        "writes that others saw it store");
   }
   if (twin_.is_contested()) return;
   if (is_confirmed_) return forget_starts();

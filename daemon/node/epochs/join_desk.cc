@@ -48,6 +48,13 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
                   JoinRefused::FOR_GOOD);
   }
 
+  if (is_superseded(message.join())) {
+    return refuse(to, newcomer,
+                  "another daemon has taken the place of '" + newcomer.name() +
+                      "' since this data directory was used: start with an empty one",
+                  JoinRefused::FOR_GOOD);
+  }
+
   // Whoever does not hear its answers there would be a dead member from the first moment.
   if (message.join().cluster_id() != topology.cluster_id()) {
     return refuse(to, newcomer, {}, JoinRefused::WAIT);
@@ -86,6 +93,15 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   if (window_timer_ == 0) {
     window_timer_ = context_.deadlines.set(context_.now.at + kWindow, owner_, kWindowTimer);
   }
+}
+
+bool JoinDesk::is_superseded(const pb::JoinRequest& join) const {
+  const membership::Topology& topology = context_.view->topology();
+  const pb::TopologyMember* const holder = topology.find(join.member().name());
+  if (holder == nullptr || topology.find_removed(NodeId{join.former_id()}) == nullptr) return false;
+  // At the holder's address it is the holder's machine, with an old copy of its directory.
+  const Address at = address_of(join.member());
+  return at != address_of(*holder) && at != context_.address_of({holder->id()});
 }
 
 std::string JoinDesk::copy_objection(const std::string& name) const {

@@ -48,6 +48,8 @@ class JoinDesk {
   void on_window_over() { window_timer_ = 0; }
 
  private:
+  // A daemon that has lost its store asks for a place that has long been another's.
+  bool is_superseded(const pb::JoinRequest& join) const;
   bool is_waiting(NodeId newcomer) const;
   // Why nobody can take the place of this member now: the last copy of its data would be given up.
   // REQUIRES: there is such a member.

@@ -17,6 +17,8 @@ void Joiner::start() {
   std::ranges::remove_copy(context_.config.join, std::back_inserter(seeds_), context_.config.peer);
   if (seeds_.empty()) wrong = "--join names only this daemon itself";
   if (!wrong.empty()) return context_.env.stop(ExitCode::kRefused, "cannot join: " + wrong);
+  // The addresses that it knows may be those of another cluster by now.
+  if (context_.config.former_cluster != 0) context_.env.set_cluster(context_.config.former_cluster);
   ask();
 }
 
@@ -44,6 +46,7 @@ void Joiner::request(const Address& member) {
   *join.mutable_member() = self_as_member(context_);
   join.set_replace(context_.config.replace);
   join.set_cluster_id(cluster_id_);
+  join.set_former_id(context_.config.former_id.value);
   const Address& listens = context_.config.listens;
   if (listens && listens != context_.config.peer && !listens.is_unspecified()) {
     join.set_listens(listens.to_bytes());

@@ -28,6 +28,8 @@ pb::Place place_of_self(const NodeContext& context) {
   constexpr int kOthersMax = 16;
   pb::Place place;
   place.set_name(context.name_of(context.self));
+  place.set_cluster_id(context.view->topology().cluster_id());
+  place.set_node_id(context.self.value);
   std::vector<Address> seeds;
   bool has_heard_all = true;
   const bool has_copies =

@@ -45,6 +45,7 @@ void BackupDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result
                                {"epoch", context_.view->epoch()},
                                {"path", list.path},
                                {"takes_id", true},
+                               {"is_damaged", !context_.unreadable.empty()},
                                {"backups", std::move(backups)}};
   context_.env.answer(
       id, TextReply{answer.dump(-1, ' ', false, ordered_json::error_handler_t::replace)});

@@ -5,7 +5,6 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "daemon/node/base/owners.h"
 #include "daemon/node/epochs/availability.h"
 
 namespace torc::node {
@@ -63,10 +62,8 @@ double mean_bytes(const ClusterView& view, const StatusOperation::Replies& repli
 std::map<NodeId, uint64_t> copies_left(const ClusterView& view) {
   std::map<NodeId, uint64_t> left;
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
-    if (view.is_settled(partition)) continue;
-    const auto owners = view.owners(partition);
     for (const NodeId next : view.next_owners(partition)) {
-      if (!contains(owners, next)) ++left[next];
+      if (view.is_new_owner(partition, next)) ++left[next];
     }
   }
   return left;

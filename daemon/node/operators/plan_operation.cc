@@ -3,7 +3,6 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/base/owners.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/availability.h"
 
@@ -15,8 +14,8 @@ std::string receivers_down(const ClusterView& next, const std::function<bool(Nod
   std::set<std::string> names;
   for (uint32_t partition = 0; partition < next.partitions(); ++partition) {
     for (const NodeId owner : next.next_owners(partition)) {
-      const bool is_new = !contains(next.owners(partition), owner);
-      if (is_new && !runs(owner)) names.insert(next.topology().find(owner)->name());
+      if (!next.is_new_owner(partition, owner) || runs(owner)) continue;
+      names.insert(next.topology().find(owner)->name());
     }
   }
   if (names.empty()) return {};

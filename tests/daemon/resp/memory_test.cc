@@ -37,6 +37,15 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("session memory: the value that EXPIRE writes again does not count against its client") {
+  Talk talk;
+  talk.node.store["k"].value = std::string(4 * kMib, 'v');
+  talk.session.on_bytes(command({"EXPIRE", "k", "100"}));
+  talk.answer(0);
+  REQUIRE(talk.node.running.size() == 1);
+  CHECK(talk.session.held_bytes() < kMib);
+}
+
 TEST_CASE("session memory: nothing stays of a large MGET") {
   Talk talk;
   talk.node.store["k"].value = std::string(4 * kMib, 'v');

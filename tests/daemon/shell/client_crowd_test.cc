@@ -37,6 +37,23 @@ TEST_CASE("client crowd: commands that arrive together do not all run in one tur
   CHECK(most <= 12);  // 10 ms of reads, and 10 ms of those that waited
 }
 
+TEST_CASE("client crowd: a client with one command does not wait for all that have many") {
+  Daemon daemon;
+  std::deque<Client> clients;
+  for (int i = 0; i <= 100; ++i) clients.emplace_back(daemon);
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 101; }));
+  int turns = 0;
+  daemon.on_each_command = [&] {
+    ++turns;
+    std::this_thread::sleep_for(std::chrono::milliseconds(11));
+  };
+  for (int i = 0; i < 100; ++i) clients[i].write("GET k\r\n" + times(1000, "PING\r\n"));
+  REQUIRE(daemon.run_until([&] { return turns >= 5; }));
+  clients.back().write("PING\r\n");
+  REQUIRE(daemon.run_until([&] { return clients.back().received == "+PONG\r\n"; }));
+  CHECK(turns < 30);
+}
+
 TEST_CASE("client crowd: short commands with long answers run in turns") {
   Daemon daemon;
   Client client(daemon);

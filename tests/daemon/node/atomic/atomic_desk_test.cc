@@ -38,6 +38,23 @@ std::string key_led_by_n1(const DataEnv& env) {
   return key;
 }
 
+TEST_CASE("atomic desk: long transactions go to their leader a few at a time") {
+  DataEnv env(4);
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  const std::string key = env.key_owned_by({2, 3, 4});
+  pb::AtomicCommand command;
+  for (int i = 0; i < 1024; ++i) command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  for (RequestId id = 1; id <= 10; ++id)
+    desk.on_request({.request = id, .command = {key, command}});
+  REQUIRE(env.sent.size() == 1);
+  pb::Envelope reply = DataEnv::from(2);
+  reply.mutable_atomic_reply()->set_operation(env.sent[0].message.atomic_bundle().operation());
+  reply.mutable_atomic_reply()->set_id(env.sent[0].message.atomic_bundle().id());
+  reply.mutable_atomic_reply()->set_result(pb::AtomicReply::UNAVAILABLE);
+  desk.on_reply(reply);
+  CHECK(env.sent.back().message.atomic_bundle().commands_size() == 2);
+}
+
 // n1 leads a key, and the test plays the other two owners.
 TEST_CASE("atomic desk: when too few owners have room on their disks, the answer comes at once") {
   DataEnv env;

@@ -44,7 +44,7 @@ TEST_CASE("atomic steps: decimal numbers are read and written as in Redis") {
     CHECK(run(pb::AtomicStep::ADD_FLOAT, row.number, state).value() == row.sum);
     CHECK(state.value == row.sum);
   }
-  for (const char* other : {"", "x", " 1", "1 ", "nan", "1e5000", "1,5"}) {
+  for (const char* other : {"", "x", " 1", "1 ", "nan", "-1e309", "1e5000", "1,5"}) {
     AtomicState state{"1"};
     CHECK(run(pb::AtomicStep::ADD_FLOAT, other, state).error() == "ERR value is not a valid float");
     CHECK(state.value == "1");
@@ -55,7 +55,9 @@ TEST_CASE("atomic steps: decimal numbers are read and written as in Redis") {
   CHECK(run(pb::AtomicStep::ADD_FLOAT, "0." + digits + "1", state).error() ==
         "ERR value is not a valid float");
   state = {"1"};
-  for (const char* number : {"inf", "-1e309", "1e4900"}) {
+  CHECK(run(pb::AtomicStep::ADD_FLOAT, "1e-4990", state).value() == "1");
+  state = {"1e308"};
+  for (const char* number : {"inf", "1e308"}) {
     CHECK(run(pb::AtomicStep::ADD_FLOAT, number, state).error() ==
           "ERR increment would produce NaN or Infinity");
   }

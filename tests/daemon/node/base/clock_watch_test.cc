@@ -100,10 +100,14 @@ TEST_CASE("clock watch: a daemon is judged only when most of its peers are behin
     CHECK(story.context.alarms.empty());
   }
   SUBCASE("of two the one that is ahead stops, the other goes on") {
-    Story ahead({-11'000});
+    Story ahead({0});
+    ahead.run(1);
+    ahead.context.now.wall_ms += 11'000;
     ahead.run(2);
     CHECK(ahead.context.clock_lead_ms == 11'000);
-    Story behind({11'000});
+    Story behind({0});
+    behind.run(1);
+    behind.ahead_ms = {11'000};
     behind.run(2);
     CHECK_FALSE(behind.context.clock_lead_ms);
   }

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <set>
+
 #include "tests/daemon/node/data/data_env.h"
 
 namespace torc::node {
@@ -330,6 +332,21 @@ TEST_CASE("put: many at once are kept apart") {
   }
   for (size_t i = 0; i < 100; ++i) CHECK(env.answered(puts[i]) == (i % 2 == 0));
   CHECK(env.coordinator->running() == 50);
+}
+
+TEST_CASE("put: writes of one given time have different versions, however many they are") {
+  DataEnv env(4);
+  PutRequest request;
+  request.key = env.key_owned_by({2, 3, 4});
+  request.written_at_ms = DataEnv::kStartWallMs - 10'000;
+  std::set<storage::Version> versions;
+  for (int i = 0; i < 2000; ++i) {
+    env.put(request);
+    versions.insert(storage::RecordView::parse(env.take_merge(2).record())->version);
+  }
+  CHECK(versions.size() == 2000);
+  CHECK(storage::Hlc::to_ms(versions.begin()->hlc) == *request.written_at_ms);
+  CHECK(storage::Hlc::to_ms(versions.rbegin()->hlc) == *request.written_at_ms);
 }
 
 TEST_CASE("put: no more is begun while the values of the running ones measure what may be held") {

@@ -192,6 +192,7 @@ TEST_CASE("disk doubt: a store that opened without its end waits for a copy, or 
   CHECK(bench.context.is_doubtful);
   CHECK(!bench.env.stopped);
   REQUIRE(bench.context.alarms.size() == 1);
+  CHECK(bench.context.alarms.front().contains("was not whole when it opened"));
   CHECK(bench.context.alarms.front().find("torc accept-loss") != std::string::npos);
   SUBCASE("an operator accepts the loss") {
     bench.doubt.accept_loss(1, bench.config.name);

@@ -75,6 +75,29 @@ TEST_CASE("joins: a dead member is replaced while data moves, even one that join
   CHECK(topology.find(id_of(4)) == nullptr);  // it owned nothing
 }
 
+TEST_CASE("joins: the damaged disk of a member that was replaced does not take the place again") {
+  const auto three = joined(*founded(), {2, 3});
+  EpochChange change;
+  change.replaces.push_back(member(13));
+  change.replaces[0].set_name("n3");
+  ProposerBench bench(settled(view_of(next_epoch(*three, change))));
+  pb::TopologyMember heir = member(3);
+  heir.set_id(id_of(23).value);
+  NodeId former = id_of(3);
+  bool is_refused = false;
+  SUBCASE("on its old machine") {
+    is_refused = true;
+  }
+  SUBCASE("but on the machine of its successor") {
+    heir.set_peer(peer_of(13).to_bytes());
+  }
+  SUBCASE("but the successor's own does, anywhere") {
+    former = id_of(13);
+  }
+  bench.ask_to_join(heir, true, {}, former);
+  CHECK(bench.refusal().starts_with("another daemon has taken the place of 'n3'") == is_refused);
+}
+
 TEST_CASE("joins: a member that asks again is sent the record") {
   ProposerBench bench(joined(*founded(), {2}));
   bench.ask_to_join(member(2));

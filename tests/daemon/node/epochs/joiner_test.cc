@@ -49,6 +49,16 @@ TEST_CASE(
   CHECK(!bench.env.stopped);
 }
 
+TEST_CASE(
+    "joiner: one that has lost its store speaks only with its own cluster, and says who it was") {
+  JoinerBench bench;
+  bench.config.former_cluster = 77;
+  bench.config.former_id = id_of(8);
+  bench.joiner.start();
+  CHECK(bench.env.cluster_id == 77);
+  CHECK(bench.env.sent.at(0).message.join().former_id() == id_of(8).value);
+}
+
 TEST_CASE("joiner: a refusal stops the daemon with the cluster's words") {
   JoinerBench bench;
   bench.joiner.start();

@@ -95,12 +95,13 @@ struct ProposerBench : Bench {
     return outcomes[0];
   }
   void ask_to_join(const pb::TopologyMember& newcomer, bool replace = false,
-                   const Address& listens = {}) {
+                   const Address& listens = {}, NodeId former_id = {}) {
     pb::Envelope request = Bench::message(9);
     request.set_from(newcomer.id());
     request.set_sender(peer_of(9).to_bytes());
     *request.mutable_join()->mutable_member() = newcomer;
     request.mutable_join()->set_replace(replace);
+    request.mutable_join()->set_former_id(former_id.value);
     request.mutable_join()->set_cluster_id(is_reached ? context.view->topology().cluster_id() : 0);
     if (listens) request.mutable_join()->set_listens(listens.to_bytes());
     proposer.on_join(request);

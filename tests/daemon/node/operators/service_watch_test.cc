@@ -70,6 +70,7 @@ TEST_CASE("place: where members were heard is kept, also without copies and whil
   env.set_view(2, {.replication = 1});
   env.config.join = {peer_of(9)};
   CHECK(place_of_self(env.context).seeds_size() == 2);
+  CHECK(place_of_self(env.context).node_id() == env.context.self.value);
   env.context.gossip = nullptr;  // as at a start
   CHECK(place_of_self(env.context).seeds().at(0) == peer_of(9).to_bytes());
 }

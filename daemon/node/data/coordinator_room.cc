@@ -1,0 +1,146 @@
+// How a Coordinator shares its memory: what it refuses, and the line for large records.
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/data/coordinator.h"
+
+namespace torc::node {
+namespace {
+
+// For keys up to this size, the limit on the number of requests is enough.
+constexpr size_t kShortKeyBytesMax = 256;
+
+}  // namespace
+
+bool Coordinator::takes_key(RequestId id, const std::string& key) {
+  NodeContext& context = services_.context;
+  if (key.size() > kKeyBytesMax) {
+    context.env.answer(id,
+                       ErrorReply{ErrorReply::kTooBig,
+                                  "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"});
+    return false;
+  }
+  if (key.size() <= kShortKeyBytesMax || key_bytes_ < context.config.operation_bytes_max)
+    return true;
+  context.env.answer(id, ErrorReply{ErrorReply::kUnavailable,
+                                    "this daemon already holds " + std::to_string(key_bytes_) +
+                                        " bytes of keys of running requests"});
+  return false;
+}
+
+bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
+  if (bytes > kValueBytesMax) {
+    services_.context.env.answer(
+        id, ErrorReply{ErrorReply::kTooBig,
+                       "a value has at most " + std::to_string(kValueBytesMax) + " bytes"});
+    return false;
+  }
+  const size_t bytes_max = services_.context.config.operation_bytes_max * (was_read ? 2 : 1);
+  // Else writes would take all the room that becomes free, and the line would stand still.
+  size_t kept = 0;
+  if (is_large(bytes) && !line_.empty()) {
+    kept = table_.at(line_.begin()->second)->turn_bytes + services_.context.client_bytes;
+    kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
+  }
+  if (held_bytes_ > 0 && held_bytes_ + kept + bytes > bytes_max) {
+    services_.context.env.answer(
+        id, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
+                                                     std::to_string(held_bytes_) +
+                                                     " bytes of running requests"});
+    return false;
+  }
+  return true;
+}
+
+void Coordinator::note_size(const OperationEntry& entry, const ReadOutcome& outcome) {
+  const size_t bytes = outcome.record.size() + outcome.left_out;
+  if (outcome.status != pb::OK || (bytes < storage::kLargeRecordBytes && entry.turn_bytes == 0))
+    return;
+  const std::string* const key = entry.operation->key_to_read();
+  if (key != nullptr) services_.context.large_records.note(*key, std::min(bytes, kRecordBytesMax));
+}
+
+bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
+  OperationEntry& entry = *table_.at(slot);
+  const size_t bytes = outcome.record.size();
+  const bool needs_turn = bytes >= storage::kLargeRecordBytes;
+  if (needs_turn && entry.place != 0) return false;
+  if (needs_turn && !entry.has_record && bytes > 2 * entry.turn_bytes) {
+    // It has had no turn, or one for a much smaller record.
+    if (entry.turn_bytes != 0) held_bytes_ -= std::exchange(entry.bytes, 0);
+    end_turn(entry);
+    if (!take_turn(slot, bytes)) return false;
+  } else if (bytes > entry.bytes) {
+    const size_t more = bytes - entry.bytes;
+    if (held_bytes_ != entry.bytes && held_bytes_ + more > room_for(entry, bytes)) return false;
+    entry.bytes = bytes;
+    held_bytes_ += more;
+  } else {
+    return true;
+  }
+  entry.has_record |= outcome.left_out == 0;
+  return true;
+}
+
+// An operation keeps one of the records it gets. Only the first record has to find room: if the
+// later ones had to, operations that hold all the memory would wait for each other.
+size_t Coordinator::room_for(const OperationEntry& entry, size_t bytes) const {
+  const NodeContext& context = services_.context;
+  const size_t bytes_max = context.config.operation_bytes_max;
+  if (entry.has_record || entry.turn_bytes != 0) return 2 * bytes_max;
+  // Clients that do not take their large answers hold up large ones only.
+  if (bytes <= context.config.summary_bytes_min) return bytes_max;
+  return bytes_max - std::min(bytes_max, context.client_bytes);
+}
+
+bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
+  OperationEntry& entry = *table_.at(slot);
+  writing_bytes_ -= std::exchange(entry.value_bytes, 0);  // other writes do not wait for this line
+  entry.turn_bytes = record_bytes * entry.operation->copies_of_record();
+  if (line_.empty() && reserve(entry)) return true;
+  entry.place = ++last_place_;
+  line_.emplace(entry.place, slot);
+  entry.operation->wait_for_room();
+  return false;
+}
+
+bool Coordinator::reserve(OperationEntry& entry) {
+  const NodeContext& context = services_.context;
+  const size_t bytes_max = context.config.operation_bytes_max;
+  const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
+  const bool fits = held_bytes_ + context.client_bytes + more <= bytes_max;
+  // The other half is for writes and small records.
+  const bool may_begin = turn_bytes_ == 0 ? fits || held_bytes_ == entry.bytes
+                                          : fits && turn_bytes_ + entry.turn_bytes <= bytes_max / 2;
+  if (!may_begin) return false;
+  entry.bytes += more;
+  held_bytes_ += more;
+  turn_bytes_ += entry.turn_bytes;
+  return true;
+}
+
+void Coordinator::move_line() {
+  while (!line_.empty()) {
+    const size_t slot = line_.begin()->second;
+    OperationEntry& entry = *table_.at(slot);
+    // Else in a long line each would begin at its deadline, and none would end.
+    const bool is_late = entry.operation->is_late();
+    if (!is_late && !reserve(entry)) return;
+    line_.erase(line_.begin());
+    if (is_late) continue;
+    entry.place = 0;
+    entry.operation->on_room();
+    settle(slot);
+  }
+}
+
+void Coordinator::end_turn(OperationEntry& entry) {
+  const size_t bytes = std::exchange(entry.turn_bytes, 0);
+  if (entry.place == 0) {
+    turn_bytes_ -= bytes;
+  } else {
+    line_.erase(std::exchange(entry.place, 0));
+  }
+}
+
+}  // namespace torc::node

@@ -1,0 +1,44 @@
+#include "storage/large_heads.h"
+
+#include "storage/causal.h"
+#include "storage/key_codec.h"
+#include "storage/reconcile.h"
+
+namespace torc::storage {
+
+bool LargeHeads::Head::is_enough_for(const RecordView& incoming, Origin origin) const {
+  const RecordView stored = *RecordView::parse(record);
+  if (incoming.version == stored.version) return false;
+  if (!stored.causal.empty() && !incoming.causal.empty()) return false;
+  std::string siblings;
+  const RecordView joined = join(stored, incoming, siblings);
+  if (stored.causal.empty()) return joined == stored || joined.version == incoming.version;
+  // Siblings stay whatever wins, unless the write is refused for them.
+  return joined == stored || (origin == Origin::kClient && stored.has_siblings());
+}
+
+const LargeHeads::Head* LargeHeads::find(const std::string& engine_key) const {
+  const auto found = heads_.find(engine_key);
+  return found == heads_.end() ? nullptr : &found->second;
+}
+
+void LargeHeads::note(const std::string& engine_key, const std::string& stored) {
+  if (stored.size() < kLargeRecordBytes || !decode_data_key(engine_key)) return;
+  auto record = RecordView::parse(stored);
+  if (!record) return;
+  CausalValue causal = *CausalValue::parse(record->causal);
+  for (CausalValue::Sibling& sibling : causal.siblings) sibling.value.clear();
+  const std::string versions = causal.encode();
+  record->causal = versions;
+  record->value = record->log = {};
+  if (bytes_ >= kBytesMax) forget_all();
+  const auto [at, is_new] = heads_.try_emplace(engine_key, encode(*record), stored.size());
+  if (is_new) bytes_ += engine_key.size() + at->second.record.size() + kEntryBytes;
+}
+
+void LargeHeads::forget(const std::string& engine_key) {
+  const auto entry = heads_.extract(engine_key);
+  if (entry) bytes_ -= engine_key.size() + entry.mapped().record.size() + kEntryBytes;
+}
+
+}  // namespace torc::storage

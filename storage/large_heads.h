@@ -1,0 +1,41 @@
+// LargeHeads: the large records that were last written or loaded, without their values. A merge
+// that wins or loses by its version needs no more; else each small write that loses would read up
+// to 16 MiB, while all other writes wait. What is here is what the engine holds. Used by the one
+// thread that writes.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+
+#include "storage/record.h"
+#include "storage/request.h"
+
+namespace torc::storage {
+
+class LargeHeads {
+ public:
+  struct Head {
+    std::string record;  // encoded, without its values and its log
+    size_t bytes = 0;    // of the whole record
+
+    // Whether the join with `incoming` can be made without the value.
+    bool is_enough_for(const RecordView& incoming, Origin origin) const;
+  };
+
+  // Null: the record is small, or unknown. Valid until the next change.
+  const Head* find(const std::string& engine_key) const;
+  // The engine holds this now. REQUIRES: the key has no head, or that of this record.
+  void note(const std::string& engine_key, const std::string& stored);
+  void forget(const std::string& engine_key);
+  void forget_all() { *this = {}; }
+
+ private:
+  static constexpr size_t kBytesMax = 4 << 20;  // about 15,000 keys; then it begins anew
+  static constexpr size_t kEntryBytes = 192;    // beside key and head
+
+  std::map<std::string, Head> heads_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace torc::storage

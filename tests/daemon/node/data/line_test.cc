@@ -1,0 +1,193 @@
+// The line for large records: whoever reads one gets room in the order of arrival, and does no work
+// before that.
+#include <doctest/doctest.h>
+
+#include "tests/daemon/node/data/data_env.h"
+
+namespace torc::node {
+namespace {
+
+constexpr size_t kLarge = storage::kLargeRecordBytes;
+
+// There is room for one read of "k" at a time.
+struct LineEnv : DataEnv {
+  explicit LineEnv(int members = 3) : DataEnv(members) {
+    config.operation_bytes_max = 3 * kLarge;
+    store("k", record);
+    context.large_records.note("k", record.size());
+  }
+  // n2 and n3 answer what they were asked so far. How many reads that were.
+  size_t answer_reads() {
+    size_t reads = 0;
+    for (const Sent& one : std::exchange(sent, {})) {
+      if (one.to != peer_of(2)) continue;
+      ++reads;
+      for (const int member : {2, 3}) reply_read(member, one.message.read().operation(), record);
+    }
+    run_storage();
+    coordinator->follow_up();
+    return reads;
+  }
+
+  const std::string record = record_of(std::string(kLarge, 'v'), version_at(200, 3));
+};
+
+TEST_CASE("line: large reads begin one after the other, and a later one does not overtake") {
+  LineEnv env;
+  std::vector<RequestId> gets{env.get("k"), env.get("k"), env.get("k")};
+  for (size_t done = 1; done <= 6; ++done) {
+    CHECK(env.answer_reads() == 1);
+    if (done <= 3) gets.push_back(env.get("k"));
+    for (size_t i = 0; i < gets.size(); ++i) CHECK(env.answered(gets[i]) == (i < done));
+  }
+  CHECK(env.told(gets.back()).size() == kLarge);
+  CHECK(env.coordinator->held_bytes() == 0);
+}
+
+TEST_CASE("line: small reads and writes pass it") {
+  LineEnv env;
+  for (int i = 0; i < 10; ++i) env.get("k");
+  env.sent.clear();
+  const RequestId get = env.get("small");
+  env.reply_read(2, env.take_read(2).operation(), "");
+  const RequestId put = env.put("other", std::string(kSmallBytesMax, 'v'));
+  env.reply_merge(2, env.take_merge(2).operation());
+  env.run_storage();
+  CHECK(env.told(get) == "-");
+  CHECK(env.reply<PutReply>(put) != nullptr);
+}
+
+TEST_CASE("line: one that is too late to finish does not begin, and says that nothing was done") {
+  LineEnv env;
+  env.get("k");
+  const RequestId late = env.get("k");
+  env.wait_ms(4500);
+  const RequestId fresh = env.get("k");
+  env.set_view(2);  // no event makes them begin
+  env.answer_reads();
+  CHECK(env.answer_reads() == 1);
+  CHECK(env.told(fresh).size() == kLarge);
+  env.wait_ms(500);
+  CHECK(env.sent.empty());
+  CHECK(env.error(late, ErrorReply::kUnavailable).message.contains("no memory"));
+  CHECK(env.coordinator->held_bytes() == 0);
+  env.get("k");
+  CHECK(env.answer_reads() == 1);
+}
+
+TEST_CASE("line: a record of unknown size that finds no room is asked for again in its turn") {
+  LineEnv env(4);
+  const std::string key = env.key_owned_by({2, 3, 4});
+  const RequestId gets[] = {env.get(key), env.get(key)};
+  const uint64_t second = env.take_read(2).operation();
+  const uint64_t first = env.take_read(2).operation();
+  env.reply_read(2, first, env.record);
+  for (const int member : {2, 3, 4}) env.reply_read(member, second, env.record);
+  env.sent.clear();
+  env.wait_ms(2000);
+  for (const auto& one : env.sent) {
+    CHECK((one.message.read().operation() == first || one.message.read().summary()));
+  }
+  env.sent.clear();
+  env.reply_read(3, first, env.record);
+  env.coordinator->follow_up();
+  CHECK(env.answer_reads() == 1);
+  for (const RequestId get : gets) CHECK(env.told(get).size() == kLarge);
+  CHECK(env.coordinator->held_bytes() == 0);
+}
+
+TEST_CASE("line: small writes of large causal keys take turns") {
+  LineEnv env;
+  for (RequestId id = 100; id < 110; ++id) env.coordinator->on_causal_put(id, {"k", {"v"}, ""});
+  CHECK(env.sent_to(2) == 1);
+}
+
+TEST_CASE("line: a causal write that waits in it holds up no other write") {
+  LineEnv env;
+  env.config.operation_bytes_max = 100 << 20;
+  for (int i = 0; i < 300; ++i) env.get("k");
+  env.coordinator->on_causal_put(1000, {"k", {std::string(kLarge, 'v')}, ""});
+  env.sent.clear();
+  env.put("other", std::string(kValueBytesMax, 'v'));
+  CHECK(env.sent_to(2) == 1);
+}
+
+TEST_CASE("line: a daemon that is no owner learns the size of a record from the replies") {
+  LineEnv env(4);
+  const std::string key = env.key_owned_by({2, 3, 4});
+  for (const std::string& record : {env.record, std::string()}) {
+    env.get(key);
+    const uint64_t operation = env.take_read(2).operation();
+    for (const int member : {2, 3, 4}) env.reply_read(member, operation, record);
+    CHECK(env.context.large_records.bytes_of(key) == record.size());
+  }
+}
+
+TEST_CASE("line: a record that is much larger than expected needs a new turn") {
+  LineEnv env(4);
+  env.config.operation_bytes_max = 8 * kLarge;
+  const std::string key = env.key_owned_by({2, 3, 4});
+  env.context.large_records.note(key, kLarge);
+  for (int i = 0; i < 4; ++i) env.get(key);
+  const std::string larger = record_of(std::string(3 * kLarge, 'v'), version_at(200, 3));
+  for (int i = 0; i < 4; ++i) env.reply_read(2, env.take_read(2).operation(), larger);
+  env.coordinator->follow_up();
+  CHECK(env.coordinator->held_bytes() == larger.size());
+}
+
+TEST_CASE("line: a read that can do without the large record goes on while it waits") {
+  LineEnv env(4);
+  const std::string key = env.key_owned_by({2, 3, 4});
+  env.get("k");
+  env.sent.clear();
+  const RequestId get = env.get(key);
+  const uint64_t operation = env.take_read(2).operation();
+  env.reply_read(2, operation, env.record);
+  env.reply_read(3, operation, record_of("newer", version_at(300, 3)));
+  env.reply_read(4, operation, "");
+  env.reply_merge(4, env.take_merge(4).operation(), pb::BUSY);
+  env.wait_ms(300);
+  env.reply_merge(4, env.take_merge(4).operation());
+  CHECK(env.told(get) == "newer");
+}
+
+TEST_CASE("line: large writes leave room for its first") {
+  LineEnv env;
+  const std::string value(kLarge / 2, 'v');
+  for (int i = 0; i < 5; ++i) REQUIRE_FALSE(env.answered(env.put("w", value)));
+  const uint64_t write = env.take_merge(2).operation();
+  env.get("k");
+  env.reply_merge(2, write);
+  env.run_storage();
+  env.error(env.put("w", value), ErrorReply::kUnavailable);
+}
+
+TEST_CASE("line: a value that was read for another expiry is not refused for lack of room") {
+  LineEnv env;
+  env.get("k");
+  PutRequest put;
+  put.key = "other";
+  put.value = std::string(2 * kLarge, 'v');
+  env.error(env.put(put), ErrorReply::kUnavailable);
+  put.expiry_of = version_at(200, 3);
+  CHECK_FALSE(env.answered(env.put(put)));
+}
+
+TEST_CASE("large records: a small write makes a key small only if it wins") {
+  LineEnv env;
+  env.store("k", record_of(std::string(kLarge, 'v'),
+                           version_at(storage::Hlc::from_ms(DataEnv::kStartWallMs - 5), 3)));
+  PutRequest put;
+  put.key = "k";
+  put.written_at_ms = 1000;
+  env.put(put);
+  CHECK(env.context.large_records.bytes_of("k") > kLarge);
+  env.run_storage();
+  CHECK(env.context.large_records.bytes_of("k") > kLarge);
+  env.put("k", "small");
+  env.run_storage();
+  CHECK(env.context.large_records.bytes_of("k") == 0);
+}
+
+}  // namespace
+}  // namespace torc::node
