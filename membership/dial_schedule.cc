@@ -4,7 +4,13 @@
 
 namespace torc::membership {
 
-DialSchedule::DialSchedule(Duration redial_interval) : redial_interval_(redial_interval) {}
+DialSchedule::DialSchedule(Duration redial_interval)
+    : interval_max_(redial_interval), redial_interval_(redial_interval) {}
+
+void DialSchedule::set_members(size_t members) {
+  const Duration shared = kEagerDialInterval * static_cast<int64_t>(members) / 4;
+  redial_interval_ = std::min(std::max(shared, kEagerDialInterval), interval_max_);
+}
 
 void DialSchedule::add_new(NodeId id, uint64_t random, Instant now) {
   put(id, Dial{now, now + kEagerDialPeriod, now, random});

@@ -26,6 +26,10 @@ class DialSchedule {
  public:
   explicit DialSchedule(Duration redial_interval);
 
+  // In a small cluster the interval is shorter, down to a second: all members together contact a
+  // dead one four times a second. One that comes back on an old disk may not know where they are.
+  void set_members(size_t members);
+
   // A member that the topology has just named may still be starting: due at once, then every second
   // for ten seconds, then like any other. `random`, any number, orders members that are due
   // together.
@@ -53,7 +57,8 @@ class DialSchedule {
 
   void put(NodeId id, const Dial& dial);
 
-  const Duration redial_interval_;
+  const Duration interval_max_;
+  Duration redial_interval_;
   std::map<NodeId, Dial> dials_;
   std::set<Place> order_;  // of dials_, by time and rank
   Instant gap_ends_at_;

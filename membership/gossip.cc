@@ -102,6 +102,7 @@ void Gossip::Impl::on_time(Instant now) {
   }
   declare_overdue_dead(now);
   believe_moves(now);
+  dials_.set_members(table_.size() + 1);
   for (const NodeId id : dials_.on_time(now)) dial(id);
   exchange_states(now);
   if (gossip_at_ <= now) gossip_round(now);

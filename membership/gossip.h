@@ -23,6 +23,8 @@ constexpr bool is_live(Liveness liveness) {
 }
 
 const char* to_string(Liveness liveness);
+// "n2 is dead", "n2 has left".
+std::string to_sentence(const std::string& name, Liveness liveness);
 
 // One member as this daemon knows it.
 struct MemberInfo {
@@ -48,7 +50,7 @@ struct GossipConfig {
   uint32_t gossip_nodes = 3;
   uint32_t retransmit_multiplier = 4;
   Duration push_pull_interval = std::chrono::seconds(30);
-  Duration redial_interval = std::chrono::seconds(30);
+  Duration redial_interval = std::chrono::seconds(30);  // shorter in a small cluster
   // Of the GossipPacket; leaves room for envelope and frame in 1400.
   size_t packet_bytes_max = 1260;
   // The Lifeguard extensions: local health, suspicions that others confirm, suspects that are told

@@ -49,6 +49,7 @@ class MemberTable {
   const MemberInfo* find(NodeId id) const;
   const Rumor* find_rumor(NodeId id) const;
   bool is_live(NodeId id) const;  // alive or suspect
+  size_t size() const { return ids_.size(); }
   size_t live_count() const { return live_; }
   std::vector<MemberInfo> list() const;  // ordered by id
   // Up to `count` members for which `wanted(MemberInfo)` holds, each as likely as any other;

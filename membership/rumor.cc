@@ -55,6 +55,10 @@ const char* to_string(Liveness liveness) {
   return "left";
 }
 
+std::string to_sentence(const std::string& name, Liveness liveness) {
+  return name + (liveness == Liveness::kLeft ? " has " : " is ") + to_string(liveness);
+}
+
 bool supersedes(const MemberInfo& rumor, const MemberInfo& known) {
   return precedence(rumor) > precedence(known);
 }

@@ -93,7 +93,9 @@ std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
     daemon.ring = ask_ring(asker, daemon.address);
     if (!is_down || !daemon.ring) continue;
     const auto ring = read_live_ring(*daemon.ring);
-    if (ring && ring->me != daemon.name) {
+    if (ring && ring->cluster_id != field(status, "cluster_id")) {
+      daemon.ring = std::unexpected("a daemon of another cluster runs at " + daemon.address);
+    } else if (ring && ring->me != daemon.name) {
       daemon.ring = std::unexpected("it is down, and " + ring->me + " has an address that it had");
     }
   }

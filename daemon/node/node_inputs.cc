@@ -135,7 +135,7 @@ void Node::Impl::on_command(RequestId id, Request request) {
     return context_.env.answer(id, TextReply{info_text(context_, metrics(), started_, *info)});
   }
   if (std::holds_alternative<TimeRequest>(request)) {
-    return context_.env.answer(id, IntegerReply{context_.now.wall_ms});
+    return context_.env.answer(id, IntegerReply{context_.best_time_ms()});
   }
   if (!is_member()) {
     return refuse(id, "this daemon is not yet a member of a cluster" +

@@ -85,7 +85,7 @@ constexpr auto kCommands = std::to_array<Command>({
      "Writes a value if the key has none"},
     {"STRLEN", 2, "readonly fast", 1, 1, 1, handlers::strlen, "A value's length"},
     {"TIME", 1, "loading stale fast", 0, 0, 0, handlers::time,
-     "This daemon's clock: seconds and microseconds"},
+     "The cluster's time: seconds and microseconds"},
     {"TORC.ABORT", 1, "admin", 0, 0, 0, handlers::abort_change,
      "Ends the moving of data: what has not moved stays where it is"},
     {"TORC.ACCEPTLOSS", 2, "admin", 0, 0, 0, handlers::accept_loss,

@@ -251,6 +251,9 @@ TEST_CASE("gossip: who leaves says so to everybody and then keeps silent") {
 
 TEST_CASE("gossip: a dead member that somebody needs is called at once, once a second at most") {
   LoneGossip lone;
+  // In a small cluster it would be called every second anyway.
+  for (uint64_t id = 100; id < 140; ++id) lone.gossip.add_member(info(id), lone.now);
+  lone.advance(seconds(15));
   lone.befriend(2);
   lone.bury(2);
   lone.advance(seconds(2));

@@ -50,6 +50,15 @@ TEST_CASE("dial schedule: a dead member is called every redial interval, until i
   CHECK(schedule.next_deadline() == kNever);
 }
 
+TEST_CASE("dial schedule: the fewer members there are, the more often each calls a dead one") {
+  for (const auto& [members, interval_s] : {std::pair(2, 1), {4, 1}, {20, 5}, {1000, 30}}) {
+    DialSchedule schedule(seconds(30));
+    schedule.set_members(static_cast<size_t>(members));
+    schedule.add_dead(kOne, kStart);
+    CHECK(schedule.next_deadline() == kStart + seconds(interval_s));
+  }
+}
+
 TEST_CASE(
     "dial schedule: a hint that somebody lives brings the call forward, once a second at most") {
   DialSchedule schedule(seconds(30));

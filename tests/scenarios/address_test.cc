@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/old_disk_story.h"
 
 namespace torc::sim {
 namespace {
@@ -64,6 +64,30 @@ TEST_CASE(
   story.copy_disk(3, 0);
   story.start(0);
   CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(35)));
+}
+
+TEST_CASE("address: an old disk is noticed though the only member that knows has moved") {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    OldDiskStory story(3, seed);
+    story.write(0, "k", "old");
+    story.run_for(seconds(2));
+    story.keep_copy(2);
+    for (const size_t i : {1, 0}) story.crash(i);
+    story.move(0, {});
+    story.start(0);
+    story.run_for(seconds(15));
+    story.write(0, "k", "new");
+    story.run_for(seconds(2));
+    story.crash(2);
+    story.run_for(seconds(40 + seed));
+    story.start(1);
+    story.go_back(2);
+    for (int tenth = 0; tenth < 50; ++tenth) {
+      story.check_all(1, true);
+      story.run_for(milliseconds(100));
+    }
+    CHECK(story.repairs() == 1);
+  }
 }
 
 }  // namespace

@@ -104,7 +104,7 @@ TEST_CASE(
   story.run_for(seconds(30));
   story.node(3).wall().jump(86'400'000);
   story.start(3);
-  story.settle();
+  REQUIRE(story.run_until([&] { return story.node(3).metrics().has_its_data; }, seconds(90)));
   story.node(3).wall().correct();
   story.crash(3);
   story.start(3);

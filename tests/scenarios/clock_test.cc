@@ -226,5 +226,22 @@ TEST_CASE("clocks: a daemon whose clock is ahead does not become ready by a paus
   }
 }
 
+TEST_CASE(
+    "clocks: a daemon that starts with a wrong one knows it at once, and tells the right time") {
+  ClockStory story;
+  const auto time_of = [&](size_t i) {
+    return std::get<node::IntegerReply>(*story.call(i, node::TimeRequest{})).value;
+  };
+  story.crash(1);
+  story.node(1).wall().jump(kHourMs);
+  story.start(1);
+  for (int ms = 0; ms < 3000; ms += 50) {
+    story.run_for(milliseconds(50));
+    CAPTURE(ms);
+    CHECK_FALSE(story.node(1).metrics().ready);
+  }
+  CHECK(std::abs(time_of(1) - time_of(0)) < 1000);
+}
+
 }  // namespace
 }  // namespace torc::sim

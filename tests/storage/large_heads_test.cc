@@ -105,6 +105,7 @@ TEST_CASE("large heads: results and records are those of an executor that reads 
     FaultyEngine engine;
     FaultyEngine other;
     BatchExecutor executor(engine);
+    BatchExecutor forgetful(other);
     for (int batches = 0; batches < 12; ++batches) {
       std::vector<StorageRequest> requests;
       for (int i = *rc::gen::inRange(1, 4); i > 0; --i) {
@@ -120,10 +121,11 @@ TEST_CASE("large heads: results and records are those of an executor that reads 
       }
       const bool fails = *rc::gen::inRange(0, 6) == 0;
       engine.write_status = fails ? Status(StatusCode::kIoError, "failed") : Status();
+      other.write_status = {};
+      run(forgetful, {{0, DropPartitions{{1}}}});  // of all heads
       other.write_status = engine.write_status;
-      BatchExecutor fresh(other);
       const bool are_same =
-          std::ranges::equal(run(executor, requests), run(fresh, requests), {}, seen, seen);
+          std::ranges::equal(run(executor, requests), run(forgetful, requests), {}, seen, seen);
       RC_ASSERT(are_same);
       RC_ASSERT(bool{stored(engine) == stored(other)});
     }

@@ -12,6 +12,8 @@ constexpr Duration kResendMax = std::chrono::seconds(1);
 // When the leader is busy, or this daemon's clock.
 constexpr Duration kSoon = std::chrono::milliseconds(20);
 // A leader that is alive but does not answer is asked so often before another one is.
+// A large command with less time left does not begin: its outcome would stay unknown.
+constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
 constexpr uint32_t kTriesMax = 3;
 // For so long nothing is sent to a member whose stream broke, if there is another owner.
 constexpr Duration kLost = std::chrono::seconds(1);
@@ -51,6 +53,7 @@ void AtomicDesk::on_request(AtomicTurn turn) {
     command.deadline = context_.now.at + request_timeout(*context_.view);
   }
   command.command = std::move(turn.command.command);
+  command.returned_bytes_max = command.command.returned_bytes_max();
   command.bytes = bytes;
   bytes_ += bytes;
   auto [at, is_new] = by_key_.try_emplace(key);
@@ -68,6 +71,9 @@ void AtomicDesk::on_request(AtomicTurn turn) {
 void AtomicDesk::go_on(Queues::Id id) {
   Queue& queue = *queues_.find(id);
   large_bytes_ -= std::exchange(queue.large_bytes, 0);
+  if (!queue.waiting.empty() && large_bytes_of(queue) > 0) {
+    refuse_waiting(queue, context_.now.at + kLargeRoundTime);
+  }
   if (queue.waiting.empty()) {
     if (queue.is_in_line) line_.erase(std::ranges::find(line_, id));
     context_.deadlines.cancel(queue.timer);
@@ -94,33 +100,12 @@ void AtomicDesk::go_on(Queues::Id id) {
   bundle.set_operation(id);
   bundle.set_id(*bundle_id);
   bundle.set_key(queue.key);
-  for (Command& command : queue.sent) *bundle.add_commands() = std::move(command.command);
+  for (Command& command : queue.sent) {
+    limit_answer(queue, command);
+    *bundle.add_commands() = std::move(command.command);
+  }
   queue.times_sent = 0;
   send(id);
-}
-
-size_t AtomicDesk::large_bytes_of(const Queue& queue) const {
-  const size_t bytes = queue.waiting.front().bytes;
-  return std::max(context_.large_records.bytes_of(queue.key),
-                  bytes >= storage::kLargeRecordBytes ? bytes : 0);
-}
-
-bool AtomicDesk::has_turn(Queues::Id id) {
-  const size_t bytes = large_bytes_of(*queues_.find(id));
-  const bool is_first = line_.empty() || line_.front() == id;
-  return bytes == 0 || (is_first && may_write_beside(large_bytes_, bytes));
-}
-
-bool AtomicDesk::take_turn(Queues::Id id) {
-  Queue& queue = *queues_.find(id);
-  if (!has_turn(id)) {
-    if (!std::exchange(queue.is_in_line, true)) line_.push_back(id);
-    return false;
-  }
-  if (std::exchange(queue.is_in_line, false)) line_.erase(std::ranges::find(line_, id));
-  queue.large_bytes = large_bytes_of(queue);
-  large_bytes_ += queue.large_bytes;
-  return true;
 }
 
 NodeId AtomicDesk::choose_leader(const Queue& queue) const {
@@ -199,10 +184,14 @@ void AtomicDesk::expire(Queue& queue) {
            ErrorReply{ErrorReply::kTimeout, "outcome unknown: " + context_.name_of(queue.leader) +
                                                 " leads the key and did not answer"});
   }
+  refuse_waiting(queue, now);
+}
+
+void AtomicDesk::refuse_waiting(Queue& queue, Instant due_by) {
   std::erase_if(queue.waiting, [&](Command& command) {
-    if (now < command.deadline) return false;
-    answer(command, ErrorReply{ErrorReply::kUnavailable,
-                               "nothing has happened: earlier commands took too long"});
+    if (due_by < command.deadline) return false;
+    const std::string why = context_.is_doubtful ? kDoubtWords : "earlier commands took too long";
+    answer(command, ErrorReply{ErrorReply::kUnavailable, "nothing has happened: " + why});
     return true;
   });
 }
@@ -294,18 +283,20 @@ void AtomicDesk::take_outcomes(Queue& queue, Outcomes& outcomes) {
   }
   const uint32_t partition = context_.view->partition_of(queue.key);
   const auto now_ms = static_cast<int64_t>(expiry_.now_for(partition).value_or(0));
-  for (int i = 0; i < count; ++i) {
+  std::vector<Command> again;
+  for (int i = 0; i < commands.size(); ++i) {
     Command& command = queue.sent[static_cast<size_t>(i)];
-    if (!command.is_answered) answer(command, reply_of(command, now_ms, outcomes[i]));
+    if (command.is_answered) continue;
+    if (i < count && !needs_turn(command, outcomes[i])) {
+      answer(command, reply_of(command, now_ms, outcomes[i]));
+    } else {
+      command.command = std::move(commands[i]);
+      again.push_back(std::move(command));
+    }
   }
-  for (int i = count; i < commands.size(); ++i) {
-    queue.sent[static_cast<size_t>(i)].command = std::move(commands[i]);
-  }
-  const auto rest = queue.sent.begin() + count;
-  queue.waiting.insert(queue.waiting.begin(), std::make_move_iterator(rest),
-                       std::make_move_iterator(queue.sent.end()));
-  queue.sent.erase(rest, queue.sent.end());
-  std::erase_if(queue.waiting, [](const Command& command) { return command.is_answered; });
+  queue.sent.clear();
+  queue.waiting.insert(queue.waiting.begin(), std::make_move_iterator(again.begin()),
+                       std::make_move_iterator(again.end()));
 }
 
 Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, pb::AtomicOutcome& outcome) {

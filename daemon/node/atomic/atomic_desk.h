@@ -53,6 +53,8 @@ class AtomicDesk final : public Part {
     RequestId request = 0;
     Instant deadline{};
     size_t bytes = 0;
+    size_t returned_bytes_max = 0;  // as its client wants it
+    size_t answer_bytes = 0;        // that it needs a turn for; 0: none is known to be needed
     bool is_answered = false;
     bool may_be_done = false;     // it was a plain write first, which some owner may hold
     pb::AtomicCommand command{};  // until it is sent
@@ -79,6 +81,9 @@ class AtomicDesk final : public Part {
   size_t large_bytes_of(const Queue& queue) const;
   bool has_turn(Queues::Id id);
   bool take_turn(Queues::Id id);  // false: it is in the line now
+  static void limit_answer(const Queue& queue, Command& command);
+  // Whether it was refused for that limit alone; notes what it needs.
+  static bool needs_turn(Command& command, const pb::AtomicOutcome& outcome);
   void send(Queues::Id id);
   // To whom the bundle goes next.
   NodeId choose_leader(const Queue& queue) const;
@@ -86,12 +91,13 @@ class AtomicDesk final : public Part {
   void arm(Queues::Id id, Duration delay);
   void wake_at(Queues::Id id, Instant at);
   void on_reply(pb::AtomicReply& reply);
-  // Answers the commands that were carried out. The others are the last ones, and go first into the
+  // Answers the commands that were carried out. The others go first into the
   // next bundle. Does nothing if the outcomes cannot be those of the bundle.
   using Outcomes = google::protobuf::RepeatedPtrField<pb::AtomicOutcome>;
   void take_outcomes(Queue& queue, Outcomes& outcomes);
   // Answers those that have waited for too long.
   void expire(Queue& queue);
+  void refuse_waiting(Queue& queue, Instant due_by);
   void answer(Command& command, Reply reply);
   void answer_all(std::vector<Command>& commands, ErrorReply::Code code, const std::string& why);
   static Reply reply_of(const Command& command, int64_t now_ms, pb::AtomicOutcome& outcome);

@@ -80,7 +80,9 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
   if (is_time(cluster_ms) && epoch >= doubted_in_) {
     sample.cluster_ahead_ms = cluster_ms - context_.monotonic_ms();
   }
-  if (!context_.is_time_sure) steer();
+  if (context_.is_time_sure) return;
+  steer();
+  if (context_.is_time_sure) judge_own_clock(own_ahead_ms() - *context_.cluster_ahead_ms);
 }
 
 void ClockWatch::on_absurd_clock(NodeId from) {
@@ -115,7 +117,10 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
                        ? "the time by which keys expire is a guess: too few clocks of members agree"
                    : hears_no_clocks() ? kNoClocksWords
                                        : "");
-  const std::optional<int64_t> ahead = lead_ms();
+  judge_own_clock(lead_ms());
+}
+
+void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
   if (!ahead && context_.now.at < deaf_until_ + kPatience) return;  // the verdict stays
   context_.metrics.clock_ahead_ms = ahead.value_or(0);
   // A guess does not tell which clock is wrong.

@@ -100,6 +100,8 @@ class ClockWatch final : public Part {
 
   void arm();
   void keep_reached();
+  // Raises or withdraws the alarm that it is ahead, by so many ms.
+  void judge_own_clock(std::optional<int64_t> ahead);
   // Forgets the cluster's time, and begins to look for it.
   void doubt_time();
   size_t members() const;

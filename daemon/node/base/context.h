@@ -54,6 +54,9 @@ struct RunningFloor {
 // Follows storage::kDamageAdvice.
 constexpr const char* kSelfRepairAdvice = ", or as it is without --no-self-repair";
 
+// Why a daemon in doubt has not served a request.
+constexpr const char* kDoubtWords = "the disk of this daemon is in doubt (see torc status)";
+
 constexpr size_t kAlarmsMax = 32;
 // How far ahead another member's clock may be. Clocks that are wrong by decades exist and are
 // followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.
@@ -117,6 +120,10 @@ class NodeContext {
   // The cluster's time in ms since the Unix epoch, whatever this daemon's clock says; nullopt until
   // enough clocks are known.
   std::optional<int64_t> cluster_ms() const;
+  // The same, or the wall clock until the cluster's time is more than a weak guess.
+  int64_t best_time_ms() const {
+    return is_time_weak ? now.wall_ms : cluster_ms().value_or(now.wall_ms);
+  }
   // The same for the hybrid clock: before that, the wall clock of a daemon that has seen no other;
   // 0 if no plausible time is known.
   int64_t time_ms() const;

@@ -132,6 +132,7 @@ void Operation::address_owners(Rule joint) {
   epoch_ = view().epoch();
   awaited_ = 0;
   full_ = 0;
+  refused_ = 0;
   stream_lost_ = 0;
   sent_at_ = {};
   attempt_at_ = context().now.at;
@@ -237,6 +238,7 @@ bool Operation::note_refusal(uint32_t index, pb::ReplicaStatus status, uint64_t 
     default:
       return false;
   }
+  if (status == pb::BUSY && !waits_for_room_) refused_ |= 1u << index;
   if (epoch > view().epoch()) {
     services_.hooks.behind(context().address_of(owners_[index]), epoch);
   }
@@ -333,7 +335,8 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed) cons
   };
   add(answered, " answered");
   add(failed, " failed");
-  add(silent, text.empty() ? " did not answer" : " did not");
+  add(silent & refused_, " refused (busy, or a disk in doubt)");
+  add(silent & ~refused_, text.empty() ? " did not answer" : " did not");
   return text;
 }
 

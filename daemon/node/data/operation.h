@@ -299,6 +299,7 @@ class Operation {
   uint64_t epoch_ = 0;  // 0: no owner is addressed yet
   ReplicaSet awaited_ = 0;
   ReplicaSet full_ = 0;
+  ReplicaSet refused_ = 0;  // with BUSY, in this attempt
   ReplicaSet stream_lost_ = 0;
   std::array<NodeId, kReplicasMax> owners_{};
   std::array<Instant, kReplicasMax> sent_at_{};  // the latest message to each

@@ -131,6 +131,7 @@ void PutOperation::give_up() {
     return fail_for_room(tally_);
   }
   if (sent_.empty()) {
+    if (context().is_doubtful) return fail(ErrorReply::kUnavailable, kDoubtWords);
     return fail(ErrorReply::kUnavailable, expires_in_ms_
                                               ? kNoClocksWords
                                               : "the clock's ceiling could not be stored in time");

@@ -295,6 +295,10 @@ void DiskDoubt::show() {
       words = lost_ +
               "; one other member cannot admit an empty daemon: stop this one, torc remove " +
               context_.name_of(context_.self) + " --force, and let it join with an empty directory";
+    } else if (!lost_.empty() &&
+               !has_spare_copies(*context_.view, context_.self, [](NodeId) { return true; })) {
+      words =
+          lost_ + "; no other members have all of its data: restore a backup into a new cluster";
     } else if (!lost_.empty()) {
       words = lost_ + "; it waits until enough other owners of its data can give it a copy";
     } else if (is_confirmed_) {

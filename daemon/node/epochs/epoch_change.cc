@@ -55,7 +55,9 @@ class Application {
     const bool is_known = found != body_.mutable_members()->end();
     const bool is_touched = touched_.contains(name);
     if (is_known && !is_touched) return &*found;
-    fail(is_touched ? called(name) + " is named twice" : "no member is called " + called(name));
+    fail(is_touched                      ? called(name) + " is named twice"
+         : before_.find(name) != nullptr ? called(name) + " is leaving"
+                                         : "no member is called " + called(name));
     return nullptr;
   }
   bool touch(const std::string& name, std::string_view what) {

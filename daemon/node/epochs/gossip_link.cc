@@ -175,7 +175,7 @@ void GossipLink::on_member_changed(const MemberInfo& member) {
   liveness_changed_ = true;
   const bool is_bad = member.liveness == Liveness::kDead;
   context_.env.log(is_bad ? LogLevel::kWarning : LogLevel::kInfo,
-                   context_.name_of(member.id) + " is " + membership::to_string(member.liveness));
+                   membership::to_sentence(context_.name_of(member.id), member.liveness));
 }
 
 }  // namespace torc::node

@@ -54,7 +54,10 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
     advances |= !fails && source.stream;
     if (source.stream || fails)
       streams.push_back(context_.name_of(source.id) + (fails ? " (damaged)" : ""));
-    if (!lives) dead.push_back(context_.name_of(source.id) + " (dead)");
+    if (lives) continue;
+    const std::string name = context_.name_of(source.id);
+    dead.push_back((name == context_.name_of(context_.self) ? "the former " : "") + name +
+                   " (dead)");
   }
   // What is read again and again up to the same damage gives no time of arrival.
   if (!advances && !streams.empty()) reply.set_copy_rate(0);

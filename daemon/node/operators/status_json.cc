@@ -55,7 +55,7 @@ std::string unsettled(const NodeContext& context, const pb::TopologyMember& memb
                       const pb::StatusReply* reply) {
   const membership::Liveness liveness = context.liveness_of({member.id()});
   if (liveness != membership::Liveness::kAlive) {
-    return member.name() + " is " + membership::to_string(liveness);
+    return membership::to_sentence(member.name(), liveness);
   }
   if (reply == nullptr) return member.name() + " did not say in which epoch it is";
   if (reply->epoch() != context.view->epoch()) {

@@ -53,7 +53,7 @@ void Hints::on_peer_lost(const Address& peer) {
 void Hints::flush(NodeId member, Log& log) {
   if (!loaded_ || log.open_bytes == 0) return;
   if (log.stored.bytes() + log.open_bytes > kLogBytesMax) return drop(logs_.find(member));
-  if (log.stored.keys() == 0) log.stored.set_since_ms(context_.now.wall_ms);
+  if (log.stored.keys() == 0) log.stored.set_since_ms(context_.best_time_ms());
   log.stored.set_member(member.value);
   const std::string name = segment_name(member, log.stored.next());
   log.stored.set_next(log.stored.next() + 1);
@@ -111,7 +111,7 @@ void Hints::on_deadline(uint64_t /*cookie*/) {
   for (auto at = logs_.begin(); at != logs_.end();) {
     const auto here = at++;
     auto& [member, log] = *here;
-    if (log.stored.keys() > 0 && context_.now.wall_ms - log.stored.since_ms() > age_max) {
+    if (log.stored.keys() > 0 && context_.best_time_ms() - log.stored.since_ms() > age_max) {
       drop(here);
       continue;
     }

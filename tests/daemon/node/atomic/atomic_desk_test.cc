@@ -144,6 +144,77 @@ TEST_CASE("atomic desk: a large answer counts though the reply to a later sendin
   CHECK(env.reply<AtomicReply>(1) != nullptr);
 }
 
+// n1 is no owner of the keys, and the test plays their leaders.
+struct DeskEnv : DataEnv {
+  DeskEnv() : DataEnv(4, 1, 1024) {}
+  void ask(RequestId request, const pb::AtomicCommand& command) {
+    const auto is_own = [this] {
+      return contains(context.view->owners(context.view->partition_of(key)), id_of(1));
+    };
+    do key += 'k';
+    while (is_own());
+    if (record_bytes > 0) context.large_records.note(key, record_bytes);
+    desk.on_request({.request = request, .command = {key, command}});
+  }
+  // Answers the oldest bundle; with `refused_bytes`, unless its limit allows so many.
+  void lead(size_t refused_bytes = 0) {
+    const pb::AtomicBundle bundle = sent.at(0).message.atomic_bundle();
+    sent.erase(sent.begin());
+    pb::Envelope message;
+    pb::AtomicReply& reply = *message.mutable_atomic_reply();
+    reply.set_operation(bundle.operation());
+    reply.set_id(bundle.id());
+    reply.set_is_final(true);
+    reply.set_result(pb::AtomicReply::DONE);
+    pb::AtomicOutcome& outcome = *reply.add_outcomes();
+    const size_t limit = bundle.commands(0).returned_bytes_max();
+    if (limit != 0 && refused_bytes > limit) {
+      outcome.set_refused_bytes(refused_bytes);
+    } else {
+      for (int i = 0; i < bundle.commands(0).steps_size(); ++i) outcome.add_steps();
+    }
+    desk.on_reply(message);
+    desk.follow_up();
+  }
+
+  AtomicDesk desk{context, clock, expiry, *coordinator};
+  std::string key;
+  size_t record_bytes = 0;
+};
+
+TEST_CASE("atomic desk: transactions with large answers take turns, though their keys are small") {
+  constexpr size_t kBytes = 10 << 20;
+  DeskEnv env;
+  pb::AtomicCommand command;
+  for (int i = 0; i < 1000; ++i) command.add_steps()->set_kind(pb::AtomicStep::GET);
+  for (RequestId request = 1; request <= 3; ++request) env.ask(request, command);
+  for (int i = 0; i < 3; ++i) env.lead(kBytes);
+  for (RequestId request = 1; request <= 3; ++request) {
+    CHECK_FALSE(env.answered(request));
+    REQUIRE(env.sent.size() == 1);
+    env.lead(kBytes);
+    CHECK(env.reply<AtomicReply>(request)->outcome.steps_size() == 1000);
+  }
+  command.set_returned_bytes_max(1 << 20);  // its client has no room for it now
+  env.ask(4, command);
+  env.lead(kBytes);
+  CHECK(env.reply<AtomicReply>(4)->outcome.refused_bytes() == kBytes);
+}
+
+TEST_CASE("atomic desk: a large command whose turn comes too late is refused, and not begun") {
+  DeskEnv env;
+  env.record_bytes = 15 << 20;
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  for (RequestId request = 1; request <= 2; ++request) env.ask(request, command);
+  env.wait_ms(3500);
+  env.sent.resize(1);
+  env.lead();
+  CHECK(env.reply<AtomicReply>(1) != nullptr);
+  env.error(2, ErrorReply::kUnavailable);
+  CHECK(env.sent.empty());
+}
+
 TEST_CASE("atomic desk: a leader whose disk comes into doubt asks for promises again") {
   DataEnv env;
   AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);

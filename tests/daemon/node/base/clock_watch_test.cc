@@ -137,6 +137,13 @@ TEST_CASE("clock watch: a clock too far ahead to be one is an alarm until it is 
   CHECK(story.context.alarms.empty());
 }
 
+TEST_CASE("clock watch: a newcomer tells of such a clock, though it knows no member yet") {
+  DataEnv env;
+  env.context.view = nullptr;
+  env.watch.on_absurd_clock(id_of(2));
+  CHECK(env.context.alarms.at(0).starts_with("the clock of the cluster is more than a century"));
+}
+
 TEST_CASE("clock watch: the hybrid clock follows the cluster's time, not this daemon's clock") {
   using storage::Hlc;
   constexpr int64_t kYearMs = int64_t{365} * 24 * 3'600'000;

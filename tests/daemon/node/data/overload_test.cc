@@ -276,6 +276,19 @@ TEST_CASE("put: a large record that was dropped on its way out is sent again at 
   CHECK(env.reply<PutReply>(put) != nullptr);
 }
 
+TEST_CASE("refusals: an error tells owners that refuse from those that are silent, and own doubt") {
+  DataEnv env;
+  const RequestId get = env.get("k");
+  env.run_storage();
+  env.reply_read(2, env.take_read(2).operation(), "", pb::BUSY);
+  env.context.is_doubtful = true;
+  const RequestId put = env.put("k", "v");
+  env.wait_ms(5000);
+  CHECK(env.error(get, ErrorReply::kTimeout).message ==
+        "n1 answered, n2 refused (busy, or a disk in doubt), n3 did not");
+  CHECK(env.error(put, ErrorReply::kUnavailable).message == kDoubtWords);
+}
+
 TEST_CASE("replica: a request that comes again while the first waits for storage runs once") {
   DataEnv env;
   for (int i = 0; i < 3; ++i) {

@@ -1,0 +1,25 @@
+#include "daemon/node/operators/backup_desk.h"
+
+#include <doctest/doctest.h>
+
+#include "tests/daemon/node/fake_env.h"
+
+namespace torc::node {
+namespace {
+
+TEST_CASE("backup desk: a daemon that cannot read all of its data says so") {
+  for (const bool is_damaged : {false, true}) {
+    Bench bench;
+    bench.context.view = founded();
+    if (is_damaged) bench.context.note_read(3, {StatusCode::kCorruption, "a bad block"}, false);
+    RingJson ring(bench.context);
+    BackupDesk desk(bench.context, ring);
+    desk.on_request(1, {});
+    bench.complete({bench.take_request().tag, {}, storage::BackupList{}});
+    const std::string& answer = std::get<TextReply>(bench.env.answers.at(1)).text;
+    CHECK(answer.contains("\"is_damaged\":true") == is_damaged);
+  }
+}
+
+}  // namespace
+}  // namespace torc::node
