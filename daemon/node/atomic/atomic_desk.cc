@@ -71,9 +71,8 @@ void AtomicDesk::on_request(AtomicTurn turn) {
 void AtomicDesk::go_on(Queues::Id id) {
   Queue& queue = *queues_.find(id);
   large_bytes_ -= std::exchange(queue.large_bytes, 0);
-  if (!queue.waiting.empty() && large_bytes_of(queue) > 0) {
-    refuse_waiting(queue, context_.now.at + kLargeRoundTime);
-  }
+  if (!queue.waiting.empty() && large_bytes_of(queue, queue.waiting.front()) > 0)
+    refuse_waiting(queue, kLargeRoundTime);
   if (queue.waiting.empty()) {
     if (queue.is_in_line) line_.erase(std::ranges::find(line_, id));
     context_.deadlines.cancel(queue.timer);
@@ -184,12 +183,14 @@ void AtomicDesk::expire(Queue& queue) {
            ErrorReply{ErrorReply::kTimeout, "outcome unknown: " + context_.name_of(queue.leader) +
                                                 " leads the key and did not answer"});
   }
-  refuse_waiting(queue, now);
+  refuse_waiting(queue, {});
 }
 
-void AtomicDesk::refuse_waiting(Queue& queue, Instant due_by) {
+void AtomicDesk::refuse_waiting(Queue& queue, Duration large_needs) {
   std::erase_if(queue.waiting, [&](Command& command) {
-    if (due_by < command.deadline) return false;
+    const Duration left = command.deadline - context_.now.at;
+    if (left > large_needs || (left > Duration() && large_bytes_of(queue, command) == 0))
+      return false;
     const std::string why = context_.is_doubtful ? kDoubtWords : "earlier commands took too long";
     answer(command, ErrorReply{ErrorReply::kUnavailable, "nothing has happened: " + why});
     return true;

@@ -77,8 +77,9 @@ class AtomicDesk final : public Part {
 
   void go_on(Queues::Id id);
   // A round reads and writes the whole record. Those of large ones wait for each other: all at
-  // once, none might be done in time. REQUIRES: a command waits.
-  size_t large_bytes_of(const Queue& queue) const;
+  // once, none might be done in time.
+  size_t large_bytes_of(const Queue& queue, const Command& command) const;
+  // REQUIRES: a command waits.
   bool has_turn(Queues::Id id);
   bool take_turn(Queues::Id id);  // false: it is in the line now
   static void limit_answer(const Queue& queue, Command& command);
@@ -97,7 +98,8 @@ class AtomicDesk final : public Part {
   void take_outcomes(Queue& queue, Outcomes& outcomes);
   // Answers those that have waited for too long.
   void expire(Queue& queue);
-  void refuse_waiting(Queue& queue, Instant due_by);
+  // Those without time left, and large ones with less than they need.
+  void refuse_waiting(Queue& queue, Duration large_needs);
   void answer(Command& command, Reply reply);
   void answer_all(std::vector<Command>& commands, ErrorReply::Code code, const std::string& why);
   static Reply reply_of(const Command& command, int64_t now_ms, pb::AtomicOutcome& outcome);

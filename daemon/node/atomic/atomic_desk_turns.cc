@@ -6,14 +6,14 @@
 
 namespace torc::node {
 
-size_t AtomicDesk::large_bytes_of(const Queue& queue) const {
-  const Command& first = queue.waiting.front();
-  return std::max({context_.large_records.bytes_of(queue.key), first.answer_bytes,
-                   first.bytes >= storage::kLargeRecordBytes ? first.bytes : 0});
+size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) const {
+  return std::max({context_.large_records.bytes_of(queue.key), command.answer_bytes,
+                   command.bytes >= storage::kLargeRecordBytes ? command.bytes : 0});
 }
 
 bool AtomicDesk::has_turn(Queues::Id id) {
-  const size_t bytes = large_bytes_of(*queues_.find(id));
+  const Queue& queue = *queues_.find(id);
+  const size_t bytes = large_bytes_of(queue, queue.waiting.front());
   const bool is_first = line_.empty() || line_.front() == id;
   return bytes == 0 || (is_first && may_write_beside(large_bytes_, bytes));
 }
@@ -25,7 +25,7 @@ bool AtomicDesk::take_turn(Queues::Id id) {
     return false;
   }
   if (std::exchange(queue.is_in_line, false)) line_.erase(std::ranges::find(line_, id));
-  queue.large_bytes = large_bytes_of(queue);
+  queue.large_bytes = large_bytes_of(queue, queue.waiting.front());
   large_bytes_ += queue.large_bytes;
   return true;
 }

@@ -160,7 +160,8 @@ bool AtomicRound::decide() {
       prepare();  // they may have been deleted since
       return true;
     }
-    reply_all(pb::AtomicReply::WRONG_TYPE, std::string(wrong_type_text(true)));
+    reply_all(may_be_done_ ? pb::AtomicReply::UNKNOWN : pb::AtomicReply::WRONG_TYPE,
+              std::string(wrong_type_text(true)));
     deliver();
     return false;
   }

@@ -92,10 +92,10 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
   }
   if (is_written) return true;
   if (is_read) return false;
-  // That nothing has changed must be written down if another sending could yet change something.
-  // Without steps, the record is to be written again.
+  // That nothing has changed must be written down if another sending, or an earlier attempt of this
+  // round, could yet change something. Without steps, the record is to be written again.
   const bool is_noted =
-      bundle.commands.is_repeated() ||
+      may_be_done_ || bundle.commands.is_repeated() ||
       std::ranges::any_of(commands, [](const auto& command) { return command.steps().empty(); });
   reply.set_is_final(is_noted);
   return is_noted;

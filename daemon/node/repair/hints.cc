@@ -111,7 +111,8 @@ void Hints::on_deadline(uint64_t /*cookie*/) {
   for (auto at = logs_.begin(); at != logs_.end();) {
     const auto here = at++;
     auto& [member, log] = *here;
-    if (log.stored.keys() > 0 && context_.best_time_ms() - log.stored.since_ms() > age_max) {
+    if (log.stored.keys() > 0 && context_.is_time_sure &&
+        context_.best_time_ms() - log.stored.since_ms() > age_max) {
       drop(here);
       continue;
     }

@@ -231,5 +231,52 @@ TEST_CASE("atomic desk: a leader whose disk comes into doubt asks for promises a
   CHECK(env.sent.front().message.has_read());
 }
 
+TEST_CASE(
+    "atomic desk: that a command did nothing is written down, if an attempt had it do something") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  const std::string key = key_led_by_n1(env);
+  const std::string value =
+      storage::encode({.version = version_at(200, 2), .value = "v", .ballot = version_at(100, 2)});
+  // Of a round that has failed.
+  env.store(key,
+            storage::encode(
+                {.version = version_at(400, 2), .tombstone = true, .ballot = version_at(300, 2)}));
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::SET);
+  command.mutable_steps(0)->set_condition(pb::AtomicStep::ABSENT);
+  desk.on_request({.request = 1, .command = {key, command}});
+  env.run_storage();
+  env.reply_read(2, env.take_read(2).operation(), value);
+  env.run_storage();  // n1 alone has the new value
+  const uint64_t refused = env.take_merge(2).operation();
+  for (const int member : {2, 3}) env.reply_merge(member, refused, pb::PROMISED);
+  const uint64_t again = env.take_read(2).operation();
+  for (const int member : {2, 3}) env.reply_read(member, again, value);
+  desk.follow_up();
+  REQUIRE_FALSE(env.answered(1));
+  const pb::MergeRequest merge = env.take_merge(2);
+  CHECK(storage::RecordView::parse(merge.record())->value == "v");
+  for (const int member : {2, 3}) env.reply_merge(member, merge.operation());
+  desk.follow_up();
+  CHECK_FALSE(env.reply<AtomicReply>(1)->outcome.steps(0).is_done());
+}
+
+TEST_CASE("atomic desk: a small command is not refused with a large one before it") {
+  DeskEnv env;
+  env.record_bytes = kValueBytesMax;
+  pb::AtomicCommand small;
+  small.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  env.ask(1, small);
+  env.record_bytes = 0;
+  pb::AtomicCommand large = small;
+  large.mutable_steps(0)->set_value(std::string(storage::kLargeRecordBytes, 'v'));
+  env.ask(2, large);
+  env.desk.on_request({.request = 3, .command = {env.key, small}});
+  env.wait_ms(4000);
+  env.error(2, ErrorReply::kUnavailable);
+  CHECK_FALSE(env.answered(3));
+}
+
 }  // namespace
 }  // namespace torc::node
