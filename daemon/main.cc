@@ -143,6 +143,17 @@ bool has_identity(storage::Engine& engine) {
   return !stored || *stored;
 }
 
+// Whether others have its data, by the stored topology.
+bool has_other_owners(storage::Engine& engine) {
+  const std::vector<std::string> keys{storage::meta_key(node::DurableState::kTopologyName)};
+  const auto stored = std::move(engine.multi_get(keys).front());
+  pb::TopologyRecord record;
+  pb::TopologyBody body;
+  return stored && *stored && record.ParseFromString(**stored) &&
+         body.ParseFromString(record.body()) && body.members_size() > 1 &&
+         body.parameters().replication() > 1;
+}
+
 // What the words of an error say without the advice that follows.
 std::string facts_of(const std::string& error) {
   std::string facts = error.substr(0, error.find(storage::kDamageAdvice));
@@ -210,13 +221,14 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
   if (past.is_known && !has_identity(**engine)) {
     return {kFailed, "the store in " + config.data_dir + " has lost its newest data", true};
   }
+  const bool has_copies = past.is_known ? past.has_copies : has_other_owners(**engine);
   if (storage::is_repaired_by_hand(config.data_dir)) {
-    const Status noted = note_repair_by_hand(**engine, config.data_dir, past.has_copies);
+    const Status noted = note_repair_by_hand(**engine, config.data_dir, has_copies);
     if (!noted.ok()) return {kFailed, noted.message()};
   }
   if (may_lack_writes)
     spdlog::warn("the file SYNCED is missing or damaged: the store may lack records");
-  if (may_lack_writes && past.has_copies) {
+  if (may_lack_writes && has_copies) {
     if (const Status noted = note_loss(**engine); !noted.ok()) return {kFailed, noted.message()};
   }
   storage::BatchExecutor executor(**engine, value_bytes_max);

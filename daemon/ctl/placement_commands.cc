@@ -82,7 +82,7 @@ PlacementResult check_placement(const std::string& file, bool json) {
     print("OK: " + saved->expected.policy + ", " + std::to_string(saved->table.partitions()) +
           " partitions x " + std::to_string(saved->table.replication()) + ", " +
           std::to_string(saved->members.size()) + " members, " +
-          std::to_string(saved->table.shortfall()) + " copies short\n");
+          std::to_string(saved->table.shortfall()) + " copies without a place\n");
   } else {
     for (const std::string& violation : violations) print(violation + "\n");
   }

@@ -37,7 +37,7 @@ std::string summary_of(const LiveRing& ring, size_t daemons) {
          std::to_string(ring.epoch) + " (digest " + ring.digest + "), " +
          ring.saved.expected.policy + ", " + std::to_string(table.partitions()) + " partitions x " +
          std::to_string(table.replication()) + ", " + std::to_string(table.shortfall()) +
-         " copies short" +
+         " copies without a place" +
          (ring.moving > 0 ? ", the data of " + std::to_string(ring.moving) + " partitions is moving"
                           : "");
 }

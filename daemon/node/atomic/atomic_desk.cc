@@ -18,7 +18,6 @@ constexpr uint32_t kTriesMax = 3;
 // For so long nothing is sent to a member whose stream broke, if there is another owner.
 constexpr Duration kLost = std::chrono::seconds(1);
 // More wait for the next bundle. One command is always taken, so a bundle fits a frame (frame.h).
-constexpr size_t kBundleCommandsMax = 1024;
 constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
 constexpr size_t kBundleBytesMax = kValueBytesMax;
 
@@ -84,7 +83,8 @@ void AtomicDesk::go_on(Queues::Id id) {
   const auto bundle_id = clock_.mint();
   if (!bundle_id) return arm(id, kSoon);
   auto end = queue.waiting.begin();
-  const auto last = end + std::min<std::ptrdiff_t>(std::ssize(queue.waiting), kBundleCommandsMax);
+  const auto last =
+      end + static_cast<std::ptrdiff_t>(std::min(queue.waiting.size(), queue.commands_max));
   queue.bytes = 0;
   int steps = 0;
   do {
@@ -284,6 +284,8 @@ void AtomicDesk::take_outcomes(Queue& queue, Outcomes& outcomes) {
   }
   const uint32_t partition = context_.view->partition_of(queue.key);
   const auto now_ms = static_cast<int64_t>(expiry_.now_for(partition).value_or(0));
+  const size_t twice = std::min(2 * static_cast<size_t>(count), kBundleCommandsMax);
+  queue.commands_max = count < commands.size() ? twice : std::max(queue.commands_max, twice);
   std::vector<Command> again;
   for (int i = 0; i < commands.size(); ++i) {
     Command& command = queue.sent[static_cast<size_t>(i)];

@@ -48,6 +48,8 @@ class AtomicDesk final : public Part {
   size_t running() const { return running_; }
 
  private:
+  static constexpr size_t kBundleCommandsMax = 1024;
+
   struct Command {
     AtomicTurn::As as{};
     RequestId request = 0;
@@ -67,6 +69,8 @@ class AtomicDesk final : public Part {
     pb::Envelope bundle{};   // of those; holds them until they are answered
     size_t bytes = 0;        // of those
     size_t large_bytes = 0;  // its part of large_bytes_
+    // Of the next bundle. Fewer after a leader has left some for later: they would be sent in vain.
+    size_t commands_max = kBundleCommandsMax;
     bool is_in_line = false;
     NodeId leader{};
     uint32_t times_sent = 0;

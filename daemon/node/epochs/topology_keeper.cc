@@ -43,18 +43,27 @@ void TopologyKeeper::resume(const pb::TopologyRecord& record) {
   publish(*std::move(view));
 }
 
-void TopologyKeeper::dismiss(const Topology& topology) {
+const pb::TopologyMember* TopologyKeeper::heir_in(const Topology& topology) const {
   // An abort may have renamed this daemon.
-  const pb::TopologyMember* heir = topology.find(context_.name_of(context_.self));
-  if (heir == nullptr) heir = topology.find(context_.config.name);
+  const pb::TopologyMember* const heir = topology.find(context_.name_of(context_.self));
+  return heir != nullptr ? heir : topology.find(context_.config.name);
+}
+
+// It has the address of the member that has taken its place, so it has overwritten its store. A
+// newcomer whose join was aborted is no copy.
+bool TopologyKeeper::is_old_copy(const Topology& topology) const {
+  const pb::TopologyMember* const heir = heir_in(topology);
+  const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
+  return heir != nullptr && heir->peer() == context_.config.peer.to_bytes() && self != nullptr &&
+         self->role() != pb::JOINING;
+}
+
+void TopologyKeeper::dismiss(const Topology& topology) {
+  const pb::TopologyMember* const heir = heir_in(topology);
   if (heir == nullptr) return context_.env.stop(ExitCode::kRefused, removed_words("this daemon"));
   const NodeConfig& config = context_.config;
   const bool is_at_home = heir->peer() == config.peer.to_bytes();
-  // It has the address of the member that has taken its place, so it has overwritten its store. A
-  // newcomer whose join was aborted is no copy.
-  const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
-  const bool was_owner = self != nullptr && self->role() != pb::JOINING;
-  if (config.self_repair && was_owner && is_at_home) {
+  if (config.self_repair && is_old_copy(topology)) {
     return context_.env.stop(
         ExitCode::kReplaced,
         "the data directory is an old copy, from before '" + config.name + "' was replaced");
@@ -95,6 +104,8 @@ void TopologyKeeper::on_record(const pb::Envelope& message) {
 
 void TopologyKeeper::finish() {
   if (forked_ || storing_ != nullptr || !farewell_.take_done()) return;
+  // With this epoch on its disk, a restart could not tell that it is one.
+  if (is_old_copy(*farewell_.topology())) return dismiss(*farewell_.topology());
   waiting_ = farewell_.topology();
   store_next();
 }

@@ -68,6 +68,9 @@ class TopologyKeeper final : public Part {
   void store();
   // Stops this daemon, which the epoch does not name.
   void dismiss(const membership::Topology& topology);
+  // Of a topology that does not name this daemon: the member that has its name; null: none.
+  const pb::TopologyMember* heir_in(const membership::Topology& topology) const;
+  bool is_old_copy(const membership::Topology& topology) const;
   void publish(std::shared_ptr<const ClusterView> view);
   // Raises an alarm while the view is an epoch that was forced.
   void show_force();

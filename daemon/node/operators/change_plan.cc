@@ -181,8 +181,9 @@ std::string force_warning(const ClusterView& view, const ChangeSteps& steps) {
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
     lost += std::ranges::none_of(view.owners(partition), is_left);
   }
-  return list_of(steps.removes) +
-         " are removed without a majority: what only they store is lost, acknowledged writes and "
+  return list_of(steps.removes) + (steps.removes.size() == 1 ? " is" : " are") +
+         " removed without a majority: what no other member stores is lost, acknowledged writes "
+         "and "
          "epochs included. " +
          (lost == 0 ? ""
                     : "That is all data of " + std::to_string(lost) + " of " +

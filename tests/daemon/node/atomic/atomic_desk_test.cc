@@ -278,5 +278,18 @@ TEST_CASE("atomic desk: a small command is not refused with a large one before i
   CHECK_FALSE(env.answered(3));
 }
 
+TEST_CASE("atomic desk: few commands are sent to a leader that runs only few at a time") {
+  DeskEnv env;
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::SET);
+  env.ask(1, command);
+  for (RequestId id = 2; id <= 100; ++id)
+    env.desk.on_request({.request = id, .command = {env.key, command}});
+  env.lead();
+  CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 99);
+  env.lead();
+  CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 2);
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -258,7 +258,9 @@ TEST_CASE("topology keeper: an old copy of a daemon that was replaced gets a new
   }
   bench.hear(*removed, 1);
   bench.hear(*removed, 3);
-  CHECK(!bench.stores());
+  // If it is killed now, its next start must find the same.
+  CHECK(bench.env.submitted.empty() == (code == ExitCode::kReplaced));
+  if (code == ExitCode::kRefused) CHECK(!bench.stores());
   REQUIRE(bench.env.stopped);
   CHECK(bench.env.stopped->first == code);
   CHECK(bench.env.stopped->second.contains("--join, and --replace") ==
