@@ -226,7 +226,7 @@ void AtomicDesk::follow_up() {
     for (Bundle& bundle : done) {
       bundle.reply.set_operation(bundle.commands.operation());
       bundle.reply.set_id(bundle.commands.id());
-      bundle.reply.set_large_bytes(context_.large_records.bytes_of(bundle.commands.key()));
+      bundle.reply.set_large_bytes(context_.large_records.noted_bytes_of(bundle.commands.key()));
       if (bundle.from == context_.self) {
         on_reply(bundle.reply);
       } else {

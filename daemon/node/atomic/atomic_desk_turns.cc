@@ -7,7 +7,7 @@
 namespace torc::node {
 
 size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) const {
-  return std::max({context_.large_records.bytes_of(queue.key), command.answer_bytes,
+  return std::max({context_.large_records.noted_bytes_of(queue.key), command.answer_bytes,
                    command.bytes >= storage::kLargeRecordBytes ? command.bytes : 0});
 }
 

@@ -15,9 +15,12 @@ namespace torc::node {
 
 class LargeRecords {
  public:
+  // Smaller records are not noted.
+  static constexpr size_t kNotedBytesMin = 64 << 10;
+
   // The key's record has so many bytes now.
   void note(std::string_view key, size_t bytes) {
-    const bool is_large = bytes >= storage::kLargeRecordBytes;
+    const bool is_large = bytes >= kNotedBytesMin;
     if (entries_.empty() && !is_large) return;
     entries_.resize(kEntries);
     const uint64_t hash = KeyHash()(key);
@@ -29,8 +32,13 @@ class LargeRecords {
     }
   }
 
-  // 0: the record is small, or unknown.
+  // 0: the record is below storage::kLargeRecordBytes, or unknown.
   size_t bytes_of(std::string_view key) const {
+    const size_t bytes = noted_bytes_of(key);
+    return bytes >= storage::kLargeRecordBytes ? bytes : 0;
+  }
+  // Likewise from kNotedBytesMin on, for work that goes over the record several times.
+  size_t noted_bytes_of(std::string_view key) const {
     if (entries_.empty()) return 0;
     const uint64_t hash = KeyHash()(key);
     const Entry& entry = entries_[hash % kEntries];
@@ -38,7 +46,7 @@ class LargeRecords {
   }
 
  private:
-  static constexpr size_t kEntries = 1 << 17;  // 1 MiB, for 32 GiB of records or more
+  static constexpr size_t kEntries = 1 << 17;  // 1 MiB, for 8 GiB of records or more
   struct Entry {
     uint32_t tag = 0;
     uint32_t bytes = 0;

@@ -210,8 +210,8 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
                           : storage::Origin::kRepair;
   const bool must_be_held = may_be_purged(command);
   take_disk_room(command.record.size());
-  // A small one may lose; the result tells.
-  if (command.record.size() >= storage::kLargeRecordBytes) {
+  // A small one may lose to a large one; the result tells.
+  if (command.record.size() >= storage::kLargeRecordBytes || !is_large(command.key)) {
     context_.large_records.note(command.key, command.record.size());
   }
   const bool was_large = is_large(command.key);

@@ -291,5 +291,14 @@ TEST_CASE("atomic desk: few commands are sent to a leader that runs only few at 
   CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 2);
 }
 
+TEST_CASE("atomic desk: commands on values of some hundred KiB take turns, too") {
+  DeskEnv env;
+  env.record_bytes = 128 << 10;
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  for (RequestId request = 1; request <= 200; ++request) env.ask(request, command);
+  CHECK(env.sent.size() == 128);
+}
+
 }  // namespace
 }  // namespace torc::node
