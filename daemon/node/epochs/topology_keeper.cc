@@ -5,6 +5,7 @@
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/next_epoch.h"
+#include "daemon/node/epochs/spare_copies.h"
 
 namespace torc::node {
 namespace {
@@ -104,8 +105,12 @@ void TopologyKeeper::on_record(const pb::Envelope& message) {
 
 void TopologyKeeper::finish() {
   if (forked_ || storing_ != nullptr || !farewell_.take_done()) return;
-  // With this epoch on its disk, a restart could not tell that it is one.
-  if (is_old_copy(*farewell_.topology())) return dismiss(*farewell_.topology());
+  // With this epoch on its disk, a restart could not tell that it is an old copy. But one that
+  // keeps its store must have the epoch, or it would serve again.
+  const bool drops_store =
+      context_.config.self_repair && is_old_copy(*farewell_.topology()) &&
+      has_spare_copies(*context_.view, context_.self, [](NodeId) { return true; });
+  if (drops_store) return dismiss(*farewell_.topology());
   waiting_ = farewell_.topology();
   store_next();
 }

@@ -256,6 +256,10 @@ TEST_CASE("topology keeper: an old copy of a daemon that was replaced gets a new
     bench.config.peer = Address::from_bytes(removed->topology().find("n3")->peer());
     code = ExitCode::kReplaced;
   }
+  SUBCASE("not there either, if it is not to repair itself") {
+    bench.config.peer = Address::from_bytes(removed->topology().find("n3")->peer());
+    bench.config.self_repair = false;
+  }
   bench.hear(*removed, 1);
   bench.hear(*removed, 3);
   // If it is killed now, its next start must find the same.
