@@ -136,22 +136,25 @@ struct Secrets {
   shell::ClusterKeyFile peers;
 };
 
+Result<std::optional<std::string>> read_meta(storage::Engine& engine, std::string_view name) {
+  const std::vector<std::string> keys{storage::meta_key(name)};
+  return std::move(engine.multi_get(keys).front());
+}
+
 // Whether the store knows which daemon it belongs to, or cannot tell now.
 bool has_identity(storage::Engine& engine) {
-  const std::vector<std::string> keys{storage::meta_key(node::DurableState::kIdentityName)};
-  const auto stored = std::move(engine.multi_get(keys).front());
+  const auto stored = read_meta(engine, node::DurableState::kIdentityName);
   return !stored || *stored;
 }
 
 // Whether others have its data, by the stored topology.
 bool has_other_owners(storage::Engine& engine) {
-  const std::vector<std::string> keys{storage::meta_key(node::DurableState::kTopologyName)};
-  const auto stored = std::move(engine.multi_get(keys).front());
+  const auto stored = read_meta(engine, node::DurableState::kTopologyName);
   pb::TopologyRecord record;
-  pb::TopologyBody body;
-  return stored && *stored && record.ParseFromString(**stored) &&
-         body.ParseFromString(record.body()) && body.members_size() > 1 &&
-         body.parameters().replication() > 1;
+  if (!stored || !*stored || !record.ParseFromString(**stored)) return false;
+  const auto topology = membership::Topology::decode(record);
+  return topology && (*topology)->body().members_size() > 1 &&
+         (*topology)->body().parameters().replication() > 1;
 }
 
 // What the words of an error say without the advice that follows.
@@ -162,10 +165,10 @@ std::string facts_of(const std::string& error) {
 }
 
 Status note_loss(storage::Engine& engine) {
-  const std::vector<std::string> keys{storage::meta_key(node::DiskDoubt::kName)};
-  const auto stored = std::move(engine.multi_get(keys).front());
+  const auto stored = read_meta(engine, node::DiskDoubt::kName);
   if (!stored) return stored.error();
-  const storage::Mutation noted{keys.front(), node::DiskDoubt::note_loss(stored->value_or(""))};
+  const storage::Mutation noted{storage::meta_key(node::DiskDoubt::kName),
+                                node::DiskDoubt::note_loss(stored->value_or(""))};
   return engine.write(std::span(&noted, 1), true);
 }
 

@@ -60,10 +60,10 @@ class ClientConnection : private resp::SessionEnv {
   resp::CommandNumber command_of(node::RequestId id) const { return session_.command_of(id); }
   // False: the connection has ended and must be destroyed.
   bool flush();
-  // Memory of unparsed input, running requests, waiting replies and unsent output.
-  size_t held_bytes();
   // Its next flush() may run commands for a whole turn.
   bool has_backlog() const;
+  // Memory of unparsed input, running requests, waiting replies and unsent output.
+  size_t held_bytes();
   // Of these, answers that wait for nothing but the client.
   size_t answer_bytes() { return session_.output().size() + writer_.held_bytes(); }
   // Both as its owner last counted them.

@@ -258,13 +258,19 @@ ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) 
   return connections_.erase(at);
 }
 
+void ClientServer::cut_off(Connections::iterator at, std::string_view why) {
+  spdlog::warn("closed client {}: clients hold {} MiB, and {}", at->second->remote(),
+               totals_.held_bytes >> 20, why);
+  end(at);
+  ++stats_.cut_off;
+}
+
 // Each client is within its own limits, but many together may hold too much.
 void ClientServer::cut_off_heaviest() {
   const auto lighter = [](const auto& a, const auto& b) {
     return a.second->counted_bytes < b.second->counted_bytes;
   };
-  end(std::max_element(connections_.begin(), connections_.end(), lighter));
-  ++stats_.cut_off;
+  cut_off(std::max_element(connections_.begin(), connections_.end(), lighter), "it holds most");
 }
 
 // While memory is tight, a client that has stalled must not stand in the way of others.
@@ -276,8 +282,7 @@ void ClientServer::cut_off_slowest(uint64_t now_ms) {
   }
   for (const auto& [since_ms, id] : stalled) {
     if (totals_.held_bytes <= limits_.held_bytes_tight) return;
-    end(connections_.find(id));
-    ++stats_.cut_off;
+    cut_off(connections_.find(id), "it has stalled");
   }
 }
 

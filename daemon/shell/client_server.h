@@ -138,6 +138,7 @@ class ClientServer : private ClientConnection::Owner {
   void on_login(uint32_t id, resp::UserPtr user);
   void renew_users();
   Connections::iterator end(Connections::iterator at);
+  void cut_off(Connections::iterator at, std::string_view why);
   void cut_off_heaviest();
   void cut_off_slowest(uint64_t now_ms);
 

@@ -361,8 +361,8 @@ void EventLoop::publish() {
   // The first file that a new store lacks: RocksDB may have written others since.
   if (const auto format = storage::read_format(config_.data_dir); format && !*format) {
     // RocksDB would go on writing to files that nobody finds again.
-    stop(node::ExitCode::kDataLost,
-         "the files of data directory " + config_.data_dir + " were deleted while it was in use");
+    stop(node::ExitCode::kDataLost, "the files of data directory " + config_.data_dir +
+                                        " were deleted or moved while it was in use");
   }
   if (const uint64_t lock = storage::lock_inode(config_.data_dir);
       lock != 0 && lock != lock_inode_) {

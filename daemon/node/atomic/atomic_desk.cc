@@ -11,15 +11,12 @@ constexpr Duration kResendFirst = std::chrono::milliseconds(250);
 constexpr Duration kResendMax = std::chrono::seconds(1);
 // When the leader is busy, or this daemon's clock.
 constexpr Duration kSoon = std::chrono::milliseconds(20);
-// A leader that is alive but does not answer is asked so often before another one is.
 // A large command with less time left does not begin: its outcome would stay unknown.
 constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
+// A leader that is alive but does not answer is asked so often before another one is.
 constexpr uint32_t kTriesMax = 3;
 // For so long nothing is sent to a member whose stream broke, if there is another owner.
 constexpr Duration kLost = std::chrono::seconds(1);
-// More wait for the next bundle. One command is always taken, so a bundle fits a frame (frame.h).
-constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
-constexpr size_t kBundleBytesMax = kValueBytesMax;
 
 // Whether it can have come of the command.
 bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& command) {
@@ -54,46 +51,36 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   command.command = std::move(turn.command.command);
   command.returned_bytes_max = command.command.returned_bytes_max();
   command.bytes = bytes;
+  command.work_bytes = work_bytes_of(command);
   bytes_ += bytes;
   auto [at, is_new] = by_key_.try_emplace(key);
   if (is_new) at->second = queues_.insert({.key = key});
   Queue& queue = *queues_.find(at->second);
   const Instant deadline = command.deadline;
   queue.waiting.push_back(std::move(command));
-  if (queue.sent.empty() && !queue.is_in_line) {
+  if (queue.sent.empty() && queue.line_bytes == 0) {
     go_on(at->second);
   } else if (deadline < queue.wakes_at) {
     wake_at(at->second, deadline);
   }
 }
 
-void AtomicDesk::go_on(Queues::Id id) {
+void AtomicDesk::go_on(Queues::Id id, bool is_called) {
   Queue& queue = *queues_.find(id);
-  large_bytes_ -= std::exchange(queue.large_bytes, 0);
+  turns_.end(std::exchange(queue.large_bytes, 0));
   if (!queue.waiting.empty() && large_bytes_of(queue, queue.waiting.front()) > 0)
     refuse_waiting(queue, kLargeRoundTime);
   if (queue.waiting.empty()) {
-    if (queue.is_in_line) line_.erase(std::ranges::find(line_, id));
+    leave_line(id);
     context_.deadlines.cancel(queue.timer);
     by_key_.erase(queue.key);
     queues_.erase(id);
     return;
   }
-  if (!take_turn(id)) return arm(id, kResendMax);
+  if (!take_turn(id, is_called)) return arm(id, kResendMax);
   const auto bundle_id = clock_.mint();
   if (!bundle_id) return arm(id, kSoon);
-  auto end = queue.waiting.begin();
-  const auto last =
-      end + static_cast<std::ptrdiff_t>(std::min(queue.waiting.size(), queue.commands_max));
-  queue.bytes = 0;
-  int steps = 0;
-  do {
-    queue.bytes += end->bytes;
-    steps += end->command.steps_size();
-  } while (++end != last && queue.bytes + end->bytes <= kBundleBytesMax &&
-           steps + end->command.steps_size() <= kBundleStepsMax);
-  queue.sent.assign(std::make_move_iterator(queue.waiting.begin()), std::make_move_iterator(end));
-  queue.waiting.erase(queue.waiting.begin(), end);
+  fill_bundle(queue);
   pb::AtomicBundle& bundle = *queue.bundle.mutable_atomic_bundle();
   bundle.Clear();
   bundle.set_operation(id);
@@ -220,13 +207,18 @@ void AtomicDesk::on_bundle(pb::Envelope& message) {
 void AtomicDesk::follow_up() {
   while (true) {
     for (AtomicTurn& turn : coordinator_.take_atomic()) on_request(std::move(turn));
-    while (!line_.empty() && has_turn(line_.front())) go_on(line_.front());
+    while (const auto id = turns_.take_next()) {
+      queues_.find(*id)->line_bytes = 0;
+      go_on(*id, true);
+    }
     std::vector<Bundle> done = leader_.take_done();
     if (done.empty()) return;
     for (Bundle& bundle : done) {
       bundle.reply.set_operation(bundle.commands.operation());
       bundle.reply.set_id(bundle.commands.id());
-      bundle.reply.set_large_bytes(context_.large_records.noted_bytes_of(bundle.commands.key()));
+      if (bundle.reply.result() == pb::AtomicReply::DONE) {  // else it may not have seen the record
+        bundle.reply.set_large_bytes(context_.large_records.noted_bytes_of(bundle.commands.key()));
+      }
       if (bundle.from == context_.self) {
         on_reply(bundle.reply);
       } else {

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <string>
 #include <unordered_map>
@@ -17,6 +16,7 @@
 #include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/base/slot_table.h"
+#include "daemon/node/base/turns.h"
 #include "daemon/node/data/coordinator.h"
 
 namespace torc::node {
@@ -56,7 +56,7 @@ class AtomicDesk final : public Part {
     Instant deadline{};
     size_t bytes = 0;
     size_t returned_bytes_max = 0;  // as its client wants it
-    size_t answer_bytes = 0;        // that it needs a turn for; 0: none is known to be needed
+    size_t work_bytes = 0;          // that it needs a turn for, beside its record; 0: none
     bool is_answered = false;
     bool may_be_done = false;     // it was a plain write first, which some owner may hold
     pb::AtomicCommand command{};  // until it is sent
@@ -68,24 +68,29 @@ class AtomicDesk final : public Part {
     std::vector<Command> sent{};
     pb::Envelope bundle{};   // of those; holds them until they are answered
     size_t bytes = 0;        // of those
-    size_t large_bytes = 0;  // its part of large_bytes_
+    size_t large_bytes = 0;  // of the turn that they have
     // Of the next bundle. Fewer after a leader has left some for later: they would be sent in vain.
     size_t commands_max = kBundleCommandsMax;
-    bool is_in_line = false;
+    size_t line_bytes = 0;  // of the turn that it waits for; 0: it is in no line
     NodeId leader{};
     uint32_t times_sent = 0;
     Deadlines::Handle timer = 0;
     Instant wakes_at{};  // when that is set
   };
   using Queues = SlotTable<Queue, 20>;
+  using Lines = Turns<Queues::Id>;
 
-  void go_on(Queues::Id id);
-  // A round reads and writes the whole record. Those of large ones wait for each other: all at
-  // once, none might be done in time.
+  // `is_called`: its turn has come, and it has just left its line.
+  void go_on(Queues::Id id, bool is_called = false);
+  // Moves the commands of the next bundle from `waiting` to `sent`.
+  static void fill_bundle(Queue& queue);
+  // What the values and steps of a command count for in a turn; 0: they need none.
+  static size_t work_bytes_of(const Command& command);
+  // The turn that it needs; 0: none. A round reads and writes the whole record.
   size_t large_bytes_of(const Queue& queue, const Command& command) const;
-  // REQUIRES: a command waits.
-  bool has_turn(Queues::Id id);
-  bool take_turn(Queues::Id id);  // false: it is in the line now
+  // False: it is in a line now. REQUIRES: a command waits.
+  bool take_turn(Queues::Id id, bool is_called);
+  void leave_line(Queues::Id id);
   static void limit_answer(const Queue& queue, Command& command);
   // Whether it was refused for that limit alone; notes what it needs.
   static bool needs_turn(Command& command, const pb::AtomicOutcome& outcome);
@@ -118,8 +123,7 @@ class AtomicDesk final : public Part {
   std::map<NodeId, Instant> lost_;  // members of the topology, and when their streams last broke
   size_t running_ = 0;
   size_t bytes_ = 0;
-  size_t large_bytes_ = 0;       // of large records whose commands are under way
-  std::deque<Queues::Id> line_;  // those that wait for them
+  Lines turns_;
 };
 
 }  // namespace torc::node

@@ -1,41 +1,73 @@
-// How commands with large records or answers wait for each other in an AtomicDesk.
+// How commands with large records, large answers or many steps wait for each other in an
+// AtomicDesk.
 #include <algorithm>
 #include <utility>
 
 #include "daemon/node/atomic/atomic_desk.h"
+#include "daemon/node/atomic/steps.h"
 
 namespace torc::node {
+namespace {
+
+// More wait for the next bundle. One command is always taken, so a bundle fits a frame (frame.h).
+constexpr size_t kBundleBytesMax = kValueBytesMax;
+constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
+// What a step counts for. The slowest one, INCRBYFLOAT near 1e308, takes about 10 microseconds.
+constexpr size_t kStepBytes = 4 << 10;
+
+}  // namespace
+
+size_t AtomicDesk::work_bytes_of(const Command& command) {
+  const size_t steps = static_cast<size_t>(command.command.steps_size());
+  const size_t bytes = std::max(command.bytes, steps * kStepBytes);
+  return bytes >= LargeRecords::kNotedBytesMin ? bytes : 0;
+}
 
 size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) const {
-  return std::max({context_.large_records.noted_bytes_of(queue.key), command.answer_bytes,
-                   command.bytes >= storage::kLargeRecordBytes ? command.bytes : 0});
+  return std::max(context_.large_records.noted_bytes_of(queue.key), command.work_bytes);
 }
 
-bool AtomicDesk::has_turn(Queues::Id id) {
-  const Queue& queue = *queues_.find(id);
-  const size_t bytes = large_bytes_of(queue, queue.waiting.front());
-  const bool is_first = line_.empty() || line_.front() == id;
-  return bytes == 0 || (is_first && may_write_beside(large_bytes_, bytes));
-}
-
-bool AtomicDesk::take_turn(Queues::Id id) {
+bool AtomicDesk::take_turn(Queues::Id id, bool is_called) {
   Queue& queue = *queues_.find(id);
-  if (!has_turn(id)) {
-    if (!std::exchange(queue.is_in_line, true)) line_.push_back(id);
+  const size_t bytes = large_bytes_of(queue, queue.waiting.front());
+  if (Lines::class_of(bytes) != Lines::class_of(queue.line_bytes)) leave_line(id);
+  if (queue.line_bytes != 0) return false;
+  if (!(is_called ? turns_.has_room(bytes) : turns_.is_free(bytes))) {
+    turns_.wait(queue.line_bytes = bytes, id);
     return false;
   }
-  if (std::exchange(queue.is_in_line, false)) line_.erase(std::ranges::find(line_, id));
-  queue.large_bytes = large_bytes_of(queue, queue.waiting.front());
-  large_bytes_ += queue.large_bytes;
+  turns_.begin(queue.large_bytes = bytes);
   return true;
+}
+
+void AtomicDesk::leave_line(Queues::Id id) {
+  const size_t bytes = std::exchange(queues_.find(id)->line_bytes, 0);
+  if (bytes != 0) turns_.leave(bytes, id);
+}
+
+void AtomicDesk::fill_bundle(Queue& queue) {
+  auto end = queue.waiting.begin();
+  const auto last =
+      end + static_cast<std::ptrdiff_t>(std::min(queue.waiting.size(), queue.commands_max));
+  queue.bytes = 0;
+  int steps = 0;
+  const auto fits = [&](const Command& command) {
+    return queue.bytes + command.bytes <= kBundleBytesMax &&
+           steps + command.command.steps_size() <= kBundleStepsMax &&
+           Lines::class_of(command.work_bytes) <= Lines::class_of(queue.large_bytes);
+  };
+  do {
+    queue.bytes += end->bytes;
+    steps += end->command.steps_size();
+  } while (++end != last && fits(*end));
+  queue.sent.assign(std::make_move_iterator(queue.waiting.begin()), std::make_move_iterator(end));
+  queue.waiting.erase(queue.waiting.begin(), end);
 }
 
 // A transaction can return a small value a thousand times. Its leader refuses it if that is more
 // than was counted for it here; then it comes again, with a turn.
 void AtomicDesk::limit_answer(const Queue& queue, Command& command) {
-  const auto values = std::ranges::count_if(command.command.steps(), [](const auto& step) {
-    return step.wants_value() || (step.kind() == pb::AtomicStep::GET && !step.omits_value());
-  });
+  const auto values = std::ranges::count_if(command.command.steps(), returns_value);
   if (values < 2) return;
   size_t limit = command.returned_bytes_max;
   // It may have grown since. No answer has more than kValueBytesMax, whatever it asks for.
@@ -50,7 +82,7 @@ bool AtomicDesk::needs_turn(Command& command, const pb::AtomicOutcome& outcome) 
   const size_t bytes = outcome.refused_bytes();
   const bool is_too_much = command.returned_bytes_max != 0 && bytes > command.returned_bytes_max;
   if (bytes == 0 || is_too_much) return false;
-  command.answer_bytes = std::min(bytes, kValueBytesMax);
+  command.work_bytes = std::max(command.work_bytes, std::min(bytes, kValueBytesMax));
   return true;
 }
 

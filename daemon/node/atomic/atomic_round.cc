@@ -155,6 +155,7 @@ bool AtomicRound::decide() {
   if (!now_ms || !services().expiry.may_end_keys()) return false;
   const auto base = RecordView::parse(work_.lead->record);
   assert(base.has_value());
+  context().large_records.note(work_.key, work_.lead->record.size());
   if (base->has_siblings()) {
     if (!is_prepared_) {
       prepare();  // they may have been deleted since

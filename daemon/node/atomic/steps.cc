@@ -195,8 +195,7 @@ size_t refused_bytes(const pb::AtomicCommand& command, const AtomicState& state)
   size_t value = state.value ? state.value->size() : 0;
   size_t bytes = 0;
   for (const pb::AtomicStep& step : command.steps()) {
-    const bool is_get = step.kind() == pb::AtomicStep::GET && !step.omits_value();
-    if (is_get || step.wants_value()) bytes += value;
+    if (returns_value(step)) bytes += value;
     const bool appends = step.kind() == pb::AtomicStep::APPEND;
     value = appends ? value + step.value().size() : std::max(value, step.value().size());
   }
@@ -204,6 +203,10 @@ size_t refused_bytes(const pb::AtomicCommand& command, const AtomicState& state)
 }
 
 }  // namespace
+
+bool returns_value(const pb::AtomicStep& step) {
+  return step.wants_value() || (step.kind() == pb::AtomicStep::GET && !step.omits_value());
+}
 
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms) {
   pb::AtomicOutcome outcome;

@@ -18,6 +18,9 @@ struct AtomicState {
   bool operator==(const AtomicState&) const = default;
 };
 
+// Whether the outcome of the step holds the key's value.
+bool returns_value(const pb::AtomicStep& step);
+
 // Runs all steps of the command in order. A step that ends in an error changes nothing, and the
 // others still count. The values in the outcome have at most kValueBytesMax together. `now_ms`,
 // since the Unix epoch, is what durations count from; an expiry that is not after it deletes the

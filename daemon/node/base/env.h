@@ -1,6 +1,7 @@
 // Env: the functions through which a Node acts on the outside world. Their effects come back later,
-// as separate inputs; no call re-enters the Node. Implemented by the shell over libuv and by the
-// simulator over a virtual clock; called only from the Node's thread.
+// as separate inputs; no call re-enters the Node, but answer() may call on_client_bytes(), which
+// only notes a number. Implemented by the shell over libuv and by the simulator over a virtual
+// clock; called only from the Node's thread.
 #pragma once
 
 #include <cstdint>

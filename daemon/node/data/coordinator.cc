@@ -44,11 +44,11 @@ void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
 void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   const auto* const plain = std::get_if<PutRequest>(&request);
   if (!takes_value(id, bytes, plain != nullptr && plain->expiry_of)) return;
-  if (is_large(bytes) && (!waiting_.empty() || !may_run(bytes))) {
+  if (is_large(bytes) && !writes_.is_free(bytes)) {
     held_bytes_ += bytes;
     const size_t key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request);
     key_bytes_ += key_bytes;
-    waiting_.push_back({id, std::move(request), bytes, key_bytes});
+    writes_.wait(bytes, {id, std::move(request), bytes, key_bytes});
   } else {
     run_write(id, std::move(request), bytes);
   }
@@ -64,23 +64,21 @@ void Coordinator::run_write(RequestId id, Write request, size_t bytes) {
 
 void Coordinator::follow_up() {
   move_line();
-  while (!waiting_.empty() && may_run(waiting_.front().bytes)) {
-    Waiting next = std::move(waiting_.front());
-    waiting_.pop_front();
-    held_bytes_ -= next.bytes;
-    key_bytes_ -= next.key_bytes;
-    run_write(next.id, std::move(next.request), next.bytes);
+  while (auto next = writes_.take_next()) {
+    held_bytes_ -= next->bytes;
+    key_bytes_ -= next->key_bytes;
+    run_write(next->id, std::move(next->request), next->bytes);
   }
 }
 
-void Coordinator::refuse_waiting() {
-  for (const Waiting& write : std::exchange(waiting_, {})) {
-    held_bytes_ -= write.bytes;
-    key_bytes_ -= write.key_bytes;
+void Coordinator::refuse_waiting(size_t bytes) {
+  while (const auto write = writes_.take_first(bytes)) {
+    held_bytes_ -= write->bytes;
+    key_bytes_ -= write->key_bytes;
     ++services_.context.metrics.unavailable;
     services_.context.env.answer(
-        write.id, ErrorReply{ErrorReply::kUnavailable,
-                             "nothing was written: earlier large writes took too long"});
+        write->id, ErrorReply{ErrorReply::kUnavailable,
+                              "nothing was written: earlier large writes took too long"});
   }
 }
 
@@ -114,15 +112,16 @@ void Coordinator::relay(RequestId id, pb::MergeRequest write) {
 
 void Coordinator::start(std::unique_ptr<Operation> operation, size_t bytes, size_t key_bytes) {
   const size_t large_bytes = is_large(bytes) ? bytes : 0;
+  Operation& started = *operation;
   const OperationId id = table_.insert({std::move(operation), true, bytes, large_bytes, key_bytes});
   key_bytes_ += key_bytes;
   held_bytes_ += bytes;
-  writing_bytes_ += large_bytes;
+  writes_.begin(large_bytes);
   ++running_;
-  const std::string* const key = table_.find(id)->operation->key_to_read();
+  const std::string* const key = started.key_to_read();
   const size_t record_bytes = key != nullptr ? services_.context.large_records.bytes_of(*key) : 0;
   if (record_bytes > 0) take_turn(OperationTable::slot_of(id), record_bytes);
-  table_.find(id)->operation->start(id);
+  started.start(id);
   settle(OperationTable::slot_of(id));
 }
 
@@ -204,7 +203,7 @@ void Coordinator::on_deadline(uint64_t cookie) {
   const OperationEntry& entry = *table_.at(cookie);
   entry.operation->on_timer();
   // Else each of them would use up its whole time, one after the other.
-  if (entry.value_bytes > 0 && entry.operation->finished()) refuse_waiting();
+  if (entry.value_bytes > 0 && entry.operation->finished()) refuse_waiting(entry.value_bytes);
   settle(cookie);
 }
 
@@ -234,12 +233,12 @@ void Coordinator::settle(size_t slot) {
   if (entry.running && (finished || entry.operation->in_background())) {
     entry.running = false;
     held_bytes_ -= std::exchange(entry.bytes, 0);
-    writing_bytes_ -= std::exchange(entry.value_bytes, 0);
+    writes_.end(std::exchange(entry.value_bytes, 0));
     end_turn(entry);
     --running_;
   }
   if (entry.value_bytes > 0 && entry.operation->is_on_majority()) {
-    writing_bytes_ -= std::exchange(entry.value_bytes, 0);
+    writes_.end(std::exchange(entry.value_bytes, 0));
   }
   if (!finished) return;
   key_bytes_ -= entry.key_bytes;

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -13,16 +12,11 @@
 #include <variant>
 #include <vector>
 
+#include "daemon/node/base/turns.h"
 #include "daemon/node/data/operation.h"
 #include "daemon/node/data/page_operation.h"
 
 namespace torc::node {
-
-// Whether a large write may begin beside so many bytes of others.
-constexpr bool may_write_beside(size_t running_bytes, size_t bytes) {
-  constexpr size_t kLargeWritesMax = 16 << 20;
-  return running_bytes == 0 || running_bytes + bytes <= kLargeWritesMax;
-}
 
 class Coordinator final : public ReplicaSink, public Part {
  public:
@@ -78,7 +72,7 @@ class Coordinator final : public ReplicaSink, public Part {
 
   // Requests that a client waits for. Background repairs are not counted; they have a limit of
   // their own.
-  size_t running() const { return running_ + waiting_.size(); }
+  size_t running() const { return running_ + writes_.waiting(); }
   // Bytes held for them: the values of writes, and the records that replicas sent for reads.
   size_t held_bytes() const { return held_bytes_; }
 
@@ -95,12 +89,11 @@ class Coordinator final : public ReplicaSink, public Part {
     size_t key_bytes;
   };
 
-  // Large writes wait for each other: all at once, none might be done in the time that it has.
   void on_write(RequestId id, Write request, size_t bytes);
   void run_write(RequestId id, Write request, size_t bytes);
   bool is_large(size_t bytes) const { return bytes > services_.context.config.summary_bytes_min; }
-  bool may_run(size_t bytes) const { return may_write_beside(writing_bytes_, bytes); }
-  void refuse_waiting();
+  // The writes that wait for one of so many bytes.
+  void refuse_waiting(size_t bytes);
   // False when a value of so many bytes is too large, or there is no memory left for it; the client
   // has its answer then. `was_read`: the first half of its command has had room for it.
   bool takes_value(RequestId id, size_t bytes, bool was_read);
@@ -135,8 +128,7 @@ class Coordinator final : public ReplicaSink, public Part {
   size_t running_ = 0;
   size_t key_bytes_ = 0;  // of clients' operations, those in the background included
   size_t held_bytes_ = 0;
-  size_t writing_bytes_ = 0;         // of them, the large values of running writes
-  std::deque<Waiting> waiting_;      // their bytes are held, too
+  Turns<Waiting> writes_;            // of large values; the bytes of those that wait are held, too
   size_t turn_bytes_ = 0;            // of the held bytes, those of operations whose turn has come
   std::map<uint64_t, size_t> line_;  // slots of those that wait for it, by their place
   uint64_t last_place_ = 0;

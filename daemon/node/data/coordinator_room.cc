@@ -9,6 +9,9 @@ namespace {
 
 // For keys up to this size, the limit on the number of requests is enough.
 constexpr size_t kShortKeyBytesMax = 256;
+// For so long a read of a large record waits for room that answers to clients hold. Clients that
+// read take theirs sooner; those that do not must not stop the line.
+constexpr Duration kClientPatience = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -95,7 +98,7 @@ size_t Coordinator::room_for(const OperationEntry& entry, size_t bytes) const {
 
 bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   OperationEntry& entry = *table_.at(slot);
-  writing_bytes_ -= std::exchange(entry.value_bytes, 0);  // other writes do not wait for this line
+  writes_.end(std::exchange(entry.value_bytes, 0));  // other writes do not wait for this line
   entry.turn_bytes = record_bytes * entry.operation->copies_of_record();
   if (line_.empty() && reserve(entry)) return true;
   entry.place = ++last_place_;
@@ -109,9 +112,11 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const size_t bytes_max = context.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
   const bool fits = held_bytes_ + context.client_bytes + more <= bytes_max;
+  const bool is_alone = held_bytes_ == entry.bytes &&
+                        (context.client_bytes == 0 || entry.operation->age() >= kClientPatience);
   // The other half is for writes and small records.
-  const bool may_begin = turn_bytes_ == 0 ? fits || held_bytes_ == entry.bytes
-                                          : fits && turn_bytes_ + entry.turn_bytes <= bytes_max / 2;
+  const bool may_begin =
+      turn_bytes_ == 0 ? fits || is_alone : fits && turn_bytes_ + entry.turn_bytes <= bytes_max / 2;
   if (!may_begin) return false;
   entry.bytes += more;
   held_bytes_ += more;

@@ -384,7 +384,10 @@ std::string Operation::names(ReplicaSet owners) const {
   std::string text;
   for (; owners != 0; owners &= owners - 1) {
     if (!text.empty()) text += ' ';
-    text += context().name_of(owners_[static_cast<size_t>(std::countr_zero(owners))]);
+    const NodeId id = owners_[static_cast<size_t>(std::countr_zero(owners))];
+    const std::string name = context().name_of(id);
+    const pb::TopologyMember* const heir = view().topology().find(name);
+    text += heir != nullptr && heir->id() != id.value ? name + " (replaced)" : name;
   }
   return text;
 }

@@ -151,6 +151,10 @@ class Operation {
   // does not begin until then.
   void wait_for_room() { waits_for_room_ = true; }
   void on_room();
+  // How long it has run; 0 before start().
+  Duration age() const {
+    return deadline_ == Instant{} ? Duration() : context().now.at + time_limit() - deadline_;
+  }
   // It has too little time left to begin with a large record.
   bool is_late() const { return context().now.at + time_limit() / 5 > deadline_; }
   // Null unless it begins by reading a client's key.

@@ -211,10 +211,9 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
   const bool must_be_held = may_be_purged(command);
   take_disk_room(command.record.size());
   // A small one may lose to a large one; the result tells.
-  if (command.record.size() >= storage::kLargeRecordBytes || !is_large(command.key)) {
-    context_.large_records.note(command.key, command.record.size());
-  }
-  const bool was_large = is_large(command.key);
+  const bool brings_large = command.record.size() >= storage::kLargeRecordBytes;
+  const bool was_large = brings_large || is_large(command.key);
+  if (brings_large || !was_large) context_.large_records.note(command.key, command.record.size());
   context_.submit(*this, cookie,
                   storage::MergeRecord{.partition = partition,
                                        .key = std::move(command.key),

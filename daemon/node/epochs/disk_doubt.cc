@@ -295,8 +295,7 @@ void DiskDoubt::show() {
       words = lost_ +
               "; one other member cannot admit an empty daemon: stop this one, torc remove " +
               context_.name_of(context_.self) + " --force, and let it join with an empty directory";
-    } else if (!lost_.empty() &&
-               !has_spare_copies(*context_.view, context_.self, [](NodeId) { return true; })) {
+    } else if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self)) {
       words =
           lost_ + "; no other members have all of its data: restore a backup into a new cluster";
     } else if (!lost_.empty()) {

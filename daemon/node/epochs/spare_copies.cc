@@ -24,6 +24,10 @@ bool has_spare_copies(const ClusterView& view, NodeId member,
   return true;
 }
 
+bool has_spare_copies(const ClusterView& view, NodeId member) {
+  return has_spare_copies(view, member, [](NodeId) { return true; });
+}
+
 pb::Place place_of_self(const NodeContext& context) {
   constexpr int kOthersMax = 16;
   pb::Place place;
@@ -32,8 +36,7 @@ pb::Place place_of_self(const NodeContext& context) {
   place.set_node_id(context.self.value);
   std::vector<Address> seeds;
   bool has_heard_all = true;
-  const bool has_copies =
-      has_spare_copies(*context.view, context.self, [](NodeId) { return true; });
+  const bool has_copies = has_spare_copies(*context.view, context.self);
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {
     const NodeId id{member.id()};
     if (id == context.self || place.others_size() == kOthersMax) continue;

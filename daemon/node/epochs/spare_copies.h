@@ -12,6 +12,8 @@ namespace torc::node {
 // nothing that was acknowledged is missing in all of them. The member itself is not asked.
 bool has_spare_copies(const ClusterView& view, NodeId member,
                       const std::function<bool(NodeId)>& can_give);
+// Likewise, while all others are up.
+bool has_spare_copies(const ClusterView& view, NodeId member);
 
 // REQUIRES: the view is set.
 pb::Place place_of_self(const NodeContext& context);

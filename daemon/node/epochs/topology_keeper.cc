@@ -107,9 +107,8 @@ void TopologyKeeper::finish() {
   if (forked_ || storing_ != nullptr || !farewell_.take_done()) return;
   // With this epoch on its disk, a restart could not tell that it is an old copy. But one that
   // keeps its store must have the epoch, or it would serve again.
-  const bool drops_store =
-      context_.config.self_repair && is_old_copy(*farewell_.topology()) &&
-      has_spare_copies(*context_.view, context_.self, [](NodeId) { return true; });
+  const bool drops_store = context_.config.self_repair && is_old_copy(*farewell_.topology()) &&
+                           has_spare_copies(*context_.view, context_.self);
   if (drops_store) return dismiss(*farewell_.topology());
   waiting_ = farewell_.topology();
   store_next();

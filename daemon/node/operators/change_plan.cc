@@ -183,8 +183,7 @@ std::string force_warning(const ClusterView& view, const ChangeSteps& steps) {
   }
   return list_of(steps.removes) + (steps.removes.size() == 1 ? " is" : " are") +
          " removed without a majority: what no other member stores is lost, acknowledged writes "
-         "and "
-         "epochs included. " +
+         "and epochs included. " +
          (lost == 0 ? ""
                     : "That is all data of " + std::to_string(lost) + " of " +
                           std::to_string(view.partitions()) + " partitions. ") +

@@ -38,23 +38,6 @@ std::string key_led_by_n1(const DataEnv& env) {
   return key;
 }
 
-TEST_CASE("atomic desk: long transactions go to their leader a few at a time") {
-  DataEnv env(4);
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
-  const std::string key = env.key_owned_by({2, 3, 4});
-  pb::AtomicCommand command;
-  for (int i = 0; i < 1024; ++i) command.add_steps()->set_kind(pb::AtomicStep::ADD);
-  for (RequestId id = 1; id <= 10; ++id)
-    desk.on_request({.request = id, .command = {key, command}});
-  REQUIRE(env.sent.size() == 1);
-  pb::Envelope reply = DataEnv::from(2);
-  reply.mutable_atomic_reply()->set_operation(env.sent[0].message.atomic_bundle().operation());
-  reply.mutable_atomic_reply()->set_id(env.sent[0].message.atomic_bundle().id());
-  reply.mutable_atomic_reply()->set_result(pb::AtomicReply::UNAVAILABLE);
-  desk.on_reply(reply);
-  CHECK(env.sent.back().message.atomic_bundle().commands_size() == 2);
-}
-
 // n1 leads a key, and the test plays the other two owners.
 TEST_CASE("atomic desk: when too few owners have room on their disks, the answer comes at once") {
   DataEnv env;
@@ -144,75 +127,20 @@ TEST_CASE("atomic desk: a large answer counts though the reply to a later sendin
   CHECK(env.reply<AtomicReply>(1) != nullptr);
 }
 
-// n1 is no owner of the keys, and the test plays their leaders.
-struct DeskEnv : DataEnv {
-  DeskEnv() : DataEnv(4, 1, 1024) {}
-  void ask(RequestId request, const pb::AtomicCommand& command) {
-    const auto is_own = [this] {
-      return contains(context.view->owners(context.view->partition_of(key)), id_of(1));
-    };
-    do key += 'k';
-    while (is_own());
-    if (record_bytes > 0) context.large_records.note(key, record_bytes);
-    desk.on_request({.request = request, .command = {key, command}});
-  }
-  // Answers the oldest bundle; with `refused_bytes`, unless its limit allows so many.
-  void lead(size_t refused_bytes = 0) {
-    const pb::AtomicBundle bundle = sent.at(0).message.atomic_bundle();
-    sent.erase(sent.begin());
-    pb::Envelope message;
-    pb::AtomicReply& reply = *message.mutable_atomic_reply();
-    reply.set_operation(bundle.operation());
-    reply.set_id(bundle.id());
-    reply.set_is_final(true);
-    reply.set_result(pb::AtomicReply::DONE);
-    pb::AtomicOutcome& outcome = *reply.add_outcomes();
-    const size_t limit = bundle.commands(0).returned_bytes_max();
-    if (limit != 0 && refused_bytes > limit) {
-      outcome.set_refused_bytes(refused_bytes);
-    } else {
-      for (int i = 0; i < bundle.commands(0).steps_size(); ++i) outcome.add_steps();
-    }
-    desk.on_reply(message);
-    desk.follow_up();
-  }
-
-  AtomicDesk desk{context, clock, expiry, *coordinator};
-  std::string key;
-  size_t record_bytes = 0;
-};
-
-TEST_CASE("atomic desk: transactions with large answers take turns, though their keys are small") {
-  constexpr size_t kBytes = 10 << 20;
-  DeskEnv env;
+TEST_CASE("atomic desk: a leader learns that a record is large from reading it") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  const std::string key = key_led_by_n1(env);
+  const std::string value(LargeRecords::kNotedBytesMin, 'v');
+  const std::string record = storage::encode(
+      {.version = version_at(200, 2), .value = value, .ballot = version_at(100, 2)});
+  env.store(key, record);
   pb::AtomicCommand command;
-  for (int i = 0; i < 1000; ++i) command.add_steps()->set_kind(pb::AtomicStep::GET);
-  for (RequestId request = 1; request <= 3; ++request) env.ask(request, command);
-  for (int i = 0; i < 3; ++i) env.lead(kBytes);
-  for (RequestId request = 1; request <= 3; ++request) {
-    CHECK_FALSE(env.answered(request));
-    REQUIRE(env.sent.size() == 1);
-    env.lead(kBytes);
-    CHECK(env.reply<AtomicReply>(request)->outcome.steps_size() == 1000);
-  }
-  command.set_returned_bytes_max(1 << 20);  // its client has no room for it now
-  env.ask(4, command);
-  env.lead(kBytes);
-  CHECK(env.reply<AtomicReply>(4)->outcome.refused_bytes() == kBytes);
-}
-
-TEST_CASE("atomic desk: a large command whose turn comes too late is refused, and not begun") {
-  DeskEnv env;
-  env.record_bytes = 15 << 20;
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::APPEND);
-  for (RequestId request = 1; request <= 2; ++request) env.ask(request, command);
-  env.wait_ms(3500);
-  env.sent.resize(1);
-  env.lead();
-  CHECK(env.reply<AtomicReply>(1) != nullptr);
-  env.error(2, ErrorReply::kUnavailable);
-  CHECK(env.sent.empty());
+  command.add_steps()->set_kind(pb::AtomicStep::GET);
+  desk.on_request({.request = 1, .command = {key, command}});
+  env.run_storage();
+  env.reply_read(2, env.take_read(2).operation(), record);
+  CHECK(env.context.large_records.noted_bytes_of(key) == record.size());
 }
 
 TEST_CASE("atomic desk: a leader whose disk comes into doubt asks for promises again") {
@@ -260,44 +188,6 @@ TEST_CASE(
   for (const int member : {2, 3}) env.reply_merge(member, merge.operation());
   desk.follow_up();
   CHECK_FALSE(env.reply<AtomicReply>(1)->outcome.steps(0).is_done());
-}
-
-TEST_CASE("atomic desk: a small command is not refused with a large one before it") {
-  DeskEnv env;
-  env.record_bytes = kValueBytesMax;
-  pb::AtomicCommand small;
-  small.add_steps()->set_kind(pb::AtomicStep::APPEND);
-  env.ask(1, small);
-  env.record_bytes = 0;
-  pb::AtomicCommand large = small;
-  large.mutable_steps(0)->set_value(std::string(storage::kLargeRecordBytes, 'v'));
-  env.ask(2, large);
-  env.desk.on_request({.request = 3, .command = {env.key, small}});
-  env.wait_ms(4000);
-  env.error(2, ErrorReply::kUnavailable);
-  CHECK_FALSE(env.answered(3));
-}
-
-TEST_CASE("atomic desk: few commands are sent to a leader that runs only few at a time") {
-  DeskEnv env;
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::SET);
-  env.ask(1, command);
-  for (RequestId id = 2; id <= 100; ++id)
-    env.desk.on_request({.request = id, .command = {env.key, command}});
-  env.lead();
-  CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 99);
-  env.lead();
-  CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 2);
-}
-
-TEST_CASE("atomic desk: commands on values of some hundred KiB take turns, too") {
-  DeskEnv env;
-  env.record_bytes = 128 << 10;
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::APPEND);
-  for (RequestId request = 1; request <= 200; ++request) env.ask(request, command);
-  CHECK(env.sent.size() == 128);
 }
 
 }  // namespace

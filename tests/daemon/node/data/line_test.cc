@@ -151,6 +151,22 @@ TEST_CASE("line: a read that can do without the large record goes on while it wa
   CHECK(env.told(get) == "newer");
 }
 
+TEST_CASE("line: it waits for answers that clients are taking, but for one second at most") {
+  LineEnv env;
+  env.context.client_bytes = env.config.operation_bytes_max;
+  const RequestId get = env.get("k");
+  CHECK(env.answer_reads() == 0);
+  SUBCASE("they are taken") {
+    env.context.client_bytes = 0;
+  }
+  SUBCASE("they are not") {
+    env.wait_ms(1000);
+  }
+  env.coordinator->follow_up();
+  CHECK(env.answer_reads() == 1);
+  CHECK(env.told(get).size() == kLarge);
+}
+
 TEST_CASE("line: large writes leave room for its first") {
   LineEnv env;
   const std::string value(kLarge / 2, 'v');

@@ -50,11 +50,13 @@ TEST_CASE("long keys: those of running requests are limited, and short ones are 
 
 TEST_CASE("long keys: those of writes that wait for their turn count too") {
   DataEnv env;
-  env.config.operation_bytes_max = 8 * kKeyBytesMax;
+  env.config.operation_bytes_max = 128 * kKeyBytesMax;
   const std::string key(kKeyBytesMax, 'k');
   const std::string value(kSmallBytesMax + 1, 'v');
-  env.put("short", std::string(4 * kKeyBytesMax, 'v'));
-  for (int i = 0; i < 8; ++i) REQUIRE_FALSE(env.answered(env.put(key, value)));
+  for (int i = 0; i < 32; ++i) env.put("short", std::string(128 << 10, 'v'));
+  env.sent.clear();
+  for (int i = 0; i < 128; ++i) REQUIRE_FALSE(env.answered(env.put(key, value)));
+  CHECK(env.sent.empty());
   env.error(env.get(key), ErrorReply::kUnavailable);
 }
 
@@ -102,6 +104,16 @@ TEST_CASE("large write: those beyond 16 MiB wait for others, and small ones do n
   }
   CHECK(env.coordinator->running() == 0);
   CHECK(env.coordinator->held_bytes() == 0);
+}
+
+TEST_CASE("large write: waits only for those of about its size") {
+  DataEnv env;
+  for (const char* key : {"a", "b", "c"}) env.put(key, std::string(kValueBytesMax, 'v'));
+  for (const size_t bytes : {20 << 10, 300 << 10}) {
+    env.sent.clear();
+    env.put("d", std::string(bytes, 'v'));
+    CHECK(env.sent_to(2) == 1);
+  }
 }
 
 TEST_CASE("large write: when one times out, those that wait for it are answered, too") {

@@ -1,0 +1,159 @@
+// How commands with large records, large answers or many steps wait for each other.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "daemon/node/atomic/atomic_desk.h"
+#include "tests/daemon/node/data/data_env.h"
+
+namespace torc::node {
+namespace {
+
+pb::AtomicCommand command_of(pb::AtomicStep::Kind kind, int steps = 1) {
+  pb::AtomicCommand command;
+  for (int i = 0; i < steps; ++i) command.add_steps()->set_kind(kind);
+  return command;
+}
+
+// n1 is no owner of the keys, and the test plays their leaders.
+struct DeskEnv : DataEnv {
+  DeskEnv() : DataEnv(4, 1, 1024) {}
+  void ask(RequestId request, const pb::AtomicCommand& command) {
+    const auto is_own = [this] {
+      return contains(context.view->owners(context.view->partition_of(key)), id_of(1));
+    };
+    do key += 'k';
+    while (is_own());
+    if (record_bytes > 0) context.large_records.note(key, record_bytes);
+    desk.on_request({.request = request, .command = {key, command}});
+  }
+  // Answers the oldest bundle; with `refused_bytes`, unless its limit allows so many.
+  void lead(size_t refused_bytes = 0) {
+    const pb::AtomicBundle bundle = sent.at(0).message.atomic_bundle();
+    sent.erase(sent.begin());
+    pb::Envelope message;
+    pb::AtomicReply& reply = *message.mutable_atomic_reply();
+    reply.set_operation(bundle.operation());
+    reply.set_id(bundle.id());
+    reply.set_is_final(true);
+    reply.set_result(pb::AtomicReply::DONE);
+    pb::AtomicOutcome& outcome = *reply.add_outcomes();
+    const size_t limit = bundle.commands(0).returned_bytes_max();
+    if (limit != 0 && refused_bytes > limit) {
+      outcome.set_refused_bytes(refused_bytes);
+    } else {
+      for (int i = 0; i < bundle.commands(0).steps_size(); ++i) outcome.add_steps();
+    }
+    desk.on_reply(message);
+    desk.follow_up();
+  }
+
+  AtomicDesk desk{context, clock, expiry, *coordinator};
+  std::string key;
+  size_t record_bytes = 0;
+};
+
+TEST_CASE("atomic desk: transactions with large answers take turns, though their keys are small") {
+  constexpr size_t kBytes = 10 << 20;
+  DeskEnv env;
+  pb::AtomicCommand command = command_of(pb::AtomicStep::GET, 10);
+  for (RequestId request = 1; request <= 3; ++request) env.ask(request, command);
+  for (int i = 0; i < 3; ++i) env.lead(kBytes);
+  for (RequestId request = 1; request <= 3; ++request) {
+    CHECK_FALSE(env.answered(request));
+    REQUIRE(env.sent.size() == 1);
+    env.lead(kBytes);
+    CHECK(env.reply<AtomicReply>(request)->outcome.steps_size() == 10);
+  }
+  command.set_returned_bytes_max(1 << 20);  // its client has no room for it now
+  env.ask(4, command);
+  env.lead(kBytes);
+  CHECK(env.reply<AtomicReply>(4)->outcome.refused_bytes() == kBytes);
+}
+
+TEST_CASE("atomic desk: a large command whose turn comes too late is refused, and not begun") {
+  DeskEnv env;
+  env.record_bytes = 15 << 20;
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  for (RequestId request = 1; request <= 2; ++request) env.ask(request, command);
+  env.wait_ms(3500);
+  env.sent.resize(1);
+  env.lead();
+  CHECK(env.reply<AtomicReply>(1) != nullptr);
+  env.error(2, ErrorReply::kUnavailable);
+  CHECK(env.sent.empty());
+}
+
+TEST_CASE("atomic desk: a small command is not refused with a large one before it") {
+  DeskEnv env;
+  env.record_bytes = kValueBytesMax;
+  pb::AtomicCommand small;
+  small.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  env.ask(1, small);
+  env.record_bytes = 0;
+  pb::AtomicCommand large = small;
+  large.mutable_steps(0)->set_value(std::string(2 << 20, 'v'));
+  env.ask(2, large);
+  env.desk.on_request({.request = 3, .command = {env.key, small}});
+  env.wait_ms(4000);
+  env.error(2, ErrorReply::kUnavailable);
+  CHECK_FALSE(env.answered(3));
+}
+
+TEST_CASE("atomic desk: few commands are sent to a leader that runs only few at a time") {
+  DeskEnv env;
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::SET);
+  env.ask(1, command);
+  for (RequestId id = 2; id <= 100; ++id)
+    env.desk.on_request({.request = id, .command = {env.key, command}});
+  env.lead();
+  CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 99);
+  env.lead();
+  CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 2);
+}
+
+TEST_CASE("atomic desk: commands on values of some hundred KiB take turns, too") {
+  DeskEnv env;
+  env.record_bytes = 128 << 10;
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  for (RequestId request = 1; request <= 200; ++request) env.ask(request, command);
+  CHECK(env.sent.size() == 32);
+}
+
+TEST_CASE("atomic desk: long transactions go to their leader a few at a time") {
+  DeskEnv env;
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::ADD, 1024);
+  env.ask(1, command);
+  for (RequestId id = 2; id <= 10; ++id)
+    env.desk.on_request({.request = id, .command = {env.key, command}});
+  REQUIRE(env.sent.size() == 1);
+  env.lead();
+  CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 2);
+}
+
+TEST_CASE("atomic desk: long transactions on many keys take turns, and smaller commands pass") {
+  DeskEnv env;
+  for (RequestId id = 1; id <= 10; ++id) env.ask(id, command_of(pb::AtomicStep::ADD_FLOAT, 1024));
+  CHECK(env.sent.size() == 4);
+  env.ask(11, command_of(pb::AtomicStep::ADD));
+  env.record_bytes = 300 << 10;
+  env.ask(12, command_of(pb::AtomicStep::APPEND));
+  CHECK(env.sent.size() == 6);
+  for (int i = 0; i < 12; ++i) env.lead();
+  for (RequestId id = 1; id <= 12; ++id) CHECK(env.reply<AtomicReply>(id) != nullptr);
+}
+
+TEST_CASE("atomic desk: a long transaction does not join the bundle of a command without a turn") {
+  DeskEnv env;
+  env.ask(1, command_of(pb::AtomicStep::ADD));
+  env.desk.on_request({.request = 2, .command = {env.key, command_of(pb::AtomicStep::ADD)}});
+  env.desk.on_request({.request = 3, .command = {env.key, command_of(pb::AtomicStep::ADD, 1000)}});
+  env.lead();
+  CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 1);
+}
+
+}  // namespace
+}  // namespace torc::node
