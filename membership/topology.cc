@@ -145,11 +145,27 @@ const pb::RemovedMember* Topology::find_removed(NodeId id) const {
   return found != removed.end() ? &*found : nullptr;
 }
 
+bool Topology::contradicts(uint64_t other_epoch, uint64_t other_digest) const {
+  if (other_epoch == 0 || other_epoch > epoch()) return false;
+  if (other_epoch == epoch()) return other_digest != digest();
+  if (other_epoch == epoch() - 1) return other_digest != body_.previous_digest();
+  if (other_epoch > body_.last_ancestor()) return false;
+  const uint64_t age = body_.last_ancestor() - other_epoch;
+  const int count = body_.ancestors_size();
+  return age < static_cast<uint64_t>(count) &&
+         other_digest != body_.ancestors(count - 1 - static_cast<int>(age));
+}
+
 pb::TopologyBody Topology::next_body() const {
   pb::TopologyBody next = body_;
   next.set_epoch(body_.epoch() + 1);
   next.set_previous_digest(record_.digest());
   next.clear_forced();
+  if (body_.last_ancestor() != epoch() - 1) next.clear_ancestors();
+  next.add_ancestors(record_.digest());
+  next.set_last_ancestor(epoch());
+  auto& ancestors = *next.mutable_ancestors();
+  ancestors.erase(ancestors.begin(), ancestors.end() - std::min(ancestors.size(), kAncestorsMax));
   return next;
 }
 

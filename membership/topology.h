@@ -17,6 +17,8 @@ namespace torc::membership {
 
 // The most removed members that a topology lists; the oldest are dropped.
 constexpr int kRemovedMax = 1024;
+// The most earlier epochs whose digests a topology lists; likewise.
+constexpr int kAncestorsMax = 256;
 
 class Topology {
  public:
@@ -42,7 +44,11 @@ class Topology {
   // Null if no removed member with this id is listed.
   const pb::RemovedMember* find_removed(NodeId id) const;
 
-  // The body of the next epoch, to be changed and sealed: epoch + 1, previous digest filled in.
+  // Whether this is, or descends from, an epoch of this number with another digest: a fork. False
+  // for later epochs, and for those that are too old to be listed.
+  bool contradicts(uint64_t epoch, uint64_t digest) const;
+
+  // The body of the next epoch, to be changed and sealed: epoch + 1, earlier digests filled in.
   pb::TopologyBody next_body() const;
 
  private:

@@ -37,6 +37,9 @@ std::expected<void, std::string> service_of(const Json& status) {
     const Json partitions = status.value(name, Json());
     return partitions.is_number_unsigned() && partitions != 0;
   };
+  if (status.value("forked", Json()) == true) {
+    return std::unexpected("other daemons follow another topology: see the alarms of torc status");
+  }
   if (!is_some("partitions_unavailable") && !is_some("partitions_full")) return {};
   const Json words = status.value("service", Json());
   return std::unexpected(words.is_string() ? words.get<std::string>() : "keys are unavailable");

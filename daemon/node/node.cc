@@ -193,6 +193,9 @@ Instant Node::next_deadline() const {
 NodeMetrics Node::metrics() const {
   return impl_->metrics();
 }
+bool Node::is_ready() const {
+  return impl_->unready().empty();
+}
 pb::Place Node::place() const {
   return impl_->place();
 }

@@ -52,6 +52,8 @@ class Node {
   Instant next_deadline() const;
 
   NodeMetrics metrics() const;
+  // As in metrics(), and cheap.
+  bool is_ready() const;
   // Without a name while this daemon is no member.
   pb::Place place() const;
 

@@ -30,6 +30,10 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     ++context_.metrics.absurd_clocks;
     return clock_watch_.on_absurd_clock(from);
   }
+  if (context_.is_forked && message.has_disk_answer() &&
+      context_.named_in_topology(from) == nullptr) {
+    return disk_doubt_.on_answer_across_fork(message);
+  }
   if (is_member() && !message.has_join() &&
       context_.view->topology().find_removed(from) != nullptr) {
     // It does not stop before others keep the writes that it has kept.

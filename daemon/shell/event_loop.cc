@@ -6,10 +6,8 @@
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
-#include <filesystem>
 
 #include "daemon/node/base/key_hash.h"
-#include "daemon/node/data/replica.h"
 #include "daemon/shell/clocks.h"
 #include "storage/data_dir.h"
 
@@ -17,9 +15,6 @@ namespace torc::shell {
 namespace {
 
 constexpr uint64_t kTickMs = 1000;
-// A disk is stuck when one batch of writes has taken so many ticks, until none has for so many.
-constexpr int kStuckTicks = 3;
-constexpr int kSoundTicks = 10;
 // How long a stopping daemon waits until its last messages are sent.
 constexpr uint64_t kDrainMsMax = 500;
 // The most rounds in which answers lead to new requests that are answered at once, before sockets
@@ -58,7 +53,7 @@ EventLoop::EventLoop(EventLoopConfig config)
   timer_ = make_handle(uv_timer_init, &loop_, this);
   ticker_ = make_handle(uv_timer_init, &loop_, this);
   uv_timer_start(
-      ticker_.get(), [](uv_timer_t* timer) { static_cast<EventLoop*>(timer->data)->publish(); }, 0,
+      ticker_.get(), [](uv_timer_t* timer) { static_cast<EventLoop*>(timer->data)->on_tick(); }, 0,
       kTickMs);
 
   const auto on_signal = [](uv_signal_t* handle, int number) {
@@ -256,6 +251,7 @@ void EventLoop::flush() {
     if (answers_.empty() && !has_read) break;
     if (monotonic_now() - now().at > kTurnMax) break;
   }
+  if (running_ && !was_ready_ && node_->is_ready()) publish();  // /readyz need not wait for a tick
   peers_->flush();
   bulk_->flush();
   if (!storage_requests_.empty()) storage_->submit(storage_requests_);
@@ -321,69 +317,11 @@ void EventLoop::arm_timer() {
       static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(wait).count()), 0);
 }
 
-bool EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
-  std::error_code error;
-  const std::filesystem::space_info space = std::filesystem::space(config_.data_dir, error);
-  if (error) return true;
-  snapshot.disk_free_bytes = space.available;
-  snapshot.disk_total_bytes = space.capacity;
-  // Only near the reserve do the logs matter, and it takes time to look at them. They hold less
-  // than the machine's memory, since what is in no table is there as well.
-  uint64_t for_tables = 0;
-  if (space.available < 2 * node::Replica::kDiskReserveMax + uv_get_total_memory()) {
-    for_tables = std::min<uint64_t>(storage::log_bytes(config_.data_dir), space.available);
-  }
-  const uint64_t free = space.available - for_tables;
-  if (running_) node_->on_disk_space(free, space.capacity, now());
-  return !LostStore::is_in_the_way(free, space.capacity);
-}
-
 void EventLoop::use_cluster_key() {
   const SharedKeys& keys = config_.cluster_key.keys();
   peers_->set_keys(keys);
   bulk_->set_keys(keys);
   gossip_->set_keys(keys);
-}
-
-void EventLoop::watch_disk(const StorageQueue::LaneCounters& writes) {
-  const bool is_waiting =
-      writes.has_failed || (writes.queued > 0 && writes.batches == batches_seen_);
-  batches_seen_ = writes.batches;
-  waiting_ticks_ = is_waiting ? waiting_ticks_ + 1 : 0;
-  const bool was_stuck = stuck_ticks_left_ > 0;
-  stuck_ticks_left_ =
-      waiting_ticks_ >= kStuckTicks ? kSoundTicks : std::max(stuck_ticks_left_ - 1, 0);
-  const bool is_stuck = stuck_ticks_left_ > 0;
-  if (running_ && is_stuck != was_stuck) node_->on_disk_stuck(is_stuck, now());
-}
-
-void EventLoop::publish() {
-  // The first file that a new store lacks: RocksDB may have written others since.
-  if (const auto format = storage::read_format(config_.data_dir); format && !*format) {
-    // RocksDB would go on writing to files that nobody finds again.
-    stop(node::ExitCode::kDataLost, "the files of data directory " + config_.data_dir +
-                                        " were deleted or moved while it was in use");
-  }
-  if (const uint64_t lock = storage::lock_inode(config_.data_dir);
-      lock != 0 && lock != lock_inode_) {
-    stop(node::ExitCode::kFailed,
-         "data directory " + config_.data_dir + " was replaced while it was in use");
-  }
-  if (config_.cluster_key.refresh()) use_cluster_key();
-  MetricsSnapshot snapshot;
-  snapshot.version = config_.node.version;
-  const bool has_room = tell_disk_space(snapshot);
-  snapshot.storage = storage_->counters();
-  watch_disk(snapshot.storage.writes);
-  snapshot.node = node_->metrics();
-  if (running_) lost_store_.set_place(node_->place());
-  if (running_ && snapshot.node.has_its_data) lost_store_.discard();
-  // As a member again it can get all its data from the others.
-  if (running_ && snapshot.node.epoch != 0 && !has_room) lost_store_.clear();
-  snapshot.peers = peers_->stats();
-  snapshot.gossip = gossip_->stats();
-  snapshot.clients = clients_->stats();
-  board_.publish(snapshot);
 }
 
 void EventLoop::end_when_drained() {

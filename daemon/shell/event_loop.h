@@ -93,6 +93,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void deliver_answers();
   void deliver_lost();
   void arm_timer();
+  void on_tick();
   void publish();
   // Whether there is room for a store that was set aside.
   bool tell_disk_space(MetricsSnapshot& snapshot);
@@ -123,6 +124,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   Instant armed_for_ = kNever;
   std::unordered_map<node::RequestId, StatusBoard::Question> questions_;
   uint32_t last_question_ = 0;
+  bool was_ready_ = false;     // since the start
   uint64_t batches_seen_ = 0;  // of writes, at the last tick
   int waiting_ticks_ = 0;      // since the last of them ended
   int stuck_ticks_left_ = 0;   // until the disk counts as sound again

@@ -86,6 +86,28 @@ TEST_CASE("topology: each epoch names the digest of the one before") {
   CHECK(second->next_body().previous_digest() == second->digest());
 }
 
+TEST_CASE("topology: it contradicts other digests of the earlier epochs that it lists") {
+  std::vector epochs{Topology::seal(valid_body()).value()};
+  while (epochs.size() < 300) epochs.push_back(Topology::seal(epochs.back()->next_body()).value());
+  SUBCASE("a version without the list has made the last two") {
+    for (int i = 0; i < 2; ++i) {
+      pb::TopologyBody body = epochs.back()->body();
+      body.set_epoch(body.epoch() + 1);
+      body.set_previous_digest(epochs.back()->digest());
+      epochs.push_back(Topology::seal(body).value());
+    }
+  }
+  SUBCASE("all have it") {}
+  const auto next = Topology::seal(epochs.back()->next_body()).value();
+  for (const auto& earlier : epochs) {
+    const uint64_t epoch = earlier->epoch();
+    CHECK_FALSE(next->contradicts(epoch, earlier->digest()));
+    CHECK_FALSE(epochs.back()->contradicts(epoch, earlier->digest()));
+    const bool is_listed = epoch >= 300 - kAncestorsMax && epoch <= 300;
+    CHECK(epochs[299]->contradicts(epoch, earlier->digest() + 1) == is_listed);
+  }
+}
+
 TEST_CASE("topology: fields of a newer program survive, so that its digest stays true") {
   pb::TopologyRecord record = Topology::seal(valid_body()).value()->record();
   // Field 1000, varint 1.

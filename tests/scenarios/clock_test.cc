@@ -80,6 +80,22 @@ TEST_CASE("clocks: two of five that are ahead, and among the first three up, end
   for (int k = 0; k < 20; ++k) story.check_all(std::to_string(k), "v");
 }
 
+TEST_CASE("clocks: five of eleven that are ahead, and the first up, end no key") {
+  ClockStory story(11);
+  for (int k = 0; k < 20; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);
+  story.black_out();
+  for (size_t i = 0; i < 5; ++i) story.node(i).wall().jump(kHourMs);
+  for (size_t i = 0; i < 6; ++i) {
+    story.start(i);
+    story.run_for(seconds(1));
+  }
+  story.run_for(seconds(8));
+  for (int k = 0; k < 20; ++k) story.read(5, std::to_string(k));
+  for (size_t i = 6; i < 11; ++i) story.start(i);
+  story.run_for(seconds(15));
+  for (int k = 0; k < 20; ++k) story.check_all(std::to_string(k), "v");
+}
+
 TEST_CASE("clocks: the first daemon up, a day ahead, is not ready and leaves the versions alone") {
   ClockStory story;
   const auto version_ms = [&] {

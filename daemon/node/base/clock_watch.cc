@@ -219,6 +219,11 @@ void ClockWatch::steer() {
   }
   disagrees_since_.reset();
   *context_.cluster_ahead_ms += step;
+  if (std::abs(step) <= kLeadMsMax) return;
+  context_.env.log(LogLevel::kWarning,
+                   "the clocks of a majority have jumped " + std::to_string(std::abs(step) / 1000) +
+                       (step < 0 ? " s back: keys can live longer" : " s ahead: keys end earlier") +
+                       " by as much");
 }
 
 int64_t ClockWatch::step_since(Instant since) const {
@@ -254,7 +259,8 @@ void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
   context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
   // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
   if (clocks.size() < guessed_from_) return;
-  const MedianBounds bounds = median ? *median : *median_of(clocks, clocks.size());
+  const auto [earliest, latest] = std::ranges::minmax(clocks);
+  const MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
   const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
   int64_t closest = bounds.low;
   for (const int64_t clock : clocks) {

@@ -45,8 +45,8 @@ class ClockWatch final : public Part {
   static constexpr Duration kOversleptMin = std::chrono::seconds(1);
   static constexpr Duration kDeafAfterSleep = std::chrono::seconds(2);
   // In a larger cluster the clocks that are heard stand for all, as soon as they are a majority of
-  // so many.
-  static constexpr size_t kMembersEnough = 9;
+  // so many. Gossip probes one member a second, so it hears more within kSampleAgeMax.
+  static constexpr size_t kMembersEnough = 31;
   // A daemon that starts takes the median for the cluster's time once it is known this closely, or
   // else the time that another member is sure of. After a while it guesses from the clocks that it
   // has heard. Of those that can be the median it takes the closest to the time that the cluster

@@ -77,6 +77,8 @@ class NodeContext {
   NodeMetrics metrics{};
   std::vector<std::string> alarms{};  // oldest first, each text once
   size_t client_bytes = 0;            // of answers that clients have not taken yet
+  // Daemons that follow another topology were heard lately. Set by TopologyKeeper.
+  bool is_forked = false;
   // How far this daemon's wall clock is ahead of its peers', while it is too far. Set by
   // ClockWatch.
   std::optional<int64_t> clock_lead_ms{};

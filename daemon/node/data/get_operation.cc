@@ -112,6 +112,7 @@ void GetOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
       note_promise();
     } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
       placed_.fail(*index);
+      if (outcome.status == pb::DISK_FULL) note_full_disks(1u << *index);
     }
   }
   advance();

@@ -334,8 +334,9 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed) cons
     text += names(owners) + did;
   };
   add(answered, " answered");
-  add(failed, " failed");
-  add(silent & refused_, " refused (busy, or a disk in doubt)");
+  add(failed & ~full_, " failed");
+  add(failed & full_, " had no room on the disk");
+  add(silent & refused_, " refused (busy, or a disk that is full or in doubt)");
   add(silent & ~refused_, text.empty() ? " did not answer" : " did not");
   return text;
 }

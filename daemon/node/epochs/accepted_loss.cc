@@ -61,6 +61,7 @@ void DiskDoubt::give_up_writes() {
     });
     if (!has_gone_back) starts.erase(present.start());
     history_.clear_seen();
+    history_.clear_is_forked();
     history_.clear_starts();
     *history_.add_starts() = present;
     for (const uint32_t start : starts) {

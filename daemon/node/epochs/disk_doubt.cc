@@ -78,6 +78,7 @@ void DiskDoubt::ask() {
 }
 
 void DiskDoubt::ask(NodeId member) {
+  if (context_.named_in_topology(member) == nullptr) return;
   pb::Envelope message;
   pb::DiskQuestion& question = *message.mutable_disk_question();
   question.set_asker(context_.disk_mark.start);
@@ -130,6 +131,17 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   if (wants_verdict && !context_.is_doubtful) ask(member);
 }
 
+void DiskDoubt::on_answer_across_fork(const pb::Envelope& message) {
+  const pb::DiskAnswer& answer = message.disk_answer();
+  const NodeId from{message.from()};
+  const pb::RemovedMember* const removed = context_.view->topology().find_removed(from);
+  const DiskMark seen{answer.seen(), answer.start()};
+  if (removed != nullptr && removed->by_force()) return;
+  if (answer.asker() != context_.disk_mark.start || !is_behind(seen)) return;
+  answers_[from] = {.seen = seen};  // as an old answer: it can give no copy
+  judge();
+}
+
 uint64_t DiskDoubt::held_of(uint32_t start) const {
   const auto& starts = history_.starts();
   if (start == 0) return starts.rbegin()->mark();  // that member does not tell starts apart
@@ -139,16 +151,18 @@ uint64_t DiskDoubt::held_of(uint32_t start) const {
   return next != starts.end() ? next->mark() : context_.disk_mark.stored;
 }
 
+bool DiskDoubt::is_behind(const DiskMark& seen) const {
+  const bool is_given_up = std::ranges::any_of(history_.given_up(), [&](const pb::DiskMark& lost) {
+    return lost.start() == seen.start && lost.mark() >= seen.stored;
+  });
+  return !is_given_up && seen.stored > held_of(seen.start);
+}
+
 void DiskDoubt::judge() {
   if (context_.has_lost_writes) return;
   uint64_t seen = history_.seen();
   for (const auto& [member, answer] : answers_) {
-    const bool is_given_up =
-        std::ranges::any_of(history_.given_up(), [&](const pb::DiskMark& lost) {
-          return lost.start() == answer.seen.start && lost.mark() >= answer.seen.stored;
-        });
-    if (!is_given_up && answer.seen.stored > held_of(answer.seen.start))
-      seen = std::max(seen, answer.seen.stored);
+    if (is_behind(answer.seen)) seen = std::max(seen, answer.seen.stored);
   }
   if (seen > 0) {
     set_confirmed(false);
@@ -230,7 +244,12 @@ void DiskDoubt::lose(std::string words) {
 }
 
 void DiskDoubt::repair() {
-  if (lost_.empty()) return;
+  if (context_.has_lost_writes && context_.is_forked && !history_.is_forked()) {
+    history_.set_is_forked(true);
+    store(kNote);
+  }
+  // In a fork, those who would give the copy may have theirs from this old disk.
+  if (lost_.empty() || context_.is_forked || history_.is_forked()) return;
   const auto answers = [this](NodeId member) {
     const auto answer = answers_.find(member);
     // One from before the loss may be of a member that is about to do the same.
@@ -276,46 +295,6 @@ bool DiskDoubt::take_wants_comparison() {
 
 void DiskDoubt::on_compared() {
   if (comparison_ == Comparison::kRuns) comparison_ = Comparison::kDone;
-}
-
-void DiskDoubt::show() {
-  std::string words;
-  if (!is_sound() && context_.now.at - since_ >= kAlarmAfter) {
-    const auto can_give = [this](NodeId member) {
-      const auto answer = answers_.find(member);
-      return answer != answers_.end() && answer->second.is_sound &&
-             context_.now.at - answer->second.at < kFresh;
-    };
-    // The other one has all the data, and only lacks a majority.
-    const bool is_pair = context_.view->topology().body().members_size() == 2 &&
-                         has_spare_copies(*context_.view, context_.self, can_give);
-    if (comparison_ != Comparison::kNone) {
-      words = lost_ + "; it hands its data to the other owners, and then gets a copy";
-    } else if (!lost_.empty() && is_pair) {
-      words = lost_ +
-              "; one other member cannot admit an empty daemon: stop this one, torc remove " +
-              context_.name_of(context_.self) + " --force, and let it join with an empty directory";
-    } else if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self)) {
-      words =
-          lost_ + "; no other members have all of its data: restore a backup into a new cluster";
-    } else if (!lost_.empty()) {
-      words = lost_ + "; it waits until enough other owners of its data can give it a copy";
-    } else if (is_confirmed_) {
-      words =
-          "this daemon serves no reads or writes until it has caught up with the deletions of " +
-          context_.name_of(catches_up_with());
-    } else {
-      words =
-          "this daemon serves no reads or writes until a majority of the members "
-          "has confirmed that its disk has not gone back in time";
-    }
-    const bool waits = is_damaged() && comparison_ == Comparison::kNone && !is_pair;
-    if (!is_confirmed_ || waits)
-      words += ", or: torc accept-loss " + context_.name_of(context_.self);
-  }
-  context_.restate(alarm_, std::move(words));
-  show_catch_up();
-  if (has_its_data()) context_.restate(repairs_, {});
 }
 
 // ---- What others and operators ask

@@ -64,6 +64,9 @@ class DiskDoubt final : public Part {
   bool is_unjudged(const pb::Envelope& message) const;
   // A member asks this daemon, or answers it.
   void on_message(const pb::Envelope& message);
+  // An answer of a daemon that follows another topology. If it has seen more of this disk, this
+  // daemon's topology was decided on an old copy.
+  void on_answer_across_fork(const pb::Envelope& message);
   // Some data cannot be read here any more. Harmless to repeat.
   void on_damage(const std::string& words);
   // TORC.ACCEPTLOSS: this member, or one that asks this daemon, gives up what its disk has lost
@@ -113,6 +116,8 @@ class DiskDoubt final : public Part {
   bool is_sound() const { return !context_.is_doubtful && lost_.empty(); }
   // How far the disk had got at the end of that start, or of all that it does not know.
   uint64_t held_of(uint32_t start) const;
+  // Whether this disk lacks what another daemon has seen of it.
+  bool is_behind(const DiskMark& seen) const;
   // Ends the doubt, or finds the loss, if the answers are enough.
   void judge();
   void set_confirmed(bool is_confirmed);
@@ -132,6 +137,8 @@ class DiskDoubt final : public Part {
   void keep_asking();
   void ask(NodeId member);
   void show();
+  // Why this daemon is not sound, and what comes next.
+  std::string alarm_words() const;
   void show_catch_up();
   void store(Request request, uint64_t disk_mark_min = 0);
 

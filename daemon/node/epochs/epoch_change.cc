@@ -104,7 +104,10 @@ class Application {
   void remove(const std::string& name) {
     if (steps_.force) {
       const std::set<NodeId> lost = lost_members(body_, {name});
-      if (!lost.empty() && touched_.insert(name).second) return erase_member(body_, *lost.begin());
+      if (!lost.empty() && touched_.insert(name).second) {
+        erase_member(body_, *lost.begin());
+        return body_.mutable_removed()->rbegin()->set_by_force(true);
+      }
     }
     pb::TopologyMember* const found = member(name);
     if (found == nullptr) return;

@@ -177,7 +177,8 @@ void EpochProposer::on_deadline(uint64_t cookie) {
 }
 
 void EpochProposer::look_later() {
-  const bool idle = run_ == Run::kNone && proposals_.empty() && !agreement_.is_unfinished();
+  const bool idle = run_ == Run::kNone && proposals_.empty() && !agreement_.is_unfinished() &&
+                    !(keeper_.forked() && joins_.has_any());
   if (idle || look_timer_ != 0) return;
   Instant at = context_.now.at + kLookInterval;
   for (const Waiting& waiting : proposals_) at = std::min(at, waiting.until);

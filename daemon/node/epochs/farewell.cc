@@ -55,7 +55,7 @@ void Farewell::on_held(NodeId voter, uint64_t epoch) {
   if (topology_ == nullptr || epoch < topology_->epoch()) return;
   if (topology_->find(voter) == nullptr || !holders_.insert(voter).second) return;
   if (!is_held_by_enough()) return;
-  cancel();
+  context_.deadlines.cancel(std::exchange(timer_, 0));
   is_done_ = true;
 }
 

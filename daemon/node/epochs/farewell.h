@@ -28,8 +28,6 @@ class Farewell final : public Part {
   void on_held(NodeId voter, uint64_t epoch);
   // True once, when enough of them do, and the daemon may go.
   bool take_done() { return std::exchange(is_done_, false); }
-  // Stops sending.
-  void cancel() { context_.deadlines.cancel(std::exchange(timer_, 0)); }
 
   void on_deadline(uint64_t cookie) override;
 

@@ -74,7 +74,10 @@ void GossipLink::on_push_pull(const pb::Envelope& message) {
 
 void GossipLink::answer_removed(const pb::Envelope& message) {
   const Address sender = Address::from_bytes(message.sender());
-  if (message.gossip().has_ping()) tell_epoch(sender);
+  const pb::GossipPacket& packet = message.gossip();
+  keeper_.on_epoch_of_removed(sender, *context_.view->topology().find_removed({message.from()}),
+                              packet.topology_epoch(), packet.topology_digest());
+  if (packet.has_ping()) tell_epoch(sender);
   if (message.has_push_pull() || message.has_topology_pull() || message.has_agreement() ||
       message.has_topology()) {
     keeper_.tell(sender);

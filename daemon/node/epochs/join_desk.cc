@@ -39,7 +39,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   if (topology.find_removed(id) != nullptr) {
     return refuse(to, newcomer, removed_words("this daemon"), JoinRefused::FOR_GOOD);
   }
-  if (keeper_.forked()) return refuse(to, newcomer, kForkedWords, JoinRefused::FOR_GOOD);
+  if (keeper_.forked()) return refuse(to, newcomer, kForkedWords, JoinRefused::WAIT);
   // It has left or was removed; what its daemon had to repair is with others.
   if (message.join().replace() && topology.find(newcomer.name()) == nullptr) {
     return refuse(to, newcomer,

@@ -24,7 +24,12 @@ bool changes_only_the_throttle(const ClusterView& before, const Topology& next) 
   EpochChange change;
   change.migration = {parameters.migration_rate(), parameters.migration_paused()};
   const auto same = next_epoch(before, change);
-  return same && (*same)->digest() == next.digest();
+  if (!same) return false;
+  pb::TopologyBody body = (*same)->body();
+  // An older version does not extend these.
+  *body.mutable_ancestors() = next.body().ancestors();
+  body.set_last_ancestor(next.body().last_ancestor());
+  return body.SerializeAsString() == next.record().body();
 }
 
 }  // namespace
@@ -86,7 +91,7 @@ void TopologyKeeper::publish(std::shared_ptr<const ClusterView> view) {
 
 void TopologyKeeper::on_record(const pb::Envelope& message) {
   const uint64_t digest = message.topology().digest();
-  if (forked_ || (storing_ != nullptr && digest == storing_->digest()) ||
+  if ((storing_ != nullptr && digest == storing_->digest()) ||
       (waiting_ != nullptr && digest == waiting_->digest())) {
     return;
   }
@@ -104,7 +109,7 @@ void TopologyKeeper::on_record(const pb::Envelope& message) {
 }
 
 void TopologyKeeper::finish() {
-  if (forked_ || storing_ != nullptr || !farewell_.take_done()) return;
+  if (storing_ != nullptr || !farewell_.take_done()) return;
   // With this epoch on its disk, a restart could not tell that it is an old copy. But one that
   // keeps its store must have the epoch, or it would serve again.
   const bool drops_store = context_.config.self_repair && is_old_copy(*farewell_.topology()) &&
@@ -115,20 +120,19 @@ void TopologyKeeper::finish() {
 }
 
 void TopologyKeeper::offer(std::shared_ptr<const Topology> topology) {
-  if (forked_) return;
   const ClusterView* newest = storing_ != nullptr ? storing_.get() : context_.view.get();
   if (newest != nullptr && topology->cluster_id() != newest->topology().cluster_id()) {
     context_.env.log(LogLevel::kWarning, "ignored a topology record of another cluster");
     return;
   }
   if (newest == nullptr && !names_self(*topology)) return;
-  for (const ClusterView* known : {context_.view.get(), storing_.get()}) {
-    if (known != nullptr && known->epoch() == topology->epoch() &&
-        known->digest() != topology->digest()) {
-      return fork("two topologies of epoch " + std::to_string(topology->epoch()));
-    }
+  // Whatever this daemon has decided since does not count then.
+  const pb::RemovedMember* const removed = topology->find_removed(context_.self);
+  if (removed != nullptr && (removed->by_force() || is_old_copy(*topology))) {
+    return farewell_.begin(std::move(topology));
   }
-  if (topology->epoch() <= newest_epoch()) return;
+  if (notice_fork(*topology) || topology->epoch() <= newest_epoch()) return;
+  if (dismissal() != nullptr && names_self(*topology)) return;
 
   context_.deadlines.cancel(std::exchange(pull_timer_, 0));
   if (newest != nullptr && !names_self(*topology)) {
@@ -138,8 +142,19 @@ void TopologyKeeper::offer(std::shared_ptr<const Topology> topology) {
   store_next();
 }
 
+bool TopologyKeeper::notice_fork(const Topology& topology) {
+  for (const ClusterView* known : {context_.view.get(), storing_.get()}) {
+    if (known != nullptr && (topology.contradicts(known->epoch(), known->digest()) ||
+                             known->topology().contradicts(topology.epoch(), topology.digest()))) {
+      if (context_.view != nullptr) fork(std::min(known->epoch(), topology.epoch()));
+      return true;
+    }
+  }
+  return false;
+}
+
 void TopologyKeeper::store_next() {
-  if (storing_ != nullptr || waiting_ == nullptr || forked_) return;
+  if (storing_ != nullptr || waiting_ == nullptr) return;
   const std::shared_ptr<const Topology> topology = std::exchange(waiting_, nullptr);
   auto view = ClusterView::build(topology);
   if (!view) {
@@ -149,10 +164,6 @@ void TopologyKeeper::store_next() {
   }
   const ClusterView* before = context_.view.get();
   if (before != nullptr && topology->epoch() == before->epoch() + 1) {
-    if (topology->body().previous_digest() != before->digest()) {
-      return fork("epoch " + std::to_string(topology->epoch()) +
-                  " does not follow this daemon's topology");
-    }
     // The record is authoritative; a claim policy that disagrees with itself must not go unseen.
     // Later epochs of a transition and its end have the table it began with.
     const auto ring = claim(&before->ring(), topology->body());
@@ -183,10 +194,6 @@ void TopologyKeeper::store() {
 }
 
 void TopologyKeeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
-  if (forked_) {
-    storing_ = nullptr;
-    return;
-  }
   if (!result.status.ok()) {
     context_.env.log(LogLevel::kError, "epoch " + std::to_string(storing_->epoch()) +
                                            " cannot be stored: " + result.status.message());
@@ -228,16 +235,20 @@ void TopologyKeeper::tell_removed(const ClusterView& before) {
 }
 
 void TopologyKeeper::on_epoch_heard(const Address& sender, uint64_t epoch, uint64_t digest) {
-  if (forked_ || epoch == 0) return;
-  if (epoch == context_.view->epoch() && digest != context_.view->digest()) {
-    return fork("two topologies of epoch " + std::to_string(epoch) + ", the other one at " +
-                sender.to_string());
-  }
+  if (context_.view->topology().contradicts(epoch, digest)) return fork(epoch, sender);
   behind(sender, epoch);
 }
 
+void TopologyKeeper::on_epoch_of_removed(const Address& sender, const pb::RemovedMember& member,
+                                         uint64_t epoch, uint64_t digest) {
+  if (member.by_force()) return;
+  // A daemon holds only epochs that name it.
+  if (epoch >= member.epoch()) return fork(member.epoch(), sender);
+  if (context_.view->topology().contradicts(epoch, digest)) fork(epoch, sender);
+}
+
 void TopologyKeeper::behind(const Address& who_is_ahead, uint64_t epoch) {
-  if (forked_ || epoch <= newest_epoch()) return;
+  if (epoch <= newest_epoch()) return;
   if (pull_timer_ != 0) {
     next_teller_ = who_is_ahead;
     next_epoch_ = epoch;
@@ -255,12 +266,14 @@ void TopologyKeeper::pull(const Address& from) {
 }
 
 void TopologyKeeper::on_deadline(uint64_t cookie) {
-  if (cookie == kStoreTimer) {
-    if (!forked_) store();
-    return;
+  if (cookie == kForkTimer) {
+    fork_timer_ = 0;
+    context_.is_forked = false;
+    return context_.restate(fork_, {});
   }
+  if (cookie == kStoreTimer) return store();
   pull_timer_ = 0;
-  if (!forked_ && next_epoch_ > newest_epoch()) pull(next_teller_);
+  if (next_epoch_ > newest_epoch()) pull(next_teller_);
 }
 
 uint64_t TopologyKeeper::newest_epoch() const {
@@ -289,12 +302,14 @@ void TopologyKeeper::show_force() {
   context_.restate(forced_, std::move(words));
 }
 
-void TopologyKeeper::fork(const std::string& words) {
-  forked_ = true;
-  waiting_ = nullptr;
-  farewell_.cancel();
-  context_.alarm(
-      words + ": this daemon takes part in no topology change until an operator has resolved this");
+void TopologyKeeper::fork(uint64_t epoch, const Address& other) {
+  context_.deadlines.cancel(fork_timer_);
+  fork_timer_ = context_.deadlines.set(context_.now.at + kForkLasts, *this, kForkTimer);
+  if (std::exchange(context_.is_forked, true)) return;
+  context_.restate(fork_, "two topologies of epoch " + std::to_string(epoch) +
+                              (other ? ", the other one at " + other.to_string() : "") +
+                              ": the topology cannot change until an operator has stopped the "
+                              "daemons of one of them");
 }
 
 }  // namespace torc::node

@@ -1,7 +1,8 @@
 // TopologyKeeper: adopts new epochs: verifies each record, syncs it to disk, and only then
-// publishes it as the Node's view. It pulls records it has missed. Epochs only increase; two
-// different records for one epoch (a fork) stop all topology work with an alarm, while data is
-// still served. Driven by its Node.
+// publishes it as the Node's view. It pulls records it has missed. Epochs only increase, and each
+// descends from the one before. Two different records for one epoch (a fork) stop the agreement on
+// new epochs, with an alarm, for as long as both are heard of, while data is still served. Driven
+// by its Node.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +20,8 @@ class TopologyKeeper final : public Part {
  public:
   static constexpr Duration kPullTimeout = std::chrono::milliseconds(500);
   static constexpr Duration kStoreRetry = std::chrono::seconds(1);
+  // After the last word of the other topology. Dead members are called every 30 s at least.
+  static constexpr Duration kForkLasts = std::chrono::seconds(45);
 
   explicit TopologyKeeper(NodeContext& context) : context_(context), farewell_(context) {}
 
@@ -40,6 +43,9 @@ class TopologyKeeper final : public Part {
   void tell_removed(const ClusterView& before);
   // Another member holds this epoch.
   void on_epoch_heard(const Address& sender, uint64_t epoch, uint64_t digest);
+  // A removed member holds this epoch.
+  void on_epoch_of_removed(const Address& sender, const pb::RemovedMember& member, uint64_t epoch,
+                           uint64_t digest);
   // The daemon at this address has a newer epoch; pulls it.
   void behind(const Address& who_is_ahead, uint64_t epoch);
 
@@ -56,11 +62,11 @@ class TopologyKeeper final : public Part {
   // A dismissed daemon has nothing else to do for the others: it stops once enough of them hold the
   // epoch. To be called until then, after every input.
   void finish();
-  // Two different records for one epoch were seen.
-  bool forked() const { return forked_; }
+  // Two different records for one epoch were seen lately.
+  bool forked() const { return context_.is_forked; }
 
  private:
-  enum Timer : uint64_t { kPullTimer, kStoreTimer };
+  enum Timer : uint64_t { kPullTimer, kStoreTimer, kForkTimer };
 
   uint64_t newest_epoch() const;  // known here, published or not
   bool names_self(const membership::Topology& topology) const;
@@ -74,14 +80,17 @@ class TopologyKeeper final : public Part {
   void publish(std::shared_ptr<const ClusterView> view);
   // Raises an alarm while the view is an epoch that was forced.
   void show_force();
-  void fork(const std::string& words);
+  // Whether the topology has another history than this daemon; says so if it has.
+  bool notice_fork(const membership::Topology& topology);
+  // `other` is a daemon with the other topology, if one is known.
+  void fork(uint64_t epoch, const Address& other = {});
   void pull(const Address& from);
 
   NodeContext& context_;
-  bool forked_ = false;
   std::optional<std::shared_ptr<const ClusterView>> view_change_;
   // The current alarms; empty: none.
   std::string forced_;
+  std::string fork_;
   std::string unusable_;
   std::string odd_ring_;  // never withdrawn: an operator must look at it
   Farewell farewell_;
@@ -89,6 +98,7 @@ class TopologyKeeper final : public Part {
   std::shared_ptr<const ClusterView> storing_;           // verified; one at a time
   std::shared_ptr<const membership::Topology> waiting_;  // the newest record received meanwhile
 
+  Deadlines::Handle fork_timer_ = 0;
   Deadlines::Handle pull_timer_ = 0;  // one pull at a time
   Address next_teller_;               // has a newer epoch; pulled from next
   uint64_t next_epoch_ = 0;

@@ -98,6 +98,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
   const auto owned = view.owned_counts();
 
   ordered_json unsettled_because = ordered_json::array();
+  if (context.is_forked) unsettled_because.push_back("other daemons follow another topology");
   if (view.transition_id() != 0) {
     unsettled_because.push_back("the data of " + std::to_string(view.unsettled_count()) +
                                 " partitions is being moved");
@@ -191,6 +192,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"members", std::move(members)},
       {"removed", std::move(removed)},
       {"transition", transition_json(context, replies)},
+      {"forked", context.is_forked},
       {"settled", unsettled_because.empty()},
       {"unsettled_because", std::move(unsettled_because)},
       {"service", service.to_string()},

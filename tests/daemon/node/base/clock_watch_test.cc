@@ -358,12 +358,12 @@ TEST_CASE("clock watch: a daemon that starts does not believe the first clocks i
   CHECK(story.context.cluster_ms() == story.true_ms());
 }
 
-TEST_CASE("clock watch: of many clocks, five that agree are enough") {
-  Story story(std::vector<int64_t>(19));
+TEST_CASE("clock watch: of many clocks, sixteen that agree are enough") {
+  Story story(std::vector<int64_t>(49));
   story.ahead_ms[0] = 9000;
-  for (const int peer : {2, 3, 4, 5}) story.hear(peer);
+  for (int peer = 2; peer <= 16; ++peer) story.hear(peer);
   CHECK_FALSE(story.context.cluster_ms());
-  story.hear(6);
+  story.hear(17);
   CHECK(story.context.cluster_ms() == story.true_ms());
 }
 

@@ -142,7 +142,7 @@ TEST_CASE("joins: who cannot be let in is told why at once, and whether that may
   SUBCASE("after a fork") {
     bench.keeper.on_epoch_heard(peer_of(2), 1, bench.context.view->digest() + 1);
     bench.ask_to_join(member(2));
-    CHECK(bench.refusal().find("two topologies of one epoch") == 0);
+    CHECK(bench.refusal().starts_with("wait: two topologies of one epoch"));
   }
   bench.wait(JoinDesk::kWindow / 2);
   CHECK(bench.env.submitted.empty());

@@ -78,18 +78,16 @@ TEST_CASE(
   CHECK(bench.env.submitted.empty());
 }
 
-TEST_CASE(
-    "topology keeper: another topology under our epoch stops topology work, and an alarm tells") {
+TEST_CASE("topology keeper: another topology under our epoch is a fork, and an alarm tells") {
   KeeperBench bench;
   bench.hear(*joined(*founded(), {2, 4}));
   CHECK(bench.keeper.forked());
   REQUIRE(bench.context.alarms.size() == 1);
   CHECK(bench.context.alarms[0].find("two topologies of epoch 3") != std::string::npos);
-  bench.hear(*bench.epoch4);
-  bench.keeper.behind(peer_of(1), 10);
   CHECK(bench.env.submitted.empty());
-  CHECK(bench.pulls() == 0);
-  CHECK(bench.context.view == bench.epoch3);
+  bench.hear(*bench.epoch4);  // its own side has decided it
+  CHECK(bench.stores());
+  CHECK(bench.keeper.forked());
 }
 
 TEST_CASE("topology keeper: a gossiped digest that differs under our epoch is a fork as well") {
@@ -106,6 +104,52 @@ TEST_CASE("topology keeper: the next epoch must follow ours by its digest") {
   bench.hear(*later(*other3));
   CHECK(bench.keeper.forked());
   CHECK(bench.env.submitted.empty());
+}
+
+TEST_CASE("topology keeper: a fork is noticed many epochs later, and dismisses nobody") {
+  KeeperBench bench;
+  const auto alone = later(*later(*later(*later(*founded()))));
+  SUBCASE("by a record") {
+    bench.hear(*alone);
+  }
+  SUBCASE("by an earlier epoch in gossip") {
+    bench.keeper.on_epoch_heard(peer_of(1), 1, founded()->digest() + 1);
+  }
+  SUBCASE("by a removed member that holds a later epoch") {
+    pb::RemovedMember removed;
+    removed.set_epoch(3);
+    bench.keeper.on_epoch_of_removed(peer_of(4), removed, 1, founded()->digest());
+    removed.set_by_force(true);
+    bench.keeper.on_epoch_of_removed(peer_of(4), removed, 5, alone->digest());
+    CHECK_FALSE(bench.keeper.forked());
+    removed.set_by_force(false);
+    bench.keeper.on_epoch_of_removed(peer_of(4), removed, 5, alone->digest());
+  }
+  CHECK(bench.keeper.forked());
+  CHECK(bench.keeper.dismissal() == nullptr);
+}
+
+TEST_CASE("topology keeper: a fork ends when the other topology is no longer heard of") {
+  KeeperBench bench;
+  for (int i = 0; i < 3; ++i) {
+    bench.keeper.on_epoch_heard(peer_of(1), 3, bench.epoch3->digest() + 1);
+    bench.wait(TopologyKeeper::kForkLasts * 2 / 3);
+    CHECK(bench.keeper.forked());
+  }
+  bench.wait(TopologyKeeper::kForkLasts / 2);
+  CHECK(bench.context.alarms.empty());
+  CHECK_FALSE(bench.keeper.forked());
+}
+
+TEST_CASE("topology keeper: a removal by force counts whatever this daemon has decided since") {
+  KeeperBench bench;
+  EpochChange change;
+  change.steps = {.removes = {"n2", "n3"}, .force = true};
+  const auto forced = view_of(next_epoch(*bench.epoch3, change));
+  bench.context.view = bench.epoch5;
+  bench.hear(*forced);
+  CHECK(bench.keeper.dismissal() != nullptr);
+  CHECK_FALSE(bench.keeper.forked());
 }
 
 TEST_CASE("topology keeper: a ring that the policy would not give is adopted with an alarm") {
@@ -137,7 +181,11 @@ TEST_CASE("topology keeper: the table that an abort leaves is not taken for a wr
   const auto half = view_of(next_epoch(*moving, change));
   change.abort = true;
   const auto aborted = view_of(next_epoch(*half, change));
-  for (const auto& view : {moving, half, aborted, later(*aborted)}) {
+  // As a version without the list of ancestors makes it.
+  pb::TopologyBody body = later(*later(*aborted))->topology().body();
+  body.clear_ancestors();
+  const auto by_older = view_of(membership::Topology::seal(body));
+  for (const auto& view : {moving, half, aborted, later(*aborted), by_older}) {
     bench.hear(*view);
     CHECK(bench.stores());
     CHECK(bench.context.view->digest() == view->digest());

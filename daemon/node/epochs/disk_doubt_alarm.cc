@@ -1,0 +1,51 @@
+// What DiskDoubt tells operators while the disk is not sound.
+#include "daemon/node/epochs/disk_doubt.h"
+#include "daemon/node/epochs/spare_copies.h"
+
+namespace torc::node {
+
+void DiskDoubt::show() {
+  const bool is_lasting = !is_sound() && context_.now.at - since_ >= kAlarmAfter;
+  context_.restate(alarm_, is_lasting ? alarm_words() : std::string());
+  show_catch_up();
+  if (has_its_data()) context_.restate(repairs_, {});
+}
+
+std::string DiskDoubt::alarm_words() const {
+  if (history_.is_forked()) {
+    return lost_ +
+           "; its topology was decided on this old disk: stop it, and start it with an empty "
+           "directory, --replace, and --join to a daemon of the other topology";
+  }
+  const auto can_give = [this](NodeId member) {
+    const auto answer = answers_.find(member);
+    return answer != answers_.end() && answer->second.is_sound &&
+           context_.now.at - answer->second.at < kFresh;
+  };
+  // The other one has all the data, and only lacks a majority.
+  const bool is_pair = context_.view->topology().body().members_size() == 2 &&
+                       has_spare_copies(*context_.view, context_.self, can_give);
+  const std::string name = context_.name_of(context_.self);
+  std::string words;
+  if (comparison_ != Comparison::kNone) {
+    words = lost_ + "; it hands its data to the other owners, and then gets a copy";
+  } else if (!lost_.empty() && is_pair) {
+    words = lost_ + "; one other member cannot admit an empty daemon: stop this one, torc remove " +
+            name + " --force, and let it join with an empty directory";
+  } else if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self)) {
+    words = lost_ + "; no other members have all of its data: restore a backup into a new cluster";
+  } else if (!lost_.empty()) {
+    words = lost_ + "; it waits until enough other owners of its data can give it a copy";
+  } else if (is_confirmed_) {
+    words = "this daemon serves no reads or writes until it has caught up with the deletions of " +
+            context_.name_of(catches_up_with());
+  } else {
+    words =
+        "this daemon serves no reads or writes until a majority of the members "
+        "has confirmed that its disk has not gone back in time";
+  }
+  const bool waits = is_damaged() && comparison_ == Comparison::kNone && !is_pair;
+  return !is_confirmed_ || waits ? words + ", or: torc accept-loss " + name : words;
+}
+
+}  // namespace torc::node

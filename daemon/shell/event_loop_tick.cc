@@ -1,0 +1,81 @@
+// What an EventLoop does once a second: it looks at its disk, and publishes its figures.
+#include <algorithm>
+#include <filesystem>
+
+#include "daemon/node/data/replica.h"
+#include "daemon/shell/event_loop.h"
+#include "storage/data_dir.h"
+
+namespace torc::shell {
+namespace {
+
+// A disk is stuck when one batch of writes has taken so many ticks, until none has for so many.
+constexpr int kStuckTicks = 3;
+constexpr int kSoundTicks = 10;
+
+}  // namespace
+
+bool EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(config_.data_dir, error);
+  if (error) return true;
+  snapshot.disk_free_bytes = space.available;
+  snapshot.disk_total_bytes = space.capacity;
+  // Only near the reserve do the logs matter, and it takes time to look at them. They hold less
+  // than the machine's memory, since what is in no table is there as well.
+  uint64_t for_tables = 0;
+  if (space.available < 2 * node::Replica::kDiskReserveMax + uv_get_total_memory()) {
+    for_tables = std::min<uint64_t>(storage::log_bytes(config_.data_dir), space.available);
+  }
+  const uint64_t free = space.available - for_tables;
+  if (running_) node_->on_disk_space(free, space.capacity, now());
+  return !LostStore::is_in_the_way(free, space.capacity);
+}
+
+void EventLoop::watch_disk(const StorageQueue::LaneCounters& writes) {
+  const bool is_waiting =
+      writes.has_failed || (writes.queued > 0 && writes.batches == batches_seen_);
+  batches_seen_ = writes.batches;
+  waiting_ticks_ = is_waiting ? waiting_ticks_ + 1 : 0;
+  const bool was_stuck = stuck_ticks_left_ > 0;
+  stuck_ticks_left_ =
+      waiting_ticks_ >= kStuckTicks ? kSoundTicks : std::max(stuck_ticks_left_ - 1, 0);
+  const bool is_stuck = stuck_ticks_left_ > 0;
+  if (running_ && is_stuck != was_stuck) node_->on_disk_stuck(is_stuck, now());
+}
+
+void EventLoop::on_tick() {
+  // The first file that a new store lacks: RocksDB may have written others since.
+  if (const auto format = storage::read_format(config_.data_dir); format && !*format) {
+    // RocksDB would go on writing to files that nobody finds again.
+    stop(node::ExitCode::kDataLost, "the files of data directory " + config_.data_dir +
+                                        " were deleted or moved while it was in use");
+  }
+  if (const uint64_t lock = storage::lock_inode(config_.data_dir);
+      lock != 0 && lock != lock_inode_) {
+    stop(node::ExitCode::kFailed,
+         "data directory " + config_.data_dir + " was replaced while it was in use");
+  }
+  if (config_.cluster_key.refresh()) use_cluster_key();
+  watch_disk(storage_->counters().writes);
+  publish();
+}
+
+void EventLoop::publish() {
+  MetricsSnapshot snapshot;
+  snapshot.version = config_.node.version;
+  const bool has_room = tell_disk_space(snapshot);
+  snapshot.storage = storage_->counters();
+  snapshot.node = node_->metrics();
+  was_ready_ |= snapshot.node.ready;
+  if (running_) lost_store_.set_place(node_->place());
+  if (running_ && snapshot.node.has_its_data) lost_store_.discard();
+  // As a member again it can get all its data from the others.
+  if (running_ && snapshot.node.epoch != 0 && !has_room) lost_store_.clear();
+  snapshot.peers = peers_->stats();
+  snapshot.gossip = gossip_->stats();
+  snapshot.clients = clients_->stats();
+  board_.publish(snapshot);
+}
+
+}  // namespace torc::shell
