@@ -179,11 +179,12 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const uint64_t synced = accepts_loss ? 0 : SyncedMark::read(mark_path).value_or(0);
   auto holes = std::make_unique<LogHoles>(synced);
   options.wal_filter = holes.get();
-  if (fs::exists(mark_path, error)) {
-    const std::string lost = find_lost_writes(dir, options);
-    if (!lost.empty()) {
-      return std::unexpected(Status(StatusCode::kCorruption, lost + ". " + advice));
-    }
+  const auto lost =
+      fs::exists(fs::path(dir) / "CURRENT", error) ? find_lost_writes(dir, options) : std::nullopt;
+  if (lost && (lost->are_in_tables || fs::exists(mark_path, error))) {
+    const std::string way =
+        lost->are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
+    return std::unexpected(Status(StatusCode::kCorruption, lost->words + ". " + way));
   }
   rocksdb::DB* db = nullptr;
   const auto damage = std::make_shared<TableDamage>();
@@ -223,8 +224,8 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
       return false;
     });
     if (status.ok() && !empty) {
-      status = Status(StatusCode::kCorruption,
-                      "data directory " + dir + " holds data of unknown format");
+      status =
+          Status(StatusCode::kCorruption, "data directory " + dir + " has lost its file FORMAT");
     }
     if (status.ok()) status = write_format(dir, kFormatVersion);
     if (!status.ok()) return std::unexpected(status);

@@ -95,14 +95,15 @@ std::string link_manifest(const fs::path& dir, const fs::path& trial) {
 }
 
 // `trial` has the manifest alone: it ends where the tables end that it lists.
-bool has_lost_writes(const fs::path& dir, const fs::path& trial, const rocksdb::Options& options) {
+bool has_lost_writes(const fs::path& dir, const fs::path& trial, const rocksdb::Options& options,
+                     bool& has_unlisted) {
   rocksdb::DB* opened = nullptr;
   if (!rocksdb::DB::OpenForReadOnly(options, trial, &opened).ok()) return false;
   const std::unique_ptr<rocksdb::DB> db(opened);
   const std::set<fs::path> listed = tables_of(*db);
   std::set<fs::path> present;
   for (const fs::path& table : files_of(dir, ".sst")) present.insert(table.filename());
-  const bool has_unlisted = !std::ranges::includes(listed, present);
+  has_unlisted = !std::ranges::includes(listed, present);
   if (has_unlisted && !std::ranges::includes(present, listed)) return true;
   // A crash can leave tables that are not listed yet. Then the logs still have all that is in them.
   rocksdb::VectorLogPtr logs;
@@ -196,7 +197,7 @@ bool are_logs_whole(const std::string& dir, rocksdb::Options options) {
   return whole;
 }
 
-std::string find_lost_writes(const std::string& dir, rocksdb::Options options) {
+std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Options options) {
   // Another process that has the store open changes it meanwhile; then it will not open here.
   rocksdb::FileLock* lock = nullptr;
   if (!options.env->LockFile(fs::path(dir) / "LOCK", &lock).ok()) return {};
@@ -208,12 +209,14 @@ std::string find_lost_writes(const std::string& dir, rocksdb::Options options) {
   options.skip_checking_sst_file_sizes_on_db_open = true;
   options.db_paths = {{dir, std::numeric_limits<uint64_t>::max()}};
   const std::string manifest = link_manifest(dir, trial);
-  const bool has_lost = !manifest.empty() && has_lost_writes(dir, trial, options);
+  bool has_unlisted = false;
+  const bool has_lost = !manifest.empty() && has_lost_writes(dir, trial, options, has_unlisted);
   fs::remove_all(trial, error);
   options.env->UnlockFile(lock);
   if (!has_lost) return {};
-  return (fs::path(dir) / manifest).string() +
-         " has lost its end, or a log is gone: acknowledged writes are missing";
+  return LostWrites{(fs::path(dir) / manifest).string() +
+                        " has lost its end, or a log is gone: acknowledged writes are missing",
+                    has_unlisted};
 }
 
 }  // namespace torc::storage

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <chrono>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,7 +46,13 @@ bool are_logs_whole(const std::string& dir, rocksdb::Options options);
 
 // RocksDB takes a manifest that has lost its end for one whose last entry was torn by a crash. It
 // would open without the newest tables, and delete them. Nor does it miss the oldest log. This says
-// so in words, before a store is opened; empty when the logs begin where the listed tables end.
-std::string find_lost_writes(const std::string& dir, rocksdb::Options options);
+// so, before a store is opened; nullopt when the logs begin where the listed tables end.
+struct LostWrites {
+  std::string words;
+  bool are_in_tables = false;  // that the manifest does not list: opening would delete them
+};
+inline constexpr const char* kRepairAdvice =
+    ". Or repair the store with ldb, as docs/OPERATIONS.md says";
+std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Options options);
 
 }  // namespace torc::storage

@@ -119,8 +119,8 @@ std::expected<void, std::string> BackupReader::visit(const Visitor& visitor) con
         });
     if (!read.ok()) {
       return std::unexpected(
-          "the backup cannot be read (leave the damaged part out, if the others "
-          "are enough): " +
+          "the backup cannot be read to its end (start again with --merge and without the damaged "
+          "part, if the others are enough): " +
           read.message());
     }
     if (!outcome) return outcome;

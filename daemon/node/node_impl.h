@@ -98,6 +98,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void input(Now now, Handle handle) {
     const Instant before = std::exchange(context_.now, now).at;
     if (now.at - before >= Twin::kPauseMin) twin_.on_pause();
+    if (now.at - before >= ClockWatch::kOversleptMin) clock_watch_.notice_sleep();
     handle();
     follow_up();
     if (keeper_.dismissal() != nullptr) {

@@ -86,6 +86,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       clock_watch_.on_sample(from, message.wall_ms(), message.cluster_ms(),
                              message.gossip().topology_epoch());
       expiry_clock_.on_peer_floor(from, message.expiry_floor(), message.majority_floor());
+      expiry_clock_.on_peer_time(from, message.cluster_ms());
       service_.on_disk(from, message.is_disk_low(), message.is_disk_stuck());
       return gossip_.on_packet(message);
     case Message::kPushPull:

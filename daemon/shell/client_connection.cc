@@ -42,15 +42,15 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
       owner_(owner),
       tls_(std::move(tls)),
       socket_(std::move(socket)),
+      remote_(remote_address(socket_.get())),
       writer_(as_stream(socket_.get()), SocketWriter::kSliceOfMany,
               [this](int error) {
                 if (error != 0) state_ = State::kBroken;
                 unsent_since_ms_ = 0;
                 mark_dirty();
               }),
-      session_({id, remote_address(socket_.get()).to_string(),
-                local_address(socket_.get()).to_string(), version, needs_user},
-               {}, *this, &counts) {
+      session_({id, remote(), local_address(socket_.get()).to_string(), version, needs_user}, {},
+               *this, &counts) {
   socket_->data = this;
 }
 
@@ -105,10 +105,6 @@ void ClientConnection::on_login(resp::LoginResult result) {
   --running_;
   session_.on_login(std::move(result));
   mark_dirty();
-}
-
-std::string ClientConnection::remote() const {
-  return remote_address(socket_.get()).to_string();
 }
 
 uv_buf_t ClientConnection::begin_read() {

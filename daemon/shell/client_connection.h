@@ -17,6 +17,7 @@
 #include "daemon/shell/socket_writer.h"
 #include "daemon/shell/tls_channel.h"
 #include "daemon/shell/uv_handle.h"
+#include "membership/address.h"
 
 namespace torc::shell {
 
@@ -76,7 +77,7 @@ class ClientConnection : private resp::SessionEnv {
   }
   // Since when, as its owner last counted it; 0 when it is none.
   uint64_t stranger_since_ms = 0;
-  std::string remote() const;
+  std::string remote() const { return remote_.to_string(); }
 
   // Since when memory is held because the client does not go on: it leaves output untaken, or a
   // command or transaction unfinished. 0: it is not.
@@ -134,6 +135,7 @@ class ClientConnection : private resp::SessionEnv {
   bool tls_failed_ = false;
   std::unique_ptr<TlsChannel> tls_;
   UvHandle<uv_tcp_t> socket_;
+  const Address remote_;  // a socket that was reset no longer tells
   SocketWriter writer_;
   resp::Session session_;
 };

@@ -20,6 +20,8 @@ constexpr uint64_t kDrainMsMax = 500;
 // The most rounds in which answers lead to new requests that are answered at once, before sockets
 // are served again.
 constexpr int kAnswerRoundsMax = 16;
+// INFO, TORC.RING and TORC.STATUS take up to a millisecond each. So many begin in one turn.
+constexpr int kReportsMax = 8;
 // After so long the sockets come first, however little was done: some answers take long to compute.
 constexpr Duration kTurnMax = std::chrono::milliseconds(5);
 
@@ -194,8 +196,23 @@ void EventLoop::on_message(pb::Envelope& message) {
 }
 
 void EventLoop::on_command(node::RequestId id, node::Request request) {
-  if (auto* info = std::get_if<node::InfoRequest>(&request)) describe_clients(*info);
-  if (running_) node_->on_command(id, std::move(request), now());
+  const bool is_report = std::holds_alternative<node::InfoRequest>(request) ||
+                         std::holds_alternative<node::RingRequest>(request) ||
+                         std::holds_alternative<node::StatusRequest>(request);
+  if (is_report) {
+    reports_.emplace_back(id, std::move(request));
+  } else if (running_) {
+    node_->on_command(id, std::move(request), now());
+  }
+}
+
+void EventLoop::begin_reports() {
+  for (int i = 0; i < kReportsMax && running_ && !reports_.empty(); ++i) {
+    auto [id, request] = std::move(reports_.front());
+    reports_.pop_front();
+    if (auto* info = std::get_if<node::InfoRequest>(&request)) describe_clients(*info);
+    node_->on_command(id, std::move(request), now());
+  }
 }
 
 void EventLoop::describe_clients(node::InfoRequest& info) const {
@@ -216,7 +233,7 @@ void EventLoop::on_wake() {
   for (StatusBoard::Question& question : board_.take_questions()) {
     const node::RequestId id = uint64_t{ClientServer::kNoClient} << 32 | ++last_question_;
     questions_.insert_or_assign(id, std::move(question));
-    on_command(id, node::StatusRequest{});
+    reports_.emplace_front(id, node::StatusRequest{});
   }
 }
 
@@ -243,6 +260,7 @@ void EventLoop::on_signal(int number) {
 
 void EventLoop::flush() {
   deliver_lost();
+  begin_reports();
   for (int round = 0; round < kAnswerRoundsMax; ++round) {
     const bool has_read = read_cached();
     deliver_answers();
@@ -256,7 +274,7 @@ void EventLoop::flush() {
   bulk_->flush();
   if (!storage_requests_.empty()) storage_->submit(storage_requests_);
 
-  if (!answers_.empty() || !lost_.empty()) wake_->notify();
+  if (!answers_.empty() || !lost_.empty() || (running_ && !reports_.empty())) wake_->notify();
   if (running_) {
     arm_timer();
   } else {

@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include <cstdint>
+#include <deque>
 #include <expected>
 #include <memory>
 #include <optional>
@@ -89,6 +90,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void flush();
   // False: there was nothing to read.
   bool read_cached();
+  void begin_reports();
   void deliver_results();
   void deliver_answers();
   void deliver_lost();
@@ -118,6 +120,8 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
 
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;
   size_t client_bytes_ = 0;  // of these, and of answers that clients have not taken
+  // Requests for reports that wait for a turn; a client has one at a time.
+  std::deque<std::pair<node::RequestId, node::Request>> reports_;
   std::vector<Address> lost_;
   std::vector<storage::StorageRequest> storage_requests_;
   std::vector<storage::StorageResult> storage_results_;

@@ -96,6 +96,38 @@ TEST_CASE("clocks: five of eleven that are ahead, and the first up, end no key")
   for (int k = 0; k < 20; ++k) story.check_all(std::to_string(k), "v");
 }
 
+TEST_CASE("clocks: a member that was paused while all were corrected goes by the new time") {
+  for (const int64_t wrong_ms : {-kHourMs, kHourMs}) {
+    ClockStory story;
+    for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(wrong_ms);
+    story.run_for(seconds(4));
+    story.node(2).pause();
+    for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
+    story.run_for(seconds(5));
+    story.node(2).resume();
+    story.set_for(2, "k", 20'000);
+    story.run_for(seconds(15));
+    CHECK(story.read(0, "k") == "v");
+    story.run_for(seconds(10));
+    CHECK(story.read(0, "k") == "(nothing)");
+  }
+}
+
+TEST_CASE("clocks: a minority of wrong ones does not move the time, though its members change") {
+  ClockStory story(9);
+  const auto time_ms = [&](size_t i) {
+    return std::get<node::IntegerReply>(*story.call(i, node::TimeRequest{})).value;
+  };
+  const int64_t before_ms = time_ms(0);
+  for (size_t step = 0; step < 60; ++step) {
+    story.node((step + 5) % 9).wall().correct();
+    story.run_for(milliseconds(300));
+    story.node(step % 9).wall().jump(kHourMs);
+    story.run_for(milliseconds(700));
+    for (size_t i = 0; i < 9; ++i) REQUIRE(time_ms(i) - before_ms < kHourMs / 2);
+  }
+}
+
 TEST_CASE("clocks: the first daemon up, a day ahead, is not ready and leaves the versions alone") {
   ClockStory story;
   const auto version_ms = [&] {

@@ -128,6 +128,24 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("old disk: it is noticed after more starts than its history holds") {
+  OldDiskStory story(3);
+  story.crash(2);
+  story.keep_copy(1);
+  story.write_keys(0, 20, "new");
+  story.run_for(seconds(2));
+  story.write(0, "k0", "new");  // syncs what n1 has seen of n2
+  story.crash(0);
+  story.go_back(1);
+  for (int start = 0; start < 1200; ++start) {
+    story.run_for(milliseconds(50));
+    story.crash(1);
+    story.start(1);
+  }
+  for (const size_t i : {0, 2}) story.start(i);
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(20)));
+}
+
 TEST_CASE("old disk: healthy daemons that are killed at any time are trusted by all that return") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);

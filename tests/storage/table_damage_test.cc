@@ -77,6 +77,8 @@ TEST_CASE("rocks engine: a list of tables that has lost its end is refused, and 
     ++refused;
     CHECK(engine.error().code() == StatusCode::kCorruption);
     CHECK(engine.error().message().find(kDamageAdvice) != std::string::npos);
+    fs::remove(copy / "SYNCED");
+    CHECK_FALSE(RocksEngine::open(copy));
     CHECK(tables_in(copy) == tables);  // for whoever can repair it
   }
   CHECK(refused > 0);

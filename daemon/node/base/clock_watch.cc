@@ -75,14 +75,23 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
   notice_sleep();
   if (!is_time(wall_ms) || context_.now.at < deaf_until_) return;
   if (context_.named_in_topology(from) == nullptr) return;
-  Sample& sample = samples_[from];
-  sample = {.ahead_ms = wall_ms - context_.monotonic_ms(), .heard_at = context_.now.at};
+  const auto [at, is_new] = samples_.try_emplace(from);
+  Sample& sample = at->second;
+  sample = next_sample(is_new ? nullptr : &sample, wall_ms - context_.monotonic_ms());
   if (is_time(cluster_ms) && epoch >= doubted_in_) {
     sample.cluster_ahead_ms = cluster_ms - context_.monotonic_ms();
   }
   if (context_.is_time_sure) return;
   steer();
   if (context_.is_time_sure) judge_own_clock(own_ahead_ms() - *context_.cluster_ahead_ms);
+}
+
+ClockWatch::Sample ClockWatch::next_sample(const Sample* before, int64_t ahead_ms) const {
+  const bool is_steady =
+      before != nullptr && std::abs(ahead_ms - before->ahead_ms) <= kClocksAgreeMs;
+  return {.ahead_ms = ahead_ms,
+          .heard_at = context_.now.at,
+          .steady_since = is_steady ? before->steady_since : context_.now.at};
 }
 
 void ClockWatch::on_absurd_clock(NodeId from) {
@@ -165,6 +174,8 @@ void ClockWatch::notice_sleep() {
   if (judge_at_ == kNever || context_.now.at - judge_at_ < kOversleptMin) return;
   samples_.clear();
   deaf_until_ = context_.now.at + kDeafAfterSleep;
+  if (!context_.is_time_sure) return;
+  if (std::abs(own_ahead_ms() - *context_.cluster_ahead_ms) > kClocksAgreeMs) doubt_time();
 }
 
 void ClockWatch::forget_old_samples() {
@@ -178,43 +189,54 @@ int64_t ClockWatch::own_ahead_ms() const {
   return context_.now.wall_ms - context_.monotonic_ms();
 }
 
-std::vector<int64_t> ClockWatch::peers_ahead_ms(Instant since) const {
+std::vector<int64_t> ClockWatch::peers_ahead_ms() const {
   std::vector<int64_t> peers;
   for (const auto& [id, sample] : samples_) {
-    const bool counts = sample.heard_at >= since && context_.is_live(id);
-    if (counts) peers.push_back(sample.ahead_ms);
+    if (context_.is_live(id)) peers.push_back(sample.ahead_ms);
   }
   return peers;
 }
 
-std::vector<int64_t> ClockWatch::clocks_since(Instant since) const {
-  std::vector<int64_t> clocks = peers_ahead_ms(since);
-  clocks.push_back(own_ahead_ms());
+std::vector<int64_t> ClockWatch::clocks() const {
+  std::vector<int64_t> all = peers_ahead_ms();
+  all.push_back(own_ahead_ms());
+  return all;
+}
+
+std::vector<int64_t> ClockWatch::clocks_at(Instant at) const {
+  std::vector<int64_t> clocks;
+  const auto add = [&](const Sample& sample) {
+    if (sample.steady_since <= at && at <= sample.heard_at) clocks.push_back(sample.ahead_ms);
+  };
+  add(own_);
+  for (const auto& [id, sample] : samples_) {
+    if (context_.is_live(id)) add(sample);
+  }
   return clocks;
 }
 
-std::optional<MedianBounds> ClockWatch::median_since(Instant since) const {
-  std::vector<int64_t> clocks = clocks_since(since);
+std::optional<MedianBounds> ClockWatch::median_for_all(std::vector<int64_t> clocks) const {
   const size_t count = std::max(clocks.size(), std::min(members(), kMembersEnough));
   return median_of(std::move(clocks), count);
 }
 
 std::optional<int64_t> ClockWatch::lead_ms() const {
-  const auto lead = lead_over_median(own_ahead_ms(), peers_ahead_ms(Instant{}));
+  const auto lead = lead_over_median(own_ahead_ms(), peers_ahead_ms());
   if (!lead || !context_.cluster_ahead_ms) return lead;
   return std::min(*lead, own_ahead_ms() - *context_.cluster_ahead_ms);
 }
 
 void ClockWatch::steer() {
   if (context_.is_doubtful) doubtful_at_ = context_.now.at;
+  own_ = next_sample(&own_, own_ahead_ms());
   if (!context_.is_time_sure) return find_time();
-  int64_t step = step_since(Instant{});
+  int64_t step = step_to(clocks());
   if (std::abs(step) > kClocksAgreeMs) {
     if (!disagrees_since_) {
       disagrees_since_ = context_.now.at;
       return;
     }
-    step = step_since(*disagrees_since_);
+    step = confirmed_step();
     if (step == 0) return;
   }
   disagrees_since_.reset();
@@ -226,14 +248,22 @@ void ClockWatch::steer() {
                        " by as much");
 }
 
-int64_t ClockWatch::step_since(Instant since) const {
-  const std::optional<MedianBounds> median = median_since(since);
+int64_t ClockWatch::confirmed_step() const {
+  int64_t step = step_to(clocks_at(std::max(*disagrees_since_, own_.steady_since)));
+  for (auto at = samples_.begin(); step == 0 && at != samples_.end(); ++at) {
+    step = step_to(clocks_at(std::max(*disagrees_since_, at->second.steady_since)));
+  }
+  return step;
+}
+
+int64_t ClockWatch::step_to(std::vector<int64_t> clocks) const {
+  const std::optional<MedianBounds> median = median_for_all(std::move(clocks));
   const int64_t time = *context_.cluster_ahead_ms;
   return median ? std::clamp(time, median->low, median->high) - time : 0;
 }
 
 void ClockWatch::find_time() {
-  const std::optional<MedianBounds> median = median_since(Instant{});
+  const std::optional<MedianBounds> median = median_for_all(clocks());
   const bool is_close = median && median->high - median->low <= kClocksAgreeMs;
   const std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
   if (known) {
@@ -247,7 +277,7 @@ void ClockWatch::find_time() {
 }
 
 void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
-  const std::vector<int64_t> clocks = clocks_since(Instant{});
+  const std::vector<int64_t> clocks = this->clocks();
   guessed_from_ = std::max(guessed_from_, clocks.size());
   const uint32_t replication = context_.view->topology().body().parameters().replication();
   // While the disk is in doubt, the members that run may all be among the few with wrong clocks.

@@ -41,7 +41,8 @@ class ClockWatch final : public Part {
   // Older samples do not count.
   static constexpr Duration kSampleAgeMax = std::chrono::seconds(30);
   // A daemon that was suspended for at least this long finds old samples in its sockets. It drops
-  // all samples and accepts none for a while.
+  // all samples and accepts none for a while. Unless its own clock agrees with the cluster's time,
+  // it finds that anew: the clocks may have been corrected meanwhile.
   static constexpr Duration kOversleptMin = std::chrono::seconds(1);
   static constexpr Duration kDeafAfterSleep = std::chrono::seconds(2);
   // In a larger cluster the clocks that are heard stand for all, as soon as they are a majority of
@@ -74,6 +75,8 @@ class ClockWatch final : public Part {
   // The cluster's time had got so far (0: unknown). Members that guess tell this to each other, so
   // that all guess the same.
   void on_reached(int64_t ms);
+  // Before an input that comes long after the one before.
+  void notice_sleep();
   // A message was ignored because its clock is implausibly far ahead.
   void on_absurd_clock(NodeId from);
   // Compares the clocks, once per interval.
@@ -96,6 +99,7 @@ class ClockWatch final : public Part {
     int64_t ahead_ms = 0;
     std::optional<int64_t> cluster_ahead_ms{};
     Instant heard_at;
+    Instant steady_since;  // it has not jumped since it was heard then
   };
 
   void arm();
@@ -105,15 +109,18 @@ class ClockWatch final : public Part {
   // Forgets the cluster's time, and begins to look for it.
   void doubt_time();
   size_t members() const;
-  void notice_sleep();
   void forget_absurd_clocks();
   void forget_old_samples();
   // By how much wall clocks are ahead of this daemon's monotonic one: its own, those of the living
-  // peers heard since then, and both.
+  // peers, and both.
   int64_t own_ahead_ms() const;
-  std::vector<int64_t> peers_ahead_ms(Instant since) const;
-  std::vector<int64_t> clocks_since(Instant since) const;
-  std::optional<MedianBounds> median_since(Instant since) const;
+  std::vector<int64_t> peers_ahead_ms() const;
+  std::vector<int64_t> clocks() const;
+  // Those of them that were the same before and after this instant.
+  std::vector<int64_t> clocks_at(Instant at) const;
+  std::optional<MedianBounds> median_for_all(std::vector<int64_t> clocks) const;
+  // The sample that follows `before`, which may be null.
+  Sample next_sample(const Sample* before, int64_t ahead_ms) const;
   // How far this daemon's clock is ahead of its peers' or of the cluster's time, whichever is less:
   // when few peers are left, theirs may be slow.
   std::optional<int64_t> lead_ms() const;
@@ -124,10 +131,11 @@ class ClockWatch final : public Part {
   //
   // A sample can be old. A clock that was wrong when it was last heard, and is right again, would
   // make a majority with others that are wrong since. So a larger step must be confirmed by clocks
-  // heard after it was first called for.
+  // that called for it at one and the same instant, and not before it was first called for.
   void steer();
   // How far the time is from the median of these clocks; 0 while that is not known.
-  int64_t step_since(Instant since) const;
+  int64_t step_to(std::vector<int64_t> clocks) const;
+  int64_t confirmed_step() const;
   // The same while the time is in doubt.
   void find_time();
   void guess_time(const std::optional<MedianBounds>& median);
@@ -140,6 +148,7 @@ class ClockWatch final : public Part {
 
   NodeContext& context_;
   std::map<NodeId, Sample> samples_;  // of the topology's members only
+  Sample own_;                        // as of the last steer()
   // The alarms about implausible clocks, and when each was last confirmed.
   std::map<std::string, Instant> absurd_;
   size_t guessed_from_ = 0;       // so many clocks

@@ -48,6 +48,12 @@ void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majorit
   go_on_from(now_at(context_.majority_floor));
 }
 
+// One whose time is unknown, or still ahead, as after a pause, may yet raise its floor.
+void ExpiryClock::on_peer_time(NodeId peer, int64_t ms) {
+  if (!lone_since_ms_ || context_.named_in_topology(peer) == nullptr) return;
+  if (ms <= 0 || ms - kLoneMs > context_.cluster_ms().value_or(0)) lone_since_ms_.reset();
+}
+
 uint64_t ExpiryClock::floor_of(size_t members) const {
   std::vector<uint64_t> floors;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {

@@ -94,6 +94,9 @@ class ExpiryClock final : public Part {
   // Another member has this floor now, and knows that a majority has `of_majority`.
   void on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority = 0);
 
+  // The cluster's time as that member has it; 0: it is not sure.
+  void on_peer_time(NodeId peer, int64_t ms);
+
   // Begins to raise the floor to one that another daemon has, unless it is as high or being raised:
   // then the caller tries again.
   void raise(uint64_t floor);

@@ -63,7 +63,7 @@ void Coordinator::run_write(RequestId id, Write request, size_t bytes) {
 }
 
 void Coordinator::follow_up() {
-  move_line();
+  move_lines();
   while (auto next = writes_.take_next()) {
     held_bytes_ -= next->bytes;
     key_bytes_ -= next->key_bytes;

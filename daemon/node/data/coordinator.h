@@ -4,6 +4,7 @@
 // the first request and limits the number of requests.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -89,6 +90,12 @@ class Coordinator final : public ReplicaSink, public Part {
     size_t key_bytes;
   };
 
+  // Of operations that read large records.
+  struct Line {
+    size_t turn_bytes = 0;  // of the held bytes, those of operations whose turn has come
+    std::map<uint64_t, size_t> slots{};  // of those that wait for it, by their place
+  };
+
   void on_write(RequestId id, Write request, size_t bytes);
   void run_write(RequestId id, Write request, size_t bytes);
   bool is_large(size_t bytes) const { return bytes > services_.context.config.summary_bytes_min; }
@@ -112,7 +119,9 @@ class Coordinator final : public ReplicaSink, public Part {
   // they read, if the size is known. False: this one waits in the line.
   bool take_turn(size_t slot, size_t record_bytes);
   bool reserve(OperationEntry& entry);
-  void move_line();
+  Line& line_of(const OperationEntry& entry) { return lines_[entry.turn_bytes > (1 << 20)]; }
+  void move_lines();
+  void move_line(Line& line);
   void end_turn(OperationEntry& entry);
   // Passes a replica's reply to its operation; when too many bytes are held already, drops the
   // record and passes BUSY.
@@ -128,9 +137,8 @@ class Coordinator final : public ReplicaSink, public Part {
   size_t running_ = 0;
   size_t key_bytes_ = 0;  // of clients' operations, those in the background included
   size_t held_bytes_ = 0;
-  Turns<Waiting> writes_;            // of large values; the bytes of those that wait are held, too
-  size_t turn_bytes_ = 0;            // of the held bytes, those of operations whose turn has come
-  std::map<uint64_t, size_t> line_;  // slots of those that wait for it, by their place
+  Turns<Waiting> writes_;        // of large values; the bytes of those that wait are held, too
+  std::array<Line, 2> lines_{};  // for up to 1 MiB of room, and for more
   uint64_t last_place_ = 0;
 };
 

@@ -1,4 +1,4 @@
-// How a Coordinator shares its memory: what it refuses, and the line for large records.
+// How a Coordinator shares its memory: what it refuses, and the lines for large records.
 #include <algorithm>
 #include <utility>
 
@@ -41,8 +41,9 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
   const size_t bytes_max = services_.context.config.operation_bytes_max * (was_read ? 2 : 1);
   // Else writes would take all the room that becomes free, and the line would stand still.
   size_t kept = 0;
-  if (is_large(bytes) && !line_.empty()) {
-    kept = table_.at(line_.begin()->second)->turn_bytes + services_.context.client_bytes;
+  for (const Line& line : lines_) {
+    if (!is_large(bytes) || line.slots.empty()) continue;
+    kept = table_.at(line.slots.begin()->second)->turn_bytes + services_.context.client_bytes;
     kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
   }
   if (held_bytes_ > 0 && held_bytes_ + kept + bytes > bytes_max) {
@@ -100,9 +101,10 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   OperationEntry& entry = *table_.at(slot);
   writes_.end(std::exchange(entry.value_bytes, 0));  // other writes do not wait for this line
   entry.turn_bytes = record_bytes * entry.operation->copies_of_record();
-  if (line_.empty() && reserve(entry)) return true;
+  Line& line = line_of(entry);
+  if (line.slots.empty() && reserve(entry)) return true;
   entry.place = ++last_place_;
-  line_.emplace(entry.place, slot);
+  line.slots.emplace(entry.place, slot);
   entry.operation->wait_for_room();
   return false;
 }
@@ -115,23 +117,35 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const bool is_alone = held_bytes_ == entry.bytes &&
                         (context.client_bytes == 0 || entry.operation->age() >= kClientPatience);
   // The other half is for writes and small records.
+  const size_t with_turns = lines_[0].turn_bytes + lines_[1].turn_bytes + entry.turn_bytes;
+  Line& line = line_of(entry);
   const bool may_begin =
-      turn_bytes_ == 0 ? fits || is_alone : fits && turn_bytes_ + entry.turn_bytes <= bytes_max / 2;
+      line.turn_bytes == 0 ? fits || is_alone : fits && with_turns <= bytes_max / 2;
   if (!may_begin) return false;
   entry.bytes += more;
   held_bytes_ += more;
-  turn_bytes_ += entry.turn_bytes;
+  line.turn_bytes += entry.turn_bytes;
   return true;
 }
 
-void Coordinator::move_line() {
-  while (!line_.empty()) {
-    const size_t slot = line_.begin()->second;
+// The one whose first has waited longer gets the room that has become free.
+void Coordinator::move_lines() {
+  const auto first_place = [](const Line& line) {
+    return line.slots.empty() ? UINT64_MAX : line.slots.begin()->first;
+  };
+  const size_t first = first_place(lines_[1]) < first_place(lines_[0]);
+  move_line(lines_[first]);
+  move_line(lines_[1 - first]);
+}
+
+void Coordinator::move_line(Line& line) {
+  while (!line.slots.empty()) {
+    const size_t slot = line.slots.begin()->second;
     OperationEntry& entry = *table_.at(slot);
     // Else in a long line each would begin at its deadline, and none would end.
     const bool is_late = entry.operation->is_late();
     if (!is_late && !reserve(entry)) return;
-    line_.erase(line_.begin());
+    line.slots.erase(line.slots.begin());
     if (is_late) continue;
     entry.place = 0;
     entry.operation->on_room();
@@ -140,11 +154,12 @@ void Coordinator::move_line() {
 }
 
 void Coordinator::end_turn(OperationEntry& entry) {
+  Line& line = line_of(entry);
   const size_t bytes = std::exchange(entry.turn_bytes, 0);
   if (entry.place == 0) {
-    turn_bytes_ -= bytes;
+    line.turn_bytes -= bytes;
   } else {
-    line_.erase(std::exchange(entry.place, 0));
+    line.slots.erase(std::exchange(entry.place, 0));
   }
 }
 

@@ -60,10 +60,12 @@ void Scanner::begin(Call call) {
 
 void Scanner::read_on(uint32_t number, Call& call) {
   const auto first = static_cast<uint32_t>(call.cursor >> kPositionBits);
-  const auto share = static_cast<uint32_t>(kPagesAtOnce / calls_.size());
+  const uint32_t left = kPagesAtOnce - std::min(pages_awaited_, kPagesAtOnce - 1);
+  const uint32_t share = std::min(left, static_cast<uint32_t>(kPagesAtOnce / calls_.size()));
   const uint32_t count = std::min({call.batch, share, context_.view->partitions() - first});
   call.pages.assign(count, std::nullopt);
   call.awaited = count;
+  pages_awaited_ += count;
   for (uint32_t i = 0; i < count; ++i) {
     coordinator_.read_page(RequestId{number} << kPlaceBits | i, first + i,
                            {.from = i == 0 ? static_cast<uint32_t>(call.cursor) : 0,
@@ -79,6 +81,7 @@ void Scanner::follow_up() {
       const auto number = static_cast<uint32_t>(id >> kPlaceBits);
       Call& call = calls_.at(number);
       call.pages[id & ((1u << kPlaceBits) - 1)] = std::move(page);
+      --pages_awaited_;
       if (--call.awaited > 0) continue;
       if (take_batch(call)) {
         calls_.erase(number);

@@ -25,7 +25,7 @@ class Scanner {
   static constexpr size_t kKeysCallsMax = 48;    // KEYS takes long, and leaves room for SCAN
   // Few keys are in many partitions, and a busy machine makes each batch wait for its turn.
   static constexpr uint32_t kPartitionsAtOnce = 256;
-  static constexpr uint32_t kPagesAtOnce = 512;  // of all calls, about
+  static constexpr uint32_t kPagesAtOnce = 512;  // of all calls, and one more for each
   // Of the keys that all calls have found.
   static constexpr size_t kFoundBytesMax = 48 << 20;
   // After so long a SCAN answers what it has, and KEYS gives up.
@@ -75,7 +75,8 @@ class Scanner {
   Coordinator& coordinator_;
   std::map<uint32_t, Call> calls_;  // by number
   uint32_t last_number_ = 0;
-  size_t found_bytes_ = 0;  // of all calls
+  size_t found_bytes_ = 0;      // of all calls
+  uint32_t pages_awaited_ = 0;  // likewise
 };
 
 }  // namespace torc::node

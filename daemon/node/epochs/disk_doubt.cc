@@ -36,7 +36,7 @@ void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result)
   }
   context_.disk_mark.start = static_cast<uint32_t>(context_.env.random()) | 1;
   if (history_.starts_size() == kStartsMax) {
-    history_.mutable_starts()->erase(history_.starts().begin());
+    history_.mutable_starts()->erase(history_.starts().begin() + kStartsMax / 2);
   }
   pb::DiskMark& present = *history_.add_starts();
   present.set_start(context_.disk_mark.start);

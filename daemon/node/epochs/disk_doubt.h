@@ -37,9 +37,9 @@ class DiskDoubt final : public Part {
   // seen more.
   static constexpr Duration kPatience = std::chrono::seconds(2);
   static constexpr Duration kAlarmAfter = std::chrono::seconds(5);
-  // Of a daemon that starts more often while a member is away, the oldest starts are forgotten, and
-  // with them what that member could tell.
-  static constexpr int kStartsMax = 64;
+  // Of a daemon that starts more often while a member is away, starts in the middle are forgotten.
+  // A member that was last up during one of those takes the disk for an old one.
+  static constexpr int kStartsMax = 1024;
   // After an accepted loss the marks go on so far above all that is known: more batches than the
   // lost disk can have written unseen. Should that disk come back, it is then behind.
   static constexpr uint64_t kMarkLeap = uint64_t{1} << 32;

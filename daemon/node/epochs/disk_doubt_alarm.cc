@@ -33,7 +33,9 @@ std::string DiskDoubt::alarm_words() const {
     words = lost_ + "; one other member cannot admit an empty daemon: stop this one, torc remove " +
             name + " --force, and let it join with an empty directory";
   } else if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self)) {
-    words = lost_ + "; no other members have all of its data: restore a backup into a new cluster";
+    words = lost_ + "; no other members have all of its data: " +
+            (context_.skips_damage ? "to keep the rest, let a daemon join, and torc leave " + name
+                                   : "restore a backup into a new cluster");
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
   } else if (is_confirmed_) {

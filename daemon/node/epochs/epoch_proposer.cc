@@ -200,6 +200,12 @@ void EpochProposer::expire_proposals() {
     std::string missing = who_is_missing();
     if (agreement_.abstains()) missing = "this daemon abstains until the next epoch";
     if (keeper_.forked()) missing = kForkedWords;
+    if (missing.empty() && context_.is_doubtful) {
+      missing =
+          "this daemon does not vote while its disk is in doubt; if the others are lost: "
+          "torc accept-loss " +
+          context_.name_of(context_.self);
+    }
     if (missing.empty()) missing = "other changes were decided first, repeatedly";
     // Only the first proposal can have been sent to voters.
     const bool is_running = i == 0 && run_ == Run::kProposal;

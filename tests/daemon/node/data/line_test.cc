@@ -167,6 +167,17 @@ TEST_CASE("line: it waits for answers that clients are taking, but for one secon
   CHECK(env.told(get).size() == kLarge);
 }
 
+TEST_CASE("line: a read of some hundred KiB does not wait for those of many MiB") {
+  LineEnv env;
+  env.config.operation_bytes_max = 20 << 20;
+  env.context.large_records.note("huge", 8 << 20);
+  for (int i = 0; i < 10; ++i) env.get("huge");
+  env.sent.clear();
+  const RequestId get = env.get("k");
+  CHECK(env.answer_reads() == 1);
+  CHECK(env.told(get).size() == kLarge);
+}
+
 TEST_CASE("line: large writes leave room for its first") {
   LineEnv env;
   const std::string value(kLarge / 2, 'v');
