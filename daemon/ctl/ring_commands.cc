@@ -126,13 +126,16 @@ Outcome ring(Client& client, const std::string& svg_file, bool json) {
 
 Outcome check(Client& client, bool json) {
   RingCheck found;
-  std::string words;  // what the cluster can serve
+  std::string words;  // what the cluster can serve, and its alarms
   for (int tries = 0; tries < kCheckTries; ++tries) {
     const auto status = fetch_status(client);
     if (!status) return std::unexpected(status.error());
     found = check_rings(ask_members(client, *status));
     if (auto service = service_of(*status); !service) found.violations.push_back(service.error());
     words = field(*status, "service");
+    for (const Json& alarm : status->value("alarms", Json::array())) {
+      if (alarm.is_string()) words += "\nALARM " + alarm.get<std::string>();
+    }
     // While data moves, one epoch follows the other, and the daemons are asked one by one.
     if (found.violations.empty() || !found.is_moving) break;
     std::this_thread::sleep_for(kCheckInterval);

@@ -53,7 +53,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   // Of two processes under one node id only one is counted. Gossip hears both, to tell them.
   const bool is_gossip = message.has_gossip() || message.has_push_pull();
   const bool is_elsewhere = context_.is_elsewhere(from, Address::from_bytes(message.sender()));
-  if (is_elsewhere && !is_gossip) return;
+  if (is_elsewhere && !is_gossip && !message.has_join()) return;
   if (!is_elsewhere) {
     disk_doubt_.note_mark(message);
     service_.on_doubt(from, message.disk_start() != 0 && message.disk_mark() == 0);

@@ -18,6 +18,10 @@ namespace torc::shell {
 namespace {
 
 constexpr size_t kNameBytesMax = 128;
+// Wrong passwords that recall() tells: about as many a second as check() does.
+constexpr auto kMissCost = std::chrono::milliseconds(250);
+constexpr int kMissesAtOnce = 8;
+constexpr size_t kHostsMax = 4096;  // that are told apart for one user
 // What an unknown user's password is compared with, so that the answer takes as long.
 constexpr const char* kNobodysPassword =
     "$scrypt$ln=15,r=8,p=3$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
@@ -124,32 +128,50 @@ Accounts::Mark Accounts::mark_of(std::string_view name, std::string_view passwor
   return mark;
 }
 
-resp::UserPtr Accounts::recall(std::string_view name, std::string_view password) const {
-  const Mark mark = mark_of(name, password);
-  const std::lock_guard lock(mutex_);
-  const auto proven = proven_.find(name);
-  const bool is_right = proven != proven_.end() &&
-                        CRYPTO_memcmp(proven->second.data(), mark.data(), mark.size()) == 0;
-  return is_right ? users_.find(name)->second : nullptr;
+bool Accounts::Proof::fits(const Mark& other) const {
+  return CRYPTO_memcmp(mark.data(), other.data(), mark.size()) == 0;
 }
 
-resp::UserPtr Accounts::check(const std::string& name, const std::string& password) {
-  resp::UserPtr user;
-  {
-    const std::lock_guard lock(mutex_);
-    if (const auto found = users_.find(name); found != users_.end()) user = found->second;
+resp::UserPtr Accounts::recall(std::string_view name, std::string_view password,
+                               const std::string& host) {
+  const Mark mark = mark_of(name, password);
+  const Time now = std::chrono::steady_clock::now();
+  const std::lock_guard lock(mutex_);
+  const auto proven = proven_.find(name);
+  if (proven == proven_.end()) return nullptr;
+  Proof& proof = proven->second;
+  const auto known = proof.hosts.find(host);
+  Time& paid_at = known != proof.hosts.end() ? known->second : proof.others;
+  if (paid_at > now + kMissesAtOnce * kMissCost) return nullptr;
+  if (!proof.fits(mark)) {
+    paid_at = std::max(paid_at, now) + kMissCost;
+    return nullptr;
   }
-  {
-    const std::lock_guard turn(checking_);
+  if (proof.hosts.size() < kHostsMax) proof.hosts.try_emplace(host);
+  return users_.find(name)->second;
+}
+
+resp::UserPtr Accounts::check(const std::string& name, const std::string& password,
+                              const std::string& host) {
+  const Mark mark = mark_of(name, password);
+  // Even a password that was right before waits for its turn, or a guess would not.
+  const std::lock_guard turn(checking_);
+  std::unique_lock lock(mutex_);
+  const auto before = users_.find(name);
+  const resp::UserPtr user = before != users_.end() ? before->second : nullptr;
+  if (const auto proven = proven_.find(name);
+      proven == proven_.end() || !proven->second.fits(mark)) {
+    lock.unlock();
     const bool is_right = is_password(password, user ? user->password : kNobodysPassword);
     if (user == nullptr || !is_right) return nullptr;
+    lock.lock();
   }
-  const Mark mark = mark_of(name, password);
-  const std::lock_guard lock(mutex_);
   // The file may have been read again meanwhile.
   const auto found = users_.find(name);
   if (found == users_.end() || found->second->password != user->password) return nullptr;
-  proven_.insert_or_assign(name, mark);
+  Proof& proof = proven_[name];
+  proof.mark = mark;
+  if (proof.hosts.size() < kHostsMax) proof.hosts.try_emplace(host);
   return found->second;
 }
 
@@ -162,8 +184,11 @@ void Accounts::reload() {
   }
   spdlog::info("--users {} was read again: {} users", path_, users->size());
   const std::lock_guard lock(mutex_);
+  std::erase_if(proven_, [&](const auto& proven) {
+    const auto user = users->find(proven.first);
+    return user == users->end() || user->second->password != users_.at(proven.first)->password;
+  });
   users_ = *std::move(users);
-  proven_.clear();
   ++times_read_;
 }
 

@@ -1,10 +1,12 @@
 // Accounts: the users of one file, and whether a password is theirs. The check is slow; a password
-// that was right before is known at once, so that clients can reconnect by the thousand. Used by
+// that was right before is known at once, so that clients can reconnect by the thousand. That would
+// tell a guess just as fast, so it is done for only a few wrong passwords a second. Used by
 // the threads that serve clients, by those that check passwords, and by those of HTTP.
 #pragma once
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <expected>
 #include <map>
@@ -29,11 +31,13 @@ class Accounts {
   // The error names the file.
   static std::expected<std::shared_ptr<Accounts>, std::string> open(const std::string& path);
 
-  // The user, if this password has been found right before.
-  resp::UserPtr recall(std::string_view name, std::string_view password) const;
+  // The user, if this password has been found right before, and few were wrong lately: of this user
+  // from this host, if it has logged in from there, or else from all other hosts together.
+  resp::UserPtr recall(std::string_view name, std::string_view password, const std::string& host);
   // The user; null if there is none of this name and password. Takes some tenths of a second, and
   // longer while other threads check: one password is checked at a time.
-  resp::UserPtr check(const std::string& name, const std::string& password);
+  resp::UserPtr check(const std::string& name, const std::string& password,
+                      const std::string& host);
 
   // Reads the file again if it has changed. A file with a mistake changes nothing, and the log says
   // why. Called by one thread, now and then.
@@ -45,6 +49,16 @@ class Accounts {
 
  private:
   using Mark = std::array<unsigned char, 32>;
+  using Time = std::chrono::steady_clock::time_point;
+  // Of the password of a user that was right.
+  struct Proof {
+    Mark mark{};
+    // When all wrong passwords will be paid for, by host and for all other hosts.
+    std::map<std::string, Time> hosts{};
+    Time others{};
+
+    bool fits(const Mark& other) const;
+  };
 
   explicit Accounts(const std::string& path);
   std::expected<Users, std::string> read() const;
@@ -58,7 +72,7 @@ class Accounts {
   std::mutex checking_;
   mutable std::mutex mutex_;  // of what follows
   Users users_;
-  std::map<std::string, Mark, std::less<>> proven_;  // by user: of the password that was right
+  std::map<std::string, Proof, std::less<>> proven_;  // by user
 };
 
 }  // namespace torc::shell

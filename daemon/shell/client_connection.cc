@@ -132,6 +132,7 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   if (!has_time_ && static_cast<size_t>(bytes) == kLateReadBytesMax) unfinished_since_ms_ = 0;
   received_since_ += received.size();
   has_time_ ? session_.on_bytes(received) : session_.keep(received);
+  if (tls_ && tls_->is_ended()) on_read(UV_EOF, nullptr);
   const bool may_go_on = owner_.on_client_read(static_cast<size_t>(bytes)) && has_time_;
   const bool keeps_up = session_.wants_bytes() && !session_.is_behind() && !session_.closing();
   if (keeps_up && may_go_on && !tls_failed_) return;
@@ -213,7 +214,12 @@ bool ClientConnection::flush() {
     drain();
     return state_ != State::kBroken;
   }
-  return state_ != State::kHalfClosed || paused_;
+  if (state_ != State::kHalfClosed || paused_) return true;
+  if (tls_ && tls_->is_ended()) {  // it may wait for the same from this side
+    tls_->end();
+    write_output();
+  }
+  return false;
 }
 
 void ClientConnection::note_unfinished() {

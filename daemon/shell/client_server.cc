@@ -84,9 +84,11 @@ void ClientServer::add(UvHandle<uv_tcp_t> socket) {
 
 std::optional<resp::LoginResult> ClientServer::on_client_login(uint32_t id, const std::string& user,
                                                                const std::string& password) {
-  if (resp::UserPtr known = access_.accounts->recall(user, password)) return known;
   const std::string remote = connections_.at(id)->remote();
-  if (logins_->add(id, remote.substr(0, remote.rfind(':')), user, password)) return std::nullopt;
+  const std::string host = remote.substr(0, remote.rfind(':'));
+  if (resp::UserPtr known = access_.accounts->recall(user, password, host)) return known;
+  if (logins_->add(id, host, user, password)) return std::nullopt;
+  on_client_refused(remote, "too many are logging in");
   return std::unexpected(kTooManyLogins);
 }
 
@@ -265,12 +267,15 @@ void ClientServer::cut_off(Connections::iterator at, std::string_view why) {
   ++stats_.cut_off;
 }
 
-// Each client is within its own limits, but many together may hold too much.
+// Each client is within its own limits, but many together may hold too much. Bytes count for as
+// long as their client has stalled, or one that reads a large answer would go before many that read
+// none.
 void ClientServer::cut_off_heaviest() {
-  const auto lighter = [](const auto& a, const auto& b) {
-    return a.second->counted_bytes < b.second->counted_bytes;
+  const auto weight = [now_ms = uv_now(loop_)](const auto& entry) {
+    const uint64_t since_ms = entry.second->stalled_since_ms();
+    return entry.second->counted_bytes * (1 + (since_ms != 0 ? now_ms - since_ms : 0));
   };
-  cut_off(std::max_element(connections_.begin(), connections_.end(), lighter), "it holds most");
+  cut_off(std::ranges::max_element(connections_, {}, weight), "it holds most for longest");
 }
 
 // While memory is tight, a client that has stalled must not stand in the way of others.

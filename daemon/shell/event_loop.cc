@@ -22,6 +22,7 @@ constexpr uint64_t kDrainMsMax = 500;
 constexpr int kAnswerRoundsMax = 16;
 // INFO, TORC.RING and TORC.STATUS take up to a millisecond each. So many begin in one turn.
 constexpr int kReportsMax = 8;
+constexpr size_t kWaitingReportsMax = 16'384;  // those of clients that have gone wait, too
 // After so long the sockets come first, however little was done: some answers take long to compute.
 constexpr Duration kTurnMax = std::chrono::milliseconds(5);
 
@@ -199,7 +200,9 @@ void EventLoop::on_command(node::RequestId id, node::Request request) {
   const bool is_report = std::holds_alternative<node::InfoRequest>(request) ||
                          std::holds_alternative<node::RingRequest>(request) ||
                          std::holds_alternative<node::StatusRequest>(request);
-  if (is_report) {
+  if (is_report && reports_.size() >= kWaitingReportsMax) {
+    answer(id, node::ErrorReply{node::ErrorReply::kBusy, "too many ask this daemon for reports"});
+  } else if (is_report) {
     reports_.emplace_back(id, std::move(request));
   } else if (running_) {
     node_->on_command(id, std::move(request), now());

@@ -105,18 +105,18 @@ std::optional<std::string> credentials_of(std::string_view authorization) {
 
 }  // namespace
 
-int HttpStatus::admit(const char* authorization) {
+int HttpStatus::admit(const char* authorization, const std::string& host) {
   const auto credentials = credentials_of(authorization == nullptr ? "" : authorization);
   if (!credentials) return 401;
   const size_t colon = credentials->find(':');
   if (colon == std::string::npos) return 401;
   const std::string name = credentials->substr(0, colon);
   const std::string password = credentials->substr(colon + 1);
-  resp::UserPtr user = accounts_->recall(name, password);
+  resp::UserPtr user = accounts_->recall(name, password, host);
   if (!user) {
     // Checks wait for each other, and must not take all threads from /healthz.
     const bool is_free = logins_.fetch_add(1) < kLoginsMax;
-    if (is_free) user = accounts_->check(name, password);
+    if (is_free) user = accounts_->check(name, password, host);
     --logins_;
     if (!is_free) return 503;
   }
@@ -131,7 +131,8 @@ int HttpStatus::answer(mg_connection* connection, void* http) {
   const mg_request_info* request = mg_get_request_info(connection);
   const std::string_view path = request->local_uri == nullptr ? "" : request->local_uri;
   const bool is_open = self.accounts_ == nullptr || path == "/healthz" || path == "/readyz";
-  const int verdict = is_open ? 200 : self.admit(mg_get_header(connection, "Authorization"));
+  const int verdict =
+      is_open ? 200 : self.admit(mg_get_header(connection, "Authorization"), request->remote_addr);
   const Page page =
       verdict == 200 ? page_of(self.board_, request->request_method, path) : refusal_page(verdict);
   mg_printf(connection,

@@ -34,7 +34,7 @@ class HttpStatus {
 
   static int answer(mg_connection* connection, void* http);
   // Why this request is refused, as an HTTP code; 200 if it is not.
-  int admit(const char* authorization);
+  int admit(const char* authorization, const std::string& host);
 
   const Address address_;
   StatusBoard& board_;

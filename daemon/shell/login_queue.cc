@@ -58,9 +58,7 @@ void LoginQueue::start_next() {
   running_->work.data = running_;
   const auto check = [](uv_work_t* work) {
     auto* login = static_cast<Login*>(work->data);
-    // Others may have proven the same password while this one waited.
-    login->result = login->accounts->recall(login->user, login->password);
-    if (!login->result) login->result = login->accounts->check(login->user, login->password);
+    login->result = login->accounts->check(login->user, login->password, login->host);
   };
   uv_queue_work(loop_, &running_->work, check, [](uv_work_t* work, int) {
     const std::unique_ptr<Login> done(static_cast<Login*>(work->data));

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -48,6 +49,13 @@ class StoreLock {
  private:
   const int fd_;
 };
+
+std::string encode(const pb::Place& place) {
+  const std::string bytes = place.SerializeAsString();
+  pb::Place end;
+  end.set_checksum(XXH3_64bits(bytes.data(), bytes.size()));
+  return bytes + end.SerializeAsString();
+}
 
 }  // namespace
 
@@ -123,11 +131,14 @@ std::optional<pb::Place> LostStore::place() const {
   pb::Place place;
   const auto bytes = read_text(dir_ / kPlace);
   if (!bytes || !place.ParseFromString(*bytes) || place.name().empty()) return std::nullopt;
+  const bool is_checked = place.checksum() != 0;
+  place.clear_checksum();
+  if (is_checked && encode(place) != *bytes) return std::nullopt;
   return place;
 }
 
 void LostStore::set_place(const pb::Place& place) {
-  std::string bytes = place.SerializeAsString();
+  std::string bytes = encode(place);
   if (place.name().empty() || bytes == written_) return;
   // The loop does not wait for a sync, so a power loss may empty a file that was just written.
   if (read_text(dir_ / kPlace) == bytes) {

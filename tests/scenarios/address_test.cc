@@ -90,5 +90,21 @@ TEST_CASE("address: an old disk is noticed though the only member that knows has
   }
 }
 
+TEST_CASE("address: a member that starts finds one that has moved meanwhile within seconds") {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    Story story(3, seed);
+    story.form();
+    for (const size_t i : {1, 2}) story.crash(i);
+    story.move(2, {});
+    story.start(2);
+    story.run_for(seconds(4));
+    story.crash(0);
+    story.start(1);
+    story.run_for(seconds(6));
+    CHECK(story.node(1).metrics().members_alive == 2);
+  }
+}
+
 }  // namespace
 }  // namespace torc::sim

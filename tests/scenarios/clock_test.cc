@@ -113,6 +113,31 @@ TEST_CASE("clocks: a member that was paused while all were corrected goes by the
   }
 }
 
+TEST_CASE("clocks: a pause does not give the time to a minority that is ahead") {
+  ClockStory story(5);
+  for (int k = 0; k < 20; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);
+  int64_t jump_ms = kHourMs;
+  const auto jump = [&] {
+    for (const size_t i : {3, 4}) story.node(i).wall().jump(jump_ms);
+    jump_ms = 0;
+  };
+  SUBCASE("since before the pause") {
+    jump();
+    story.run_for(seconds(3));
+  }
+  SUBCASE("since the pause") {}
+  for (const size_t i : {0, 1, 2}) story.crash(i);
+  for (const size_t i : {3, 4}) story.node(i).pause();
+  jump();
+  story.run_for(seconds(3));
+  for (const size_t i : {3, 4}) story.node(i).resume();
+  story.run_for(seconds(12));
+  for (int k = 0; k < 20; ++k) story.read(3, std::to_string(k));
+  for (const size_t i : {0, 1, 2}) story.start(i);
+  story.run_for(seconds(8));
+  for (int k = 0; k < 20; ++k) CHECK(story.read(0, std::to_string(k)) == "v");
+}
+
 TEST_CASE("clocks: a minority of wrong ones does not move the time, though its members change") {
   ClockStory story(9);
   const auto time_ms = [&](size_t i) {

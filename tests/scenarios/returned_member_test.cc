@@ -174,5 +174,32 @@ TEST_CASE("half a replacement: a member that was renamed would repair itself und
   CHECK(story.node(1).place().name() == former);
 }
 
+TEST_CASE("old disk: it is noticed by newcomers, after all members that saw it have left") {
+  MoveStory story(ClusterOptions{.seed = 1, .nodes = 5});
+  const auto rest = [&] {
+    story.run_for(seconds(2));
+    REQUIRE(story.run_until([&] { return !story.is_moving(3); }, seconds(60)));
+  };
+  story.begin(3);
+  story.change(0, {.weights = {{"n3", 100}}});  // it owns all, so no move waits for it
+  story.run_for(seconds(2));
+  const Disk::Copy old = story.node(2).disk().copy();
+  for (auto& [key, value] : story.written) REQUIRE(story.set(0, key, value = "new") == "OK");
+  story.run_for(seconds(2));
+  story.crash(2);
+  story.put_back(2, old);
+  story.run_for(seconds(30));
+  for (const size_t i : {3, 4}) story.start(i);
+  rest();
+  for (const size_t i : {0, 1}) {
+    story.may_be_removed(i);
+    story.change(3, {.leaves = {"n" + std::to_string(i + 1)}});
+    rest();
+    REQUIRE(story.run_until([&] { return story.is_gone(i); }, seconds(30)));
+  }
+  story.start(2);
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(20)));
+}
+
 }  // namespace
 }  // namespace torc::sim

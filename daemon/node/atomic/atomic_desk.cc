@@ -275,7 +275,8 @@ void AtomicDesk::take_outcomes(Queue& queue, Outcomes& outcomes) {
     return;
   }
   const uint32_t partition = context_.view->partition_of(queue.key);
-  const auto now_ms = static_cast<int64_t>(expiry_.now_for(partition).value_or(0));
+  const std::optional<uint64_t> time = expiry_.now_for(partition);
+  const int64_t now_ms = time ? static_cast<int64_t>(*time) : context_.best_time_ms();
   const size_t twice = std::min(2 * static_cast<size_t>(count), kBundleCommandsMax);
   queue.commands_max = count < commands.size() ? twice : std::max(queue.commands_max, twice);
   std::vector<Command> again;

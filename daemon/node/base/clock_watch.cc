@@ -174,8 +174,10 @@ void ClockWatch::notice_sleep() {
   if (judge_at_ == kNever || context_.now.at - judge_at_ < kOversleptMin) return;
   samples_.clear();
   deaf_until_ = context_.now.at + kDeafAfterSleep;
-  if (!context_.is_time_sure) return;
-  if (std::abs(own_ahead_ms() - *context_.cluster_ahead_ms) > kClocksAgreeMs) doubt_time();
+  const bool has_jumped = std::abs(own_ahead_ms() - own_.ahead_ms) > kClocksAgreeMs;
+  if (!context_.is_time_sure || !has_jumped) return;
+  before_sleep_ms_ = context_.cluster_ahead_ms;
+  doubt_time();
 }
 
 void ClockWatch::forget_old_samples() {
@@ -205,8 +207,11 @@ std::vector<int64_t> ClockWatch::clocks() const {
 
 std::vector<int64_t> ClockWatch::clocks_at(Instant at) const {
   std::vector<int64_t> clocks;
+  // In a large cluster few members are heard twice within kSampleAgeMax.
+  const bool is_large = members() > kMembersEnough;
   const auto add = [&](const Sample& sample) {
-    if (sample.steady_since <= at && at <= sample.heard_at) clocks.push_back(sample.ahead_ms);
+    if ((is_large || sample.steady_since <= at) && at <= sample.heard_at)
+      clocks.push_back(sample.ahead_ms);
   };
   add(own_);
   for (const auto& [id, sample] : samples_) {
@@ -265,13 +270,15 @@ int64_t ClockWatch::step_to(std::vector<int64_t> clocks) const {
 void ClockWatch::find_time() {
   const std::optional<MedianBounds> median = median_for_all(clocks());
   const bool is_close = median && median->high - median->low <= kClocksAgreeMs;
-  const std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
+  std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
+  if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
   if (known) {
+    before_sleep_ms_.reset();
     context_.cluster_ahead_ms = known;
     context_.is_time_sure = true;
     context_.is_time_weak = false;
     disagrees_since_.reset();
-  } else if (context_.now.at - doubted_at_ >= kPatience) {
+  } else if (!before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {
     guess_time(median);
   }
 }

@@ -41,8 +41,8 @@ class ClockWatch final : public Part {
   // Older samples do not count.
   static constexpr Duration kSampleAgeMax = std::chrono::seconds(30);
   // A daemon that was suspended for at least this long finds old samples in its sockets. It drops
-  // all samples and accepts none for a while. Unless its own clock agrees with the cluster's time,
-  // it finds that anew: the clocks may have been corrected meanwhile.
+  // all samples and accepts none for a while. If its own clock has jumped meanwhile, the others'
+  // may have as well, and it finds the cluster's time anew. If it cannot, the old one goes on.
   static constexpr Duration kOversleptMin = std::chrono::seconds(1);
   static constexpr Duration kDeafAfterSleep = std::chrono::seconds(2);
   // In a larger cluster the clocks that are heard stand for all, as soon as they are a majority of
@@ -131,7 +131,8 @@ class ClockWatch final : public Part {
   //
   // A sample can be old. A clock that was wrong when it was last heard, and is right again, would
   // make a majority with others that are wrong since. So a larger step must be confirmed by clocks
-  // that called for it at one and the same instant, and not before it was first called for.
+  // that called for it at one and the same instant, and not before it was first called for. Beyond
+  // kMembersEnough members only the latter holds.
   void steer();
   // How far the time is from the median of these clocks; 0 while that is not known.
   int64_t step_to(std::vector<int64_t> clocks) const;
@@ -164,6 +165,7 @@ class ClockWatch final : public Part {
   std::optional<Instant> disagrees_since_;  // the median with the time
   Instant judge_at_ = kNever;
   Instant deaf_until_;
+  std::optional<int64_t> before_sleep_ms_;  // the time then, while it is found anew
 };
 
 }  // namespace torc::node

@@ -31,7 +31,8 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   drop_lone_floor(*now);
   const uint64_t ahead = ahead_ms();
   if (ahead > *now) judge(ahead);  // a restart must not lose it
-  const uint64_t minutes = ahead > *now + kAheadMsMax ? (ahead - *now) / 60'000 + 1 : 0;
+  const bool is_far = may_end_keys() && ahead > *now + kAheadMsMax;
+  const uint64_t minutes = is_far ? (ahead - *now) / 60'000 + 1 : 0;
   context_.restate(ahead_alarm_, minutes == 0
                                      ? ""
                                      : "the cluster's time was ahead: keys that expire at a given "

@@ -128,7 +128,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
   return true;
 }
 
-// The one whose first has waited longer gets the room that has become free.
+// The one whose first has waited longer goes first.
 void Coordinator::move_lines() {
   const auto first_place = [](const Line& line) {
     return line.slots.empty() ? UINT64_MAX : line.slots.begin()->first;

@@ -112,6 +112,7 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   const NodeId member{message.from()};
   const bool is_for_another = answer.asker() != context_.disk_mark.start;
   if (is_for_another || context_.named_in_topology(member) == nullptr) return;
+  marks_.learn(answer.absent());
   const auto before = answers_.find(member);
   DiskMark seen{answer.seen(), answer.start()};
   // An older version does not tell starts apart, so only its first answer is about earlier ones.
@@ -346,6 +347,7 @@ void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unaske
   answer.set_accepts_loss(!is_unasked && known != askers_.end() &&
                           context_.now.at < known->second.forgiven_until);
   answer.set_is_unasked(is_unasked);
+  if (!is_unasked) answer.set_absent(marks_.of_absent());
   context_.send(Address::from_bytes(message.sender()), Channel::kStream, reply);
 }
 

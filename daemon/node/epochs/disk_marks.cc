@@ -3,6 +3,16 @@
 #include "daemon/node/epochs/identity.pb.h"
 
 namespace torc::node {
+namespace {
+
+void add(pb::DiskMarks& marks, NodeId member, DiskMark mark) {
+  pb::DiskMark& added = *marks.add_marks();
+  added.set_member(member.value);
+  added.set_mark(mark.stored);
+  added.set_start(mark.start);
+}
+
+}  // namespace
 
 void DiskMarks::start(const std::string& stored) {
   pb::DiskMarks parsed;
@@ -43,6 +53,33 @@ void DiskMarks::follow(NodeId member, uint32_t judged, DiskMark present) {
   store_later();
 }
 
+std::string DiskMarks::of_absent() const {
+  pb::DiskMarks marks;
+  for (const auto& [member, seen] : marks_) {
+    const bool is_absent = context_.liveness_of(member) != membership::Liveness::kAlive;
+    if (is_absent && seen.mark.start != 0 && marks.marks_size() < kAbsentMax)
+      add(marks, member, seen.mark);
+  }
+  return marks.SerializeAsString();
+}
+
+void DiskMarks::learn(const std::string& absent) {
+  pb::DiskMarks marks;
+  if (absent.empty() || !marks.ParseFromString(absent)) return;
+  for (const pb::DiskMark& mark : marks.marks()) {
+    const NodeId member{mark.member()};
+    if (member == context_.self || context_.named_in_topology(member) == nullptr) continue;
+    DiskMark& known = marks_[member].mark;
+    const bool knows_nothing = known.start == 0 && known.stored == 0;
+    // One that is alive tells of itself, and would have to be asked a second time.
+    const bool is_new =
+        knows_nothing && context_.liveness_of(member) != membership::Liveness::kAlive;
+    if (!is_new && (known.start != mark.start() || known.stored >= mark.mark())) continue;
+    known = {mark.mark(), mark.start()};
+    store_later();
+  }
+}
+
 DiskMark DiskMarks::seen(NodeId member) const {
   const auto at = marks_.find(member);
   return at != marks_.end() ? at->second.mark : DiskMark{};
@@ -58,12 +95,7 @@ void DiskMarks::on_deadline(uint64_t /*cookie*/) {
     return context_.named_in_topology(entry.first) == nullptr;
   });
   pb::DiskMarks marks;
-  for (const auto& [member, seen] : marks_) {
-    pb::DiskMark& added = *marks.add_marks();
-    added.set_member(member.value);
-    added.set_mark(seen.mark.stored);
-    added.set_start(seen.mark.start);
-  }
+  for (const auto& [member, seen] : marks_) add(marks, member, seen.mark);
   // A WriteMeta would be synced, raise this daemon's own mark, and so make the others write.
   context_.submit(*this, 0,
                   storage::StoreBlock{.values = {{std::string(kName), marks.SerializeAsString()}}});

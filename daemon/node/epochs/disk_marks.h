@@ -21,6 +21,7 @@ class DiskMarks final : public Part {
   static constexpr Duration kStoreDelay = std::chrono::seconds(1);
   // Between two true answers of note() for the same reason.
   static constexpr Duration kTellInterval = std::chrono::seconds(1);
+  static constexpr int kAbsentMax = 256;
 
   explicit DiskMarks(NodeContext& context) : context_(context) {}
 
@@ -32,6 +33,11 @@ class DiskMarks final : public Part {
   // The member knows what was seen of the start `judged`. If that is the last that was seen, the
   // marks of its present start count from now on.
   void follow(NodeId member, uint32_t judged, DiskMark present);
+  // What was seen of members that are not alive, for a daemon that starts: else their marks would
+  // be lost once all who saw them have left. At most kAbsentMax.
+  std::string of_absent() const;
+  // Takes those of members of which it has seen nothing, or less of the same start.
+  void learn(const std::string& absent);
   // Zero when none is known.
   DiskMark seen(NodeId member) const;
 

@@ -9,6 +9,9 @@ using membership::MemberInfo;
 
 namespace {
 
+// The address of a sender can be forged.
+constexpr Duration kGreetInterval = std::chrono::milliseconds(200);
+
 bool is_named(const ClusterView* view, NodeId id) {
   return view != nullptr && view->topology().find(id) != nullptr;
 }
@@ -62,7 +65,15 @@ void GossipLink::on_packet(const pb::Envelope& message) {
   gossip_->on_packet({message.from()}, sender, packet, context_.now.at);
   keeper_.on_epoch_heard(sender, packet.topology_epoch(), packet.topology_digest());
   const NodeId from{message.from()};
-  if (is_named(context_.view.get(), from)) epochs_[from] = packet.topology_epoch();
+  if (!is_named(context_.view.get(), from)) return;
+  epochs_[from] = packet.topology_epoch();
+  // It has moved while this daemon was down. Its pings are answered, so it would not say so again.
+  const MemberInfo* const known = gossip_->find(from);
+  if (known != nullptr && known->incarnation == 0 && known->peer != sender &&
+      context_.now.at >= greet_at_) {
+    greet_at_ = context_.now.at + kGreetInterval;
+    gossip_->greet(sender);
+  }
 }
 
 void GossipLink::on_push_pull(const pb::Envelope& message) {

@@ -55,6 +55,7 @@ class GossipLink final : public membership::GossipEnv {
   std::map<NodeId, membership::Liveness> told_;  // as last logged
   std::map<NodeId, uint64_t> epochs_;            // of the members, as last heard
   bool liveness_changed_ = false;
+  Instant greet_at_{};   // not before
   pb::Envelope packet_;  // reused
 };
 

@@ -27,7 +27,15 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   const Address to = address_of(newcomer);
   const NodeId id{newcomer.id()};
   const membership::Topology& topology = context_.view->topology();
-  if (topology.find(id) != nullptr) return keeper_.tell(to);
+  if (topology.find(id) != nullptr) {
+    if (!context_.is_elsewhere(id, to)) return keeper_.tell(to);
+    if (context_.liveness_of(id) != membership::Liveness::kAlive) return;
+    return refuse(to, newcomer,
+                  context_.name_of(id) +
+                      " runs with the same node id: is this data directory a copy? "
+                      "Start with an empty one",
+                  JoinRefused::UNLESS_IT_PASSES);
+  }
   if (is_waiting(id)) asked_at_[id] = context_.now.at;
   // It listens elsewhere, and is told there.
   const Address listens = Address::from_bytes(message.join().listens());

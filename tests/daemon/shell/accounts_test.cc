@@ -79,20 +79,20 @@ TEST_CASE("accounts: a file is taken whole or refused, and the error names the m
   CHECK(error_of(line("'a b'", kCheapHash)).contains("name"));
 }
 
-TEST_CASE("accounts: a password is known at once after it was right, until the file changes") {
+TEST_CASE("accounts: a password is known at once after it was right, until it changes") {
   File file(line("alice", kCheapHash) + line("bob", kCheapHash));
   const auto opened = Accounts::open(file.path);
   REQUIRE(opened);
   Accounts& accounts = **opened;
-  CHECK(accounts.recall("alice", "pleaseletmein") == nullptr);
-  CHECK(accounts.check("alice", "wrong") == nullptr);
-  CHECK(accounts.check("nobody", "pleaseletmein") == nullptr);
-  const resp::UserPtr alice = accounts.check("alice", "pleaseletmein");
+  CHECK(accounts.recall("alice", "pleaseletmein", "h") == nullptr);
+  CHECK(accounts.check("alice", "wrong", "h") == nullptr);
+  CHECK(accounts.check("nobody", "pleaseletmein", "h") == nullptr);
+  const resp::UserPtr alice = accounts.check("alice", "pleaseletmein", "h");
   REQUIRE(alice);
-  CHECK(accounts.recall("alice", "pleaseletmein") == alice);
-  CHECK(accounts.recall("alice", "wrong") == nullptr);
-  CHECK(accounts.recall("bob", "pleaseletmein") == nullptr);
-  const resp::UserPtr bob = accounts.check("bob", "pleaseletmein");
+  CHECK(accounts.recall("alice", "pleaseletmein", "h") == alice);
+  CHECK(accounts.recall("alice", "wrong", "h") == nullptr);
+  CHECK(accounts.recall("bob", "pleaseletmein", "h") == nullptr);
+  const resp::UserPtr bob = accounts.check("bob", "pleaseletmein", "h");
   REQUIRE(bob);
 
   const auto reloads = [&] {
@@ -108,13 +108,29 @@ TEST_CASE("accounts: a password is known at once after it was right, until the f
   file.write(line("bob", kCheapHash, "rights = [\"write\"]"));
   CHECK(reloads());
   CHECK(accounts.renewed(*alice) == nullptr);
-  CHECK(accounts.recall("alice", "pleaseletmein") == nullptr);
+  CHECK(accounts.recall("alice", "pleaseletmein", "h") == nullptr);
   REQUIRE(accounts.renewed(*bob));
   CHECK(accounts.renewed(*bob)->may_write);
+  CHECK(accounts.recall("bob", "pleaseletmein", "h") == accounts.renewed(*bob));
 
   file.write(line("bob", hash_password("new", "salt")));
   CHECK(reloads());
   CHECK(accounts.renewed(*bob) == nullptr);  // an old password is as good as none
+  CHECK(accounts.recall("bob", "pleaseletmein", "h") == nullptr);
+}
+
+TEST_CASE("accounts: a right guess among many is not told at once, but a known host is") {
+  const File file(line("alice", kCheapHash));
+  const std::shared_ptr<Accounts> accounts = *Accounts::open(file.path);
+  REQUIRE(accounts->check("alice", "pleaseletmein", "home"));
+  const auto guesses_right = [&](int round) {
+    for (int i = 0; i < 100; ++i) accounts->recall("alice", "guess", std::to_string(i));
+    return accounts->recall("alice", "pleaseletmein", "far" + std::to_string(round)) != nullptr;
+  };
+  // One may come just when a guess is free again.
+  CHECK(guesses_right(1) + guesses_right(2) + guesses_right(3) <= 1);
+  CHECK(accounts->recall("alice", "pleaseletmein", "home"));
+  CHECK(accounts->check("alice", "pleaseletmein", "far"));
 }
 
 TEST_CASE("accounts: a path that cannot be read is an error that names it") {

@@ -72,6 +72,13 @@ class TlsClient {
     name.resize(static_cast<size_t>(size));
     return name;
   }
+  // Says through TLS that nothing follows; whether the daemon then does so, too.
+  bool end() {
+    tls_.end();
+    std::string rest = say({}, 1);
+    tls_.receive(socket_.received, rest);
+    return tls_.is_ended();
+  }
   bool is_closed() const { return socket_.closed; }
 
  private:
@@ -226,6 +233,15 @@ TEST_CASE("client access: TLS carries commands and large values both ways") {
   const std::string set = "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3145728\r\n" + value + "\r\n";
   CHECK(client.say(set + "GET k\r\n", value.size() + 5) == "+OK\r\n$3145728\r\n" + value + "\r\n");
   CHECK(client.say("QUIT\r\n", 6) == "+OK\r\n");
+  CHECK(client.is_closed());
+}
+
+TEST_CASE("client access: a client that ends TLS is answered in kind, and its connection ends") {
+  const Certificate certificate("server");
+  Daemon daemon({}, tls_access(certificate));
+  TlsClient client(daemon);
+  CHECK(client.say("SET k v\r\n", 5) == "+OK\r\n");
+  CHECK(client.end());
   CHECK(client.is_closed());
 }
 

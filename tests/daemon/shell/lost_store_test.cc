@@ -68,6 +68,17 @@ TEST_CASE("lost store: it makes room before the copy reaches the reserve, and th
   CHECK(gone("lost-store"));
 }
 
+TEST_CASE("lost store: a place with a flipped bit gives no other name") {
+  StoreDir at;
+  pb::Place place;
+  place.set_name("n3");
+  LostStore lost(at.dir.path());
+  lost.set_place(place);
+  REQUIRE(lost.place()->name() == "n3");
+  std::fstream(fs::path(at.dir.path()) / "PLACE").seekp(3).put('2');
+  CHECK_FALSE(lost.place());
+}
+
 TEST_CASE("lost store: after a crash half-way the rest follows") {
   StoreDir at;
   fs::create_directory(fs::path(at.dir.path()) / "lost-store.new");

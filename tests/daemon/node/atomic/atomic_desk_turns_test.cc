@@ -123,6 +123,14 @@ TEST_CASE("atomic desk: commands on values of some hundred KiB take turns, too")
   CHECK(env.sent.size() == 32);
 }
 
+TEST_CASE("atomic desk: while the cluster's time is unknown, lifetimes count from its own clock") {
+  DeskEnv env;
+  env.ask(1, command_of(pb::AtomicStep::GET));
+  env.context.cluster_ahead_ms.reset();
+  env.lead();
+  CHECK(env.reply<AtomicReply>(1)->now_ms == env.context.now.wall_ms);
+}
+
 TEST_CASE("atomic desk: long transactions go to their leader a few at a time") {
   DeskEnv env;
   const pb::AtomicCommand command = command_of(pb::AtomicStep::ADD, 1024);

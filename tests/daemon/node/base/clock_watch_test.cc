@@ -365,6 +365,10 @@ TEST_CASE("clock watch: of many clocks, sixteen that agree are enough") {
   CHECK_FALSE(story.context.cluster_ms());
   story.hear(17);
   CHECK(story.context.cluster_ms() == story.true_ms());
+  story.wait_ms(31'000);
+  std::ranges::fill(story.ahead_ms, 5000);  // and each is heard once
+  for (int peer = 2; peer <= 50; ++peer, story.wait_ms(500)) story.hear(peer);
+  CHECK(story.context.cluster_ms() == story.true_ms() + 5000);
 }
 
 TEST_CASE("clock watch: a daemon that hears too few clocks after its start is content with them") {
