@@ -5,6 +5,10 @@
 namespace torc::node {
 namespace {
 
+bool is_unknown(DiskMark mark) {
+  return mark.start == 0 && mark.stored == 0;
+}
+
 void add(pb::DiskMarks& marks, NodeId member, DiskMark mark) {
   pb::DiskMark& added = *marks.add_marks();
   added.set_member(member.value);
@@ -47,8 +51,7 @@ bool DiskMarks::note(NodeId sender, DiskMark mark) {
 void DiskMarks::follow(NodeId member, uint32_t judged, DiskMark present) {
   DiskMark& seen = marks_[member].mark;
   // What was seen in the last second before a restart is not stored, and may have been all.
-  const bool knows_nothing = seen.start == 0 && seen.stored == 0;
-  if ((judged != seen.start && !knows_nothing) || present.start == seen.start) return;
+  if ((judged != seen.start && !is_unknown(seen)) || present.start == seen.start) return;
   seen = present;
   store_later();
 }
@@ -70,10 +73,9 @@ void DiskMarks::learn(const std::string& absent) {
     const NodeId member{mark.member()};
     if (member == context_.self || context_.named_in_topology(member) == nullptr) continue;
     DiskMark& known = marks_[member].mark;
-    const bool knows_nothing = known.start == 0 && known.stored == 0;
     // One that is alive tells of itself, and would have to be asked a second time.
     const bool is_new =
-        knows_nothing && context_.liveness_of(member) != membership::Liveness::kAlive;
+        is_unknown(known) && context_.liveness_of(member) != membership::Liveness::kAlive;
     if (!is_new && (known.start != mark.start() || known.stored >= mark.mark())) continue;
     known = {mark.mark(), mark.start()};
     store_later();

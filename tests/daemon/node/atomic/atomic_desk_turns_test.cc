@@ -74,8 +74,7 @@ TEST_CASE("atomic desk: transactions with large answers take turns, though their
 TEST_CASE("atomic desk: a large command whose turn comes too late is refused, and not begun") {
   DeskEnv env;
   env.record_bytes = 15 << 20;
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::APPEND);
   for (RequestId request = 1; request <= 2; ++request) env.ask(request, command);
   env.wait_ms(3500);
   env.sent.resize(1);
@@ -88,8 +87,7 @@ TEST_CASE("atomic desk: a large command whose turn comes too late is refused, an
 TEST_CASE("atomic desk: a small command is not refused with a large one before it") {
   DeskEnv env;
   env.record_bytes = kValueBytesMax;
-  pb::AtomicCommand small;
-  small.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  const pb::AtomicCommand small = command_of(pb::AtomicStep::APPEND);
   env.ask(1, small);
   env.record_bytes = 0;
   pb::AtomicCommand large = small;
@@ -103,8 +101,7 @@ TEST_CASE("atomic desk: a small command is not refused with a large one before i
 
 TEST_CASE("atomic desk: few commands are sent to a leader that runs only few at a time") {
   DeskEnv env;
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::SET);
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::SET);
   env.ask(1, command);
   for (RequestId id = 2; id <= 100; ++id)
     env.desk.on_request({.request = id, .command = {env.key, command}});
@@ -117,8 +114,7 @@ TEST_CASE("atomic desk: few commands are sent to a leader that runs only few at 
 TEST_CASE("atomic desk: commands on values of some hundred KiB take turns, too") {
   DeskEnv env;
   env.record_bytes = 128 << 10;
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::APPEND);
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::APPEND);
   for (RequestId request = 1; request <= 200; ++request) env.ask(request, command);
   CHECK(env.sent.size() == 32);
 }
