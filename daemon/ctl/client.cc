@@ -58,7 +58,8 @@ bool is_unavailable(const std::vector<Reply>& replies) {
 }
 
 bool is_from_newcomer(const std::vector<Reply>& replies) {
-  return text_of(*replies.front()).contains("not yet a member");
+  const std::string_view words = text_of(*replies.front());
+  return words.contains("not yet a member") || words.contains("is starting");
 }
 
 std::string failure_of(const redisContext& context) {

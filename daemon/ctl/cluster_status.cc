@@ -40,7 +40,8 @@ std::expected<void, std::string> service_of(const Json& status) {
   if (status.value("forked", Json()) == true) {
     return std::unexpected("other daemons follow another topology: see the alarms of torc status");
   }
-  if (!is_some("partitions_unavailable") && !is_some("partitions_full")) return {};
+  const auto failures = {"partitions_unavailable", "partitions_full", "partitions_without_time"};
+  if (std::ranges::none_of(failures, is_some)) return {};
   const Json words = status.value("service", Json());
   return std::unexpected(words.is_string() ? words.get<std::string>() : "keys are unavailable");
 }

@@ -85,7 +85,10 @@ class Restorer {
     std::vector<std::string> written;
     for (size_t i = 0; i < group_.size(); ++i) {
       Key& key = group_[i];
-      if (key.expires_at_ms != 0 && key.expires_at_ms <= static_cast<uint64_t>(*now_ms)) continue;
+      if (key.expires_at_ms != 0 && key.expires_at_ms <= static_cast<uint64_t>(*now_ms)) {
+        ++expired_;
+        continue;
+      }
       if ((*types)[i] != "none") {
         ++kept_;
         continue;
@@ -104,6 +107,7 @@ class Restorer {
   std::string summary() const {
     std::string words = "restored " + std::to_string(restored_) + " keys\n";
     if (kept_ > 0) words += "left " + std::to_string(kept_) + " as they are in the cluster\n";
+    if (expired_ > 0) words += "left out " + std::to_string(expired_) + " that have expired\n";
     if (deleted_ > 0) {
       words += "left " + std::to_string(deleted_) +
                " deleted: they were deleted in the last ten seconds, or while clocks were ahead; "
@@ -225,6 +229,7 @@ class Restorer {
   size_t bytes_ = 0;  // of the group
   size_t restored_ = 0;
   size_t kept_ = 0;
+  size_t expired_ = 0;
   size_t deleted_ = 0;
   const bool is_terminal_ = isatty(STDERR_FILENO) != 0;
   std::chrono::steady_clock::time_point shown_at_{};

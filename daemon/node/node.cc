@@ -38,6 +38,7 @@ void Node::Impl::follow_up() {
   scanner_.follow_up();
   atomic_.follow_up();
   repairer_.follow_up();
+  time_.follow_up();
 }
 
 void Node::Impl::follow_catch_up() {

@@ -42,6 +42,7 @@
 #include "daemon/node/operators/ring_json.h"
 #include "daemon/node/operators/service_watch.h"
 #include "daemon/node/operators/status_desk.h"
+#include "daemon/node/operators/time_desk.h"
 #include "daemon/node/repair/repairer.h"
 
 #include "daemon/node/node.h"
@@ -119,7 +120,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   bool is_member() const { return context_.view != nullptr; }
   size_t operations_running() const {
     return coordinator_.running() + atomic_.running() + scanner_.running() + status_.running() +
-           changes_.running() + backups_.running();
+           changes_.running() + backups_.running() + time_.running();
   }
 
   // Passes on what one part has changed and other parts need to know.
@@ -168,10 +169,13 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   StatusDesk status_{context_, [this](pb::StatusReply& reply) {
                        copy_receiver_.describe(reply);
                        repairer_.describe(reply);
+                       reply.set_has_no_time(clock_watch_.hears_no_clocks());
+                       reply.set_is_time_ahead(expiry_clock_.is_far_ahead());
                      }};
   ChangeDesk changes_{context_, status_, propose_};
   RingJson ring_{context_};
   BackupDesk backups_{context_, ring_};
+  TimeDesk time_{context_, clock_watch_};
   ServiceWatch service_{context_};
 };
 

@@ -139,9 +139,7 @@ void Node::Impl::on_command(RequestId id, Request request) {
   if (const auto* info = std::get_if<InfoRequest>(&request)) {
     return context_.env.answer(id, TextReply{info_text(context_, metrics(), started_, *info)});
   }
-  if (std::holds_alternative<TimeRequest>(request)) {
-    return context_.env.answer(id, IntegerReply{context_.best_time_ms()});
-  }
+  if (!context_.self) return refuse(id, "this daemon is starting");
   if (!is_member()) {
     return refuse(id, "this daemon is not yet a member of a cluster" +
                           (config_.repairs.empty() ? "" : ": " + config_.repairs));
@@ -185,6 +183,8 @@ void Node::Impl::on_command(RequestId id, Request request) {
     repairer_.on_request(id, *repair);
   } else if (auto* backup = std::get_if<BackupRequest>(&request)) {
     backups_.on_request(id, std::move(*backup));
+  } else if (std::holds_alternative<TimeRequest>(request)) {
+    time_.on_request(id);
   } else if (std::holds_alternative<SizeRequest>(request)) {
     status_.on_size(id);
   } else {

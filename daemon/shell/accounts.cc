@@ -132,6 +132,10 @@ bool Accounts::Proof::fits(const Mark& other) const {
   return CRYPTO_memcmp(mark.data(), other.data(), mark.size()) == 0;
 }
 
+void Accounts::Proof::note(const std::string& host) {
+  if (hosts.size() < kHostsMax) hosts.try_emplace(host);
+}
+
 resp::UserPtr Accounts::recall(std::string_view name, std::string_view password,
                                const std::string& host) {
   const Mark mark = mark_of(name, password);
@@ -147,7 +151,7 @@ resp::UserPtr Accounts::recall(std::string_view name, std::string_view password,
     paid_at = std::max(paid_at, now) + kMissCost;
     return nullptr;
   }
-  if (proof.hosts.size() < kHostsMax) proof.hosts.try_emplace(host);
+  proof.note(host);
   return users_.find(name)->second;
 }
 
@@ -171,7 +175,7 @@ resp::UserPtr Accounts::check(const std::string& name, const std::string& passwo
   if (found == users_.end() || found->second->password != user->password) return nullptr;
   Proof& proof = proven_[name];
   proof.mark = mark;
-  if (proof.hosts.size() < kHostsMax) proof.hosts.try_emplace(host);
+  proof.note(host);
   return found->second;
 }
 

@@ -58,6 +58,8 @@ class Accounts {
     Time others{};
 
     bool fits(const Mark& other) const;
+    // The user has logged in from there.
+    void note(const std::string& host);
   };
 
   explicit Accounts(const std::string& path);

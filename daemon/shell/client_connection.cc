@@ -17,7 +17,7 @@ constexpr size_t kReadBytesMax = 64 * 1024;
 constexpr size_t kLateReadBytesMax = 4 * 1024;
 // The most bytes kept from a client that does not read its answers yet.
 constexpr size_t kInputBytesMax = 64 * 1024 * 1024;
-// Until an answer has been on its way for so long, the client may be reading it: then only so many.
+// Until the client has held up an answer for so long, it may be reading it: then only so many.
 constexpr uint64_t kUnreadMs = 200;
 constexpr size_t kInputBytesFirst = 2 * 1024 * 1024;
 // The most bytes accepted from a client after its connection was closed for writing.
@@ -46,7 +46,6 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
       writer_(as_stream(socket_.get()), SocketWriter::kSliceOfMany,
               [this](int error) {
                 if (error != 0) state_ = State::kBroken;
-                unsent_since_ms_ = 0;
                 mark_dirty();
               }),
       session_({id, remote(), local_address(socket_.get()).to_string(), version, needs_user}, {},
@@ -141,7 +140,7 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
 }
 
 bool ClientConnection::sends_before_it_reads() const {
-  const bool is_unread = uv_now(socket_->loop) - unsent_since_ms_ >= kUnreadMs;
+  const bool is_unread = uv_now(socket_->loop) - writer_.behind_since_ms() >= kUnreadMs;
   return writer_.busy() && !is_stranger() && !session_.closing() && !tls_failed_ &&
          session_.input_bytes() < (is_unread ? kInputBytesMax : kInputBytesFirst);
 }
@@ -167,7 +166,6 @@ bool ClientConnection::write_output() {
   if (writer_.busy()) return true;
   if (tls_ && !tls_failed_ && !session_.output().empty()) tls_->send(session_.output());
   if (!writer_.write(tls_ ? tls_->output() : session_.output())) return false;
-  if (writer_.busy()) unsent_since_ms_ = uv_now(socket_->loop);
   session_.on_output_taken();
   return true;
 }

@@ -63,6 +63,8 @@ class ClientConnection : private resp::SessionEnv {
   bool flush();
   // Its next flush() may run commands for a whole turn.
   bool has_backlog() const;
+  // It has sent more commands than may run now.
+  bool is_paused() const { return paused_; }
   // Memory of unparsed input, running requests, waiting replies and unsent output.
   size_t held_bytes();
   // Of these, answers that wait for nothing but the client.
@@ -79,10 +81,10 @@ class ClientConnection : private resp::SessionEnv {
   uint64_t stranger_since_ms = 0;
   std::string remote() const { return remote_.to_string(); }
 
-  // Since when memory is held because the client does not go on: it leaves output untaken, or a
-  // command or transaction unfinished. 0: it is not.
+  // Since when memory is held because the client does not go on: it takes output too slowly,
+  // or leaves a command or transaction unfinished. 0: it is not.
   uint64_t stalled_since_ms() const {
-    return unsent_since_ms_ != 0 ? unsent_since_ms_ : unfinished_since_ms_;
+    return writer_.busy() ? writer_.behind_since_ms() : unfinished_since_ms_;
   }
 
   // All output has been sent; waits for the client to close.
@@ -128,7 +130,6 @@ class ClientConnection : private resp::SessionEnv {
   uint32_t running_ = 0;    // requests and logins without a reply
   size_t thrown_away_ = 0;  // bytes, while draining
   uint64_t draining_since_ms_ = 0;
-  uint64_t unsent_since_ms_ = 0;
   uint64_t unfinished_since_ms_ = 0;
   size_t received_since_ = 0;  // bytes, since then
   bool tls_begun_ = false;

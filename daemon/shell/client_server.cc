@@ -23,6 +23,7 @@ constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging i
 // How long the reads of one turn of the loop may hold up everything else; likewise each line of its
 // flush.
 constexpr uint64_t kTurnNsMax = 10'000'000;
+constexpr uint64_t kPausedWeightMs = 1000;
 constexpr uint64_t kRefusalsLogged = 10;  // a second; strangers must not fill the log
 
 }  // namespace
@@ -269,11 +270,12 @@ void ClientServer::cut_off(Connections::iterator at, std::string_view why) {
 
 // Each client is within its own limits, but many together may hold too much. Bytes count for as
 // long as their client has stalled, or one that reads a large answer would go before many that read
-// none.
+// none. Likewise those go first who ask for more before they have their answers.
 void ClientServer::cut_off_heaviest() {
   const auto weight = [now_ms = uv_now(loop_)](const auto& entry) {
     const uint64_t since_ms = entry.second->stalled_since_ms();
-    return entry.second->counted_bytes * (1 + (since_ms != 0 ? now_ms - since_ms : 0));
+    const uint64_t at_least_ms = entry.second->is_paused() ? kPausedWeightMs : 1;
+    return entry.second->counted_bytes * (at_least_ms + (since_ms != 0 ? now_ms - since_ms : 0));
   };
   cut_off(std::ranges::max_element(connections_, {}, weight), "it holds most for longest");
 }

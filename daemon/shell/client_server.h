@@ -36,8 +36,8 @@ struct ClientLimits {
   // Or so many that their replies, judged by the last ones, would fill the queues of the peers.
   size_t reply_bytes_crowded = 8 << 20;
   size_t held_bytes_max = size_t{1} << 30;  // of all clients; beyond it the largest is closed
-  // Beyond this, clients are closed that have not taken a reply, or gone on with a command, for
-  // `unsent_ms_max`.
+  // Beyond this, clients are closed that have stalled for `unsent_ms_max`, as in
+  // ClientConnection::stalled_since_ms().
   size_t held_bytes_tight = 256 << 20;
   uint64_t unsent_ms_max = 3000;
   unsigned stalled_ms_max = 60'000;  // how long a client may leave its answers unread

@@ -20,7 +20,7 @@ constexpr uint64_t kDrainMsMax = 500;
 // The most rounds in which answers lead to new requests that are answered at once, before sockets
 // are served again.
 constexpr int kAnswerRoundsMax = 16;
-// INFO, TORC.RING and TORC.STATUS take up to a millisecond each. So many begin in one turn.
+// INFO, TORC.RING and TORC.STATUS build long texts. So many begin in one turn.
 constexpr int kReportsMax = 8;
 constexpr size_t kWaitingReportsMax = 16'384;  // those of clients that have gone wait, too
 // After so long the sockets come first, however little was done: some answers take long to compute.

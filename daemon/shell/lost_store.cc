@@ -50,11 +50,16 @@ class StoreLock {
   const int fd_;
 };
 
-std::string encode(const pb::Place& place) {
+uint64_t checksum_of(const pb::Place& place) {
   const std::string bytes = place.SerializeAsString();
-  pb::Place end;
-  end.set_checksum(XXH3_64bits(bytes.data(), bytes.size()));
-  return bytes + end.SerializeAsString();
+  return XXH3_64bits(bytes.data(), bytes.size());
+}
+
+// The checksum comes first, or a file that was cut short would pass as one of an older version.
+std::string encode(const pb::Place& place) {
+  pb::Place head;
+  head.set_checksum(checksum_of(place));
+  return head.SerializeAsString() + place.SerializeAsString();
 }
 
 }  // namespace
@@ -131,9 +136,9 @@ std::optional<pb::Place> LostStore::place() const {
   pb::Place place;
   const auto bytes = read_text(dir_ / kPlace);
   if (!bytes || !place.ParseFromString(*bytes) || place.name().empty()) return std::nullopt;
-  const bool is_checked = place.checksum() != 0;
+  const uint64_t checksum = place.checksum();
   place.clear_checksum();
-  if (is_checked && encode(place) != *bytes) return std::nullopt;
+  if (checksum != 0 && checksum != checksum_of(place)) return std::nullopt;
   return place;
 }
 

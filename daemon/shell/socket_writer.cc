@@ -42,6 +42,7 @@ bool SocketWriter::write(std::string& bytes) {
   }
 
   write_bytes_ = bytes.size();
+  behind_since_ms_ = uv_now(stream_->loop);
   auto request = std::make_unique<Request>();
   request->writer = this;
   request->bytes.swap(bytes);
@@ -59,6 +60,9 @@ int SocketWriter::write_slice(std::unique_ptr<Request> request) {
     if (done->handle->data == nullptr) return;  // the connection is gone, and the writer with it
     SocketWriter& writer = *ended->writer;
     if (status == 0 && ended->written < ended->bytes.size()) {
+      writer.behind_since_ms_ =
+          std::min(writer.behind_since_ms_ + writer.slice_bytes_ / kBytesPerMsMin,
+                   uv_now(done->handle->loop));
       status = writer.write_slice(std::move(ended));
       if (status == 0) return;
     }
@@ -71,6 +75,8 @@ int SocketWriter::write_slice(std::unique_ptr<Request> request) {
     return error;
   }
   static_cast<void>(request.release());
+  // The kernel has taken the slice at once: only this loop holds up the rest.
+  if (uv_stream_get_write_queue_size(stream_) == 0) behind_since_ms_ = uv_now(stream_->loop);
   return 0;
 }
 

@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -18,6 +19,8 @@ class SocketWriter {
   static constexpr size_t kSliceOfMany = 256 * 1024;
   // Daemons are few, and all that clients write goes to them.
   static constexpr size_t kSliceOfFew = 4 << 20;
+  // A receiver that takes so many bytes in a millisecond keeps up: 1 MB/s.
+  static constexpr size_t kBytesPerMsMin = 1000;
 
   // Writes up to `slice_bytes` in a turn. `on_done` is called when a delayed write has ended, with
   // 0 or a libuv error; never from within write().
@@ -30,6 +33,9 @@ class SocketWriter {
   size_t bytes_under_way() const { return bytes_under_way_; }
   // All of a write stays in memory until its last byte is sent.
   size_t held_bytes() const { return busy() ? write_bytes_ : 0; }
+  // The loop's time since which the receiver has held up the write; each slice that it takes makes
+  // up for its share of kBytesPerMsMin. 0: no write is under way.
+  uint64_t behind_since_ms() const { return busy() ? behind_since_ms_ : 0; }
 
   // Takes all of `bytes` and leaves it empty. False: the stream is broken. REQUIRES: !busy().
   bool write(std::string& bytes);
@@ -47,6 +53,7 @@ class SocketWriter {
   std::function<void(int)> on_done_;
   size_t bytes_under_way_ = 0;
   size_t write_bytes_ = 0;  // of the last delayed write
+  uint64_t behind_since_ms_ = 0;
 };
 
 }  // namespace torc::shell

@@ -316,5 +316,18 @@ TEST_CASE(
   CHECK(std::abs(time_of(1) - time_of(0)) < 1000);
 }
 
+TEST_CASE("clocks: TIME waits for the cluster's time, and never tells a daemon's own") {
+  ClockStory story;
+  const auto time_of = [&](size_t i) { return story.call(i, node::TimeRequest{}).value(); };
+  const int64_t before_ms = std::get<node::IntegerReply>(time_of(0)).value;
+  story.black_out();
+  story.node(1).wall().jump(kHourMs);
+  story.start(1);
+  story.run_for(seconds(1));
+  CHECK(std::holds_alternative<node::ErrorReply>(time_of(1)));
+  for (const size_t i : {0, 2}) story.start(i);
+  CHECK(std::get<node::IntegerReply>(time_of(1)).value - before_ms < kHourMs / 2);
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -39,10 +39,10 @@ void AtomicDesk::on_request(AtomicTurn turn) {
                   ErrorReply{ErrorReply::kTooBig,
                              "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"});
   }
-  const size_t held = bytes_ + coordinator_.held_bytes();
-  if (held > 0 && held + bytes > context_.config.operation_bytes_max) {
+  const HeldBytes held = held_ + coordinator_.held();
+  if (!held.has_room(bytes, context_.config.operation_bytes_max)) {
     return answer(command, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
-                                                                    std::to_string(held) +
+                                                                    std::to_string(held.all()) +
                                                                     " bytes of running requests"});
   }
   if (command.deadline == Instant{}) {
@@ -52,7 +52,7 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   command.returned_bytes_max = command.command.returned_bytes_max();
   command.bytes = bytes;
   command.work_bytes = work_bytes_of(command);
-  bytes_ += bytes;
+  held_.add(bytes);
   auto [at, is_new] = by_key_.try_emplace(key);
   if (is_new) at->second = queues_.insert({.key = key});
   Queue& queue = *queues_.find(at->second);
@@ -191,8 +191,10 @@ void AtomicDesk::on_bundle(pb::Envelope& message) {
       !context_.observe(commands.id())) {
     return;
   }
+  const size_t bytes_max = context_.config.operation_bytes_max;
   if (coordinator_.running() >= context_.config.operations_max ||
-      coordinator_.held_bytes() >= context_.config.operation_bytes_max) {
+      (coordinator_.held_bytes() >= bytes_max &&
+       !coordinator_.held().has_reserve(commands.ByteSizeLong(), bytes_max))) {
     pb::Envelope busy;
     busy.mutable_atomic_reply()->set_operation(commands.operation());
     busy.mutable_atomic_reply()->set_id(commands.id());
@@ -319,7 +321,7 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, pb::AtomicOut
 
 void AtomicDesk::answer(Command& command, Reply reply) {
   command.is_answered = true;
-  bytes_ -= command.bytes;
+  held_.remove(command.bytes);
   --running_;
   auto* const error = std::get_if<ErrorReply>(&reply);
   if (error != nullptr && error->code == ErrorReply::kUnavailable && command.may_be_done) {

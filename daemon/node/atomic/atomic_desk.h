@@ -78,7 +78,6 @@ class AtomicDesk final : public Part {
     Instant wakes_at{};  // when that is set
   };
   using Queues = SlotTable<Queue, 20>;
-  using Lines = Turns<Queues::Id>;
 
   // `is_called`: its turn has come, and it has just left its line.
   void go_on(Queues::Id id, bool is_called = false);
@@ -122,8 +121,8 @@ class AtomicDesk final : public Part {
   std::unordered_map<std::string, Queues::Id, KeyHash> by_key_;
   std::map<NodeId, Instant> lost_;  // members of the topology, and when their streams last broke
   size_t running_ = 0;
-  size_t bytes_ = 0;
-  Lines turns_;
+  HeldBytes held_;
+  Turns<Queues::Id> turns_;
 };
 
 }  // namespace torc::node

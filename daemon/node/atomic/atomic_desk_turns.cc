@@ -12,7 +12,7 @@ namespace {
 // More wait for the next bundle. One command is always taken, so a bundle fits a frame (frame.h).
 constexpr size_t kBundleBytesMax = kValueBytesMax;
 constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
-// What a step counts for. The slowest one, INCRBYFLOAT near 1e308, takes about 10 microseconds.
+// What a step counts for. The slowest one is INCRBYFLOAT near 1e308, with its 309 digits.
 constexpr size_t kStepBytes = 4 << 10;
 
 }  // namespace
@@ -30,7 +30,7 @@ size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) co
 bool AtomicDesk::take_turn(Queues::Id id, bool is_called) {
   Queue& queue = *queues_.find(id);
   const size_t bytes = large_bytes_of(queue, queue.waiting.front());
-  if (Lines::class_of(bytes) != Lines::class_of(queue.line_bytes)) leave_line(id);
+  if (size_class(bytes) != size_class(queue.line_bytes)) leave_line(id);
   if (queue.line_bytes != 0) return false;
   if (!(is_called ? turns_.has_room(bytes) : turns_.is_free(bytes))) {
     turns_.wait(queue.line_bytes = bytes, id);
@@ -54,7 +54,7 @@ void AtomicDesk::fill_bundle(Queue& queue) {
   const auto fits = [&](const Command& command) {
     return queue.bytes + command.bytes <= kBundleBytesMax &&
            steps + command.command.steps_size() <= kBundleStepsMax &&
-           Lines::class_of(command.work_bytes) <= Lines::class_of(queue.large_bytes);
+           size_class(command.work_bytes) <= size_class(queue.large_bytes);
   };
   do {
     queue.bytes += end->bytes;

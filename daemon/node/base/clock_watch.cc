@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 #include <cstdlib>
+#include <set>
 #include <string>
 
 #include "daemon/node/base/durable_counter.h"
@@ -81,7 +82,10 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
   if (is_time(cluster_ms) && epoch >= doubted_in_) {
     sample.cluster_ahead_ms = cluster_ms - context_.monotonic_ms();
   }
-  if (context_.is_time_sure) return;
+  if (context_.is_time_sure) {
+    if (sample.cluster_ahead_ms > *context_.cluster_ahead_ms + kClocksAgreeMs) catch_up();
+    return;
+  }
   steer();
   if (context_.is_time_sure) judge_own_clock(own_ahead_ms() - *context_.cluster_ahead_ms);
 }
@@ -254,17 +258,31 @@ void ClockWatch::steer() {
 }
 
 int64_t ClockWatch::confirmed_step() const {
-  int64_t step = step_to(clocks_at(std::max(*disagrees_since_, own_.steady_since)));
-  for (auto at = samples_.begin(); step == 0 && at != samples_.end(); ++at) {
-    step = step_to(clocks_at(std::max(*disagrees_since_, at->second.steady_since)));
+  std::set<Instant> instants{std::max(*disagrees_since_, own_.steady_since)};
+  for (const auto& [peer, sample] : samples_) {
+    instants.insert(std::max(*disagrees_since_, sample.steady_since));
   }
-  return step;
+  for (const Instant instant : instants) {
+    if (const int64_t step = step_to(clocks_at(instant)); step != 0) return step;
+  }
+  return 0;
 }
 
 int64_t ClockWatch::step_to(std::vector<int64_t> clocks) const {
   const std::optional<MedianBounds> median = median_for_all(std::move(clocks));
   const int64_t time = *context_.cluster_ahead_ms;
   return median ? std::clamp(time, median->low, median->high) - time : 0;
+}
+
+void ClockWatch::catch_up() {
+  const int64_t step = std::min(step_to(clocks()), step_to(told_times()));
+  if (step <= kClocksAgreeMs) return;
+  disagrees_since_.reset();
+  *context_.cluster_ahead_ms += step;
+  if (step <= kLeadMsMax) return;
+  context_.env.log(LogLevel::kWarning, "the cluster's time is " + std::to_string(step / 1000) +
+                                           " s further: this machine has stood still, or the "
+                                           "clocks of a majority have jumped ahead");
 }
 
 void ClockWatch::find_time() {
@@ -307,11 +325,16 @@ void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
 }
 
-std::optional<int64_t> ClockWatch::told_ahead_ms() const {
+std::vector<int64_t> ClockWatch::told_times() const {
   std::vector<int64_t> told;
   for (const auto& [id, sample] : samples_) {
     if (sample.cluster_ahead_ms) told.push_back(*sample.cluster_ahead_ms);
   }
+  return told;
+}
+
+std::optional<int64_t> ClockWatch::told_ahead_ms() const {
+  std::vector<int64_t> told = told_times();
   if (told.empty()) return std::nullopt;
   const size_t count = told.size();
   return median_of(std::move(told), count)->low;

@@ -137,10 +137,15 @@ class ClockWatch final : public Part {
   // How far the time is from the median of these clocks; 0 while that is not known.
   int64_t step_to(std::vector<int64_t> clocks) const;
   int64_t confirmed_step() const;
-  // The same while the time is in doubt.
+  // The clocks of a machine that was frozen have stood still, the monotonic one too, so it cannot
+  // notice a sleep. If the clocks of a majority, and the times that they are sure of, are ahead,
+  // that needs no confirmation; and until this daemon follows, its lifetimes are too short.
+  void catch_up();
+  // In place of steer() while the time is in doubt.
   void find_time();
   void guess_time(const std::optional<MedianBounds>& median);
   // The cluster's time as those tell it who are sure.
+  std::vector<int64_t> told_times() const;
   std::optional<int64_t> told_ahead_ms() const;
   // A hybrid clock that is ahead of the time, since some clock was wrong, goes on at a part of its
   // speed until the time has caught up. If it stood still, nothing would grow old enough to be

@@ -37,7 +37,7 @@ class LargeRecords {
     const size_t bytes = noted_bytes_of(key);
     return bytes >= storage::kLargeRecordBytes ? bytes : 0;
   }
-  // Likewise from kNotedBytesMin on, for work that goes over the record several times.
+  // Likewise from kNotedBytesMin on: work on such records takes turns.
   size_t noted_bytes_of(std::string_view key) const {
     if (entries_.empty()) return 0;
     const uint64_t hash = KeyHash()(key);

@@ -12,19 +12,20 @@
 
 namespace torc::node {
 
+// Classes with larger sizes have larger numbers; 0 is for work that needs no turn.
+constexpr size_t kSizeClasses = 4;
+constexpr size_t size_class(size_t bytes) {
+  return bytes == 0 ? 0 : bytes <= (128 << 10) ? 1 : bytes <= (1 << 20) ? 2 : 3;
+}
+
 // `Waiter` stands for a piece while it is in a line. Work of 0 bytes needs no turn.
 template <typename Waiter>
 class Turns {
  public:
-  // Classes with larger sizes have larger numbers; 0 is for work that needs no turn.
-  static constexpr size_t class_of(size_t bytes) {
-    return bytes == 0 ? 0 : bytes <= (128 << 10) ? 1 : bytes <= (1 << 20) ? 2 : 3;
-  }
-
   // Whether it fits beside those that run. One piece always does.
   bool has_room(size_t bytes) const {
     const size_t running = line_of(bytes).running_bytes;
-    return running == 0 || running + bytes <= kRunningBytesMax[class_of(bytes)];
+    return running == 0 || running + bytes <= kRunningBytesMax[size_class(bytes)];
   }
   // Likewise, and it would overtake nobody.
   bool is_free(size_t bytes) const { return line_of(bytes).waiting.empty() && has_room(bytes); }
@@ -69,7 +70,7 @@ class Turns {
   }
 
  private:
-  static constexpr std::array<size_t, 4> kRunningBytesMax{0, 4 << 20, 8 << 20, 16 << 20};
+  static constexpr std::array<size_t, kSizeClasses> kRunningBytesMax{0, 4 << 20, 8 << 20, 16 << 20};
 
   struct Piece {
     size_t bytes;
@@ -79,10 +80,10 @@ class Turns {
     size_t running_bytes = 0;
     std::deque<Piece> waiting{};
   };
-  Line& line_of(size_t bytes) { return lines_[class_of(bytes)]; }
-  const Line& line_of(size_t bytes) const { return lines_[class_of(bytes)]; }
+  Line& line_of(size_t bytes) { return lines_[size_class(bytes)]; }
+  const Line& line_of(size_t bytes) const { return lines_[size_class(bytes)]; }
 
-  std::array<Line, kRunningBytesMax.size()> lines_{};
+  std::array<Line, kSizeClasses> lines_{};
 };
 
 }  // namespace torc::node

@@ -45,7 +45,7 @@ void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   const auto* const plain = std::get_if<PutRequest>(&request);
   if (!takes_value(id, bytes, plain != nullptr && plain->expiry_of)) return;
   if (is_large(bytes) && !writes_.is_free(bytes)) {
-    held_bytes_ += bytes;
+    held_.add(bytes);
     const size_t key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request);
     key_bytes_ += key_bytes;
     writes_.wait(bytes, {id, std::move(request), bytes, key_bytes});
@@ -65,7 +65,7 @@ void Coordinator::run_write(RequestId id, Write request, size_t bytes) {
 void Coordinator::follow_up() {
   move_lines();
   while (auto next = writes_.take_next()) {
-    held_bytes_ -= next->bytes;
+    held_.remove(next->bytes);
     key_bytes_ -= next->key_bytes;
     run_write(next->id, std::move(next->request), next->bytes);
   }
@@ -73,7 +73,7 @@ void Coordinator::follow_up() {
 
 void Coordinator::refuse_waiting(size_t bytes) {
   while (const auto write = writes_.take_first(bytes)) {
-    held_bytes_ -= write->bytes;
+    held_.remove(write->bytes);
     key_bytes_ -= write->key_bytes;
     ++services_.context.metrics.unavailable;
     services_.context.env.answer(
@@ -115,11 +115,12 @@ void Coordinator::start(std::unique_ptr<Operation> operation, size_t bytes, size
   Operation& started = *operation;
   const OperationId id = table_.insert({std::move(operation), true, bytes, large_bytes, key_bytes});
   key_bytes_ += key_bytes;
-  held_bytes_ += bytes;
+  held_.add(bytes);
   writes_.begin(large_bytes);
   ++running_;
   const std::string* const key = started.key_to_read();
-  const size_t record_bytes = key != nullptr ? services_.context.large_records.bytes_of(*key) : 0;
+  const size_t record_bytes =
+      key != nullptr ? services_.context.large_records.noted_bytes_of(*key) : 0;
   if (record_bytes > 0) take_turn(OperationTable::slot_of(id), record_bytes);
   started.start(id);
   settle(OperationTable::slot_of(id));
@@ -232,7 +233,7 @@ void Coordinator::settle(size_t slot) {
   const bool finished = entry.operation->finished();
   if (entry.running && (finished || entry.operation->in_background())) {
     entry.running = false;
-    held_bytes_ -= std::exchange(entry.bytes, 0);
+    hold(entry, 0);
     writes_.end(std::exchange(entry.value_bytes, 0));
     end_turn(entry);
     --running_;

@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "daemon/node/base/held_bytes.h"
 #include "daemon/node/base/turns.h"
 #include "daemon/node/data/operation.h"
 #include "daemon/node/data/page_operation.h"
@@ -75,7 +76,8 @@ class Coordinator final : public ReplicaSink, public Part {
   // their own.
   size_t running() const { return running_ + writes_.waiting(); }
   // Bytes held for them: the values of writes, and the records that replicas sent for reads.
-  size_t held_bytes() const { return held_bytes_; }
+  const HeldBytes& held() const { return held_; }
+  size_t held_bytes() const { return held_.all(); }
 
   void on_local_merge(uint64_t operation, const MergeOutcome& outcome) override;
   void on_local_read(uint64_t operation, ReadOutcome outcome) override;
@@ -99,6 +101,8 @@ class Coordinator final : public ReplicaSink, public Part {
   void on_write(RequestId id, Write request, size_t bytes);
   void run_write(RequestId id, Write request, size_t bytes);
   bool is_large(size_t bytes) const { return bytes > services_.context.config.summary_bytes_min; }
+  // From now on the operation holds so many bytes.
+  void hold(OperationEntry& entry, size_t bytes);
   // The writes that wait for one of so many bytes.
   void refuse_waiting(size_t bytes);
   // False when a value of so many bytes is too large, or there is no memory left for it; the client
@@ -113,13 +117,15 @@ class Coordinator final : public ReplicaSink, public Part {
   void note_size(const OperationEntry& entry, const ReadOutcome& outcome);
   // Counts the record for the operation in this slot; false when there is no room for it.
   bool takes_record(size_t slot, const ReadOutcome& outcome);
-  // The limit of `held_bytes_` for this operation to keep a record of `bytes`.
+  // The limit of held_bytes() for this operation to keep a record of `bytes`.
   size_t room_for(const OperationEntry& entry, size_t bytes) const;
   // Operations that read large records get their room in the order in which they came, and before
   // they read, if the size is known. False: this one waits in the line.
   bool take_turn(size_t slot, size_t record_bytes);
+  // What the first of a line waits for, where nobody has a turn. Others leave that much free.
+  size_t room_awaited();
   bool reserve(OperationEntry& entry);
-  Line& line_of(const OperationEntry& entry) { return lines_[entry.turn_bytes > (1 << 20)]; }
+  Line& line_of(const OperationEntry& entry) { return lines_[size_class(entry.turn_bytes)]; }
   void move_lines();
   void move_line(Line& line);
   void end_turn(OperationEntry& entry);
@@ -136,9 +142,9 @@ class Coordinator final : public ReplicaSink, public Part {
   OperationTable table_;
   size_t running_ = 0;
   size_t key_bytes_ = 0;  // of clients' operations, those in the background included
-  size_t held_bytes_ = 0;
-  Turns<Waiting> writes_;        // of large values; the bytes of those that wait are held, too
-  std::array<Line, 2> lines_{};  // for up to 1 MiB of room, and for more
+  HeldBytes held_;
+  Turns<Waiting> writes_;  // of large values; the bytes of those that wait are held, too
+  std::array<Line, kSizeClasses> lines_{};
   uint64_t last_place_ = 0;
 };
 

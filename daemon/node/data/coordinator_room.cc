@@ -12,6 +12,8 @@ constexpr size_t kShortKeyBytesMax = 256;
 // For so long a read of a large record waits for room that answers to clients hold. Clients that
 // read take theirs sooner; those that do not must not stop the line.
 constexpr Duration kClientPatience = std::chrono::seconds(1);
+// One read of so many bytes runs beyond the limit, so that larger ones cannot stop its line.
+constexpr size_t kOverdraftBytes = 128 << 10;
 
 }  // namespace
 
@@ -46,19 +48,24 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
     kept = table_.at(line.slots.begin()->second)->turn_bytes + services_.context.client_bytes;
     kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
   }
-  if (held_bytes_ > 0 && held_bytes_ + kept + bytes > bytes_max) {
+  if (!held_.has_room(bytes, bytes_max - kept)) {
     services_.context.env.answer(
         id, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
-                                                     std::to_string(held_bytes_) +
+                                                     std::to_string(held_bytes()) +
                                                      " bytes of running requests"});
     return false;
   }
   return true;
 }
 
+void Coordinator::hold(OperationEntry& entry, size_t bytes) {
+  held_.remove(std::exchange(entry.bytes, bytes));
+  held_.add(bytes);
+}
+
 void Coordinator::note_size(const OperationEntry& entry, const ReadOutcome& outcome) {
   const size_t bytes = outcome.record.size() + outcome.left_out;
-  if (outcome.status != pb::OK || (bytes < storage::kLargeRecordBytes && entry.turn_bytes == 0))
+  if (outcome.status != pb::OK || (bytes < LargeRecords::kNotedBytesMin && entry.turn_bytes == 0))
     return;
   const std::string* const key = entry.operation->key_to_read();
   if (key != nullptr) services_.context.large_records.note(*key, std::min(bytes, kRecordBytesMax));
@@ -67,18 +74,19 @@ void Coordinator::note_size(const OperationEntry& entry, const ReadOutcome& outc
 bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
   OperationEntry& entry = *table_.at(slot);
   const size_t bytes = outcome.record.size();
-  const bool needs_turn = bytes >= storage::kLargeRecordBytes;
+  const bool needs_turn = bytes >= LargeRecords::kNotedBytesMin;
   if (needs_turn && entry.place != 0) return false;
   if (needs_turn && !entry.has_record && bytes > 2 * entry.turn_bytes) {
     // It has had no turn, or one for a much smaller record.
-    if (entry.turn_bytes != 0) held_bytes_ -= std::exchange(entry.bytes, 0);
+    if (entry.turn_bytes != 0) hold(entry, 0);
     end_turn(entry);
     if (!take_turn(slot, bytes)) return false;
   } else if (bytes > entry.bytes) {
     const size_t more = bytes - entry.bytes;
-    if (held_bytes_ != entry.bytes && held_bytes_ + more > room_for(entry, bytes)) return false;
-    entry.bytes = bytes;
-    held_bytes_ += more;
+    const size_t bytes_max = room_for(entry, bytes);
+    const bool fits = held_bytes() == entry.bytes || held_bytes() + more <= bytes_max;
+    if (!fits && !held_.has_reserve(bytes, bytes_max)) return false;
+    hold(entry, bytes);
   } else {
     return true;
   }
@@ -109,33 +117,43 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   return false;
 }
 
+size_t Coordinator::room_awaited() {
+  size_t bytes = 0;
+  for (const Line& line : lines_) {
+    if (line.turn_bytes != 0 || line.slots.empty()) continue;
+    bytes += table_.at(line.slots.begin()->second)->turn_bytes;
+  }
+  return bytes;
+}
+
 bool Coordinator::reserve(OperationEntry& entry) {
   const NodeContext& context = services_.context;
   const size_t bytes_max = context.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
-  const bool fits = held_bytes_ + context.client_bytes + more <= bytes_max;
-  const bool is_alone = held_bytes_ == entry.bytes &&
+  Line& line = line_of(entry);
+  const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
+  const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
+  const bool is_alone = held_bytes() == entry.bytes &&
                         (context.client_bytes == 0 || entry.operation->age() >= kClientPatience);
   // The other half is for writes and small records.
-  const size_t with_turns = lines_[0].turn_bytes + lines_[1].turn_bytes + entry.turn_bytes;
-  Line& line = line_of(entry);
-  const bool may_begin =
-      line.turn_bytes == 0 ? fits || is_alone : fits && with_turns <= bytes_max / 2;
+  size_t with_turns = entry.turn_bytes;
+  for (const Line& one : lines_) with_turns += one.turn_bytes;
+  const bool may_begin = line.turn_bytes == 0 ? fits || is_alone || more <= kOverdraftBytes
+                                              : fits && with_turns <= bytes_max / 2;
   if (!may_begin) return false;
-  entry.bytes += more;
-  held_bytes_ += more;
+  hold(entry, entry.bytes + more);
   line.turn_bytes += entry.turn_bytes;
   return true;
 }
 
 // The one whose first has waited longer goes first.
 void Coordinator::move_lines() {
-  const auto first_place = [](const Line& line) {
-    return line.slots.empty() ? UINT64_MAX : line.slots.begin()->first;
-  };
-  const size_t first = first_place(lines_[1]) < first_place(lines_[0]);
-  move_line(lines_[first]);
-  move_line(lines_[1 - first]);
+  std::vector<std::pair<uint64_t, Line*>> waiting;  // by the place of their first
+  for (Line& line : lines_) {
+    if (!line.slots.empty()) waiting.emplace_back(line.slots.begin()->first, &line);
+  }
+  std::ranges::sort(waiting);
+  for (const auto& [place, line] : waiting) move_line(*line);
 }
 
 void Coordinator::move_line(Line& line) {

@@ -8,6 +8,8 @@
 namespace torc::node {
 namespace {
 
+using Time = Refusals::Time;
+
 std::string numbers(const std::vector<uint32_t>& partitions) {
   constexpr size_t kNamedMax = 5;
   std::string text;
@@ -53,6 +55,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     }
     if (running[id]->is_stuck) result.stuck.push_back(member.name());
     if (running[id]->values) result.without_room.push_back(member.name());
+    if (running[id]->time == Time::kUnknown) result.time_unknown.push_back(member.name());
+    if (running[id]->time == Time::kAhead) result.time_ahead.push_back(member.name());
   }
   result.partitions = view.partitions();
   result.failures_survived = view.ring().replication();
@@ -60,6 +64,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     bool has_majority = true;
     bool is_read = true;
     bool has_room = true;
+    bool has_time = true;
     std::set<NodeId> missing;  // an owner may be an old and a new one
     // While its data moves, a partition needs majorities of both its old and its new owners.
     for (const auto owners : {view.owners(partition), view.next_owners(partition)}) {
@@ -67,6 +72,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       size_t up = 0;
       size_t read = 0;
       size_t roomy = 0;
+      size_t on_time = 0;
+      size_t ahead = 0;
       for (const NodeId owner : owners) {
         const auto member = running.find(owner);
         if (member == running.end()) {
@@ -76,18 +83,23 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         ++up;
         read += !member->second->reads.contains(partition);
         roomy += !member->second->values && !member->second->is_stuck;
+        on_time += member->second->time == Time::kRight;
+        ahead += member->second->time == Time::kAhead;
       }
       const size_t quorum = owners.size() / 2 + 1;
       has_majority = has_majority && up >= quorum;
       is_read = is_read && read >= quorum;
       has_room = has_room && roomy >= quorum;
-      const size_t able = std::min(read, roomy);
+      const size_t agreed = std::max(on_time, ahead);
+      has_time = has_time && agreed >= quorum;
+      const size_t able = std::min({read, roomy, agreed});
       result.failures_survived = std::min(result.failures_survived,
                                           static_cast<uint32_t>(able < quorum ? 0 : able - quorum));
     }
     result.copies_missing += missing.size();
     result.unavailable += !is_read;
     result.full += has_majority && !has_room;
+    result.without_time += has_majority && !has_time;
     if (has_majority && !is_read) result.unreadable.push_back(partition);
   }
   return result;
@@ -116,6 +128,8 @@ std::string Availability::to_string() const {
       " serve no reads while their disks are in doubt");
   add(unable_to_read, " cannot read all of its data", " cannot read all of their data");
   add(without_room, " has no room for new values", " have no room for new values");
+  add(time_unknown, " does not know the time", " do not know the time");
+  add(time_ahead, " is ahead of the time", " are ahead of the time");
   if (unavailable > unreadable.size()) {
     return std::to_string(unavailable - unreadable.size()) + " of " + std::to_string(partitions) +
            " partitions can be neither read nor written at quorum: " + who;
@@ -128,6 +142,10 @@ std::string Availability::to_string() const {
   if (full > 0) {
     return std::to_string(full) + " of " + std::to_string(partitions) +
            " partitions take no new values at quorum: " + who;
+  }
+  if (without_time > 0) {
+    return std::to_string(without_time) + " of " + std::to_string(partitions) +
+           " partitions cannot decide which keys have expired: " + who;
   }
   const std::string next = failures_survived == 0 ? "the next failure may end that"
                            : failures_survived == 1

@@ -18,6 +18,9 @@ struct Refusals {
   PartitionSet reads{};   // of some keys in these partitions
   bool values = false;    // all new ones: its disk is nearly full
   bool is_stuck = false;  // all writes: its disk does not answer
+  // By which keys expire here. A read of a key with a lifetime needs a majority of one kind.
+  enum class Time : uint8_t { kRight, kAhead, kUnknown };
+  Time time = Time::kRight;
 };
 // The reads that a member refuses while its disk is in doubt.
 PartitionSet all_partitions(const ClusterView& view);
@@ -30,6 +33,7 @@ struct Availability {
   // Partitions of which some keys cannot be read, although a majority of the owners run.
   std::vector<uint32_t> unreadable{};
   uint32_t full = 0;                // partitions that take no new values for want of disks
+  uint32_t without_time = 0;        // partitions whose owners cannot decide which keys have expired
   uint64_t copies_missing = 0;      // of partitions, on members that are down
   uint32_t failures_survived = 0;   // of any more members, until a partition lacks something
   std::vector<std::string> down{};  // names of members
@@ -38,8 +42,10 @@ struct Availability {
   std::vector<std::string> unable_to_read{};
   std::vector<std::string> without_room{};
   std::vector<std::string> stuck{};
+  std::vector<std::string> time_unknown{};
+  std::vector<std::string> time_ahead{};
 
-  bool is_whole() const { return unavailable == 0 && full == 0; }
+  bool is_whole() const { return unavailable == 0 && full == 0 && without_time == 0; }
   // One sentence, also when nothing is wrong.
   std::string to_string() const;
 };

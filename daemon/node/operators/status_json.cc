@@ -65,6 +65,11 @@ std::string unsettled(const NodeContext& context, const pb::TopologyMember& memb
   return {};
 }
 
+Refusals::Time time_of(const pb::StatusReply& reply) {
+  if (reply.has_no_time()) return Refusals::Time::kUnknown;
+  return reply.is_time_ahead() ? Refusals::Time::kAhead : Refusals::Time::kRight;
+}
+
 // Alarms of several members in the same words are one.
 class AlarmList {
  public:
@@ -145,7 +150,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
   std::map<NodeId, Refusals> refusals;
   for (const auto& [id, reply] : replies) {
     refusals[id] = {PartitionSet(reply.unreadable(), view.partitions()), reply.is_disk_low(),
-                    reply.is_disk_stuck()};
+                    reply.is_disk_stuck(), time_of(reply)};
   }
   // Members may just be slow to answer. But where most are silent, a verdict on each can take half
   // a minute, so the first suspicion counts for all.
@@ -199,6 +204,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},
+      {"partitions_without_time", service.without_time},
       {"failures_survived", service.failures_survived},
       {"copies_missing", service.copies_missing},
       {"shortfall", view.shortfall()},

@@ -43,11 +43,11 @@ TEST_CASE("backup parts: only backups that are named after their time grow old")
   CHECK(outdated_backups({}, 3, made).empty());
 }
 
-TEST_CASE("backup parts: the backup just made is never outdated, whatever the others are called") {
+TEST_CASE("backup parts: one that is named after a later time than now takes no place, and stays") {
   const std::string made = "2026-01-02T03-04-05Z";
   const Names names{"2031-01-01T00-00-00Z", made, "2026-01-01T03-04-05Z"};
-  CHECK(outdated_backups(names, 1, made) == Names{"2031-01-01T00-00-00Z", "2026-01-01T03-04-05Z"});
-  CHECK(outdated_backups(names, 2, made) == Names{"2026-01-01T03-04-05Z"});
+  CHECK(outdated_backups(names, 1, made) == Names{"2026-01-01T03-04-05Z"});
+  CHECK(outdated_backups(names, 2, made).empty());
 }
 
 }  // namespace

@@ -313,5 +313,28 @@ TEST_CASE("node: messages with any contents leave a daemon serving") {
   CHECK(std::get<IntegerReply>(time).value > 0);
 }
 
+TEST_CASE("node: a copy of a directory from before its join is refused") {
+  NodeHarness harness;
+  harness.daemon(2).start(false, {peer_of(1)});
+  harness.run(seconds(1));
+  harness.daemon(3).copy_disk_of(harness.daemon(2));
+  harness.daemon(1).start(true, {});
+  harness.run(seconds(10));
+  harness.daemon(3).start(false, {peer_of(1)});
+  harness.run(seconds(120));
+  REQUIRE(harness.daemon(3).stopped);
+  CHECK(harness.daemon(3).stopped->first == ExitCode::kRefused);
+  CHECK(harness.daemon(2).running());
+}
+
+TEST_CASE("node: a member that has not read its disk yet does not say that it is none") {
+  Cluster cluster(1);
+  cluster.daemon(1).kill();
+  cluster.daemon(1).start(false, {});
+  const Reply refused = cluster.ask(1, get("k"));
+  REQUIRE(error(refused) != nullptr);
+  CHECK(error(refused)->message == "this daemon is starting");
+}
+
 }  // namespace
 }  // namespace torc::node

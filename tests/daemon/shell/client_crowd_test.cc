@@ -106,5 +106,49 @@ TEST_CASE("client crowd: an upload that is read slowly because of others has not
   CHECK(uploader.received == "+OK\r\n");
 }
 
+TEST_CASE("client crowd: a steady reader of a long answer has not stalled, a trickling one has") {
+  constexpr size_t kBytes = 16 << 20;
+  ClientLimits limits;
+  limits.held_bytes_tight = 1 << 20;
+  limits.unsent_ms_max = 1500;
+  Daemon daemon(limits);
+  Client steady(daemon), trickling(daemon);
+  steady.write(set_command("k", std::string(kBytes, 'v')));
+  REQUIRE(daemon.run_until([&] { return steady.received == "+OK\r\n"; }));
+  steady.write("GET k\r\n");
+  trickling.write("GET k\r\n");
+  const uint64_t begin_ms = uv_now(daemon.loop());
+  const auto pace = [&](Client& client, size_t bytes_per_ms) {
+    const size_t due = (uv_now(daemon.loop()) - begin_ms) * bytes_per_ms;
+    client.received.size() < due ? client.read() : client.stop_reading();
+  };
+  REQUIRE(daemon.run_until([&] {
+    pace(steady, 3 * SocketWriter::kBytesPerMsMin);
+    pace(trickling, SocketWriter::kBytesPerMsMin / 4);
+    return steady.closed || steady.received.size() > kBytes;
+  }));
+  CHECK_FALSE(steady.closed);
+  CHECK(daemon.server->stats().cut_off == 1);
+}
+
+TEST_CASE("client crowd: who has stalled is cut off before a reader that holds more") {
+  ClientLimits limits;
+  limits.held_bytes_max = 24 << 20;
+  Daemon daemon(limits);
+  Client reader(daemon), stalled(daemon);
+  reader.write(set_command("k", std::string(14 << 20, 'v')));
+  REQUIRE(daemon.run_until([&] { return reader.received == "+OK\r\n"; }));
+  stalled.write(set_command("half", std::string(12 << 20, 'v')));
+  REQUIRE(daemon.run_until([&] { return stalled.received == "+OK\r\n"; }));
+  stalled.stop_reading();
+  stalled.write("GET half\r\n");
+  const uint64_t begin_ms = uv_now(daemon.loop());
+  REQUIRE(daemon.run_until([&] { return uv_now(daemon.loop()) > begin_ms + 2000; }));
+  reader.write("GET k\r\n");
+  REQUIRE(daemon.run_until([&] { return reader.closed || reader.received.size() > (14 << 20); }));
+  CHECK_FALSE(reader.closed);
+  CHECK(daemon.server->stats().cut_off == 1);
+}
+
 }  // namespace
 }  // namespace torc::shell

@@ -75,8 +75,23 @@ TEST_CASE("lost store: a place with a flipped bit gives no other name") {
   LostStore lost(at.dir.path());
   lost.set_place(place);
   REQUIRE(lost.place()->name() == "n3");
-  std::fstream(fs::path(at.dir.path()) / "PLACE").seekp(3).put('2');
+  std::fstream(fs::path(at.dir.path()) / "PLACE").seekp(-1, std::ios::end).put('2');
   CHECK_FALSE(lost.place());
+}
+
+TEST_CASE("lost store: a place that was cut short is not used, wherever it ends") {
+  StoreDir at;
+  pb::Place place;
+  place.set_name("n3");
+  place.add_others("somewhere");
+  place.set_node_id(7);
+  LostStore lost(at.dir.path());
+  lost.set_place(place);
+  const fs::path file = fs::path(at.dir.path()) / "PLACE";
+  for (auto size = fs::file_size(file); size-- > 0;) {
+    fs::resize_file(file, size);
+    CHECK_FALSE(lost.place());
+  }
 }
 
 TEST_CASE("lost store: after a crash half-way the rest follows") {

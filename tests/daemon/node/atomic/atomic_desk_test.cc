@@ -190,5 +190,16 @@ TEST_CASE(
   CHECK_FALSE(env.reply<AtomicReply>(1)->outcome.steps(0).is_done());
 }
 
+TEST_CASE("atomic desk: large writes that hold all the room keep no small command out") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  env.config.operation_bytes_max = 1 << 20;
+  env.put("large", std::string(1 << 20, 'v'));
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::DELETE);
+  desk.on_request({AtomicTurn::As::kAtomic, 1000, {"k", std::move(command)}, {}});
+  CHECK_FALSE(env.answered(1000));
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -133,5 +133,39 @@ TEST_CASE("expiry clock: it judges nothing new until it knows the time") {
   CHECK(env.submitted.empty());
 }
 
+TEST_CASE("expiry clock: a lone floor falls only while all others have the right time") {
+  DataEnv env;
+  constexpr int64_t kHour = 3'600'000;
+  ExpiryClock clock(env.context, env.time);
+  clock.start(kStart + kHour);
+  const auto hear_for_20_s = [&](int64_t lead_ms) {
+    for (int second = 0; second < 20; ++second) {
+      for (const int peer : {2, 3}) clock.on_peer_floor(id_of(peer), kStart);
+      clock.on_peer_time(id_of(2), env.context.cluster_ms().value() + lead_ms);
+      env.wait_ms(1000);
+      env.run_storage();
+    }
+  };
+  hear_for_20_s(kHour);
+  CHECK(clock.is_far_ahead());
+  hear_for_20_s(0);
+  CHECK_FALSE(clock.is_far_ahead());
+}
+
+TEST_CASE("expiry clock: after a freeze it is right as soon as a majority has told its time") {
+  DataEnv env;
+  ClockWatch watch(env.context);
+  ExpiryClock clock(env.context, watch);
+  constexpr int64_t kLater = kStart + 60'000;
+  watch.on_sample(id_of(2), kLater, kLater);
+  CHECK(clock.now_ms() == kStart);
+  watch.on_sample(id_of(3), kLater, kStart);  // only its clock has jumped
+  CHECK(clock.now_ms() == kStart);
+  watch.on_sample(id_of(3), kStart, kLater);  // it is about to follow a jump back
+  CHECK(clock.now_ms() == kStart);
+  watch.on_sample(id_of(3), kLater, kLater);
+  CHECK(clock.now_ms() == kLater);
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -216,5 +216,49 @@ TEST_CASE("large records: a small write makes a key small only if it wins") {
   CHECK(env.context.large_records.bytes_of("k") == 0);
 }
 
+TEST_CASE("line: reads of 200 KB take turns, and one of 100 KB passes them and their writes") {
+  LineEnv env;
+  env.config.operation_bytes_max = 1 << 20;
+  env.context.large_records.note("200", 200'000);
+  env.context.large_records.note("100", 100'000);
+  for (int i = 0; i < 100; ++i) env.get("200");
+  CHECK(env.sent_to(2) == 2);
+  PutRequest put;
+  put.key = "200";
+  put.value = std::string(200'000, 'v');
+  put.expiry_of = version_at(200, 3);
+  for (int i = 0; i < 5; ++i) REQUIRE_FALSE(env.answered(env.put(put)));
+  env.sent.clear();
+  for (int i = 0; i < 10; ++i) env.get("100");
+  CHECK(env.sent_to(2) == 1);
+}
+
+TEST_CASE("line: small requests have a reserve while large ones hold all the room") {
+  LineEnv env;
+  env.put("large", std::string(env.config.operation_bytes_max, 'v'));
+  env.sent.clear();
+  const RequestId get = env.get("small");
+  const uint64_t operation = env.take_read(2).operation();
+  for (const int member : {2, 3})
+    env.reply_read(member, operation, record_of("v", version_at(200, 3)));
+  CHECK(env.told(get) == "v");
+  const std::string value(kSmallBytesMax, 'v');
+  for (size_t i = 0; i < env.config.operation_bytes_max / 8 / value.size(); ++i)
+    CHECK_FALSE(env.answered(env.put("small", value)));
+  env.error(env.put("small", value), ErrorReply::kUnavailable);
+}
+
+TEST_CASE("line: a long one leaves room for the first of another") {
+  LineEnv env;
+  env.config.operation_bytes_max = 16 * kLarge;
+  env.context.client_bytes = 10 * kLarge;
+  env.context.large_records.note("huge", 4 * kLarge + 1);
+  for (int i = 0; i < 100; ++i) env.get("k");
+  env.get("huge");
+  CHECK(env.answer_reads() == 5);
+  CHECK(std::ranges::any_of(env.sent,
+                            [](const auto& one) { return one.message.read().key() == "huge"; }));
+}
+
 }  // namespace
 }  // namespace torc::node

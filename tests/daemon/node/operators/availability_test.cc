@@ -127,5 +127,22 @@ TEST_CASE("availability: a member raises an alarm while others lack what it cann
   CHECK(bench.context.metrics.partitions_unavailable == 64);
 }
 
+TEST_CASE("availability: keys with a lifetime need a majority that agrees on the time") {
+  MovesBench bench(joined(*founded(), {2, 3}), 1);
+  StatusOperation::Replies replies;
+  for (const int member : {1, 2, 3}) replies[id_of(member)];
+  const auto status = [&] { return json::parse(status_json(bench.context, replies)); };
+  replies[id_of(2)].set_is_time_ahead(true);
+  CHECK(status()["partitions_without_time"] == 0);
+  CHECK(status()["failures_survived"] == 0);
+  replies[id_of(3)].set_has_no_time(true);
+  CHECK(status()["partitions_without_time"] == 64);
+  CHECK(status()["service"] ==
+        "64 of 64 partitions cannot decide which keys have expired: n3 does not know the time, and "
+        "n2 is ahead of the time");
+  replies[id_of(1)].set_is_time_ahead(true);
+  CHECK(status()["partitions_without_time"] == 0);
+}
+
 }  // namespace
 }  // namespace torc::node
