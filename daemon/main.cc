@@ -16,6 +16,7 @@
 #include "daemon/config.h"
 #include "daemon/node/epochs/disk_doubt.h"
 #include "daemon/node/epochs/durable_state.h"
+#include "daemon/open_store.h"
 #include "daemon/shell/cluster_key_file.h"
 #include "daemon/shell/datagram_seal.h"
 #include "daemon/shell/event_loop.h"
@@ -26,8 +27,6 @@
 #include "daemon/shell/socket_address.h"
 #include "storage/batch_executor.h"
 #include "storage/data_dir.h"
-#include "storage/key_codec.h"
-#include "storage/purge.h"
 #include "storage/rocks_engine.h"
 
 namespace torc {
@@ -136,69 +135,6 @@ struct Secrets {
   shell::ClusterKeyFile peers;
 };
 
-Result<std::optional<std::string>> read_meta(storage::Engine& engine, std::string_view name) {
-  const std::vector<std::string> keys{storage::meta_key(name)};
-  return std::move(engine.multi_get(keys).front());
-}
-
-// Whether the store knows which daemon it belongs to, or cannot tell now.
-bool has_identity(storage::Engine& engine) {
-  const auto stored = read_meta(engine, node::DurableState::kIdentityName);
-  return !stored || *stored;
-}
-
-// Whether others have its data, by the stored topology.
-bool has_other_owners(storage::Engine& engine) {
-  const auto stored = read_meta(engine, node::DurableState::kTopologyName);
-  pb::TopologyRecord record;
-  if (!stored || !*stored || !record.ParseFromString(**stored)) return false;
-  const auto topology = membership::Topology::decode(record);
-  return topology && (*topology)->body().members_size() > 1 &&
-         (*topology)->body().parameters().replication() > 1;
-}
-
-// What the words of an error say without the advice that follows.
-std::string facts_of(const std::string& error) {
-  std::string facts = error.substr(0, error.find(storage::kDamageAdvice));
-  facts.erase(facts.find_last_not_of(". ") + 1);
-  return facts;
-}
-
-Status note_loss(storage::Engine& engine) {
-  const auto stored = read_meta(engine, node::DiskDoubt::kName);
-  if (!stored) return stored.error();
-  const storage::Mutation noted{storage::meta_key(node::DiskDoubt::kName),
-                                node::DiskDoubt::note_loss(stored->value_or(""))};
-  return engine.write(std::span(&noted, 1), true);
-}
-
-// Such a store may lack records of any age, which no disk mark shows.
-Status note_repair_by_hand(storage::Engine& engine, const std::string& dir, bool has_copies) {
-  spdlog::warn("the store was repaired by hand, and may lack records");
-  Status status = storage::forget_purges(engine);
-  if (status.ok() && has_copies) status = note_loss(engine);
-  return status.ok() ? storage::end_repair_by_hand(dir) : status;
-}
-
-// Opens a store whose log has lost acknowledged writes. Whether the others can make up for that is
-// known once this daemon has asked them: they may have lost theirs at the same time.
-Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
-                                                        const storage::StoreMemory& memory) {
-  auto engine = storage::RocksEngine::open(dir, memory, storage::LogLoss::kAccept);
-  if (!engine) return engine;
-  // Before anything else is written: later starts cannot tell that something is missing.
-  if (Status noted = note_loss(**engine); !noted.ok()) return std::unexpected(std::move(noted));
-  return engine;
-}
-
-// What is known of a store before it is opened.
-struct StorePast {
-  std::string repairs{};    // why the store that was here before is lost
-  pb::Place place{};        // that it had
-  bool is_known = false;    // it belongs to a daemon that was in a cluster
-  bool has_copies = false;  // others had all of its data
-};
-
 // Runs the daemon on the store as it is.
 Ending serve(const Config& config, const Secrets& secrets, const StorePast& past,
              shell::CrashPoint crash_at) {
@@ -209,30 +145,10 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
     value_bytes_max = shell::plan_memory(size_t{config.memory_mib} << 20, settings, memory);
   }
   if (config.cache_mib != 0) memory.cache_bytes = size_t{config.cache_mib} << 20;
-  const bool may_lack_writes = storage::has_lost_synced_file(config.data_dir);
-  auto engine = storage::RocksEngine::open(config.data_dir, memory);
-  const bool is_damaged = !engine && engine.error().code() == StatusCode::kCorruption;
-  if (is_damaged && past.has_copies && config.self_repair) {
-    const std::string facts = facts_of(engine.error().message());
-    engine = open_rest(config.data_dir, memory);
-    if (engine) spdlog::error("{}: opens with what is left", facts);
-  }
+  const auto engine = open_store(config, past, memory);
   if (!engine) {
     const Status& error = engine.error();
     return {exit_code_of(error), error.message(), error.code() == StatusCode::kCorruption};
-  }
-  if (past.is_known && !has_identity(**engine)) {
-    return {kFailed, "the store in " + config.data_dir + " has lost its newest data", true};
-  }
-  const bool has_copies = past.is_known ? past.has_copies : has_other_owners(**engine);
-  if (storage::is_repaired_by_hand(config.data_dir)) {
-    const Status noted = note_repair_by_hand(**engine, config.data_dir, has_copies);
-    if (!noted.ok()) return {kFailed, noted.message()};
-  }
-  if (may_lack_writes)
-    spdlog::warn("the file SYNCED is missing or damaged: the store may lack records");
-  if (may_lack_writes && has_copies) {
-    if (const Status noted = note_loss(**engine); !noted.ok()) return {kFailed, noted.message()};
   }
   storage::BatchExecutor executor(**engine, value_bytes_max);
 
@@ -280,6 +196,13 @@ Config as_heir(Config config, const pb::Place& place) {
   return with_others(std::move(config), place);
 }
 
+// The same settings for a daemon that does not know whose name it takes: only its store can tell.
+Config as_member(Config config) {
+  config.bootstrap = false;
+  config.join.clear();
+  return config;
+}
+
 // This daemon's place in the cluster, if others can give it a copy of its data.
 std::optional<pb::Place> place_to_take(const shell::LostStore& lost) {
   auto place = lost.place();
@@ -323,15 +246,16 @@ int run(const Config& config) {
     Ending ending;
     if (lost.is_unfinished() || (place && is_new && !reason && config.self_repair)) {
       ending = {kFailed, "data directory " + config.data_dir + " has lost its store", true};
-    } else if (reason && !place) {
+    } else if (reason && !place && is_new) {
       ending = {kFailed, *reason, true};
     } else if (reason) {
       const std::string repairs =
           *reason + "; what is left of the store lies in " + lost.path() +
           " until this daemon has a copy of its data from the others, or until the disk has no "
           "room for both";
-      ending = serve(as_heir(config, *place), secrets,
-                     {.repairs = repairs, .place = *place, .has_copies = true}, crash_at);
+      ending = serve(place ? as_heir(config, *place) : as_member(config), secrets,
+                     {.repairs = repairs, .place = place.value_or(pb::Place()), .has_copies = true},
+                     crash_at);
     } else if (!config.bootstrap && config.join.empty() && is_new) {
       return fail(kRefused, std::string(node::kNoClusterWords));
     } else {

@@ -22,6 +22,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
+// The open store reads on from files that are gone.
+constexpr const char* kLastChance = ", so the store may not open again";
+
 rocksdb::Status open_and_close(const rocksdb::Options& options, const std::string& dir) {
   rocksdb::DB* db = nullptr;
   const rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
@@ -143,7 +146,8 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
     // A compaction may have replaced it meanwhile.
     if (fs::exists(dir / name, error) || error || !needed_files(db).contains(name)) continue;
     // Without its format the whole directory is gone, and the daemon stops.
-    if (read_format(dir).value_or(std::nullopt)) note((dir / name).string() + " was deleted");
+    if (read_format(dir).value_or(std::nullopt))
+      note((dir / name).string() + " was deleted" + kLastChance);
     return;
   }
   // Twice in a row: RocksDB itself begins a new manifest now and then.
@@ -152,7 +156,7 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
 }
 
 void TableDamage::note_overwritten(const rocksdb::DB& db) {
-  note("other files were copied over the store in " + db.GetName());
+  note("other files were copied over the store in " + db.GetName() + kLastChance);
 }
 
 std::vector<std::string> keys_table_by_table(rocksdb::DB& db, std::string_view begin,

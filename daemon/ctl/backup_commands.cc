@@ -172,10 +172,10 @@ std::vector<std::string> names_of(const std::vector<Holder>& holders) {
 Outcome backup(Client& client, std::string name, std::optional<size_t> keep, bool json) {
   auto holders = members_of(client);
   if (!holders) return std::unexpected(holders.error());
-  if (name.empty()) {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    name = backup_name(std::chrono::duration_cast<std::chrono::seconds>(now).count());
-  }
+  const auto time = std::chrono::system_clock::now().time_since_epoch();
+  const std::string now =
+      backup_name(std::chrono::duration_cast<std::chrono::seconds>(time).count());
+  if (name.empty()) name = now;
   for (Holder& holder : *holders) {
     holder.told = ask(client, holder, {});
     if (holder.has(name)) {
@@ -197,7 +197,7 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
   }
   std::string failures;
   if (keep) {
-    for (const std::string& old : outdated_backups(names_of(*holders), *keep, name)) {
+    for (const std::string& old : outdated_backups(names_of(*holders), *keep, now)) {
       failures += delete_everywhere(client, *holders, old);
     }
   }

@@ -47,11 +47,10 @@ std::string backup_name(int64_t unix_s) {
 }
 
 std::vector<std::string> outdated_backups(std::vector<std::string> names, size_t keep,
-                                          const std::string& made) {
+                                          const std::string& now) {
   assert(keep > 0);
-  std::erase_if(names, [&](const std::string& name) {
-    return !is_backup_name(name) || (is_backup_name(made) && name > made);
-  });
+  std::erase_if(names,
+                [&](const std::string& name) { return !is_backup_name(name) || name > now; });
   std::ranges::sort(names, std::greater<>());
   names.erase(std::unique(names.begin(), names.end()), names.end());
   names.erase(names.begin(), names.begin() + static_cast<ptrdiff_t>(std::min(keep, names.size())));

@@ -18,10 +18,10 @@ std::string missing_parts(const placement::RingSnapshot& ring,
 // "2026-12-31T23-59-59Z": what `torc backup` calls a backup that is given no name.
 std::string backup_name(int64_t unix_s);
 
-// Of all backups, those with such names except the newest `keep`. If `made`, which was made just
-// now, has such a name, those with later ones neither count nor are outdated: one clock was wrong.
+// Of all backups, those with such names except the newest `keep`. Those with later names than
+// `now` neither count nor are outdated: one of the two clocks was wrong.
 // REQUIRES: keep > 0
 std::vector<std::string> outdated_backups(std::vector<std::string> names, size_t keep,
-                                          const std::string& made);
+                                          const std::string& now);
 
 }  // namespace torc::ctl

@@ -63,8 +63,8 @@ class ClientConnection : private resp::SessionEnv {
   bool flush();
   // Its next flush() may run commands for a whole turn.
   bool has_backlog() const;
-  // It has sent more commands than may run now.
-  bool is_paused() const { return paused_; }
+  // More of its commands wait, while it has yet to get answers to earlier ones.
+  bool asks_ahead() const { return paused_ && (running_ > 0 || counted_answer_bytes > 0); }
   // Memory of unparsed input, running requests, waiting replies and unsent output.
   size_t held_bytes();
   // Of these, answers that wait for nothing but the client.

@@ -23,8 +23,8 @@ constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging i
 // How long the reads of one turn of the loop may hold up everything else; likewise each line of its
 // flush.
 constexpr uint64_t kTurnNsMax = 10'000'000;
-constexpr uint64_t kPausedWeightMs = 1000;
-constexpr uint64_t kRefusalsLogged = 10;  // a second; strangers must not fill the log
+constexpr uint64_t kAheadWeightMs = 1000;  // see cut_off_heaviest()
+constexpr uint64_t kRefusalsLogged = 10;   // a second; strangers must not fill the log
 
 }  // namespace
 
@@ -274,7 +274,7 @@ void ClientServer::cut_off(Connections::iterator at, std::string_view why) {
 void ClientServer::cut_off_heaviest() {
   const auto weight = [now_ms = uv_now(loop_)](const auto& entry) {
     const uint64_t since_ms = entry.second->stalled_since_ms();
-    const uint64_t at_least_ms = entry.second->is_paused() ? kPausedWeightMs : 1;
+    const uint64_t at_least_ms = entry.second->asks_ahead() ? kAheadWeightMs : 1;
     return entry.second->counted_bytes * (at_least_ms + (since_ms != 0 ? now_ms - since_ms : 0));
   };
   cut_off(std::ranges::max_element(connections_, {}, weight), "it holds most for longest");

@@ -50,16 +50,11 @@ class StoreLock {
   const int fd_;
 };
 
-uint64_t checksum_of(const pb::Place& place) {
-  const std::string bytes = place.SerializeAsString();
-  return XXH3_64bits(bytes.data(), bytes.size());
-}
-
-// The checksum comes first, or a file that was cut short would pass as one of an older version.
 std::string encode(const pb::Place& place) {
-  pb::Place head;
-  head.set_checksum(checksum_of(place));
-  return head.SerializeAsString() + place.SerializeAsString();
+  const std::string bytes = place.SerializeAsString();
+  pb::Place end;
+  end.set_checksum(XXH3_64bits(bytes.data(), bytes.size()));
+  return bytes + end.SerializeAsString();
 }
 
 }  // namespace
@@ -136,9 +131,8 @@ std::optional<pb::Place> LostStore::place() const {
   pb::Place place;
   const auto bytes = read_text(dir_ / kPlace);
   if (!bytes || !place.ParseFromString(*bytes) || place.name().empty()) return std::nullopt;
-  const uint64_t checksum = place.checksum();
   place.clear_checksum();
-  if (checksum != 0 && checksum != checksum_of(place)) return std::nullopt;
+  if (encode(place) != *bytes) return std::nullopt;
   return place;
 }
 

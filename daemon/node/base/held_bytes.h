@@ -12,6 +12,7 @@ namespace torc::node {
 class HeldBytes {
  public:
   size_t all() const { return all_; }
+  size_t large() const { return all_ - small_; }
 
   // One request's bytes, as a whole.
   void add(size_t bytes) {

@@ -117,8 +117,8 @@ class Coordinator final : public ReplicaSink, public Part {
   void note_size(const OperationEntry& entry, const ReadOutcome& outcome);
   // Counts the record for the operation in this slot; false when there is no room for it.
   bool takes_record(size_t slot, const ReadOutcome& outcome);
-  // The limit of held_bytes() for this operation to keep a record of `bytes`.
-  size_t room_for(const OperationEntry& entry, size_t bytes) const;
+  // Whether this operation may keep a record of `bytes`, in place of what it holds.
+  bool has_room_for(const OperationEntry& entry, size_t bytes) const;
   // Operations that read large records get their room in the order in which they came, and before
   // they read, if the size is known. False: this one waits in the line.
   bool take_turn(size_t slot, size_t record_bytes);

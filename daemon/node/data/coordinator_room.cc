@@ -74,7 +74,9 @@ void Coordinator::note_size(const OperationEntry& entry, const ReadOutcome& outc
 bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
   OperationEntry& entry = *table_.at(slot);
   const size_t bytes = outcome.record.size();
-  const bool needs_turn = bytes >= LargeRecords::kNotedBytesMin;
+  const bool fits = has_room_for(entry, bytes);
+  const bool needs_turn =
+      bytes >= LargeRecords::kNotedBytesMin || (!fits && bytes > kSmallBytesMax);
   if (needs_turn && entry.place != 0) return false;
   if (needs_turn && !entry.has_record && bytes > 2 * entry.turn_bytes) {
     // It has had no turn, or one for a much smaller record.
@@ -82,10 +84,7 @@ bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
     end_turn(entry);
     if (!take_turn(slot, bytes)) return false;
   } else if (bytes > entry.bytes) {
-    const size_t more = bytes - entry.bytes;
-    const size_t bytes_max = room_for(entry, bytes);
-    const bool fits = held_bytes() == entry.bytes || held_bytes() + more <= bytes_max;
-    if (!fits && !held_.has_reserve(bytes, bytes_max)) return false;
+    if (!fits) return false;
     hold(entry, bytes);
   } else {
     return true;
@@ -96,13 +95,11 @@ bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
 
 // An operation keeps one of the records it gets. Only the first record has to find room: if the
 // later ones had to, operations that hold all the memory would wait for each other.
-size_t Coordinator::room_for(const OperationEntry& entry, size_t bytes) const {
-  const NodeContext& context = services_.context;
-  const size_t bytes_max = context.config.operation_bytes_max;
-  if (entry.has_record || entry.turn_bytes != 0) return 2 * bytes_max;
-  // Clients that do not take their large answers hold up large ones only.
-  if (bytes <= context.config.summary_bytes_min) return bytes_max;
-  return bytes_max - std::min(bytes_max, context.client_bytes);
+bool Coordinator::has_room_for(const OperationEntry& entry, size_t bytes) const {
+  const bool has_begun = entry.has_record || entry.turn_bytes != 0;
+  HeldBytes others = held_;
+  others.remove(entry.bytes);
+  return others.has_room(bytes, services_.context.config.operation_bytes_max * (has_begun ? 2 : 1));
 }
 
 bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
@@ -133,13 +130,16 @@ bool Coordinator::reserve(OperationEntry& entry) {
   Line& line = line_of(entry);
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
-  const bool is_alone = held_bytes() == entry.bytes &&
-                        (context.client_bytes == 0 || entry.operation->age() >= kClientPatience);
+  HeldBytes others = held_;
+  others.remove(entry.bytes);
+  const bool fits_without_clients = others.large() == 0 || held_bytes() + more <= bytes_max;
+  const bool has_waited = context.client_bytes == 0 || entry.operation->age() >= kClientPatience;
+  const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
   size_t with_turns = entry.turn_bytes;
   for (const Line& one : lines_) with_turns += one.turn_bytes;
-  const bool may_begin = line.turn_bytes == 0 ? fits || is_alone || more <= kOverdraftBytes
-                                              : fits && with_turns <= bytes_max / 2;
+  const bool may_begin =
+      line.turn_bytes == 0 ? fits || may_be_first : fits && with_turns <= bytes_max / 2;
   if (!may_begin) return false;
   hold(entry, entry.bytes + more);
   line.turn_bytes += entry.turn_bytes;

@@ -158,7 +158,7 @@ void GetOperation::give_up() {
                 "the value expires now, but too few replicas have confirmed whether it has: " +
                     who_answered(replies_.agreed_set(), replies_.failed_set()));
   }
-  if (no_room_) return fail(ErrorReply::kTimeout, kNoRoomWords);
+  if (no_room_) return fail(ErrorReply::kUnavailable, kNoRoomWords);
   const QuorumTally& tally = stage_ == Stage::kPlacing ? placed_ : replies_;
   std::string who = who_answered(tally.agreed_set(), tally.failed_set());
   if (tally.state() == QuorumTally::State::kLost) {

@@ -56,12 +56,12 @@ const pb::TopologyMember* TopologyKeeper::heir_in(const Topology& topology) cons
 }
 
 // It has the address of the member that has taken its place, so it has overwritten its store. A
-// newcomer whose join was aborted is no copy.
+// newcomer that was to replace that member, until this was aborted, is no copy.
 bool TopologyKeeper::is_old_copy(const Topology& topology) const {
   const pb::TopologyMember* const heir = heir_in(topology);
   const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
   return heir != nullptr && heir->peer() == context_.config.peer.to_bytes() && self != nullptr &&
-         self->role() != pb::JOINING;
+         (self->role() != pb::JOINING || context_.named_in_topology({heir->id()}) == nullptr);
 }
 
 void TopologyKeeper::dismiss(const Topology& topology) {

@@ -37,7 +37,7 @@ TEST_CASE("backup parts: only backups that are named after their time grow old")
   CHECK(backup_name(0) == "1970-01-01T00-00-00Z");
   const Names names{"before-upgrade",       "2026-01-02T03-04-05Z", "2026-01-01T03-04-05Z",
                     "2026-01-03T03-04-05Z", "2026-01-03T03-04-05Z", "2026-01-03"};
-  const std::string made = "before-upgrade";
+  const std::string made = "2026-02-01T00-00-00Z";
   CHECK(outdated_backups(names, 1, made) == Names{"2026-01-02T03-04-05Z", "2026-01-01T03-04-05Z"});
   CHECK(outdated_backups(names, 3, made).empty());
   CHECK(outdated_backups({}, 3, made).empty());

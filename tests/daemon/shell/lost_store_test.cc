@@ -75,7 +75,7 @@ TEST_CASE("lost store: a place with a flipped bit gives no other name") {
   LostStore lost(at.dir.path());
   lost.set_place(place);
   REQUIRE(lost.place()->name() == "n3");
-  std::fstream(fs::path(at.dir.path()) / "PLACE").seekp(-1, std::ios::end).put('2');
+  std::fstream(fs::path(at.dir.path()) / "PLACE").seekp(3).put('2');
   CHECK_FALSE(lost.place());
 }
 

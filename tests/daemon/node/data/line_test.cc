@@ -260,5 +260,23 @@ TEST_CASE("line: a long one leaves room for the first of another") {
                             [](const auto& one) { return one.message.read().key() == "huge"; }));
 }
 
+TEST_CASE("line: answers that clients do not take stop no read, while small writes run beside it") {
+  for (const size_t bytes : {20'000, 60'000, 100'000, 300'000}) {
+    LineEnv env(4);
+    env.context.client_bytes = env.config.operation_bytes_max;
+    const std::string key = env.key_owned_by({2, 3, 4});
+    env.put("small", "v");
+    const RequestId get = env.get(key);
+    const uint64_t operation = env.take_read(2).operation();
+    for (int round = 0; round < 2; ++round) {
+      for (const int member : {2, 3})
+        env.reply_read(member, operation, record_of(std::string(bytes, 'v'), version_at(200, 3)));
+      env.wait_ms(1000);
+      env.coordinator->follow_up();
+    }
+    CHECK(env.told(get).size() == bytes);
+  }
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -233,18 +233,18 @@ TEST_CASE("large read: those that hold a record finish when all the memory is ta
   env.config.operation_bytes_max = 2 * large_record().size();
   std::vector<RequestId> gets;
   std::vector<uint64_t> operations;
-  for (int i = 0; i < 3; ++i) {
+  for (int i = 0; i < 4; ++i) {
     gets.push_back(env.get(key));
     operations.push_back(env.take_read(2).operation());
   }
   for (const uint64_t operation : operations) env.reply_read(2, operation, large_record());
-  CHECK(env.coordinator->held_bytes() == env.config.operation_bytes_max);
+  CHECK(env.coordinator->held_bytes() == 3 * large_record().size());  // one runs beyond it
   for (const uint64_t operation : operations) env.reply_read(3, operation, large_record());
-  CHECK(env.told(gets[0]) == value_of(large_record()));
-  CHECK(env.told(gets[1]) == value_of(large_record()));
-  CHECK(env.told(gets[2]) == "?");  // it was refused the first, and holds the second
-  env.reply_read(4, operations[2], large_record());
-  CHECK(env.told(gets[2]) == value_of(large_record()));
+  for (const size_t i : {0, 1, 2}) CHECK(env.told(gets[i]) == value_of(large_record()));
+  CHECK(env.told(gets[3]) == "?");  // it was refused the first, and waits for its turn
+  env.coordinator->follow_up();
+  for (const int member : {2, 4}) env.reply_read(member, operations[3], large_record());
+  CHECK(env.told(gets[3]) == value_of(large_record()));
   CHECK(env.coordinator->held_bytes() == 0);
 }
 
@@ -255,14 +255,16 @@ TEST_CASE("large read: one that finds no room in time says so, and names no memb
   const RequestId get = env.get(key);
   const uint64_t operation = env.take_read(2).operation();
   env.wait_ms(10);
-  env.get(key);
-  env.reply_read(2, env.take_read(2).operation(), large_record());
+  for (int i = 0; i < 2; ++i) {
+    env.get(key);
+    env.reply_read(2, env.take_read(2).operation(), large_record());
+  }
   for (int i = 0; i < 20'000 && env.reply<ErrorReply>(get) == nullptr; ++i) {
     env.reply_read(2, operation, large_record());
     env.wait_ms(1);
   }
   REQUIRE(env.reply<ErrorReply>(get) != nullptr);
-  CHECK(env.reply<ErrorReply>(get)->message.contains("no memory"));
+  CHECK(env.error(get, ErrorReply::kUnavailable).message.contains("no memory"));
 }
 
 TEST_CASE("large read: a record larger than any that can be stored is no answer") {

@@ -319,6 +319,21 @@ TEST_CASE("topology keeper: an old copy of a daemon that was replaced gets a new
         (code == ExitCode::kRefused));
 }
 
+TEST_CASE("topology keeper: so does a copy from the time of its join") {
+  KeeperBench bench;
+  bench.context.view = joining(*joined(*founded(), {3, 4}), {2});
+  const auto whole = settled(bench.context.view);
+  EpochChange change;
+  change.replaces = {member(2)};
+  change.replaces[0].set_id(id_of(9).value);
+  const auto replaced = settled(view_of(next_epoch(*whole, change)));
+  bench.config.name = "n2";
+  bench.config.peer = peer_of(2);
+  for (const uint32_t from : {1u, 3u, 4u}) bench.hear(*replaced, from);
+  REQUIRE(bench.env.stopped);
+  CHECK(bench.env.stopped->first == ExitCode::kReplaced);
+}
+
 TEST_CASE("topology keeper: a daemon whose copy was aborted asks for another one") {
   KeeperBench bench;
   const auto aborted = left(*bench.epoch3, 2);

@@ -1,0 +1,111 @@
+#include "daemon/open_store.h"
+
+#include <spdlog/spdlog.h>
+
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/epochs/disk_doubt.h"
+#include "daemon/node/epochs/durable_state.h"
+#include "storage/data_dir.h"
+#include "storage/key_codec.h"
+#include "storage/purge.h"
+
+namespace torc {
+namespace {
+
+Result<std::optional<std::string>> read_meta(storage::Engine& engine, std::string_view name) {
+  const std::vector<std::string> keys{storage::meta_key(name)};
+  return std::move(engine.multi_get(keys).front());
+}
+
+// Whether the store knows which daemon it belongs to, or cannot tell now.
+bool has_identity(storage::Engine& engine) {
+  const auto stored = read_meta(engine, node::DurableState::kIdentityName);
+  return !stored || *stored;
+}
+
+// Whether others have its data, by the stored topology.
+bool has_other_owners(storage::Engine& engine) {
+  const auto stored = read_meta(engine, node::DurableState::kTopologyName);
+  pb::TopologyRecord record;
+  if (!stored || !*stored || !record.ParseFromString(**stored)) return false;
+  const auto topology = membership::Topology::decode(record);
+  return topology && (*topology)->body().members_size() > 1 &&
+         (*topology)->body().parameters().replication() > 1;
+}
+
+Status note_loss(storage::Engine& engine) {
+  const auto stored = read_meta(engine, node::DiskDoubt::kName);
+  if (!stored) return stored.error();
+  const storage::Mutation noted{storage::meta_key(node::DiskDoubt::kName),
+                                node::DiskDoubt::note_loss(stored->value_or(""))};
+  return engine.write(std::span(&noted, 1), true);
+}
+
+// Such a store may lack records of any age, which no disk mark shows.
+Status note_repair_by_hand(storage::Engine& engine, const std::string& dir, bool has_copies) {
+  spdlog::warn("the store was repaired by hand, and may lack records");
+  Status status = storage::forget_purges(engine);
+  if (status.ok() && has_copies) status = note_loss(engine);
+  return status.ok() ? storage::end_repair_by_hand(dir) : status;
+}
+
+// Opens a store whose log has lost acknowledged writes. Whether the others can make up for that is
+// known once this daemon has asked them: they may have lost theirs at the same time.
+Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
+                                                        const storage::StoreMemory& memory) {
+  auto engine = storage::RocksEngine::open(dir, memory, storage::LogLoss::kAccept);
+  if (!engine) return engine;
+  // Before anything else is written: later starts cannot tell that something is missing.
+  if (Status noted = note_loss(**engine); !noted.ok()) return std::unexpected(std::move(noted));
+  return engine;
+}
+
+}  // namespace
+
+// What the words of an error say without the advice that follows.
+std::string facts_of(const std::string& error) {
+  std::string facts = error.substr(0, error.find(storage::kDamageAdvice));
+  facts.erase(facts.find_last_not_of(". ") + 1);
+  return facts;
+}
+
+Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
+                                                         const StorePast& past,
+                                                         const storage::StoreMemory& memory) {
+  const bool may_lack_writes = storage::has_lost_synced_file(config.data_dir);
+  auto engine = storage::RocksEngine::open(config.data_dir, memory);
+  const bool is_damaged = !engine && engine.error().code() == StatusCode::kCorruption;
+  if (is_damaged && past.has_copies && config.self_repair) {
+    const std::string facts = facts_of(engine.error().message());
+    engine = open_rest(config.data_dir, memory);
+    if (engine) spdlog::error("{}: opens with what is left", facts);
+  }
+  if (!engine) return engine;
+  if (past.is_known && !has_identity(**engine)) {
+    return std::unexpected(Status(StatusCode::kCorruption,
+                                  "the store in " + config.data_dir + " has lost its newest data"));
+  }
+  if (!past.repairs.empty() && past.place.name().empty() && !has_other_owners(**engine)) {
+    return std::unexpected(
+        Status(StatusCode::kCorruption,
+               "data directory " + config.data_dir +
+                   " has lost its store, and the file PLACE, which says whose it was"));
+  }
+  const bool has_copies = past.is_known ? past.has_copies : has_other_owners(**engine);
+  Status noted;
+  if (storage::is_repaired_by_hand(config.data_dir)) {
+    noted = note_repair_by_hand(**engine, config.data_dir, has_copies);
+  }
+  if (may_lack_writes && noted.ok()) {
+    spdlog::warn("the file SYNCED is missing or damaged: the store may lack records");
+    if (has_copies) noted = note_loss(**engine);
+  }
+  if (!noted.ok()) return std::unexpected(Status(StatusCode::kIoError, noted.message()));
+  return engine;
+}
+
+}  // namespace torc
