@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <utility>
@@ -33,7 +34,9 @@ bool has_other_owners(storage::Engine& engine) {
   pb::TopologyRecord record;
   if (!stored || !*stored || !record.ParseFromString(**stored)) return false;
   const auto topology = membership::Topology::decode(record);
-  return topology && (*topology)->body().members_size() > 1 &&
+  return topology &&
+         std::ranges::count((*topology)->body().members(), pb::ACTIVE, &pb::TopologyMember::role) >
+             1 &&
          (*topology)->body().parameters().replication() > 1;
 }
 
@@ -95,7 +98,7 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                "data directory " + config.data_dir +
                    " has lost its store, and the file PLACE, which says whose it was"));
   }
-  const bool has_copies = past.is_known ? past.has_copies : has_other_owners(**engine);
+  const bool has_copies = past.has_copies || has_other_owners(**engine);  // PLACE may be older
   Status noted;
   if (storage::is_repaired_by_hand(config.data_dir)) {
     noted = note_repair_by_hand(**engine, config.data_dir, has_copies);

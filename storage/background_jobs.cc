@@ -54,8 +54,8 @@ void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/
   if (!is_final || !error->IsIOError()) return;
   const std::string why =
       error->IsPathNotFound()
-          ? "files of its store were deleted while it was in use: " + error->ToString() + ". " +
-                std::string(kDamageAdvice)
+          ? "files of its store were deleted or moved while it was in use: " + error->ToString() +
+                ". Move them back, if you can. " + std::string(kDamageAdvice)
           : "its store takes no more writes; start it again: " + error->ToString();
   std::fprintf(stderr, "torcd: ends, since %s\n", why.c_str());
   std::_Exit(EXIT_FAILURE);

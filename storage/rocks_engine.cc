@@ -83,6 +83,8 @@ struct RocksEngine::Impl {
         values(value_cache_bytes(memory.cache_bytes)),
         reclaimer(*db),
         checkpoints(*db, dir) {}
+  // Else closing deletes all unknown files in the directory, which may be another one by now.
+  ~Impl() { db->DisableFileDeletions(); }
 
   std::unique_ptr<LogHoles> holes;  // the options of the store point to it
   std::unique_ptr<rocksdb::DB> db;

@@ -198,7 +198,7 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
   std::string failures;
   if (keep) {
     for (const std::string& old : outdated_backups(names_of(*holders), *keep, now)) {
-      failures += delete_everywhere(client, *holders, old);
+      if (old != name) failures += delete_everywhere(client, *holders, old);
     }
   }
   if (json) {

@@ -197,6 +197,9 @@ NodeMetrics Node::metrics() const {
 bool Node::is_ready() const {
   return impl_->unready().empty();
 }
+uint64_t Node::epoch() const {
+  return impl_->epoch();
+}
 pb::Place Node::place() const {
   return impl_->place();
 }

@@ -54,6 +54,7 @@ class Node {
   NodeMetrics metrics() const;
   // As in metrics(), and cheap.
   bool is_ready() const;
+  uint64_t epoch() const;
   // Without a name while this daemon is no member.
   pb::Place place() const;
 

@@ -93,6 +93,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   NodeMetrics metrics() const;
   // Why this daemon cannot coordinate requests; empty when it can.
   std::string_view unready() const;
+  uint64_t epoch() const { return context_.metrics.epoch; }
   pb::Place place() const { return is_member() ? place_of_self(context_) : pb::Place(); }
 
   template <typename Handle>
@@ -170,13 +171,18 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
                        copy_receiver_.describe(reply);
                        repairer_.describe(reply);
                        reply.set_has_no_time(clock_watch_.hears_no_clocks());
-                       reply.set_is_time_ahead(expiry_clock_.is_far_ahead());
+                       reply.set_is_time_ahead(expiry_clock_.is_ahead(context_.self));
                      }};
   ChangeDesk changes_{context_, status_, propose_};
   RingJson ring_{context_};
   BackupDesk backups_{context_, ring_};
   TimeDesk time_{context_, clock_watch_};
-  ServiceWatch service_{context_};
+  ServiceWatch service_{context_, [this](NodeId member) {
+                          using Time = Refusals::Time;
+                          if (member == context_.self && clock_watch_.hears_no_clocks())
+                            return Time::kUnknown;
+                          return expiry_clock_.is_ahead(member) ? Time::kAhead : Time::kRight;
+                        }};
 };
 
 }  // namespace torc::node

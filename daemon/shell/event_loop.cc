@@ -273,6 +273,9 @@ void EventLoop::flush() {
     if (monotonic_now() - now().at > kTurnMax) break;
   }
   if (running_ && !was_ready_ && node_->is_ready()) publish();  // /readyz need not wait for a tick
+  if (running_ && std::exchange(placed_epoch_, node_->epoch()) != node_->epoch()) {
+    lost_store_.set_place(node_->place());
+  }
   peers_->flush();
   bulk_->flush();
   if (!storage_requests_.empty()) storage_->submit(storage_requests_);

@@ -128,6 +128,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   Instant armed_for_ = kNever;
   std::unordered_map<node::RequestId, StatusBoard::Question> questions_;
   uint32_t last_question_ = 0;
+  uint64_t placed_epoch_ = 0;  // of the file PLACE
   bool was_ready_ = false;     // since the start
   uint64_t batches_seen_ = 0;  // of writes, at the last tick
   int waiting_ticks_ = 0;      // since the last of them ended

@@ -30,7 +30,8 @@ constexpr auto kStopKnockEvery = 5ms;
 // health checks for long.
 constexpr const char* kThreads = "64";
 constexpr const char* kRequestTimeoutMs = "300";
-constexpr int kLoginsMax = 8;  // passwords being checked at once
+constexpr size_t kLoginsMax = 8;  // passwords being checked at once
+constexpr size_t kLoginsOfHostMax = 2;
 constexpr const char* kPlain = "text/plain; charset=utf-8";
 
 // The library's first error on this thread. It opens its listener on the caller's thread.
@@ -115,10 +116,13 @@ int HttpStatus::admit(const char* authorization, const std::string& host) {
   resp::UserPtr user = accounts_->recall(name, password, host);
   if (!user) {
     // Checks wait for each other, and must not take all threads from /healthz.
-    const bool is_free = logins_.fetch_add(1) < kLoginsMax;
-    if (is_free) user = accounts_->check(name, password, host);
-    --logins_;
-    if (!is_free) return 503;
+    std::unique_lock lock(mutex_);
+    if (logins_.size() >= kLoginsMax || logins_.count(host) >= kLoginsOfHostMax) return 503;
+    const auto login = logins_.insert(host);
+    lock.unlock();
+    user = accounts_->check(name, password, host);
+    lock.lock();
+    logins_.erase(login);
   }
   if (!user) return 401;
   return user->may_read ? 200 : 403;

@@ -5,9 +5,10 @@
 // loop's thread.
 #pragma once
 
-#include <atomic>
 #include <expected>
 #include <memory>
+#include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -39,7 +40,8 @@ class HttpStatus {
   const Address address_;
   StatusBoard& board_;
   const std::shared_ptr<Accounts> accounts_;
-  std::atomic<int> logins_ = 0;  // passwords being checked
+  std::mutex mutex_;
+  std::multiset<std::string> logins_;  // the hosts whose passwords are being checked
   mg_context* server_ = nullptr;
 };
 

@@ -131,8 +131,10 @@ std::optional<pb::Place> LostStore::place() const {
   pb::Place place;
   const auto bytes = read_text(dir_ / kPlace);
   if (!bytes || !place.ParseFromString(*bytes) || place.name().empty()) return std::nullopt;
+  // Older versions end with the node id.
+  const bool is_older = place.checksum() == 0 && place.node_id() != 0;
   place.clear_checksum();
-  if (encode(place) != *bytes) return std::nullopt;
+  if (!is_older && encode(place) != *bytes) return std::nullopt;
   return place;
 }
 

@@ -329,5 +329,53 @@ TEST_CASE("clocks: TIME waits for the cluster's time, and never tells a daemon's
   CHECK(std::get<node::IntegerReply>(time_of(1)).value - before_ms < kHourMs / 2);
 }
 
+TEST_CASE("clocks: who hears none any more says so, and doubts its time when its own jumps") {
+  ClockStory story;
+  story.network().config().datagram_loss = 1'000'000;
+  story.run_for(seconds(15));
+  CHECK(story.node(2).metrics().ready);
+  const auto status = std::get<node::TextReply>(story.call(2, node::StatusRequest{}).value());
+  CHECK(status.text.contains("hears no other clock"));
+  story.node(2).wall().jump(kHourMs);
+  story.run_for(seconds(15));
+  CHECK(story.node(2).metrics().unready.contains("UDP"));
+}
+
+TEST_CASE(
+    "clocks: a lifetime that waited during a pause counts from the floors reached meanwhile") {
+  ClockStory story;
+  story.node(2).pause();
+  for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(40));
+  story.set_for(0, "old", 100);
+  story.run_for(seconds(1));
+  CHECK(story.read(0, "old") == "(nothing)");
+  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.run_for(seconds(10));
+  story.node(2).resume();
+  story.set_for(2, "k", 600'000);
+  CHECK(story.read(0, "k") == "v");
+}
+
+TEST_CASE("clocks: a lifetime counts from the floor to which absent owners will rise") {
+  ClockStory story(5);
+  for (const size_t i : {3, 4}) story.crash(i);
+  for (const size_t i : {0, 1, 2}) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(15));
+  for (int k = 0; k < 20; ++k) story.call(0, put_request("old" + std::to_string(k), "v", 100));
+  story.run_for(seconds(1));
+  for (int k = 0; k < 20; ++k) story.read(0, "old" + std::to_string(k));
+  for (const size_t i : {0, 1, 2}) story.node(i).wall().correct();
+  story.run_for(seconds(15));
+  for (int k = 0; k < 20; ++k) {
+    node::Request put = put_request(std::to_string(k), "v", 600'000);
+    std::get<node::PutRequest>(put).level.kind = node::Level::kSloppy;
+    REQUIRE(std::holds_alternative<node::PutReply>(story.call(0, std::move(put)).value()));
+  }
+  for (const size_t i : {3, 4}) story.start(i);
+  story.run_for(seconds(30));
+  for (int k = 0; k < 20; ++k) CHECK(story.read(0, std::to_string(k)) == "v");
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -87,5 +87,23 @@ TEST_CASE("rocks: no write is lost when an older copy of the same log is written
   for (const auto& value : (*again)->multi_get(keys)) CHECK(value.value() == "value");
 }
 
+TEST_CASE("rocks: a store that closes leaves alone a copy that was moved into its place") {
+  const TempDir dir;
+  const auto write = [&](const std::string& value) {
+    auto engine = *RocksEngine::open(dir.data());
+    REQUIRE(engine->write(std::vector<Mutation>{{"k", value}}, true).ok());
+    return engine;
+  };
+  write("old");
+  fs::copy(dir.data(), dir.path() / "old");
+  auto engine = write("new");
+  fs::rename(dir.data(), dir.path() / "new");
+  fs::rename(dir.path() / "old", dir.data());
+  engine.reset();
+  const auto old = RocksEngine::open(dir.data());
+  REQUIRE(old);
+  CHECK((*old)->multi_get(std::vector<std::string>{"k"}).front().value() == "old");
+}
+
 }  // namespace
 }  // namespace torc::storage

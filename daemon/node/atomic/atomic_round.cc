@@ -153,6 +153,7 @@ bool AtomicRound::decide() {
   const auto now_ms = services().expiry.now_for(partition());
   // Nothing expires by this daemon's own clock alone: it may be wrong.
   if (!now_ms || !services().expiry.may_end_keys()) return false;
+  if (services().expiry.has_just_woken()) return false;
   const auto base = RecordView::parse(work_.lead->record);
   assert(base.has_value());
   context().large_records.note(work_.key, work_.lead->record.size());

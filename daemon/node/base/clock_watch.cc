@@ -40,6 +40,7 @@ std::optional<MedianBounds> median_of(std::vector<int64_t> known, size_t members
 }
 
 void ClockWatch::start() {
+  silent_since_ = context_.now.at;
   arm();
   context_.submit(*this, kRead, storage::ReadMeta{{std::string(kReachedName)}});
   doubt_time();
@@ -76,6 +77,7 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
   notice_sleep();
   if (!is_time(wall_ms) || context_.now.at < deaf_until_) return;
   if (context_.named_in_topology(from) == nullptr) return;
+  silent_since_ = context_.now.at;
   const auto [at, is_new] = samples_.try_emplace(from);
   Sample& sample = at->second;
   sample = next_sample(is_new ? nullptr : &sample, wall_ms - context_.monotonic_ms());
@@ -121,15 +123,18 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   forget_absurd_clocks();
   forget_old_samples();
   steer();
+  const bool is_deaf = notice_silence();
   keep_reached();
   keep_moving();
   if (may_end_keys() || context_.is_doubtful) waits_since_ = context_.now.at;
   const bool is_guess = !context_.is_time_sure && may_end_keys();
-  context_.restate(guess_alarm_,
-                   is_guess
-                       ? "the time by which keys expire is a guess: too few clocks of members agree"
-                   : hears_no_clocks() ? kNoClocksWords
-                                       : "");
+  context_.restate(
+      guess_alarm_,
+      is_guess ? "the time by which keys expire is a guess: too few clocks of members agree"
+      : hears_no_clocks()         ? kNoClocksWords
+      : is_deaf && may_end_keys() ? "this daemon hears no other clock, and goes on with the time "
+                                    "that it knew: is UDP blocked on the peer port?"
+                                  : "");
   judge_own_clock(lead_ms());
 }
 
@@ -148,6 +153,23 @@ void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
 
 bool ClockWatch::hears_no_clocks() const {
   return !may_end_keys() && !context_.is_doubtful && context_.now.at - waits_since_ >= kSilenceMax;
+}
+
+bool ClockWatch::notice_silence() {
+  const auto is_other = [this](const pb::TopologyMember& member) {
+    const NodeId id{member.id()};
+    return id != context_.self && context_.liveness_of(id) == membership::Liveness::kAlive;
+  };
+  if (std::ranges::none_of(context_.view->topology().body().members(), is_other)) {
+    silent_since_ = context_.now.at;
+  }
+  if (context_.now.at - std::max(silent_since_, deaf_until_) < kSilenceMax) return false;
+  // The clocks of the others may have jumped with its own.
+  if (context_.is_time_sure && own_.steady_since > silent_since_) {
+    doubt_time();
+    guessed_from_ = 2;  // its own clock alone is no guess
+  }
+  return true;
 }
 
 void ClockWatch::keep_reached() {
@@ -178,6 +200,7 @@ void ClockWatch::notice_sleep() {
   if (judge_at_ == kNever || context_.now.at - judge_at_ < kOversleptMin) return;
   samples_.clear();
   deaf_until_ = context_.now.at + kDeafAfterSleep;
+  awake_at_ = context_.now.at + kWaking;
   const bool has_jumped = std::abs(own_ahead_ms() - own_.ahead_ms) > kClocksAgreeMs;
   if (!context_.is_time_sure || !has_jumped) return;
   before_sleep_ms_ = context_.cluster_ahead_ms;

@@ -42,9 +42,12 @@ class ClockWatch final : public Part {
   static constexpr Duration kSampleAgeMax = std::chrono::seconds(30);
   // A daemon that was suspended for at least this long finds old samples in its sockets. It drops
   // all samples and accepts none for a while. If its own clock has jumped meanwhile, the others'
-  // may have as well, and it finds the cluster's time anew. If it cannot, the old one goes on.
+  // may have as well, and it finds the cluster's time anew. If it cannot, the old one goes on,
+  // unless it hears no clock of members that are alive.
   static constexpr Duration kOversleptMin = std::chrono::seconds(1);
   static constexpr Duration kDeafAfterSleep = std::chrono::seconds(2);
+  // So long it takes to read what has waited in the sockets, and to hear the others again.
+  static constexpr Duration kWaking = std::chrono::milliseconds(500);
   // In a larger cluster the clocks that are heard stand for all, as soon as they are a majority of
   // so many. Gossip probes one member a second, so it hears more within kSampleAgeMax.
   static constexpr size_t kMembersEnough = 31;
@@ -89,6 +92,7 @@ class ClockWatch final : public Part {
   bool may_end_keys() const { return context_.cluster_ahead_ms && !context_.is_time_weak; }
   // Clocks come by datagrams. Streams alone keep members alive, and plain requests going.
   bool hears_no_clocks() const;
+  bool has_just_woken() const { return context_.now.at < awake_at_; }
 
  private:
   enum Request : uint64_t { kRead, kKeep };
@@ -104,6 +108,8 @@ class ClockWatch final : public Part {
 
   void arm();
   void keep_reached();
+  // Whether other members are alive, and none has told its clock for kSilenceMax.
+  bool notice_silence();
   // Raises or withdraws the alarm that it is ahead, by so many ms.
   void judge_own_clock(std::optional<int64_t> ahead);
   // Forgets the cluster's time, and begins to look for it.
@@ -170,6 +176,8 @@ class ClockWatch final : public Part {
   std::optional<Instant> disagrees_since_;  // the median with the time
   Instant judge_at_ = kNever;
   Instant deaf_until_;
+  Instant awake_at_;
+  Instant silent_since_;                    // when it last heard a clock, or there was none to hear
   std::optional<int64_t> before_sleep_ms_;  // the time then, while it is found anew
 };
 

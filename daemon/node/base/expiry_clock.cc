@@ -55,6 +55,13 @@ void ExpiryClock::on_peer_time(NodeId peer, int64_t ms) {
   if (ms <= 0 || ms - kLoneMs > context_.cluster_ms().value_or(0)) lone_since_ms_.reset();
 }
 
+bool ExpiryClock::is_ahead(NodeId member) const {
+  if (!may_end_keys()) return false;
+  const auto told = peer_floors_.find(member);
+  const uint64_t untold = member == context_.self ? ahead_ms() : 0;
+  return (told == peer_floors_.end() ? untold : now_at(told->second)) > *cluster_ms() + kLoneMs;
+}
+
 uint64_t ExpiryClock::floor_of(size_t members) const {
   std::vector<uint64_t> floors;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
@@ -114,7 +121,8 @@ std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
   uint64_t floor = floor_of_most(context_.view->owners(partition));
   const auto next = context_.view->next_owners(partition);
   if (!next.empty()) floor = std::min(floor, floor_of_most(next));
-  return std::max(*time, floor);
+  // Owners that are away rise to this when they return.
+  return std::max({*time, floor, now_at(context_.majority_floor)});
 }
 
 std::optional<uint64_t> ExpiryClock::cluster_ms() const {

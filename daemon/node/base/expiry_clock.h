@@ -81,8 +81,10 @@ class ExpiryClock final : public Part {
   std::optional<uint64_t> now_for(uint32_t partition) const;
   // Whether it is more than the guess of a daemon that has heard too few clocks.
   bool may_end_keys() const { return watch_.may_end_keys(); }
-  // The floor is ahead of the cluster's time by more than kAheadMsMax.
-  bool is_far_ahead() const { return !ahead_alarm_.empty(); }
+  // Whether a member's floor is ahead of the cluster's time by more than kLoneMs, as it last told.
+  bool is_ahead(NodeId member) const;
+  // After a sleep the floors of the others may have risen unheard.
+  bool has_just_woken() const { return watch_.has_just_woken(); }
   // Durable.
   uint64_t floor() const { return floor_; }
 

@@ -43,12 +43,17 @@ void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
 
 void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   const auto* const plain = std::get_if<PutRequest>(&request);
-  if (!takes_value(id, bytes, plain != nullptr && plain->expiry_of)) return;
+  const bool was_read = plain != nullptr && plain->expiry_of;
+  if (!takes_value(id, bytes, was_read)) return;
   if (is_large(bytes) && !writes_.is_free(bytes)) {
-    held_.add(bytes);
+    if (was_read) {
+      read_back_bytes_ += bytes;
+    } else {
+      held_.add(bytes);
+    }
     const size_t key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request);
     key_bytes_ += key_bytes;
-    writes_.wait(bytes, {id, std::move(request), bytes, key_bytes});
+    writes_.wait(bytes, {id, std::move(request), bytes, key_bytes, was_read});
   } else {
     run_write(id, std::move(request), bytes);
   }
@@ -65,16 +70,23 @@ void Coordinator::run_write(RequestId id, Write request, size_t bytes) {
 void Coordinator::follow_up() {
   move_lines();
   while (auto next = writes_.take_next()) {
-    held_.remove(next->bytes);
-    key_bytes_ -= next->key_bytes;
+    end_wait(*next);
     run_write(next->id, std::move(next->request), next->bytes);
   }
 }
 
+void Coordinator::end_wait(const Waiting& write) {
+  if (write.was_read) {
+    read_back_bytes_ -= write.bytes;
+  } else {
+    held_.remove(write.bytes);
+  }
+  key_bytes_ -= write.key_bytes;
+}
+
 void Coordinator::refuse_waiting(size_t bytes) {
   while (const auto write = writes_.take_first(bytes)) {
-    held_.remove(write->bytes);
-    key_bytes_ -= write->key_bytes;
+    end_wait(*write);
     ++services_.context.metrics.unavailable;
     services_.context.env.answer(
         write->id, ErrorReply{ErrorReply::kUnavailable,

@@ -76,8 +76,9 @@ class Coordinator final : public ReplicaSink, public Part {
   // their own.
   size_t running() const { return running_ + writes_.waiting(); }
   // Bytes held for them: the values of writes, and the records that replicas sent for reads.
+  size_t held_bytes() const { return held_.all() + read_back_bytes_; }
+  // Those of them that new writes must fit beside.
   const HeldBytes& held() const { return held_; }
-  size_t held_bytes() const { return held_.all(); }
 
   void on_local_merge(uint64_t operation, const MergeOutcome& outcome) override;
   void on_local_read(uint64_t operation, ReadOutcome outcome) override;
@@ -90,6 +91,7 @@ class Coordinator final : public ReplicaSink, public Part {
     Write request;
     size_t bytes;
     size_t key_bytes;
+    bool was_read;
   };
 
   // Of operations that read large records.
@@ -103,6 +105,7 @@ class Coordinator final : public ReplicaSink, public Part {
   bool is_large(size_t bytes) const { return bytes > services_.context.config.summary_bytes_min; }
   // From now on the operation holds so many bytes.
   void hold(OperationEntry& entry, size_t bytes);
+  void end_wait(const Waiting& write);
   // The writes that wait for one of so many bytes.
   void refuse_waiting(size_t bytes);
   // False when a value of so many bytes is too large, or there is no memory left for it; the client
@@ -143,6 +146,9 @@ class Coordinator final : public ReplicaSink, public Part {
   size_t running_ = 0;
   size_t key_bytes_ = 0;  // of clients' operations, those in the background included
   HeldBytes held_;
+  // Of writes that wait with a value that was read for them, as by EXPIRE. These hold up further
+  // reads, and no write: a short command must not take the room of those who bring their values.
+  size_t read_back_bytes_ = 0;
   Turns<Waiting> writes_;  // of large values; the bytes of those that wait are held, too
   std::array<Line, kSizeClasses> lines_{};
   uint64_t last_place_ = 0;

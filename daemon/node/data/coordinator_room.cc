@@ -48,7 +48,9 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
     kept = table_.at(line.slots.begin()->second)->turn_bytes + services_.context.client_bytes;
     kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
   }
-  if (!held_.has_room(bytes, bytes_max - kept)) {
+  HeldBytes held = held_;
+  if (was_read) held.add(read_back_bytes_);
+  if (!held.has_room(bytes, bytes_max - kept)) {
     services_.context.env.answer(
         id, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
                                                      std::to_string(held_bytes()) +
@@ -132,7 +134,8 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
   HeldBytes others = held_;
   others.remove(entry.bytes);
-  const bool fits_without_clients = others.large() == 0 || held_bytes() + more <= bytes_max;
+  const bool fits_without_clients =
+      others.large() + read_back_bytes_ == 0 || held_bytes() + more <= bytes_max;
   const bool has_waited = context.client_bytes == 0 || entry.operation->age() >= kClientPatience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.

@@ -213,6 +213,7 @@ bool PutOperation::prepare() {
   // Where other members must answer, their clocks are heard soon.
   const bool needs_others = replicas_needed(level_, owner_count()).value_or(0) > 1;
   if (!now || (needs_others && !services().expiry.may_end_keys())) return false;
+  if (services().expiry.has_just_woken()) return false;
   expires_at_ = expiry_in(*expires_in_ms_, *now);
   expires_in_ms_.reset();
   return true;

@@ -83,8 +83,9 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         ++up;
         read += !member->second->reads.contains(partition);
         roomy += !member->second->values && !member->second->is_stuck;
-        on_time += member->second->time == Time::kRight;
-        ahead += member->second->time == Time::kAhead;
+        const Time time = member->second->time;
+        on_time += time == Time::kRight || time == Time::kUntold;
+        ahead += time == Time::kAhead || time == Time::kUntold;
       }
       const size_t quorum = owners.size() / 2 + 1;
       has_majority = has_majority && up >= quorum;

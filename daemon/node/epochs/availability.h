@@ -19,7 +19,7 @@ struct Refusals {
   bool values = false;    // all new ones: its disk is nearly full
   bool is_stuck = false;  // all writes: its disk does not answer
   // By which keys expire here. A read of a key with a lifetime needs a majority of one kind.
-  enum class Time : uint8_t { kRight, kAhead, kUnknown };
+  enum class Time : uint8_t { kRight, kAhead, kUnknown, kUntold };
   Time time = Time::kRight;
 };
 // The reads that a member refuses while its disk is in doubt.

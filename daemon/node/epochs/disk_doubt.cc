@@ -120,7 +120,8 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   // Otherwise it hears of the verdict when the doubt ends.
   const bool wants_verdict =
       (answer.is_unasked() || before == answers_.end()) && !context_.is_doubtful;
-  answers_[member] = {seen, answer.is_sound(), answer.skips_damage(), context_.now.at};
+  answers_[member] = {seen, answer.is_sound(), answer.skips_damage(), context_.now.at,
+                      answer.epoch()};
   if (!answer.serves_catch_up()) {
     silent_.insert(member);
     if (sources_.contains(member)) on_caught_up(member, false);
@@ -266,7 +267,12 @@ void DiskDoubt::repair() {
     const bool stays = !context_.skips_damage || context_.self < member;
     return answers_.at(member).is_sound || (answers_.at(member).skips_damage && stays);
   };
-  if (votes < membership::majority_of(voters.size()) ||
+  // If all sources lack some blocks, this store may have the last copy of what was in them.
+  const auto is_whole = [&](NodeId member) {
+    return answers(member) && answers_.at(member).is_sound;
+  };
+  const bool may_be_last = is_damaged() && !has_spare_copy(*context_.view, context_.self, is_whole);
+  if (votes < membership::majority_of(voters.size()) || may_be_last ||
       !has_spare_copies(*context_.view, context_.self, can_give)) {
     comparison_ = Comparison::kNone;
     return;
@@ -276,6 +282,7 @@ void DiskDoubt::repair() {
     if (!context_.is_doubtful && comparison_ == Comparison::kNone) comparison_ = Comparison::kDue;
     return;
   }
+  if (lacks_epoch()) return;  // in that one it may be the only owner
   // Nobody can take the place of one that leaves; the others have its data. But if its place was
   // being taken at its own address, that daemon has ended, and the copy begins again.
   const pb::TopologyMember& holder =
@@ -286,6 +293,13 @@ void DiskDoubt::repair() {
   if (leaves) lost_ += "; it was leaving, and the others have its data";
   context_.gossip->leave(context_.now.at);
   context_.env.stop(leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_);
+}
+
+bool DiskDoubt::lacks_epoch() const {
+  return std::ranges::any_of(answers_, [this](const auto& answer) {
+    return context_.now.at - answer.second.at < kFresh &&
+           answer.second.epoch > context_.view->epoch();
+  });
 }
 
 bool DiskDoubt::take_wants_comparison() {
@@ -344,6 +358,7 @@ void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unaske
   answer.set_is_sound(is_sound());
   answer.set_skips_damage(context_.skips_damage && !context_.is_doubtful);
   answer.set_serves_catch_up(true);
+  answer.set_epoch(context_.view->epoch());
   answer.set_accepts_loss(!is_unasked && known != askers_.end() &&
                           context_.now.at < known->second.forgiven_until);
   answer.set_is_unasked(is_unasked);

@@ -100,6 +100,7 @@ class DiskDoubt final : public Part {
     bool is_sound = false;
     bool skips_damage = false;
     Instant at{};
+    uint64_t epoch = 0;
   };
   // A member in doubt, or else with damage.
   struct Asker {
@@ -129,6 +130,8 @@ class DiskDoubt final : public Part {
   void lose(std::string words);
   // Stops, if the others can replace what is lost.
   void repair();
+  // Another member has a newer one.
+  bool lacks_epoch() const;
   bool is_damaged() const { return is_confirmed_ && !lost_.empty() && !context_.skips_damage; }
   void accept();
   void give_up_writes();

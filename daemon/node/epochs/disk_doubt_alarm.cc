@@ -27,15 +27,18 @@ std::string DiskDoubt::alarm_words() const {
                        has_spare_copies(*context_.view, context_.self, can_give);
   const std::string name = context_.name_of(context_.self);
   std::string words;
-  if (comparison_ != Comparison::kNone) {
+  if (!lost_.empty() && lacks_epoch()) {
+    words = lost_ + "; it waits until it has the newest epoch";
+  } else if (comparison_ != Comparison::kNone) {
     words = lost_ + "; it hands its data to the other owners, and then gets a copy";
   } else if (!lost_.empty() && is_pair) {
     words = lost_ + "; one other member cannot admit an empty daemon: stop this one, torc remove " +
             name + " --force, and let it join with an empty directory";
   } else if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self)) {
     words = lost_ + "; no other members have all of its data: " +
-            (context_.skips_damage ? "to keep the rest, let a daemon join, and torc leave " + name
-                                   : "restore a backup into a new cluster");
+            (context_.skips_damage
+                 ? "to keep the rest, let a daemon join, and then take " + name + " out"
+                 : "restore a backup into a new cluster");
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
   } else if (is_confirmed_) {

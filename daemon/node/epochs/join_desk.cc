@@ -32,7 +32,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
     if (context_.liveness_of(id) != membership::Liveness::kAlive) return;
     return refuse(to, newcomer,
                   context_.name_of(id) +
-                      " runs with the same node id: is this data directory a copy? "
+                      " has the same node id: is this data directory a copy? "
                       "Start with an empty one",
                   JoinRefused::UNLESS_IT_PASSES);
   }

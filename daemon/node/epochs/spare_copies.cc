@@ -6,9 +6,12 @@
 #include "daemon/node/base/owners.h"
 
 namespace torc::node {
+namespace {
 
-bool has_spare_copies(const ClusterView& view, NodeId member,
-                      const std::function<bool(NodeId)>& can_give) {
+// `needed` tells how many copies a partition with so many owners needs.
+template <typename Needed>
+bool has_copies(const ClusterView& view, NodeId member, const std::function<bool(NodeId)>& can_give,
+                Needed needed) {
   std::map<NodeId, bool> givers;
   for (const pb::TopologyMember& other : view.topology().body().members()) {
     const NodeId id{other.id()};
@@ -19,9 +22,21 @@ bool has_spare_copies(const ClusterView& view, NodeId member,
     if (!contains(owners, member)) continue;
     const auto copies = static_cast<size_t>(
         std::ranges::count_if(owners, [&](NodeId owner) { return givers[owner]; }));
-    if (copies < read_quorum(owners.size())) return false;
+    if (copies < needed(owners.size())) return false;
   }
   return true;
+}
+
+}  // namespace
+
+bool has_spare_copies(const ClusterView& view, NodeId member,
+                      const std::function<bool(NodeId)>& can_give) {
+  return has_copies(view, member, can_give, [](size_t owners) { return read_quorum(owners); });
+}
+
+bool has_spare_copy(const ClusterView& view, NodeId member,
+                    const std::function<bool(NodeId)>& can_give) {
+  return has_copies(view, member, can_give, [](size_t) { return size_t{1}; });
 }
 
 bool has_spare_copies(const ClusterView& view, NodeId member) {
@@ -36,11 +51,11 @@ pb::Place place_of_self(const NodeContext& context) {
   place.set_node_id(context.self.value);
   std::vector<Address> seeds;
   bool has_heard_all = true;
-  const bool has_copies = has_spare_copies(*context.view, context.self);
+  const bool has_others = has_spare_copies(*context.view, context.self);
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {
     const NodeId id{member.id()};
     if (id == context.self || place.others_size() == kOthersMax) continue;
-    if (has_copies) place.add_others(context.address_of(id).to_bytes());
+    if (has_others) place.add_others(context.address_of(id).to_bytes());
     const membership::MemberInfo* const heard = context.heard_of(id);
     if (heard != nullptr && heard->incarnation > 0) {
       seeds.push_back(heard->peer);

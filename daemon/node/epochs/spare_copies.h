@@ -14,6 +14,9 @@ bool has_spare_copies(const ClusterView& view, NodeId member,
                       const std::function<bool(NodeId)>& can_give);
 // Likewise, while all others are up.
 bool has_spare_copies(const ClusterView& view, NodeId member);
+// Whether at least one other owner of each can.
+bool has_spare_copy(const ClusterView& view, NodeId member,
+                    const std::function<bool(NodeId)>& can_give);
 
 // REQUIRES: the view is set.
 pb::Place place_of_self(const NodeContext& context);

@@ -19,7 +19,7 @@ void BackupDesk::on_request(RequestId id, BackupRequest request) {
     if (context_.view->unsettled_count() > 0) {
       return refuse("data is moving between members (torc migration); back up when it has moved");
     }
-    if (context_.is_doubtful) return refuse("the disk of this daemon may have lost writes");
+    if (context_.is_doubtful) return refuse(kDoubtWords);
     const std::string name = ordered_json(request.step.name)
                                  .dump(-1, ' ', false, ordered_json::error_handler_t::replace);
     request.step.about = "{\"backup\":" + name + ",\"backup_id\":\"" + std::to_string(request.id) +

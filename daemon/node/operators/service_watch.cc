@@ -39,6 +39,7 @@ void ServiceWatch::look() {
   refusals[context_.self] = refusals_of(context_);
   // Where few are left to confirm a suspicion, it takes half a minute to become a verdict.
   const auto& members = context_.view->topology().body().members();
+  for (const auto& member : members) refusals[{member.id()}].time = time_of_({member.id()});
   const auto is_alive = [this](NodeId member) {
     return context_.liveness_of(member) == membership::Liveness::kAlive;
   };

@@ -4,10 +4,12 @@
 // has founded a new cluster on an empty disk. Driven by its Node.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "daemon/node/base/context.h"
 #include "daemon/node/epochs/availability.h"
@@ -21,7 +23,11 @@ class ServiceWatch final : public Part {
   // Without a further call. Members call a dead one at least so often.
   static constexpr Duration kForeignMax = std::chrono::minutes(2);
 
-  explicit ServiceWatch(NodeContext& context) : context_(context) {}
+  // Of a member, as far as this daemon knows.
+  using TimeOf = std::function<Refusals::Time(NodeId)>;
+  explicit ServiceWatch(
+      NodeContext& context, TimeOf time_of = [](NodeId) { return Refusals::Time::kRight; })
+      : context_(context), time_of_(std::move(time_of)) {}
 
   // REQUIRES, as the next: the view is set.
   void start() { on_deadline(0); }
@@ -42,6 +48,7 @@ class ServiceWatch final : public Part {
   void show_shared_address();
 
   NodeContext& context_;
+  const TimeOf time_of_;
   std::map<NodeId, Refusals> refusals_;  // of the others
   std::set<NodeId> doubtful_;
   std::optional<Instant> missing_since_;

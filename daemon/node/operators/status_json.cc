@@ -67,6 +67,7 @@ std::string unsettled(const NodeContext& context, const pb::TopologyMember& memb
 
 Refusals::Time time_of(const pb::StatusReply& reply) {
   if (reply.has_no_time()) return Refusals::Time::kUnknown;
+  if (!reply.has_is_time_ahead()) return Refusals::Time::kUntold;
   return reply.is_time_ahead() ? Refusals::Time::kAhead : Refusals::Time::kRight;
 }
 

@@ -79,7 +79,8 @@ TEST_CASE("lost store: a place with a flipped bit gives no other name") {
   CHECK_FALSE(lost.place());
 }
 
-TEST_CASE("lost store: a place that was cut short is not used, wherever it ends") {
+TEST_CASE(
+    "lost store: a place that was cut short is used only if nothing but its checksum is lost") {
   StoreDir at;
   pb::Place place;
   place.set_name("n3");
@@ -90,7 +91,7 @@ TEST_CASE("lost store: a place that was cut short is not used, wherever it ends"
   const fs::path file = fs::path(at.dir.path()) / "PLACE";
   for (auto size = fs::file_size(file); size-- > 0;) {
     fs::resize_file(file, size);
-    CHECK_FALSE(lost.place());
+    CHECK(lost.place().has_value() == (size == place.ByteSizeLong()));
   }
 }
 

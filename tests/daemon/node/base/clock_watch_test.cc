@@ -196,7 +196,7 @@ TEST_CASE("clock watch: the dead, strangers and silence do not judge") {
   SUBCASE("those who spoke long ago") {
     story.run(2);
     story.wait_ms(31'000);
-    CHECK(story.context.alarms.empty());
+    CHECK_FALSE(story.context.clock_lead_ms);
   }
 }
 
@@ -289,7 +289,8 @@ TEST_CASE("clock watch: the cluster's time is not this daemon's, nor that of any
   story.context.now.wall_ms -= 3'600'000;
   story.run(5);
   CHECK(story.context.cluster_ms() == story.true_ms() - 3'600'000);
-  // No peer is heard any more: it goes on, whatever this clock does.
+  // No peer is left: it goes on, whatever this clock does.
+  for (const int peer : {2, 3}) story.set_liveness(peer, pb::DEAD);
   story.wait_ms(31'000);
   story.context.now.wall_ms += 50'000;
   story.wait_ms(5000);

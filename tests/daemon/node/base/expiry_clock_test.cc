@@ -147,9 +147,9 @@ TEST_CASE("expiry clock: a lone floor falls only while all others have the right
     }
   };
   hear_for_20_s(kHour);
-  CHECK(clock.is_far_ahead());
+  CHECK(clock.is_ahead(id_of(1)));
   hear_for_20_s(0);
-  CHECK_FALSE(clock.is_far_ahead());
+  CHECK_FALSE(clock.is_ahead(id_of(1)));
 }
 
 TEST_CASE("expiry clock: after a freeze it is right as soon as a majority has told its time") {

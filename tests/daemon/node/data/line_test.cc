@@ -278,5 +278,17 @@ TEST_CASE("line: answers that clients do not take stop no read, while small writ
   }
 }
 
+TEST_CASE("line: values that wait to be written with another expiry keep no other write out") {
+  LineEnv env;
+  env.config.operation_bytes_max = 40 << 20;
+  PutRequest put;
+  put.key = "huge";
+  put.value = std::string(kValueBytesMax, 'v');
+  put.expiry_of = version_at(200, 3);
+  for (int i = 0; i < 5; ++i) REQUIRE_FALSE(env.answered(env.put(put)));
+  env.error(env.put(put), ErrorReply::kUnavailable);
+  CHECK_FALSE(env.answered(env.put("other", std::string(kLarge, 'v'))));
+}
+
 }  // namespace
 }  // namespace torc::node

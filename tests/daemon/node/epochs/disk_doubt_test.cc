@@ -319,5 +319,49 @@ TEST_CASE("disk marks: another start of a member counts once it has heard what w
   CHECK_FALSE(bench.doubt.is_unjudged(message));
 }
 
+TEST_CASE("disk doubt: no store is given up while the others are in a newer epoch") {
+  DoubtBench bench;
+  const auto hear = [&](uint64_t epoch) {
+    for (int round = 0; round < 5; ++round) {
+      for (const uint32_t from : {2u, 3u}) {
+        pb::Envelope reply = bench.message(from);
+        pb::DiskAnswer& answer = *reply.mutable_disk_answer();
+        answer.set_asker(bench.present());
+        answer.set_seen(200);
+        answer.set_start(kEarlier);
+        answer.set_is_sound(true);
+        answer.set_epoch(epoch);
+        bench.doubt.on_message(reply);
+      }
+      bench.advance(DiskDoubt::kAskLast);
+    }
+  };
+  hear(bench.context.view->epoch() + 1);
+  CHECK_FALSE(bench.env.stopped);
+  hear(bench.context.view->epoch());
+  CHECK(bench.env.stopped);
+}
+
+TEST_CASE("disk doubt: a damaged store stays while all sources have given up blocks") {
+  DoubtBench bench;
+  for (const uint32_t from : {2u, 3u}) bench.answer(from, 0);
+  bench.doubt.on_damage("a bad block");
+  const auto hear = [&](bool is_one_sound) {
+    for (int round = 0; round < 3; ++round) {
+      for (const uint32_t from : {2u, 3u}) {
+        pb::Envelope reply = bench.message(from);
+        reply.mutable_disk_answer()->set_asker(bench.present());
+        reply.mutable_disk_answer()->set_is_sound(is_one_sound && from == 2);
+        reply.mutable_disk_answer()->set_skips_damage(!is_one_sound || from == 3);
+        bench.doubt.on_message(reply);
+      }
+      bench.advance(DiskDoubt::kAskLast);
+    }
+    return bench.doubt.take_wants_comparison();
+  };
+  CHECK_FALSE(hear(false));
+  CHECK(hear(true));
+}
+
 }  // namespace
 }  // namespace torc::node

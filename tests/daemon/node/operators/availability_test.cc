@@ -130,7 +130,7 @@ TEST_CASE("availability: a member raises an alarm while others lack what it cann
 TEST_CASE("availability: keys with a lifetime need a majority that agrees on the time") {
   MovesBench bench(joined(*founded(), {2, 3}), 1);
   StatusOperation::Replies replies;
-  for (const int member : {1, 2, 3}) replies[id_of(member)];
+  for (const int member : {1, 2, 3}) replies[id_of(member)].set_is_time_ahead(false);
   const auto status = [&] { return json::parse(status_json(bench.context, replies)); };
   replies[id_of(2)].set_is_time_ahead(true);
   CHECK(status()["partitions_without_time"] == 0);
@@ -140,7 +140,12 @@ TEST_CASE("availability: keys with a lifetime need a majority that agrees on the
   CHECK(status()["service"] ==
         "64 of 64 partitions cannot decide which keys have expired: n3 does not know the time, and "
         "n2 is ahead of the time");
-  replies[id_of(1)].set_is_time_ahead(true);
+  SUBCASE("another one is ahead") {
+    replies[id_of(1)].set_is_time_ahead(true);
+  }
+  SUBCASE("an older version may be") {
+    replies[id_of(1)].clear_is_time_ahead();
+  }
   CHECK(status()["partitions_without_time"] == 0);
 }
 
