@@ -345,6 +345,7 @@ TEST_CASE(
     "clocks: a lifetime that waited during a pause counts from the floors reached meanwhile") {
   ClockStory story;
   story.node(2).pause();
+  story.partition({2});  // or gossip would wait in front of the write
   for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
   story.run_for(seconds(40));
   story.set_for(0, "old", 100);
@@ -352,6 +353,7 @@ TEST_CASE(
   CHECK(story.read(0, "old") == "(nothing)");
   for (const size_t i : {0, 1}) story.node(i).wall().correct();
   story.run_for(seconds(10));
+  story.heal_network();
   story.node(2).resume();
   story.set_for(2, "k", 600'000);
   CHECK(story.read(0, "k") == "v");
