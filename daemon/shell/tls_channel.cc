@@ -58,6 +58,13 @@ TlsChannel::TlsChannel(const TlsContext& context, Side side)
   BIO_set_data(bio, wire_.get());
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl_.get(), bio, bio);
+  // OpenSSL would refuse each attempt with an alert, and go on.
+  SSL_set_info_callback(ssl_.get(), [](const SSL* ssl, int where, int alert) {
+    if (where != SSL_CB_WRITE_ALERT || (alert & 0xff) != SSL_AD_NO_RENEGOTIATION) return;
+    Wire& wire = *static_cast<Wire*>(BIO_get_data(SSL_get_rbio(ssl)));
+    wire.has_renegotiated = true;
+    wire.input = {};
+  });
   if (side == Side::kServer) {
     SSL_set_accept_state(ssl_.get());
   } else {
@@ -70,6 +77,7 @@ bool TlsChannel::receive(std::string_view bytes, std::string& plain) {
   ERR_clear_error();
   wire_->input = bytes;
   const size_t room = std::clamp<size_t>(bytes.size(), 1, kRecordBytes);
+  const size_t plain_before = plain.size();
   int got = 0;
   do {
     const size_t before = plain.size();
@@ -81,9 +89,18 @@ bool TlsChannel::receive(std::string_view bytes, std::string& plain) {
   const int reason = SSL_get_error(ssl_.get(), got);
   wire_->input = {};
   const bool is_sound = got > 0 || reason == SSL_ERROR_WANT_READ || reason == SSL_ERROR_ZERO_RETURN;
-  if (!is_sound) error_ = words_of_last_error();
-  if (is_sound && is_ready()) write_waiting();
-  return is_sound;
+  idle_bytes_ = plain.size() > plain_before ? 0 : idle_bytes_ + bytes.size();
+  if (wire_->has_renegotiated) {
+    error_ = "it asks for a new handshake";
+  } else if (!is_sound) {
+    error_ = words_of_last_error();
+  } else if (idle_bytes_ > kIdleBytesMax) {
+    error_ = "it sends too much that is no data";
+  } else {
+    if (is_ready()) write_waiting();
+    return true;
+  }
+  return false;
 }
 
 void TlsChannel::send(std::string& plain) {

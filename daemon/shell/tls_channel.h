@@ -19,6 +19,8 @@ class TlsChannel {
   enum class Side { kClient, kServer };
   // Then a new key is made. AES-GCM is safe for hundreds of times as many (RFC 8446, section 5.5).
   static constexpr size_t kRecordsPerKeyMax = 1 << 16;
+  // The other side may send so many bytes in a row that carry no data, the handshake included.
+  static constexpr size_t kIdleBytesMax = 128 * 1024;
 
   TlsChannel(const TlsContext& context, Side side);
 
@@ -53,6 +55,7 @@ class TlsChannel {
   struct Wire {
     std::string_view input;
     std::string output;
+    bool has_renegotiated = false;  // the other side has tried to; no more is read then
   };
   static const BIO_METHOD* wire_method();
   void write_waiting();
@@ -61,6 +64,7 @@ class TlsChannel {
   std::unique_ptr<SSL, Free> ssl_;
   std::string waiting_;  // for the end of the handshake
   size_t records_ = 0;   // sent with the present key, at most
+  size_t idle_bytes_ = 0;
   std::string error_;
 };
 

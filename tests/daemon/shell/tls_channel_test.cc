@@ -102,5 +102,26 @@ TEST_CASE("tls channel: bytes that are not TLS end it") {
   CHECK(!pair.server.error().empty());
 }
 
+TEST_CASE("tls channel: an attempt to renegotiate ends it") {
+  Pair pair;
+  REQUIRE(pair.run());
+  REQUIRE(SSL_renegotiate(pair.client.ssl()) == 1);
+  SSL_do_handshake(pair.client.ssl());
+  CHECK_FALSE(Pair::carry(pair.client, pair.server, pair.at_server, 1 << 20));
+  CHECK(pair.server.error() == "it asks for a new handshake");
+}
+
+TEST_CASE("tls channel: a handshake that goes on and on ends it") {
+  Pair pair;
+  std::string plain;
+  REQUIRE(
+      pair.server.receive(std::string("\x16\3\1\0\4\1\2\0\0", 9), plain));  // a hello of 128 KiB
+  const std::string one_byte("\x16\3\1\0\1x", 6);
+  size_t sent = 0;
+  while (pair.server.receive(one_byte, plain)) sent += one_byte.size();
+  CHECK(sent <= TlsChannel::kIdleBytesMax);
+  CHECK(pair.server.error().contains("no data"));
+}
+
 }  // namespace
 }  // namespace torc::shell
