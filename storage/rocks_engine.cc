@@ -49,12 +49,6 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir,
   return rocksdb::DB::Open(options, dir, &db);
 }
 
-rocksdb::WriteOptions write_options(bool sync) {
-  rocksdb::WriteOptions options;
-  options.sync = sync;
-  return options;
-}
-
 class RocksSnapshot : public Snapshot {
  public:
   explicit RocksSnapshot(rocksdb::DB& db) : db_(db), held_(db.GetSnapshot()) {}
@@ -83,11 +77,14 @@ struct RocksEngine::Impl {
         values(value_cache_bytes(memory.cache_bytes)),
         reclaimer(*db),
         checkpoints(*db, dir) {}
-  // Else closing deletes all unknown files in the directory, which may be another one by now.
-  ~Impl() { db->DisableFileDeletions(); }
+  // Closing deletes all unknown files in the directory, which may be another one by now.
+  ~Impl() {
+    if (lock_inode(db->GetName()) != lock) db->DisableFileDeletions();
+  }
 
   std::unique_ptr<LogHoles> holes;  // the options of the store point to it
   std::unique_ptr<rocksdb::DB> db;
+  const uint64_t lock = lock_inode(db->GetName());
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
   std::once_flag damage_noted;
@@ -124,7 +121,9 @@ struct RocksEngine::Impl {
 
   Status write(rocksdb::WriteBatch& batch, bool sync) {
     if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables();
-    const rocksdb::Status written = db->Write(write_options(sync), &batch);
+    rocksdb::WriteOptions options;
+    options.sync = sync;
+    const rocksdb::Status written = db->Write(options, &batch);
     if (sync && written.ok()) mark_synced();
     return from_rocks(written);
   }

@@ -124,6 +124,7 @@ void Node::Impl::on_time() {
 }
 
 std::string_view Node::Impl::unready() const {
+  if (!context_.self) return "the daemon is starting";
   if (!is_member()) return "not a member of a cluster yet";
   if (keeper_.dismissal() != nullptr) return "no longer a member of the cluster";
   if (disk_doubt_.catches_up_with()) return "the disk catches up with deletions that it has lost";

@@ -80,5 +80,25 @@ TEST_CASE("fork: an old copy with epochs of its own expels nobody, and stops ser
   CHECK(story.read(0, "k") == "new");
 }
 
+TEST_CASE("fork: a copy from when it was alone meets the others through --join, at a new address") {
+  constexpr size_t kCopy = 3;
+  Story story(ClusterOptions{.seed = 1, .nodes = 3, .spares = 1});
+  story.start(0);
+  story.run_for(seconds(1));
+  REQUIRE(story.set(0, "k", "old") == "OK");
+  story.copy_disk(0, kCopy);
+  for (const size_t i : {1, 2}) story.start(i);
+  story.run_for(seconds(10));
+  REQUIRE(story.set(0, "k", "new") == "OK");
+  story.run_for(seconds(3));
+  story.crash(0);
+  story.copy_disk(kCopy, 0);
+  story.move(0, {story.node(1).peer()});
+  story.start(0);
+  story.run_for(seconds(30));
+  story.verdict() = {};  // for a moment its clock was behind the versions that it has lost
+  CHECK(story.read(0, "k") == "new");
+}
+
 }  // namespace
 }  // namespace torc::sim

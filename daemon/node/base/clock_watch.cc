@@ -128,13 +128,14 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   keep_moving();
   if (may_end_keys() || context_.is_doubtful) waits_since_ = context_.now.at;
   const bool is_guess = !context_.is_time_sure && may_end_keys();
-  context_.restate(
-      guess_alarm_,
-      is_guess ? "the time by which keys expire is a guess: too few clocks of members agree"
-      : hears_no_clocks()         ? kNoClocksWords
-      : is_deaf && may_end_keys() ? "this daemon hears no other clock, and goes on with the time "
-                                    "that it knew: is UDP blocked on the peer port?"
-                                  : "");
+  context_.restate(guess_alarm_,
+                   is_guess
+                       ? "the time by which keys expire is a guess: too few clocks of members agree"
+                   : hears_no_clocks() ? kNoClocksWords
+                   : is_deaf && may_end_keys()
+                       ? "this daemon hears no other clock, and goes on with the time that it "
+                         "knew: are the others down, or is UDP blocked on the peer port?"
+                       : "");
   judge_own_clock(lead_ms());
 }
 

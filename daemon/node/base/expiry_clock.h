@@ -28,7 +28,8 @@
 // rise all the while. The lifetime of a key is counted from the floor that a majority of its owners
 // has reached, since they decide when it ends; a single owner may have been wrong. A daemon that
 // has just started, and does not know the owners' floors, counts from its own. Therefore each
-// daemon raises its own to what a majority of the members has, as it or any other member knows.
+// daemon raises its own to what a majority of the members has, as it or any other member knows; and
+// no lifetime counts from less than that, since owners that are away will rise to it.
 //
 // One floor can fall: a floor ahead of the time that too few members have to be a majority of any
 // owners. No reader was told "expired" by it. If it stayed, a copy would pass it on and end new

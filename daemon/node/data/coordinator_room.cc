@@ -101,6 +101,7 @@ bool Coordinator::has_room_for(const OperationEntry& entry, size_t bytes) const 
   const bool has_begun = entry.has_record || entry.turn_bytes != 0;
   HeldBytes others = held_;
   others.remove(entry.bytes);
+  others.add(read_back_bytes_);
   return others.has_room(bytes, services_.context.config.operation_bytes_max * (has_begun ? 2 : 1));
 }
 

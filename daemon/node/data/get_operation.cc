@@ -153,6 +153,11 @@ void GetOperation::resend() {
 
 void GetOperation::give_up() {
   if (stage_ == Stage::kRepairing) return finish();
+  if (stage_ == Stage::kExpiring && !services().expiry.now_ms()) {
+    return fail(
+        ErrorReply::kUnavailable,
+        "the value has a lifetime, and this daemon has heard too few clocks to tell the time");
+  }
   if (stage_ == Stage::kExpiring) {
     return fail(ErrorReply::kTimeout,
                 "the value expires now, but too few replicas have confirmed whether it has: " +

@@ -82,7 +82,12 @@ void Joiner::on_refused(const pb::Envelope& message) {
     return request(Address::from_bytes(message.sender()));
   }
   if (asked_ % kAsksPerLogLine == 1 && !reason.empty()) {
-    context_.env.log(LogLevel::kWarning, "must wait: " + reason);
+    const bool is_itself = !context_.config.repairs.empty() && refusal.is_name_in_use();
+    context_.env.log(
+        LogLevel::kWarning,
+        "must wait: " + (is_itself ? "the others take the member with its name for alive; after a "
+                                     "restart that is its own former process"
+                                   : reason));
   }
 }
 

@@ -12,6 +12,8 @@ class SeedCaller final : public Part {
   // Between two calls; each is twice as long as the one before.
   static constexpr Duration kFirstWait = std::chrono::milliseconds(500);
   static constexpr Duration kLongestWait = std::chrono::seconds(30);
+  // A cluster of one calls only at first: the addresses may belong to another cluster by now.
+  static constexpr Duration kAloneWaitMax = std::chrono::seconds(4);
 
   explicit SeedCaller(NodeContext& context) : context_(context) {}
 

@@ -154,13 +154,15 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
                     reply.is_disk_stuck(), time_of(reply)};
   }
   // Members may just be slow to answer. But where most are silent, a verdict on each can take half
-  // a minute, so the first suspicion counts for all.
+  // a minute, so the first suspicion counts for all. So do probes that failed lately: they delay
+  // the next.
   const auto is_suspect = [&](NodeId id) {
     return context.liveness_of(id) == membership::Liveness::kSuspect;
   };
-  const bool are_few =
-      2 * std::ssize(replies) < body.members_size() &&
+  const bool has_doubts =
+      (context.gossip != nullptr && context.gossip->local_health() > 0) ||
       std::ranges::any_of(body.members(), [&](const auto& one) { return is_suspect({one.id()}); });
+  const bool are_few = 2 * std::ssize(replies) < body.members_size() && has_doubts;
   const auto runs = [&](NodeId id) {
     return id != context.self && (is_suspect(id) || are_few) ? replies.contains(id)
                                                              : context.is_live(id);

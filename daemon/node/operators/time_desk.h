@@ -7,18 +7,18 @@
 
 #include "daemon/node/base/clock_watch.h"
 #include "daemon/node/base/context.h"
-#include "daemon/node/data/operation.h"
 
 namespace torc::node {
 
 class TimeDesk final : public Part {
  public:
+  static constexpr Duration kWaitMax = std::chrono::seconds(5);
+
   TimeDesk(NodeContext& context, const ClockWatch& watch) : context_(context), watch_(watch) {}
 
-  // Answered by follow_up(), or refused after the request timeout. REQUIRES: the view is set.
+  // Answered by follow_up(), or refused after kWaitMax.
   void on_request(RequestId id) {
-    const Instant deadline = context_.now.at + request_timeout(*context_.view);
-    waiting_.push_back({id, context_.deadlines.set(deadline, *this, id)});
+    waiting_.push_back({id, context_.deadlines.set(context_.now.at + kWaitMax, *this, id)});
   }
   void follow_up() {
     for (; !waiting_.empty() && watch_.may_end_keys(); waiting_.pop_front()) {
