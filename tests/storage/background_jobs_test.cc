@@ -54,7 +54,7 @@ TEST_CASE("background jobs: a write that finds its directory deleted advises a r
   run_helper("helper: a writer without a directory", temp.data());
   std::string said;
   std::getline(std::ifstream(temp.data() + ".err"), said);
-  CHECK(said.contains("were deleted while it was in use"));
+  CHECK(said.contains("were deleted or moved while it was in use"));
   CHECK(said.ends_with(kDamageAdvice));
 }
 
