@@ -14,7 +14,6 @@
 #include <utility>
 
 #include "daemon/config.h"
-#include "daemon/node/epochs/disk_doubt.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/open_store.h"
 #include "daemon/shell/cluster_key_file.h"

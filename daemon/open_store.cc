@@ -69,7 +69,6 @@ Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
 
 }  // namespace
 
-// What the words of an error say without the advice that follows.
 std::string facts_of(const std::string& error) {
   std::string facts = error.substr(0, error.find(storage::kDamageAdvice));
   facts.erase(facts.find_last_not_of(". ") + 1);

@@ -152,12 +152,13 @@ bool Coordinator::reserve(OperationEntry& entry) {
 
 // The one whose first has waited longer goes first.
 void Coordinator::move_lines() {
-  std::vector<std::pair<uint64_t, Line*>> waiting;  // by the place of their first
-  for (Line& line : lines_) {
-    if (!line.slots.empty()) waiting.emplace_back(line.slots.begin()->first, &line);
-  }
-  std::ranges::sort(waiting);
-  for (const auto& [place, line] : waiting) move_line(*line);
+  if (std::ranges::all_of(lines_, [](const Line& line) { return line.slots.empty(); })) return;
+  std::array<Line*, kSizeClasses> order{};
+  std::ranges::transform(lines_, order.begin(), [](Line& line) { return &line; });
+  std::ranges::sort(order, {}, [](const Line* line) {
+    return line->slots.empty() ? UINT64_MAX : line->slots.begin()->first;
+  });
+  for (Line* const line : order) move_line(*line);
 }
 
 void Coordinator::move_line(Line& line) {

@@ -196,7 +196,8 @@ TEST_CASE("clock watch: the dead, strangers and silence do not judge") {
   SUBCASE("those who spoke long ago") {
     story.run(2);
     story.wait_ms(31'000);
-    CHECK_FALSE(story.context.clock_lead_ms);
+    REQUIRE(story.context.alarms.size() == 1);
+    CHECK(story.context.alarms.front().contains("hears no other clock"));
   }
 }
 
