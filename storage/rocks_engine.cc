@@ -113,12 +113,6 @@ struct RocksEngine::Impl {
     db->Flush(options);  // what fails here fails the next write
   }
 
-  // What a deleted log held is still in memory. A flush saves that, and begins a new log.
-  void replace_deleted_log() {
-    std::unique_ptr<rocksdb::LogFile> log;
-    if (db->GetCurrentWalFile(&log).IsPathNotFound()) flush(false);
-  }
-
   Status write(rocksdb::WriteBatch& batch, bool sync) {
     if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables();
     rocksdb::WriteOptions options;
@@ -383,7 +377,8 @@ EngineFigures RocksEngine::figures() {
 }
 
 std::string RocksEngine::damage() {
-  impl_->replace_deleted_log();
+  // What the log held is still in memory. A flush saves that, and begins a new log.
+  if (impl_->damage->has_lost_log(*impl_->db)) impl_->flush(false);
   impl_->damage->look_for_deleted_files(*impl_->db);
   std::string words = impl_->damage->words();
   if (!words.empty()) {

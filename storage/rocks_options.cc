@@ -29,6 +29,8 @@ constexpr uint64_t kTablesOfDisk = 160;
 // begins or ends with a long key only after so many times its length: else all long keys would be
 // in memory.
 constexpr size_t kBytesPerIndexByte = 64;
+// Such a value begins a block, or a look at any partition of the keys before it would read it.
+constexpr size_t kOwnBlockBytesMin = 16 << 10;
 
 class BlockPolicy : public rocksdb::FlushBlockPolicy {
  public:
@@ -36,7 +38,10 @@ class BlockPolicy : public rocksdb::FlushBlockPolicy {
   // True: this record begins a block.
   bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
     const size_t longest = std::max(key.size(), std::exchange(last_key_bytes_, key.size()));
-    const bool begins = by_size_->Update(key, value) && bytes_ >= longest * kBytesPerIndexByte;
+    const size_t bytes_min = longest * kBytesPerIndexByte;
+    const bool is_large = value.size() >= std::max(kOwnBlockBytesMin, bytes_min);
+    const bool begins =
+        (by_size_->Update(key, value) && bytes_ >= bytes_min) || (is_large && bytes_ > 0);
     bytes_ = (begins ? 0 : bytes_) + key.size() + value.size();
     return begins;
   }

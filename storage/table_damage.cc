@@ -7,6 +7,7 @@
 #include <rocksdb/transaction_log.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <limits>
@@ -70,6 +71,20 @@ bool has_other_manifest(rocksdb::DB& db) {
   std::error_code error;
   const uintmax_t found = fs::file_size(fs::path(db.GetName()) / name, error);
   return !error && (found < bytes || std::ranges::count(files, "/" + name) == 0);
+}
+
+// Some bytes from each end of the first `bytes` of a file. What it lacks is zero.
+std::string ends_of(const fs::path& path, uint64_t bytes) {
+  std::ifstream file(path, std::ios::binary);
+  const auto each = static_cast<std::streamsize>(std::min<uint64_t>(bytes, 64));
+  std::string ends(static_cast<size_t>(2 * each), '\0');
+  file.seekg(0).read(ends.data(), each);
+  file.seekg(static_cast<std::streamoff>(bytes) - each).read(ends.data() + each, each);
+  return ends;
+}
+
+uint64_t number_of(const fs::path& log) {
+  return std::strtoull(log.stem().c_str(), nullptr, 10);
 }
 
 bool link_logs(const fs::path& dir, const fs::path& trial) {
@@ -153,6 +168,30 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
   // Twice in a row: RocksDB itself begins a new manifest now and then.
   const bool is_other = has_other_manifest(db);
   if (had_other_manifest_.exchange(is_other) && is_other) note_overwritten(db);
+}
+
+bool TableDamage::has_lost_log(rocksdb::DB& db) {
+  // A write behind the end of a file that was cut fills the gap with zeros. No log begins so.
+  constexpr std::string_view kNoHeader("\0\0\0\0\0\0\0", 7);
+  const std::lock_guard lock(logs_mutex_);
+  uint64_t newest_lost = 0;
+  for (const auto& [path, seen] : std::exchange(logs_, {})) {
+    if (ends_of(path, seen.bytes) != seen.ends)
+      newest_lost = std::max(newest_lost, number_of(path));
+  }
+  for (const fs::path& path : files_of(db.GetName(), ".log")) {
+    std::error_code error;
+    const uint64_t bytes = fs::file_size(path, error);
+    if (error) continue;
+    const SeenLog& seen = logs_[path] = {bytes, ends_of(path, bytes)};
+    if (seen.ends.starts_with(kNoHeader)) newest_lost = std::max(newest_lost, number_of(path));
+  }
+  // Last, since RocksDB itself deletes the logs that it no longer needs.
+  uint64_t oldest_needed = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest_needed);
+  std::unique_ptr<rocksdb::LogFile> current;
+  return (newest_lost != 0 && newest_lost >= oldest_needed) ||
+         db.GetCurrentWalFile(&current).IsPathNotFound();
 }
 
 void TableDamage::note_overwritten(const rocksdb::DB& db) {

@@ -8,6 +8,8 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -28,12 +30,22 @@ class TableDamage : public rocksdb::EventListener {
   // Notes a table that was deleted, or a manifest that was deleted or replaced, under the open
   // store, which goes on without noticing until its next start. Looks at most once in some seconds.
   void look_for_deleted_files(rocksdb::DB& db);
+  // Whether a log that the store needs was deleted or cut since the last call. A cut within what
+  // was written since then can go unnoticed.
+  bool has_lost_log(rocksdb::DB& db);
 
  private:
+  struct SeenLog {
+    uint64_t bytes = 0;
+    std::string ends;
+  };
+
   mutable std::mutex mutex_;
   std::string words_;
   std::chrono::steady_clock::time_point look_at_;
   std::atomic<bool> had_other_manifest_ = false;
+  std::mutex logs_mutex_;
+  std::map<std::string, SeenLog> logs_;  // by path
 };
 
 // As Engine::keys_in_gap: reads the memtables and each table by itself, as far as that goes.

@@ -34,6 +34,48 @@ TEST_CASE("rocks: the memtables are saved when their log was deleted under the s
   CHECK((*again)->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
 }
 
+TEST_CASE("rocks: the memtables are saved when their log was cut under the store") {
+  for (const bool was_seen : {false, true}) {
+    const TempDir dir;
+    auto engine = *RocksEngine::open(dir.data());
+    const std::string value(1000, 'v');
+    const std::string keys[] = {"before", "after"};
+    const auto write = [&](const std::string& key) {
+      const Mutation mutation{key, value};
+      REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
+    };
+    write(keys[0]);
+    if (was_seen) CHECK(engine->damage().empty());
+    for (const auto& file : std::filesystem::directory_iterator(dir.data())) {
+      if (file.path().extension() == ".log") std::filesystem::resize_file(file, was_seen ? 500 : 0);
+    }
+    write(keys[1]);
+    CHECK(engine->damage().empty());
+    for (int ms = 0; ms < 20'000 && engine->figures().flushes == 0; ++ms) usleep(1000);
+    engine.reset();
+    const auto again = RocksEngine::open(dir.data());
+    REQUIRE(again);
+    for (const auto& found : (*again)->multi_get(keys)) CHECK(found.value() == value);
+  }
+}
+
+TEST_CASE("rocks: a log that RocksDB itself has deleted is not taken for a lost one") {
+  const TempDir dir;
+  const auto engine = *RocksEngine::open(dir.data());
+  const Mutation mutation{"key", "value"};
+  REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
+  CHECK(engine->damage().empty());
+  remove_files(dir.data(), ".log");
+  CHECK(engine->damage().empty());
+  for (int ms = 0; ms < 20'000 && engine->figures().flushes == 0; ++ms) usleep(1000);
+  for (int looks = 0; looks < 20; ++looks) {
+    REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
+    CHECK(engine->damage().empty());
+    usleep(10'000);
+  }
+  CHECK(engine->figures().flushes == 1);
+}
+
 TEST_CASE("rocks: a table or the manifest that was deleted under the store is damage") {
   for (const char* name : {".sst", "MANIFEST", "CURRENT"}) {
     const TempDir dir;

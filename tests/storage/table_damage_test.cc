@@ -101,8 +101,7 @@ TEST_CASE("rocks engine: a scan does not read a value outside its range") {
   {
     const auto engine = RocksEngine::open(dir);
     REQUIRE(engine);
-    const Mutation block{"a", std::string(10'000, 'v')};
-    REQUIRE((*engine)->write(std::span(&block, 1), true).ok());
+    write(**engine, "a");
     std::string value;
     for (uint32_t state = 1; value.size() < 200'000; state = state * 1664525u + 1013904223u) {
       value.push_back(static_cast<char>(state >> 24));  // it does not compress
