@@ -123,7 +123,8 @@ bool check_key(std::string_view key, Action& action) {
 bool check_value(std::string_view value, Action& action, size_t other_bytes) {
   const size_t bytes = value.size() + other_bytes;
   if (bytes <= node::kValueBytesMax) return true;
-  answer_error("TOOBIG value of " + std::to_string(bytes) + " bytes, at most " +
+  answer_error((other_bytes == 0 ? "TOOBIG value of " : "TOOBIG both values have ") +
+                   std::to_string(bytes) + " bytes, at most " +
                    std::to_string(node::kValueBytesMax),
                action);
   return false;

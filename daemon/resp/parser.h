@@ -55,6 +55,8 @@ class Parser {
   Arguments arguments(std::string_view bytes) const;
   // After kCommand: how many bytes the request took.
   size_t consumed() const { return position_; }
+  // After kMore: the request has at least so many bytes.
+  size_t declared_end() const { return position_ + bulk_.value_or(0); }
   // After kError: the reason, without the prefix "Protocol error".
   const std::string& error() const { return error_; }
 

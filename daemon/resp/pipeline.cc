@@ -246,7 +246,7 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
     read_bytes_expected_ =
         std::max(bytes_of(reply), read_bytes_expected_ - read_bytes_expected_ / 4);
   }
-  const auto* read = std::get_if<node::GetReply>(&reply);
+  auto* const read = std::get_if<node::GetReply>(&reply);
   if (!running.read_first || read == nullptr) return complete(sequence, std::move(reply));
 
   // The read of a ReadThenWrite.
@@ -267,7 +267,9 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   }
   if (put.expiry_of) {
     put.expiry_of = read->version;
-    put.value = read->value();
+    const bool is_shown = running.rendering == Rendering::kValue;
+    put.value = is_shown ? std::string(read->value())
+                         : std::move(read->record.erase(0, read->value_offset));
   } else if (read->found && read->expires_at_ms != 0) {
     put.expires_at_ms = read->expires_at_ms;
   }

@@ -129,6 +129,7 @@ class Session::Impl {
   }
 
   bool is_behind() const { return is_behind_; }
+  bool is_in_transaction() const { return connection_.transaction.is_open; }
   bool closing() const { return stopping_ && pipeline_.empty(); }
   bool overflowed() const { return pipeline_.overflowed(); }
   void trim() {
@@ -142,6 +143,9 @@ class Session::Impl {
     if (output().empty()) output().shrink_to_fit();
   }
   size_t input_bytes() const { return input_.size() - consumed_; }
+  size_t missing_bytes() const {
+    return parser_.declared_end() - std::min(parser_.declared_end(), input_bytes());
+  }
   size_t input_capacity() const { return input_.capacity() + parser_.held_bytes(); }
   size_t held_bytes() {
     return input_capacity() + waiting_bytes() + pipeline_.entry_bytes() + output().capacity();
@@ -333,6 +337,10 @@ bool Session::is_behind() const {
   return impl_->is_behind();
 }
 
+bool Session::is_in_transaction() const {
+  return impl_->is_in_transaction();
+}
+
 bool Session::closing() const {
   return impl_->closing();
 }
@@ -347,6 +355,10 @@ void Session::trim() {
 
 size_t Session::input_bytes() const {
   return impl_->input_bytes();
+}
+
+size_t Session::missing_bytes() const {
+  return impl_->missing_bytes();
 }
 
 size_t Session::input_capacity() const {

@@ -93,6 +93,8 @@ class Session {
   // Whether commands were left for the next turn of the loop, so that other clients have theirs:
   // call resume() then.
   bool is_behind() const;
+  // Between MULTI and EXEC.
+  bool is_in_transaction() const;
   // The connection is to be closed once output() has been sent (QUIT, a protocol error, ...).
   bool closing() const;
   // The connection is to be closed at once: its output is over the limit.
@@ -102,6 +104,8 @@ class Session {
   // Received bytes that have not become commands yet, and the memory held for them.
   size_t input_bytes() const;
   size_t input_capacity() const;
+  // Of an argument that has begun to arrive. To take them costs no more than a copy.
+  size_t missing_bytes() const;
   // Bytes of running requests, of queued commands, and of answers that wait for earlier ones.
   size_t waiting_bytes() const;
   // All of its memory that depends on the client.

@@ -1,5 +1,6 @@
 #include "daemon/shell/client_connection.h"
 
+#include <algorithm>
 #include <cassert>
 #include <memory>
 #include <string_view>
@@ -108,7 +109,11 @@ void ClientConnection::on_login(resp::LoginResult result) {
 
 uv_buf_t ClientConnection::begin_read() {
   has_time_ = owner_.has_time();
-  return buffer_.slice(has_time_ ? kReadBytesMax : kLateReadBytesMax);
+  if (has_time_) return buffer_.slice(kReadBytesMax);
+  // The rest of a large value takes no time to parse.
+  const size_t missing = session_.missing_bytes();
+  has_time_ = missing > kLateReadBytesMax && owner_.may_read_more();
+  return buffer_.slice(has_time_ ? std::min(missing, kReadBytesMax) : kLateReadBytesMax);
 }
 
 void ClientConnection::on_read(ssize_t bytes, const char* data) {
@@ -132,7 +137,8 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   received_since_ += received.size();
   has_time_ ? session_.on_bytes(received) : session_.keep(received);
   if (tls_ && tls_->is_ended()) on_read(UV_EOF, nullptr);
-  const bool may_go_on = owner_.on_client_read(static_cast<size_t>(bytes)) && has_time_;
+  owner_.on_client_read(static_cast<size_t>(bytes));
+  const bool may_go_on = owner_.may_read_more() && has_time_;
   const bool keeps_up = session_.wants_bytes() && !session_.is_behind() && !session_.closing();
   if (keeps_up && may_go_on && !tls_failed_) return;
   paused_ = true;
@@ -232,7 +238,8 @@ void ClientConnection::note_unfinished() {
 }
 
 bool ClientConnection::has_backlog() const {
-  return paused_ && (session_.is_behind() || session_.input_bytes() >= kLateReadBytesMax);
+  if (!paused_ || session_.missing_bytes() > 0) return false;
+  return session_.is_behind() || session_.input_bytes() >= kLateReadBytesMax;
 }
 
 void ClientConnection::trim() {

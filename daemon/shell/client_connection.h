@@ -35,8 +35,9 @@ class ClientConnection : private resp::SessionEnv {
     virtual void on_client_dirty(uint32_t id) = 0;
     // Whether commands may still run in this turn of the loop.
     virtual bool has_time() = 0;
-    // So many bytes were read. False: no more in this turn of the loop, others wait.
-    virtual bool on_client_read(size_t bytes) = 0;
+    virtual void on_client_read(size_t bytes) = 0;
+    // False: enough was read in this turn of the loop, others wait.
+    virtual bool may_read_more() const = 0;
     // As resp::SessionEnv::log_in.
     virtual std::optional<resp::LoginResult> on_client_login(uint32_t id, const std::string& user,
                                                              const std::string& password) = 0;
@@ -63,8 +64,10 @@ class ClientConnection : private resp::SessionEnv {
   bool flush();
   // Its next flush() may run commands for a whole turn.
   bool has_backlog() const;
-  // More of its commands wait, while it has yet to get answers to earlier ones.
-  bool asks_ahead() const { return paused_ && (running_ > 0 || counted_answer_bytes > 0); }
+  // Its commands wait: for EXEC, or while it has yet to get answers to earlier ones.
+  bool asks_ahead() const {
+    return session_.is_in_transaction() || (paused_ && (running_ > 0 || counted_answer_bytes > 0));
+  }
   // Memory of unparsed input, running requests, waiting replies and unsent output.
   size_t held_bytes();
   // Of these, answers that wait for nothing but the client.
@@ -125,7 +128,7 @@ class ClientConnection : private resp::SessionEnv {
   State state_ = State::kOpen;
   bool dirty_ = false;
   bool reading_ = false;
-  bool has_time_ = false;   // when the last read began
+  bool has_time_ = false;   // the last read may be parsed at once
   bool paused_ = false;     // the session did not want bytes, or others had to have their turn
   uint32_t running_ = 0;    // requests and logins without a reply
   size_t thrown_away_ = 0;  // bytes, while draining

@@ -8,6 +8,8 @@ namespace torc::shell {
 namespace {
 
 constexpr int kBacklog = 1024;
+// A thread that is busy must not let them use up the files that the store needs.
+constexpr size_t kArrivingMax = 64;
 constexpr uint64_t kReloadMs = 250;
 
 }  // namespace
@@ -41,6 +43,7 @@ std::expected<Address, std::string> ClientPool::listen(const Address& address) {
                                [this](uv_stream_t* listener) { accept(listener); });
   if (!opened) return std::unexpected(std::move(opened.error()));
   listener_ = *std::move(opened);
+  listener_->accept_only_while([this] { return totals_.arriving < kArrivingMax; });
   return listener_->address();
 }
 

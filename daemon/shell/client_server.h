@@ -74,6 +74,7 @@ struct ClientStats {
 
 // What all servers of a daemon hold together. Each changes it on its own thread.
 struct ClientTotals {
+  std::atomic<size_t> arriving = 0;  // accepted, and on their way to a thread
   std::atomic<size_t> connected = 0;
   std::atomic<size_t> held_bytes = 0;    // as last counted
   std::atomic<size_t> answer_bytes = 0;  // of these
@@ -119,10 +120,8 @@ class ClientServer : private ClientConnection::Owner {
   bool has_room_to_hold(size_t bytes) const override;
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool has_time() override;
-  bool on_client_read(size_t bytes) override {
-    read_bytes_ += bytes;
-    return read_bytes_ < kReadBytesPerTurn;
-  }
+  void on_client_read(size_t bytes) override { read_bytes_ += bytes; }
+  bool may_read_more() const override { return read_bytes_ < kReadBytesPerTurn; }
   std::optional<resp::LoginResult> on_client_login(uint32_t id, const std::string& user,
                                                    const std::string& password) override;
   // Logs the first ones of each second.

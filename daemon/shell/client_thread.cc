@@ -15,7 +15,7 @@ constexpr uint64_t kStatsMs = 250;
 ClientThread::ClientThread(const ClientLimits& limits, const ClientAccess& access,
                            std::string version, unsigned number, ClientTotals& totals,
                            std::function<void()> wake)
-    : wake_main_(std::move(wake)) {
+    : wake_main_(std::move(wake)), totals_(totals) {
   uv_loop_init(&loop_);
   wake_ = std::make_unique<Wake>(&loop_, [this] { on_wake(); });
   before_sleep_ = make_handle(uv_prepare_init, &loop_, this);
@@ -57,6 +57,7 @@ void ClientThread::run() {
 }
 
 void ClientThread::add(uv_os_sock_t socket) {
+  ++totals_.arriving;
   {
     const std::lock_guard lock(mutex_);
     sockets_in_.push_back(socket);
@@ -107,6 +108,7 @@ void ClientThread::on_wake() {
       ::close(socket);
     }
   }
+  totals_.arriving -= sockets.size();
   for (auto& [id, reply] : replying_) server_->on_reply(id, std::move(reply));
   replying_.clear();
   if (is_stopping) {

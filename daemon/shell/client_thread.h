@@ -53,6 +53,7 @@ class ClientThread final : private CommandSink {
   void on_turn();
 
   const std::function<void()> wake_main_;
+  ClientTotals& totals_;
   Replies replies_;  // of the main thread, until flush()
 
   std::mutex mutex_;  // of what follows

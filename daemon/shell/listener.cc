@@ -31,15 +31,16 @@ std::expected<std::unique_ptr<Listener>, std::string> Listener::open(
 }
 
 void Listener::on_connection() {
-  if (++connections_ % kAcceptedAtOnce != 0) return on_connection_(as_stream(socket_.get()));
-  // libuv asks for the next connection when this one is accepted.
+  if (!has_room_()) return accept_in(1);
+  if (++connections_ % kAcceptedAtOnce == 0) return accept_in(0);
+  on_connection_(as_stream(socket_.get()));
+}
+
+// libuv asks for the next connection when this one is accepted.
+void Listener::accept_in(uint64_t ms) {
   uv_timer_start(
       next_turn_.get(),
-      [](uv_timer_t* timer) {
-        auto* const self = static_cast<Listener*>(timer->data);
-        self->on_connection_(as_stream(self->socket_.get()));
-      },
-      0, 0);
+      [](uv_timer_t* timer) { static_cast<Listener*>(timer->data)->on_connection(); }, ms, 0);
 }
 
 Address Listener::address() const {

@@ -26,6 +26,9 @@ class Listener {
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
 
+  // While this says no, connections wait in the kernel.
+  void accept_only_while(std::function<bool()> has_room) { has_room_ = std::move(has_room); }
+
   // Where it listens, the port filled in.
   Address address() const;
 
@@ -35,8 +38,10 @@ class Listener {
         socket_(make_handle(uv_tcp_init, loop, this)),
         next_turn_(make_handle(uv_timer_init, loop, this)) {}
   void on_connection();
+  void accept_in(uint64_t ms);
 
   const std::function<void(uv_stream_t*)> on_connection_;
+  std::function<bool()> has_room_ = [] { return true; };
   uint32_t connections_ = 0;
   UvHandle<uv_tcp_t> socket_;
   UvHandle<uv_timer_t> next_turn_;

@@ -80,7 +80,7 @@ TEST_CASE("atomic commands: both values of a comparison fit into one message") {
   talk.say({"SET", "k", half});
   CHECK(talk.say({"SET", "k", half, "IFEQ", half}) == "+OK\r\n");
   CHECK(talk.say({"SET", "k", half + "v", "IFEQ", half}) ==
-        "-TOOBIG value of 16777217 bytes, at most 16777216\r\n");
+        "-TOOBIG both values have 16777217 bytes, at most 16777216\r\n");
 }
 
 TEST_CASE("atomic commands: the Node's errors are passed on") {

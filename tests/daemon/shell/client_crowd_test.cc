@@ -95,7 +95,8 @@ TEST_CASE("client crowd: an upload that is read slowly because of others has not
   daemon.on_each_command = [] { std::this_thread::sleep_for(std::chrono::milliseconds(100)); };
   Client busy(daemon);
   Client uploader(daemon);
-  const std::string command = set_command("k", std::string(64'000, 'v'));
+  const std::string command =
+      "*33\r\n" + bulk("MSET") + times(16, bulk("k") + bulk(std::string(4000, 'v')));
   for (size_t sent = 0; sent < command.size() && !uploader.closed; sent += 4096) {
     busy.received.clear();
     busy.write("GET k\r\n");
@@ -148,6 +149,54 @@ TEST_CASE("client crowd: who has stalled is cut off before a reader that holds m
   REQUIRE(daemon.run_until([&] { return reader.closed || reader.received.size() > (14 << 20); }));
   CHECK_FALSE(reader.closed);
   CHECK(daemon.server->stats().cut_off == 1);
+}
+
+TEST_CASE("client crowd: who asks ahead of its answers is cut off before one that holds more") {
+  ClientLimits limits;
+  limits.held_bytes_max = 12 << 20;
+  Daemon daemon(limits);
+  daemon.answering = false;
+  Client patient(daemon), eager(daemon);
+  patient.write(set_command("k", std::string(8 << 20, 'v')));
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() == 1; }));
+  eager.write(times(2000, set_command("small", std::string(5000, 'v'))));
+  REQUIRE(daemon.run_until([&] { return patient.closed || eager.closed; }));
+  CHECK_FALSE(patient.closed);
+}
+
+TEST_CASE("client crowd: a large value does not arrive in small parts behind all that are busy") {
+  Daemon daemon;
+  std::deque<Client> clients;
+  for (int i = 0; i <= 10; ++i) clients.emplace_back(daemon);
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 11; }));
+  int turns = 0;
+  daemon.on_each_command = [&] {
+    ++turns;
+    std::this_thread::sleep_for(std::chrono::milliseconds(11));
+  };
+  // One command in each 4 KiB.
+  const std::string part = "GET k\r\n" + std::string(4089, '\n');
+  for (int i = 0; i < 10; ++i) clients[i].write(times(400, part));
+  REQUIRE(daemon.run_until([&] { return turns >= 5; }));
+  clients.back().write(set_command("k", std::string(2 << 20, 'v')));
+  REQUIRE(daemon.run_until([&] { return clients.back().received == "+OK\r\n" || turns > 300; }));
+  CHECK(turns <= 300);
+}
+
+TEST_CASE("client crowd: open transactions are cut off before one command that holds more") {
+  ClientLimits limits;
+  limits.held_bytes_max = 12 << 20;
+  Daemon daemon(limits);
+  daemon.answering = false;
+  Client writer(daemon);
+  writer.write(set_command("k", std::string(8 << 20, 'v')));
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() == 1; }));
+  std::deque<Client> others;
+  for (int i = 0; i < 20; ++i) others.emplace_back(daemon);
+  for (Client& other : others)
+    other.write("MULTI\r\n" + times(100, set_command("k", std::string(4000, 'v'))));
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().cut_off >= 3 || writer.closed; }));
+  CHECK_FALSE(writer.closed);
 }
 
 }  // namespace

@@ -11,7 +11,9 @@
 namespace torc::shell {
 namespace {
 
-TEST_CASE("listener: a crowd of connections leaves the loop its turns") {
+TEST_CASE(
+    "listener: a crowd of connections leaves the loop its turns, and waits while there is no "
+    "room") {
   constexpr size_t kCrowd = 200;
   uv_loop_t loop;
   uv_loop_init(&loop);
@@ -33,8 +35,12 @@ TEST_CASE("listener: a crowd of connections leaves the loop its turns") {
     }
     uv_run(&loop, UV_RUN_NOWAIT);
     CHECK(accepted.size() < kCrowd / 2);
-    for (size_t turn = 0; turn < kCrowd; ++turn) uv_run(&loop, UV_RUN_NOWAIT);
-    CHECK(accepted.size() == kCrowd);
+    for (const size_t room : {kCrowd / 2, kCrowd}) {
+      (*listener)->accept_only_while([&accepted, room] { return accepted.size() < room; });
+      usleep(2000);
+      for (size_t turn = 0; turn < kCrowd; ++turn) uv_run(&loop, UV_RUN_NOWAIT);
+      CHECK(accepted.size() == room);
+    }
     for (const int client : crowd) close(client);
   }
   uv_run(&loop, UV_RUN_DEFAULT);
