@@ -43,6 +43,8 @@ void Twin::on_message(const pb::Envelope& message) {
 
   if (word.to() != 0 && word.stops() == own) return stop(other);
   if (word.to() != 0 && word.stops() == word.start()) return stay(other);
+  // Of two that are about as old, a second comparison could stop the other one as well.
+  if (word.start() == beaten_) return say(other, beaten_, beaten_);
   // Ages are compared only when an answer shows that the other lives, and that neither was paused.
   const bool is_answer = word.heard_us() != 0 && age_us() - word.heard_us() <= kFreshUs;
   if (word.to() == 0 || word.start() > own || !is_answer) {
@@ -56,7 +58,9 @@ void Twin::on_message(const pb::Envelope& message) {
                               ? other_us > own_us
                               : context_.has_lost_writes;
   say(other, word.start(), is_younger ? own : word.start());
-  is_younger ? stop(other) : stay(other);
+  if (is_younger) return stop(other);
+  beaten_ = word.start();
+  stay(other);
 }
 
 void Twin::on_deadline(uint64_t /*cookie*/) {

@@ -57,6 +57,7 @@ class Twin final : public Part {
   Instant contested_until_{};
   Deadlines::Handle timer_ = 0;  // until the other is taken for gone
   uint64_t silent_ = 0;          // the start of the one that was last taken for gone
+  uint64_t beaten_ = 0;          // the start that was last told to stop
   int contradictions_ = 0;       // of that one, since
 };
 
