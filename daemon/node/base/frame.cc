@@ -162,6 +162,8 @@ FrameError FrameReader::feed(std::string_view bytes, uint64_t cluster_id, const 
     if (error != FrameError::kNone) return error;
     if (beginning.size() < needed) {
       const size_t taken = std::min(bytes.size(), needed - pending_.size());
+      // Doubling would copy a large frame once more. A sender that only declares one gets no room.
+      if (pending_.size() + taken >= needed / 4) pending_.reserve(needed);
       pending_.append(bytes.substr(0, taken));
       bytes.remove_prefix(taken);
       if (pending_.size() < needed) return FrameError::kNone;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cassert>
+#include <optional>
 #include <utility>
 
 #include "daemon/node/data/causal_context.h"
@@ -11,6 +12,20 @@
 namespace torc::node {
 
 using storage::RecordView;
+
+namespace {
+
+// The record of this summary, if it has the same plain value as `known`, as after an EXPIRE.
+std::optional<std::string> completed(const ReadOutcome& summary, const std::string& known) {
+  const auto mine = RecordView::parse(known);
+  const auto theirs = RecordView::parse(summary.record);
+  if (!mine || !theirs || mine->ballot || theirs->ballot) return std::nullopt;
+  if (mine->version != theirs->version || mine->value.size() != summary.left_out)
+    return std::nullopt;
+  return std::string(summary.record).append(mine->value);
+}
+
+}  // namespace
 
 GetOperation::GetOperation(OperationServices& services, RequestId request_id, uint32_t partition,
                            GetRequest request)
@@ -83,13 +98,7 @@ void GetOperation::on_read_outcome(NodeId from, ReadOutcome outcome) {
     std::erase_if(summaries_, [&](const Summary& summary) { return summary.first == *index; });
     summaries_.emplace_back(*index, std::move(outcome));
   } else if (outcome.status == pb::OK) {
-    if (stage_ != Stage::kReading) {
-      note_late_record(*index, std::move(outcome.record));
-    } else if (join_in(*index, std::move(outcome.record))) {
-      replies_.agree(*index);
-    } else {
-      replies_.fail(*index);
-    }
+    note_record(*index, std::move(outcome.record));
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     replies_.fail(*index);
     if (stage_ == Stage::kPlacing) placed_.fail(*index);
@@ -193,6 +202,8 @@ void GetOperation::use_summaries() {
     if (replies_.agreed(index) || replies_.failed(index)) continue;
     if (summary.is_summary_of(read_)) {
       note_holder(index);
+    } else if (auto record = completed(summary, read_)) {
+      note_record(index, *std::move(record));
     } else if ((expected() >> source_ & 1) != 0) {
       summaries_.emplace_back(index, std::move(summary));
     } else {
@@ -200,6 +211,11 @@ void GetOperation::use_summaries() {
       ask(index, true);
     }
   }
+}
+
+void GetOperation::note_record(uint32_t index, std::string record) {
+  if (stage_ != Stage::kReading) return note_late_record(index, std::move(record));
+  join_in(index, std::move(record)) ? replies_.agree(index) : replies_.fail(index);
 }
 
 void GetOperation::note_holder(uint32_t index) {

@@ -53,9 +53,10 @@ class GetOperation final : public Operation {
   Duration patience() const;
   // For the whole record, or for a summary if it is large.
   void ask(uint32_t index, bool whole);
-  // Compares the summaries with the result so far. If one differs, its owner is asked for the whole
-  // record; one owner at a time.
+  // Compares the summaries with the result so far. If one has another value, its owner is asked for
+  // the whole record; one owner at a time.
   void use_summaries();
+  void note_record(uint32_t index, std::string record);
   // The owner stores exactly the result so far.
   void note_holder(uint32_t index);
   // Joins a replica's record with the result so far. False when it is not a valid record.

@@ -80,6 +80,23 @@ TEST_CASE("large read: this daemon's record and the summary of another are the a
   CHECK(env.context.metrics.read_repairs == 0);
 }
 
+TEST_CASE("large read: an owner that has the same value with another expiry does not send it") {
+  DataEnv env;
+  const std::string plain = large_record();
+  env.store("k", plain);
+  storage::RecordView changed = *storage::RecordView::parse(plain);
+  changed.expiry = {.version = version_at(300, 3), .of = changed.version};
+  const RequestId get = env.get("k");
+  const uint64_t operation = env.take_read(2).operation();
+  env.run_storage();
+  env.sent.clear();
+  reply_summary(env, 2, operation, storage::encode(changed));
+  env.run_storage();  // the new expiry is written back
+  CHECK(env.sent_to(2) == 0);
+  CHECK(env.told(get) == value_of(plain));
+  CHECK(env.context.metrics.read_repairs == 1);
+}
+
 TEST_CASE("large write: those beyond 16 MiB wait for others, and small ones do not") {
   DataEnv env;
   std::vector<RequestId> large;
