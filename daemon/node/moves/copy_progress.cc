@@ -1,4 +1,5 @@
-// The progress of the CopyReceiver: how it becomes durable, and who is told.
+// The progress of the CopyReceiver: when a partition is copied, how that becomes durable, and who
+// is told.
 #include <algorithm>
 
 #include "daemon/node/base/text.h"
@@ -7,6 +8,28 @@
 
 namespace torc::node {
 
+size_t CopyReceiver::quorum_of(const Move& move) const {
+  if (!context_.keeps(Rule::kMergeSources)) return 1;
+  const auto staying = std::ranges::count_if(move.from, [this](NodeId owner) {
+    return context_.named_in_topology(owner)->role() != pb::LEAVING || may_live(owner);
+  });
+  // The replication may have been lowered since force was used, and a shrink drops copies for good.
+  const bool shrinks = move.to.size() < move.from.size();
+  const size_t needed =
+      sources_needed(move.from.size(), static_cast<size_t>(staying),
+                     shrinks ? SIZE_MAX : context_.view->source_ring().replication());
+  if (!shrinks) return needed;
+  // After an accepted loss, any owner may be the last one with a write.
+  const auto living =
+      std::ranges::count_if(move.from, [this](NodeId owner) { return may_live(owner); });
+  return std::max(needed, static_cast<size_t>(living));
+}
+
+bool CopyReceiver::has_copied(uint32_t partition) const {
+  const Move move = move_of(partition);
+  return is_copied(move, context_.self, copied_from(partition), quorum_of(move));
+}
+
 void CopyReceiver::confirm_soon(Duration delay) {
   if (copied_ == confirmed_ || confirming_ || confirm_timer_ != 0) return;
   confirm_timer_ = context_.deadlines.set(context_.now.at + delay, *this, cookie(kConfirm));
@@ -14,6 +37,8 @@ void CopyReceiver::confirm_soon(Duration delay) {
 
 void CopyReceiver::confirm() {
   if (confirming_ || copied_ == confirmed_) return;
+  // The store may yet be given up, and the sources would drop their copies.
+  if (context_.is_doubtful) return confirm_soon(kConfirmInterval);
   if (expiry_.floor() < expiry_floor_) {
     expiry_.raise(expiry_floor_);
     return confirm_soon(kNotYet);
@@ -60,7 +85,7 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
                    " (dead)");
   }
   // What is read again and again up to the same damage gives no time of arrival.
-  if (!advances && !streams.empty()) reply.set_copy_rate(0);
+  if ((!advances && !streams.empty()) || context_.is_doubtful) reply.set_copy_rate(0);
   // The dead are waited for only where the living are not enough.
   reply.set_copy_waits_for(list_of(std::move(streams.empty() ? dead : streams)));
 }
@@ -68,6 +93,7 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
 void CopyReceiver::tell() {
   context_.deadlines.cancel(tell_timer_);
   tell_timer_ = context_.deadlines.set(context_.now.at + kTellInterval, *this, cookie(kTell));
+  if (context_.is_doubtful) return;
   pb::Envelope message;
   message.mutable_copy_progress()->set_transition(transition_);
   message.mutable_copy_progress()->set_copied(confirmed_.bytes());

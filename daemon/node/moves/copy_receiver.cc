@@ -37,22 +37,6 @@ std::vector<NodeId> CopyReceiver::copied_from(uint32_t partition) const {
   return sources;
 }
 
-size_t CopyReceiver::quorum_of(const Move& move) const {
-  if (!context_.keeps(Rule::kMergeSources)) return 1;
-  const auto staying = std::ranges::count_if(move.from, [this](NodeId owner) {
-    return context_.named_in_topology(owner)->role() != pb::LEAVING || may_live(owner);
-  });
-  // The replication may have been lowered since force was used, and a shrink drops copies for good.
-  const bool shrinks = move.to.size() < move.from.size();
-  return sources_needed(move.from.size(), static_cast<size_t>(staying),
-                        shrinks ? SIZE_MAX : context_.view->source_ring().replication());
-}
-
-bool CopyReceiver::has_copied(uint32_t partition) const {
-  const Move move = move_of(partition);
-  return is_copied(move, context_.self, copied_from(partition), quorum_of(move));
-}
-
 bool CopyReceiver::may_live(NodeId member) const {
   return context_.is_live(member) || (context_.now.at < hears_all_at_ && context_.may_live(member));
 }

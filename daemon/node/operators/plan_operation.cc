@@ -23,6 +23,18 @@ std::string receivers_down(const ClusterView& next, const std::function<bool(Nod
          ", so the change does not end until what is down runs again, or is replaced";
 }
 
+// Empty if all members that have answered can read all their data.
+std::string unsound_disks(const NodeContext& context, const StatusOperation::Replies& replies) {
+  std::vector<std::string> names;
+  for (const auto& [id, reply] : replies) {
+    if (PartitionSet(reply.unreadable(), context.view->partitions()).empty()) continue;
+    names.push_back(context.name_of(id));
+  }
+  if (names.empty()) return {};
+  return "the disk is damaged or in doubt on " + list_of(std::move(names)) +
+         ", which can hold up the move: see torc status";
+}
+
 }  // namespace
 
 bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cookie) {
@@ -47,6 +59,8 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   // Nobody is in a hurry to have fewer copies; one that leaves may be.
   std::string& words = steps_.replication ? plan_.objection : plan_.warning;
   if (words.empty()) words = service_lost(view, *plan_.next, runs);
+  const bool shrinks = plan_.after.replication < plan_.before.replication;
+  if (shrinks && words.empty()) words = unsound_disks(context_, replies);
   const bool may_be_stuck = !steps_.removes.empty() && !steps_.force;
   const uint32_t stuck = may_be_stuck ? availability_of(view, runs).unavailable : 0;
   if (plan_.warning.empty() && stuck > 0) {
@@ -55,6 +69,8 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
                     "good, use --force";
   }
   if (plan_.warning.empty()) plan_.warning = receivers_down(*plan_.next, runs);
+  if (plan_.warning.empty() && plan_.objection.empty())
+    plan_.warning = unsound_disks(context_, replies);
   if (plan_.warning.empty() && plan_.moved > 0 &&
       view.topology().body().parameters().migration_paused()) {
     plan_.warning = "moving is paused: no data moves until `torc migration --resume`";

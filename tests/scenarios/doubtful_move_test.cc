@@ -1,0 +1,69 @@
+// Stories of data that moves while disks are in doubt.
+#include <string>
+
+#include "tests/scenarios/old_disk_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::seconds;
+
+// Five members, of which n2 and n3 have gone back in time: too many to get a copy.
+struct TwoOldDisks : OldDiskStory {
+  TwoOldDisks() : OldDiskStory(5) {
+    write_keys(0, 200, "old");
+    run_for(seconds(2));
+    for (const size_t i : {1, 2}) keep_copy(i);
+    write_keys(0, 200, "new");
+    run_for(seconds(5));
+  }
+  void put_back() {
+    for (const size_t i : {1, 2}) go_back(i);
+    run_for(seconds(8));
+    REQUIRE(repairs() == 0);
+  }
+  std::string plan(node::ChangeSteps steps) {
+    return std::get<node::TextReply>(*call(3, node::PlanRequest{std::move(steps)})).text;
+  }
+  void commit(const std::string& plan) {
+    const size_t begin = plan.find("n4-");
+    REQUIRE_MESSAGE(begin != std::string::npos, plan);
+    const auto done =
+        call(3, node::CommitRequest{plan.substr(begin, plan.find('"', begin) - begin)});
+    REQUIRE(std::holds_alternative<node::TextReply>(*done));
+  }
+};
+
+TEST_CASE("doubtful move: a member that leaves keeps its data while its receivers are in doubt") {
+  TwoOldDisks story;
+  story.put_back();
+  const std::string plan = story.plan({.leaves = {"n1"}});
+  CHECK(plan.contains("in doubt on"));
+  story.may_be_removed(0);
+  story.commit(plan);
+  story.run_for(seconds(60));
+  CHECK(story.node(0).running());
+  CHECK(story.node(3).metrics().partitions_moving > 0);
+}
+
+TEST_CASE("doubtful move: fewer copies are refused while a disk is in doubt") {
+  TwoOldDisks story;
+  story.put_back();
+  CHECK(story.plan({.replication = 1}).contains("\"refused\":\""));
+}
+
+TEST_CASE("doubtful move: before copies are dropped, the one sound owner of three is asked") {
+  TwoOldDisks story;
+  story.call(3, node::MigrationRequest{.paused = true});
+  story.commit(story.plan({.replication = 1}));
+  story.put_back();
+  for (const char* name : {"n2", "n3"}) story.call(3, node::AcceptLossRequest{name});
+  story.run_for(seconds(10));
+  story.call(3, node::MigrationRequest{.paused = false});
+  story.run_for(seconds(60));
+  REQUIRE(story.node(3).metrics().partitions_moving == 0);
+  story.check_all(3);
+}
+
+}  // namespace
+}  // namespace torc::sim
