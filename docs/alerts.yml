@@ -17,6 +17,13 @@ groups:
         annotations:
           summary: "{{ $value }} partitions take no new values"
           action: Look at the disks that the alarms of `torc status` name.
+      - alert: TorcExpiryUndecided
+        expr: max(torc_partitions_without_time) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "In {{ $value }} partitions, keys with a lifetime cannot be read"
+          action: Look at the clocks and at UDP on the members that `torc status` names.
       - alert: TorcNextFailureHurts
         expr: min(torc_failures_survived) == 0 and max(torc_copies_missing) > 0
         for: 2m

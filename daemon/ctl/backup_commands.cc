@@ -69,7 +69,12 @@ std::expected<std::vector<Holder>, std::string> members_of(Client& client) {
   if (!status) return std::unexpected(status.error());
   std::vector<Holder> holders;
   for (const Json& member : (*status)["members"]) {
-    holders.push_back({member["name"].get<std::string>(), member.value("client", std::string())});
+    Holder holder{member["name"].get<std::string>(), member.value("client", std::string())};
+    // While a daemon takes the place of a member at its address, both are members.
+    const auto is_same = [&](const Holder& other) {
+      return other.name == holder.name && other.address == holder.address;
+    };
+    if (std::ranges::none_of(holders, is_same)) holders.push_back(std::move(holder));
   }
   return holders;
 }

@@ -40,6 +40,10 @@ std::expected<void, std::string> service_of(const Json& status) {
   if (status.value("forked", Json()) == true) {
     return std::unexpected("other daemons follow another topology: see the alarms of torc status");
   }
+  if (status.value("stray", Json()) == true) {
+    return std::unexpected(
+        "this daemon is alone, and another cluster calls it: see the alarms of torc status");
+  }
   const auto failures = {"partitions_unavailable", "partitions_full", "partitions_without_time"};
   if (std::ranges::none_of(failures, is_some)) return {};
   const Json words = status.value("service", Json());

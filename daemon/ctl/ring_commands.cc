@@ -150,7 +150,10 @@ Outcome check(Client& client, bool json) {
   }
   if (is_ok) return {};
   const size_t count = found.violations.size();
-  return std::unexpected(std::to_string(count) + (count == 1 ? " violation" : " violations"));
+  const bool is_cut = std::ranges::any_of(
+      found.violations, [](const std::string& line) { return line.contains(" more violations"); });
+  return std::unexpected((is_cut ? "at least " : "") + std::to_string(count) +
+                         (count == 1 ? " violation" : " violations"));
 }
 
 }  // namespace torc::ctl

@@ -170,19 +170,12 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   StatusDesk status_{context_, [this](pb::StatusReply& reply) {
                        copy_receiver_.describe(reply);
                        repairer_.describe(reply);
-                       reply.set_has_no_time(clock_watch_.hears_no_clocks());
-                       reply.set_is_time_ahead(expiry_clock_.is_ahead(context_.self));
                      }};
   ChangeDesk changes_{context_, status_, propose_};
   RingJson ring_{context_};
   BackupDesk backups_{context_, ring_};
   TimeDesk time_{context_, clock_watch_};
-  ServiceWatch service_{context_, [this](NodeId member) {
-                          using Time = Refusals::Time;
-                          if (member == context_.self && clock_watch_.hears_no_clocks())
-                            return Time::kUnknown;
-                          return expiry_clock_.is_ahead(member) ? Time::kAhead : Time::kRight;
-                        }};
+  ServiceWatch service_{context_};
 };
 
 }  // namespace torc::node

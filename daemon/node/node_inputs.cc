@@ -79,6 +79,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kPageReply:
       return coordinator_.on_page_reply(message);
     case Message::kGossip:
+      service_.on_gossip(message);
       // By a stream, only to see whether the sender lives.
       if (message.wall_ms() == 0) return gossip_.on_packet(message);
       if (context_.named_in_topology(from) != nullptr)
@@ -87,7 +88,6 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
                              message.gossip().topology_epoch());
       expiry_clock_.on_peer_floor(from, message.expiry_floor(), message.majority_floor());
       expiry_clock_.on_peer_time(from, message.cluster_ms());
-      service_.on_disk(from, message.is_disk_low(), message.is_disk_stuck());
       return gossip_.on_packet(message);
     case Message::kPushPull:
       return gossip_.on_push_pull(message);

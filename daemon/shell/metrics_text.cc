@@ -40,6 +40,9 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.gauge("torc_partitions_full",
                  "Partitions that take no new values at quorum, since disks are full or stuck.",
                  node.partitions_full);
+  families.gauge("torc_partitions_without_time",
+                 "Partitions whose owners cannot decide which keys have expired.",
+                 node.partitions_without_time);
   families.gauge("torc_copies_missing", "Copies of partitions on members that are down.",
                  node.copies_missing);
   families.gauge(
@@ -74,8 +77,7 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.gauge("torc_closed_timestamp_seconds",
                  "Older writes are refused, since deletions up to then may be purged.",
                  static_cast<double>(storage::Hlc::to_ms(node.closed_hlc)) / 1000);
-  families.gauge("torc_clock_ahead_seconds",
-                 "This daemon's clock, ahead of the median of its peers' clocks.",
+  families.gauge("torc_clock_ahead_seconds", "This daemon's clock, ahead of the cluster's time.",
                  static_cast<double>(node.clock_ahead_ms) / 1000);
   families.histogram("torc_replica_round_trip_duration_seconds",
                      "From a request to another replica until its answer; a part of all.",

@@ -106,5 +106,51 @@ TEST_CASE("address: a member that starts finds one that has moved meanwhile with
   }
 }
 
+TEST_CASE("address: a daemon that has moved asks for another copy when its repair is aborted") {
+  OldDiskStory story(3);
+  story.keep_copy(1);
+  story.write_keys(0, 20, "new");
+  story.run_for(seconds(2));
+  story.call(0, node::MigrationRequest{.paused = true});
+  story.crash(1);
+  story.move(1, {story.node(0).peer()});
+  story.go_back(1);
+  const auto moves = [&] { return story.node(0).metrics().partitions_moving > 0; };
+  for (const size_t repairs : {2, 3}) {
+    REQUIRE(story.run_until(moves, seconds(30)));
+    story.run_for(seconds(1));
+    story.call(0, node::AbortRequest{});
+    REQUIRE(story.run_until([&] { return story.repairs() == repairs; }, seconds(20)));
+  }
+  story.call(0, node::MigrationRequest{.paused = false});
+  story.settle();
+  story.check_all(1);
+}
+
+TEST_CASE("address: a copy from before its join, at a new address, repairs itself") {
+  OldDiskStory story(3);
+  story.write_keys(0, 20, "old");
+  for (const size_t i : {0, 1, 2}) story.node(i).pause();
+  story.set_up_anew(3, false);
+  story.start(3);
+  story.run_for(milliseconds(200));
+  story.copy_disk(3, 4);
+  for (const size_t i : {0, 1, 2}) story.node(i).resume();
+  story.run_for(seconds(20));
+  REQUIRE(story.node(3).metrics().has_its_data);
+  story.write_keys(0, 20, "new");
+  story.run_for(seconds(2));
+  story.crash(3);
+  story.copy_disk(4, 3);
+  story.move(3, {story.node(0).peer()});
+  story.run_for(seconds(20));
+  story.start(3);
+  REQUIRE(story.run_until([&] { return story.repairs() == 1; }, seconds(20)));
+  REQUIRE(story.run_until(
+      [&] { return story.node(3).running() && story.node(3).metrics().has_its_data; },
+      seconds(60)));
+  story.check_all(3);
+}
+
 }  // namespace
 }  // namespace torc::sim

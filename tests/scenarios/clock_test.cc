@@ -379,5 +379,18 @@ TEST_CASE("clocks: a lifetime counts from the floor to which absent owners will 
   for (int k = 0; k < 20; ++k) CHECK(story.read(0, std::to_string(k)) == "v");
 }
 
+TEST_CASE("clocks: two of three voters tell the time, while a member that joins is down") {
+  Story story(ClusterOptions{.nodes = 3, .spares = 1});
+  story.form();
+  story.call(0, node::MigrationRequest{.paused = true});
+  story.start(3);
+  story.run_for(seconds(5));
+  REQUIRE(story.node(0).metrics().partitions_moving > 0);
+  for (size_t i = 0; i < 4; ++i) story.crash(i);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(20));
+  CHECK(story.node(0).metrics().ready);
+}
+
 }  // namespace
 }  // namespace torc::sim

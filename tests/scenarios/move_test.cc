@@ -128,6 +128,7 @@ TEST_CASE("moves: a daemon that slept through the end of a transition tells noth
     for (const std::string& key : changed) CHECK(refused(answers[key]));
 
     // It is asked again the moment it is back, epochs behind the others.
+    story.run_for(seconds(1));  // a call that has just failed is not repeated at once
     story.heal_network();
     missed += story.epoch(0) < story.epoch(1);
     answers = story.ask_all(0, get_request);

@@ -168,18 +168,20 @@ constexpr node::RepairConfig kQuick{
 
 TEST_CASE("rules: a deletion that an owner has missed must not be purged") {
   check_needed(node::Rule::kEqualGarbage, [](node::RuleSet rules) {
-    Story story(ClusterOptions{.nodes = 3, .repair = kQuick, .rules = rules});
-    story.form();
-    const auto key = [](int k) { return "k" + std::to_string(k); };
-    for (int k = 0; k < 20; ++k) CHECK(story.set(0, key(k), "value") == "OK");
-    story.run_for(seconds(1));
-    story.isolate(2);
-    for (int k = 0; k < 20; ++k) CHECK(heard(story.del(0, key(k))) == "OK");
-    story.run_for(seconds(4));  // the streams break, and nobody counts as dead yet
-    story.heal_network();
-    story.run_for(seconds(30));
     size_t returned = 0;
-    for (int k = 0; k < 20; ++k) returned += story.read(2, key(k)) != "(nothing)";
+    for (uint64_t seed = 1; seed <= 8; ++seed) {  // a hint may be faster than the purge
+      Story story(ClusterOptions{.seed = seed, .nodes = 3, .repair = kQuick, .rules = rules});
+      story.form();
+      const auto key = [](int k) { return "k" + std::to_string(k); };
+      for (int k = 0; k < 20; ++k) CHECK(story.set(0, key(k), "value") == "OK");
+      story.run_for(seconds(1));
+      story.isolate(2);
+      for (int k = 0; k < 20; ++k) CHECK(heard(story.del(0, key(k))) == "OK");
+      story.run_for(seconds(4));  // the streams break, and nobody counts as dead yet
+      story.heal_network();
+      story.run_for(seconds(30));
+      for (int k = 0; k < 20; ++k) returned += story.read(2, key(k)) != "(nothing)";
+    }
     return returned;
   });
 }

@@ -101,6 +101,20 @@ TEST_CASE("twin: of two starts under one node id one is left, whatever the time 
   }
 }
 
+TEST_CASE("twin: two starts of about the same age do not both stop") {
+  for (uint64_t seed = 1; seed <= 400; ++seed) {
+    CAPTURE(seed);
+    CopyStory story(seed);
+    story.crash(kOriginal);
+    story.copy_disk(kOriginal, kCopy);
+    story.start(kOriginal);
+    story.run_for(std::chrono::microseconds(seed % 8 * 100));
+    story.start(kCopy);
+    story.run_for(seconds(1));
+    CHECK((story.running() == 1 || story.repairs() == 1));
+  }
+}
+
 TEST_CASE("twin: an old copy that knows what it lacks gives way to the original") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);
@@ -241,6 +255,23 @@ TEST_CASE("twin: a daemon that was killed and moved to another machine is a memb
   for (const size_t other : {0, 2}) CHECK(story.node(other).metrics().members_alive == 3);
   CHECK(heard(story.put(kCopy, "k", "v")) == "OK");
   CHECK(story.dead_within(seconds(20)) == 0);
+}
+
+TEST_CASE("twin: a damaged copy does not take the place of a member that restarts just after") {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    CopyStory story(seed);
+    story.set_up_anew(kCopy, true, "its store is damaged");
+    story.node(kCopy).pass_for(story.node(kOriginal));
+    story.start(kCopy);
+    story.run_for(milliseconds(100));
+    CHECK_FALSE(story.node(kCopy).running());
+    story.node(kOriginal).stop();
+    story.run_for(seconds(5));
+    story.start(kOriginal);
+    story.run_for(seconds(5));
+    REQUIRE(story.node(kOriginal).running());
+    CHECK(heard(story.put(kOriginal, "k", "v")) == "OK");
+  }
 }
 
 }  // namespace

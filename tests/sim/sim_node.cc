@@ -100,7 +100,7 @@ void SimNode::crash() {
 void SimNode::set_up_anew(std::vector<Address> join, bool replace, std::string repairs) {
   assert(!running());
   disk_.replace();
-  config_.former_id = {repairs.empty() ? 0 : self_};
+  config_.former_id = {repairs.empty() ? 0 : placed_id_};
   self_ = 0;
   expiry_floor_ = 0;
   clock_floor_ = 0;  // another node id
@@ -133,6 +133,7 @@ void SimNode::stop() {
 
 void SimNode::end_life(EventKind kind, const std::string& reason) {
   record(kind);
+  if (const pb::Place place = node_->place(); !place.name().empty()) placed_id_ = place.node_id();
   node_.reset();
   ++life_;
   paused_ = false;

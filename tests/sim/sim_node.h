@@ -78,6 +78,11 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void install(std::string version) { config_.version = std::move(version); }
   // With an empty disk it joins under this name.
   void rename(std::string name) { config_.name = std::move(name); }
+  // The store that it has lost was a copy of the other's.
+  void pass_for(const SimNode& other) {
+    config_.name = other.config_.name;
+    config_.former_id = {other.self_};
+  }
   // SIGTERM. Harmless when it is not running.
   void stop();
   // SIGSTOP and SIGCONT.
@@ -147,6 +152,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   std::unique_ptr<node::Node> node_;
   uint64_t life_ = 0;
   uint64_t cluster_id_ = 0;
+  uint64_t placed_id_ = 0;     // as in the file PLACE
   uint64_t self_ = 0;          // the node id it last signed with
   uint64_t clock_floor_ = 0;   // over all lives
   uint64_t expiry_floor_ = 0;  // over the lives of one disk

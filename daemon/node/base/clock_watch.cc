@@ -81,6 +81,7 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
   const auto [at, is_new] = samples_.try_emplace(from);
   Sample& sample = at->second;
   sample = next_sample(is_new ? nullptr : &sample, wall_ms - context_.monotonic_ms());
+  if (!is_new) forget_before_jump(sample);
   if (is_time(cluster_ms) && epoch >= doubted_in_) {
     sample.cluster_ahead_ms = cluster_ms - context_.monotonic_ms();
   }
@@ -127,11 +128,12 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   keep_reached();
   keep_moving();
   if (may_end_keys() || context_.is_doubtful) waits_since_ = context_.now.at;
+  context_.has_no_time = hears_no_clocks();
   const bool is_guess = !context_.is_time_sure && may_end_keys();
   context_.restate(guess_alarm_,
                    is_guess
                        ? "the time by which keys expire is a guess: too few clocks of members agree"
-                   : hears_no_clocks() ? kNoClocksWords
+                   : context_.has_no_time ? kNoClocksWords
                    : is_deaf && may_end_keys()
                        ? "this daemon hears no other clock, and goes on with the time that it "
                          "knew: are the others down, or is UDP blocked on the peer port?"
@@ -141,7 +143,13 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
 
 void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
   if (!ahead && context_.now.at < deaf_until_ + kPatience) return;  // the verdict stays
-  context_.metrics.clock_ahead_ms = ahead.value_or(0);
+  context_.metrics.clock_ahead_ms =
+      context_.is_time_sure ? own_ahead_ms() - *context_.cluster_ahead_ms : ahead.value_or(0);
+  context_.restate(slow_alarm_,
+                   context_.is_time_sure && context_.metrics.clock_ahead_ms < -kLeadMsMax
+                       ? "this daemon's clock is more than 10 s behind the cluster's time: it "
+                         "serves all requests, but the cluster bears one wrong clock less"
+                       : "");
   // A guess does not tell which clock is wrong.
   if (ahead && *ahead > kLeadMsMax && context_.is_time_sure) {
     context_.clock_lead_ms = ahead;
@@ -201,7 +209,6 @@ void ClockWatch::notice_sleep() {
   if (judge_at_ == kNever || context_.now.at - judge_at_ < kOversleptMin) return;
   samples_.clear();
   deaf_until_ = context_.now.at + kDeafAfterSleep;
-  awake_at_ = context_.now.at + kWaking;
   const bool has_jumped = std::abs(own_ahead_ms() - own_.ahead_ms) > kClocksAgreeMs;
   if (!context_.is_time_sure || !has_jumped) return;
   before_sleep_ms_ = context_.cluster_ahead_ms;
@@ -260,8 +267,8 @@ std::optional<int64_t> ClockWatch::lead_ms() const {
 }
 
 void ClockWatch::steer() {
-  if (context_.is_doubtful) doubtful_at_ = context_.now.at;
   own_ = next_sample(&own_, own_ahead_ms());
+  forget_before_jump(own_);
   if (!context_.is_time_sure) return find_time();
   int64_t step = step_to(clocks());
   if (std::abs(step) > kClocksAgreeMs) {
@@ -272,13 +279,19 @@ void ClockWatch::steer() {
     step = confirmed_step();
     if (step == 0) return;
   }
+  move_time(step);
+}
+
+void ClockWatch::move_time(int64_t step_ms) {
   disagrees_since_.reset();
-  *context_.cluster_ahead_ms += step;
-  if (std::abs(step) <= kLeadMsMax) return;
+  *context_.cluster_ahead_ms += step_ms;
+  if (std::abs(step_ms) <= kLeadMsMax) return;
   context_.env.log(LogLevel::kWarning,
-                   "the clocks of a majority have jumped " + std::to_string(std::abs(step) / 1000) +
-                       (step < 0 ? " s back: keys can live longer" : " s ahead: keys end earlier") +
-                       " by as much");
+                   "the clocks of a majority have jumped " +
+                       std::to_string(std::abs(step_ms) / 1000) +
+                       (step_ms < 0 ? " s back: keys can live longer by as much"
+                                    : " s ahead: keys end earlier by as much, unless it is this "
+                                      "machine that has stood still"));
 }
 
 int64_t ClockWatch::confirmed_step() const {
@@ -300,68 +313,7 @@ int64_t ClockWatch::step_to(std::vector<int64_t> clocks) const {
 
 void ClockWatch::catch_up() {
   const int64_t step = std::min(step_to(clocks()), step_to(told_times()));
-  if (step <= kClocksAgreeMs) return;
-  disagrees_since_.reset();
-  *context_.cluster_ahead_ms += step;
-  if (step <= kLeadMsMax) return;
-  context_.env.log(LogLevel::kWarning, "the cluster's time is " + std::to_string(step / 1000) +
-                                           " s further: this machine has stood still, or the "
-                                           "clocks of a majority have jumped ahead");
-}
-
-void ClockWatch::find_time() {
-  const std::optional<MedianBounds> median = median_for_all(clocks());
-  const bool is_close = median && median->high - median->low <= kClocksAgreeMs;
-  std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
-  if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
-  if (known) {
-    before_sleep_ms_.reset();
-    context_.cluster_ahead_ms = known;
-    context_.is_time_sure = true;
-    context_.is_time_weak = false;
-    disagrees_since_.reset();
-  } else if (!before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {
-    guess_time(median);
-  }
-}
-
-void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
-  const std::vector<int64_t> clocks = this->clocks();
-  guessed_from_ = std::max(guessed_from_, clocks.size());
-  const uint32_t replication = context_.view->topology().body().parameters().replication();
-  // While the disk is in doubt, the members that run may all be among the few with wrong clocks.
-  // Those who end the doubt must be heard before that changes.
-  const bool has_listened =
-      !context_.is_doubtful && context_.now.at >= std::max(doubtful_at_, deaf_until_) + kPatience;
-  const bool are_enough = guessed_from_ > std::min<size_t>(members(), replication) / 2;
-  is_guess_backed_ |= (median && clocks.size() == guessed_from_) || (has_listened && are_enough);
-  context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
-  // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
-  if (clocks.size() < guessed_from_) return;
-  const auto [earliest, latest] = std::ranges::minmax(clocks);
-  const MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
-  const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
-  int64_t closest = bounds.low;
-  for (const int64_t clock : clocks) {
-    const int64_t candidate = std::clamp(clock, bounds.low, bounds.high);
-    if (std::abs(candidate - reached) < std::abs(closest - reached)) closest = candidate;
-  }
-  context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
-}
-
-std::vector<int64_t> ClockWatch::told_times() const {
-  std::vector<int64_t> told;
-  for (const auto& [id, sample] : samples_) {
-    if (sample.cluster_ahead_ms) told.push_back(*sample.cluster_ahead_ms);
-  }
-  return told;
-}
-
-std::optional<int64_t> ClockWatch::told_ahead_ms() const {
-  std::vector<int64_t> told = told_times();
-  if (told.empty()) return std::nullopt;
-  const size_t count = told.size();
-  return median_of(std::move(told), count)->low;
+  if (step > kClocksAgreeMs) move_time(step);
 }
 
 void ClockWatch::keep_moving() {

@@ -1,7 +1,7 @@
 // ClockWatch: compares this daemon's wall clock with its peers' clocks, which their gossip carries,
 // and keeps the cluster's time, which is their median. A daemon whose clock is too far ahead of the
-// median raises an alarm and coordinates no writes until the clock is right again; a slow clock has
-// no effect. Driven by its Node.
+// median raises an alarm and coordinates no writes until the clock is right again; a slow clock
+// only raises an alarm. Driven by its Node.
 #pragma once
 
 #include <cstdint>
@@ -86,13 +86,12 @@ class ClockWatch final : public Part {
   void on_deadline(uint64_t cookie) override;
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
-  // Whether a key may expire by the cluster's time. A guess from fewer clocks than a majority of a
-  // key's owners has is not enough: after a blackout the first daemon up may be the one whose clock
-  // is wrong.
+  // Whether a key may expire by the cluster's time. A guess from the clocks of a minority is not
+  // enough: after a blackout the first daemons up may be those whose clocks are wrong.
   bool may_end_keys() const { return context_.cluster_ahead_ms && !context_.is_time_weak; }
   // Clocks come by datagrams. Streams alone keep members alive, and plain requests going.
   bool hears_no_clocks() const;
-  bool has_just_woken() const { return context_.now.at < awake_at_; }
+  bool has_just_woken() const { return context_.now.at + kDeafAfterSleep < deaf_until_ + kWaking; }
 
  private:
   enum Request : uint64_t { kRead, kKeep };
@@ -140,6 +139,7 @@ class ClockWatch final : public Part {
   // that called for it at one and the same instant, and not before it was first called for. Beyond
   // kMembersEnough members only the latter holds.
   void steer();
+  void move_time(int64_t step_ms);
   // How far the time is from the median of these clocks; 0 while that is not known.
   int64_t step_to(std::vector<int64_t> clocks) const;
   int64_t confirmed_step() const;
@@ -147,9 +147,14 @@ class ClockWatch final : public Part {
   // notice a sleep. If the clocks of a majority, and the times that they are sure of, are ahead,
   // that needs no confirmation; and until this daemon follows, its lifetimes are too short.
   void catch_up();
+  // While the time is in doubt, a clock that has just jumped makes no majority with what was heard
+  // before.
+  void forget_before_jump(const Sample& sample);
   // In place of steer() while the time is in doubt.
   void find_time();
   void guess_time(const std::optional<MedianBounds>& median);
+  // These can run the cluster, while members that join are down.
+  bool hears_most_voters() const;
   // The cluster's time as those tell it who are sure.
   std::vector<int64_t> told_times() const;
   std::optional<int64_t> told_ahead_ms() const;
@@ -164,19 +169,18 @@ class ClockWatch final : public Part {
   // The alarms about implausible clocks, and when each was last confirmed.
   std::map<std::string, Instant> absurd_;
   size_t guessed_from_ = 0;       // so many clocks
-  bool is_guess_backed_ = false;  // by enough of them
+  bool is_guess_backed_ = false;  // by those of a majority
   std::string guess_alarm_;       // empty when there is none
+  std::string slow_alarm_;        // likewise
   uint64_t moved_clock_ = 0;      // the hybrid clock when it was last moved
   int64_t moved_at_ms_ = 0;       // and when that was, monotonic
   Instant doubted_at_;
   Instant waits_since_;      // for enough clocks
   uint64_t doubted_in_ = 0;  // the epoch; what members of earlier ones say of the time is older
   Instant kept_at_;
-  Instant doubtful_at_;                     // when the disk was last seen in doubt
   std::optional<Instant> disagrees_since_;  // the median with the time
   Instant judge_at_ = kNever;
   Instant deaf_until_;
-  Instant awake_at_;
   Instant silent_since_;                    // when it last heard a clock, or there was none to hear
   std::optional<int64_t> before_sleep_ms_;  // the time then, while it is found anew
 };

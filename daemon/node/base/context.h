@@ -79,6 +79,8 @@ class NodeContext {
   size_t client_bytes = 0;            // of answers that clients have not taken yet
   // Daemons that follow another topology were heard lately. Set by TopologyKeeper.
   bool is_forked = false;
+  // This daemon is the only member, and daemons of another cluster call it. Set by ServiceWatch.
+  bool is_stray = false;
   // How far this daemon's wall clock is ahead of its peers', while it is too far. Set by
   // ClockWatch.
   std::optional<int64_t> clock_lead_ms{};
@@ -87,8 +89,12 @@ class NodeContext {
   std::optional<int64_t> cluster_ahead_ms{};
   // Whether that is more than a guess. Set by ClockWatch.
   bool is_time_sure = false;
-  // It is a guess from fewer clocks than a majority of a key's owners has. Set by ClockWatch.
+  // It is a guess from the clocks of a minority of the members. Set by ClockWatch.
   bool is_time_weak = false;
+  // Each second: ClockWatch::hears_no_clocks(), and whether this daemon's floor is further ahead of
+  // the time than ExpiryClock::kLoneMs.
+  bool has_no_time = false;
+  bool is_time_ahead = false;
   // How far the cluster's time had got, at least, ahead of the monotonic clock. Set by ClockWatch.
   std::optional<int64_t> reached_ahead_ms{};
   // This daemon's floor, and the highest that a majority of the members is known to have. Set by

@@ -21,15 +21,18 @@ uint64_t expiry_in(int64_t in_ms, uint64_t now_ms) {
 void ExpiryClock::start(uint64_t stored_floor) {
   floor_ = stored_floor;
   go_on_from(stored_floor);
+  context_.submit(*this, kRead, storage::ReadMeta{{std::string(kMajorityFloorName)}});
   on_deadline(0);
 }
 
 void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   context_.deadlines.set(context_.now.at + kLookInterval, *this, 0);
   const std::optional<uint64_t> now = cluster_ms();
+  context_.is_time_ahead = false;
   if (!now) return;
   drop_lone_floor(*now);
   const uint64_t ahead = ahead_ms();
+  context_.is_time_ahead = may_end_keys() && ahead > *now + kLoneMs;
   if (ahead > *now) judge(ahead);  // a restart must not lose it
   const bool is_far = may_end_keys() && ahead > *now + kAheadMsMax;
   const uint64_t minutes = is_far ? (ahead - *now) / 60'000 + 1 : 0;
@@ -53,13 +56,6 @@ void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majorit
 void ExpiryClock::on_peer_time(NodeId peer, int64_t ms) {
   if (!lone_since_ms_ || context_.named_in_topology(peer) == nullptr) return;
   if (ms <= 0 || ms - kLoneMs > context_.cluster_ms().value_or(0)) lone_since_ms_.reset();
-}
-
-bool ExpiryClock::is_ahead(NodeId member) const {
-  if (!may_end_keys()) return false;
-  const auto told = peer_floors_.find(member);
-  const uint64_t untold = member == context_.self ? ahead_ms() : 0;
-  return (told == peer_floors_.end() ? untold : now_at(told->second)) > *cluster_ms() + kLoneMs;
 }
 
 uint64_t ExpiryClock::floor_of(size_t members) const {
@@ -153,11 +149,20 @@ void ExpiryClock::raise(uint64_t floor) {
 
 void ExpiryClock::store(uint64_t floor) {
   proposed_ = floor;
-  context_.submit(*this, 0,
-                  storage::WriteMeta{{{std::string(kFloorName), encode_counter(proposed_)}}});
+  storage::WriteMeta write{{{std::string(kFloorName), encode_counter(floor)}}};
+  if (const uint64_t of_majority = std::min(floor, now_at(context_.majority_floor))) {
+    write.values.emplace_back(kMajorityFloorName, encode_counter(of_majority));
+  }
+  context_.submit(*this, kStore, std::move(write));
 }
 
-void ExpiryClock::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
+void ExpiryClock::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+  if (cookie == kRead) {
+    if (!result.status.ok()) return;
+    const auto& kept = std::get<storage::ReadMetaResult>(result.value).values[0];
+    const auto floor = kept ? decode_counter(*kept) : std::nullopt;
+    return context_.majority_floor.raise(floor.value_or(0), context_.monotonic_ms());
+  }
   const uint64_t proposed = std::exchange(proposed_, 0);
   if (result.status.ok()) {
     floor_ = proposed;

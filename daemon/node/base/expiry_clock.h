@@ -60,6 +60,8 @@ class ExpiryClock final : public Part {
  public:
   // The durable name under which the floor is kept, as a durable_counter.
   static constexpr std::string_view kFloorName = "expiry_floor";
+  // Likewise that of a majority: after a restart the others who have it may be away.
+  static constexpr std::string_view kMajorityFloorName = "majority_floor";
 
   ExpiryClock(NodeContext& context, const ClockWatch& watch) : context_(context), watch_(watch) {}
 
@@ -82,8 +84,10 @@ class ExpiryClock final : public Part {
   std::optional<uint64_t> now_for(uint32_t partition) const;
   // Whether it is more than the guess of a daemon that has heard too few clocks.
   bool may_end_keys() const { return watch_.may_end_keys(); }
-  // Whether a member's floor is ahead of the cluster's time by more than kLoneMs, as it last told.
-  bool is_ahead(NodeId member) const;
+  // What has expired for sure when it is `now`: by a mere guess, only what the floor covers.
+  uint64_t past_at(std::optional<uint64_t> now) const {
+    return now && may_end_keys() ? *now : floor_;
+  }
   // After a sleep the floors of the others may have risen unheard.
   bool has_just_woken() const { return watch_.has_just_woken(); }
   // Durable.
@@ -113,6 +117,8 @@ class ExpiryClock final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
+  enum Request : uint64_t { kStore, kRead };
+
   uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
   // The highest that so many members have, as far as they have told.
   uint64_t floor_of(size_t members) const;

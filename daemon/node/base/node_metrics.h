@@ -59,13 +59,14 @@ struct NodeMetrics {
   uint64_t bytes = 0;
   uint64_t alarms = 0;
   uint64_t partitions = 0;
-  uint64_t partitions_unavailable = 0;  // at quorum
-  uint64_t partitions_full = 0;         // that take no new values at quorum
-  uint64_t copies_missing = 0;          // of partitions, on members that are down
-  uint64_t failures_survived = 0;       // of any more members
-  std::string service;                  // the same in a sentence
+  uint64_t partitions_unavailable = 0;   // at quorum
+  uint64_t partitions_full = 0;          // that take no new values at quorum
+  uint64_t partitions_without_time = 0;  // whose owners cannot decide which keys have expired
+  uint64_t copies_missing = 0;           // of partitions, on members that are down
+  uint64_t failures_survived = 0;        // of any more members
+  std::string service;                   // the same in a sentence
   std::vector<MemberMetrics> members{};
-  int64_t clock_ahead_ms = 0;     // of the median of the peers' clocks; negative: behind
+  int64_t clock_ahead_ms = 0;     // of the cluster's time; negative: behind
   Latency replica_round_trips{};  // requests to other replicas, some of them
 };
 

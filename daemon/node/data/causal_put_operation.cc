@@ -151,7 +151,7 @@ bool CausalPutOperation::use_read() {
   const auto record = RecordView::parse(read_);
   assert(record.has_value());
   const ExpiryClock& expiry = services().expiry;
-  const uint64_t now = expiry.may_end_keys() ? *expiry.now_for(partition()) : expiry.floor();
+  const uint64_t now = expiry.past_at(expiry.now_for(partition()));
   const bool is_plain = !record->has_siblings() && record->is_live(now);
   // The new version must be above it.
   if (is_plain || !context().observe(record->version.hlc)) {

@@ -144,7 +144,7 @@ ScanReply PageOperation::join_pages() const {
       known.record = storage::join(known.record, *record, known.siblings);
     }
   }
-  const uint64_t now = services().expiry.now_for(partition()).value_or(services().expiry.floor());
+  const uint64_t now = services().expiry.past_at(services().expiry.now_for(partition()));
   for (const auto& [key, known] : records) {
     if (!takes(query_.wanted, known.record.has_siblings())) continue;
     if (known.record.is_live(now)) reply.keys.emplace_back(key);

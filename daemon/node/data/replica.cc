@@ -218,7 +218,7 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
                   storage::MergeRecord{.partition = partition,
                                        .key = std::move(command.key),
                                        .record = std::move(command.record),
-                                       .now_ms = expiry_.now_ms().value_or(expiry_.floor()),
+                                       .now_ms = expiry_.past_at(expiry_.now_ms()),
                                        .origin = origin,
                                        .must_be_held = must_be_held,
                                        .is_large = was_large});

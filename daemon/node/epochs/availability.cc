@@ -28,6 +28,8 @@ PartitionSet all_partitions(const ClusterView& view) {
 
 Refusals refusals_of(const NodeContext& context) {
   Refusals refusals{context.unreadable, context.is_disk_low, context.is_disk_stuck};
+  if (context.is_time_ahead) refusals.time = Time::kAhead;
+  if (context.has_no_time) refusals.time = Time::kUnknown;
   if (context.is_doubtful) refusals.reads = all_partitions(*context.view);
   return refusals;
 }
@@ -130,7 +132,8 @@ std::string Availability::to_string() const {
   add(unable_to_read, " cannot read all of its data", " cannot read all of their data");
   add(without_room, " has no room for new values", " have no room for new values");
   add(time_unknown, " does not know the time", " do not know the time");
-  add(time_ahead, " is ahead of the time", " are ahead of the time");
+  add(time_ahead, " expires keys early, since clocks were ahead",
+      " expire keys early, since clocks were ahead");
   if (unavailable > unreadable.size()) {
     return std::to_string(unavailable - unreadable.size()) + " of " + std::to_string(partitions) +
            " partitions can be neither read nor written at quorum: " + who;

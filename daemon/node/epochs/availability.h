@@ -27,6 +27,24 @@ PartitionSet all_partitions(const ClusterView& view);
 // Of this daemon. REQUIRES: the view is set.
 Refusals refusals_of(const NodeContext& context);
 
+// Gossip packets (pb::Envelope) and pb::StatusReply tell the same of their sender, all but `reads`.
+template <typename Message>
+void tell_refusals(const NodeContext& context, Message& message) {
+  message.set_is_disk_low(context.is_disk_low);
+  message.set_is_disk_stuck(context.is_disk_stuck);
+  message.set_has_no_time(context.has_no_time);
+  message.set_is_time_ahead(context.is_time_ahead);
+}
+template <typename Message>
+void take_refusals(const Message& message, Refusals& refusals) {
+  refusals.values = message.is_disk_low();
+  refusals.is_stuck = message.is_disk_stuck();
+  refusals.time = message.has_no_time()          ? Refusals::Time::kUnknown
+                  : !message.has_is_time_ahead() ? Refusals::Time::kUntold
+                  : message.is_time_ahead()      ? Refusals::Time::kAhead
+                                                 : Refusals::Time::kRight;
+}
+
 struct Availability {
   uint32_t partitions = 0;
   uint32_t unavailable = 0;  // partitions without a majority of their owners, and `unreadable`

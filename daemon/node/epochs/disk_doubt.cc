@@ -290,7 +290,12 @@ void DiskDoubt::repair() {
   const bool is_here = holder.id() == context_.self.value ||
                        context_.address_of({holder.id()}) == context_.config.peer;
   const bool leaves = holder.role() == pb::LEAVING || !is_here;
-  if (leaves) lost_ += "; it was leaving, and the others have its data";
+  if (holder.role() == pb::LEAVING) {
+    lost_ += "; it was leaving, and the others have its data";
+  } else if (!is_here) {
+    lost_ += "; the daemon at " + context_.address_of({holder.id()}).to_string() +
+             " takes its place. If that one is lost: `torc abort`, and start this one again";
+  }
   context_.gossip->leave(context_.now.at);
   context_.env.stop(leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_);
 }

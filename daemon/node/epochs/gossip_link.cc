@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "daemon/node/epochs/availability.h"
+
 namespace torc::node {
 
 using membership::Liveness;
@@ -161,8 +163,7 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
   packet_.set_reached_ms(tells_reached ? monotonic_ms + *context_.reached_ahead_ms : 0);
   packet_.set_expiry_floor(context_.own_floor.at(monotonic_ms));
   packet_.set_majority_floor(context_.majority_floor.at(monotonic_ms));
-  packet_.set_is_disk_low(context_.is_disk_low);
-  packet_.set_is_disk_stuck(context_.is_disk_stuck);
+  tell_refusals(context_, packet_);
   // No two datagrams have the same clock, so that one which is sent again can be told.
   context_.tick();
   context_.send(to, Channel::kDatagram, packet_);
@@ -171,6 +172,7 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
 void GossipLink::send_packet_by_stream(const Address& to, const pb::GossipPacket& packet) {
   pb::Envelope message;
   *message.mutable_gossip() = packet;
+  tell_refusals(context_, message);
   context_.send(to, Channel::kStream, message);
 }
 

@@ -28,13 +28,29 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   const NodeId id{newcomer.id()};
   const membership::Topology& topology = context_.view->topology();
   if (topology.find(id) != nullptr) {
-    if (!context_.is_elsewhere(id, to)) return keeper_.tell(to);
+    // If it is an old copy of that member, it finds that out as any other does.
+    if (!context_.is_elsewhere(id, to) || !context_.is_live(id)) return keeper_.tell(to);
     if (context_.liveness_of(id) != membership::Liveness::kAlive) return;
     return refuse(to, newcomer,
                   context_.name_of(id) +
                       " has the same node id: is this data directory a copy? "
                       "Start with an empty one",
                   JoinRefused::UNLESS_IT_PASSES);
+  }
+  // It has lost the store of a member. Only that member can tell at once whether it still runs.
+  const NodeId former{message.join().former_id()};
+  if (former == context_.self) {
+    if (context_.is_doubtful) return;  // this one may be the copy
+    return refuse(to, newcomer,
+                  "'" + context_.config.name + "' runs at " + context_.config.peer.to_string() +
+                      ", and this data directory is a copy of its own: start with an empty one",
+                  JoinRefused::FOR_GOOD);
+  }
+  const bool may_run = topology.find(former) != nullptr && context_.is_live(former) &&
+                       context_.address_of(former) != to;
+  if (may_run && NodeId{message.from()} == id) {
+    pb::Envelope passed_on = message;
+    context_.send(context_.address_of(former), Channel::kStream, passed_on);
   }
   if (is_waiting(id)) asked_at_[id] = context_.now.at;
   // It listens elsewhere, and is told there.
@@ -59,7 +75,8 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   if (is_superseded(message.join())) {
     return refuse(to, newcomer,
                   "another daemon has taken the place of '" + newcomer.name() +
-                      "' since this data directory was used: start with an empty one",
+                      "' since this data directory was used: start with an empty one, and with "
+                      "--replace if that daemon is lost",
                   JoinRefused::FOR_GOOD);
   }
 

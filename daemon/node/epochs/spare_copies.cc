@@ -54,6 +54,8 @@ pb::Place place_of_self(const NodeContext& context) {
   const bool has_others = has_spare_copies(*context.view, context.self);
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {
     const NodeId id{member.id()};
+    if (id == context.config.former_id && member.name() == place.name())
+      place.set_node_id(id.value);
     if (id == context.self || place.others_size() == kOthersMax) continue;
     if (has_others) place.add_others(context.address_of(id).to_bytes());
     const membership::MemberInfo* const heard = context.heard_of(id);

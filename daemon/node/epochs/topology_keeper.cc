@@ -68,14 +68,15 @@ void TopologyKeeper::dismiss(const Topology& topology) {
   const pb::TopologyMember* const heir = heir_in(topology);
   if (heir == nullptr) return context_.env.stop(ExitCode::kRefused, removed_words("this daemon"));
   const NodeConfig& config = context_.config;
-  const bool is_at_home = heir->peer() == config.peer.to_bytes();
   if (config.self_repair && is_old_copy(topology)) {
     return context_.env.stop(
         ExitCode::kReplaced,
         "the data directory is an old copy, from before '" + config.name + "' was replaced");
   }
   // The member is this daemon before it lost its data.
-  if (config.self_repair && !config.repairs.empty() && is_at_home) {
+  const bool is_former =
+      heir->id() == config.former_id.value || heir->peer() == config.peer.to_bytes();
+  if (config.self_repair && !config.repairs.empty() && is_former) {
     return context_.env.stop(
         ExitCode::kReplaced,
         "an operator has aborted the copy of the data of '" + config.name + "' to this daemon");

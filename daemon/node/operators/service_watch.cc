@@ -4,11 +4,11 @@
 
 namespace torc::node {
 
-void ServiceWatch::on_disk(NodeId member, bool is_low, bool is_stuck) {
-  if (context_.named_in_topology(member) == nullptr) return;
-  Refusals& refusals = refusals_[member];
-  refusals.values = is_low;
-  refusals.is_stuck = is_stuck;
+void ServiceWatch::on_gossip(const pb::Envelope& message) {
+  const NodeId member{message.from()};
+  const bool tells = message.wall_ms() != 0 || message.has_is_time_ahead();
+  if (tells && context_.named_in_topology(member) != nullptr)
+    take_refusals(message, refusals_[member]);
 }
 
 void ServiceWatch::on_damage(NodeId member, const std::string& partitions) {
@@ -39,7 +39,6 @@ void ServiceWatch::look() {
   refusals[context_.self] = refusals_of(context_);
   // Where few are left to confirm a suspicion, it takes half a minute to become a verdict.
   const auto& members = context_.view->topology().body().members();
-  for (const auto& member : members) refusals[{member.id()}].time = time_of_({member.id()});
   const auto is_alive = [this](NodeId member) {
     return context_.liveness_of(member) == membership::Liveness::kAlive;
   };
@@ -53,6 +52,7 @@ void ServiceWatch::look() {
   context_.metrics.partitions = found.partitions;
   context_.metrics.partitions_unavailable = found.unavailable;
   context_.metrics.partitions_full = found.full;
+  context_.metrics.partitions_without_time = found.without_time;
   context_.metrics.copies_missing = found.copies_missing;
   context_.metrics.failures_survived = found.failures_survived;
   context_.metrics.service = found.to_string();
@@ -121,6 +121,7 @@ void ServiceWatch::on_deadline(uint64_t /*cookie*/) {
   show_returned();
   show_shared_address();
   if (context_.now.at - foreign_at_ > kForeignMax) context_.restate(foreign_, {});
+  context_.is_stray = !foreign_.empty() && context_.view->topology().body().members_size() == 1;
   context_.deadlines.set(context_.now.at + kInterval, *this, 0);
 }
 

@@ -4,12 +4,10 @@
 // has founded a new cluster on an empty disk. Driven by its Node.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
-#include <utility>
 
 #include "daemon/node/base/context.h"
 #include "daemon/node/epochs/availability.h"
@@ -23,18 +21,14 @@ class ServiceWatch final : public Part {
   // Without a further call. Members call a dead one at least so often.
   static constexpr Duration kForeignMax = std::chrono::minutes(2);
 
-  // Of a member, as far as this daemon knows.
-  using TimeOf = std::function<Refusals::Time(NodeId)>;
-  explicit ServiceWatch(
-      NodeContext& context, TimeOf time_of = [](NodeId) { return Refusals::Time::kRight; })
-      : context_(context), time_of_(std::move(time_of)) {}
+  explicit ServiceWatch(NodeContext& context) : context_(context) {}
 
   // REQUIRES, as the next: the view is set.
   void start() { on_deadline(0); }
   // The view, or who lives, has changed.
   void look();
-  // What another member tells of its disk, as in Refusals; `partitions` are PartitionSet::bytes().
-  void on_disk(NodeId member, bool is_low, bool is_stuck);
+  // What another member refuses, as in Refusals; `partitions` are PartitionSet::bytes().
+  void on_gossip(const pb::Envelope& message);
   void on_damage(NodeId member, const std::string& partitions);
   // Whether its disk is in doubt, so that it serves nothing. Each of its messages tells.
   void on_doubt(NodeId member, bool is_doubtful);
@@ -48,7 +42,6 @@ class ServiceWatch final : public Part {
   void show_shared_address();
 
   NodeContext& context_;
-  const TimeOf time_of_;
   std::map<NodeId, Refusals> refusals_;  // of the others
   std::set<NodeId> doubtful_;
   std::optional<Instant> missing_since_;

@@ -106,10 +106,8 @@ pb::StatusReply StatusDesk::reply_from(const storage::ReadUsageResult& usage) {
   reply.set_digest(view.digest());
   reply.set_keys(usage.keys);
   reply.set_bytes(usage.bytes);
-  const Refusals refusals = refusals_of(context_);
-  reply.set_unreadable(refusals.reads.bytes());
-  reply.set_is_disk_low(refusals.values);
-  reply.set_is_disk_stuck(refusals.is_stuck);
+  reply.set_unreadable(refusals_of(context_).reads.bytes());
+  tell_refusals(context_, reply);
   for (const std::string& alarm : context_.alarms) reply.add_alarms(alarm);
   describe_moves_(reply);
   return reply;

@@ -65,12 +65,6 @@ std::string unsettled(const NodeContext& context, const pb::TopologyMember& memb
   return {};
 }
 
-Refusals::Time time_of(const pb::StatusReply& reply) {
-  if (reply.has_no_time()) return Refusals::Time::kUnknown;
-  if (!reply.has_is_time_ahead()) return Refusals::Time::kUntold;
-  return reply.is_time_ahead() ? Refusals::Time::kAhead : Refusals::Time::kRight;
-}
-
 // Alarms of several members in the same words are one.
 class AlarmList {
  public:
@@ -150,8 +144,8 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
   }
   std::map<NodeId, Refusals> refusals;
   for (const auto& [id, reply] : replies) {
-    refusals[id] = {PartitionSet(reply.unreadable(), view.partitions()), reply.is_disk_low(),
-                    reply.is_disk_stuck(), time_of(reply)};
+    refusals[id].reads = PartitionSet(reply.unreadable(), view.partitions());
+    take_refusals(reply, refusals[id]);
   }
   // Members may just be slow to answer. But where most are silent, a verdict on each can take half
   // a minute, so the first suspicion counts for all. So do probes that failed lately: they delay
@@ -201,6 +195,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"removed", std::move(removed)},
       {"transition", transition_json(context, replies)},
       {"forked", context.is_forked},
+      {"stray", context.is_stray},
       {"settled", unsettled_because.empty()},
       {"unsettled_because", std::move(unsettled_because)},
       {"service", service.to_string()},

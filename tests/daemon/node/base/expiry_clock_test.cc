@@ -127,6 +127,7 @@ TEST_CASE("expiry clock: it judges nothing new until it knows the time") {
   ClockWatch watch(env.context);
   ExpiryClock clock(env.context, watch);
   clock.start(1000);
+  env.run_storage();
   CHECK_FALSE(clock.now_ms());
   CHECK(clock.judge(1000) == Verdict::kSettled);
   CHECK(clock.judge(1001) == Verdict::kUnknown);
@@ -147,9 +148,9 @@ TEST_CASE("expiry clock: a lone floor falls only while all others have the right
     }
   };
   hear_for_20_s(kHour);
-  CHECK(clock.is_ahead(id_of(1)));
+  CHECK(env.context.is_time_ahead);
   hear_for_20_s(0);
-  CHECK_FALSE(clock.is_ahead(id_of(1)));
+  CHECK_FALSE(env.context.is_time_ahead);
 }
 
 TEST_CASE("expiry clock: after a freeze it is right as soon as a majority has told its time") {

@@ -127,5 +127,14 @@ TEST_CASE("page: a replica answers with its keys, and refuses nonsense") {
   CHECK(ask(UINT32_MAX).status() == pb::STORAGE_ERROR);
 }
 
+TEST_CASE("page: no key is left out for a time that only a minority of the clocks tells") {
+  Story story;
+  story.context.is_time_weak = true;
+  for (const int member : {2, 3}) {
+    story.reply(member, {{"k", state_of(version_at(5, 1), false, DataEnv::kStartWallMs)}});
+  }
+  CHECK(story.told() == "k end");
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -8,6 +8,33 @@
 namespace torc::node {
 namespace {
 
+pb::Envelope gossip_of(uint32_t member) {
+  pb::Envelope message;
+  message.set_from(id_of(member).value);
+  message.set_is_time_ahead(false);
+  return message;
+}
+
+TEST_CASE("service watch: members that do not know the time count, as their gossip tells") {
+  DataEnv env;
+  ServiceWatch watch(env.context);
+  for (const uint32_t member : {2, 3}) {
+    pb::Envelope message = gossip_of(member);
+    message.set_has_no_time(true);
+    watch.on_gossip(message);
+  }
+  pb::Envelope silent = gossip_of(2);  // of an older version, by a stream
+  silent.clear_is_time_ahead();
+  watch.on_gossip(silent);
+  watch.look();
+  CHECK(env.context.metrics.partitions_without_time == env.context.metrics.partitions);
+  CHECK(env.context.metrics.service.ends_with(" do not know the time"));
+  watch.on_gossip(gossip_of(2));
+  watch.look();
+  CHECK(env.context.metrics.partitions_without_time == 0);
+  CHECK(env.context.metrics.failures_survived == 0);
+}
+
 TEST_CASE("service watch: an alarm stands while daemons of another cluster call") {
   DataEnv env;
   ServiceWatch watch(env.context);
@@ -23,12 +50,25 @@ TEST_CASE("service watch: an alarm stands while daemons of another cluster call"
   CHECK(env.context.alarms.empty());
 }
 
+TEST_CASE(
+    "service watch: a cluster of one that another cluster calls is stray, a larger one is not") {
+  for (const int members : {1, 3}) {
+    DataEnv env(members);
+    ServiceWatch watch(env.context);
+    watch.on_foreign_call();
+    watch.start();
+    CHECK(env.context.is_stray == (members == 1));
+    env.wait_ms(2 * ServiceWatch::kForeignMax / std::chrono::milliseconds(1));
+    CHECK_FALSE(env.context.is_stray);
+  }
+}
+
 TEST_CASE("service watch: what other members cannot read counts, until they say otherwise") {
   DataEnv env;
   ServiceWatch watch(env.context);
   watch.on_damage(id_of(2), "\x03");
   watch.on_damage(id_of(3), "\x06");
-  watch.on_disk(id_of(2), false, false);
+  watch.on_gossip(gossip_of(2));
   watch.look();
   CHECK(env.context.metrics.partitions_unavailable == 1);
   watch.on_damage(id_of(3), "");
