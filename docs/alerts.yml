@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: "In {{ $value }} partitions, keys with a lifetime cannot be read"
           action: Look at the clocks and at UDP on the members that `torc status` names.
+      - alert: TorcClientsRefused
+        expr: rate(torc_clients_refused_total[5m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has as many clients as it takes, and refuses new ones"
+          action: Close idle connections. The daemon's log names the clients that it has refused.
       - alert: TorcNextFailureHurts
         expr: min(torc_failures_survived) == 0 and max(torc_copies_missing) > 0
         for: 2m
@@ -93,7 +100,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} differs by {{ $value | humanizeDuration }}"
-          action: Check time synchronization there (`timedatectl`). Beyond 10 s ahead it coordinates no writes.
+          action: Check time synchronization there (`timedatectl`). Beyond 10 s ahead it coordinates no plain writes.
       - alert: TorcCopiesNotCompared
         expr: sum(torc_partitions_to_compare) > 0
         for: 6h

@@ -7,6 +7,7 @@
 #include <rocksdb/transaction_log.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -73,9 +74,11 @@ bool has_other_manifest(rocksdb::DB& db) {
   return !error && (found < bytes || std::ranges::count(files, "/" + name) == 0);
 }
 
-// Some bytes from each end of the first `bytes` of a file. What it lacks is zero.
-std::string ends_of(const fs::path& path, uint64_t bytes) {
+// Some bytes from each end of the first `bytes` of a file. What it lacks is zero. Nullopt: it
+// exists and does not open, which tells nothing.
+std::optional<std::string> ends_of(const fs::path& path, uint64_t bytes) {
   std::ifstream file(path, std::ios::binary);
+  if (!file && errno != ENOENT) return std::nullopt;
   const auto each = static_cast<std::streamsize>(std::min<uint64_t>(bytes, 64));
   std::string ends(static_cast<size_t>(2 * each), '\0');
   file.seekg(0).read(ends.data(), each);
@@ -165,6 +168,14 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
       note((dir / name).string() + " was deleted" + kLastChance);
     return;
   }
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db.GetLiveFilesMetaData(&tables);
+  for (const auto& table : tables) {
+    const fs::path path = dir / fs::path(table.name).filename();
+    std::error_code error;
+    if (fs::file_size(path, error) < table.size && !error)
+      return note(path.string() + " was cut" + kLastChance);
+  }
   // Twice in a row: RocksDB itself begins a new manifest now and then.
   const bool is_other = has_other_manifest(db);
   if (had_other_manifest_.exchange(is_other) && is_other) note_overwritten(db);
@@ -176,15 +187,16 @@ bool TableDamage::has_lost_log(rocksdb::DB& db) {
   const std::lock_guard lock(logs_mutex_);
   uint64_t newest_lost = 0;
   for (const auto& [path, seen] : std::exchange(logs_, {})) {
-    if (ends_of(path, seen.bytes) != seen.ends)
+    if (ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends)
       newest_lost = std::max(newest_lost, number_of(path));
   }
   for (const fs::path& path : files_of(db.GetName(), ".log")) {
     std::error_code error;
     const uint64_t bytes = fs::file_size(path, error);
-    if (error) continue;
-    const SeenLog& seen = logs_[path] = {bytes, ends_of(path, bytes)};
-    if (seen.ends.starts_with(kNoHeader)) newest_lost = std::max(newest_lost, number_of(path));
+    const auto ends = error ? std::nullopt : ends_of(path, bytes);
+    if (!ends) continue;
+    logs_[path] = {bytes, *ends};
+    if (ends->starts_with(kNoHeader)) newest_lost = std::max(newest_lost, number_of(path));
   }
   // Last, since RocksDB itself deletes the logs that it no longer needs.
   uint64_t oldest_needed = 0;
@@ -195,7 +207,7 @@ bool TableDamage::has_lost_log(rocksdb::DB& db) {
 }
 
 void TableDamage::note_overwritten(const rocksdb::DB& db) {
-  note("other files were copied over the store in " + db.GetName() + kLastChance);
+  note("files of the store in " + db.GetName() + " were cut or copied over" + kLastChance);
 }
 
 std::vector<std::string> keys_table_by_table(rocksdb::DB& db, std::string_view begin,

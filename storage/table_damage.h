@@ -27,8 +27,9 @@ class TableDamage : public rocksdb::EventListener {
   // What was found last, and in which file; empty when nothing was.
   std::string words() const;
 
-  // Notes a table that was deleted, or a manifest that was deleted or replaced, under the open
-  // store, which goes on without noticing until its next start. Looks at most once in some seconds.
+  // Notes a table that was deleted or cut, or a manifest that was deleted or replaced, under the
+  // open store, which goes on without noticing until its next start. Looks at most once in some
+  // seconds.
   void look_for_deleted_files(rocksdb::DB& db);
   // Whether a log that the store needs was deleted or cut since the last call. A cut within what
   // was written since then can go unnoticed.

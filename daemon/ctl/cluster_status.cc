@@ -44,6 +44,10 @@ std::expected<void, std::string> service_of(const Json& status) {
     return std::unexpected(
         "this daemon is alone, and another cluster calls it: see the alarms of torc status");
   }
+  if (status.value("dismissed", Json()) == true) {
+    return std::unexpected(
+        "this daemon is no longer a member, and its status is out of date: ask another one");
+  }
   const auto failures = {"partitions_unavailable", "partitions_full", "partitions_without_time"};
   if (std::ranges::none_of(failures, is_some)) return {};
   const Json words = status.value("service", Json());

@@ -94,7 +94,9 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   // Why this daemon cannot coordinate requests; empty when it can.
   std::string_view unready() const;
   uint64_t epoch() const { return context_.metrics.epoch; }
-  pb::Place place() const { return is_member() ? place_of_self(context_) : pb::Place(); }
+  pb::Place place() const {
+    return is_member() ? place_of_self(context_, keeper_.dismissal()) : pb::Place();
+  }
 
   template <typename Handle>
   void input(Now now, Handle handle) {

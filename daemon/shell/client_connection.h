@@ -68,6 +68,8 @@ class ClientConnection : private resp::SessionEnv {
   bool asks_ahead() const {
     return session_.is_in_transaction() || (paused_ && (running_ > 0 || counted_answer_bytes > 0));
   }
+  // Of a value that has yet to arrive.
+  size_t announced_bytes() const { return session_.missing_bytes(); }
   // Memory of unparsed input, running requests, waiting replies and unsent output.
   size_t held_bytes();
   // Of these, answers that wait for nothing but the client.
@@ -87,7 +89,8 @@ class ClientConnection : private resp::SessionEnv {
   // Since when memory is held because the client does not go on: it takes output too slowly,
   // or leaves a command or transaction unfinished. 0: it is not.
   uint64_t stalled_since_ms() const {
-    return writer_.busy() ? writer_.behind_since_ms() : unfinished_since_ms_;
+    if (writer_.busy()) return writer_.behind_since_ms();
+    return paused_ ? 0 : unfinished_since_ms_;
   }
 
   // All output has been sent; waits for the client to close.

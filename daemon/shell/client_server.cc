@@ -24,7 +24,6 @@ constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging i
 // flush.
 constexpr uint64_t kTurnNsMax = 10'000'000;
 constexpr uint64_t kAheadWeightMs = 1000;  // see cut_off_heaviest()
-constexpr uint64_t kStallGraceMs = 250;    // likewise; the loop's own turns can take so long
 constexpr uint64_t kRefusalsLogged = 10;   // a second; strangers must not fill the log
 
 }  // namespace
@@ -58,6 +57,7 @@ ClientServer::~ClientServer() = default;
 void ClientServer::add(UvHandle<uv_tcp_t> socket) {
   if (totals_.connected >= limits_.clients_max) {
     ++stats_.refused;
+    on_client_refused(remote_address(socket.get()).to_string(), "too many clients are connected");
     std::string words(kTooMany);
     const uv_buf_t buffer = uv_buf_init(words.data(), static_cast<unsigned>(words.size()));
     uv_try_write(as_stream(socket.get()), &buffer, 1);
@@ -276,9 +276,10 @@ void ClientServer::cut_off_heaviest() {
   const auto weight = [now_ms = uv_now(loop_)](const auto& entry) {
     const uint64_t since_ms = entry.second->stalled_since_ms();
     const uint64_t at_least_ms = entry.second->asks_ahead() ? kAheadWeightMs : 1;
-    const uint64_t stalled_ms =
-        since_ms != 0 ? now_ms - std::min(now_ms, since_ms + kStallGraceMs) : 0;
-    return entry.second->counted_bytes * (at_least_ms + stalled_ms);
+    const size_t bytes = entry.second->counted_bytes + entry.second->announced_bytes();
+    return entry.second->counted_bytes == 0
+               ? 0
+               : bytes * (at_least_ms + (since_ms != 0 ? now_ms - since_ms : 0));
   };
   cut_off(std::ranges::max_element(connections_, {}, weight), "it holds most for longest");
 }

@@ -75,6 +75,10 @@ void EventLoop::publish() {
   snapshot.peers = peers_->stats();
   snapshot.gossip = gossip_->stats();
   snapshot.clients = clients_->stats();
+  if (snapshot.node.ready && snapshot.clients.connected >= config_.clients.clients_max) {
+    snapshot.node.ready = false;
+    snapshot.node.unready = "too many clients are connected: new ones are refused";
+  }
   board_.publish(snapshot);
 }
 

@@ -44,6 +44,8 @@ TEST_CASE("doubtful move: a member that leaves keeps its data while its receiver
   story.run_for(seconds(60));
   CHECK(story.node(0).running());
   CHECK(story.node(3).metrics().partitions_moving > 0);
+  const auto status = story.call(3, node::StatusRequest{});
+  CHECK(std::get<node::TextReply>(*status).text.contains("(its disk is in doubt)"));
 }
 
 TEST_CASE("doubtful move: fewer copies are refused while a disk is in doubt") {
@@ -63,6 +65,21 @@ TEST_CASE("doubtful move: before copies are dropped, the one sound owner of thre
   story.run_for(seconds(60));
   REQUIRE(story.node(3).metrics().partitions_moving == 0);
   story.check_all(3);
+}
+
+TEST_CASE("doubtful move: a copy from before a repair tells that its status is out of date") {
+  OldDiskStory story(3);
+  story.keep_copy(1);
+  story.write_keys(0, 20, "new");
+  story.go_back(1);
+  REQUIRE(story.run_until([&] { return story.repairs() == 1; }, seconds(20)));
+  story.settle();
+  story.crash(2);
+  story.go_back(1);
+  story.run_for(seconds(10));
+  const std::string status = std::get<node::TextReply>(*story.call(1, node::StatusRequest{})).text;
+  CHECK(status.contains("\"dismissed\":true"));
+  CHECK_FALSE(status.contains("accept-loss"));
 }
 
 }  // namespace

@@ -87,6 +87,17 @@ TEST_CASE("rocks: a table or the manifest that was deleted under the store is da
   }
 }
 
+TEST_CASE("rocks: so is a table that was cut") {
+  const TempDir dir;
+  const Mutation mutation{"key", "value"};
+  REQUIRE((*RocksEngine::open(dir.data()))->write(std::span(&mutation, 1), true).ok());
+  const auto engine = *RocksEngine::open(dir.data());
+  for (const auto& file : fs::directory_iterator(dir.data())) {
+    if (file.path().extension() == ".sst") fs::resize_file(file, file.file_size() - 1);
+  }
+  CHECK(engine->damage().contains(".sst was cut"));
+}
+
 TEST_CASE("rocks: there is no room to rewrite tables that a backup keeps, if they fill the disk") {
   const TempDir dir;
   fs::create_directories(dir.data());

@@ -19,7 +19,7 @@ bool is_time(int64_t ms) {
 
 std::string alarm_text() {
   return "this daemon's clock runs more than " + std::to_string(ClockWatch::kLeadMsMax / 1000) +
-         " s ahead of its peers': it coordinates no writes until it is right again";
+         " s ahead of its peers': it coordinates no plain writes until it is right again";
 }
 
 }  // namespace
@@ -209,8 +209,7 @@ void ClockWatch::notice_sleep() {
   if (judge_at_ == kNever || context_.now.at - judge_at_ < kOversleptMin) return;
   samples_.clear();
   deaf_until_ = context_.now.at + kDeafAfterSleep;
-  const bool has_jumped = std::abs(own_ahead_ms() - own_.ahead_ms) > kClocksAgreeMs;
-  if (!context_.is_time_sure || !has_jumped) return;
+  if (!context_.is_time_sure || !has_own_jumped()) return;
   before_sleep_ms_ = context_.cluster_ahead_ms;
   doubt_time();
 }
@@ -224,6 +223,10 @@ void ClockWatch::forget_old_samples() {
 
 int64_t ClockWatch::own_ahead_ms() const {
   return context_.now.wall_ms - context_.monotonic_ms();
+}
+
+bool ClockWatch::has_own_jumped() const {
+  return own_.heard_at != Instant{} && std::abs(own_ahead_ms() - own_.ahead_ms) > kClocksAgreeMs;
 }
 
 std::vector<int64_t> ClockWatch::peers_ahead_ms() const {
@@ -267,8 +270,12 @@ std::optional<int64_t> ClockWatch::lead_ms() const {
 }
 
 void ClockWatch::steer() {
+  if (!context_.is_time_sure && has_own_jumped()) {
+    // After a short pause, even what is heard just now may be from before.
+    samples_.clear();
+    deaf_until_ = std::max(deaf_until_, context_.now.at + kWaking);
+  }
   own_ = next_sample(&own_, own_ahead_ms());
-  forget_before_jump(own_);
   if (!context_.is_time_sure) return find_time();
   int64_t step = step_to(clocks());
   if (std::abs(step) > kClocksAgreeMs) {

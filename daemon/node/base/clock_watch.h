@@ -116,6 +116,8 @@ class ClockWatch final : public Part {
   size_t members() const;
   void forget_absurd_clocks();
   void forget_old_samples();
+  // Since the last steer().
+  bool has_own_jumped() const;
   // By how much wall clocks are ahead of this daemon's monotonic one: its own, those of the living
   // peers, and both.
   int64_t own_ahead_ms() const;
@@ -147,8 +149,8 @@ class ClockWatch final : public Part {
   // notice a sleep. If the clocks of a majority, and the times that they are sure of, are ahead,
   // that needs no confirmation; and until this daemon follows, its lifetimes are too short.
   void catch_up();
-  // While the time is in doubt, a clock that has just jumped makes no majority with what was heard
-  // before.
+  // While the time is in doubt, a peer's clock that has just jumped makes no majority with what was
+  // heard before.
   void forget_before_jump(const Sample& sample);
   // In place of steer() while the time is in doubt.
   void find_time();

@@ -81,6 +81,8 @@ class NodeContext {
   bool is_forked = false;
   // This daemon is the only member, and daemons of another cluster call it. Set by ServiceWatch.
   bool is_stray = false;
+  // A newer epoch than that of the view no longer names this daemon. Set by Farewell.
+  bool is_dismissed = false;
   // How far this daemon's wall clock is ahead of its peers', while it is too far. Set by
   // ClockWatch.
   std::optional<int64_t> clock_lead_ms{};

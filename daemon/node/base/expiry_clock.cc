@@ -36,11 +36,11 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   if (ahead > *now) judge(ahead);  // a restart must not lose it
   const bool is_far = may_end_keys() && ahead > *now + kAheadMsMax;
   const uint64_t minutes = is_far ? (ahead - *now) / 60'000 + 1 : 0;
-  context_.restate(ahead_alarm_, minutes == 0
-                                     ? ""
-                                     : "the cluster's time was ahead: keys that expire at a given "
-                                       "time end up to " +
-                                           std::to_string(minutes) + " min early");
+  context_.restate(ahead_alarm_, minutes == 0 ? ""
+                                              : "the cluster's time was ahead, or most clocks are "
+                                                "behind now: keys that expire at a given "
+                                                "time end up to " +
+                                                    std::to_string(minutes) + " min early");
 }
 
 void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority) {

@@ -132,8 +132,7 @@ std::string Availability::to_string() const {
   add(unable_to_read, " cannot read all of its data", " cannot read all of their data");
   add(without_room, " has no room for new values", " have no room for new values");
   add(time_unknown, " does not know the time", " do not know the time");
-  add(time_ahead, " expires keys early, since clocks were ahead",
-      " expire keys early, since clocks were ahead");
+  add(time_ahead, " expires keys ahead of the clocks", " expire keys ahead of the clocks");
   if (unavailable > unreadable.size()) {
     return std::to_string(unavailable - unreadable.size()) + " of " + std::to_string(partitions) +
            " partitions can be neither read nor written at quorum: " + who;

@@ -12,6 +12,11 @@ void DiskDoubt::show() {
 }
 
 std::string DiskDoubt::alarm_words() const {
+  if (context_.is_dismissed) {
+    return "this data directory is of a member that was removed or replaced since: the daemon "
+           "waits until a majority of the present members answers. If these are lost, torc remove "
+           "them with --force at one that is left";
+  }
   if (history_.is_forked()) {
     return lost_ +
            "; its topology was decided on this old disk: stop it, and start it with an empty "
@@ -38,7 +43,7 @@ std::string DiskDoubt::alarm_words() const {
     words = lost_ + "; no other members have all of its data: " +
             (context_.skips_damage
                  ? "to keep the rest, let a daemon join, and then take " + name + " out"
-                 : "restore a backup into a new cluster");
+                 : "torc export while it runs, or restore a backup into a new cluster");
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
   } else if (is_confirmed_) {

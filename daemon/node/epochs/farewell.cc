@@ -10,6 +10,7 @@ namespace torc::node {
 void Farewell::begin(std::shared_ptr<const membership::Topology> topology) {
   if (topology_ != nullptr && topology_->epoch() >= topology->epoch()) return;
   topology_ = std::move(topology);
+  context_.is_dismissed = true;
   holders_.clear();
   is_done_ = false;
   // On an old copy of its disk, this daemon may run where its successor would have to answer.

@@ -64,6 +64,10 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
     return refuse(to, newcomer, removed_words("this daemon"), JoinRefused::FOR_GOOD);
   }
   if (keeper_.forked()) return refuse(to, newcomer, kForkedWords, JoinRefused::WAIT);
+  if (context_.is_stray) {
+    return refuse(to, newcomer, context_.config.name + " is alone, and another cluster calls it",
+                  JoinRefused::WAIT);
+  }
   // It has left or was removed; what its daemon had to repair is with others.
   if (message.join().replace() && topology.find(newcomer.name()) == nullptr) {
     return refuse(to, newcomer,

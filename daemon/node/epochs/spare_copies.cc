@@ -43,13 +43,16 @@ bool has_spare_copies(const ClusterView& view, NodeId member) {
   return has_spare_copies(view, member, [](NodeId) { return true; });
 }
 
-pb::Place place_of_self(const NodeContext& context) {
+pb::Place place_of_self(const NodeContext& context, const membership::Topology* newer) {
   constexpr int kOthersMax = 16;
   pb::Place place;
   place.set_name(context.name_of(context.self));
   place.set_cluster_id(context.view->topology().cluster_id());
   place.set_node_id(context.self.value);
   std::vector<Address> seeds;
+  for (int i = 0; newer != nullptr && i < std::min(newer->body().members_size(), kOthersMax); ++i) {
+    seeds.push_back(Address::from_bytes(newer->body().members(i).peer()));
+  }
   bool has_heard_all = true;
   const bool has_others = has_spare_copies(*context.view, context.self);
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {

@@ -19,6 +19,7 @@ bool has_spare_copy(const ClusterView& view, NodeId member,
                     const std::function<bool(NodeId)>& can_give);
 
 // REQUIRES: the view is set.
-pb::Place place_of_self(const NodeContext& context);
+// `newer`: an epoch that no longer names this daemon, and may have other members.
+pb::Place place_of_self(const NodeContext& context, const membership::Topology* newer = nullptr);
 
 }  // namespace torc::node

@@ -15,19 +15,19 @@ size_t CopyReceiver::quorum_of(const Move& move) const {
   });
   // The replication may have been lowered since force was used, and a shrink drops copies for good.
   const bool shrinks = move.to.size() < move.from.size();
-  const size_t needed =
-      sources_needed(move.from.size(), static_cast<size_t>(staying),
-                     shrinks ? SIZE_MAX : context_.view->source_ring().replication());
-  if (!shrinks) return needed;
-  // After an accepted loss, any owner may be the last one with a write.
-  const auto living =
-      std::ranges::count_if(move.from, [this](NodeId owner) { return may_live(owner); });
-  return std::max(needed, static_cast<size_t>(living));
+  return sources_needed(move.from.size(), static_cast<size_t>(staying),
+                        shrinks ? SIZE_MAX : context_.view->source_ring().replication());
 }
 
 bool CopyReceiver::has_copied(uint32_t partition) const {
   const Move move = move_of(partition);
-  return is_copied(move, context_.self, copied_from(partition), quorum_of(move));
+  const std::vector<NodeId> copied = copied_from(partition);
+  if (!is_copied(move, context_.self, copied, quorum_of(move))) return false;
+  std::vector<NodeId> able;
+  for (const Source& source : sources_) {
+    if (may_live(source.id) && !source.failed.contains(partition)) able.push_back(source.id);
+  }
+  return sources_left_out(move, context_.self, copied, able).empty();
 }
 
 void CopyReceiver::confirm_soon(Duration delay) {

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "daemon/node/base/owners.h"
 #include "daemon/node/moves/copy_state.pb.h"
 
 namespace torc::node {
@@ -181,6 +182,9 @@ std::vector<NodeId> CopyReceiver::sources_of(uint32_t partition,
     if (!source->failed.contains(partition)) able.push_back(source->id);
   }
   auto wanted = sources_wanted(move, context_.self, copied, able, quorum_of(move));
+  for (const NodeId source : sources_left_out(move, context_.self, copied, able)) {
+    if (!contains(wanted, source)) wanted.push_back(source);
+  }
   if (!wanted.empty() || able.size() == all.size()) return wanted;
   return sources_wanted(move, context_.self, copied, all, quorum_of(move));
 }
@@ -275,7 +279,10 @@ void CopyReceiver::on_reply(pb::Envelope& message) {
 }
 
 void CopyReceiver::on_failed(Source& source) {
-  source.failed.insert(source.stream->partition());
+  const uint32_t partition = source.stream->partition();
+  source.failed.insert(partition);
+  if (!context_.view->is_settled(partition) && has_copied(partition)) copied_.insert(partition);
+  confirm_soon(kConfirmInterval);  // the others may have been enough
   if (source.stream->postpone()) return ask_later(source, kNotYet);
   context_.env.log(LogLevel::kError, context_.name_of(source.id) +
                                          " cannot read data that moves here; it is asked again");

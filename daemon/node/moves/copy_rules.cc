@@ -66,4 +66,16 @@ std::vector<NodeId> sources_wanted(const Move& move, NodeId member,
   return wanted;
 }
 
+std::vector<NodeId> sources_left_out(const Move& move, NodeId member,
+                                     std::span<const NodeId> copied_from,
+                                     std::span<const NodeId> able) {
+  std::vector<NodeId> left;
+  if (move.to.size() >= move.from.size() || !must_copy(move, member)) return left;
+  for (const NodeId owner : move.from) {
+    if (owner != member && contains(able, owner) && !contains(copied_from, owner))
+      left.push_back(owner);
+  }
+  return left;
+}
+
 }  // namespace torc::node

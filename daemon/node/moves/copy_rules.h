@@ -41,4 +41,10 @@ std::vector<NodeId> sources_wanted(const Move& move, NodeId member,
                                    std::span<const NodeId> copied_from,
                                    std::span<const NodeId> living, size_t quorum);
 
+// Where the owners become fewer: those of `able` that the member has not copied from. A quorum is
+// not enough then, since after an accepted loss any owner may be the last one with a write.
+std::vector<NodeId> sources_left_out(const Move& move, NodeId member,
+                                     std::span<const NodeId> copied_from,
+                                     std::span<const NodeId> able);
+
 }  // namespace torc::node

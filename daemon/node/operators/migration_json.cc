@@ -112,6 +112,9 @@ ordered_json transition_json(const NodeContext& context, const StatusOperation::
       const bool lives = context.is_live(id);
       if (!has_answered) {
         waits_for.push_back(member.name() + (lives ? " (does not answer)" : " (dead)"));
+      } else if (PartitionSet(reply->second.unreadable(), view.partitions()).size() ==
+                 view.partitions()) {
+        waits_for.push_back(member.name() + " (its disk is in doubt)");
       } else if (!waits.empty()) {
         waits_for.push_back(member.name() + " (copies from " + waits + ")");
       } else {

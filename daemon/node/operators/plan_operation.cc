@@ -35,6 +35,21 @@ std::string unsound_disks(const NodeContext& context, const StatusOperation::Rep
          ", which can hold up the move: see torc status";
 }
 
+// Empty unless most members that stay have a wrong clock.
+std::string wrong_clocks(const ChangePlan& plan, const StatusOperation::Replies& replies) {
+  std::vector<std::string> names;
+  size_t staying = 0;
+  for (const ChangePlan::Member& member : plan.members) {
+    if (!member.after) continue;
+    ++staying;
+    const auto reply = replies.find({member.after->id()});
+    if (reply != replies.end() && reply->second.is_clock_wrong()) names.push_back(member.name);
+  }
+  if (2 * names.size() <= staying) return {};
+  return "the wrong clocks of " + list_of(std::move(names)) +
+         " would then set the time by which keys expire: synchronize them first";
+}
+
 }  // namespace
 
 bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cookie) {
@@ -55,12 +70,13 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   }
   plan_ = *std::move(plan);
   if (plan_.objection.empty()) plan_.objection = std::move(objection);
+  if (plan_.objection.empty()) plan_.objection = wrong_clocks(plan_, replies);
   const auto runs = [this](NodeId id) { return context_.is_live(id); };
   // Nobody is in a hurry to have fewer copies; one that leaves may be.
   std::string& words = steps_.replication ? plan_.objection : plan_.warning;
   if (words.empty()) words = service_lost(view, *plan_.next, runs);
-  const bool shrinks = plan_.after.replication < plan_.before.replication;
-  if (shrinks && words.empty()) words = unsound_disks(context_, replies);
+  const bool shrinks = steps_.replication && plan_.after.replication < plan_.before.replication;
+  if (shrinks && plan_.objection.empty()) plan_.objection = unsound_disks(context_, replies);
   const bool may_be_stuck = !steps_.removes.empty() && !steps_.force;
   const uint32_t stuck = may_be_stuck ? availability_of(view, runs).unavailable : 0;
   if (plan_.warning.empty() && stuck > 0) {
@@ -69,12 +85,12 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
                     "good, use --force";
   }
   if (plan_.warning.empty()) plan_.warning = receivers_down(*plan_.next, runs);
-  if (plan_.warning.empty() && plan_.objection.empty())
-    plan_.warning = unsound_disks(context_, replies);
   if (plan_.warning.empty() && plan_.moved > 0 &&
       view.topology().body().parameters().migration_paused()) {
     plan_.warning = "moving is paused: no data moves until `torc migration --resume`";
   }
+  if (plan_.warning.empty() && plan_.moved > 0 && !shrinks)
+    plan_.warning = unsound_disks(context_, replies);
   if (!plan_.objection.empty()) {
     context_.env.answer(client_, TextReply{plan_json(plan_, "")});
     return true;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "daemon/node/base/clock_watch.h"
 #include "daemon/node/epochs/availability.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/status_json.h"
@@ -108,6 +109,8 @@ pb::StatusReply StatusDesk::reply_from(const storage::ReadUsageResult& usage) {
   reply.set_bytes(usage.bytes);
   reply.set_unreadable(refusals_of(context_).reads.bytes());
   tell_refusals(context_, reply);
+  reply.set_is_clock_wrong(context_.is_time_sure &&
+                           std::abs(context_.metrics.clock_ahead_ms) > ClockWatch::kLeadMsMax);
   for (const std::string& alarm : context_.alarms) reply.add_alarms(alarm);
   describe_moves_(reply);
   return reply;

@@ -196,6 +196,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"transition", transition_json(context, replies)},
       {"forked", context.is_forked},
       {"stray", context.is_stray},
+      {"dismissed", context.is_dismissed},
       {"settled", unsettled_because.empty()},
       {"unsettled_because", std::move(unsettled_because)},
       {"service", service.to_string()},

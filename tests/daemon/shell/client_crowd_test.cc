@@ -157,9 +157,10 @@ TEST_CASE("client crowd: who asks ahead of its answers is cut off before one tha
   Daemon daemon(limits);
   daemon.answering = false;
   Client patient(daemon), eager(daemon);
+  for (int i = 0; i < 1100; ++i)
+    eager.write(set_command(std::to_string(i), std::string(5000, 'v')));
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() == resp::SessionLimits().pipeline_max; }));
   patient.write(set_command("k", std::string(8 << 20, 'v')));
-  REQUIRE(daemon.run_until([&] { return daemon.waiting() == 1; }));
-  eager.write(times(2000, set_command("small", std::string(5000, 'v'))));
   REQUIRE(daemon.run_until([&] { return patient.closed || eager.closed; }));
   CHECK_FALSE(patient.closed);
 }
@@ -195,6 +196,22 @@ TEST_CASE("client crowd: open transactions are cut off before one command that h
   for (int i = 0; i < 20; ++i) others.emplace_back(daemon);
   for (Client& other : others)
     other.write("MULTI\r\n" + times(100, set_command("k", std::string(4000, 'v'))));
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().cut_off >= 3 || writer.closed; }));
+  CHECK_FALSE(writer.closed);
+}
+
+TEST_CASE("client crowd: uploads count with what they announce when one has to be cut off") {
+  ClientLimits limits;
+  limits.held_bytes_max = 6 << 20;
+  Daemon daemon(limits);
+  daemon.answering = false;
+  Client writer(daemon);
+  std::deque<Client> others;
+  for (int i = 0; i < 20; ++i) others.emplace_back(daemon);
+  writer.write(set_command("k", std::string(4 << 20, 'v')));
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() == 1; }));
+  const std::string begun = set_command("k", std::string(16 << 20, 'v')).substr(0, 400'000);
+  for (Client& other : others) other.write(begun);
   REQUIRE(daemon.run_until([&] { return daemon.server->stats().cut_off >= 3 || writer.closed; }));
   CHECK_FALSE(writer.closed);
 }

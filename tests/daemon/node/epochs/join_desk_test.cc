@@ -209,5 +209,12 @@ TEST_CASE("joins: without a majority the newcomer hears for whom it waits") {
   CHECK(bench.refusal() == "wait: the agreement on epoch 4 is stuck: waits for n2, n3");
 }
 
+TEST_CASE("joins: a daemon that is alone, and called by another cluster, admits nobody") {
+  ProposerBench bench;
+  bench.context.is_stray = true;
+  bench.ask_to_join(member(2));
+  CHECK(bench.refusal() == "wait: n1 is alone, and another cluster calls it");
+}
+
 }  // namespace
 }  // namespace torc::node

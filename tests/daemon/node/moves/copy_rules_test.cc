@@ -134,5 +134,17 @@ TEST_CASE("copy rules: a partition that lacks owners is merged from a majority o
   CHECK(sources_needed(4, 4, 5) == 3);
 }
 
+TEST_CASE("copy rules: before copies are dropped, every owner that can is asked") {
+  const auto left_out = [](const char* to, const char* copied_from, const char* able) {
+    return digits(
+        sources_left_out({members("123"), members(to)}, {1}, members(copied_from), members(able)));
+  };
+  CHECK(left_out("1", "", "23") == "23");
+  CHECK(left_out("1", "2", "3") == "3");  // a source that has died since stands in for no other
+  CHECK(left_out("1", "2", "2").empty());
+  CHECK(left_out("2", "", "23").empty());
+  CHECK(left_out("124", "", "23").empty());
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -105,6 +105,13 @@ TEST_CASE("service watch: an alarm names the member whose address this daemon ad
   }));
 }
 
+TEST_CASE("place: the members of an epoch that dismisses this daemon are seeds") {
+  DataEnv env;
+  const DataEnv larger(5);
+  const pb::Place place = place_of_self(env.context, &larger.context.view->topology());
+  CHECK(std::ranges::count(place.seeds(), peer_of(5).to_bytes()) == 1);
+}
+
 TEST_CASE("place: where members were heard is kept, also without copies and while they are down") {
   DataEnv env;
   env.set_view(2, {.replication = 1});

@@ -1,0 +1,116 @@
+// Wrong clocks that are no majority, and must not pass for one.
+#include <string>
+
+#include "tests/scenarios/expiry_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+TEST_CASE("expiry: two of five clocks that are ahead end no key, although a third member was up") {
+  ExpiryStory story(5);
+  for (int k = 0; k < 20; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);
+  story.run_for(seconds(12));
+  for (size_t i = 0; i < 5; ++i) story.crash(i);
+  for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
+  for (const size_t i : {0, 1, 2}) story.start(i);
+  story.run_for(seconds(2));  // n3 confirms the disks of the others
+  story.node(2).stop();
+  story.run_for(seconds(10));
+  for (int k = 0; k < 20; ++k) CHECK(story.read(0, std::to_string(k)) != "(nothing)");
+  for (const size_t i : {2, 3, 4}) story.start(i);
+  story.run_for(seconds(10));
+  for (int k = 0; k < 20; ++k) story.check_all(std::to_string(k), "v");
+}
+
+TEST_CASE("expiry: beside one clock that is ahead, the gauges of the others show no difference") {
+  ExpiryStory story;
+  story.node(0).wall().jump(kHourMs);
+  story.run_for(seconds(5));
+  CHECK(std::abs(story.node(0).metrics().clock_ahead_ms - kHourMs) < 1000);
+  for (const size_t i : {1, 2}) CHECK(std::abs(story.node(i).metrics().clock_ahead_ms) < 1000);
+  story.node(0).wall().jump(-2 * kHourMs);
+  story.run_for(seconds(5));
+  const auto status = story.call(1, node::StatusRequest{});
+  CHECK(std::get<node::TextReply>(*status).text.contains(
+      "n1: this daemon's clock is more than 10 s behind"));
+}
+
+TEST_CASE("expiry: a member that restarts still knows that a majority was ahead") {
+  ExpiryStory story;
+  story.crash(2);
+  for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(4));
+  story.set_for(0, "old", 100);
+  story.run_for(seconds(1));
+  CHECK(story.read(0, "old") == "(nothing)");
+  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.run_for(seconds(8));
+  for (const size_t i : {0, 1}) story.crash(i);
+  for (const size_t i : {1, 2}) story.start(i);
+  story.run_for(seconds(6));
+  story.set_for(2, "new", kHourMs / 2);
+  story.start(0);
+  story.run_for(seconds(5));
+  story.check_all("new", "v");
+}
+
+TEST_CASE("expiry: a clock that jumps during a guess makes no majority with one that is gone") {
+  ExpiryStory story;
+  story.set_for(0, "k", kHourMs / 2);
+  story.run_for(seconds(12));
+  for (size_t i = 0; i < 3; ++i) story.crash(i);
+  story.node(1).wall().jump(kHourMs);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(8));
+  story.crash(1);
+  story.node(1).wall().correct();
+  story.run_for(seconds(1));
+  story.node(0).wall().jump(kHourMs);
+  story.run_for(seconds(2));
+  for (const size_t i : {1, 2}) story.start(i);
+  for (int tenths = 0; tenths < 100; ++tenths) {
+    story.run_for(milliseconds(100));
+    REQUIRE(story.read(0, "k") != "(nothing)");
+  }
+  story.check_all("k", "v");
+}
+
+TEST_CASE("expiry: nor does a clock that jumps in a short pause, with what was sent before") {
+  for (int moment = 0; moment < 20; ++moment) {
+    ExpiryStory story;
+    story.set_for(0, "k", kHourMs / 2);
+    story.run_for(seconds(12));
+    for (size_t i = 0; i < 3; ++i) story.crash(i);
+    story.node(2).wall().jump(kHourMs);
+    for (const size_t i : {0, 2}) story.start(i);
+    story.run_for(seconds(8) + milliseconds(50 * moment));
+    story.node(0).pause();
+    story.run_for(milliseconds(900));
+    story.node(2).wall().correct();
+    story.node(0).wall().jump(kHourMs);
+    story.node(0).resume();
+    for (int tenths = 0; tenths < 30; ++tenths) {
+      story.run_for(milliseconds(100));
+      REQUIRE(story.read(0, "k") != "(nothing)");
+    }
+  }
+}
+
+TEST_CASE("expiry: members cannot leave if the wrong clocks would then be a majority") {
+  ExpiryStory story(5);
+  for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(8));
+  const auto plan = [&](std::vector<std::string> leaves) {
+    return std::get<node::TextReply>(
+               *story.call(2, node::PlanRequest{{.leaves = std::move(leaves)}}))
+        .text;
+  };
+  CHECK(plan({"n4", "n5"}).contains("\"refused\":\"the wrong clocks of"));
+  CHECK(plan({"n1", "n5"}).contains("\"refused\":null"));
+}
+
+}  // namespace
+}  // namespace torc::sim
