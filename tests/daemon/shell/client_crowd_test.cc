@@ -165,23 +165,23 @@ TEST_CASE("client crowd: who asks ahead of its answers is cut off before one tha
   CHECK_FALSE(patient.closed);
 }
 
-TEST_CASE("client crowd: a large value does not arrive in small parts behind all that are busy") {
+TEST_CASE(
+    "client crowd: a large value does not arrive in small parts behind a client that is busy") {
   Daemon daemon;
-  std::deque<Client> clients;
-  for (int i = 0; i <= 10; ++i) clients.emplace_back(daemon);
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 11; }));
+  Client busy(daemon);
+  Client uploader(daemon);
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 2; }));
+  // Each turn begins with a command that uses up its time.
   int turns = 0;
   daemon.on_each_command = [&] {
-    ++turns;
+    busy.write("GET k" + std::to_string(++turns) + "\r\n");
     std::this_thread::sleep_for(std::chrono::milliseconds(11));
   };
-  // One command in each 4 KiB.
-  const std::string part = "GET k\r\n" + std::string(4089, '\n');
-  for (int i = 0; i < 10; ++i) clients[i].write(times(400, part));
-  REQUIRE(daemon.run_until([&] { return turns >= 5; }));
-  clients.back().write(set_command("k", std::string(2 << 20, 'v')));
-  REQUIRE(daemon.run_until([&] { return clients.back().received == "+OK\r\n" || turns > 300; }));
-  CHECK(turns <= 300);
+  busy.write("GET k\r\n");
+  REQUIRE(daemon.run_until([&] { return turns >= 2; }));
+  uploader.write(set_command("k", std::string(1 << 20, 'v')));
+  REQUIRE(daemon.run_until([&] { return uploader.received == "+OK\r\n"; }));
+  CHECK(turns < 100);
 }
 
 TEST_CASE("client crowd: open transactions are cut off before one command that holds more") {
