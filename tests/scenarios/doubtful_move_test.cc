@@ -1,6 +1,7 @@
 // Stories of data that moves while disks are in doubt.
 #include <string>
 
+#include "tests/scenarios/move_story.h"
 #include "tests/scenarios/old_disk_story.h"
 
 namespace torc::sim {
@@ -25,22 +26,14 @@ struct TwoOldDisks : OldDiskStory {
   std::string plan(node::ChangeSteps steps) {
     return std::get<node::TextReply>(*call(3, node::PlanRequest{std::move(steps)})).text;
   }
-  void commit(const std::string& plan) {
-    const size_t begin = plan.find("n4-");
-    REQUIRE_MESSAGE(begin != std::string::npos, plan);
-    const auto done =
-        call(3, node::CommitRequest{plan.substr(begin, plan.find('"', begin) - begin)});
-    REQUIRE(std::holds_alternative<node::TextReply>(*done));
-  }
 };
 
 TEST_CASE("doubtful move: a member that leaves keeps its data while its receivers are in doubt") {
   TwoOldDisks story;
   story.put_back();
-  const std::string plan = story.plan({.leaves = {"n1"}});
-  CHECK(plan.contains("in doubt on"));
+  CHECK(story.plan({.leaves = {"n1"}}).contains("in doubt on"));
   story.may_be_removed(0);
-  story.commit(plan);
+  plan_and_commit(story, 3, {.leaves = {"n1"}});
   story.run_for(seconds(60));
   CHECK(story.node(0).running());
   CHECK(story.node(3).metrics().partitions_moving > 0);
@@ -57,7 +50,7 @@ TEST_CASE("doubtful move: fewer copies are refused while a disk is in doubt") {
 TEST_CASE("doubtful move: before copies are dropped, the one sound owner of three is asked") {
   TwoOldDisks story;
   story.call(3, node::MigrationRequest{.paused = true});
-  story.commit(story.plan({.replication = 1}));
+  plan_and_commit(story, 3, {.replication = 1});
   story.put_back();
   for (const char* name : {"n2", "n3"}) story.call(3, node::AcceptLossRequest{name});
   story.run_for(seconds(10));

@@ -13,6 +13,16 @@
 
 namespace torc::sim {
 
+inline void plan_and_commit(Cluster& cluster, size_t i, node::ChangeSteps steps) {
+  const auto planned = cluster.call(i, node::PlanRequest{std::move(steps)});
+  REQUIRE(planned);
+  const nlohmann::json plan = nlohmann::json::parse(std::get<node::TextReply>(*planned).text);
+  REQUIRE_MESSAGE(plan["plan"].is_string(), plan.dump());
+  const auto done = cluster.call(i, node::CommitRequest{plan["plan"]});
+  REQUIRE(done);
+  REQUIRE_MESSAGE(std::holds_alternative<node::TextReply>(*done), heard(done));
+}
+
 struct MoveStory : Story {
   using Story::Story;
 
@@ -89,15 +99,7 @@ struct MoveStory : Story {
     return node(i).metrics().members_alive == members && !is_moving(i);
   }
   // What was asked for is agreed on; its data may still have to move.
-  void change(size_t i, node::ChangeSteps steps) {
-    const auto planned = call(i, node::PlanRequest{std::move(steps)});
-    REQUIRE(planned);
-    const nlohmann::json plan = nlohmann::json::parse(std::get<node::TextReply>(*planned).text);
-    REQUIRE_MESSAGE(plan["plan"].is_string(), plan.dump());
-    const auto done = call(i, node::CommitRequest{plan["plan"]});
-    REQUIRE(done);
-    REQUIRE_MESSAGE(std::holds_alternative<node::TextReply>(*done), heard(done));
-  }
+  void change(size_t i, node::ChangeSteps steps) { plan_and_commit(*this, i, std::move(steps)); }
   void pause_moves(size_t i, bool paused) { steer(i, {.rate = {}, .paused = paused}); }
   void steer(size_t i, node::MigrationRequest request) {
     const auto done = call(i, request);

@@ -9,6 +9,19 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+// The key "k" has half an hour to live. After a blackout n1 has started, and one member whose clock
+// is an hour ahead.
+struct GuessStory : ExpiryStory {
+  explicit GuessStory(size_t ahead) {
+    set_for(0, "k", kHourMs / 2);
+    run_for(seconds(12));
+    for (size_t i = 0; i < size(); ++i) crash(i);
+    node(ahead).wall().jump(kHourMs);
+    start(0);
+    start(ahead);
+  }
+};
+
 TEST_CASE("expiry: two of five clocks that are ahead end no key, although a third member was up") {
   ExpiryStory story(5);
   for (int k = 0; k < 20; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);
@@ -58,12 +71,7 @@ TEST_CASE("expiry: a member that restarts still knows that a majority was ahead"
 }
 
 TEST_CASE("expiry: a clock that jumps during a guess makes no majority with one that is gone") {
-  ExpiryStory story;
-  story.set_for(0, "k", kHourMs / 2);
-  story.run_for(seconds(12));
-  for (size_t i = 0; i < 3; ++i) story.crash(i);
-  story.node(1).wall().jump(kHourMs);
-  for (const size_t i : {0, 1}) story.start(i);
+  GuessStory story(1);
   story.run_for(seconds(8));
   story.crash(1);
   story.node(1).wall().correct();
@@ -80,12 +88,7 @@ TEST_CASE("expiry: a clock that jumps during a guess makes no majority with one 
 
 TEST_CASE("expiry: nor does a clock that jumps in a short pause, with what was sent before") {
   for (int moment = 0; moment < 20; ++moment) {
-    ExpiryStory story;
-    story.set_for(0, "k", kHourMs / 2);
-    story.run_for(seconds(12));
-    for (size_t i = 0; i < 3; ++i) story.crash(i);
-    story.node(2).wall().jump(kHourMs);
-    for (const size_t i : {0, 2}) story.start(i);
+    GuessStory story(2);
     story.run_for(seconds(8) + milliseconds(50 * moment));
     story.node(0).pause();
     story.run_for(milliseconds(900));

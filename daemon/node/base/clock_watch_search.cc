@@ -34,10 +34,12 @@ void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
   const std::vector<int64_t> clocks = this->clocks();
   // The clocks of a minority may all be wrong.
   const bool is_backed = median || hears_most_voters();
-  const bool was_backed = std::exchange(is_guess_backed_, is_guess_backed_ || is_backed);
+  const bool was_backed = is_guess_backed_;
+  is_guess_backed_ |= is_backed;
   context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
   // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
-  if (is_backed == was_backed ? clocks.size() < guessed_from_ : was_backed) return;
+  if (was_backed && !is_backed) return;
+  if (was_backed == is_backed && clocks.size() < guessed_from_) return;
   guessed_from_ = clocks.size();
   const auto [earliest, latest] = std::ranges::minmax(clocks);
   const MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
@@ -55,7 +57,7 @@ bool ClockWatch::hears_most_voters() const {
   const auto heard = std::ranges::count_if(voters, [this](NodeId voter) {
     return voter == context_.self || (samples_.contains(voter) && context_.is_live(voter));
   });
-  return 2 * heard > std::ssize(voters);
+  return static_cast<size_t>(heard) >= membership::majority_of(voters.size());
 }
 
 std::vector<int64_t> ClockWatch::told_times() const {

@@ -48,7 +48,9 @@ pb::Place place_of_self(const NodeContext& context, const membership::Topology* 
   pb::Place place;
   place.set_name(context.name_of(context.self));
   place.set_cluster_id(context.view->topology().cluster_id());
-  place.set_node_id(context.self.value);
+  const pb::TopologyMember* const former = context.view->topology().find(context.config.former_id);
+  const bool replaces = former != nullptr && former->name() == place.name();
+  place.set_node_id(replaces ? former->id() : context.self.value);
   std::vector<Address> seeds;
   for (int i = 0; newer != nullptr && i < std::min(newer->body().members_size(), kOthersMax); ++i) {
     seeds.push_back(Address::from_bytes(newer->body().members(i).peer()));
@@ -57,8 +59,6 @@ pb::Place place_of_self(const NodeContext& context, const membership::Topology* 
   const bool has_others = has_spare_copies(*context.view, context.self);
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (id == context.config.former_id && member.name() == place.name())
-      place.set_node_id(id.value);
     if (id == context.self || place.others_size() == kOthersMax) continue;
     if (has_others) place.add_others(context.address_of(id).to_bytes());
     const membership::MemberInfo* const heard = context.heard_of(id);

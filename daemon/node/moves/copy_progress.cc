@@ -30,6 +30,10 @@ bool CopyReceiver::has_copied(uint32_t partition) const {
   return sources_left_out(move, context_.self, copied, able).empty();
 }
 
+void CopyReceiver::note_if_copied(uint32_t partition) {
+  if (!context_.view->is_settled(partition) && has_copied(partition)) copied_.insert(partition);
+}
+
 void CopyReceiver::confirm_soon(Duration delay) {
   if (copied_ == confirmed_ || confirming_ || confirm_timer_ != 0) return;
   confirm_timer_ = context_.deadlines.set(context_.now.at + delay, *this, cookie(kConfirm));

@@ -131,9 +131,7 @@ void CopyReceiver::on_loaded(const storage::StorageResult& result) {
 
 void CopyReceiver::look() {
   if (!loaded_) return;
-  for (const uint32_t partition : wanted_.partitions()) {
-    if (!context_.view->is_settled(partition) && has_copied(partition)) copied_.insert(partition);
-  }
+  for (const uint32_t partition : wanted_.partitions()) note_if_copied(partition);
   confirm_soon(Duration(0));
   begin_streams();
 }
@@ -279,9 +277,8 @@ void CopyReceiver::on_reply(pb::Envelope& message) {
 }
 
 void CopyReceiver::on_failed(Source& source) {
-  const uint32_t partition = source.stream->partition();
-  source.failed.insert(partition);
-  if (!context_.view->is_settled(partition) && has_copied(partition)) copied_.insert(partition);
+  source.failed.insert(source.stream->partition());
+  note_if_copied(source.stream->partition());
   confirm_soon(kConfirmInterval);  // the others may have been enough
   if (source.stream->postpone()) return ask_later(source, kNotYet);
   context_.env.log(LogLevel::kError, context_.name_of(source.id) +
@@ -345,9 +342,7 @@ void CopyReceiver::on_stored(Source& source, const storage::StorageResult& resul
   rate_.add(bytes, context_.now.at);
   context_.metrics.copied_bytes += bytes;
   source.stored = block.end;
-  for (const uint32_t partition : block.finished) {
-    if (!context_.view->is_settled(partition) && has_copied(partition)) copied_.insert(partition);
-  }
+  for (const uint32_t partition : block.finished) note_if_copied(partition);
   if (source.next) {
     store(source, *std::exchange(source.next, std::nullopt));
   } else if (source.stream && source.stream->is_received()) {

@@ -114,6 +114,7 @@ class CopyReceiver final : public Part {
   Move move_of(uint32_t partition) const;
   size_t quorum_of(const Move& move) const;
   bool has_copied(uint32_t partition) const;
+  void note_if_copied(uint32_t partition);
   std::vector<NodeId> copied_from(uint32_t partition) const;
 
   bool is_live(const Source& source) const { return context_.is_live(source.id); }
