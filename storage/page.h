@@ -9,8 +9,8 @@
 
 namespace torc::storage {
 
-// A message between daemons has room for twice as much.
-constexpr size_t kPositionBytesMax = 8 << 20;
+// Room for the few keys that share a position by chance, each with its atomic log.
+constexpr size_t kPositionBytesMax = 1 << 20;
 
 Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request);
 

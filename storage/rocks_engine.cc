@@ -44,7 +44,7 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir,
   options.listeners.push_back(jobs);
   rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
   if (!opened.IsCorruption() || !are_logs_whole(dir, options)) return opened;
-  damage->note(opened.ToString());
+  damage->note(from_rocks(opened).message());
   options.paranoid_checks = false;  // damaged logs would not be noticed either
   return rocksdb::DB::Open(options, dir, &db);
 }
@@ -192,9 +192,10 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   // RocksDB also calls it an invalid argument when the file is there, and cannot be read.
   if (*format && opened.IsInvalidArgument() && !fs::exists(fs::path(dir) / "CURRENT", error) &&
       !error) {
-    return std::unexpected(Status(StatusCode::kCorruption,
-                                  "data directory " + dir + " has lost its store (" +
-                                      opened.ToString() + "). " + std::string(kDamageAdvice)));
+    return std::unexpected(Status(StatusCode::kCorruption, "data directory " + dir +
+                                                               " has lost its store (" +
+                                                               from_rocks(opened).message() +
+                                                               "). " + std::string(kDamageAdvice)));
   }
   if (!opened.ok()) return std::unexpected(explain_damage(dir, from_rocks(opened)));
 
@@ -260,7 +261,7 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
     *result = impl_->values.find(view(slices[m]), now);
     if (result->has_value() || statuses[m].IsNotFound()) continue;
     if (!statuses[m].ok()) {
-      if (statuses[m].IsCorruption()) impl_->damage->note(statuses[m].ToString());
+      if (statuses[m].IsCorruption()) impl_->damage->note(from_rocks(statuses[m]).message());
       result = std::unexpected(from_rocks(statuses[m]));
       continue;
     }
@@ -326,7 +327,7 @@ Status RocksEngine::scan(std::string_view begin, std::string_view end, const Vis
   for (it->Seek(begin); it->Valid(); it->Next()) {
     if (!visit(view(it->key()), view(it->value()))) break;
   }
-  if (it->status().IsCorruption()) impl_->damage->note(it->status().ToString());
+  if (it->status().IsCorruption()) impl_->damage->note(from_rocks(it->status()).message());
   return from_rocks(it->status());
 }
 

@@ -3,6 +3,9 @@
 
 #include <rocksdb/status.h>
 
+#include <string>
+#include <utility>
+
 #include "storage/status.h"
 
 namespace torc::storage {
@@ -11,7 +14,10 @@ inline Status from_rocks(const rocksdb::Status& status) {
   if (status.ok()) return {};
   // A file of the store that is gone is damage, too.
   if (status.IsCorruption() || status.IsPathNotFound()) {
-    return {StatusCode::kCorruption, status.ToString()};
+    // RocksDB looks for a missing table under LevelDB's name last, and reports that one.
+    std::string text = status.ToString();
+    if (const size_t at = text.find(".ldb: "); at != std::string::npos) text.replace(at, 4, ".sst");
+    return {StatusCode::kCorruption, std::move(text)};
   }
   if (status.IsNoSpace()) return {StatusCode::kDiskFull, status.ToString()};
   return {StatusCode::kIoError, status.ToString()};

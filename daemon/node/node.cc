@@ -55,7 +55,7 @@ void Node::Impl::on_state_ready() {
   context_.self = state_.id();
   config_.name = state_.name();
   clock_.start(state_.hlc_ceiling());
-  expiry_clock_.start(state_.expiry_floor());
+  expiry_clock_.start(state_.expiry_floor(), state_.majority_floor());
   fence_.start(state_.closed());
   replica_.start(state_.ready_transition(), state_.hlc_ceiling());
   agreement_.start(state_.agreement());
@@ -83,6 +83,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
                             : ""));
   if (before == nullptr) {
     context_.env.set_cluster(view.topology().cluster_id());
+    addresses_.start(state_.addresses());
     joiner_.finish();
     clock_.keep_ahead();
     status_.start();
@@ -126,15 +127,15 @@ void Node::Impl::on_time() {
 std::string_view Node::Impl::unready() const {
   if (!context_.self) return "the daemon is starting";
   if (!is_member()) return "not a member of a cluster yet";
-  if (keeper_.dismissal() != nullptr) return "no longer a member of the cluster";
-  if (context_.is_stray)
+  if (context_.dismissal != nullptr) return "no longer a member of the cluster";
+  if (context_.is_stray())
     return "alone, and called by another cluster: is this the right data directory?";
   if (disk_doubt_.catches_up_with()) return "the disk catches up with deletions that it has lost";
   if (context_.has_lost_writes) return "the disk has lost writes; torc status tells what follows";
   if (context_.is_doubtful) return "others have yet to confirm that the disk is not an old one";
   if (context_.is_disk_stuck) return "the disk takes no writes, or only after seconds";
   if (context_.clock_lead_ms) return "the clock is too far ahead to coordinate writes";
-  if (clock_watch_.hears_no_clocks()) return kNoClocksWords;
+  if (context_.has_no_time) return kNoClocksWords;
   if (!clock_ready_) return "the daemon is starting";
   return {};
 }

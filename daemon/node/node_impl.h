@@ -16,6 +16,7 @@
 #include "daemon/node/data/replica.h"
 #include "daemon/node/data/scanner.h"
 #include "daemon/node/data/topology_hooks.h"
+#include "daemon/node/epochs/address_book.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/bootstrap.h"
 #include "daemon/node/epochs/disk_doubt.h"
@@ -95,7 +96,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   std::string_view unready() const;
   uint64_t epoch() const { return context_.metrics.epoch; }
   pb::Place place() const {
-    return is_member() ? place_of_self(context_, keeper_.dismissal()) : pb::Place();
+    return is_member() ? place_of_self(context_, context_.dismissal.get()) : pb::Place();
   }
 
   template <typename Handle>
@@ -105,8 +106,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     if (now.at - before >= ClockWatch::kOversleptMin) clock_watch_.notice_sleep();
     handle();
     follow_up();
-    if (keeper_.dismissal() != nullptr) {
-      proposer_.on_dismissed(*keeper_.dismissal());
+    if (context_.dismissal != nullptr) {
+      proposer_.on_dismissed(*context_.dismissal);
       if (repairer_.finish()) keeper_.finish();
     }
     for (const ProposalOutcome& outcome : proposer_.take_outcomes()) changes_.on_outcome(outcome);
@@ -149,6 +150,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   EpochProposer proposer_{context_, keeper_, agreement_};
   Joiner joiner_{context_};
   GossipLink gossip_{context_, keeper_, twin_};
+  AddressBook addresses_{context_, twin_, config_.join};
   SeedCaller seeds_{context_};
   Redialer redialer_{context_};
   ClockWatch clock_watch_{context_};

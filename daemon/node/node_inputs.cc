@@ -145,7 +145,7 @@ void Node::Impl::on_command(RequestId id, Request request) {
                           (config_.repairs.empty() ? "" : ": " + config_.repairs));
   }
   // The members would not answer it.
-  if (keeper_.dismissal() != nullptr && !std::holds_alternative<StatusRequest>(request)) {
+  if (context_.dismissal != nullptr && !std::holds_alternative<StatusRequest>(request)) {
     return refuse(id, "this daemon is no longer a member of its cluster");
   }
   if (operations_running() >= config_.operations_max) {

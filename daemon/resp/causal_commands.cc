@@ -8,7 +8,14 @@
 namespace torc::resp {
 namespace {
 
+// A context has 32 bytes for each member that ever wrote the key.
+constexpr size_t kContextBytesMax = 64 * 1024;
+
 void request_causal_put(node::CausalPutRequest put, Rendering rendering, Action& action) {
+  if (put.context.size() > kContextBytesMax) {
+    return answer_error(
+        "TOOBIG a context has at most " + std::to_string(kContextBytesMax) + " bytes", action);
+  }
   action.kind = Action::Kind::kRequest;
   action.rendering = rendering;
   action.request = std::move(put);

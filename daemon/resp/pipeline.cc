@@ -194,7 +194,10 @@ void Pipeline::submit(uint32_t sequence) {
   const node::RequestId id = (static_cast<uint64_t>(session_id_) << 32) | sequence;
   auto& request = std::get<node::Request>(parked.content);
   if (parked.read_first) {
-    env_.submit(id, node::GetRequest{*key_of(request), parked.read_level});
+    const auto& put = std::get<node::PutRequest>(request);
+    env_.submit(id, node::GetRequest{.key = put.key,
+                                     .level = parked.read_level,
+                                     .is_rewrite = put.expiry_of.has_value()});
     return;
   }
   const bool may_be_postponed = parked.reads && !is_next(sequence);
@@ -254,6 +257,7 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   auto put = std::move(std::get<node::PutRequest>(std::get<node::Request>(running.content)));
   running.content = std::monostate();
   if (put.expiry_of) {
+    if (running.expiry_rule.is_undecided(*read, put)) return complete(sequence, no_time_error());
     if (!read->found || !running.expiry_rule.allows(*read, put)) {
       return complete(sequence, std::move(reply));
     }

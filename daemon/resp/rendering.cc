@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "daemon/resp/expiry_rule.h"
+
 namespace torc::resp {
 namespace {
 
@@ -129,6 +131,8 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
       return writer.integer(std::holds_alternative<node::PutReply>(reply) ? 1 : 0);
     case Rendering::kTtl:
     case Rendering::kPttl:
+      if (lacks_time(as<node::GetReply>(reply))) return writer.error(no_time_error());
+      [[fallthrough]];
     case Rendering::kExpireTime:
     case Rendering::kPexpireTime:
       return writer.integer(expiry_of(as<node::GetReply>(reply), rendering));

@@ -27,6 +27,24 @@ TEST_CASE("address: members that all moved find each other through the one they 
   }
 }
 
+TEST_CASE("address: a cluster that has moved no longer calls where it was, and can move back") {
+  Story story(3);
+  story.form();
+  const std::vector<Address> homes{story.node(0).peer(), story.node(1).peer(),
+                                   story.node(2).peer()};
+  const auto restart_all = [&](auto place) {
+    for (size_t i = 0; i < 3; ++i) story.crash(i);
+    for (size_t i = 0; i < 3; ++i) place(i);
+    for (size_t i = 0; i < 3; ++i) story.start(i);
+    CHECK(story.run_until([&] { return story.settled(); }, seconds(10)));
+    story.run_for(seconds(3));
+    CHECK(story.set(0, "k", "v") == "OK");
+  };
+  restart_all([&](size_t i) { story.move(i, {Cluster::new_address(2)}); });
+  restart_all([&](size_t i) { story.node(i).set_join({}); });
+  restart_all([&](size_t i) { story.node(i).move(homes[i], {}); });
+}
+
 // n2 is let in while it is down. The founder, the only one whose address it knows, then dies.
 TEST_CASE("address: a newcomer whose only contact has died is found by the other members") {
   Story story(5);

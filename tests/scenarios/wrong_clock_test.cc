@@ -1,4 +1,5 @@
 // Wrong clocks that are no majority, and must not pass for one.
+#include <nlohmann/json.hpp>
 #include <string>
 
 #include "tests/scenarios/expiry_story.h"
@@ -113,6 +114,41 @@ TEST_CASE("expiry: members cannot leave if the wrong clocks would then be a majo
   };
   CHECK(plan({"n4", "n5"}).contains("\"refused\":\"the wrong clocks of"));
   CHECK(plan({"n1", "n5"}).contains("\"refused\":null"));
+}
+
+TEST_CASE("expiry: clocks that go wrong after a plan was made keep it from being committed") {
+  ExpiryStory story(5);
+  const auto plan = story.call(2, node::PlanRequest{{.leaves = {"n4", "n5"}}});
+  const std::string id = nlohmann::json::parse(std::get<node::TextReply>(*plan).text)["plan"];
+  for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
+  const auto commit = story.call(2, node::CommitRequest{id});
+  REQUIRE(std::holds_alternative<node::ErrorReply>(*commit));
+  const std::string words = std::get<node::ErrorReply>(*commit).message;
+  CHECK_MESSAGE(words.starts_with("the wrong clocks of n1, n2"), words);
+}
+
+TEST_CASE("expiry: a guess of the time is enough to keep the last right clock from leaving") {
+  ExpiryStory story(2);
+  story.run_for(seconds(12));
+  for (const size_t i : {0, 1}) story.crash(i);
+  story.node(0).wall().jump(kHourMs);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(8));
+  const auto plan = story.call(0, node::PlanRequest{{.leaves = {"n2"}, .replication = 1}});
+  const std::string text = std::get<node::TextReply>(*plan).text;
+  CHECK(text.contains("\"refused\":\"the clocks of the members differ"));
+  CHECK(text.contains("no majority has confirmed the time"));
+}
+
+TEST_CASE("expiry: the alarm of a clock that is ahead stays when right clocks stop") {
+  ExpiryStory story(5);
+  for (const size_t i : {3, 4}) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(8));
+  for (const size_t i : {0, 1}) story.crash(i);
+  story.run_for(seconds(40));
+  const auto status = story.call(2, node::StatusRequest{});
+  CHECK(std::get<node::TextReply>(*status).text.contains(
+      "n4, n5: this daemon's clock is more than 10 s ahead"));
 }
 
 }  // namespace

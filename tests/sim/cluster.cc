@@ -193,8 +193,10 @@ node::RequestId Cluster::submit(size_t i, node::Request request, ReplySink sink)
   const node::RequestId id = ++last_request_;
   // A commit may have to look for its plan first.
   const bool is_commit = std::holds_alternative<node::CommitRequest>(request);
-  const Duration limit = kRequestTimeout + kAnswerMargin +
-                         (is_commit ? node::CommitOperation::kSearchMax : Duration(0));
+  const Duration limit =
+      kRequestTimeout + kAnswerMargin +
+      (is_commit ? node::CommitOperation::kSearchMax + node::StatusOperation::kTimeout
+                 : Duration(0));
   pending_.emplace(id, Pending{i, limit, std::move(sink)});
   watch(id, now());
   // From an event of its own, so that the answer cannot come before this returns.

@@ -24,16 +24,17 @@ DiskConfig with_bug(DiskConfig config, PlantedBug bug) {
 }
 
 void forget_ceiling(storage::StorageResult& result) {
-  // The identity asks for eight values, of which the fourth and the sixth are of clocks.
+  // The identity asks for ten values, of which the fourth and the sixth are of clocks.
   auto* read = std::get_if<storage::ReadMetaResult>(&result.value);
-  if (read == nullptr || read->values.size() != 8) return;
+  if (read == nullptr || read->values.size() != 10) return;
   read->values[3].reset();
   read->values[5].reset();
 }
 
 bool stores_epoch(const storage::StorageRequest& request) {
   const auto* write = std::get_if<storage::WriteMeta>(&request.op);
-  return write != nullptr && write->values.front().first == node::DurableState::kTopologyName;
+  return write != nullptr && !write->values.empty() &&
+         write->values.front().first == node::DurableState::kTopologyName;
 }
 
 std::optional<uint64_t> stored_floor(const storage::StorageRequest& request) {

@@ -74,6 +74,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   // It keeps its disk and gets another address; its command line says where to find the others.
   // REQUIRES: !running().
   void move(const Address& peer, std::vector<Address> join);
+  void set_join(std::vector<Address> join) { config_.join = std::move(join); }
   // The next life runs another version of torc.
   void install(std::string version) { config_.version = std::move(version); }
   // With an empty disk it joins under this name.

@@ -121,7 +121,8 @@ void Workload::ask_delete(size_t i, const std::string& key, size_t client) {
 void Workload::ask_expire(size_t i, const std::string& key, size_t client) {
   const History::OperationId id = history_.begin_expire(key);
   ++running_;
-  cluster_.submit(i, get_request(key), [this, i, key, id, client](const node::Reply* reply) {
+  const node::GetRequest get{.key = key, .level = {}, .is_rewrite = true};
+  cluster_.submit(i, get, [this, i, key, id, client](const node::Reply* reply) {
     const auto* got = reply == nullptr ? nullptr : std::get_if<node::GetReply>(reply);
     const bool found = got != nullptr && got->found;
     const node::GetReply read = found ? *got : node::GetReply();

@@ -83,8 +83,8 @@ TEST_CASE("page: keys that were chosen for their position fill no more than a me
   const uint32_t position = position_of(key_of_one_position(0));
   REQUIRE(position_of(key_of_one_position(299)) == position);
   const auto found = page(engine, {7, 0, 10, 1000});
-  CHECK(found.keys.size() > 100);
-  CHECK(found.keys.size() < 150);
+  CHECK(found.keys.size() > 12);
+  CHECK(found.keys.size() < 20);
   CHECK(found.next == uint64_t{position} + 1);
 }
 

@@ -87,6 +87,18 @@ TEST_CASE("rocks: a table or the manifest that was deleted under the store is da
   }
 }
 
+TEST_CASE("rocks: a table that is missing at the start is named as it was called") {
+  const TempDir dir;
+  const Mutation mutation{"key", "value"};
+  REQUIRE((*RocksEngine::open(dir.data()))->write(std::span(&mutation, 1), true).ok());
+  REQUIRE(RocksEngine::open(dir.data()));
+  remove_files(dir.data(), ".sst");
+  const auto engine = RocksEngine::open(dir.data());
+  const std::string words = engine ? (*engine)->damage() : engine.error().message();
+  CHECK_MESSAGE(words.contains(".sst"), words);
+  CHECK_FALSE(words.contains(".ldb"));
+}
+
 TEST_CASE("rocks: so is a table that was cut") {
   const TempDir dir;
   const Mutation mutation{"key", "value"};

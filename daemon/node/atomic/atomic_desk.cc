@@ -104,7 +104,8 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
     living.push_back(owner);
     // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
     const bool is_doubtful = queue.times_sent > 0 && liveness != membership::Liveness::kAlive;
-    if (!is_lost(owner) && !is_doubtful) reachable.push_back(owner);
+    if (!is_lost(owner) && !is_doubtful && !context_.without_time.contains(owner))
+      reachable.push_back(owner);
   }
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return context_.self;
@@ -250,7 +251,7 @@ void AtomicDesk::on_reply(pb::AtomicReply& reply) {
     case pb::AtomicReply::BUSY:
       return arm(id, kSoon + carrying_time(queue->bytes));
     case pb::AtomicReply::DONE:
-      take_outcomes(*queue, *reply.mutable_outcomes());
+      take_outcomes(*queue, reply);
       break;
     case pb::AtomicReply::WRONG_TYPE:
       if (is_only_one) answer_all(queue->sent, ErrorReply::kWrongType, reply.why());
@@ -269,7 +270,8 @@ void AtomicDesk::on_reply(pb::AtomicReply& reply) {
   go_on(id);
 }
 
-void AtomicDesk::take_outcomes(Queue& queue, Outcomes& outcomes) {
+void AtomicDesk::take_outcomes(Queue& queue, pb::AtomicReply& reply) {
+  auto& outcomes = *reply.mutable_outcomes();
   auto& commands = *queue.bundle.mutable_atomic_bundle()->mutable_commands();
   const int count = outcomes.size();
   if (count == 0 || count > commands.size() ||
@@ -277,8 +279,8 @@ void AtomicDesk::take_outcomes(Queue& queue, Outcomes& outcomes) {
     return;
   }
   const uint32_t partition = context_.view->partition_of(queue.key);
-  const std::optional<uint64_t> time = expiry_.now_for(partition);
-  const int64_t now_ms = time ? static_cast<int64_t>(*time) : context_.best_time_ms();
+  const auto now_ms = static_cast<int64_t>(
+      std::min<uint64_t>(expiry_.now_for(partition).value_or(reply.now_ms()), INT64_MAX));
   const size_t twice = std::min(2 * static_cast<size_t>(count), kBundleCommandsMax);
   queue.commands_max = count < commands.size() ? twice : std::max(queue.commands_max, twice);
   std::vector<Command> again;

@@ -102,8 +102,7 @@ class AtomicDesk final : public Part {
   void on_reply(pb::AtomicReply& reply);
   // Answers the commands that were carried out. The others go first into the
   // next bundle. Does nothing if the outcomes cannot be those of the bundle.
-  using Outcomes = google::protobuf::RepeatedPtrField<pb::AtomicOutcome>;
-  void take_outcomes(Queue& queue, Outcomes& outcomes);
+  void take_outcomes(Queue& queue, pb::AtomicReply& reply);
   // Answers those that have waited for too long.
   void expire(Queue& queue);
   // Those without time left, and large ones with less than they need.

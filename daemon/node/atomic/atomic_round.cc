@@ -151,9 +151,8 @@ bool AtomicRound::is_confirmed() const {
 
 bool AtomicRound::decide() {
   const auto now_ms = services().expiry.now_for(partition());
-  // Nothing expires by this daemon's own clock alone: it may be wrong.
-  if (!now_ms || !services().expiry.may_end_keys()) return false;
-  if (services().expiry.has_just_woken()) return false;
+  if (!now_ms && context().has_no_time) give_up();  // it has waited long enough before
+  if (!now_ms || services().expiry.has_just_woken()) return false;
   const auto base = RecordView::parse(work_.lead->record);
   assert(base.has_value());
   context().large_records.note(work_.key, work_.lead->record.size());

@@ -50,6 +50,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
   const bool is_read = std::ranges::all_of(commands, only_reads);
   reply.Clear();
   reply.set_is_final(true);
+  reply.set_now_ms(now_ms);
   switch (!is_read && context().keeps(Rule::kFindInLog)
               ? log.find(bundle.from, bundle.commands.id(), *reply.mutable_outcomes())
               : AtomicLog::Found::kNothing) {

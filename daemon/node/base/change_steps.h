@@ -42,6 +42,7 @@ struct ChangeSteps {
   // Removes members although a majority is lost. REQUIRES: the only steps are removes.
   bool force = false;
 
+  bool takes_members_out() const { return !leaves.empty() || !removes.empty(); }
   size_t size() const {
     return leaves.size() + removes.size() + weights.size() + racks.size() + (replication ? 1 : 0) +
            (rebalance ? 1 : 0);

@@ -54,6 +54,7 @@ void ClockWatch::on_view_changed(const ClusterView& before) {
 
 void ClockWatch::doubt_time() {
   if (context_.cluster_ahead_ms) context_.reached_ahead_ms = context_.cluster_ahead_ms;
+  if (context_.is_time_sure) before_doubt_ms_ = context_.cluster_ahead_ms;
   context_.cluster_ahead_ms.reset();
   context_.is_time_sure = false;
   guessed_from_ = 0;
@@ -128,7 +129,8 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   keep_reached();
   keep_moving();
   if (may_end_keys() || context_.is_doubtful) waits_since_ = context_.now.at;
-  context_.has_no_time = hears_no_clocks();
+  // Clocks come by datagrams. Streams alone keep members alive, and plain requests going.
+  context_.has_no_time = context_.now.at - waits_since_ >= kSilenceMax;
   const bool is_guess = !context_.is_time_sure && may_end_keys();
   context_.restate(guess_alarm_,
                    is_guess
@@ -145,11 +147,6 @@ void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
   if (!ahead && context_.now.at < deaf_until_ + kPatience) return;  // the verdict stays
   context_.metrics.clock_ahead_ms =
       context_.is_time_sure ? own_ahead_ms() - *context_.cluster_ahead_ms : ahead.value_or(0);
-  context_.restate(slow_alarm_,
-                   context_.is_time_sure && context_.metrics.clock_ahead_ms < -kLeadMsMax
-                       ? "this daemon's clock is more than 10 s behind the cluster's time: it "
-                         "serves all requests, but the cluster bears one wrong clock less"
-                       : "");
   // A guess does not tell which clock is wrong.
   if (ahead && *ahead > kLeadMsMax && context_.is_time_sure) {
     context_.clock_lead_ms = ahead;
@@ -158,10 +155,14 @@ void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
     context_.clock_lead_ms.reset();
     context_.withdraw(alarm_text());
   }
-}
-
-bool ClockWatch::hears_no_clocks() const {
-  return !may_end_keys() && !context_.is_doubtful && context_.now.at - waits_since_ >= kSilenceMax;
+  const int64_t off_ms = context_.is_time_sure ? context_.metrics.clock_ahead_ms : 0;
+  context_.restate(
+      off_alarm_,
+      std::abs(off_ms) <= kLeadMsMax || context_.clock_lead_ms
+          ? ""
+          : std::string("this daemon's clock is more than 10 s ") +
+                (off_ms < 0 ? "behind the cluster's time" : "ahead of the cluster's time") +
+                ": it serves all requests, but the cluster bears one wrong clock less");
 }
 
 bool ClockWatch::notice_silence() {
@@ -173,10 +174,11 @@ bool ClockWatch::notice_silence() {
     silent_since_ = context_.now.at;
   }
   if (context_.now.at - std::max(silent_since_, deaf_until_) < kSilenceMax) return false;
-  // The clocks of the others may have jumped with its own.
+  // The clocks of the others may have jumped with its own, so that one alone is no guess.
+  constexpr size_t kOwnClockAndAnother = 2;
   if (context_.is_time_sure && own_.steady_since > silent_since_) {
     doubt_time();
-    guessed_from_ = 2;  // its own clock alone is no guess
+    guessed_from_ = kOwnClockAndAnother;
   }
   return true;
 }

@@ -89,8 +89,6 @@ class ClockWatch final : public Part {
   // Whether a key may expire by the cluster's time. A guess from the clocks of a minority is not
   // enough: after a blackout the first daemons up may be those whose clocks are wrong.
   bool may_end_keys() const { return context_.cluster_ahead_ms && !context_.is_time_weak; }
-  // Clocks come by datagrams. Streams alone keep members alive, and plain requests going.
-  bool hears_no_clocks() const;
   bool has_just_woken() const { return context_.now.at + kDeafAfterSleep < deaf_until_ + kWaking; }
 
  private:
@@ -173,7 +171,7 @@ class ClockWatch final : public Part {
   size_t guessed_from_ = 0;       // so many clocks
   bool is_guess_backed_ = false;  // by those of a majority
   std::string guess_alarm_;       // empty when there is none
-  std::string slow_alarm_;        // likewise
+  std::string off_alarm_;         // likewise
   uint64_t moved_clock_ = 0;      // the hybrid clock when it was last moved
   int64_t moved_at_ms_ = 0;       // and when that was, monotonic
   Instant doubted_at_;
@@ -184,6 +182,7 @@ class ClockWatch final : public Part {
   Instant judge_at_ = kNever;
   Instant deaf_until_;
   Instant silent_since_;                    // when it last heard a clock, or there was none to hear
+  std::optional<int64_t> before_doubt_ms_;  // the last time that it was sure of, while it is not
   std::optional<int64_t> before_sleep_ms_;  // the time then, while it is found anew
 };
 

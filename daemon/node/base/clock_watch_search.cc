@@ -21,10 +21,10 @@ void ClockWatch::find_time() {
   if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
   if (known) {
     before_sleep_ms_.reset();
-    context_.cluster_ahead_ms = known;
+    context_.cluster_ahead_ms = std::exchange(before_doubt_ms_, std::nullopt).value_or(*known);
+    move_time(*known - *context_.cluster_ahead_ms);
     context_.is_time_sure = true;
     context_.is_time_weak = false;
-    disagrees_since_.reset();
   } else if (!before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {
     guess_time(median);
   }

@@ -64,6 +64,11 @@ bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message
 Address NodeContext::address_of(NodeId id) const {
   if (id == self) return config.peer;
   if (const membership::MemberInfo* heard = heard_of(id)) return heard->peer;
+  return last_address_of(id);
+}
+
+Address NodeContext::last_address_of(NodeId id) const {
+  if (const auto met = last_met.find(id); met != last_met.end()) return met->second;
   const pb::TopologyMember* named = named_in_topology(id);
   return named != nullptr ? Address::from_bytes(named->peer()) : Address{};
 }

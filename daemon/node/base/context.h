@@ -3,8 +3,10 @@
 // through it. One per Node.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -79,10 +81,13 @@ class NodeContext {
   size_t client_bytes = 0;            // of answers that clients have not taken yet
   // Daemons that follow another topology were heard lately. Set by TopologyKeeper.
   bool is_forked = false;
-  // This daemon is the only member, and daemons of another cluster call it. Set by ServiceWatch.
-  bool is_stray = false;
-  // A newer epoch than that of the view no longer names this daemon. Set by Farewell.
-  bool is_dismissed = false;
+  // Daemons of another cluster have called this one lately. Set by ServiceWatch.
+  bool is_called_by_others = false;
+  // Where the members were last met, this daemon included; empty unless it has moved. Set by
+  // AddressBook.
+  std::map<NodeId, Address> last_met{};
+  // A newer epoch than that of the view, which no longer names this daemon. Set by Farewell.
+  std::shared_ptr<const membership::Topology> dismissal{};
   // How far this daemon's wall clock is ahead of its peers', while it is too far. Set by
   // ClockWatch.
   std::optional<int64_t> clock_lead_ms{};
@@ -93,9 +98,11 @@ class NodeContext {
   bool is_time_sure = false;
   // It is a guess from the clocks of a minority of the members. Set by ClockWatch.
   bool is_time_weak = false;
-  // Each second: ClockWatch::hears_no_clocks(), and whether this daemon's floor is further ahead of
-  // the time than ExpiryClock::kLoneMs.
+  // For ClockWatch::kSilenceMax it has heard too few clocks to end keys. Set by ClockWatch.
   bool has_no_time = false;
+  // The members that say so of themselves, this one included. Set by ServiceWatch.
+  std::set<NodeId> without_time{};
+  // Its floor is further ahead of the time than ExpiryClock::kLoneMs. Set by ExpiryClock.
   bool is_time_ahead = false;
   // How far the cluster's time had got, at least, ahead of the monotonic clock. Set by ClockWatch.
   std::optional<int64_t> reached_ahead_ms{};
@@ -125,6 +132,10 @@ class NodeContext {
   std::optional<DiskSpace> disk{};
 
   bool keeps(Rule rule) const { return config.rules.keeps(rule); }
+  // It is the only member, and another cluster calls it: it may run on the wrong directory.
+  bool is_stray() const {
+    return is_called_by_others && view->topology().body().members_size() == 1;
+  }
 
   int64_t monotonic_ms() const;
   // The cluster's time in ms since the Unix epoch, whatever this daemon's clock says; nullopt until
@@ -148,9 +159,10 @@ class NodeContext {
   // Fills in `from`, `sender` and `hlc`, and sends; false as in Env::send. Large values take the
   // bulk stream, so they may be overtaken.
   bool send(const Address& to, Channel channel, pb::Envelope& message);
-  // A member's current address, from gossip or else from the topology; the default address when
-  // unknown.
+  // A member's current address, from gossip or else the next one.
   Address address_of(NodeId id) const;
+  // From `last_met`, or else from the topology; the default address when unknown.
+  Address last_address_of(NodeId id) const;
   // The address at which clients reach it.
   Address client_address_of(NodeId id) const;
   // This daemon counts as alive, members that gossip does not know as dead.

@@ -18,10 +18,10 @@ uint64_t expiry_in(int64_t in_ms, uint64_t now_ms) {
   return std::min<uint64_t>(now_ms + static_cast<uint64_t>(in_ms), INT64_MAX);
 }
 
-void ExpiryClock::start(uint64_t stored_floor) {
+void ExpiryClock::start(uint64_t stored_floor, uint64_t of_majority) {
   floor_ = stored_floor;
   go_on_from(stored_floor);
-  context_.submit(*this, kRead, storage::ReadMeta{{std::string(kMajorityFloorName)}});
+  context_.majority_floor.raise(of_majority, context_.monotonic_ms());
   on_deadline(0);
 }
 
@@ -113,7 +113,7 @@ uint64_t ExpiryClock::floor_of_most(std::span<const NodeId> members) const {
 
 std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
   const std::optional<uint64_t> time = cluster_ms();
-  if (!time) return std::nullopt;
+  if (!time || !may_end_keys()) return std::nullopt;
   uint64_t floor = floor_of_most(context_.view->owners(partition));
   const auto next = context_.view->next_owners(partition);
   if (!next.empty()) floor = std::min(floor, floor_of_most(next));
@@ -153,16 +153,10 @@ void ExpiryClock::store(uint64_t floor) {
   if (const uint64_t of_majority = std::min(floor, now_at(context_.majority_floor))) {
     write.values.emplace_back(kMajorityFloorName, encode_counter(of_majority));
   }
-  context_.submit(*this, kStore, std::move(write));
+  context_.submit(*this, 0, std::move(write));
 }
 
-void ExpiryClock::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (cookie == kRead) {
-    if (!result.status.ok()) return;
-    const auto& kept = std::get<storage::ReadMetaResult>(result.value).values[0];
-    const auto floor = kept ? decode_counter(*kept) : std::nullopt;
-    return context_.majority_floor.raise(floor.value_or(0), context_.monotonic_ms());
-  }
+void ExpiryClock::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   const uint64_t proposed = std::exchange(proposed_, 0);
   if (result.status.ok()) {
     floor_ = proposed;

@@ -72,15 +72,16 @@ class ExpiryClock final : public Part {
   // much later: by then none of them goes by the wrong time any more.
   static constexpr int64_t kLoneMs = 5000;
 
-  // `stored_floor` is what the disk holds, 0 on an empty one.
-  void start(uint64_t stored_floor);
+  // With the two floors that the disk holds; 0 on an empty one.
+  void start(uint64_t stored_floor, uint64_t of_majority = 0);
 
   // The cluster's time; nullopt while too few clocks were heard.
   std::optional<uint64_t> cluster_ms() const;
   // The cluster's time, but never back behind the floor; nullopt in the first moments of a daemon,
   // while it has not heard enough clocks.
   std::optional<uint64_t> now_ms() const;
-  // The time that the keys of this partition live by, for those who answer clients.
+  // The time that the keys of this partition live by, for those who answer clients; nullopt unless
+  // may_end_keys().
   std::optional<uint64_t> now_for(uint32_t partition) const;
   // Whether it is more than the guess of a daemon that has heard too few clocks.
   bool may_end_keys() const { return watch_.may_end_keys(); }
@@ -117,8 +118,6 @@ class ExpiryClock final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
-  enum Request : uint64_t { kStore, kRead };
-
   uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
   // The highest that so many members have, as far as they have told.
   uint64_t floor_of(size_t members) const;

@@ -22,6 +22,8 @@ class Glob {
   explicit Glob(std::string_view pattern);
 
   bool matches(std::string_view text) const;
+  // The most work that this takes for a text of so many bytes, in steps of about a nanosecond.
+  uint64_t steps_for(size_t bytes) const { return uint64_t{bytes} * words_; }
   bool operator==(const Glob&) const = default;
 
  private:

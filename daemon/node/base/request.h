@@ -44,6 +44,9 @@ struct GetRequest {
   std::string key;
   Level level;
   ValueKind wanted = ValueKind::kPlain;
+  // A PutRequest with `expiry_of` may follow. Of a large value, the read waits for earlier ones of
+  // these, so that short commands cannot fill the memory and the line of writes.
+  bool is_rewrite = false;
 };
 
 struct PutRequest {
@@ -156,7 +159,7 @@ struct GetReply {
   std::string record;          // encoded; holds the value when found, else a tombstone or nothing
   size_t value_offset = 0;     // of the value in `record`
   int64_t expires_at_ms = 0;   // since the Unix epoch; 0 = never
-  int64_t now_ms = 0;          // the cluster's time, which the expiry goes by
+  int64_t now_ms = 0;          // the cluster's time, which the expiry goes by; 0: unknown
   storage::Version version{};  // zero: not known, since the leader of an atomic key has answered
   bool causal = false;         // the value is not in the reply
   bool is_atomic = false;      // a leader has written the key, or has answered
@@ -178,7 +181,7 @@ struct PutReply {
 
 struct AtomicReply {
   pb::AtomicOutcome outcome;
-  int64_t now_ms = 0;  // the cluster's time, which expiries go by
+  int64_t now_ms = 0;  // as in GetReply
 };
 
 struct ScanReply {

@@ -18,15 +18,17 @@ constexpr size_t size_class(size_t bytes) {
   return bytes == 0 ? 0 : bytes <= (128 << 10) ? 1 : bytes <= (1 << 20) ? 2 : 3;
 }
 
+// Whether a piece fits beside so many bytes of its class that run. One piece always does.
+constexpr bool fits_beside(size_t running_bytes, size_t bytes) {
+  constexpr std::array<size_t, kSizeClasses> kRunningBytesMax{0, 4 << 20, 8 << 20, 16 << 20};
+  return running_bytes == 0 || running_bytes + bytes <= kRunningBytesMax[size_class(bytes)];
+}
+
 // `Waiter` stands for a piece while it is in a line. Work of 0 bytes needs no turn.
 template <typename Waiter>
 class Turns {
  public:
-  // Whether it fits beside those that run. One piece always does.
-  bool has_room(size_t bytes) const {
-    const size_t running = line_of(bytes).running_bytes;
-    return running == 0 || running + bytes <= kRunningBytesMax[size_class(bytes)];
-  }
+  bool has_room(size_t bytes) const { return fits_beside(line_of(bytes).running_bytes, bytes); }
   // Likewise, and it would overtake nobody.
   bool is_free(size_t bytes) const { return line_of(bytes).waiting.empty() && has_room(bytes); }
 
@@ -70,8 +72,6 @@ class Turns {
   }
 
  private:
-  static constexpr std::array<size_t, kSizeClasses> kRunningBytesMax{0, 4 << 20, 8 << 20, 16 << 20};
-
   struct Piece {
     size_t bytes;
     Waiter waiter;

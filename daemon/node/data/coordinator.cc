@@ -1,5 +1,6 @@
 #include "daemon/node/data/coordinator.h"
 
+#include <algorithm>
 #include <cassert>
 #include <utility>
 
@@ -25,7 +26,9 @@ Coordinator::~Coordinator() = default;
 
 void Coordinator::on_get(RequestId id, GetRequest request) {
   ++services_.context.metrics.gets;
-  if (takes_key(id, request.key)) run<GetOperation>(id, std::move(request), 0);
+  const bool is_rewrite = request.is_rewrite;
+  if (takes_key(id, request.key))
+    run<GetOperation>(id, std::move(request), {.is_rewrite = is_rewrite});
 }
 
 void Coordinator::on_put(RequestId id, PutRequest request) {
@@ -36,34 +39,36 @@ void Coordinator::on_put(RequestId id, PutRequest request) {
 
 void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
   ++services_.context.metrics.puts;
-  size_t bytes = 0;
+  size_t bytes = request.context.size();
   for (const std::string& value : request.values) bytes += value.size();
   if (takes_key(id, request.key)) on_write(id, std::move(request), bytes);
 }
 
 void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   const auto* const plain = std::get_if<PutRequest>(&request);
-  const bool was_read = plain != nullptr && plain->expiry_of;
-  if (!takes_value(id, bytes, was_read)) return;
-  if (is_large(bytes) && !writes_.is_free(bytes)) {
-    if (was_read) {
-      read_back_bytes_ += bytes;
-    } else {
-      held_.add(bytes);
-    }
-    const size_t key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request);
-    key_bytes_ += key_bytes;
-    writes_.wait(bytes, {id, std::move(request), bytes, key_bytes, was_read});
-  } else {
-    run_write(id, std::move(request), bytes);
+  OperationEntry entry{
+      .bytes = bytes,
+      .key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request),
+      .is_rewrite = plain != nullptr && plain->expiry_of};
+  if (!takes_value(id, bytes, entry.is_rewrite)) return;
+  if (entry.is_rewrite && is_large(bytes)) {
+    // In the line of its read, which goes by the size of the whole record.
+    entry.turn_bytes = std::max(bytes, services_.context.large_records.noted_bytes_of(plain->key));
+    line_of(entry).turn_bytes += entry.turn_bytes;
   }
+  if (!is_large(bytes) || writes_.is_free(bytes)) {
+    return run_write(id, std::move(request), std::move(entry));
+  }
+  held_.add(bytes);
+  key_bytes_ += entry.key_bytes;
+  writes_.wait(bytes, {id, std::move(request), std::move(entry)});
 }
 
-void Coordinator::run_write(RequestId id, Write request, size_t bytes) {
+void Coordinator::run_write(RequestId id, Write request, OperationEntry entry) {
   if (auto* const put = std::get_if<PutRequest>(&request)) {
-    run<PutOperation>(id, std::move(*put), bytes);
+    run<PutOperation>(id, std::move(*put), std::move(entry));
   } else {
-    run<CausalPutOperation>(id, std::get<CausalPutRequest>(std::move(request)), bytes);
+    run<CausalPutOperation>(id, std::get<CausalPutRequest>(std::move(request)), std::move(entry));
   }
 }
 
@@ -71,22 +76,19 @@ void Coordinator::follow_up() {
   move_lines();
   while (auto next = writes_.take_next()) {
     end_wait(*next);
-    run_write(next->id, std::move(next->request), next->bytes);
+    run_write(next->id, std::move(next->request), std::move(next->entry));
   }
 }
 
 void Coordinator::end_wait(const Waiting& write) {
-  if (write.was_read) {
-    read_back_bytes_ -= write.bytes;
-  } else {
-    held_.remove(write.bytes);
-  }
-  key_bytes_ -= write.key_bytes;
+  held_.remove(write.entry.bytes);
+  key_bytes_ -= write.entry.key_bytes;
 }
 
 void Coordinator::refuse_waiting(size_t bytes) {
-  while (const auto write = writes_.take_first(bytes)) {
+  while (auto write = writes_.take_first(bytes)) {
     end_wait(*write);
+    end_turn(write->entry);
     ++services_.context.metrics.unavailable;
     services_.context.env.answer(
         write->id, ErrorReply{ErrorReply::kUnavailable,
@@ -95,41 +97,42 @@ void Coordinator::refuse_waiting(size_t bytes) {
 }
 
 template <typename Kind, typename Request>
-void Coordinator::run(RequestId request_id, Request request, size_t bytes) {
-  const size_t key_bytes = request.key.size();
+void Coordinator::run(RequestId request_id, Request request, OperationEntry entry) {
+  entry.key_bytes = request.key.size();
   const uint32_t partition = services_.context.view->partition_of(request.key);
-  start(std::make_unique<Kind>(services_, request_id, partition, std::move(request)), bytes,
-        key_bytes);
+  entry.operation = std::make_unique<Kind>(services_, request_id, partition, std::move(request));
+  start(std::move(entry));
 }
 
 void Coordinator::read_page(RequestId id, uint32_t partition, PageQuery query) {
-  start(std::make_unique<PageOperation>(services_, id, partition, query), 0);
+  start({std::make_unique<PageOperation>(services_, id, partition, query)});
 }
 
 void Coordinator::heal(RequestId id, HealRequest request) {
   const uint32_t partition = services_.context.view->partition_of(request.key);
-  start(std::make_unique<HealOperation>(services_, id, partition, std::move(request)), 0);
+  start({std::make_unique<HealOperation>(services_, id, partition, std::move(request))});
 }
 
 void Coordinator::hand_off(RequestId id, PutRequest request) {
   const size_t bytes = request.value.size();
-  run<PutOperation>(id, std::move(request), bytes);
+  run<PutOperation>(id, std::move(request), {.bytes = bytes});
 }
 
 void Coordinator::relay(RequestId id, pb::MergeRequest write) {
   const uint32_t partition = services_.context.view->partition_of(write.key());
   const size_t bytes = write.record().size();
-  start(std::make_unique<RelayOperation>(services_, id, partition, std::move(write)), bytes);
+  start({.operation = std::make_unique<RelayOperation>(services_, id, partition, std::move(write)),
+         .bytes = bytes});
 }
 
-void Coordinator::start(std::unique_ptr<Operation> operation, size_t bytes, size_t key_bytes) {
-  const size_t large_bytes = is_large(bytes) ? bytes : 0;
-  Operation& started = *operation;
-  const OperationId id = table_.insert({std::move(operation), true, bytes, large_bytes, key_bytes});
-  key_bytes_ += key_bytes;
-  held_.add(bytes);
-  writes_.begin(large_bytes);
+void Coordinator::start(OperationEntry entry) {
+  entry.value_bytes = is_large(entry.bytes) ? entry.bytes : 0;
+  key_bytes_ += entry.key_bytes;
+  held_.add(entry.bytes);
+  writes_.begin(entry.value_bytes);
   ++running_;
+  Operation& started = *entry.operation;
+  const OperationId id = table_.insert(std::move(entry));
   const std::string* const key = started.key_to_read();
   const size_t record_bytes =
       key != nullptr ? services_.context.large_records.noted_bytes_of(*key) : 0;
@@ -252,6 +255,7 @@ void Coordinator::settle(size_t slot) {
   }
   if (entry.value_bytes > 0 && entry.operation->is_on_majority()) {
     writes_.end(std::exchange(entry.value_bytes, 0));
+    if (entry.is_rewrite) end_turn(entry);
   }
   if (!finished) return;
   key_bytes_ -= entry.key_bytes;

@@ -56,7 +56,7 @@ class Coordinator final : public ReplicaSink, public Part {
   // Runs an operation of another room that holds so many bytes; `make` gets the services.
   template <typename Make>
   void run(Make make, size_t bytes) {
-    start(make(services_), bytes);
+    start({.operation = make(services_), .bytes = bytes});
   }
 
   void on_merge_reply(pb::Envelope& message);
@@ -76,7 +76,7 @@ class Coordinator final : public ReplicaSink, public Part {
   // their own.
   size_t running() const { return running_ + writes_.waiting(); }
   // Bytes held for them: the values of writes, and the records that replicas sent for reads.
-  size_t held_bytes() const { return held_.all() + read_back_bytes_; }
+  size_t held_bytes() const { return held_.all(); }
   // Those of them that new writes must fit beside.
   const HeldBytes& held() const { return held_; }
 
@@ -89,19 +89,19 @@ class Coordinator final : public ReplicaSink, public Part {
   struct Waiting {
     RequestId id;
     Write request;
-    size_t bytes;
-    size_t key_bytes;
-    bool was_read;
+    OperationEntry entry;  // without its operation
   };
 
-  // Of operations that read large records.
+  // Of operations that read large records. Rewrites have lines of their own, in which the write has
+  // a turn as well.
+  static constexpr size_t kLines = 2 * kSizeClasses;
   struct Line {
     size_t turn_bytes = 0;  // of the held bytes, those of operations whose turn has come
     std::map<uint64_t, size_t> slots{};  // of those that wait for it, by their place
   };
 
   void on_write(RequestId id, Write request, size_t bytes);
-  void run_write(RequestId id, Write request, size_t bytes);
+  void run_write(RequestId id, Write request, OperationEntry entry);
   bool is_large(size_t bytes) const { return bytes > services_.context.config.summary_bytes_min; }
   // From now on the operation holds so many bytes.
   void hold(OperationEntry& entry, size_t bytes);
@@ -113,8 +113,8 @@ class Coordinator final : public ReplicaSink, public Part {
   bool takes_value(RequestId id, size_t bytes, bool was_read);
   bool takes_key(RequestId id, const std::string& key);  // likewise
   template <typename Kind, typename Request>
-  void run(RequestId request_id, Request request, size_t bytes);
-  void start(std::unique_ptr<Operation> operation, size_t bytes, size_t key_bytes = 0);
+  void run(RequestId request_id, Request request, OperationEntry entry);
+  void start(OperationEntry entry);
   void on_page_outcome(NodeId from, OperationId id, PageOutcome outcome);
   // The next read of this key knows whether it needs a turn, also where this daemon is no owner.
   void note_size(const OperationEntry& entry, const ReadOutcome& outcome);
@@ -128,7 +128,9 @@ class Coordinator final : public ReplicaSink, public Part {
   // What the first of a line waits for, where nobody has a turn. Others leave that much free.
   size_t room_awaited();
   bool reserve(OperationEntry& entry);
-  Line& line_of(const OperationEntry& entry) { return lines_[size_class(entry.turn_bytes)]; }
+  Line& line_of(const OperationEntry& entry) {
+    return lines_[size_class(entry.turn_bytes) + (entry.is_rewrite ? kSizeClasses : 0)];
+  }
   void move_lines();
   void move_line(Line& line);
   void end_turn(OperationEntry& entry);
@@ -146,11 +148,8 @@ class Coordinator final : public ReplicaSink, public Part {
   size_t running_ = 0;
   size_t key_bytes_ = 0;  // of clients' operations, those in the background included
   HeldBytes held_;
-  // Of writes that wait with a value that was read for them, as by EXPIRE. These hold up further
-  // reads, and no write: a short command must not take the room of those who bring their values.
-  size_t read_back_bytes_ = 0;
   Turns<Waiting> writes_;  // of large values; the bytes of those that wait are held, too
-  std::array<Line, kSizeClasses> lines_{};
+  std::array<Line, kLines> lines_{};
   uint64_t last_place_ = 0;
 };
 

@@ -45,12 +45,11 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
   size_t kept = 0;
   for (const Line& line : lines_) {
     if (!is_large(bytes) || line.slots.empty()) continue;
-    kept = table_.at(line.slots.begin()->second)->turn_bytes + services_.context.client_bytes;
-    kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
+    const size_t awaited = table_.at(line.slots.begin()->second)->turn_bytes;
+    kept = std::max(kept, awaited + services_.context.client_bytes);
   }
-  HeldBytes held = held_;
-  if (was_read) held.add(read_back_bytes_);
-  if (!held.has_room(bytes, bytes_max - kept)) {
+  kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
+  if (!held_.has_room(bytes, bytes_max - kept)) {
     services_.context.env.answer(
         id, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
                                                      std::to_string(held_bytes()) +
@@ -77,8 +76,8 @@ bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
   OperationEntry& entry = *table_.at(slot);
   const size_t bytes = outcome.record.size();
   const bool fits = has_room_for(entry, bytes);
-  const bool needs_turn =
-      bytes >= LargeRecords::kNotedBytesMin || (!fits && bytes > kSmallBytesMax);
+  const bool needs_turn = bytes >= LargeRecords::kNotedBytesMin ||
+                          ((!fits || entry.is_rewrite) && bytes > kSmallBytesMax);
   if (needs_turn && entry.place != 0) return false;
   if (needs_turn && !entry.has_record && bytes > 2 * entry.turn_bytes) {
     // It has had no turn, or one for a much smaller record.
@@ -101,7 +100,6 @@ bool Coordinator::has_room_for(const OperationEntry& entry, size_t bytes) const 
   const bool has_begun = entry.has_record || entry.turn_bytes != 0;
   HeldBytes others = held_;
   others.remove(entry.bytes);
-  others.add(read_back_bytes_);
   return others.has_room(bytes, services_.context.config.operation_bytes_max * (has_begun ? 2 : 1));
 }
 
@@ -131,12 +129,12 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const size_t bytes_max = context.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
   Line& line = line_of(entry);
+  if (entry.is_rewrite && !fits_beside(line.turn_bytes, entry.turn_bytes)) return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
   HeldBytes others = held_;
   others.remove(entry.bytes);
-  const bool fits_without_clients =
-      others.large() + read_back_bytes_ == 0 || held_bytes() + more <= bytes_max;
+  const bool fits_without_clients = others.large() == 0 || held_bytes() + more <= bytes_max;
   const bool has_waited = context.client_bytes == 0 || entry.operation->age() >= kClientPatience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
@@ -153,7 +151,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
 // The one whose first has waited longer goes first.
 void Coordinator::move_lines() {
   if (std::ranges::all_of(lines_, [](const Line& line) { return line.slots.empty(); })) return;
-  std::array<Line*, kSizeClasses> order{};
+  std::array<Line*, kLines> order{};
   std::ranges::transform(lines_, order.begin(), [](Line& line) { return &line; });
   std::ranges::sort(order, {}, [](const Line* line) {
     return line->slots.empty() ? UINT64_MAX : line->slots.begin()->first;

@@ -356,9 +356,9 @@ void GetOperation::tell_client() {
   reply.causal = record->has_siblings();
   reply.is_atomic = bool{record->ballot};
   if (record->expires_at() != 0) {
-    // Below a majority one replica's word is enough.
+    // Below a majority one replica's floor is enough. Its time is not: that may be a guess.
     const Expiry judged = judge_expiry();
-    reply.found = (judged.past == 0 && judged.ahead != 0) || majority().is_blocked_by(judged.ahead);
+    reply.found = judged.past == 0 || majority().is_blocked_by(judged.ahead);
     reply.expires_at_ms = static_cast<int64_t>(record->expires_at());
     reply.now_ms = static_cast<int64_t>(services().expiry.now_for(partition()).value_or(0));
   }

@@ -81,7 +81,7 @@ struct AtomicTurn {
 };
 
 constexpr const char* kNoRoomWords =
-    "this daemon had no memory for the value: other large "
+    "this daemon had no room for the value: other large "
     "requests, or answers that clients have not taken, hold all of it";
 
 // How long a request may take.
@@ -90,11 +90,12 @@ Duration request_timeout(const ClusterView& view);
 class Operation;
 // An operation, and what the Coordinator counts for it.
 struct OperationEntry {
-  std::unique_ptr<Operation> operation;
+  std::unique_ptr<Operation> operation{};
   bool running = true;     // its client waits
   size_t bytes = 0;        // values and records held for it, while it is running
   size_t value_bytes = 0;  // of them, the value that it writes, if that is large
   size_t key_bytes = 0;
+  bool is_rewrite = false;  // it reads a value to give it another expiry, or writes it back
   bool has_record = false;  // a whole one, that a replica has sent
   size_t turn_bytes = 0;    // the room for a large record, which it has or waits for
   uint64_t place = 0;       // in the line for that room; 0: it does not wait
@@ -134,7 +135,7 @@ class Operation {
   // One replica's answer to the current attempt.
   virtual void on_merge_outcome(NodeId from, const MergeOutcome& outcome) = 0;
   virtual void on_read_outcome(NodeId from, ReadOutcome outcome) = 0;
-  virtual void on_page_outcome(NodeId /*from*/, PageOutcome /*outcome*/) {}
+  virtual void on_page_outcome(NodeId /*from*/, PageOutcome&& /*outcome*/) {}
   // The one timer fired: a resend is due, or the deadline has come.
   void on_timer();
   void on_view_changed();

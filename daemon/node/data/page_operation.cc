@@ -43,7 +43,7 @@ void PageOperation::advance() {
   }
 }
 
-void PageOperation::on_page_outcome(NodeId from, PageOutcome outcome) {
+void PageOperation::on_page_outcome(NodeId from, PageOutcome&& outcome) {
   const auto index = index_of(from);
   if (stage_ != Stage::kReading || !index || replies_.agreed(*index)) return;
   heard_from(*index);

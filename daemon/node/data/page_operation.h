@@ -28,7 +28,7 @@ class PageOperation final : public Operation {
 
   void on_merge_outcome(NodeId /*from*/, const MergeOutcome& /*outcome*/) override {}
   void on_read_outcome(NodeId /*from*/, ReadOutcome /*outcome*/) override {}
-  void on_page_outcome(NodeId from, PageOutcome outcome) override;
+  void on_page_outcome(NodeId from, PageOutcome&& outcome) override;
 
  private:
   enum class Stage {

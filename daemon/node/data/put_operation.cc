@@ -165,7 +165,7 @@ bool PutOperation::mint() {
   if (context().clock_lead_ms && sent_.empty()) {
     fail(ErrorReply::kUnavailable,
          "this daemon's clock runs " + std::to_string(*context().clock_lead_ms / 1000) +
-             " s ahead of its peers': it coordinates no writes until it is right");
+             " s ahead of its peers': it coordinates no plain writes until it is right");
     return false;
   }
   if (!prepare()) return false;
@@ -210,10 +210,7 @@ bool PutOperation::may_be_newer() const {
 bool PutOperation::prepare() {
   if (!expires_in_ms_) return true;
   const auto now = services().expiry.now_for(partition());
-  // Where other members must answer, their clocks are heard soon.
-  const bool needs_others = replicas_needed(level_, owner_count()).value_or(0) > 1;
-  if (!now || (needs_others && !services().expiry.may_end_keys())) return false;
-  if (services().expiry.has_just_woken()) return false;
+  if (!now || services().expiry.has_just_woken()) return false;
   expires_at_ = expiry_in(*expires_in_ms_, *now);
   expires_in_ms_.reset();
   return true;

@@ -14,6 +14,14 @@ constexpr int kPositionBits = 32;
 constexpr int kPlaceBits = 8;
 static_assert(Scanner::kPartitionsAtOnce <= 1 << kPlaceBits);
 
+uint64_t steps_of(const Reply& page, const Glob& glob) {
+  const auto* const found = std::get_if<ScanReply>(&page);
+  if (found == nullptr) return 0;
+  uint64_t steps = 0;
+  for (const std::string& key : found->keys) steps += glob.steps_for(key.size());
+  return steps;
+}
+
 }  // namespace
 
 void Scanner::on_scan(RequestId id, ScanRequest request) {
@@ -65,6 +73,7 @@ void Scanner::read_on(uint32_t number, Call& call) {
   const uint32_t count = std::min({call.batch, share, context_.view->partitions() - first});
   call.pages.assign(count, std::nullopt);
   call.awaited = count;
+  call.taken = call.steps = 0;
   pages_awaited_ += count;
   for (uint32_t i = 0; i < count; ++i) {
     coordinator_.read_page(RequestId{number} << kPlaceBits | i, first + i,
@@ -76,30 +85,53 @@ void Scanner::read_on(uint32_t number, Call& call) {
 }
 
 void Scanner::follow_up() {
-  for (auto pages = coordinator_.take_pages(); !pages.empty(); pages = coordinator_.take_pages()) {
+  while (true) {
+    auto pages = coordinator_.take_pages();
     for (auto& [id, page] : pages) {
       const auto number = static_cast<uint32_t>(id >> kPlaceBits);
       Call& call = calls_.at(number);
+      call.steps += steps_of(page, *call.glob);
       call.pages[id & ((1u << kPlaceBits) - 1)] = std::move(page);
-      --pages_awaited_;
       if (--call.awaited > 0) continue;
-      if (take_batch(call)) {
-        calls_.erase(number);
-      } else {
-        read_on(number, call);
-      }
+      call.steps < kStepsOfTurn ? take_turn(number) : ready_.push_back(number);
     }
+    if (!pages.empty()) continue;
+    if (ready_.empty() || timer_ != 0) return;
+    if (steps_.free_at() > context_.now.at) {
+      timer_ = context_.deadlines.set(steps_.free_at(), *this, 0);
+      return;
+    }
+    const uint32_t number = ready_.front();
+    ready_.pop_front();
+    take_turn(number);
   }
 }
 
-bool Scanner::take_batch(Call& call) {
-  for (std::optional<Reply>& reply : call.pages) {
+void Scanner::take_turn(uint32_t number) {
+  Call& call = calls_.at(number);
+  const Next next = take_pages(call);
+  if (next == Next::kTurn) return ready_.push_back(number);
+  pages_awaited_ -= static_cast<uint32_t>(call.pages.size());
+  if (next == Next::kBatch) return read_on(number, call);
+  calls_.erase(number);
+}
+
+Scanner::Next Scanner::take_pages(Call& call) {
+  for (uint64_t steps = 0; call.taken < call.pages.size();) {
+    if (steps >= kStepsOfTurn) {
+      if (context_.now.at < call.ends_at) return Next::kTurn;
+      break;
+    }
+    std::optional<Reply> reply = std::exchange(call.pages[call.taken++], std::nullopt);
     auto* page = std::get_if<ScanReply>(&*reply);
     if (page == nullptr) {
       // What was found before is worth an answer; the next call begins with the trouble.
       if (call.wants_all || call.cursor == call.begin) return finish(call, *reply);
       return finish(call, ScanReply{call.cursor, std::move(call.keys)});
     }
+    const uint64_t page_steps = steps_of(*reply, *call.glob);
+    steps += page_steps;
+    if (call.steps >= kStepsOfTurn) steps_.take(page_steps, kStepsPerSecond, context_.now.at);
     for (std::string& key : page->keys) {
       ++call.looked_at;
       if (!call.glob->matches(key)) continue;
@@ -118,6 +150,10 @@ bool Scanner::take_batch(Call& call) {
     if (!ends) call.batch = 0;
     if (!ends || call.looked_at >= call.count || found_bytes_ >= kFoundBytesMax) break;
   }
+  return end_batch(call);
+}
+
+Scanner::Next Scanner::end_batch(Call& call) {
   const bool enough = call.looked_at >= call.count;
   const bool is_full = found_bytes_ >= kFoundBytesMax;
   if (!enough && !is_full && context_.now.at < call.ends_at) {
@@ -127,7 +163,7 @@ bool Scanner::take_batch(Call& call) {
     call.batch = call.batch == 0
                      ? 1
                      : static_cast<uint32_t>(std::clamp<uint64_t>(rest, 1, kPartitionsAtOnce));
-    return false;
+    return Next::kBatch;
   }
   if (!call.wants_all) return finish(call, ScanReply{call.cursor, std::move(call.keys)});
   return finish(call,
@@ -139,10 +175,10 @@ bool Scanner::take_batch(Call& call) {
                                      : "KEYS takes too long here: use SCAN"});
 }
 
-bool Scanner::finish(const Call& call, Reply reply) {
+Scanner::Next Scanner::finish(const Call& call, Reply reply) {
   found_bytes_ -= call.found_bytes;
   context_.env.answer(call.client, std::move(reply));
-  return true;
+  return Next::kNothing;
 }
 
 }  // namespace torc::node

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -13,11 +14,12 @@
 
 #include "daemon/node/base/context.h"
 #include "daemon/node/base/glob.h"
+#include "daemon/node/base/token_bucket.h"
 #include "daemon/node/data/coordinator.h"
 
 namespace torc::node {
 
-class Scanner {
+class Scanner final : public Part {
  public:
   static constexpr uint32_t kCountMax = 10'000;  // of one SCAN
   static constexpr uint32_t kKeysMax = 100'000;  // of the cluster, for KEYS
@@ -31,6 +33,11 @@ class Scanner {
   // After so long a SCAN answers what it has, and KEYS gives up.
   static constexpr Duration kScanTimeMax = std::chrono::milliseconds(250);
   static constexpr Duration kKeysTimeMax = std::chrono::seconds(4);
+  // Long keys and long patterns must leave time for other requests: all calls together match so
+  // many of Glob's steps in a second, and each so many before the next one has its turn. A batch
+  // that fits into one turn waits for no other.
+  static constexpr uint64_t kStepsPerSecond = 100'000'000;
+  static constexpr uint64_t kStepsOfTurn = 250'000;
 
   Scanner(NodeContext& context, Coordinator& coordinator)
       : context_(context), coordinator_(coordinator) {}
@@ -40,6 +47,7 @@ class Scanner {
   void on_keys(RequestId id, KeysRequest request);
   // Goes on with the pages that have come; to be called after every input.
   void follow_up();
+  void on_deadline(uint64_t /*cookie*/) override { timer_ = 0; }
 
   size_t running() const { return calls_.size(); }
 
@@ -63,20 +71,28 @@ class Scanner {
     uint32_t batch = 1;                         // partitions to read at once
     std::vector<std::optional<Reply>> pages{};  // of this batch
     size_t awaited = 0;
+    size_t taken = 0;    // of the pages
+    uint64_t steps = 0;  // that all of them take
   };
 
   void begin(Call call);
   void read_on(uint32_t number, Call& call);
-  // Takes the batch in; true when the call has been answered.
-  bool take_batch(Call& call);
-  bool finish(const Call& call, Reply reply);
+  void take_turn(uint32_t number);
+  enum class Next { kTurn, kBatch, kNothing };  // kNothing: the call has been answered
+  // Takes in pages of the batch, for one turn.
+  Next take_pages(Call& call);
+  Next end_batch(Call& call);
+  Next finish(const Call& call, Reply reply);
 
   NodeContext& context_;
   Coordinator& coordinator_;
   std::map<uint32_t, Call> calls_;  // by number
   uint32_t last_number_ = 0;
   size_t found_bytes_ = 0;      // of all calls
-  uint32_t pages_awaited_ = 0;  // likewise
+  uint32_t pages_awaited_ = 0;  // likewise, until their batch has been taken in
+  std::deque<uint32_t> ready_;  // calls whose batch has come
+  TokenBucket steps_;
+  Deadlines::Handle timer_ = 0;  // until there are steps again
 };
 
 }  // namespace torc::node

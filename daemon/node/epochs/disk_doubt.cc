@@ -70,6 +70,7 @@ bool DiskDoubt::has_its_data() const {
 // ---- Asking
 
 void DiskDoubt::ask() {
+  has_told_damage_ = !context_.unreadable.empty();
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     if (member.id() != context_.self.value) ask({member.id()});
   }
@@ -84,7 +85,9 @@ void DiskDoubt::ask(NodeId member) {
   question.set_asker(context_.disk_mark.start);
   question.set_is_doubtful(context_.is_doubtful);
   question.set_is_damaged(is_damaged());
-  if (!lost_.empty()) question.set_unreadable(context_.unreadable.bytes());
+  if (!lost_.empty() || !context_.config.self_repair) {
+    question.set_unreadable(context_.unreadable.bytes());
+  }
   const auto answer = answers_.find(member);
   const bool is_judged = answer != answers_.end() && !context_.is_doubtful && !twin_.is_contested();
   question.set_judged_start(is_judged ? answer->second.seen.start : 0);
@@ -96,7 +99,7 @@ void DiskDoubt::on_deadline(uint64_t /*cookie*/) {
   judge();
   repair();
   show();
-  if (!is_sound()) keep_asking();
+  if (!is_sound() || has_told_damage_) keep_asking();
 }
 
 void DiskDoubt::keep_asking() {
@@ -228,8 +231,8 @@ void DiskDoubt::forget_starts() {
 // ---- A loss
 
 void DiskDoubt::on_damage(const std::string& words) {
-  if (!context_.config.self_repair || !lost_.empty()) return;
-  lose(words);
+  if (!context_.config.self_repair) return keep_asking();  // the questions tell of the damage
+  if (lost_.empty()) lose(words);
 }
 
 void DiskDoubt::lose(std::string words) {

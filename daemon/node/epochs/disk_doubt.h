@@ -156,9 +156,10 @@ class DiskDoubt final : public Part {
   std::map<NodeId, Answer> answers_;
   std::string lost_;  // what this daemon has lost, in words; empty: nothing
   std::map<NodeId, Asker> askers_;
-  bool is_confirmed_ = false;  // by the others, or by an operator
-  std::set<NodeId> sources_;   // to catch up with now
-  std::set<NodeId> silent_;    // that did not answer then, or are of a version that cannot
+  bool has_told_damage_ = false;  // then the others have to hear when it is gone
+  bool is_confirmed_ = false;     // by the others, or by an operator
+  std::set<NodeId> sources_;      // to catch up with now
+  std::set<NodeId> silent_;       // that did not answer then, or are of a version that cannot
   Comparison comparison_ = Comparison::kNone;
   std::string alarm_;    // the one that stands
   std::string repairs_;  // likewise

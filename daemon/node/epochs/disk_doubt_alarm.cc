@@ -12,7 +12,7 @@ void DiskDoubt::show() {
 }
 
 std::string DiskDoubt::alarm_words() const {
-  if (context_.is_dismissed) {
+  if (context_.dismissal != nullptr) {
     return "this data directory is of a member that was removed or replaced since: the daemon "
            "waits until a majority of the present members answers. If these are lost, torc remove "
            "them with --force at one that is left";
@@ -43,6 +43,8 @@ std::string DiskDoubt::alarm_words() const {
     words = lost_ + "; no other members have all of its data: " +
             (context_.skips_damage
                  ? "to keep the rest, let a daemon join, and then take " + name + " out"
+             : context_.is_doubtful
+                 ? "put the newer directory back, or restore a backup into a new cluster"
                  : "torc export while it runs, or restore a backup into a new cluster");
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
@@ -53,6 +55,9 @@ std::string DiskDoubt::alarm_words() const {
     words =
         "this daemon serves no reads or writes until a majority of the members "
         "has confirmed that its disk has not gone back in time";
+  }
+  if (!is_confirmed_ && context_.is_called_by_others) {
+    return words + "; another cluster calls it: is this the right data directory?";
   }
   const bool waits = is_damaged() && comparison_ == Comparison::kNone && !is_pair;
   return !is_confirmed_ || waits ? words + ", or: torc accept-loss " + name : words;

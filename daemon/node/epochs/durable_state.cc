@@ -1,10 +1,13 @@
 #include "daemon/node/epochs/durable_state.h"
 
+#include <tuple>
+
 #include "daemon/node/base/cleared_partitions.h"
 #include "daemon/node/base/clock_keeper.h"
 #include "daemon/node/base/durable_counter.h"
 #include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/purge_fence.h"
+#include "daemon/node/epochs/address_book.h"
 #include "daemon/node/epochs/identity.pb.h"
 
 namespace torc::node {
@@ -27,7 +30,9 @@ void DurableState::start() {
       storage::ReadMeta{{std::string(kIdentityName), std::string(kRestartsName),
                          std::string(kTopologyName), std::string(ClockKeeper::kCeilingName),
                          std::string(kAgreementName), std::string(ExpiryClock::kFloorName),
-                         std::string(PurgeFence::kName), std::string(ClearedPartitions::kName)}});
+                         std::string(PurgeFence::kName), std::string(ClearedPartitions::kName),
+                         std::string(ExpiryClock::kMajorityFloorName),
+                         std::string(AddressBook::kName)}});
 }
 
 void DurableState::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
@@ -60,7 +65,7 @@ void DurableState::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& 
 }
 
 std::string DurableState::take(const storage::ReadMetaResult& stored) {
-  if (stored.values.size() != 8) return "storage answered with the wrong number of values";
+  if (stored.values.size() != 10) return "storage answered with the wrong number of values";
   const auto& [identity, restarts, topology, ceiling, agreement, floor] =
       std::tie(stored.values[0], stored.values[1], stored.values[2], stored.values[3],
                stored.values[4], stored.values[5]);
@@ -88,26 +93,19 @@ std::string DurableState::take(const storage::ReadMetaResult& stored) {
   if (topology && !topology_.emplace().ParseFromString(*topology)) {
     return "the topology does not parse";
   }
-  if (ceiling) {
-    const auto hlc = decode_counter(*ceiling);
-    if (!hlc) return "the clock's ceiling does not parse";
-    hlc_ceiling_ = *hlc;
+  const std::tuple<const std::optional<std::string>&, uint64_t&, const char*> counters[] = {
+      {ceiling, hlc_ceiling_, "the clock's ceiling"},
+      {floor, expiry_floor_, "the expiry clock's floor"},
+      {stored.values[6], closed_, "the purge fence"},
+      {stored.values[7], ready_transition_, "the last transition"},
+      {stored.values[8], majority_floor_, "the majority's floor"}};
+  for (const auto& [encoded, counter, what] : counters) {
+    if (!encoded) continue;
+    const auto decoded = decode_counter(*encoded);
+    if (!decoded) return std::string(what) + " does not parse";
+    counter = *decoded;
   }
-  if (floor) {
-    const auto ms = decode_counter(*floor);
-    if (!ms) return "the expiry clock's floor does not parse";
-    expiry_floor_ = *ms;
-  }
-  if (const auto& closed = stored.values[6]) {
-    const auto hlc = decode_counter(*closed);
-    if (!hlc) return "the purge fence does not parse";
-    closed_ = *hlc;
-  }
-  if (const auto& transition = stored.values[7]) {
-    const auto id = decode_counter(*transition);
-    if (!id) return "the last transition does not parse";
-    ready_transition_ = *id;
-  }
+  addresses_ = stored.values[9].value_or("");
   agreement_ = agreement.value_or("");
   return {};
 }

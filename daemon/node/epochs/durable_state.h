@@ -41,11 +41,14 @@ class DurableState final : public Part {
   uint64_t restarts() const { return restarts_; }
   uint64_t hlc_ceiling() const { return hlc_ceiling_; }
   uint64_t expiry_floor() const { return expiry_floor_; }
+  uint64_t majority_floor() const { return majority_floor_; }
   uint64_t closed() const { return closed_; }
   // As ClearedPartitions stored it.
   uint64_t ready_transition() const { return ready_transition_; }
   // What AgreementLink stored; empty if nothing.
   const std::string& agreement() const { return agreement_; }
+  // Likewise of the AddressBook.
+  const std::string& addresses() const { return addresses_; }
   // Nullopt when this daemon is not a member yet.
   const std::optional<pb::TopologyRecord>& topology() const { return topology_; }
 
@@ -62,9 +65,11 @@ class DurableState final : public Part {
   uint64_t restarts_ = 0;
   uint64_t hlc_ceiling_ = 0;
   uint64_t expiry_floor_ = 0;
+  uint64_t majority_floor_ = 0;
   uint64_t closed_ = 0;
   uint64_t ready_transition_ = 0;
   std::string agreement_;
+  std::string addresses_;
   std::optional<pb::TopologyRecord> topology_;
 };
 

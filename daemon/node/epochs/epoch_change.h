@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -33,6 +34,8 @@ struct EpochChange {
   // Take over the name, weight and rack of the member of that name, which leaves: the place is the
   // name's, so the table stays as it is.
   std::vector<pb::TopologyMember> replaces{};
+  // Where members are now that have moved, since newcomers begin by calling these addresses.
+  std::map<NodeId, Address> moved{};
   ChangeSteps steps{};  // what an operator asked for
 
   // These change the transition of this id, while it runs. REQUIRES: one of them, and nothing

@@ -8,23 +8,22 @@
 namespace torc::node {
 
 void Farewell::begin(std::shared_ptr<const membership::Topology> topology) {
-  if (topology_ != nullptr && topology_->epoch() >= topology->epoch()) return;
-  topology_ = std::move(topology);
-  context_.is_dismissed = true;
+  if (context_.dismissal != nullptr && context_.dismissal->epoch() >= topology->epoch()) return;
+  context_.dismissal = std::move(topology);
   holders_.clear();
   is_done_ = false;
   // On an old copy of its disk, this daemon may run where its successor would have to answer.
   const auto add_group = [this](std::vector<NodeId> group) {
     std::erase_if(group, [this](NodeId id) {
-      return Address::from_bytes(topology_->find(id)->peer()) == context_.config.peer &&
+      return Address::from_bytes(context_.dismissal->find(id)->peer()) == context_.config.peer &&
              context_.named_in_topology(id) == nullptr;
     });
     groups_.insert(std::move(group));
   };
   groups_.clear();
-  add_group(membership::voters(*topology_));
+  add_group(membership::voters(*context_.dismissal));
   // A newcomer may be removed before it has its first view.
-  const auto after = ClusterView::build(topology_);
+  const auto after = ClusterView::build(context_.dismissal);
   if (context_.view != nullptr && after) {
     for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
       if (!contains(context_.view->owners(partition), context_.self)) continue;
@@ -34,7 +33,7 @@ void Farewell::begin(std::shared_ptr<const membership::Topology> topology) {
   }
   context_.env.log(
       LogLevel::kWarning,
-      "epoch " + std::to_string(topology_->epoch()) +
+      "epoch " + std::to_string(context_.dismissal->epoch()) +
           " no longer names this daemon, which stops once enough of the others hold it");
   context_.deadlines.cancel(timer_);
   tell();
@@ -42,19 +41,19 @@ void Farewell::begin(std::shared_ptr<const membership::Topology> topology) {
 
 void Farewell::tell() {
   pb::Envelope record;
-  *record.mutable_topology() = topology_->record();
-  for (const NodeId voter : membership::voters(*topology_)) {
+  *record.mutable_topology() = context_.dismissal->record();
+  for (const NodeId voter : membership::voters(*context_.dismissal)) {
     if (holders_.contains(voter)) continue;
     Address address = context_.address_of(voter);
-    if (!address) address = Address::from_bytes(topology_->find(voter)->peer());
+    if (!address) address = Address::from_bytes(context_.dismissal->find(voter)->peer());
     context_.send(address, Channel::kStream, record);
   }
   timer_ = context_.deadlines.set(context_.now.at + kTellAgain, *this, 0);
 }
 
 void Farewell::on_held(NodeId voter, uint64_t epoch) {
-  if (topology_ == nullptr || epoch < topology_->epoch()) return;
-  if (topology_->find(voter) == nullptr || !holders_.insert(voter).second) return;
+  if (context_.dismissal == nullptr || epoch < context_.dismissal->epoch()) return;
+  if (context_.dismissal->find(voter) == nullptr || !holders_.insert(voter).second) return;
   if (!is_held_by_enough()) return;
   context_.deadlines.cancel(std::exchange(timer_, 0));
   is_done_ = true;

@@ -20,10 +20,9 @@ class Farewell final : public Part {
 
   explicit Farewell(NodeContext& context) : context_(context) {}
 
-  // The daemon has learnt of an epoch that does not name it. The newest such epoch counts.
+  // The daemon has learnt of an epoch that does not name it. The newest such epoch is kept as
+  // NodeContext::dismissal.
   void begin(std::shared_ptr<const membership::Topology> topology);
-  // Null before begin().
-  const std::shared_ptr<const membership::Topology>& topology() const { return topology_; }
   // A voter holds this epoch, durably.
   void on_held(NodeId voter, uint64_t epoch);
   // True once, when enough of them do, and the daemon may go.
@@ -36,7 +35,6 @@ class Farewell final : public Part {
   bool is_held_by_enough() const;
 
   NodeContext& context_;
-  std::shared_ptr<const membership::Topology> topology_;
   std::set<std::vector<NodeId>> groups_;  // of which a majority has to hold it
   std::set<NodeId> holders_;
   bool is_done_ = false;

@@ -46,7 +46,7 @@ void GossipLink::on_view_changed(const ClusterView* before, uint64_t restarts) {
     MemberInfo member;
     member.id = id;
     member.name = named.name();
-    member.peer = Address::from_bytes(named.peer());
+    member.peer = context_.last_address_of(id);
     member.client = Address::from_bytes(named.client());
     member.since = context_.now.at;
     gossip_->add_member(member, context_.now.at);

@@ -64,7 +64,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
     return refuse(to, newcomer, removed_words("this daemon"), JoinRefused::FOR_GOOD);
   }
   if (keeper_.forked()) return refuse(to, newcomer, kForkedWords, JoinRefused::WAIT);
-  if (context_.is_stray) {
+  if (context_.is_stray()) {
     return refuse(to, newcomer, context_.config.name + " is alone, and another cluster calls it",
                   JoinRefused::WAIT);
   }
@@ -122,6 +122,15 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   if (window_timer_ == 0) {
     window_timer_ = context_.deadlines.set(context_.now.at + kWindow, owner_, kWindowTimer);
   }
+}
+
+EpochChange JoinDesk::change() const {
+  EpochChange change{.joins = joins_, .replaces = heirs_};
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    const Address address = context_.address_of({member.id()});
+    if (address != address_of(member)) change.moved.emplace(NodeId{member.id()}, address);
+  }
+  return change;
 }
 
 bool JoinDesk::is_superseded(const pb::JoinRequest& join) const {

@@ -39,7 +39,7 @@ class JoinDesk {
   bool has_silent() const;
   bool window_is_over() const { return window_timer_ == 0; }
   // All waiting requests as one change. They keep waiting until a view names the members.
-  EpochChange change() const { return {.joins = joins_, .replaces = heirs_}; }
+  EpochChange change() const;
   // The requests can no longer share an epoch: drops them all. Those that can still be admitted are
   // sent again.
   void drop_all(const std::string& reason);

@@ -70,6 +70,10 @@ SealedTopology change_members(const ClusterView& view, const EpochChange& change
   pb::TopologyBody body = view.topology().next_body();
   body.clear_transition();
   promote_owners(view, body);
+  for (pb::TopologyMember& member : *body.mutable_members()) {
+    const auto moved = change.moved.find({member.id()});
+    if (moved != change.moved.end()) member.set_peer(moved->second.to_bytes());
+  }
   if (std::string wrong = apply_change(view.topology(), change, body); !wrong.empty()) {
     return std::unexpected(std::move(wrong));
   }

@@ -113,10 +113,10 @@ void TopologyKeeper::finish() {
   if (storing_ != nullptr || !farewell_.take_done()) return;
   // With this epoch on its disk, a restart could not tell that it is an old copy. But one that
   // keeps its store must have the epoch, or it would serve again.
-  const bool drops_store = context_.config.self_repair && is_old_copy(*farewell_.topology()) &&
+  const bool drops_store = context_.config.self_repair && is_old_copy(*context_.dismissal) &&
                            has_spare_copies(*context_.view, context_.self);
-  if (drops_store) return dismiss(*farewell_.topology());
-  waiting_ = farewell_.topology();
+  if (drops_store) return dismiss(*context_.dismissal);
+  waiting_ = context_.dismissal;
   store_next();
 }
 
@@ -133,7 +133,7 @@ void TopologyKeeper::offer(std::shared_ptr<const Topology> topology) {
     return farewell_.begin(std::move(topology));
   }
   if (notice_fork(*topology) || topology->epoch() <= newest_epoch()) return;
-  if (dismissal() != nullptr && names_self(*topology)) return;
+  if (context_.dismissal != nullptr && names_self(*topology)) return;
 
   context_.deadlines.cancel(std::exchange(pull_timer_, 0));
   if (newest != nullptr && !names_self(*topology)) {
@@ -278,7 +278,7 @@ void TopologyKeeper::on_deadline(uint64_t cookie) {
 }
 
 uint64_t TopologyKeeper::newest_epoch() const {
-  if (farewell_.topology() != nullptr) return farewell_.topology()->epoch();
+  if (context_.dismissal != nullptr) return context_.dismissal->epoch();
   if (waiting_ != nullptr) return waiting_->epoch();
   if (storing_ != nullptr) return storing_->epoch();
   return context_.view != nullptr ? context_.view->epoch() : 0;

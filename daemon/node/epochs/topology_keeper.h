@@ -57,8 +57,6 @@ class TopologyKeeper final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   void on_deadline(uint64_t cookie) override;
 
-  // The newest epoch if it does not name this daemon, which will stop soon; else null.
-  const membership::Topology* dismissal() const { return farewell_.topology().get(); }
   // A dismissed daemon has nothing else to do for the others: it stops once enough of them hold the
   // epoch. To be called until then, after every input.
   void finish();

@@ -16,9 +16,8 @@ constexpr uint64_t kFreshUs = 1'000'000;
 
 void Twin::start() {
   since_ = context_.now.at;
-  const pb::TopologyMember* self = context_.named_in_topology(context_.self);
-  const Address recorded = self != nullptr ? Address::from_bytes(self->peer()) : Address{};
-  if (recorded && recorded != context_.config.peer) say(recorded, 0);
+  const Address last = context_.last_address_of(context_.self);
+  if (last && last != context_.config.peer) say(last, 0);
 }
 
 void Twin::heard_of(const membership::MemberInfo& other) {

@@ -26,7 +26,7 @@ class Twin final : public Part {
 
   explicit Twin(NodeContext& context) : context_(context) {}
 
-  // This daemon begins to gossip. If the topology knows it at another address, it calls there: in a
+  // This daemon begins to gossip. If it last served at another address, it calls there: in a
   // cluster of one nobody else could tell. REQUIRES, as all below: the view and gossip are set.
   void start();
   // The Node has just had its first input after kPauseMin or more.

@@ -11,6 +11,8 @@ namespace torc::node {
 class FlowRate {
  public:
   static constexpr Duration kWindow = std::chrono::seconds(1);
+  // A window that nothing has ended for so long tells no rate, and so no time that is left.
+  static constexpr Duration kStalled = std::chrono::seconds(5);
 
   // The first call begins the first window.
   void add(uint64_t bytes, Instant now) {
@@ -20,7 +22,10 @@ class FlowRate {
     begun_ = now;
     bytes_ = 0;
   }
-  uint64_t per_second(Instant now) const { return now - begun_ < kWindow ? last_ : mean(now); }
+  uint64_t per_second(Instant now) const {
+    if (now - begun_ > kStalled) return 0;
+    return now - begun_ < kWindow ? last_ : mean(now);
+  }
 
  private:
   uint64_t mean(Instant now) const {

@@ -56,7 +56,9 @@ CommitOperation* ChangeDesk::begin_commit(RequestId id, const std::string& plan)
     return nullptr;
   }
   const uint64_t operation = next_operation();
-  return &commits_.try_emplace(operation, context_, *this, shelf_, propose_, id, operation, plan)
+  return &commits_
+              .try_emplace(operation, context_, *this, shelf_, status_, propose_, id, operation,
+                           plan)
               .first->second;
 }
 

@@ -5,6 +5,7 @@
 
 #include "daemon/node/base/text.h"
 #include "daemon/node/operators/abort_report.h"
+#include "daemon/node/operators/plan_operation.h"
 
 namespace torc::node {
 namespace {
@@ -23,7 +24,7 @@ void CommitOperation::start() {
   const std::string maker(maker_of(plan_id_));
   if (maker == context_.name_of(context_.self)) {
     const pb::Plan* const plan = shelf_.find(plan_id_);
-    if (plan != nullptr) return propose(*plan);
+    if (plan != nullptr) return check(*plan);
     return fail(ErrorReply::kError,
                 "there is no " + called(plan_id_) + ": " + std::string(kWhyGone));
   }
@@ -56,13 +57,14 @@ void CommitOperation::ask() {
 void CommitOperation::on_answer(NodeId from, const pb::PlanAnswer& answer) {
   if (state_ != State::kSearching || from != maker_) return;
   context_.deadlines.cancel(std::exchange(timer_, 0));
-  if (answer.has_plan()) return propose(answer.plan());
+  if (answer.has_plan()) return check(answer.plan());
   fail(ErrorReply::kError,
        context_.name_of(maker_) + " has no " + called(plan_id_) + ": " + std::string(kWhyGone));
 }
 
 void CommitOperation::on_deadline() {
   timer_ = 0;
+  if (state_ == State::kChecking) return propose();
   if (state_ != State::kSearching) return;
   if (context_.now.at < search_until_) return ask();
   fail(ErrorReply::kUnavailable,
@@ -70,19 +72,32 @@ void CommitOperation::on_deadline() {
            ", which does not answer; make the plan again at a daemon that does");
 }
 
-void CommitOperation::propose(const pb::Plan& plan) {
+void CommitOperation::check(const pb::Plan& plan) {
+  plan_ = plan;
+  if (!ChangeSteps::from_message(plan.steps()).takes_members_out()) return propose();
+  state_ = State::kChecking;
+  // It goes on by its timer, so that the owner sees it end.
+  const bool is_asked =
+      status_.ask_cluster(client_, [this](const StatusOperation::Replies& replies) {
+        replies_ = replies;
+        timer_ = context_.deadlines.set(context_.now.at, owner_, id_);
+      });
+  if (!is_asked) state_ = State::kFinished;  // the client has its answer
+}
+
+void CommitOperation::propose() {
   EpochChange change;
-  change.steps = ChangeSteps::from_message(plan.steps());
+  change.steps = ChangeSteps::from_message(plan_.steps());
   change_ = change.steps.to_string();
   const membership::Topology& topology = context_.view->topology();
   if (!topology.body().transition().empty() && !may_interrupt(change)) {
     return fail(ErrorReply::kBusy, kBusyWords);
   }
-  if (std::string objection = liveness_objection(context_, change); !objection.empty()) {
-    return fail(ErrorReply::kError, std::move(objection));
-  }
+  std::string objection = liveness_objection(context_, change);
+  if (objection.empty()) objection = clock_objection(context_, change.steps, replies_);
+  if (!objection.empty()) return fail(ErrorReply::kError, std::move(objection));
   state_ = State::kProposing;
-  propose_({.id = id_, .change = std::move(change), .plan = plan.pin()});
+  propose_({.id = id_, .change = std::move(change), .plan = plan_.pin()});
 }
 
 void CommitOperation::on_outcome(const ProposalOutcome& outcome) {

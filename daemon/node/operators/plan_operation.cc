@@ -1,5 +1,6 @@
 #include "daemon/node/operators/plan_operation.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -35,22 +36,28 @@ std::string unsound_disks(const NodeContext& context, const StatusOperation::Rep
          ", which can hold up the move: see torc status";
 }
 
-// Empty unless most members that stay have a wrong clock.
-std::string wrong_clocks(const ChangePlan& plan, const StatusOperation::Replies& replies) {
+}  // namespace
+
+std::string clock_objection(const NodeContext& context, const ChangeSteps& steps,
+                            const StatusOperation::Replies& replies) {
+  if (!steps.takes_members_out() || (steps.force && !context.is_time_sure)) return {};
   std::vector<std::string> names;
   size_t staying = 0;
-  for (const ChangePlan::Member& member : plan.members) {
-    if (!member.after) continue;
+  for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+    if (std::ranges::count(steps.leaves, member.name()) > 0) continue;
+    if (std::ranges::count(steps.removes, member.name()) > 0) continue;
     ++staying;
-    const auto reply = replies.find({member.after->id()});
-    if (reply != replies.end() && reply->second.is_clock_wrong()) names.push_back(member.name);
+    const auto reply = replies.find({member.id()});
+    if (reply != replies.end() && reply->second.is_clock_wrong()) names.push_back(member.name());
   }
   if (2 * names.size() <= staying) return {};
+  if (!context.is_time_sure) {
+    return "the clocks of the members differ, and keys would then expire by those of " +
+           list_of(std::move(names)) + ": synchronize all of them first";
+  }
   return "the wrong clocks of " + list_of(std::move(names)) +
          " would then set the time by which keys expire: synchronize them first";
 }
-
-}  // namespace
 
 bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cookie) {
   BytesHeld held;
@@ -70,7 +77,7 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   }
   plan_ = *std::move(plan);
   if (plan_.objection.empty()) plan_.objection = std::move(objection);
-  if (plan_.objection.empty()) plan_.objection = wrong_clocks(plan_, replies);
+  if (plan_.objection.empty()) plan_.objection = clock_objection(context_, steps_, replies);
   const auto runs = [this](NodeId id) { return context_.is_live(id); };
   // Nobody is in a hurry to have fewer copies; one that leaves may be.
   std::string& words = steps_.replication ? plan_.objection : plan_.warning;
@@ -91,6 +98,12 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   }
   if (plan_.warning.empty() && plan_.moved > 0 && !shrinks)
     plan_.warning = unsound_disks(context_, replies);
+  if (steps_.takes_members_out() && !context_.is_time_sure) {
+    plan_.warning += plan_.warning.empty() ? "" : "; ";
+    plan_.warning +=
+        "no majority has confirmed the time, and keys will expire by the clocks of those that "
+        "stay: check them first";
+  }
   if (!plan_.objection.empty()) {
     context_.env.answer(client_, TextReply{plan_json(plan_, "")});
     return true;

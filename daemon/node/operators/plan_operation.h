@@ -11,6 +11,10 @@
 
 namespace torc::node {
 
+// Empty unless members go, and most of those that stay say that their clock is wrong.
+std::string clock_objection(const NodeContext& context, const ChangeSteps& steps,
+                            const StatusOperation::Replies& replies);
+
 class PlanOperation {
  public:
   PlanOperation(NodeContext& context, PlanShelf& shelf, RequestId client, ChangeSteps steps)

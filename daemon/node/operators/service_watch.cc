@@ -37,6 +37,10 @@ void ServiceWatch::look() {
   std::map<NodeId, Refusals> refusals = refusals_;
   for (const NodeId member : doubtful_) refusals[member].reads = all_partitions(*context_.view);
   refusals[context_.self] = refusals_of(context_);
+  context_.without_time.clear();
+  for (const auto& [member, refused] : refusals) {
+    if (refused.time == Refusals::Time::kUnknown) context_.without_time.insert(member);
+  }
   // Where few are left to confirm a suspicion, it takes half a minute to become a verdict.
   const auto& members = context_.view->topology().body().members();
   const auto is_alive = [this](NodeId member) {
@@ -121,7 +125,7 @@ void ServiceWatch::on_deadline(uint64_t /*cookie*/) {
   show_returned();
   show_shared_address();
   if (context_.now.at - foreign_at_ > kForeignMax) context_.restate(foreign_, {});
-  context_.is_stray = !foreign_.empty() && context_.view->topology().body().members_size() == 1;
+  context_.is_called_by_others = !foreign_.empty();
   context_.deadlines.set(context_.now.at + kInterval, *this, 0);
 }
 

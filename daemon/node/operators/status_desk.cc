@@ -109,8 +109,8 @@ pb::StatusReply StatusDesk::reply_from(const storage::ReadUsageResult& usage) {
   reply.set_bytes(usage.bytes);
   reply.set_unreadable(refusals_of(context_).reads.bytes());
   tell_refusals(context_, reply);
-  reply.set_is_clock_wrong(context_.is_time_sure &&
-                           std::abs(context_.metrics.clock_ahead_ms) > ClockWatch::kLeadMsMax);
+  reply.set_is_clock_wrong(std::abs(context_.now.wall_ms - context_.best_time_ms()) >
+                           ClockWatch::kLeadMsMax);
   for (const std::string& alarm : context_.alarms) reply.add_alarms(alarm);
   describe_moves_(reply);
   return reply;

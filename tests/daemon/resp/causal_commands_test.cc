@@ -54,6 +54,13 @@ TEST_CASE("causal commands: anything but a context is a syntax error") {
   CHECK(talk.say({"TORC.DELV", "k", "LEVEL", "one"}).starts_with("-ERR syntax error"));
 }
 
+TEST_CASE("causal commands: a context has a limit") {
+  Talk talk;
+  const std::string context(64 * 1024 + 1, '0');
+  CHECK(talk.say({"TORC.SETV", "k", "v", "CONTEXT", context}).starts_with("-TOOBIG a context"));
+  CHECK(talk.say({"TORC.DELV", "k", "CONTEXT", context}).starts_with("-TOOBIG a context"));
+}
+
 TEST_CASE("causal commands: TYPE and EXISTS take keys of both kinds") {
   node::GetReply reply;
   reply.found = reply.causal = true;

@@ -38,6 +38,20 @@ std::string key_led_by_n1(const DataEnv& env) {
   return key;
 }
 
+TEST_CASE(
+    "atomic desk: a leader that has long lacked the time says at once that nothing was done") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  env.context.is_time_weak = env.context.has_no_time = true;
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), std::move(command)}, {}});
+  env.run_storage();
+  for (const int member : {2, 3}) env.reply_read(member, env.take_read(member).operation(), "");
+  desk.follow_up();
+  CHECK(env.error(1, ErrorReply::kUnavailable).message.ends_with(kNoClocksWords));
+}
+
 // n1 leads a key, and the test plays the other two owners.
 TEST_CASE("atomic desk: when too few owners have room on their disks, the answer comes at once") {
   DataEnv env;

@@ -36,6 +36,7 @@ struct DeskEnv : DataEnv {
     reply.set_operation(bundle.operation());
     reply.set_id(bundle.id());
     reply.set_is_final(true);
+    reply.set_now_ms(1234);
     reply.set_result(pb::AtomicReply::DONE);
     pb::AtomicOutcome& outcome = *reply.add_outcomes();
     const size_t limit = bundle.commands(0).returned_bytes_max();
@@ -119,12 +120,12 @@ TEST_CASE("atomic desk: commands on values of some hundred KiB take turns, too")
   CHECK(env.sent.size() == 32);
 }
 
-TEST_CASE("atomic desk: while the cluster's time is unknown, lifetimes count from its own clock") {
+TEST_CASE("atomic desk: while the cluster's time is unknown, lifetimes count from the leader's") {
   DeskEnv env;
   env.ask(1, command_of(pb::AtomicStep::GET));
   env.context.cluster_ahead_ms.reset();
   env.lead();
-  CHECK(env.reply<AtomicReply>(1)->now_ms == env.context.now.wall_ms);
+  CHECK(env.reply<AtomicReply>(1)->now_ms == 1234);
 }
 
 TEST_CASE("atomic desk: long transactions go to their leader a few at a time") {
@@ -157,6 +158,14 @@ TEST_CASE("atomic desk: a long transaction does not join the bundle of a command
   env.desk.on_request({.request = 3, .command = {env.key, command_of(pb::AtomicStep::ADD, 1000)}});
   env.lead();
   CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 1);
+}
+
+TEST_CASE("atomic desk: an owner that does not know the time is not asked to lead") {
+  DeskEnv env;
+  env.context.without_time = {id_of(2), id_of(3)};
+  for (RequestId request = 1; request <= 20; ++request)
+    env.ask(request, command_of(pb::AtomicStep::GET));
+  CHECK(env.sent_to(4) == 20);
 }
 
 }  // namespace

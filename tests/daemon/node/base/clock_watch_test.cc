@@ -65,8 +65,8 @@ TEST_CASE("clock watch: ahead of its peers a daemon writes nothing, says so, and
   CHECK(story.context.alarms[0].find("more than 10 s ahead") != std::string::npos);
   story.sent.clear();
   CHECK(story.put_word() ==
-        "this daemon's clock runs 14 s ahead of its peers': it coordinates no writes until it is "
-        "right");
+        "this daemon's clock runs 14 s ahead of its peers': it coordinates no plain writes until "
+        "it is right");
   CHECK(story.sent.empty());
   const RequestId get = story.get("k");
   CHECK_FALSE(story.answered(get));
@@ -184,7 +184,7 @@ TEST_CASE("clock watch: the dead, strangers and silence do not judge") {
     story.set_liveness(2, pb::DEAD);
     story.set_liveness(3, pb::DEAD);
     story.run(1);
-    CHECK(story.context.alarms.empty());
+    CHECK_FALSE(story.context.clock_lead_ms);
   }
   SUBCASE("those who say no time") {
     story.watch.on_sample(id_of(2), 0);
@@ -196,8 +196,8 @@ TEST_CASE("clock watch: the dead, strangers and silence do not judge") {
   SUBCASE("those who spoke long ago") {
     story.run(2);
     story.wait_ms(31'000);
-    REQUIRE(story.context.alarms.size() == 1);
-    CHECK(story.context.alarms.front().contains("hears no other clock"));
+    CHECK_FALSE(story.context.clock_lead_ms);
+    CHECK(story.context.alarms.at(0).contains("hears no other clock"));
   }
 }
 

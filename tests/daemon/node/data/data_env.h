@@ -168,8 +168,8 @@ class DataEnv : public Env,
                           .expires_at_ms = {},
                           .level = {}});
   }
-  RequestId get(std::string key, Level level = {}) {
-    coordinator->on_get(++last_request_, {std::move(key), level});
+  RequestId get(std::string key, Level level = {}, bool is_rewrite = false) {
+    coordinator->on_get(++last_request_, {std::move(key), level, ValueKind::kPlain, is_rewrite});
     return last_request_;
   }
 

@@ -101,6 +101,36 @@ TEST_CASE("expiry: a majority for whom it is not past make it alive") {
   CHECK(reply->now_ms == DataEnv::kStartWallMs + 500);
 }
 
+TEST_CASE("expiry: a guess from too few clocks sets no lifetime at any level, and tells no time") {
+  Story story(500);
+  story.context.is_time_weak = true;
+  story.hear(2, false);
+  CHECK(story.told(story.get) == "v");
+  CHECK(story.reply<GetReply>(story.get)->now_ms == 0);
+  PutRequest put;
+  put.key = "other";
+  put.expires_in_ms = 1000;
+  put.level = {Level::kOne};
+  const RequestId request = story.put(put);
+  story.wait_ms(6000);
+  CHECK(story.error(request, ErrorReply::kUnavailable).message == kNoClocksWords);
+}
+
+TEST_CASE("expiry: at level one, a replica's guess of the time ends no key") {
+  DataEnv env(4);
+  const RequestId get = env.get(env.key_owned_by({2, 3, 4}), {Level::kOne});
+  pb::Envelope message;
+  message.set_from(id_of(2).value);
+  pb::ReadReply& reply = *message.mutable_read_reply();
+  reply.set_operation(env.take_read(2).operation());
+  const storage::Version version = version_at(200, 3);
+  reply.set_record(
+      storage::encode({.version = version, .value = "v", .expiry = {version, version, kExpiry}}));
+  reply.set_expiry_time(kExpiry + 1);
+  env.coordinator->on_read_reply(message);
+  CHECK(env.told(get) == "v");
+}
+
 TEST_CASE("expiry: an owner that does not know the time has not judged") {
   Story story(500);
   story.peer_time = 0;

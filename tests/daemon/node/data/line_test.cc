@@ -69,7 +69,7 @@ TEST_CASE("line: one that is too late to finish does not begin, and says that no
   CHECK(env.told(fresh).size() == kLarge);
   env.wait_ms(500);
   CHECK(env.sent.empty());
-  CHECK(env.error(late, ErrorReply::kUnavailable).message.contains("no memory"));
+  CHECK(env.error(late, ErrorReply::kUnavailable).message.contains("no room"));
   CHECK(env.coordinator->held_bytes() == 0);
   env.get("k");
   CHECK(env.answer_reads() == 1);
@@ -278,16 +278,45 @@ TEST_CASE("line: answers that clients do not take stop no read, while small writ
   }
 }
 
-TEST_CASE("line: values that wait to be written with another expiry keep no other write out") {
-  LineEnv env;
-  env.config.operation_bytes_max = 40 << 20;
-  PutRequest put;
-  put.key = "huge";
-  put.value = std::string(kValueBytesMax, 'v');
-  put.expiry_of = version_at(200, 3);
-  for (int i = 0; i < 5; ++i) REQUIRE_FALSE(env.answered(env.put(put)));
-  env.error(env.put(put), ErrorReply::kUnavailable);
-  CHECK_FALSE(env.answered(env.put("other", std::string(kLarge, 'v'))));
+TEST_CASE("line: a value is read for another expiry only when earlier ones are written back") {
+  // A value of 1 MiB is of a smaller class than its record.
+  for (const size_t bytes : {size_t{20'000}, size_t{1} << 20, kValueBytesMax}) {
+    CAPTURE(bytes);
+    LineEnv env(4);
+    env.config.operation_bytes_max = 512 << 20;
+    const std::string key = env.key_owned_by({2, 3, 4});
+    const std::string record = record_of(std::string(bytes, 'v'), version_at(200, 3));
+    env.context.large_records.note(key, record.size());
+    PutRequest put;
+    put.key = key;
+    put.value = std::string(bytes, 'v');
+    put.expiry_of = version_at(200, 3);
+    for (size_t held = 0; fits_beside(held, record.size()); held += bytes) env.put(put);
+    const auto answer_all = [&] {
+      for (const auto& one : std::exchange(env.sent, {})) {
+        for (const int member : {2, 3}) {
+          if (one.to != peer_of(member)) continue;
+          if (one.message.has_read())
+            env.reply_read(member, one.message.read().operation(), record);
+          if (one.message.has_merge()) env.reply_merge(member, one.message.merge().operation());
+        }
+      }
+      env.coordinator->follow_up();
+    };
+    auto writes = std::exchange(env.sent, {});
+    const size_t held = env.coordinator->held_bytes();
+    const RequestId rewrite = env.get(key, {}, true);
+    const RequestId plain = env.get(key);
+    answer_all();
+    CHECK(env.told(plain).size() == bytes);
+    CHECK_FALSE(env.answered(rewrite));
+    CHECK(env.coordinator->held_bytes() == held);
+
+    env.sent = std::move(writes);
+    for (int round = 0; round < 4; ++round) answer_all();
+    CHECK(env.told(rewrite).size() == bytes);
+    CHECK(env.coordinator->held_bytes() == 0);
+  }
 }
 
 }  // namespace

@@ -281,7 +281,7 @@ TEST_CASE("large read: one that finds no room in time says so, and names no memb
     env.wait_ms(1);
   }
   REQUIRE(env.reply<ErrorReply>(get) != nullptr);
-  CHECK(env.error(get, ErrorReply::kUnavailable).message.contains("no memory"));
+  CHECK(env.error(get, ErrorReply::kUnavailable).message.contains("no room"));
 }
 
 TEST_CASE("large read: a record larger than any that can be stored is no answer") {

@@ -30,6 +30,7 @@ struct ScannerStory : DataEnv {
       pages += submitted.size();
       run_storage();
       scanner.follow_up();
+      if (submitted.empty() && scanner.running() > 0) wait_ms(1);
     }
     return rounds;
   }
@@ -107,6 +108,23 @@ TEST_CASE("scanner: the keys that all calls have found take a limited memory") {
   story.scanner.on_keys(++id, {"key7.*", {}});
   story.run();
   CHECK(story.reply<ScanReply>(id)->keys.size() == 1);
+}
+
+TEST_CASE("scanner: long keys and a long pattern are matched at a limited rate, in turns") {
+  constexpr size_t kKeys = 100;
+  constexpr size_t kKeyBytes = 60'000;
+  ScannerStory story;
+  story.add_keys(kKeys, kKeyBytes);
+  const std::string pattern = "*" + std::string(1000, 'a');
+  const Instant began = story.context.now.at;
+  story.scanner.on_keys(1, {pattern, {}});
+  story.scanner.on_keys(2, {"key7.*", {}});
+  story.run();
+  CHECK(story.reply<ScanReply>(1)->keys.empty());
+  CHECK(story.reply<ScanReply>(2)->keys.size() == 1);
+  const uint64_t steps = kKeys * Glob(pattern).steps_for(kKeyBytes);
+  CHECK(story.context.now.at - began + 2 * TokenBucket::kBurst >=
+        std::chrono::milliseconds(steps * 1000 / Scanner::kStepsPerSecond));
 }
 
 }  // namespace torc::node

@@ -216,6 +216,30 @@ TEST_CASE("disk doubt: without self-repair a daemon that is behind stops with ad
   CHECK(bench.env.stopped->second.find("--replace") != std::string::npos);
 }
 
+TEST_CASE("disk doubt: without self-repair the others hear of damage, and of its end") {
+  DoubtBench bench;
+  bench.config.self_repair = false;
+  bench.answer(2, 100);
+  bench.answer(3, 0);
+  bench.advance(DiskDoubt::kAskLast);
+  const auto told = [&] { return PartitionSet(bench.asked().unreadable(), 8).partitions(); };
+  bench.context.note_read(1, {StatusCode::kCorruption, "a bad block"}, false);
+  bench.doubt.on_damage("a table is damaged");
+  CHECK(told() == std::vector<uint32_t>{1});
+  CHECK_FALSE(bench.env.stopped);
+  bench.context.note_read(1, {}, true);
+  bench.advance(DiskDoubt::kAskLast);
+  CHECK(told().empty());
+}
+
+TEST_CASE("disk doubt: no loss is offered for what may be the directory of another cluster") {
+  DoubtBench bench;
+  bench.context.is_called_by_others = true;
+  bench.advance(DiskDoubt::kAlarmAfter * 2);
+  REQUIRE(bench.context.alarms.size() == 1);
+  CHECK(bench.context.alarms.front().ends_with("is this the right data directory?"));
+}
+
 TEST_CASE("disk doubt: damage that the others cannot make up for can be accepted") {
   DoubtBench bench;
   bench.answer(2, 100);

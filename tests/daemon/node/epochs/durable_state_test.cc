@@ -17,7 +17,7 @@ struct StateBench : Bench {
   // Starts on a directory that holds these values of identity, restarts, topology, hlc_ceiling,
   // agreement, expiry_floor, closed, copy_ready; the last ones may be left out.
   bool start(Stored stored) {
-    stored.resize(8);
+    stored.resize(10);
     state.start();
     return is_ready_by({take_request().tag, Status(), storage::ReadMetaResult{std::move(stored)}});
   }
@@ -35,10 +35,10 @@ TEST_CASE("durable state: an empty directory gets a node id, durable before the 
   bench.state.start();
   const auto read = std::get<storage::ReadMeta>(bench.env.submitted.at(0).op);
   CHECK(read.names == std::vector<std::string>{"identity", "restarts", "topology", "hlc_ceiling",
-                                               "agreement", "expiry_floor", "closed",
-                                               "copy_ready"});
-  CHECK(
-      !bench.is_ready_by({bench.take_request().tag, Status(), storage::ReadMetaResult{Stored(8)}}));
+                                               "agreement", "expiry_floor", "closed", "copy_ready",
+                                               "majority_floor", "addresses"});
+  CHECK(!bench.is_ready_by(
+      {bench.take_request().tag, Status(), storage::ReadMetaResult{Stored(10)}}));
 
   REQUIRE(bench.env.submitted.size() == 1);
   const auto write = std::get<storage::WriteMeta>(bench.env.submitted[0].op);

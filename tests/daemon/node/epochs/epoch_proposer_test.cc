@@ -255,8 +255,8 @@ TEST_CASE("proposer: a change that removes the daemon it was asked of is told to
   last.copied = all_partitions(*bench.context.view);
   bench.proposer.propose({.id = 2, .change = last});
   bench.agree({2});
-  REQUIRE(bench.keeper.dismissal() != nullptr);
-  bench.proposer.on_dismissed(*bench.keeper.dismissal());
+  REQUIRE(bench.context.dismissal != nullptr);
+  bench.proposer.on_dismissed(*bench.context.dismissal);
   CHECK(bench.outcome().kind == Kind::kDecided);
 }
 

@@ -23,6 +23,15 @@ TEST_CASE("joins: those within the window share one epoch, which is pushed to al
   CHECK(sent[1].message.topology().digest() == bench.context.view->digest());
 }
 
+TEST_CASE("joins: the epoch tells the newcomer where members are now") {
+  ProposerBench bench;
+  bench.config.peer = peer_of(9);
+  bench.ask_to_join(member(2));
+  bench.wait(JoinDesk::kWindow);
+  bench.agree();
+  CHECK(bench.context.view->topology().find(bench.context.self)->peer() == peer_of(9).to_bytes());
+}
+
 TEST_CASE("joins: a newcomer that no ring can be made with keeps nobody else out") {
   ProposerBench bench;
   bench.ask_to_join(member(2));
@@ -211,7 +220,7 @@ TEST_CASE("joins: without a majority the newcomer hears for whom it waits") {
 
 TEST_CASE("joins: a daemon that is alone, and called by another cluster, admits nobody") {
   ProposerBench bench;
-  bench.context.is_stray = true;
+  bench.context.is_called_by_others = true;
   bench.ask_to_join(member(2));
   CHECK(bench.refusal() == "wait: n1 is alone, and another cluster calls it");
 }

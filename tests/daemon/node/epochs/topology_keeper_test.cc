@@ -126,7 +126,7 @@ TEST_CASE("topology keeper: a fork is noticed many epochs later, and dismisses n
     bench.keeper.on_epoch_of_removed(peer_of(4), removed, 5, alone->digest());
   }
   CHECK(bench.keeper.forked());
-  CHECK(bench.keeper.dismissal() == nullptr);
+  CHECK(bench.context.dismissal == nullptr);
 }
 
 TEST_CASE("topology keeper: a fork ends when the other topology is no longer heard of") {
@@ -148,7 +148,7 @@ TEST_CASE("topology keeper: a removal by force counts whatever this daemon has d
   const auto forced = view_of(next_epoch(*bench.epoch3, change));
   bench.context.view = bench.epoch5;
   bench.hear(*forced);
-  CHECK(bench.keeper.dismissal() != nullptr);
+  CHECK(bench.context.dismissal != nullptr);
   CHECK_FALSE(bench.keeper.forked());
 }
 
@@ -358,7 +358,7 @@ TEST_CASE("topology keeper: a daemon that is no longer a member stops") {
   SUBCASE("when it hears of it, and a majority of the others has") {
     bench.hear(*removed, 9);
     CHECK(bench.env.submitted.empty());
-    CHECK(bench.keeper.dismissal()->epoch() == 5);
+    CHECK(bench.context.dismissal->epoch() == 5);
     CHECK(bench.env.take_sent().size() == 2);  // n1 and n3 are told
     bench.wait(Farewell::kTellAgain);
     CHECK(bench.env.take_sent().size() == 2);

@@ -31,7 +31,7 @@ TEST_CASE("flow rate: a flow that has ended fades away") {
   rate.add(0, kStart);
   rate.add(1000, kStart + milliseconds(500));
   CHECK(rate.per_second(kStart + seconds(2)) == 500);
-  CHECK(rate.per_second(kStart + seconds(1000)) == 1);
+  CHECK(rate.per_second(kStart + seconds(6)) == 0);
 }
 
 }  // namespace

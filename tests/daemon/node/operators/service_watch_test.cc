@@ -29,6 +29,7 @@ TEST_CASE("service watch: members that do not know the time count, as their goss
   watch.look();
   CHECK(env.context.metrics.partitions_without_time == env.context.metrics.partitions);
   CHECK(env.context.metrics.service.ends_with(" do not know the time"));
+  CHECK(env.context.without_time == std::set{id_of(2), id_of(3)});
   watch.on_gossip(gossip_of(2));
   watch.look();
   CHECK(env.context.metrics.partitions_without_time == 0);
@@ -57,9 +58,9 @@ TEST_CASE(
     ServiceWatch watch(env.context);
     watch.on_foreign_call();
     watch.start();
-    CHECK(env.context.is_stray == (members == 1));
+    CHECK(env.context.is_stray() == (members == 1));
     env.wait_ms(2 * ServiceWatch::kForeignMax / std::chrono::milliseconds(1));
-    CHECK_FALSE(env.context.is_stray);
+    CHECK_FALSE(env.context.is_stray());
   }
 }
 

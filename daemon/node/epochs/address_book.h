@@ -1,0 +1,42 @@
+// AddressBook: where a daemon that has moved last met the members. The topology keeps their
+// addresses as of the last join. When a whole cluster was moved or cloned, daemons with the same
+// ids may run there; if the two sides met, each would take the other's disks for newer ones. So a
+// daemon that has served at another address no longer calls those. Driven by its Node.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "daemon/node/base/context.h"
+#include "daemon/node/epochs/twin.h"
+
+namespace torc::node {
+
+class AddressBook final : public Part {
+ public:
+  static constexpr std::string_view kName = "addresses";  // pb::Addresses
+  static constexpr Duration kInterval = std::chrono::milliseconds(250);
+
+  // `seeds` is NodeConfig::join, from which it takes the addresses that members have left.
+  AddressBook(NodeContext& context, const Twin& twin, std::vector<Address>& seeds)
+      : context_(context), twin_(twin), seeds_(seeds) {}
+
+  // Sets NodeContext::last_met from what was stored last, unless this daemon is at its address in
+  // the topology. REQUIRES: the view is set.
+  void start(const std::string& stored);
+  void on_deadline(uint64_t cookie) override;
+  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
+
+ private:
+  // Those of `before` and of the topology, unless a member was last met there.
+  void drop_seeds(const std::map<NodeId, Address>& before);
+
+  NodeContext& context_;
+  const Twin& twin_;
+  std::vector<Address>& seeds_;
+  bool has_failed_ = false;  // the last write
+};
+
+}  // namespace torc::node

@@ -1,0 +1,42 @@
+// How a ClockWatch finds the time anew.
+#include <doctest/doctest.h>
+
+#include "daemon/node/base/clock_watch.h"
+#include "tests/daemon/node/fake_env.h"
+
+namespace torc::node {
+namespace {
+
+TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
+  Bench bench;
+  bench.context.view = joined(*founded(), {2, 3});
+  bench.context.now.wall_ms = 1'800'000'000'000;
+  ClockWatch watch(bench.context);
+  watch.start();
+  const auto hear_all = [&] {
+    for (const uint32_t peer : {2, 3})
+      watch.on_sample(id_of(peer), bench.context.now.wall_ms, bench.context.now.wall_ms,
+                      bench.context.view->epoch());
+  };
+  const auto pass = [&](int64_t monotonic_ms, int64_t wall_ms) {
+    bench.context.now.at += std::chrono::milliseconds(monotonic_ms);
+    bench.context.now.wall_ms += wall_ms;
+  };
+  hear_all();
+  REQUIRE(bench.context.is_time_sure);
+  CHECK(bench.env.logged.empty());
+  pass(5000, 3'605'000);
+  watch.on_deadline(0);
+  REQUIRE_FALSE(bench.context.is_time_sure);
+  for (int second = 0; second < 3; ++second) {
+    pass(1000, 1000);
+    hear_all();
+    watch.on_deadline(0);
+  }
+  REQUIRE(bench.env.logged.size() == 1);
+  CHECK(
+      bench.env.logged[0].second.starts_with("the clocks of a majority have jumped 3600 s ahead"));
+}
+
+}  // namespace
+}  // namespace torc::node
