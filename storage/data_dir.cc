@@ -137,8 +137,9 @@ bool has_lost_synced_file(const fs::path& dir) {
 bool has_tables(const fs::path& dir) {
   std::error_code error;
   const fs::directory_iterator files(dir, error);
-  return std::ranges::any_of(files,
-                             [](const auto& file) { return file.path().extension() == ".sst"; });
+  return std::ranges::any_of(files, [](const auto& file) {
+    return file.path().extension() == ".sst" && is_store_file(file.path().filename().native());
+  });
 }
 
 uint64_t log_bytes(const fs::path& dir) {

@@ -5,6 +5,7 @@
 #include <rocksdb/metadata.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/transaction_log.h>
+#include <xxhash.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -38,7 +39,8 @@ std::vector<fs::path> files_of(const fs::path& dir, const char* extension) {
   std::vector<fs::path> files;
   std::error_code error;
   for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
-    if (at->path().extension() == extension) files.push_back(at->path());
+    const fs::path name = at->path().filename();
+    if (name.extension() == extension && is_store_file(name.native())) files.push_back(at->path());
   }
   return files;
 }
@@ -71,7 +73,15 @@ bool has_other_manifest(rocksdb::DB& db) {
   const std::string name = manifest_of(db.GetName());
   std::error_code error;
   const uintmax_t found = fs::file_size(fs::path(db.GetName()) / name, error);
-  return !error && (found < bytes || std::ranges::count(files, "/" + name) == 0);
+  return std::ranges::count(files, "/" + name) == 0 || (!error && found < bytes);
+}
+
+// Nullopt: the file does not open, or is shorter.
+std::optional<uint64_t> hash_of_first(const fs::path& path, uint64_t bytes) {
+  std::string text(bytes, '\0');
+  if (!std::ifstream(path, std::ios::binary).read(text.data(), static_cast<std::streamsize>(bytes)))
+    return std::nullopt;
+  return XXH3_64bits(text.data(), text.size());
 }
 
 // Some bytes from each end of the first `bytes` of a file. What it lacks is zero. Nullopt: it
@@ -159,6 +169,9 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
     look_at_ = now + kInterval;
   }
   const fs::path dir = db.GetName();
+  const auto format = read_format(dir);
+  if (!format && format.error().code() == StatusCode::kCorruption)
+    return note(format.error().message() + kLastChance);
   for (const fs::path& name : needed_files(db)) {
     std::error_code error;
     // A compaction may have replaced it meanwhile.
@@ -176,9 +189,26 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
     if (fs::file_size(path, error) < table.size && !error)
       return note(path.string() + " was cut" + kLastChance);
   }
+  if (const fs::path manifest = dir / manifest_of(dir); has_changed(manifest))
+    return note(manifest.string() + " was changed" + kLastChance);
   // Twice in a row: RocksDB itself begins a new manifest now and then.
   const bool is_other = has_other_manifest(db);
   if (had_other_manifest_.exchange(is_other) && is_other) note_overwritten(db);
+}
+
+bool TableDamage::has_changed(const fs::path& manifest) {
+  constexpr uint64_t kBytesMax = 8 << 20;
+  const std::lock_guard lock(logs_mutex_);
+  const bool is_known = manifest == manifest_.path;
+  if (is_known &&
+      hash_of_first(manifest, manifest_.bytes).value_or(manifest_.hash) != manifest_.hash) {
+    return true;
+  }
+  std::error_code error;
+  const uint64_t bytes = std::min<uint64_t>(fs::file_size(manifest, error), kBytesMax);
+  if (error || (is_known && bytes <= manifest_.bytes)) return false;
+  if (const auto hash = hash_of_first(manifest, bytes)) manifest_ = {manifest, bytes, *hash};
+  return false;
 }
 
 bool TableDamage::has_lost_log(rocksdb::DB& db) {

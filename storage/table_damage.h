@@ -9,6 +9,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -27,9 +28,9 @@ class TableDamage : public rocksdb::EventListener {
   // What was found last, and in which file; empty when nothing was.
   std::string words() const;
 
-  // Notes a table that was deleted or cut, or a manifest that was deleted or replaced, under the
-  // open store, which goes on without noticing until its next start. Looks at most once in some
-  // seconds.
+  // Notes a table that was deleted or cut, or a manifest or format that was deleted or changed,
+  // under the open store, which goes on without noticing until its next start. Looks at most once
+  // in some seconds.
   void look_for_deleted_files(rocksdb::DB& db);
   // Whether a log that the store needs was deleted or cut since the last call. A cut within what
   // was written since then can go unnoticed.
@@ -41,12 +42,22 @@ class TableDamage : public rocksdb::EventListener {
     std::string ends;
   };
 
+  struct SeenManifest {
+    std::filesystem::path path;
+    uint64_t bytes = 0;
+    uint64_t hash = 0;  // of these
+  };
+
+  // Whether bytes that it had at the last call are others now. RocksDB only appends to it.
+  bool has_changed(const std::filesystem::path& manifest);
+
   mutable std::mutex mutex_;
   std::string words_;
   std::chrono::steady_clock::time_point look_at_;
   std::atomic<bool> had_other_manifest_ = false;
   std::mutex logs_mutex_;
   std::map<std::string, SeenLog> logs_;  // by path
+  SeenManifest manifest_;                // under the same mutex
 };
 
 // As Engine::keys_in_gap: reads the memtables and each table by itself, as far as that goes.

@@ -16,11 +16,12 @@ namespace {
 constexpr std::string_view kKeptPrefix = "handoff/";
 
 std::expected<BackupKey, std::string> key_of(std::string_view key,
-                                             const storage::RecordView& record) {
+                                             const storage::RecordView& record, uint64_t lead_ms) {
   BackupKey found{.key = key, .is_causal = record.has_siblings()};
   if (!found.is_causal) {
     found.values.emplace_back(record.value);
-    found.expires_at_ms = record.expires_at();
+    if (const uint64_t at = record.expires_at())
+      found.expires_at_ms = at - std::min(at - 1, lead_ms);
     return found;
   }
   auto causal = storage::CausalValue::parse(record.causal);
@@ -107,13 +108,15 @@ std::vector<storage::Engine*> BackupReader::owners_of(uint32_t partition) const 
 
 std::expected<void, std::string> BackupReader::visit(const Visitor& visitor) const {
   std::expected<void, std::string> outcome;
+  uint64_t lead_ms = 0;
+  for (const Part& part : parts_) lead_ms = std::max(lead_ms, part.ring.expiry_lead_ms);
   const uint32_t partitions = parts_.front().ring.saved.table.partitions();
   for (uint32_t partition = 0; partition < partitions; ++partition) {
     const std::vector<storage::Engine*> stores = owners_of(partition);
     const Status read = storage::visit_joined(
         stores, partition, kept_, [&](std::string_view key, const storage::RecordView& record) {
           if (!storage::is_key(record)) return true;
-          const auto found = key_of(key, record);
+          const auto found = key_of(key, record, lead_ms);
           outcome = found ? visitor(*found) : std::unexpected(found.error());
           return outcome.has_value();
         });

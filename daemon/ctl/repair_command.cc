@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "daemon/ctl/cluster_status.h"
@@ -17,6 +18,7 @@ using Json = nlohmann::json;
 namespace {
 
 constexpr auto kInterval = std::chrono::milliseconds(250);
+constexpr int kStalledPolls = 20;  // without a change
 
 // What `torc repair` waits for; nothing when all copies are equal. Those of a member that is down
 // cannot be compared.
@@ -39,6 +41,8 @@ Outcome repair(Client& client, std::optional<uint32_t> partition, bool json) {
 
   const bool in_place = !json && isatty(STDOUT_FILENO) != 0;
   std::string shown;
+  std::string waited;
+  int same = 0;
   while (true) {
     std::this_thread::sleep_for(kInterval);
     const auto status = fetch_status(client);
@@ -49,6 +53,10 @@ Outcome repair(Client& client, std::optional<uint32_t> partition, bool json) {
     const std::string waits =
         wait_words(left.get<uint64_t>(), status->value("purge_waits_for", Json::array()));
     std::string now = waits.empty() ? "all copies are equal" : waits;
+    same = std::exchange(waited, waits) == waits ? same + 1 : 0;
+    if (same >= kStalledPolls && !status->value("alarms", Json::array()).empty()) {
+      now += "; no progress, see the alarms of torc status";
+    }
     if (!json && now != shown) {
       print((in_place && !shown.empty() ? "\x1b[1A\x1b[K" : "") + now + "\n");
       std::fflush(stdout);

@@ -109,9 +109,10 @@ class Restorer {
     if (kept_ > 0) words += "left " + std::to_string(kept_) + " as they are in the cluster\n";
     if (expired_ > 0) words += "left out " + std::to_string(expired_) + " that have expired\n";
     if (deleted_ > 0) {
-      words += "left " + std::to_string(deleted_) +
-               " deleted: they were deleted in the last ten seconds, or while clocks were ahead; "
-               "try again later\n";
+      words +=
+          "left " + std::to_string(deleted_) +
+          " deleted: they were deleted in the last ten seconds, or clocks of this cluster were "
+          "ahead, so that deletions count for longer and keys expire early; try again later\n";
     }
     return words;
   }

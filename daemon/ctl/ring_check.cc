@@ -63,16 +63,19 @@ std::expected<LiveRing, std::string> read_live_ring(std::string_view json) {
   }
   auto saved = read_table(json);
   if (!saved) return std::unexpected("TORC.RING: " + saved.error());
-  const auto moving = head.find("moving");
-  return LiveRing{
-      .cluster_id = text("cluster_id"),
-      .epoch = epoch->get<uint64_t>(),
-      .digest = text("digest"),
-      .me = text("me"),
-      .moving = moving != head.end() && moving->is_number_unsigned() ? moving->get<uint64_t>() : 0,
-      .backup = text("backup"),
-      .backup_id = text("backup_id"),
-      .saved = *std::move(saved)};
+  const auto number = [&](const char* field) {
+    const auto found = head.find(field);
+    return found != head.end() && found->is_number_unsigned() ? found->get<uint64_t>() : 0;
+  };
+  return LiveRing{.cluster_id = text("cluster_id"),
+                  .epoch = epoch->get<uint64_t>(),
+                  .digest = text("digest"),
+                  .me = text("me"),
+                  .moving = number("moving"),
+                  .backup = text("backup"),
+                  .backup_id = text("backup_id"),
+                  .expiry_lead_ms = number("expiry_lead_ms"),
+                  .saved = *std::move(saved)};
 }
 
 RingCheck check_rings(std::span<const AskedDaemon> daemons) {

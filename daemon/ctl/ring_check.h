@@ -18,11 +18,12 @@ namespace torc::ctl {
 struct LiveRing {
   std::string cluster_id;
   uint64_t epoch = 0;
-  std::string digest;       // of the topology
-  std::string me;           // the name of the answering daemon
-  uint64_t moving = 0;      // partitions whose data is still being copied to these owners
-  std::string backup{};     // of which this is a part, where one tells it; else empty
-  std::string backup_id{};  // tells backups of one name apart; empty in those of older versions
+  std::string digest;           // of the topology
+  std::string me;               // the name of the answering daemon
+  uint64_t moving = 0;          // partitions whose data is still being copied to these owners
+  std::string backup{};         // of which this is a part, where one tells it; else empty
+  std::string backup_id{};      // tells backups of one name apart; empty in those of older versions
+  uint64_t expiry_lead_ms = 0;  // of a backup: by so much its expiries are ahead of the clocks
   SavedTable saved;
 };
 

@@ -1,5 +1,7 @@
+#include <algorithm>
 #include <array>
 #include <cstdio>
+#include <cstdlib>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -30,9 +32,25 @@ std::string set_command(std::string_view key, std::string_view value, long long 
 struct Exported {
   size_t keys = 0;
   size_t left_out = 0;  // of types that SET cannot store
+  size_t unreadable_keys = 0;
+  size_t unreadable_partitions = 0;  // from some key on
 };
 
-Outcome export_group(Client& client, const std::vector<std::string_view>& keys, Exported& done) {
+bool is_unreadable(std::string_view error) {
+  return error.starts_with("ERR storage failed");
+}
+
+// By how much expiries are ahead of the clocks there; 0 in a Redis.
+long long expiry_lead_ms(Client& client) {
+  constexpr std::string_view kField = "torc_expiry_lead_ms:";
+  const auto info = client.ask({"INFO", "cluster"});
+  const std::string text(info ? text_of(**info) : "");
+  const size_t at = text.find(kField);
+  return at == std::string::npos ? 0 : std::strtoll(text.c_str() + at + kField.size(), nullptr, 10);
+}
+
+Outcome export_group(Client& client, const std::vector<std::string_view>& keys, long long lead_ms,
+                     Exported& done) {
   std::vector<std::vector<std::string_view>> commands;
   for (const std::string_view key : keys) {
     commands.push_back({"GET", key});
@@ -48,11 +66,16 @@ Outcome export_group(Client& client, const std::vector<std::string_view>& keys, 
       ++done.left_out;
       continue;
     }
+    if (value.type == REDIS_REPLY_ERROR && is_unreadable(text_of(value))) {
+      ++done.unreadable_keys;
+      continue;
+    }
     for (const redisReply* reply : {&value, &expiry}) {
       if (reply->type == REDIS_REPLY_ERROR) return std::unexpected(std::string(text_of(*reply)));
     }
     if (expiry.integer == kNoKey) continue;  // expired meanwhile
-    print(set_command(keys[i], text_of(value), expiry.integer));
+    print(set_command(keys[i], text_of(value),
+                      expiry.integer < 0 ? -1 : std::max(expiry.integer - lead_ms, 1LL)));
     ++done.keys;
   }
   return {};
@@ -101,17 +124,25 @@ Outcome export_keys(Client& client) {
   std::string cursor = "0";
   do {
     const auto page = client.ask({"SCAN", cursor, "COUNT", kScanCount});
+    if (!page && is_unreadable(page.error())) {
+      // The high half of a cursor is the partition (node/data/scanner.h).
+      cursor = std::to_string(((std::strtoull(cursor.c_str(), nullptr, 10) >> 32) + 1) << 32);
+      ++done.unreadable_partitions;
+      continue;
+    }
     if (!page) return std::unexpected(page.error());
     if ((*page)->type != REDIS_REPLY_ARRAY || (*page)->elements != 2) {
       return std::unexpected("the answer to SCAN is not understood");
     }
     cursor = text_of(*(*page)->element[0]);
     const redisReply& keys = *(*page)->element[1];
+    const long long lead_ms = expiry_lead_ms(client);
     std::vector<std::string_view> group;
     for (size_t i = 0; i < keys.elements; ++i) {
       group.push_back(text_of(*keys.element[i]));
       if (group.size() < kReadAtOnce && i + 1 < keys.elements) continue;
-      if (const Outcome outcome = export_group(client, group, done); !outcome) return outcome;
+      if (const Outcome outcome = export_group(client, group, lead_ms, done); !outcome)
+        return outcome;
       group.clear();
     }
   } while (cursor != "0");
@@ -120,7 +151,12 @@ Outcome export_keys(Client& client) {
     words += "left out " + std::to_string(done.left_out) + " keys that hold no plain value\n";
   }
   print(words, stderr);
-  return {};
+  if (done.unreadable_keys + done.unreadable_partitions == 0) return {};
+  return std::unexpected(
+      "the export is not complete: " + std::to_string(done.unreadable_keys) + " keys, and " +
+      std::to_string(done.unreadable_partitions) +
+      " partitions in whole or in part, cannot be read. To save more: torc accept-loss, and let "
+      "another daemon join");
 }
 
 Outcome import_keys(Client& client) {

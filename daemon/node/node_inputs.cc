@@ -96,6 +96,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kTopology:
       return keeper_.on_record(message);
     case Message::kJoin:
+      service_.on_heir({message.join().former_id()});
       return proposer_.on_join(message);
     case Message::kAgreement:
       return agreement_.on_message(message);

@@ -23,6 +23,7 @@ struct User {
   bool may_use(std::string_view key) const {
     return std::ranges::any_of(keys, [&](const node::Glob& glob) { return glob.matches(key); });
   }
+  bool may_use_all() const { return std::ranges::count(keys, node::Glob("*")) > 0; }
   // Patterns are compared as they are written.
   bool has_rights_of(const User& other) const {
     const auto is_kept = [&](const node::Glob& glob) { return std::ranges::count(keys, glob) > 0; };

@@ -97,8 +97,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void arm_timer();
   void on_tick();
   void publish();
-  // Whether there is room for a store that was set aside.
-  bool tell_disk_space(MetricsSnapshot& snapshot);
+  void tell_disk_space(MetricsSnapshot& snapshot);
   void watch_disk(const StorageQueue::LaneCounters& writes);
   void use_cluster_key();
   void end_when_drained();

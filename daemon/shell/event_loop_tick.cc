@@ -15,10 +15,10 @@ constexpr int kSoundTicks = 10;
 
 }  // namespace
 
-bool EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
+void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   std::error_code error;
   const std::filesystem::space_info space = std::filesystem::space(config_.data_dir, error);
-  if (error) return true;
+  if (error) return;
   snapshot.disk_free_bytes = space.available;
   snapshot.disk_total_bytes = space.capacity;
   // Only near the reserve do the logs matter, and it takes time to look at them. They hold less
@@ -29,7 +29,8 @@ bool EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   }
   const uint64_t free = space.available - for_tables;
   if (running_) node_->on_disk_space(free, space.capacity, now());
-  return !LostStore::is_in_the_way(free, space.capacity);
+  // As a member again it can get all its data from the others.
+  if (running_ && node_->epoch() != 0) lost_store_.make_room(free, space.capacity);
 }
 
 void EventLoop::watch_disk(const StorageQueue::LaneCounters& writes) {
@@ -64,14 +65,12 @@ void EventLoop::on_tick() {
 void EventLoop::publish() {
   MetricsSnapshot snapshot;
   snapshot.version = config_.node.version;
-  const bool has_room = tell_disk_space(snapshot);
+  tell_disk_space(snapshot);
   snapshot.storage = storage_->counters();
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
   if (running_) lost_store_.set_place(node_->place());
   if (running_ && snapshot.node.has_its_data) lost_store_.discard();
-  // As a member again it can get all its data from the others.
-  if (running_ && snapshot.node.epoch != 0 && !has_room) lost_store_.clear();
   snapshot.peers = peers_->stats();
   snapshot.gossip = gossip_->stats();
   snapshot.clients = clients_->stats();

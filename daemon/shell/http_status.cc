@@ -45,7 +45,8 @@ struct Page {
 
 Page refusal_page(int code) {
   if (code == 401) return {code, kPlain, "needs a user and its password\n"};
-  if (code == 403) return {code, kPlain, "this user does not have the right 'read'\n"};
+  if (code == 403)
+    return {code, kPlain, "this needs the right 'read', and for the log the keys '*'\n"};
   return {code, kPlain, "too many are logging in, try again\n"};
 }
 
@@ -106,7 +107,7 @@ std::optional<std::string> credentials_of(std::string_view authorization) {
 
 }  // namespace
 
-int HttpStatus::admit(const char* authorization, const std::string& host) {
+int HttpStatus::admit(const char* authorization, const std::string& host, bool shows_keys) {
   const auto credentials = credentials_of(authorization == nullptr ? "" : authorization);
   if (!credentials) return 401;
   const size_t colon = credentials->find(':');
@@ -125,7 +126,7 @@ int HttpStatus::admit(const char* authorization, const std::string& host) {
     logins_.erase(login);
   }
   if (!user) return 401;
-  return user->may_read ? 200 : 403;
+  return user->may_read && (!shows_keys || user->may_use_all()) ? 200 : 403;
 }
 
 int HttpStatus::answer(mg_connection* connection, void* http) {
@@ -135,8 +136,9 @@ int HttpStatus::answer(mg_connection* connection, void* http) {
   const mg_request_info* request = mg_get_request_info(connection);
   const std::string_view path = request->local_uri == nullptr ? "" : request->local_uri;
   const bool is_open = self.accounts_ == nullptr || path == "/healthz" || path == "/readyz";
-  const int verdict =
-      is_open ? 200 : self.admit(mg_get_header(connection, "Authorization"), request->remote_addr);
+  const int verdict = is_open ? 200
+                              : self.admit(mg_get_header(connection, "Authorization"),
+                                           request->remote_addr, path == "/log");
   const Page page =
       verdict == 200 ? page_of(self.board_, request->request_method, path) : refusal_page(verdict);
   mg_printf(connection,

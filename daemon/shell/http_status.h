@@ -35,7 +35,7 @@ class HttpStatus {
 
   static int answer(mg_connection* connection, void* http);
   // Why this request is refused, as an HTTP code; 200 if it is not.
-  int admit(const char* authorization, const std::string& host);
+  int admit(const char* authorization, const std::string& host, bool shows_keys);
 
   const Address address_;
   StatusBoard& board_;

@@ -1,6 +1,7 @@
 #include "daemon/shell/lost_store.h"
 
 #include <fcntl.h>
+#include <spdlog/spdlog.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -99,8 +100,23 @@ Status LostStore::set_aside(const std::string& reason) {
   return storage::sync_path(dir_);
 }
 
-bool LostStore::is_in_the_way(uint64_t free, uint64_t total) {
-  return free < node::CopyReceiver::disk_free_min(total) / 2 * 3;
+bool LostStore::is_in_the_way(uint64_t bytes, uint64_t free, uint64_t total) {
+  const uint64_t reserve = node::CopyReceiver::disk_free_min(total);
+  return free < reserve + std::min(2 * bytes, reserve / 2);  // a log and its table, for a while
+}
+
+void LostStore::make_room(uint64_t free, uint64_t total) {
+  if (is_cleared_ || !is_in_the_way(total, free, total)) return;
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (fs::directory_iterator at(aside_, error), end; !error && at != end; at.increment(error)) {
+    std::error_code no_file;
+    const uintmax_t size = at->file_size(no_file);
+    if (!no_file && at->path().filename() != kReason) bytes += size;
+  }
+  if (bytes == 0 || !is_in_the_way(bytes, free, total)) return;
+  spdlog::warn("the store in {} is deleted: the disk has no room for it beside the copy", path());
+  clear();
 }
 
 void LostStore::clear() {

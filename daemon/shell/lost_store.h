@@ -28,9 +28,11 @@ class LostStore {
   Status set_aside(const std::string& reason);
   // A crash has cut set_aside() short; it is to be called again.
   bool is_unfinished() const;
-  // Whether a disk with so many free bytes has no room for this store beside the copy: the copy
-  // would soon have to wait for room.
-  static bool is_in_the_way(uint64_t free, uint64_t total);
+  // Whether a disk with so many free bytes has no room for a store of `bytes` beside its copy: the
+  // copy would soon have to wait for room.
+  static bool is_in_the_way(uint64_t bytes, uint64_t free, uint64_t total);
+  // Clears it if it is.
+  void make_room(uint64_t free, uint64_t total);
   // Deletes its files, in a thread of its own. The reason stays: the copy is not whole yet.
   void clear();
   // Deletes all of it, likewise.

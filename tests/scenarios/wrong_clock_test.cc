@@ -114,6 +114,9 @@ TEST_CASE("expiry: members cannot leave if the wrong clocks would then be a majo
   };
   CHECK(plan({"n4", "n5"}).contains("\"refused\":\"the wrong clocks of"));
   CHECK(plan({"n1", "n5"}).contains("\"refused\":null"));
+  story.node(1).stop();
+  story.run_for(seconds(2));
+  CHECK(plan({"n4", "n5"}).contains("the clocks of n1 are wrong, and those of n2 unknown"));
 }
 
 TEST_CASE("expiry: clocks that go wrong after a plan was made keep it from being committed") {

@@ -121,6 +121,33 @@ TEST_CASE("rocks: there is no room to rewrite tables that a backup keeps, if the
   CHECK_FALSE(has_room_to_rewrite(dir.data()));
 }
 
+TEST_CASE("rocks: a small file that is changed under the open store is damage") {
+  const std::array<const char*, 3> names{"FORMAT", "CURRENT", "MANIFEST"};
+  const std::array<TempDir, 3> dirs;
+  std::vector<std::unique_ptr<Engine>> engines;
+  for (size_t i = 0; i < names.size(); ++i) {
+    engines.push_back(*RocksEngine::open(dirs[i].data()));
+    REQUIRE(engines[i]->damage().empty());
+    for (const auto& file : fs::directory_iterator(dirs[i].data())) {
+      if (!file.path().filename().string().starts_with(names[i])) continue;
+      std::fstream(file.path(), std::ios::in | std::ios::out | std::ios::binary) << "damage";
+      if (i < 2) fs::resize_file(file, 0);
+    }
+  }
+  for (const auto& engine : engines) {
+    for (int tries = 0; tries < 1000 && engine->damage().empty(); ++tries) usleep(100'000);
+    CHECK(engine->damage().ends_with("the store may not open again"));
+  }
+}
+
+TEST_CASE("rocks: a table that an operator has renamed is no part of a store") {
+  const TempDir dir;
+  fs::create_directories(dir.data());
+  std::ofstream(fs::path(dir.data()) / "bad-000008.sst") << "bytes";
+  CHECK_FALSE(has_tables(dir.data()));
+  CHECK(RocksEngine::open(dir.data()));
+}
+
 TEST_CASE("rocks: an old copy that is written over the open store is damage") {
   const TempDir dir;
   REQUIRE(RocksEngine::open(dir.data()));

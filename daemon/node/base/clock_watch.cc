@@ -144,7 +144,8 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
 }
 
 void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
-  if (!ahead && context_.now.at < deaf_until_ + kPatience) return;  // the verdict stays
+  // After a pause the verdict stays, unless the clock has jumped, which puts the time in doubt.
+  if (!ahead && context_.is_time_sure && context_.now.at < deaf_until_ + kPatience) return;
   context_.metrics.clock_ahead_ms =
       context_.is_time_sure ? own_ahead_ms() - *context_.cluster_ahead_ms : ahead.value_or(0);
   // A guess does not tell which clock is wrong.

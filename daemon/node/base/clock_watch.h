@@ -32,7 +32,7 @@ std::optional<MedianBounds> median_of(std::vector<int64_t> known, size_t members
 
 inline constexpr const char* kNoClocksWords =
     "this daemon hears the clocks of too few members, so it sets no lifetimes and leads no atomic "
-    "keys: are they down, or is UDP blocked on the peer port?";
+    "keys: are they down, is UDP blocked on the peer port, or does this machine stall?";
 
 class ClockWatch final : public Part {
  public:

@@ -61,6 +61,12 @@ bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message
   return env.send(to, is_large ? Channel::kBulk : channel, message);
 }
 
+int64_t NodeContext::expiry_lead_ms() const {
+  constexpr int64_t kUsualMsMax = 2000;
+  const int64_t lead_ms = static_cast<int64_t>(majority_floor.at(monotonic_ms())) - best_time_ms();
+  return cluster_ahead_ms && !is_time_weak && lead_ms > kUsualMsMax ? lead_ms : 0;
+}
+
 Address NodeContext::address_of(NodeId id) const {
   if (id == self) return config.peer;
   if (const membership::MemberInfo* heard = heard_of(id)) return heard->peer;

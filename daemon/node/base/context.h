@@ -141,7 +141,10 @@ class NodeContext {
   // The cluster's time in ms since the Unix epoch, whatever this daemon's clock says; nullopt until
   // enough clocks are known.
   std::optional<int64_t> cluster_ms() const;
-  // The same, or the wall clock until the cluster's time is more than a weak guess.
+  // How far the time by which keys expire is ahead of that, after a majority of the clocks was
+  // ahead; 0 unless it is some seconds.
+  int64_t expiry_lead_ms() const;
+  // The cluster's time, or the wall clock until that is more than a weak guess.
   int64_t best_time_ms() const {
     return is_time_weak ? now.wall_ms : cluster_ms().value_or(now.wall_ms);
   }

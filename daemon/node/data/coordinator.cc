@@ -56,12 +56,15 @@ void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
     entry.turn_bytes = std::max(bytes, services_.context.large_records.noted_bytes_of(plain->key));
     line_of(entry).turn_bytes += entry.turn_bytes;
   }
-  if (!is_large(bytes) || writes_.is_free(bytes)) {
+  entry.value_bytes =
+      std::max(is_large(bytes) ? bytes : 0, entry.key_bytes > kSmallBytesMax ? entry.key_bytes : 0);
+  const size_t turn = entry.value_bytes;
+  if (turn == 0 || writes_.is_free(turn)) {
     return run_write(id, std::move(request), std::move(entry));
   }
   held_.add(bytes);
   key_bytes_ += entry.key_bytes;
-  writes_.wait(bytes, {id, std::move(request), std::move(entry)});
+  writes_.wait(turn, {id, std::move(request), std::move(entry)});
 }
 
 void Coordinator::run_write(RequestId id, Write request, OperationEntry entry) {
@@ -126,7 +129,7 @@ void Coordinator::relay(RequestId id, pb::MergeRequest write) {
 }
 
 void Coordinator::start(OperationEntry entry) {
-  entry.value_bytes = is_large(entry.bytes) ? entry.bytes : 0;
+  if (is_large(entry.bytes)) entry.value_bytes = std::max(entry.value_bytes, entry.bytes);
   key_bytes_ += entry.key_bytes;
   held_.add(entry.bytes);
   writes_.begin(entry.value_bytes);

@@ -337,7 +337,7 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed) cons
   add(failed & ~full_, " failed");
   add(failed & full_, " had no room on the disk");
   add(silent & refused_, " refused (busy, or a disk that is full or in doubt)");
-  add(silent & ~refused_, text.empty() ? " did not answer" : " did not");
+  add(silent & ~refused_, answered == 0 ? " did not answer" : " did not");
   return text;
 }
 

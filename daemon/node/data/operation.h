@@ -93,7 +93,7 @@ struct OperationEntry {
   std::unique_ptr<Operation> operation{};
   bool running = true;     // its client waits
   size_t bytes = 0;        // values and records held for it, while it is running
-  size_t value_bytes = 0;  // of them, the value that it writes, if that is large
+  size_t value_bytes = 0;  // its turn among large writes: the size of its value or key
   size_t key_bytes = 0;
   bool is_rewrite = false;  // it reads a value to give it another expiry, or writes it back
   bool has_record = false;  // a whole one, that a replica has sent

@@ -105,6 +105,7 @@ std::string info_text(const NodeContext& context, const NodeMetrics& metrics, In
 
   out.section("Cluster");
   out.field("cluster_enabled", 0);
+  out.field("torc_expiry_lead_ms", context.expiry_lead_ms());
   out.field("torc_name", context.config.name);
   out.field("torc_id", context.self.to_string());
   out.field("torc_cluster_id", view != nullptr ? hex(view->topology().cluster_id()) : "");

@@ -42,15 +42,26 @@ std::string clock_objection(const NodeContext& context, const ChangeSteps& steps
                             const StatusOperation::Replies& replies) {
   if (!steps.takes_members_out() || (steps.force && !context.is_time_sure)) return {};
   std::vector<std::string> names;
+  std::vector<std::string> silent;
   size_t staying = 0;
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {
     if (std::ranges::count(steps.leaves, member.name()) > 0) continue;
     if (std::ranges::count(steps.removes, member.name()) > 0) continue;
     ++staying;
     const auto reply = replies.find({member.id()});
-    if (reply != replies.end() && reply->second.is_clock_wrong()) names.push_back(member.name());
+    if (reply == replies.end()) {
+      silent.push_back(member.name());
+    } else if (reply->second.is_clock_wrong()) {
+      names.push_back(member.name());
+    }
   }
-  if (2 * names.size() <= staying) return {};
+  if (names.empty() || 2 * (names.size() + silent.size()) <= staying) return {};
+  if (2 * names.size() <= staying) {
+    return "the clocks of " + list_of(std::move(names)) + " are wrong, and those of " +
+           list_of(std::move(silent)) +
+           " unknown; together they could set the time by which keys expire: synchronize them "
+           "first";
+  }
   if (!context.is_time_sure) {
     return "the clocks of the members differ, and keys would then expire by those of " +
            list_of(std::move(names)) + ": synchronize all of them first";

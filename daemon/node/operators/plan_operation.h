@@ -11,7 +11,8 @@
 
 namespace torc::node {
 
-// Empty unless members go, and most of those that stay say that their clock is wrong.
+// Empty unless members go, and some of those that stay say that their clock is wrong, and with
+// those that do not answer they are most.
 std::string clock_objection(const NodeContext& context, const ChangeSteps& steps,
                             const StatusOperation::Replies& replies);
 

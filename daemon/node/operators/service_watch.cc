@@ -1,6 +1,9 @@
 #include "daemon/node/operators/service_watch.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "daemon/node/base/text.h"
 
 namespace torc::node {
 
@@ -113,6 +116,27 @@ void ServiceWatch::show_shared_address() {
   context_.restate(shared_, shared_for_ > kPatience ? words : std::string());
 }
 
+void ServiceWatch::on_heir(NodeId member) {
+  if (context_.named_in_topology(member) == nullptr) return;
+  heirs_.try_emplace(member, context_.now.at, context_.now.at).first->second.last_at =
+      context_.now.at;
+}
+
+void ServiceWatch::show_heirs() {
+  std::erase_if(heirs_, [this](const auto& heir) {
+    return context_.now.at - heir.second.last_at > kPatience;
+  });
+  std::vector<std::string> names;
+  for (const auto& [member, heir] : heirs_) {
+    if (heir.last_at - heir.first_at > 2 * kPatience) names.push_back(context_.name_of(member));
+  }
+  context_.restate(waiting_heirs_,
+                   names.empty()
+                       ? ""
+                       : "the daemon runs, has set its store aside, and waits for a copy: " +
+                             list_of(std::move(names)) + ". See torc status there");
+}
+
 void ServiceWatch::on_foreign_call() {
   foreign_at_ = context_.now.at;
   context_.restate(foreign_,
@@ -123,6 +147,7 @@ void ServiceWatch::on_foreign_call() {
 void ServiceWatch::on_deadline(uint64_t /*cookie*/) {
   look();
   show_returned();
+  show_heirs();
   show_shared_address();
   if (context_.now.at - foreign_at_ > kForeignMax) context_.restate(foreign_, {});
   context_.is_called_by_others = !foreign_.empty();

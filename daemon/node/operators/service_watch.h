@@ -32,12 +32,16 @@ class ServiceWatch final : public Part {
   void on_damage(NodeId member, const std::string& partitions);
   // Whether its disk is in doubt, so that it serves nothing. Each of its messages tells.
   void on_doubt(NodeId member, bool is_doubtful);
+  // A daemon that has lost the store of this member asks to take its place.
+  void on_heir(NodeId member);
   void on_foreign_call();
   void on_deadline(uint64_t cookie) override;
 
  private:
   // A member runs again, and the move waits for a daemon that was taking its place.
   void show_returned();
+  // Daemons that have lost their stores are not let in.
+  void show_heirs();
   // This daemon advertises an address of another member.
   void show_shared_address();
 
@@ -53,6 +57,12 @@ class ServiceWatch final : public Part {
   Duration returned_for_{};
   std::string shared_;  // likewise
   Duration shared_for_{};
+  struct Heir {
+    Instant first_at;  // of its requests
+    Instant last_at;
+  };
+  std::map<NodeId, Heir> heirs_;
+  std::string waiting_heirs_;  // an alarm
 };
 
 }  // namespace torc::node

@@ -46,10 +46,11 @@ TEST_CASE("lost store: it is set aside whole, and the next one, an unfinished co
 
 TEST_CASE("lost store: it makes room before the copy reaches the reserve, and the reason stays") {
   constexpr uint64_t kMiB = 1 << 20;
-  CHECK(!LostStore::is_in_the_way(190 * kMiB, 600 * kMiB));
-  CHECK(LostStore::is_in_the_way(170 * kMiB, 600 * kMiB));
-  CHECK(!LostStore::is_in_the_way(3100 * kMiB, 1'000'000 * kMiB));
-  CHECK(LostStore::is_in_the_way(3000 * kMiB, 1'000'000 * kMiB));
+  CHECK(!LostStore::is_in_the_way(1000 * kMiB, 190 * kMiB, 600 * kMiB));
+  CHECK(LostStore::is_in_the_way(1000 * kMiB, 170 * kMiB, 600 * kMiB));
+  CHECK(!LostStore::is_in_the_way(kMiB, 170 * kMiB, 600 * kMiB));
+  CHECK(!LostStore::is_in_the_way(1000 * kMiB, 3100 * kMiB, 1'000'000 * kMiB));
+  CHECK(LostStore::is_in_the_way(1000 * kMiB, 3000 * kMiB, 1'000'000 * kMiB));
 
   StoreDir at;
   at.write("CURRENT");

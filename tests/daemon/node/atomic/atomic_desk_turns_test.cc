@@ -168,5 +168,14 @@ TEST_CASE("atomic desk: an owner that does not know the time is not asked to lea
   CHECK(env.sent_to(4) == 20);
 }
 
+TEST_CASE("atomic desk: commands on long keys take turns") {
+  DeskEnv env;
+  env.key.assign(30'000, 'k');
+  for (RequestId request = 1; request <= 400; ++request)
+    env.ask(request, command_of(pb::AtomicStep::ADD));
+  CHECK(env.sent.size() > 100);
+  CHECK(env.sent.size() <= (4 << 20) / 30'000);
+}
+
 }  // namespace
 }  // namespace torc::node

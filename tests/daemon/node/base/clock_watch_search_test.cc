@@ -38,5 +38,20 @@ TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
       bench.env.logged[0].second.starts_with("the clocks of a majority have jumped 3600 s ahead"));
 }
 
+TEST_CASE("clock watch: a clock that is corrected while the daemon stalls is no longer ahead") {
+  Bench bench;
+  bench.context.view = joined(*founded(), {2, 3});
+  const int64_t right_ms = 1'800'000'000'000;
+  bench.context.now.wall_ms = right_ms + 3'600'000;
+  ClockWatch watch(bench.context);
+  watch.start();
+  watch.on_sample(id_of(2), right_ms, right_ms, bench.context.view->epoch());
+  REQUIRE(bench.context.clock_lead_ms);
+  bench.context.now.at += std::chrono::seconds(3);
+  bench.context.now.wall_ms = right_ms + 3000;
+  watch.on_deadline(0);
+  CHECK_FALSE(bench.context.clock_lead_ms);
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -319,5 +319,12 @@ TEST_CASE("line: a value is read for another expiry only when earlier ones are w
   }
 }
 
+TEST_CASE("line: writes of long keys take turns, however small their values are") {
+  DataEnv env;
+  const std::string pad(60'000, 'k');
+  for (int i = 0; i < 200; ++i) env.put(pad + std::to_string(i), "v");
+  CHECK(env.sent_to(2) == (4 << 20) / (pad.size() + 2));
+}
+
 }  // namespace
 }  // namespace torc::node

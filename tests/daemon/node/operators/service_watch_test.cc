@@ -64,6 +64,21 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("service watch: an alarm names members that ask in vain for a copy") {
+  DataEnv env;
+  ServiceWatch watch(env.context);
+  watch.start();
+  for (int second = 0; second < 12; ++second) {
+    CHECK(env.context.alarms.empty());
+    for (const int member : {2, 3, 77}) watch.on_heir(id_of(member));
+    env.wait_ms(1000);
+  }
+  REQUIRE(env.context.alarms.size() == 1);
+  CHECK(env.context.alarms.front().contains("waits for a copy: n2, n3."));
+  env.wait_ms(6000);
+  CHECK(env.context.alarms.empty());
+}
+
 TEST_CASE("service watch: what other members cannot read counts, until they say otherwise") {
   DataEnv env;
   ServiceWatch watch(env.context);
