@@ -70,7 +70,10 @@ bool has_other_manifest(rocksdb::DB& db) {
   std::vector<std::string> files;
   uint64_t bytes = 0;
   if (!db.GetLiveFiles(files, &bytes, false).ok()) return false;
-  const std::string name = manifest_of(db.GetName());
+  std::ifstream current(fs::path(db.GetName()) / "CURRENT");
+  if (!current) return false;  // as when the process has no descriptor left, which tells nothing
+  std::string name;
+  std::getline(current, name);
   std::error_code error;
   const uintmax_t found = fs::file_size(fs::path(db.GetName()) / name, error);
   return std::ranges::count(files, "/" + name) == 0 || (!error && found < bytes);
@@ -170,7 +173,9 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
   }
   const fs::path dir = db.GetName();
   const auto format = read_format(dir);
-  if (!format && format.error().code() == StatusCode::kCorruption)
+  const bool is_bad = !format && format.error().code() == StatusCode::kCorruption;
+  // Twice in a row: somebody may be writing the same bytes to it.
+  if (had_bad_format_.exchange(is_bad) && is_bad)
     return note(format.error().message() + kLastChance);
   for (const fs::path& name : needed_files(db)) {
     std::error_code error;

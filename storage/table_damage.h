@@ -55,6 +55,7 @@ class TableDamage : public rocksdb::EventListener {
   std::string words_;
   std::chrono::steady_clock::time_point look_at_;
   std::atomic<bool> had_other_manifest_ = false;
+  std::atomic<bool> had_bad_format_ = false;
   std::mutex logs_mutex_;
   std::map<std::string, SeenLog> logs_;  // by path
   SeenManifest manifest_;                // under the same mutex

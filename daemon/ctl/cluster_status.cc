@@ -54,4 +54,13 @@ std::expected<void, std::string> service_of(const Json& status) {
   return std::unexpected(words.is_string() ? words.get<std::string>() : "keys are unavailable");
 }
 
+std::optional<long long> fetch_expiry_lead_ms(Client& client) {
+  constexpr std::string_view kField = "torc_expiry_lead_ms:";
+  const auto info = client.ask({"INFO", "cluster"});
+  const std::string text(info ? text_of(**info) : "");
+  const size_t at = text.find(kField);
+  if (at == std::string::npos) return std::nullopt;
+  return std::max(std::strtoll(text.c_str() + at + kField.size(), nullptr, 10), 0LL);
+}
+
 }  // namespace torc::ctl

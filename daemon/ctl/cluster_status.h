@@ -1,8 +1,11 @@
 // TORC.STATUS as JSON, with the members sorted by name. A plain function.
 #pragma once
 
+#include <algorithm>
+#include <climits>
 #include <expected>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 
 #include "daemon/ctl/client.h"
@@ -16,5 +19,13 @@ std::expected<nlohmann::json, std::string> fetch_status(Client& client);
 
 // An error, in the cluster's words, when a part of the keys can be neither read nor written.
 std::expected<void, std::string> service_of(const nlohmann::json& status);
+
+// By how much the time of expiries is ahead of the clocks (CONSISTENCY.md, Clocks). Nullopt: the
+// server does not tell, as a Redis.
+std::optional<long long> fetch_expiry_lead_ms(Client& client);
+// REQUIRES: neither is negative.
+inline long long with_lead(long long expires_at_ms, long long lead_ms) {
+  return std::min(expires_at_ms, LLONG_MAX - lead_ms) + lead_ms;
+}
 
 }  // namespace torc::ctl

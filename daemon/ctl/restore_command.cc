@@ -81,6 +81,7 @@ class Restorer {
     for (const Key& key : group_) keys.push_back(key.key);
     const auto types = types_of(keys);
     if (!types) return std::unexpected(types.error());
+    const long long lead_ms = fetch_expiry_lead_ms(client_).value_or(0);
     std::vector<Command> writes;
     std::vector<std::string> written;
     for (size_t i = 0; i < group_.size(); ++i) {
@@ -94,7 +95,7 @@ class Restorer {
         continue;
       }
       written.push_back(key.key);
-      writes.push_back(write_of(key, *now_ms));
+      writes.push_back(write_of(key, *now_ms, lead_ms));
     }
     group_.clear();
     bytes_ = 0;
@@ -109,10 +110,9 @@ class Restorer {
     if (kept_ > 0) words += "left " + std::to_string(kept_) + " as they are in the cluster\n";
     if (expired_ > 0) words += "left out " + std::to_string(expired_) + " that have expired\n";
     if (deleted_ > 0) {
-      words +=
-          "left " + std::to_string(deleted_) +
-          " deleted: they were deleted in the last ten seconds, or clocks of this cluster were "
-          "ahead, so that deletions count for longer and keys expire early; try again later\n";
+      words += "left " + std::to_string(deleted_) +
+               " deleted: they were deleted in the last ten seconds, or while clocks were ahead; "
+               "try again later\n";
     }
     return words;
   }
@@ -150,7 +150,7 @@ class Restorer {
     return {};
   }
 
-  static Command write_of(Key& key, long long now_ms) {
+  static Command write_of(Key& key, long long now_ms, long long lead_ms) {
     Command command{key.is_causal ? "TORC.SETV" : "TORC.SET", key.key,
                     std::move(key.values.front())};
     if (key.is_causal) {
@@ -162,7 +162,8 @@ class Restorer {
     }
     command.insert(command.end(), {"AT", std::to_string(now_ms - kHeadStartMs)});
     if (key.expires_at_ms != 0) {
-      command.insert(command.end(), {"PXAT", std::to_string(key.expires_at_ms)});
+      const long long at_ms = with_lead(static_cast<long long>(key.expires_at_ms), lead_ms);
+      command.insert(command.end(), {"PXAT", std::to_string(at_ms)});
     }
     return command;
   }

@@ -2,12 +2,14 @@
 #include <array>
 #include <cstdio>
 #include <cstdlib>
+#include <deque>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
 
@@ -40,15 +42,6 @@ bool is_unreadable(std::string_view error) {
   return error.starts_with("ERR storage failed");
 }
 
-// By how much expiries are ahead of the clocks there; 0 in a Redis.
-long long expiry_lead_ms(Client& client) {
-  constexpr std::string_view kField = "torc_expiry_lead_ms:";
-  const auto info = client.ask({"INFO", "cluster"});
-  const std::string text(info ? text_of(**info) : "");
-  const size_t at = text.find(kField);
-  return at == std::string::npos ? 0 : std::strtoll(text.c_str() + at + kField.size(), nullptr, 10);
-}
-
 Outcome export_group(Client& client, const std::vector<std::string_view>& keys, long long lead_ms,
                      Exported& done) {
   std::vector<std::vector<std::string_view>> commands;
@@ -66,7 +59,10 @@ Outcome export_group(Client& client, const std::vector<std::string_view>& keys, 
       ++done.left_out;
       continue;
     }
-    if (value.type == REDIS_REPLY_ERROR && is_unreadable(text_of(value))) {
+    const auto has_failed = [](const redisReply& reply) {
+      return reply.type == REDIS_REPLY_ERROR && is_unreadable(text_of(reply));
+    };
+    if (has_failed(value) || has_failed(expiry)) {
       ++done.unreadable_keys;
       continue;
     }
@@ -104,6 +100,14 @@ struct Waiting {
 };
 
 Outcome send_all(Client& client, Waiting& waiting, size_t& done) {
+  const long long lead_ms = fetch_expiry_lead_ms(client).value_or(0);
+  std::deque<std::string> expiries;  // the commands point to them
+  for (std::vector<std::string_view>& command : waiting.commands) {
+    if (lead_ms == 0 || command.size() != 5 || command[0] != "SET" || command[3] != "PXAT")
+      continue;
+    const long long at_ms = std::strtoll(std::string(command[4]).c_str(), nullptr, 10);
+    if (at_ms > 0) command[4] = expiries.emplace_back(std::to_string(with_lead(at_ms, lead_ms)));
+  }
   const auto replies = client.run_all(waiting.commands);
   if (!replies) return std::unexpected(replies.error());
   for (const Reply& reply : *replies) {
@@ -122,6 +126,7 @@ Outcome send_all(Client& client, Waiting& waiting, size_t& done) {
 Outcome export_keys(Client& client) {
   Exported done;
   std::string cursor = "0";
+  long long lead_ms = 0;
   do {
     const auto page = client.ask({"SCAN", cursor, "COUNT", kScanCount});
     if (!page && is_unreadable(page.error())) {
@@ -136,7 +141,7 @@ Outcome export_keys(Client& client) {
     }
     cursor = text_of(*(*page)->element[0]);
     const redisReply& keys = *(*page)->element[1];
-    const long long lead_ms = expiry_lead_ms(client);
+    lead_ms = fetch_expiry_lead_ms(client).value_or(lead_ms);
     std::vector<std::string_view> group;
     for (size_t i = 0; i < keys.elements; ++i) {
       group.push_back(text_of(*keys.element[i]));

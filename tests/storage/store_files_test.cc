@@ -1,5 +1,6 @@
 // Files of an open store that others delete or share.
 #include <doctest/doctest.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -138,6 +139,20 @@ TEST_CASE("rocks: a small file that is changed under the open store is damage") 
     for (int tries = 0; tries < 1000 && engine->damage().empty(); ++tries) usleep(100'000);
     CHECK(engine->damage().ends_with("the store may not open again"));
   }
+}
+
+TEST_CASE("rocks: files that cannot be opened for want of descriptors are no damage") {
+  const TempDir dir;
+  const auto engine = *RocksEngine::open(dir.data());
+  rlimit limit{};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  const rlimit none{0, limit.rlim_max};
+  setrlimit(RLIMIT_NOFILE, &none);
+  std::string words = engine->damage();
+  usleep(5'100'000);  // until the next look
+  words += engine->damage();
+  setrlimit(RLIMIT_NOFILE, &limit);
+  CHECK(words.empty());
 }
 
 TEST_CASE("rocks: a table that an operator has renamed is no part of a store") {

@@ -63,8 +63,11 @@ bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message
 
 int64_t NodeContext::expiry_lead_ms() const {
   constexpr int64_t kUsualMsMax = 2000;
-  const int64_t lead_ms = static_cast<int64_t>(majority_floor.at(monotonic_ms())) - best_time_ms();
-  return cluster_ahead_ms && !is_time_weak && lead_ms > kUsualMsMax ? lead_ms : 0;
+  if (!is_time_sure) return 0;
+  const bool is_alone = view->topology().body().members_size() == 1;
+  const RunningFloor& floor = is_alone ? own_floor : majority_floor;
+  const int64_t lead_ms = static_cast<int64_t>(floor.at(monotonic_ms())) - best_time_ms();
+  return lead_ms > kUsualMsMax ? lead_ms : 0;
 }
 
 Address NodeContext::address_of(NodeId id) const {
