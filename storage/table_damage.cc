@@ -5,6 +5,7 @@
 #include <rocksdb/metadata.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/transaction_log.h>
+#include <sys/stat.h>
 #include <xxhash.h>
 
 #include <algorithm>
@@ -19,6 +20,7 @@
 #include <vector>
 
 #include "storage/data_dir.h"
+#include "storage/synced_mark.h"
 
 namespace torc::storage {
 namespace {
@@ -99,6 +101,12 @@ std::optional<std::string> ends_of(const fs::path& path, uint64_t bytes) {
   return ends;
 }
 
+// Nullopt: it is gone, or cannot be looked at.
+std::optional<uint64_t> inode_of(const fs::path& path) {
+  struct stat file{};
+  return ::stat(path.c_str(), &file) == 0 ? std::optional<uint64_t>(file.st_ino) : std::nullopt;
+}
+
 uint64_t number_of(const fs::path& log) {
   return std::strtoull(log.stem().c_str(), nullptr, 10);
 }
@@ -141,8 +149,11 @@ bool has_lost_writes(const fs::path& dir, const fs::path& trial, const rocksdb::
   if (has_unlisted && !std::ranges::includes(present, listed)) return true;
   // A crash can leave tables that are not listed yet. Then the logs still have all that is in them.
   rocksdb::VectorLogPtr logs;
-  return link_logs(dir, trial) && db->GetSortedWalFiles(logs).ok() && !logs.empty() &&
-         logs.front()->StartSequence() > db->GetLatestSequenceNumber() + 1;
+  if (!link_logs(dir, trial) || !db->GetSortedWalFiles(logs).ok()) return false;
+  const uint64_t last = db->GetLatestSequenceNumber();
+  if (!logs.empty()) return logs.front()->StartSequence() > last + 1;
+  // Just after a flush they are empty.
+  return has_unlisted && SyncedMark::read(dir / kSyncedFile).value_or(0) > last;
 }
 
 }  // namespace
@@ -222,15 +233,18 @@ bool TableDamage::has_lost_log(rocksdb::DB& db) {
   const std::lock_guard lock(logs_mutex_);
   uint64_t newest_lost = 0;
   for (const auto& [path, seen] : std::exchange(logs_, {})) {
-    if (ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends)
+    // If a copy was renamed over it, RocksDB writes on to a file without a name.
+    if (ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends ||
+        inode_of(path).value_or(seen.inode) != seen.inode) {
       newest_lost = std::max(newest_lost, number_of(path));
+    }
   }
   for (const fs::path& path : files_of(db.GetName(), ".log")) {
     std::error_code error;
     const uint64_t bytes = fs::file_size(path, error);
     const auto ends = error ? std::nullopt : ends_of(path, bytes);
     if (!ends) continue;
-    logs_[path] = {bytes, *ends};
+    logs_[path] = {bytes, *ends, inode_of(path).value_or(0)};
     if (ends->starts_with(kNoHeader)) newest_lost = std::max(newest_lost, number_of(path));
   }
   // Last, since RocksDB itself deletes the logs that it no longer needs.

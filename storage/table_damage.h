@@ -32,14 +32,15 @@ class TableDamage : public rocksdb::EventListener {
   // under the open store, which goes on without noticing until its next start. Looks at most once
   // in some seconds.
   void look_for_deleted_files(rocksdb::DB& db);
-  // Whether a log that the store needs was deleted or cut since the last call. A cut within what
-  // was written since then can go unnoticed.
+  // Whether a log that the store needs was deleted, replaced or cut since the last call. A cut
+  // within what was written since then can go unnoticed.
   bool has_lost_log(rocksdb::DB& db);
 
  private:
   struct SeenLog {
     uint64_t bytes = 0;
     std::string ends;
+    uint64_t inode = 0;
   };
 
   struct SeenManifest {

@@ -126,15 +126,17 @@ Outcome ring(Client& client, const std::string& svg_file, bool json) {
 
 Outcome check(Client& client, bool json) {
   RingCheck found;
-  std::string words;  // what the cluster can serve, and its alarms
+  std::string service_words;
+  std::string alarms;
   for (int tries = 0; tries < kCheckTries; ++tries) {
     const auto status = fetch_status(client);
     if (!status) return std::unexpected(status.error());
     found = check_rings(ask_members(client, *status));
     if (auto service = service_of(*status); !service) found.violations.push_back(service.error());
-    words = field(*status, "service");
+    service_words = field(*status, "service");
+    alarms.clear();
     for (const Json& alarm : status->value("alarms", Json::array())) {
-      if (alarm.is_string()) words += "\nALARM " + alarm.get<std::string>();
+      if (alarm.is_string()) alarms += "ALARM " + alarm.get<std::string>() + "\n";
     }
     // While data moves, one epoch follows the other, and the daemons are asked one by one.
     if (found.violations.empty() || !found.is_moving) break;
@@ -144,9 +146,10 @@ Outcome check(Client& client, bool json) {
   if (json) {
     print_json({{"ok", is_ok}, {"daemons", found.daemons}, {"violations", found.violations}});
   } else if (is_ok) {
-    print("OK: " + found.summary + "\n" + words + "\n");
+    print("OK: " + found.summary + "\n" + service_words + "\n" + alarms);
   } else {
     for (const std::string& violation : found.violations) print(violation + "\n");
+    print(alarms);
   }
   if (is_ok) return {};
   const size_t count = found.violations.size();

@@ -35,6 +35,40 @@ TEST_CASE("rocks: the memtables are saved when their log was deleted under the s
   CHECK((*again)->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
 }
 
+TEST_CASE("rocks: the memtables are saved when a copy of their log was renamed over it") {
+  const TempDir dir;
+  auto engine = *RocksEngine::open(dir.data());
+  REQUIRE(engine->write(std::vector<Mutation>{{"before", "value"}}, true).ok());
+  REQUIRE(engine->damage().empty());
+  for (const auto& file : fs::directory_iterator(dir.data())) {
+    if (file.path().extension() != ".log") continue;
+    fs::copy_file(file, dir.path() / "copy");
+    fs::rename(dir.path() / "copy", file);
+    break;
+  }
+  const Mutation mutation{"key", "value"};
+  REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
+  CHECK(engine->damage().empty());
+  for (int ms = 0; ms < 20'000 && engine->figures().flushes == 0; ++ms) usleep(1000);
+  engine.reset();
+  const auto again = RocksEngine::open(dir.data());
+  REQUIRE(again);
+  CHECK((*again)->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
+}
+
+TEST_CASE("rocks: a manifest that was cut beside an empty log costs no table") {
+  const TempDir dir;
+  REQUIRE((*RocksEngine::open(dir.data()))->write(std::vector<Mutation>{{"k", "v"}}, true).ok());
+  REQUIRE(RocksEngine::open(dir.data()));  // turns the log into a table
+  for (const auto& file : fs::directory_iterator(dir.data())) {
+    if (file.path().filename().string().starts_with("MANIFEST")) fs::resize_file(file, 70);
+  }
+  const auto engine = RocksEngine::open(dir.data());
+  REQUIRE_FALSE(engine);
+  CHECK(engine.error().message().contains("ldb"));
+  CHECK(has_tables(dir.data()));
+}
+
 TEST_CASE("rocks: the memtables are saved when their log was cut under the store") {
   for (const bool was_seen : {false, true}) {
     const TempDir dir;

@@ -20,7 +20,7 @@ constexpr size_t kStepBytes = 4 << 10;
 size_t AtomicDesk::work_bytes_of(const Command& command) {
   const size_t steps = static_cast<size_t>(command.command.steps_size());
   const size_t bytes = std::max(command.bytes, steps * kStepBytes);
-  return bytes >= LargeRecords::kNotedBytesMin || command.bytes > kSmallBytesMax ? bytes : 0;
+  return bytes > kSmallBytesMax ? bytes : 0;
 }
 
 size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) const {

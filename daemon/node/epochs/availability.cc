@@ -135,7 +135,11 @@ std::string Availability::to_string() const {
   add(time_ahead, " expires keys ahead of the clocks", " expire keys ahead of the clocks");
   if (unavailable > unreadable.size()) {
     return std::to_string(unavailable - unreadable.size()) + " of " + std::to_string(partitions) +
-           " partitions can be neither read nor written at quorum: " + who;
+           " partitions can be neither read nor written at quorum" +
+           (unreadable.empty()
+                ? ""
+                : ", and reads fail in " + std::to_string(unreadable.size()) + " more") +
+           ": " + who;
   }
   if (unavailable > 0) {
     return std::string("some keys cannot be read at quorum, in ") +

@@ -177,5 +177,12 @@ TEST_CASE("atomic desk: commands on long keys take turns") {
   CHECK(env.sent.size() <= (4 << 20) / 30'000);
 }
 
+TEST_CASE("atomic desk: so do transactions of five steps") {
+  DeskEnv env;
+  for (RequestId request = 1; request <= 300; ++request)
+    env.ask(request, command_of(pb::AtomicStep::ADD, 5));
+  CHECK(env.sent.size() == (4 << 20) / (5 * (4 << 10)));
+}
+
 }  // namespace
 }  // namespace torc::node
