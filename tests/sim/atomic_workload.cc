@@ -109,8 +109,10 @@ AtomicWorkload::Ask AtomicWorkload::change(const Key& key) {
   node::AtomicRequest request{.key = key.name, .command = {}};
   add_steps(key, request.command);
   Ask ask{.command = request.command};
-  // The version stays when the value expires.
-  if (key.version && key.value.expires_at_ms() == 0 && random_.chance(100'000)) {
+  // The version stays when the value expires, and a leader whose time is behind can still find a
+  // value that a read has not (CONSISTENCY.md, Clocks).
+  if (key.version && key.value.expires_at_ms() == 0 && random_.chance(100'000) &&
+      !key.had_expired) {
     request.command.set_is_watched(true);
     request.command.set_watched_hlc(key.version.hlc);
     request.command.set_watched_node(key.version.node.value);
@@ -196,6 +198,7 @@ void AtomicWorkload::hear(Key& key, LinearHistory::Id id, const Ask& ask,
     if (got->found) step.set_expires_at_ms(got->expires_at_ms);
     key.value = step;
     key.version = got->version;
+    key.had_expired = !got->found && got->expires_at_ms != 0;
     key.history.end(id, now, &outcome);
   } else if (const auto* done = std::get_if<node::AtomicReply>(&reply)) {
     if (done->outcome.is_changed()) {

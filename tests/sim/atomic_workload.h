@@ -58,6 +58,7 @@ class AtomicWorkload {
     // As it was read last.
     pb::StepOutcome value{};
     storage::Version version{};
+    bool had_expired = false;
     // An atomic command has changed it, and it cannot have been purged since.
     bool is_atomic = false;
     bool may_be_purged = false;
