@@ -106,10 +106,14 @@ bool is_store_file(std::string_view name) {
                              [&](std::string_view begin) { return name.starts_with(begin); });
 }
 
+std::optional<uint64_t> inode_of(const fs::path& path) {
+  struct stat file{};
+  return ::stat(path.c_str(), &file) == 0 ? std::optional<uint64_t>(file.st_ino) : std::nullopt;
+}
+
 // RocksDB keeps this file open, so no other file gets its number.
 uint64_t lock_inode(const fs::path& dir) {
-  struct stat lock{};
-  return ::stat((dir / "LOCK").c_str(), &lock) == 0 ? lock.st_ino : 0;
+  return inode_of(dir / "LOCK").value_or(0);
 }
 
 bool is_repaired_by_hand(const fs::path& dir) {

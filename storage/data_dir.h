@@ -28,6 +28,8 @@ Status write_format(const std::filesystem::path& dir, uint32_t format);
 // log of their own.
 bool is_store_file(std::string_view name);
 
+// Nullopt: the file is gone, or cannot be looked at.
+std::optional<uint64_t> inode_of(const std::filesystem::path& path);
 // Tells the store that is open in `dir` from a copy that was put in its place; 0: there is none.
 uint64_t lock_inode(const std::filesystem::path& dir);
 

@@ -5,7 +5,6 @@
 #include <rocksdb/metadata.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/transaction_log.h>
-#include <sys/stat.h>
 #include <xxhash.h>
 
 #include <algorithm>
@@ -47,10 +46,17 @@ std::vector<fs::path> files_of(const fs::path& dir, const char* extension) {
   return files;
 }
 
-std::string manifest_of(const fs::path& dir) {
+// Nullopt: CURRENT does not open, as when the process has no descriptor left.
+std::optional<std::string> read_current(const fs::path& dir) {
+  std::ifstream current(dir / "CURRENT");
+  if (!current) return std::nullopt;
   std::string name;
-  std::getline(std::ifstream(dir / "CURRENT"), name);
+  std::getline(current, name);
   return name;
+}
+
+std::string manifest_of(const fs::path& dir) {
+  return read_current(dir).value_or("");
 }
 
 std::set<fs::path> tables_of(rocksdb::DB& db) {
@@ -72,13 +78,11 @@ bool has_other_manifest(rocksdb::DB& db) {
   std::vector<std::string> files;
   uint64_t bytes = 0;
   if (!db.GetLiveFiles(files, &bytes, false).ok()) return false;
-  std::ifstream current(fs::path(db.GetName()) / "CURRENT");
-  if (!current) return false;  // as when the process has no descriptor left, which tells nothing
-  std::string name;
-  std::getline(current, name);
+  const auto name = read_current(db.GetName());
+  if (!name) return false;
   std::error_code error;
-  const uintmax_t found = fs::file_size(fs::path(db.GetName()) / name, error);
-  return std::ranges::count(files, "/" + name) == 0 || (!error && found < bytes);
+  const uintmax_t found = fs::file_size(fs::path(db.GetName()) / *name, error);
+  return std::ranges::count(files, "/" + *name) == 0 || (!error && found < bytes);
 }
 
 // Nullopt: the file does not open, or is shorter.
@@ -99,12 +103,6 @@ std::optional<std::string> ends_of(const fs::path& path, uint64_t bytes) {
   file.seekg(0).read(ends.data(), each);
   file.seekg(static_cast<std::streamoff>(bytes) - each).read(ends.data() + each, each);
   return ends;
-}
-
-// Nullopt: it is gone, or cannot be looked at.
-std::optional<uint64_t> inode_of(const fs::path& path) {
-  struct stat file{};
-  return ::stat(path.c_str(), &file) == 0 ? std::optional<uint64_t>(file.st_ino) : std::nullopt;
 }
 
 uint64_t number_of(const fs::path& log) {

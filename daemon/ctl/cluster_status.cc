@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "daemon/ctl/top_text.h"
+
 namespace torc::ctl {
 
 using Json = nlohmann::json;
@@ -55,12 +57,10 @@ std::expected<void, std::string> service_of(const Json& status) {
 }
 
 std::optional<long long> fetch_expiry_lead_ms(Client& client) {
-  constexpr std::string_view kField = "torc_expiry_lead_ms:";
   const auto info = client.ask({"INFO", "cluster"});
-  const std::string text(info ? text_of(**info) : "");
-  const size_t at = text.find(kField);
-  if (at == std::string::npos) return std::nullopt;
-  return std::max(std::strtoll(text.c_str() + at + kField.size(), nullptr, 10), 0LL);
+  const std::string lead(info ? info_field(text_of(**info), "torc_expiry_lead_ms") : "");
+  if (lead.empty()) return std::nullopt;
+  return std::max(std::strtoll(lead.c_str(), nullptr, 10), 0LL);
 }
 
 }  // namespace torc::ctl

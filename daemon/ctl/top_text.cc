@@ -21,15 +21,6 @@ uint64_t parse_number(std::string_view text) {
   return parsed.ec == std::errc() ? number : 0;
 }
 
-// The rest of the line that begins with `name:`; empty when there is none.
-std::string_view field(std::string_view info, std::string_view name) {
-  const std::string begin = "\n" + std::string(name) + ":";
-  const size_t at = info.find(begin);
-  if (at == std::string_view::npos) return {};
-  const std::string_view rest = info.substr(at + begin.size());
-  return rest.substr(0, rest.find_first_of("\r\n"));
-}
-
 // "50=3,100=1,inf=2"
 LatencyCounts parse_latencies(std::string_view text) {
   LatencyCounts counts;
@@ -98,13 +89,21 @@ std::string state_of(const Json& member) {
 
 }  // namespace
 
+std::string_view info_field(std::string_view info, std::string_view name) {
+  const std::string begin = "\n" + std::string(name) + ":";
+  const size_t at = info.find(begin);
+  if (at == std::string_view::npos) return {};
+  const std::string_view rest = info.substr(at + begin.size());
+  return rest.substr(0, rest.find_first_of("\r\n"));
+}
+
 Traffic Traffic::parse(std::string_view info) {
-  return {.reads = parse_number(field(info, "torc_gets")),
-          .writes = parse_number(field(info, "torc_puts")),
-          .errors = parse_number(field(info, "torc_unavailable")) +
-                    parse_number(field(info, "torc_timeouts")),
-          .read_latencies = parse_latencies(field(info, "latency_reads_us")),
-          .write_latencies = parse_latencies(field(info, "latency_writes_us"))};
+  return {.reads = parse_number(info_field(info, "torc_gets")),
+          .writes = parse_number(info_field(info, "torc_puts")),
+          .errors = parse_number(info_field(info, "torc_unavailable")) +
+                    parse_number(info_field(info, "torc_timeouts")),
+          .read_latencies = parse_latencies(info_field(info, "latency_reads_us")),
+          .write_latencies = parse_latencies(info_field(info, "latency_writes_us"))};
 }
 
 void Traffic::add(const Traffic& other) {

@@ -10,6 +10,9 @@
 
 namespace torc::ctl {
 
+// Of an answer to INFO: the rest of the line that begins with `name:`; empty when there is none.
+std::string_view info_field(std::string_view info, std::string_view name);
+
 // How many requests took up to so many microseconds, beyond the bucket before.
 using LatencyCounts = std::map<uint64_t, uint64_t>;
 

@@ -21,18 +21,25 @@ void remove_files(const std::string& dir, const char* part_of_name) {
   }
 }
 
+// The store is to notice that it has lost its log, flush, and see no damage.
+std::unique_ptr<RocksEngine> reopen_after_flush(std::unique_ptr<RocksEngine> engine,
+                                                const TempDir& dir) {
+  CHECK(engine->damage().empty());
+  for (int ms = 0; ms < 20'000 && engine->figures().flushes == 0; ++ms) usleep(1000);
+  engine.reset();
+  auto again = RocksEngine::open(dir.data());
+  REQUIRE(again);
+  return *std::move(again);
+}
+
 TEST_CASE("rocks: the memtables are saved when their log was deleted under the store") {
   const TempDir dir;
   auto engine = *RocksEngine::open(dir.data());
   const Mutation mutation{"key", "value"};
   REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
   remove_files(dir.data(), ".log");
-  CHECK(engine->damage().empty());
-  for (int ms = 0; ms < 20'000 && engine->figures().flushes == 0; ++ms) usleep(1000);
-  engine.reset();
-  const auto again = RocksEngine::open(dir.data());
-  REQUIRE(again);
-  CHECK((*again)->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
+  const auto again = reopen_after_flush(std::move(engine), dir);
+  CHECK(again->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
 }
 
 TEST_CASE("rocks: the memtables are saved when a copy of their log was renamed over it") {
@@ -48,12 +55,8 @@ TEST_CASE("rocks: the memtables are saved when a copy of their log was renamed o
   }
   const Mutation mutation{"key", "value"};
   REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
-  CHECK(engine->damage().empty());
-  for (int ms = 0; ms < 20'000 && engine->figures().flushes == 0; ++ms) usleep(1000);
-  engine.reset();
-  const auto again = RocksEngine::open(dir.data());
-  REQUIRE(again);
-  CHECK((*again)->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
+  const auto again = reopen_after_flush(std::move(engine), dir);
+  CHECK(again->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
 }
 
 TEST_CASE("rocks: a manifest that was cut beside an empty log costs no table") {
@@ -85,12 +88,8 @@ TEST_CASE("rocks: the memtables are saved when their log was cut under the store
       if (file.path().extension() == ".log") std::filesystem::resize_file(file, was_seen ? 500 : 0);
     }
     write(keys[1]);
-    CHECK(engine->damage().empty());
-    for (int ms = 0; ms < 20'000 && engine->figures().flushes == 0; ++ms) usleep(1000);
-    engine.reset();
-    const auto again = RocksEngine::open(dir.data());
-    REQUIRE(again);
-    for (const auto& found : (*again)->multi_get(keys)) CHECK(found.value() == value);
+    const auto again = reopen_after_flush(std::move(engine), dir);
+    for (const auto& found : again->multi_get(keys)) CHECK(found.value() == value);
   }
 }
 

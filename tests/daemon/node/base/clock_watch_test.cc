@@ -184,7 +184,7 @@ TEST_CASE("clock watch: the dead, strangers and silence do not judge") {
     story.set_liveness(2, pb::DEAD);
     story.set_liveness(3, pb::DEAD);
     story.run(1);
-    CHECK_FALSE(story.context.clock_lead_ms);
+    CHECK((!story.context.clock_lead_ms && story.context.alarms.size() == 1));
   }
   SUBCASE("those who say no time") {
     story.watch.on_sample(id_of(2), 0);
@@ -196,7 +196,7 @@ TEST_CASE("clock watch: the dead, strangers and silence do not judge") {
   SUBCASE("those who spoke long ago") {
     story.run(2);
     story.wait_ms(31'000);
-    CHECK_FALSE(story.context.clock_lead_ms);
+    CHECK((!story.context.clock_lead_ms && story.context.alarms.size() == 2));
     CHECK(story.context.alarms.at(0).contains("hears no other clock"));
   }
 }
