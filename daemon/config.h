@@ -18,6 +18,7 @@ struct Config {
   std::string data_dir;
   bool bootstrap = false;
   std::vector<Address> join;
+  std::vector<Address> left;  // no option: what main has taken out of `join` (pb::Place)
   bool replace = false;
   bool self_repair = true;  // a store that is lost is replaced by a copy from the others
 

@@ -74,6 +74,7 @@ shell::EventLoopConfig loop_config(const Config& config, rlim_t files) {
   loop.node.rack = config.rack;
   loop.node.bootstrap = config.bootstrap;
   loop.node.join = config.join;
+  loop.node.left = config.left;
   loop.node.replace = config.replace;
   loop.node.self_repair = config.self_repair;
   loop.node.replication = config.replication;
@@ -175,6 +176,15 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
 // The same settings, with the last addresses of the other members: the topology knows only where
 // each of them joined.
 Config with_others(Config config, const pb::Place& place) {
+  if (Address::from_bytes(place.peer()) == config.advertise_peer) {
+    for (const std::string& bytes : place.left()) {
+      const Address left = Address::from_bytes(bytes);
+      if (std::erase(config.join, left) == 0) continue;
+      config.left.push_back(left);
+      spdlog::info("--join {} is not called: the cluster has moved away from there",
+                   left.to_string());
+    }
+  }
   for (const auto* addresses : {&place.seeds(), &place.others()}) {
     for (const std::string& bytes : *addresses) {
       const Address other = Address::from_bytes(bytes);

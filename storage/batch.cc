@@ -222,19 +222,19 @@ void Batch::run() {
   assert(slots_used_ == slot_order_.size());
 }
 
-Result<ReadRecordResult> Batch::run_one(const ReadRecord& request) {
+Result<ReadRecordResult> Batch::run_one(ReadRecord& request) {
   Slot& slot = next_slot();
   if (!slot.value) return std::unexpected(slot.value.error());
   const auto record = parse_stored(*slot.value);
   if (!record) return std::unexpected(record.error());
   ReadRecordResult result;
-  const bool is_large = *slot.value && (*slot.value)->size() >= kLargeRecordBytes;
-  if (is_large != request.is_large) result.key = request.key;
-  if (!*slot.value) return result;
-  std::string& stored = **slot.value;
-  result.left_out = left_out_of(stored, *record, request);
-  const bool is_kept = result.left_out > 0 || slot.uses_left > 0 || slot.changed;
-  result.record = is_kept ? stored.substr(0, stored.size() - result.left_out) : std::move(stored);
+  if (*slot.value) {
+    std::string& stored = **slot.value;
+    result.left_out = left_out_of(stored, *record, request);
+    const bool is_kept = result.left_out > 0 || slot.uses_left > 0 || slot.changed;
+    result.record = is_kept ? stored.substr(0, stored.size() - result.left_out) : std::move(stored);
+  }
+  result.key = std::move(request.key);
   return result;
 }
 
@@ -281,6 +281,8 @@ Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
   if (incoming->tombstone && incoming->causal.empty()) {
     result.existed = stored->is_live(request.now_ms);
     result.before = stored->version;
+    result.before_expiry = stored->expiry.version.hlc;
+    result.before_expires_at = stored->expires_at();
   }
   // Fields of a later version of the header are not part of the view; between equal records that
   // differ in them the greater bytes win, so that replicas still agree.

@@ -98,7 +98,7 @@ class Batch {
   static void use_head(Slot& slot);
   Slot& next_slot();
 
-  Result<ReadRecordResult> run_one(const ReadRecord& request);
+  Result<ReadRecordResult> run_one(ReadRecord& request);
   Result<MergeRecordResult> run_one(MergeRecord& request);
   Result<MergeRecordResult> merge(MergeRecord& request, Slot& slot);
   Result<ReadMetaResult> run_one(const ReadMeta& request);

@@ -126,14 +126,15 @@ std::vector<StorageResult> BatchExecutor::execute_reads(std::vector<StorageReque
   return finish(batch);
 }
 
-std::optional<StorageResult> BatchExecutor::execute_cached(const StorageRequest& request) const {
-  const auto* const read = std::get_if<ReadRecord>(&request.op);
+std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& request) const {
+  auto* const read = std::get_if<ReadRecord>(&request.op);
   if (read == nullptr || read->in_order || read->is_large || read->partition >= kPartitionsMax)
     return {};
   auto record = engine_.find_cached(data_key(read->partition, read->key));
   if (!record || record->size() > read->record_bytes_max) return {};
   if (!RecordView::parse(*record)) return {};  // whoever reads it again says what it is
-  StorageResult result{request.tag, {}, ReadRecordResult{.record = *std::move(record)}};
+  StorageResult result{
+      request.tag, {}, ReadRecordResult{.record = *std::move(record), .key = std::move(read->key)}};
   result.disk_mark = disk_mark_;
   return result;
 }

@@ -38,8 +38,9 @@ class BatchExecutor {
   // Results in order. REQUIRES: all requests are of the lanes of reads; there is one.
   std::vector<StorageResult> execute_reads(std::vector<StorageRequest>& requests);
 
-  // Any thread. The result of a read of Lane::kReads whose record is in memory; nullopt for others.
-  std::optional<StorageResult> execute_cached(const StorageRequest& request) const;
+  // Any thread. The result of a read of Lane::kReads whose record is in memory; nullopt for others,
+  // which stay as they are.
+  std::optional<StorageResult> execute_cached(StorageRequest& request) const;
 
   // Any thread. REQUIRES: the request is of Lane::kScans.
   StorageResult execute_scan(const StorageRequest& request);

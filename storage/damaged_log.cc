@@ -9,6 +9,10 @@ namespace torc::storage {
 
 Status explain_damage(const std::string& dir, Status error) {
   if (error.code() != StatusCode::kCorruption) return error;
+  const std::string advice(kDamageAdvice);
+  if (error.message().contains(kBadSectorWords)) {
+    return {StatusCode::kIoError, error.message() + ". This may pass. " + advice};
+  }
   // "... /path/000012.log: dropping 4096 bytes; Corruption: ..." (db/db_impl/db_impl_open.cc)
   std::ifstream diary(std::filesystem::path(dir) / "LOG");
   std::string damaged;
@@ -18,7 +22,6 @@ Status explain_damage(const std::string& dir, Status error) {
     const size_t begin = line.rfind('/', end) + 1;
     damaged = line.substr(begin, end - begin) + ".log";
   }
-  const std::string advice(kDamageAdvice);
   if (damaged.empty()) {
     return {StatusCode::kCorruption,
             "data directory " + dir + " is damaged (" + error.message() + "). " + advice};

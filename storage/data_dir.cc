@@ -112,8 +112,9 @@ std::optional<uint64_t> inode_of(const fs::path& path) {
 }
 
 // RocksDB keeps this file open, so no other file gets its number.
-uint64_t lock_inode(const fs::path& dir) {
-  return inode_of(dir / "LOCK").value_or(0);
+std::optional<uint64_t> lock_inode(const fs::path& dir) {
+  const std::optional<uint64_t> inode = inode_of(dir / "LOCK");
+  return inode || errno != ENOENT ? inode : 0;
 }
 
 bool is_repaired_by_hand(const fs::path& dir) {

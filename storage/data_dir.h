@@ -31,7 +31,8 @@ bool is_store_file(std::string_view name);
 // Nullopt: the file is gone, or cannot be looked at.
 std::optional<uint64_t> inode_of(const std::filesystem::path& path);
 // Tells the store that is open in `dir` from a copy that was put in its place; 0: there is none.
-uint64_t lock_inode(const std::filesystem::path& dir);
+// Nullopt: it cannot be looked at.
+std::optional<uint64_t> lock_inode(const std::filesystem::path& dir);
 
 // It is missing, or holds no mark: then a store cannot tell whether its logs are whole. It gets a
 // new one with its next synced write.

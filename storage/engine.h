@@ -22,6 +22,9 @@ namespace torc::storage {
 inline constexpr std::string_view kDamageAdvice =
     "Where there are other replicas they have its data: start this daemon with an empty data "
     "directory, --join and --replace";
+// In the message of a corruption that may pass. A daemon that meets one while it starts cannot ask
+// whether the others have the same, and so must keep its store.
+inline constexpr std::string_view kBadSectorWords = "the disk cannot read a sector";
 
 struct Mutation {
   std::string key;

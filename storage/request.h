@@ -34,9 +34,9 @@ struct ReadRecord {
   bool is_large = false;  // it was, when it was last seen
 };
 struct ReadRecordResult {
-  std::string record;                // encoded (record.h); empty = absent
-  size_t left_out = 0;               // bytes of the value, which are missing at the end of `record`
-  std::optional<std::string> key{};  // of the request, if its `is_large` was wrong
+  std::string record;   // encoded (record.h); empty = absent
+  size_t left_out = 0;  // bytes of the value, which are missing at the end of `record`
+  std::string key{};    // taken from the request
 };
 
 // Why a record is written here.
@@ -64,8 +64,10 @@ struct MergeRecordResult {
   // STALE.
   Version stored;
   // Of a deletion only; other writes may not have looked.
-  bool existed;    // the key had a live value before
-  Version before;  // the version stored before, live or not; zero: none
+  bool existed;                    // the key had a live value before
+  Version before;                  // the version stored before, live or not; zero: none
+  uint64_t before_expiry = 0;      // when its expiry was set (HLC); 0: never
+  uint64_t before_expires_at = 0;  // RecordView::expires_at()
   // A client's plain write met a causal key that lives, and was not stored.
   bool wrong_type = false;
   bool refused = false;  // must_be_held, and it was not; nothing was stored

@@ -84,7 +84,7 @@ struct RocksEngine::Impl {
 
   std::unique_ptr<LogHoles> holes;  // the options of the store point to it
   std::unique_ptr<rocksdb::DB> db;
-  const uint64_t lock = lock_inode(db->GetName());
+  const std::optional<uint64_t> lock = lock_inode(db->GetName());
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
   std::once_flag damage_noted;

@@ -10,6 +10,8 @@
 #include <memory>
 #include <utility>
 
+#include "storage/bad_sectors.h"
+
 namespace torc::storage {
 namespace {
 
@@ -68,6 +70,11 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
       std::clamp(disk_bytes / kTablesOfDisk, kTableBytesMin, kTableBytesMax);
   memory.memtable_bytes = std::min<size_t>(memory.memtable_bytes, table_bytes * 3);
   rocksdb::Options options;
+  // Never destroyed, like RocksDB's own: its threads may outlive main().
+  static rocksdb::Env* const env =
+      rocksdb::NewCompositeEnv(with_bad_sectors_as_damage(rocksdb::FileSystem::Default()))
+          .release();
+  options.env = env;
   options.target_file_size_base = table_bytes;
   options.max_bytes_for_level_base = table_bytes * 4;
   options.max_compaction_bytes = table_bytes * 8;

@@ -1,6 +1,7 @@
 #include "storage/synced_mark.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -9,6 +10,8 @@
 #include <cstring>
 #include <filesystem>
 #include <utility>
+
+#include "storage/data_dir.h"
 
 namespace torc::storage {
 namespace {
@@ -38,16 +41,20 @@ Result<SyncedMark> SyncedMark::open(const std::string& path) {
     if (fd >= 0) ::close(fd);
     return std::unexpected(std::move(error));
   }
-  SyncedMark mark(fd);
+  SyncedMark mark(path, fd);
   const auto [sequence, hash] = content;
   if (bytes == sizeof content && hash == hash_of(sequence)) mark.found_ = sequence;
   return mark;
 }
 
 SyncedMark::SyncedMark(SyncedMark&& other) noexcept
-    : fd_(std::exchange(other.fd_, -1)), found_(other.found_), written_(other.written_) {}
+    : path_(std::move(other.path_)),
+      fd_(std::exchange(other.fd_, -1)),
+      found_(other.found_),
+      written_(other.written_) {}
 
 SyncedMark& SyncedMark::operator=(SyncedMark&& other) noexcept {
+  std::swap(path_, other.path_);
   std::swap(fd_, other.fd_);
   std::swap(found_, other.found_);
   std::swap(written_, other.written_);
@@ -58,7 +65,23 @@ SyncedMark::~SyncedMark() {
   if (fd_ >= 0) ::close(fd_);
 }
 
+void SyncedMark::keep_file() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < look_at_) return;
+  look_at_ = now + std::chrono::seconds(1);
+  struct stat file{};
+  if (::fstat(fd_, &file) != 0 || file.st_nlink > 0) return;
+  // The whole directory is being deleted, or a file that is there belongs to another store.
+  if (lock_inode(std::filesystem::path(path_).parent_path()).value_or(0) == 0) return;
+  const int fd = ::open(path_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+  if (fd < 0) return;
+  ::close(std::exchange(fd_, fd));
+  found_.reset();
+  written_.reset();
+}
+
 bool SyncedMark::set(uint64_t sequence) {
+  keep_file();
   Content content{};
   const bool is_own =
       !written_ || ::pread(fd_, content.data(), sizeof content, 0) < 0 || content[0] == *written_;

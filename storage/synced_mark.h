@@ -4,9 +4,11 @@
 // writes. Used by the engine's one writer.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "storage/status.h"
 
@@ -30,9 +32,13 @@ class SyncedMark {
   bool set(uint64_t sequence);
 
  private:
-  explicit SyncedMark(int fd) : fd_(fd) {}
+  SyncedMark(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
+  // Creates the file again if it was deleted; looks once a second.
+  void keep_file();
 
+  std::string path_;
   int fd_ = -1;
+  std::chrono::steady_clock::time_point look_at_;
   std::optional<uint64_t> found_;
   std::optional<uint64_t> written_;
 };

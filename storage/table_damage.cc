@@ -148,6 +148,10 @@ bool has_lost_writes(const fs::path& dir, const fs::path& trial, const rocksdb::
   // A crash can leave tables that are not listed yet. Then the logs still have all that is in them.
   rocksdb::VectorLogPtr logs;
   if (!link_logs(dir, trial) || !db->GetSortedWalFiles(logs).ok()) return false;
+  // An old log can be left over, as in a directory that was copied twice.
+  uint64_t oldest_needed = 0;
+  db->GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest_needed);
+  std::erase_if(logs, [&](const auto& log) { return log->LogNumber() < oldest_needed; });
   const uint64_t last = db->GetLatestSequenceNumber();
   if (!logs.empty()) return logs.front()->StartSequence() > last + 1;
   // Just after a flush they are empty.

@@ -150,7 +150,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   EpochProposer proposer_{context_, keeper_, agreement_};
   Joiner joiner_{context_};
   GossipLink gossip_{context_, keeper_, twin_};
-  AddressBook addresses_{context_, twin_, config_.join};
+  AddressBook addresses_{context_, twin_, config_};
   SeedCaller seeds_{context_};
   Redialer redialer_{context_};
   ClockWatch clock_watch_{context_};

@@ -85,7 +85,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       if (context_.named_in_topology(from) != nullptr)
         clock_watch_.on_reached(message.reached_ms());
       clock_watch_.on_sample(from, message.wall_ms(), message.cluster_ms(),
-                             message.gossip().topology_epoch());
+                             message.gossip().topology_epoch(), gossip_.is_fresh(message.gossip()));
       expiry_clock_.on_peer_floor(from, message.expiry_floor(), message.majority_floor());
       expiry_clock_.on_peer_time(from, message.cluster_ms());
       return gossip_.on_packet(message);
@@ -148,6 +148,12 @@ void Node::Impl::on_command(RequestId id, Request request) {
   // The members would not answer it.
   if (context_.dismissal != nullptr && !std::holds_alternative<StatusRequest>(request)) {
     return refuse(id, "this daemon is no longer a member of its cluster");
+  }
+  // A cluster of one that has served before goes on, or anybody could stop it.
+  if (state_.restarts() == 1 && service_.is_misplaced() &&
+      !std::holds_alternative<StatusRequest>(request) &&
+      !std::holds_alternative<RingRequest>(request)) {
+    return refuse(id, std::string("this daemon is ") + kStrayWords);
   }
   if (operations_running() >= config_.operations_max) {
     return refuse(

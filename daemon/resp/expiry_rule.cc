@@ -2,11 +2,6 @@
 
 namespace torc::resp {
 
-node::ErrorReply no_time_error() {
-  return {node::ErrorReply::kUnavailable,
-          "the value has a lifetime, and this daemon has heard too few clocks to tell the time"};
-}
-
 bool ExpiryRule::allows(const node::GetReply& read, const node::PutRequest& put) const {
   const bool expires = read.expires_at_ms != 0;
   if (if_none && expires) return false;

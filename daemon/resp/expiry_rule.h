@@ -10,8 +10,6 @@ namespace torc::resp {
 inline bool lacks_time(const node::GetReply& read) {
   return read.found && read.expires_at_ms != 0 && read.now_ms == 0;
 }
-// What a command is answered that needs to know.
-node::ErrorReply no_time_error();
 
 struct ExpiryRule {
   bool if_none = false;     // NX: it does not expire yet

@@ -15,4 +15,8 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
 // The same for what a handler has made of the command: some that write also show a value.
 bool is_permitted(const User& user, const Command& command, Action& action);
 
+// Takes the keys that are not the user's out of the reply to SCAN or KEYS; an error instead if that
+// would take too long.
+void hide_keys(const User& user, node::Reply& reply);
+
 }  // namespace torc::resp

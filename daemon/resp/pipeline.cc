@@ -7,6 +7,7 @@
 
 #include "daemon/node/base/node_config.h"
 #include "daemon/resp/atomic_form.h"
+#include "daemon/resp/held_bytes.h"
 
 namespace torc::resp {
 namespace {
@@ -26,41 +27,6 @@ const std::string* key_of(const node::Request& request) {
   if (const auto* put = std::get_if<node::CausalPutRequest>(&request)) return &put->key;
   if (const auto* atomic = std::get_if<node::AtomicRequest>(&request)) return &atomic->key;
   return nullptr;
-}
-
-size_t bytes_of(const std::vector<std::string>& texts) {
-  size_t bytes = 0;
-  for (const std::string& text : texts) bytes += text.size() + sizeof(std::string);
-  return bytes;
-}
-
-size_t bytes_of(const node::Request& request) {
-  if (const auto* get = std::get_if<node::GetRequest>(&request)) return get->key.size();
-  if (const auto* put = std::get_if<node::PutRequest>(&request)) {
-    return put->key.size() + put->value.size();
-  }
-  if (const auto* put = std::get_if<node::CausalPutRequest>(&request)) {
-    return put->key.size() + put->context.size() + bytes_of(put->values);
-  }
-  if (const auto* atomic = std::get_if<node::AtomicRequest>(&request)) return atomic->held_bytes();
-  if (const auto* scan = std::get_if<node::ScanRequest>(&request)) return scan->pattern.size();
-  if (const auto* keys = std::get_if<node::KeysRequest>(&request)) return keys->pattern.size();
-  if (const auto* owners = std::get_if<node::OwnersRequest>(&request)) return owners->key.size();
-  if (const auto* info = std::get_if<node::InfoRequest>(&request)) return bytes_of(info->sections);
-  return 0;
-}
-
-size_t bytes_of(const node::Reply& reply) {
-  if (const auto* get = std::get_if<node::GetReply>(&reply)) return get->record.size();
-  if (const auto* text = std::get_if<node::TextReply>(&reply)) return text->text.size();
-  if (const auto* scan = std::get_if<node::ScanReply>(&reply)) return bytes_of(scan->keys);
-  if (const auto* causal = std::get_if<node::CausalReply>(&reply)) {
-    return causal->context.size() + bytes_of(causal->values);
-  }
-  if (const auto* atomic = std::get_if<node::AtomicReply>(&reply)) {
-    return atomic->outcome.ByteSizeLong();
-  }
-  return 0;
 }
 
 // It reads all keys, or its answer is long and cannot be asked for ahead of the client.
@@ -257,7 +223,8 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   auto put = std::move(std::get<node::PutRequest>(std::get<node::Request>(running.content)));
   running.content = std::monostate();
   if (put.expiry_of) {
-    if (running.expiry_rule.is_undecided(*read, put)) return complete(sequence, no_time_error());
+    if (running.expiry_rule.is_undecided(*read, put))
+      return complete(sequence, node::no_time_error());
     if (!read->found || !running.expiry_rule.allows(*read, put)) {
       return complete(sequence, std::move(reply));
     }

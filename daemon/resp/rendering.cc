@@ -131,7 +131,7 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
       return writer.integer(std::holds_alternative<node::PutReply>(reply) ? 1 : 0);
     case Rendering::kTtl:
     case Rendering::kPttl:
-      if (lacks_time(as<node::GetReply>(reply))) return writer.error(no_time_error());
+      if (lacks_time(as<node::GetReply>(reply))) return writer.error(node::no_time_error());
       [[fallthrough]];
     case Rendering::kExpireTime:
     case Rendering::kPexpireTime:

@@ -7,6 +7,7 @@
 #include "daemon/resp/commands.h"
 #include "daemon/resp/connection.h"
 #include "daemon/resp/parser.h"
+#include "daemon/resp/permissions.h"
 #include "daemon/resp/pipeline.h"
 
 namespace torc::resp {
@@ -158,13 +159,6 @@ class Session::Impl {
   bool stopped() const { return stopping_ || pipeline_.overflowed(); }
   void choose_limits() {
     parser_.set_limits(connection_.is_stranger() ? kStrangerLimits : limits_);
-  }
-
-  // SCAN and KEYS look at all keys, and their client sees those of the user who has asked.
-  static void hide_keys(const User& user, node::Reply& reply) {
-    if (auto* scan = std::get_if<node::ScanReply>(&reply)) {
-      std::erase_if(scan->keys, [&](const std::string& key) { return !user.may_use(key); });
-    }
   }
 
   // Runs the commands at the beginning of `bytes` while there is room, and for one turn at most;

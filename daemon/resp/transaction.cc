@@ -55,6 +55,7 @@ void Transaction::on_watched(const node::Reply& reply) {
   command.set_is_watched(true);
   command.set_watched_hlc(read->version.hlc);
   command.set_watched_node(read->version.node.value);
+  command.set_watched_at(read->read_at);
   command.set_had_value(read->found);
   if (read->found) command.set_watched_expiry(static_cast<uint64_t>(read->expires_at_ms));
 }

@@ -36,8 +36,13 @@ std::optional<node::AtomicRequest> step_of(const Arguments& arguments, const Con
 
 void queue(const Command& command, const Arguments& arguments, Connection& connection,
            Action& action) {
+  const auto* const put = action.kind == Action::Kind::kRequest
+                              ? std::get_if<node::PutRequest>(&action.request)
+                              : nullptr;
   if (command.handler == handlers::unwatch) {
     connection.transaction.add_unwatch();
+  } else if (put != nullptr && put->written_at_ms) {
+    connection.transaction.refuse(": its commands happen now, and none can have AT");
   } else if (auto step = step_of(arguments, connection, action)) {
     connection.transaction.add(*std::move(step), action.rendering);
   } else {

@@ -20,8 +20,10 @@ struct User {
   bool is_admin = false;         // may change the cluster
   std::vector<node::Glob> keys;  // a key must match one of them
 
-  bool may_use(std::string_view key) const {
-    return std::ranges::any_of(keys, [&](const node::Glob& glob) { return glob.matches(key); });
+  // Adds its work to `steps`, as in Glob.
+  bool may_use(std::string_view key, uint64_t& steps) const {
+    return std::ranges::any_of(keys,
+                               [&](const node::Glob& glob) { return glob.matches(key, steps); });
   }
   bool may_use_all() const { return std::ranges::count(keys, node::Glob("*")) > 0; }
   // Patterns are compared as they are written.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "daemon/shell/socket_address.h"
+#include "daemon/shell/socket_options.h"
 
 namespace torc::shell {
 namespace {
@@ -240,6 +241,11 @@ void ClientConnection::note_unfinished() {
 bool ClientConnection::has_backlog() const {
   if (!paused_ || session_.missing_bytes() > 0) return false;
   return session_.is_behind() || session_.input_bytes() >= kLateReadBytesMax;
+}
+
+bool ClientConnection::has_hung_up() {
+  if (state_ != State::kOpen) return state_ == State::kHalfClosed;
+  return !reading_ && shell::has_hung_up(socket_.get());
 }
 
 void ClientConnection::trim() {

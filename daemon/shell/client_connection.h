@@ -93,6 +93,10 @@ class ClientConnection : private resp::SessionEnv {
     return paused_ ? 0 : unfinished_since_ms_;
   }
 
+  // It has closed its side, and still has commands or answers here. It may wait for these, or be
+  // gone. May cost a system call.
+  bool has_hung_up();
+
   // All output has been sent; waits for the client to close.
   bool is_draining() const { return state_ == State::kDraining; }
   uint64_t draining_since_ms() const { return draining_since_ms_; }

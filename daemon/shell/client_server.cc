@@ -113,7 +113,10 @@ void ClientServer::on_client_refused(const std::string& remote, std::string_view
     refusals_second_ = second;
     refusals_ = 0;
   }
-  if (++refusals_ <= kRefusalsLogged) spdlog::warn("refused client {}: {}", remote, why);
+  if (++refusals_ <= kRefusalsLogged) {
+    const bool is_gone = remote == Address().to_string();  // a socket that was reset has none
+    spdlog::warn("refused {}: {}", is_gone ? "a client" : "client " + remote, why);
+  }
 }
 
 // The users' file was read again.
@@ -297,6 +300,23 @@ void ClientServer::cut_off_slowest(uint64_t now_ms) {
   }
 }
 
+// Such a client needs no socket of its own any more, so one could take all places. The newest go
+// first: the others have done more of their work.
+void ClientServer::end_hung_up() {
+  if (totals_.connected <= limits_.clients_max / 2) return;
+  std::vector<uint32_t> ids;
+  for (const auto& [id, connection] : connections_) {
+    if (connection->has_hung_up()) ids.push_back(id);
+  }
+  std::ranges::sort(ids);
+  for (; ids.size() > 1 + limits_.clients_max / kHungUpShare / servers_; ids.pop_back()) {
+    const auto at = connections_.find(ids.back());
+    on_client_refused(at->second->remote(), "too many have hung up before their answers");
+    ++stats_.refused;
+    end(at);
+  }
+}
+
 void ClientServer::sweep() {
   const uint64_t now_ms = uv_now(loop_);
   end_strangers();
@@ -313,6 +333,7 @@ void ClientServer::sweep() {
     at = over ? end(at) : std::next(at);
   }
   cut_off_slowest(now_ms);
+  end_hung_up();
 }
 
 void ClientStats::add(const ClientStats& other) {

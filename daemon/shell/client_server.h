@@ -140,6 +140,7 @@ class ClientServer : private ClientConnection::Owner {
   void cut_off(Connections::iterator at, std::string_view why);
   void cut_off_heaviest();
   void cut_off_slowest(uint64_t now_ms);
+  void end_hung_up();
 
   // One request in so many is timed, and counts for all of them.
   static constexpr uint64_t kTimedEvery = 8;
@@ -149,6 +150,8 @@ class ClientServer : private ClientConnection::Owner {
     uint64_t since_ns;
   };
 
+  // Clients that have hung up may take one in so many of the places for clients.
+  static constexpr size_t kHungUpShare = 8;
   // Beyond this each client is read from once in a turn of the loop, so that large uploads neither
   // hold up everybody else nor take more memory than is counted.
   static constexpr size_t kReadBytesPerTurn = 4 << 20;

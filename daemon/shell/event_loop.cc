@@ -43,7 +43,7 @@ std::mt19937_64 seeded_random() {
 
 EventLoop::EventLoop(EventLoopConfig config)
     : config_(std::move(config)),
-      lock_inode_(storage::lock_inode(config_.data_dir)),
+      lock_inode_(storage::lock_inode(config_.data_dir).value_or(0)),
       random_(seeded_random()),
       lost_store_(config_.data_dir),
       board_([this] { wake_->notify(); }) {
@@ -199,7 +199,9 @@ void EventLoop::on_message(pb::Envelope& message) {
 void EventLoop::on_command(node::RequestId id, node::Request request) {
   const bool is_report = std::holds_alternative<node::InfoRequest>(request) ||
                          std::holds_alternative<node::RingRequest>(request) ||
-                         std::holds_alternative<node::StatusRequest>(request);
+                         std::holds_alternative<node::StatusRequest>(request) ||
+                         std::holds_alternative<node::PlanRequest>(request) ||
+                         std::holds_alternative<node::CommitRequest>(request);
   if (is_report && reports_.size() >= kWaitingReportsMax) {
     answer(id, node::ErrorReply{node::ErrorReply::kBusy, "too many ask this daemon for reports"});
   } else if (is_report) {
@@ -263,6 +265,7 @@ void EventLoop::on_signal(int number) {
 
 void EventLoop::flush() {
   deliver_lost();
+  if (gossip_->take_foreign()) on_foreign_call();
   begin_reports();
   for (int round = 0; round < kAnswerRoundsMax; ++round) {
     const bool has_read = read_cached();

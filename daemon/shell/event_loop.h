@@ -22,6 +22,7 @@
 #include "daemon/shell/client_pool.h"
 #include "daemon/shell/cluster_key_file.h"
 #include "daemon/shell/crash_point.h"
+#include "daemon/shell/disk_watch.h"
 #include "daemon/shell/gossip_socket.h"
 #include "daemon/shell/http_status.h"
 #include "daemon/shell/lost_store.h"
@@ -98,7 +99,6 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void on_tick();
   void publish();
   void tell_disk_space(MetricsSnapshot& snapshot);
-  void watch_disk(const StorageQueue::LaneCounters& writes);
   void use_cluster_key();
   void end_when_drained();
 
@@ -129,9 +129,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   uint32_t last_question_ = 0;
   uint64_t placed_epoch_ = 0;  // of the file PLACE
   bool was_ready_ = false;     // since the start
-  uint64_t batches_seen_ = 0;  // of writes, at the last tick
-  int waiting_ticks_ = 0;      // since the last of them ended
-  int stuck_ticks_left_ = 0;   // until the disk counts as sound again
+  DiskWatch disk_watch_;
 
   UvHandle<uv_prepare_t> before_sleep_;
   std::unique_ptr<Wake> wake_;

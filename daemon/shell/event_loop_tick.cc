@@ -1,4 +1,6 @@
 // What an EventLoop does once a second: it looks at its disk, and publishes its figures.
+#include <sys/statvfs.h>
+
 #include <algorithm>
 #include <filesystem>
 
@@ -9,9 +11,12 @@
 namespace torc::shell {
 namespace {
 
-// A disk is stuck when one batch of writes has taken so many ticks, until none has for so many.
-constexpr int kStuckTicks = 3;
-constexpr int kSoundTicks = 10;
+// Then a disk is full, whatever bytes it has left. Some file systems count none.
+bool lacks_inodes(const std::string& dir) {
+  constexpr fsfilcnt_t kInodesMin = 64;
+  struct statvfs disk{};
+  return statvfs(dir.c_str(), &disk) == 0 && disk.f_files != 0 && disk.f_favail < kInodesMin;
+}
 
 }  // namespace
 
@@ -28,21 +33,10 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
     for_tables = std::min<uint64_t>(storage::log_bytes(config_.data_dir), space.available);
   }
   const uint64_t free = space.available - for_tables;
-  if (running_) node_->on_disk_space(free, space.capacity, now());
+  if (running_)
+    node_->on_disk_space(lacks_inodes(config_.data_dir) ? 0 : free, space.capacity, now());
   // As a member again it can get all its data from the others.
   if (running_ && node_->epoch() != 0) lost_store_.make_room(free, space.capacity);
-}
-
-void EventLoop::watch_disk(const StorageQueue::LaneCounters& writes) {
-  const bool is_waiting =
-      writes.has_failed || (writes.queued > 0 && writes.batches == batches_seen_);
-  batches_seen_ = writes.batches;
-  waiting_ticks_ = is_waiting ? waiting_ticks_ + 1 : 0;
-  const bool was_stuck = stuck_ticks_left_ > 0;
-  stuck_ticks_left_ =
-      waiting_ticks_ >= kStuckTicks ? kSoundTicks : std::max(stuck_ticks_left_ - 1, 0);
-  const bool is_stuck = stuck_ticks_left_ > 0;
-  if (running_ && is_stuck != was_stuck) node_->on_disk_stuck(is_stuck, now());
 }
 
 void EventLoop::on_tick() {
@@ -52,13 +46,15 @@ void EventLoop::on_tick() {
     stop(node::ExitCode::kDataLost, "the files of data directory " + config_.data_dir +
                                         " were deleted or moved while it was in use");
   }
-  if (const uint64_t lock = storage::lock_inode(config_.data_dir);
-      lock != 0 && lock != lock_inode_) {
+  if (storage::lock_inode(config_.data_dir).value_or(lock_inode_) != lock_inode_) {
     stop(node::ExitCode::kFailed,
-         "data directory " + config_.data_dir + " was replaced while it was in use");
+         "data directory " + config_.data_dir +
+             " was replaced while it was in use, or its file LOCK deleted");
   }
   if (config_.cluster_key.refresh()) use_cluster_key();
-  watch_disk(storage_->counters().writes);
+  const bool was_stuck = disk_watch_.is_stuck();
+  disk_watch_.on_tick(storage_->counters());
+  if (running_ && disk_watch_.is_stuck() != was_stuck) node_->on_disk_stuck(!was_stuck, now());
   publish();
 }
 

@@ -64,6 +64,7 @@ void GossipSocket::on_datagram(std::string_view bytes) {
   if (seal_) bytes = seal_->open(bytes);
   const node::FrameError error = node::FrameReader::read_datagram(bytes, cluster_id_, sink_);
   if (error != node::FrameError::kNone) ++stats_.errors;
+  has_foreign_ |= error == node::FrameError::kCluster;
 }
 
 void GossipSocket::send(const Address& to, const pb::Envelope& message) {

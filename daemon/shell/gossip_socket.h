@@ -11,6 +11,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "daemon/node/base/frame.h"
 #include "daemon/shell/datagram_order.h"
@@ -41,6 +42,8 @@ class GossipSocket {
   void set_cluster(uint64_t cluster_id) { cluster_id_ = cluster_id; }
   // From now on only sealed datagrams are sent and accepted.
   void set_keys(const SharedKeys& keys) { seal_.emplace(keys); }
+  // Whether a datagram of another cluster has come since the last call.
+  bool take_foreign() { return std::exchange(has_foreign_, false); }
   const GossipStats& stats() const { return stats_; }
 
  private:
@@ -49,6 +52,7 @@ class GossipSocket {
   ReadBuffer& buffer_;
   const node::FrameReader::Sink sink_;
   uint64_t cluster_id_ = 0;
+  bool has_foreign_ = false;
   std::optional<DatagramSeal> seal_;  // with a cluster key
   DatagramOrder order_;               // used with a cluster key
   bool is_v6_ = false;

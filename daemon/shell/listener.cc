@@ -1,5 +1,6 @@
 #include "daemon/shell/listener.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "daemon/shell/socket_address.h"
@@ -7,7 +8,10 @@
 namespace torc::shell {
 namespace {
 
-constexpr uint32_t kAcceptedAtOnce = 32;
+// So many in a turn, and more after a long one: else the backlog would fill while turns are long.
+constexpr uint64_t kAcceptedAtOnce = 32;
+constexpr uint64_t kAcceptedPerMs = 4;
+constexpr uint64_t kAcceptedMax = 256;
 
 }  // namespace
 
@@ -32,7 +36,15 @@ std::expected<std::unique_ptr<Listener>, std::string> Listener::open(
 
 void Listener::on_connection() {
   if (!has_room_()) return accept_in(1);
-  if (++connections_ % kAcceptedAtOnce == 0) return accept_in(0);
+  if (left_ == 0 && !paused_at_ns_) {
+    paused_at_ns_ = uv_hrtime();
+    return accept_in(0);
+  }
+  if (const auto since_ns = std::exchange(paused_at_ns_, std::nullopt)) {
+    const uint64_t ms = (uv_hrtime() - *since_ns) / 1'000'000;
+    left_ = std::min(kAcceptedAtOnce + ms * kAcceptedPerMs, kAcceptedMax);
+  }
+  --left_;
   on_connection_(as_stream(socket_.get()));
 }
 

@@ -9,6 +9,7 @@
 #include <expected>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "daemon/shell/uv_handle.h"
@@ -42,7 +43,8 @@ class Listener {
 
   const std::function<void(uv_stream_t*)> on_connection_;
   std::function<bool()> has_room_ = [] { return true; };
-  uint32_t connections_ = 0;
+  uint64_t left_ = 1;  // connections until it pauses for a turn
+  std::optional<uint64_t> paused_at_ns_;
   UvHandle<uv_tcp_t> socket_;
   UvHandle<uv_timer_t> next_turn_;
 };

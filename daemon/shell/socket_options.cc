@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 namespace torc::shell {
@@ -24,6 +25,12 @@ void limit_unsent(uv_tcp_t* tcp, unsigned bytes) {
   uv_os_fd_t fd = 0;
   if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) != 0) return;
   setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
+
+bool has_hung_up(uv_tcp_t* tcp) {
+  pollfd socket{.fd = -1, .events = POLLRDHUP, .revents = 0};
+  uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &socket.fd);
+  return poll(&socket, 1, 0) > 0;
 }
 
 }  // namespace torc::shell

@@ -13,4 +13,7 @@ void set_stream_options(uv_tcp_t* tcp, unsigned stalled_ms_max);
 // The kernel holds about `bytes` that the receiver has no room for, instead of megabytes.
 void limit_unsent(uv_tcp_t* tcp, unsigned bytes);
 
+// Whether the other side has closed or reset the connection, also if bytes wait to be read.
+bool has_hung_up(uv_tcp_t* tcp);
+
 }  // namespace torc::shell

@@ -43,7 +43,7 @@ size_t bytes_of(const StorageRequest& request) {
 size_t bytes_of(const StorageResult& result) {
   size_t bytes = sizeof(StorageResult);
   if (const auto* read = std::get_if<storage::ReadRecordResult>(&result.value)) {
-    bytes += read->record.size();
+    bytes += read->key.size() + read->record.size();
   } else if (const auto* page = std::get_if<storage::ReadPageResult>(&result.value)) {
     for (const auto& [key, record] : page->keys) bytes += key.size() + record.size();
   } else if (const auto* scanned = std::get_if<storage::ReadBlockResult>(&result.value)) {
@@ -82,7 +82,7 @@ void StorageQueue::submit(std::vector<StorageRequest>& requests) {
 void StorageQueue::run_cached(std::vector<StorageRequest>& requests,
                               std::vector<StorageResult>& results) {
   size_t bytes = 0;
-  std::erase_if(requests, [&](const StorageRequest& request) {
+  std::erase_if(requests, [&](StorageRequest& request) {
     if (bytes >= limits_.completed_bytes_max) return false;
     auto result = executor_.execute_cached(request);
     if (!result) return false;

@@ -346,9 +346,12 @@ TEST_CASE("atomic: commands on large values take turns, and those on small ones 
   CHECK(done == keys);
 }
 
-TEST_CASE("atomic: WATCH of a deleted key notices a value that came and was purged") {
+TEST_CASE("atomic: WATCH of an absent key notices a value that came and was purged") {
   AtomicStory story;
-  story.del(0, "k");
+  SUBCASE("it was deleted") {
+    story.del(0, "k");
+  }
+  SUBCASE("it was never written") {}
   resp::Transaction watching;
   watching.on_watched(*story.get(0, "k"));
   watching.command.add_steps();
@@ -360,6 +363,8 @@ TEST_CASE("atomic: WATCH of a deleted key notices a value that came and was purg
   story.call(1, AtomicStory::rewrite());
   const auto reply = story.call(0, node::AtomicRequest{"k", watching.command});
   CHECK(std::get<node::AtomicReply>(*reply).outcome.is_changed());
+  story.run_for(seconds(100));
+  CHECK_FALSE(story.ends_watch(get_request("k")));
 }
 
 TEST_CASE("atomic: counters go on when one owner has restarted and the next one stops") {

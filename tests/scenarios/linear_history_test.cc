@@ -191,9 +191,15 @@ TEST_CASE("linear history: a key is there until it expires") {
   }
   SUBCASE("at its end either") {
     story.now = Instant(std::chrono::seconds(10));
+    story.run(step(Step::GET), {"a", end});
+    story.run(step(Step::GET));
+    CHECK(story.is_linear());
+  }
+  SUBCASE("but not back again") {
+    story.now = Instant(std::chrono::seconds(10));
     story.run(step(Step::GET));
     story.run(step(Step::GET), {"a", end});
-    CHECK(story.is_linear());
+    CHECK_FALSE(story.is_linear());
   }
   SUBCASE("gone too early") {
     story.now = Instant(std::chrono::seconds(8));

@@ -154,5 +154,19 @@ TEST_CASE("expiry: the alarm of a clock that is ahead stays when right clocks st
       "n4, n5: this daemon's clock is more than 10 s ahead"));
 }
 
+TEST_CASE("expiry: datagrams that come late are not taken for clocks that are behind") {
+  for (const int growth_ms : {4000, 200}) {
+    ExpiryStory story;
+    constexpr int64_t kSkewMs = 700;
+    story.node(0).wall().jump(kSkewMs);
+    for (int second = 1; second <= 30; ++second) {
+      const milliseconds delay(std::min(second * growth_ms, 4000));
+      for (const size_t i : {1, 2}) story.network().clog(i, 0, delay);
+      story.run_for(seconds(1));
+      CHECK(std::abs(story.node(0).metrics().clock_ahead_ms - kSkewMs) <= 2000);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace torc::sim

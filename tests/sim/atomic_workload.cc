@@ -93,6 +93,12 @@ AtomicWorkload::Ask AtomicWorkload::read(const Key& key) {
   return ask;
 }
 
+// Of a lock; most are short, so that commands meet their end.
+int64_t AtomicWorkload::new_expiry() {
+  const int64_t most_ms = random_.chance(200'000) ? 25'000 : random_.coin() ? 2000 : 200;
+  return WallClock().ms(cluster_.now()) + random_.range(1, most_ms);
+}
+
 AtomicWorkload::Ask AtomicWorkload::write(const Key& key) {
   if (random_.chance(300'000)) {
     Ask ask{.request = delete_request(key.name)};
@@ -101,7 +107,12 @@ AtomicWorkload::Ask AtomicWorkload::write(const Key& key) {
   }
   const std::string value = new_value(key.kind);
   Ask ask{.request = put_request(key.name, value)};
-  add(ask.command, Step::SET).set_value(value);
+  Step& set = add(ask.command, Step::SET);
+  set.set_value(value);
+  if (key.kind == kLock && random_.coin()) {
+    set.set_expires_at_ms(new_expiry());
+    std::get<node::PutRequest>(ask.request).expires_at_ms = set.expires_at_ms();
+  }
   return ask;
 }
 
@@ -109,10 +120,8 @@ AtomicWorkload::Ask AtomicWorkload::change(const Key& key) {
   node::AtomicRequest request{.key = key.name, .command = {}};
   add_steps(key, request.command);
   Ask ask{.command = request.command};
-  // The version stays when the value expires, and a leader whose time is behind can still find a
-  // value that a read has not (CONSISTENCY.md, Clocks).
-  if (key.version && key.value.expires_at_ms() == 0 && random_.chance(100'000) &&
-      !key.had_expired) {
+  // The version stays when the value expires.
+  if (key.version && key.value.expires_at_ms() == 0 && random_.chance(100'000)) {
     request.command.set_is_watched(true);
     request.command.set_watched_hlc(key.version.hlc);
     request.command.set_watched_node(key.version.node.value);
@@ -149,13 +158,11 @@ void AtomicWorkload::add_steps(const Key& key, pb::AtomicCommand& command) {
       if (dice < 20) add(command, Step::ADD).set_number(10);
       break;
     case kLock: {
-      if (dice < 50) return if_unchanged(add(command, Step::DELETE));
+      if (dice < 40) return if_unchanged(add(command, Step::DELETE));
       Step& set = add(command, Step::SET);
-      set.set_condition(Step::ABSENT);
+      set.set_condition(dice < 55 ? Step::PRESENT : Step::ABSENT);  // renewed, or taken
       set.set_value(new_value(key.kind));
-      if (dice < 65) return;
-      set.set_expires_at_ms(WallClock().ms(cluster_.now()) +
-                            random_.range(1, dice < 75 ? 25'000 : 2000));
+      if (dice < 90) set.set_expires_at_ms(new_expiry());
       break;
     }
     case kText:
@@ -198,7 +205,6 @@ void AtomicWorkload::hear(Key& key, LinearHistory::Id id, const Ask& ask,
     if (got->found) step.set_expires_at_ms(got->expires_at_ms);
     key.value = step;
     key.version = got->version;
-    key.had_expired = !got->found && got->expires_at_ms != 0;
     key.history.end(id, now, &outcome);
   } else if (const auto* done = std::get_if<node::AtomicReply>(&reply)) {
     if (done->outcome.is_changed()) {

@@ -58,7 +58,6 @@ class AtomicWorkload {
     // As it was read last.
     pb::StepOutcome value{};
     storage::Version version{};
-    bool had_expired = false;
     // An atomic command has changed it, and it cannot have been purged since.
     bool is_atomic = false;
     bool may_be_purged = false;
@@ -77,6 +76,7 @@ class AtomicWorkload {
   void act();
   void replace(Kind kind);
   std::string new_value(Kind kind);
+  int64_t new_expiry();
 
   static Ask read(const Key& key);
   Ask write(const Key& key);

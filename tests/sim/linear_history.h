@@ -46,7 +46,8 @@ class LinearHistory {
     bool is_too_hard = false;  // the search was given up
     std::string violation{};   // in words, with the operations about it; empty: there is none
   };
-  // A key may be found expired so much before its time, and alive so much after it.
+  // A key may be found expired so much before its time, and alive so much after it; but not alive
+  // after it was found expired.
   Finding check(int64_t expiry_slack_ms) const;
 
  private:

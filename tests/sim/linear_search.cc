@@ -1,6 +1,7 @@
 #include "tests/sim/linear_search.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "tests/sim/wall_clock.h"
@@ -107,42 +108,39 @@ void LinearSearch::expand(const Configuration& from) {
   if ((from.done & answer.slot) != 0) {
     return open_.push_back({from.answer + 1, from.state, from.done & ~answer.slot});
   }
-  // A read takes effect as soon as its answer is right; nothing is lost by that.
+  // A read takes effect as soon as its answer is right; nothing is lost by that, unless it ends the
+  // value.
   for (size_t slot = 0; slot < answer.running.size(); ++slot) {
-    if (answer.running[slot].only_reads && follow(from, slot)) return;
+    if (answer.running[slot].only_reads && follow(from, slot, false)) return;
   }
-  size_t answered = 0;
+  const auto follow_both = [&](size_t slot) {
+    if (!answer.running[slot].only_reads) follow(from, slot, false);
+    follow(from, slot, true);
+  };
+  const auto answered = static_cast<size_t>(std::countr_zero(answer.slot));
   for (size_t slot = 0; slot < answer.running.size(); ++slot) {
-    if (answer.slot == Slots{1} << slot) {
-      answered = slot;
-    } else if (!answer.running[slot].only_reads) {
-      follow(from, slot);
-    }
+    if (slot != answered) follow_both(slot);
   }
   // The last one is tried first.
-  follow(from, answered);
+  follow_both(answered);
 }
 
-// What is when the command in `slot` takes effect next; false if its answer says that it does not.
-bool LinearSearch::follow(const Configuration& from, size_t slot) {
+// What is when the command in `slot` takes effect next, on the value or after it has expired; false
+// if its answer says that it does not.
+bool LinearSearch::follow(const Configuration& from, size_t slot, bool is_over) {
   const auto& [operation, reads, after] = answers_[from.answer].running[slot];
   const Slots bit = Slots{1} << slot;
   if (operation == nullptr || (from.done & bit) != 0 || (after & ~from.done) != 0) return false;
-  const size_t before = open_.size();
-  for (const bool is_over : {false, true}) {
-    const uint64_t end = from.state.expires_at_ms;
-    if (is_over ? !may_be_over(*operation, end) : !may_be_alive(*operation, end)) continue;
-    node::AtomicState state = is_over ? node::AtomicState() : from.state;
-    const pb::AtomicOutcome outcome = node::apply(operation->command, state, 0);
-    if (operation->outcome && outcome.SerializeAsString() != *operation->outcome) continue;
-    // Clocks differ: it may still be there for the next one.
-    if (is_over && !state.value) state = from.state;
-    if (operation->repeats) open_.push_back({from.answer, state, from.done});
-    if (operation->is_answered() || !operation->repeats) {
-      open_.push_back({from.answer, std::move(state), from.done | bit});
-    }
+  const uint64_t end = from.state.expires_at_ms;
+  if (is_over ? !may_be_over(*operation, end) : !may_be_alive(*operation, end)) return false;
+  node::AtomicState state = is_over ? node::AtomicState() : from.state;
+  const pb::AtomicOutcome outcome = node::apply(operation->command, state, 0);
+  if (operation->outcome && outcome.SerializeAsString() != *operation->outcome) return false;
+  if (operation->repeats) open_.push_back({from.answer, state, from.done});
+  if (operation->is_answered() || !operation->repeats) {
+    open_.push_back({from.answer, std::move(state), from.done | bit});
   }
-  return open_.size() > before;
+  return true;
 }
 
 bool LinearSearch::may_be_over(const Operation& operation, uint64_t expires_at_ms) const {

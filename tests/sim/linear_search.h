@@ -61,7 +61,7 @@ class LinearSearch {
                           const Operation& operation);
   bool is_new(const Configuration& configuration);
   void expand(const Configuration& from);
-  bool follow(const Configuration& from, size_t slot);
+  bool follow(const Configuration& from, size_t slot, bool is_over);
   bool may_be_over(const Operation& operation, uint64_t expires_at_ms) const;
   bool may_be_alive(const Operation& operation, uint64_t expires_at_ms) const;
 

@@ -15,7 +15,8 @@ constexpr std::array<const char*, node::kRules> kNames = {
     "stamp",          "joint-writes",      "joint-reads",     "read-old-owners", "fresh-tally",
     "source-adopts",  "snapshot-in-order", "merge-sources",   "session-fence",   "synced-adoption",
     "empty-receiver", "tell-purged",       "close-first",     "equal-garbage",   "fence-repairs",
-    "promise-writes", "promise-repairs",   "promise-accepts", "claim-first",     "find-in-log"};
+    "promise-writes", "promise-repairs",   "promise-accepts", "claim-first",     "find-in-log",
+    "end-by-leader"};
 constexpr size_t kNodes = 4;
 constexpr double kMinutes = 0.2;
 // Seeds that are run before it is looked whether one has failed.

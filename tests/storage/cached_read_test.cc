@@ -16,29 +16,31 @@ TEST_CASE("batch: a read of a record in memory gives at once what the disk would
   const TempDir dir;
   const auto engine = *RocksEngine::open(dir.path());
   BatchExecutor executor(*engine);
-  CHECK_FALSE(executor.execute_cached(read("k")));
+  const auto cached = [&](StorageRequest request) { return executor.execute_cached(request); };
+  CHECK_FALSE(cached(read("k")));
 
   for (const uint64_t hlc : {100, 200}) {
     const std::string record = encode({.version = {hlc, NodeId{1}}, .value = "value"});
     std::vector<StorageRequest> writes{{0, MergeRecord{3, "k", record, 0, Origin::kClient}}};
     REQUIRE(executor.execute_writes(writes, true).front().status.ok());
-    const auto found = executor.execute_cached(read("k"));
+    const auto found = cached(read("k"));
     REQUIRE(found);
     std::vector<StorageRequest> reads{read("k")};
     const StorageResult on_disk = std::move(executor.execute_reads(reads).front());
     CHECK(found->tag == 7);
     CHECK(found->status.ok());
     CHECK(found->disk_mark == on_disk.disk_mark);
-    CHECK(std::get<ReadRecordResult>(found->value).record == record);
-    CHECK(std::get<ReadRecordResult>(on_disk.value).record == record);
+    for (const StorageResult* result : {&*found, &on_disk}) {
+      CHECK(std::get<ReadRecordResult>(result->value).record == record);
+      CHECK(std::get<ReadRecordResult>(result->value).key == "k");
+    }
   }
   // The value of a record above the limit is left out, where others read it whole.
   std::vector<StorageRequest> reads{read("k"), read("k"), read("absent")};
-  const std::string whole =
-      std::get<ReadRecordResult>(executor.execute_cached(reads[0])->value).record;
+  const std::string whole = std::get<ReadRecordResult>(cached(reads[0])->value).record;
   std::get<ReadRecord>(reads[0].op).record_bytes_max = whole.size() - 1;
   std::get<ReadRecord>(reads[1].op).record_bytes_max = whole.size();
-  CHECK_FALSE(executor.execute_cached(reads[0]));
+  CHECK_FALSE(cached(reads[0]));
   const auto results = executor.execute_reads(reads);
   REQUIRE(results.size() == 3);
   const auto outline = std::get<ReadRecordResult>(results[0].value);
@@ -49,11 +51,11 @@ TEST_CASE("batch: a read of a record in memory gives at once what the disk would
   CHECK(std::get<ReadRecordResult>(results[2].value).record.empty());
 
   // It has to wait for the writes before it.
-  CHECK_FALSE(executor.execute_cached(read("k", true)));
+  CHECK_FALSE(cached(read("k", true)));
 
   std::vector<StorageRequest> drop{{0, DropPartitions{.partitions = {3}}}};
   REQUIRE(executor.execute_writes(drop, true).front().status.ok());
-  CHECK_FALSE(executor.execute_cached(read("k")));
+  CHECK_FALSE(cached(read("k")));
 }
 
 }  // namespace

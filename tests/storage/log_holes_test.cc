@@ -18,7 +18,14 @@ constexpr int kKeysInFirst = 25;
 
 class TwoLogs {
  public:
-  TwoLogs() {
+  // `has_old_log`: a third one is left over, of writes that are in a table by now.
+  explicit TwoLogs(bool has_old_log = false) {
+    if (has_old_log) {
+      const auto before = RocksEngine::open(temp_.path() / "running");
+      const Mutation mutation{"old", "value"};
+      REQUIRE((*before)->write(std::span(&mutation, 1), true).ok());
+      fs::copy(temp_.path() / "running", temp_.path() / "old");
+    }
     const auto engine = RocksEngine::open(temp_.path() / "running");
     REQUIRE(engine);
     for (int i = 0; i < kKeys; ++i) {
@@ -31,6 +38,7 @@ class TwoLogs {
       if (entry.path().extension() == ".log") first_ = entry.path();
     }
     split();
+    if (has_old_log) fs::copy(temp_.path() / "old", dir(), fs::copy_options::skip_existing);
   }
 
   fs::path dir() const { return temp_.path() / "killed"; }
@@ -109,10 +117,13 @@ TEST_CASE("log holes: a store whose loss is accepted opens with all that was wri
 }
 
 TEST_CASE("log holes: an older log that is gone is refused") {
-  const TwoLogs store;
-  fs::remove(store.first());
-  CHECK(store.count() == -1);
-  CHECK(store.count() == -1);
+  for (const bool has_old_log : {false, true}) {
+    CHECK(TwoLogs(has_old_log).count() == kKeys);
+    const TwoLogs store(has_old_log);
+    fs::remove(store.first());
+    CHECK(store.count() == -1);
+    CHECK(store.count() == -1);
+  }
 }
 
 TEST_CASE("log holes: what a power cut took from writes that were not synced is no damage") {

@@ -1,13 +1,16 @@
 // A store whose list of tables, RocksDB's manifest, has lost its end, one that cannot be read, and
 // a damaged value.
 #include <doctest/doctest.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
 #include <set>
+#include <thread>
 
 #include "storage/bulk.h"
+#include "storage/damaged_log.h"
 #include "storage/key_codec.h"
 #include "storage/purge.h"
 #include "storage/rocks_engine.h"
@@ -119,6 +122,40 @@ TEST_CASE("rocks engine: a scan does not read a value outside its range") {
   CHECK((*engine)->scan("x1", "x2", go_on).ok());
   CHECK((*engine)->damage().empty());
   CHECK((*engine)->scan("b", "y", go_on).code() == StatusCode::kCorruption);
+}
+
+TEST_CASE("rocks engine: a sector of a table that the disk cannot read is damage, if that lasts") {
+  const TempDir temp;
+  write(**RocksEngine::open(temp.data()), "k");
+  const auto engine = RocksEngine::open(temp.data()).value();
+  int table = -1;
+  for (const auto& file : fs::directory_iterator("/proc/self/fd")) {
+    std::error_code error;
+    if (tables_in(fs::canonical(temp.data())).contains(fs::read_symlink(file, error))) {
+      table = std::stoi(file.path().filename());
+    }
+  }
+  const int good = ::dup(table);
+  // The first page of a process's memory is not mapped, and reading it ends in EIO.
+  const int bad = ::open("/proc/self/mem", O_RDONLY);
+  REQUIRE(::dup2(bad, table) >= 0);
+  const auto read = [&] { return engine->multi_get(std::vector<std::string>{"k"}).at(0); };
+  SUBCASE("it passes") {
+    const std::jthread later([&] {
+      ::usleep(300'000);
+      ::dup2(good, table);
+    });
+    CHECK(read().value() == "value of k");
+    CHECK(engine->damage().empty());
+  }
+  SUBCASE("it lasts") {
+    const auto value = read();
+    REQUIRE_FALSE(value.has_value());
+    CHECK(value.error().code() == StatusCode::kCorruption);
+    CHECK(engine->damage().contains(kBadSectorWords));
+    CHECK(explain_damage(temp.data(), value.error()).code() == StatusCode::kIoError);  // at a start
+  }
+  for (const int file : {good, bad}) ::close(file);
 }
 
 TEST_CASE("rocks engine: a file that cannot be read is not called damaged") {

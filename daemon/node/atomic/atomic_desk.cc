@@ -299,7 +299,8 @@ void AtomicDesk::take_outcomes(Queue& queue, pb::AtomicReply& reply) {
                        std::make_move_iterator(again.end()));
 }
 
-Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, pb::AtomicOutcome& outcome) {
+Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms,
+                           pb::AtomicOutcome& outcome) const {
   switch (command.as) {
     case AtomicTurn::As::kAtomic:
       return AtomicReply{std::move(outcome), now_ms};
@@ -314,6 +315,7 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, pb::AtomicOut
       reply.expires_at_ms = step.expires_at_ms();
       reply.now_ms = now_ms;
       reply.version = {outcome.hlc(), NodeId{outcome.node()}};
+      if (!reply.version) reply.read_at = context_.clock();
       return reply;
     }
     default:

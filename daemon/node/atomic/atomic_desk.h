@@ -109,7 +109,7 @@ class AtomicDesk final : public Part {
   void refuse_waiting(Queue& queue, Duration large_needs);
   void answer(Command& command, Reply reply);
   void answer_all(std::vector<Command>& commands, ErrorReply::Code code, const std::string& why);
-  static Reply reply_of(const Command& command, int64_t now_ms, pb::AtomicOutcome& outcome);
+  Reply reply_of(const Command& command, int64_t now_ms, pb::AtomicOutcome& outcome) const;
 
   NodeContext& context_;
   ClockKeeper& clock_;

@@ -62,7 +62,7 @@ void AtomicRound::advance() {
         }
         if (is_claiming_) {
           work_.lead->record = std::move(*merge_.mutable_merge()->mutable_record());
-          work_.lead->is_claimed = true;
+          work_.lead->claimed_until = alive_until_;
           stage_ = Stage::kAddressing;
           break;
         }
@@ -93,7 +93,7 @@ void AtomicRound::prepare() {
   work_.lead->record.clear();
   work_.lead->purged = 0;
   work_.lead->closed = UINT64_MAX;
-  work_.lead->is_claimed = false;
+  work_.lead->claimed_until.reset();
   expiry_floor_ = 0;
   holders_ = 0;
   replies_ = QuorumTally(majority());
@@ -197,7 +197,8 @@ bool AtomicRound::decide() {
     fail(ErrorReply::kUnavailable, "the key was written by a clock that is far ahead of this one");
     return false;
   }
-  if (!base->ballot && !work_.lead->is_claimed && context().keeps(Rule::kClaimFirst)) {
+  if (!base->ballot && work_.lead->claimed_until != alive_until_ &&
+      context().keeps(Rule::kClaimFirst)) {
     return claim(*base);
   }
   const auto hlc = services().clock.mint();
@@ -228,7 +229,6 @@ bool AtomicRound::claim(const RecordView& base) {
     claimed.tombstone = true;
   }
   claimed.is_claimed = true;
-  alive_until_ = 0;
   is_claiming_ = true;
   std::string siblings;
   propose(storage::join(claimed, {}, siblings));  // without an expiry that is dead

@@ -30,7 +30,9 @@ struct Lead {
   // Of the key, bundles up to this id may have been forgotten when the owners purged it.
   uint64_t purged = 0;
   uint64_t closed = UINT64_MAX;  // the lowest fence of the owners that replied (purge_fence.h)
-  bool is_claimed = false;       // a quorum holds the plain record as claimed
+  // A quorum holds the plain record as claimed, and took it with this
+  // pb::MergeRequest::alive_until.
+  std::optional<uint64_t> claimed_until{};
 };
 
 // Commands of one daemon, and what came of them.
@@ -92,8 +94,8 @@ class AtomicRound final : public Operation {
   bool is_confirmed() const;
   // A plain key becomes atomic in two steps: first a quorum of the owners notes on disk that no
   // plain write may replace its record. Else an atomic record that only a few got would win, some
-  // day, over the plain writes of others who have forgotten their promises. False while the clock
-  // has no version.
+  // day, over the plain writes of others who have forgotten their promises. They refuse the claim
+  // of a value that a reader may have found expired. False while the clock has no version.
   bool claim(const storage::RecordView& base);
   // Has the record written under the ballot.
   void propose(const storage::RecordView& record);

@@ -10,6 +10,8 @@ namespace {
 // Of the outcomes in one reply, beside the largest one, so that it fits a frame (frame.h). The
 // commands behind those wait for the next bundle.
 constexpr size_t kOutcomeBytesTarget = 256 * 1024;
+// A write after a WATCH can have a version this much before it: a daemon that restarts skips 4 s.
+constexpr int64_t kClockLagMs = 10'000;
 
 bool only_reads(const pb::AtomicCommand& command) {
   return !command.steps().empty() &&
@@ -35,6 +37,8 @@ bool is_as_watched(const pb::AtomicCommand& command, const AtomicState& state,
                    const storage::Version& first, const storage::Version& newest, uint64_t purged) {
   const storage::Version watched{command.watched_hlc(), NodeId{command.watched_node()}};
   if (watched && !first && watched.hlc <= purged) return false;
+  const uint64_t since = command.watched_at();
+  if (since != 0 && !first && since <= purged + storage::Hlc::from_ms(kClockLagMs)) return false;
   if (watched < first || watched > newest || (command.had_value() && !state.value)) return false;
   return !command.has_watched_expiry() || command.watched_expiry() == state.expires_at_ms;
 }

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "daemon/node/base/durable_counter.h"
 
@@ -74,15 +75,26 @@ void ClockWatch::arm() {
   context_.deadlines.set(judge_at_, *this, 0);
 }
 
-void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uint64_t epoch) {
+void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uint64_t epoch,
+                           bool is_fresh) {
   notice_sleep();
   if (!is_time(wall_ms) || context_.now.at < deaf_until_) return;
   if (context_.named_in_topology(from) == nullptr) return;
+  const int64_t ahead_ms = wall_ms - context_.monotonic_ms();
+  const auto known = samples_.find(from);
+  const Sample* const before = known == samples_.end() ? nullptr : &known->second;
+  if (!is_fresh && may_be_late(ahead_ms, before)) {
+    // If it is not late, that clock has gone back.
+    if (before != nullptr && before->ahead_ms - ahead_ms > kClocksAgreeMs) samples_.erase(known);
+    return;
+  }
+  const std::optional<int64_t> fresh_ms = is_fresh            ? ahead_ms
+                                          : before != nullptr ? before->fresh_ahead_ms
+                                                              : std::nullopt;
   silent_since_ = context_.now.at;
-  const auto [at, is_new] = samples_.try_emplace(from);
-  Sample& sample = at->second;
-  sample = next_sample(is_new ? nullptr : &sample, wall_ms - context_.monotonic_ms());
-  if (!is_new) forget_before_jump(sample);
+  Sample& sample = samples_[from] = next_sample(before, ahead_ms);
+  sample.fresh_ahead_ms = fresh_ms;
+  if (before != nullptr) forget_before_jump(sample);
   if (is_time(cluster_ms) && epoch >= doubted_in_) {
     sample.cluster_ahead_ms = cluster_ms - context_.monotonic_ms();
   }
@@ -92,6 +104,17 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
   }
   steer();
   if (context_.is_time_sure) judge_own_clock(own_ahead_ms() - *context_.cluster_ahead_ms);
+}
+
+bool ClockWatch::may_be_late(int64_t ahead_ms, const Sample* before) const {
+  // By the cluster's time alone, a delay that grows slowly would take that time along.
+  int64_t expected_ms = own_ahead_ms();
+  if (context_.is_time_sure && std::abs(expected_ms - *context_.cluster_ahead_ms) > kLeadMsMax) {
+    expected_ms = *context_.cluster_ahead_ms;
+  }
+  if (before != nullptr)
+    expected_ms = std::min(expected_ms, before->fresh_ahead_ms.value_or(expected_ms));
+  return ahead_ms < expected_ms - kClocksAgreeMs;
 }
 
 ClockWatch::Sample ClockWatch::next_sample(const Sample* before, int64_t ahead_ms) const {
@@ -128,7 +151,9 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   const bool is_deaf = notice_silence();
   keep_reached();
   keep_moving();
-  if (may_end_keys() || context_.is_doubtful) waits_since_ = context_.now.at;
+  // One sleep, however long, is no lack of the time; to wake again and again is.
+  const bool stalls = std::exchange(had_woken_, has_just_woken()) && had_woken_;
+  if ((may_end_keys() && !stalls) || context_.is_doubtful) waits_since_ = context_.now.at;
   // Clocks come by datagrams. Streams alone keep members alive, and plain requests going.
   context_.has_no_time = context_.now.at - waits_since_ >= kSilenceMax;
   const bool is_guess = !context_.is_time_sure && may_end_keys();

@@ -73,8 +73,10 @@ class ClockWatch final : public Part {
   void start();
   void on_view_changed(const ClusterView& before);
   // A peer that holds this epoch sent a message at this wall time, and this was the cluster's time
-  // for it (ms since the Unix epoch; 0: unknown).
-  void on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms = 0, uint64_t epoch = 0);
+  // for it (ms since the Unix epoch; 0: unknown). Unless `is_fresh`, it may have been under way for
+  // any time.
+  void on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms = 0, uint64_t epoch = 0,
+                 bool is_fresh = true);
   // The cluster's time had got so far (0: unknown). Members that guess tell this to each other, so
   // that all guess the same.
   void on_reached(int64_t ms);
@@ -99,6 +101,7 @@ class ClockWatch final : public Part {
   struct Sample {
     int64_t ahead_ms = 0;
     std::optional<int64_t> cluster_ahead_ms{};
+    std::optional<int64_t> fresh_ahead_ms{};  // by the last datagram that cannot have been late
     Instant heard_at;
     Instant steady_since;  // it has not jumped since it was heard then
   };
@@ -124,6 +127,8 @@ class ClockWatch final : public Part {
   // Those of them that were the same before and after this instant.
   std::vector<int64_t> clocks_at(Instant at) const;
   std::optional<MedianBounds> median_for_all(std::vector<int64_t> clocks) const;
+  // A datagram that comes late looks like one from a clock that is behind. `before` may be null.
+  bool may_be_late(int64_t ahead_ms, const Sample* before) const;
   // The sample that follows `before`, which may be null.
   Sample next_sample(const Sample* before, int64_t ahead_ms) const;
   // How far this daemon's clock is ahead of its peers' or of the cluster's time, whichever is less:
@@ -181,6 +186,7 @@ class ClockWatch final : public Part {
   std::optional<Instant> disagrees_since_;  // the median with the time
   Instant judge_at_ = kNever;
   Instant deaf_until_;
+  bool had_woken_ = false;                  // just before the last comparison
   Instant silent_since_;                    // when it last heard a clock, or there was none to hear
   std::optional<int64_t> before_doubt_ms_;  // the last time that it was sure of, while it is not
   std::optional<int64_t> before_sleep_ms_;  // the time then, while it is found anew

@@ -160,7 +160,8 @@ void NodeContext::note_read(uint32_t partition, const Status& status, bool is_wh
 }
 
 void NodeContext::stop_damaged(const std::string& why) {
-  if (config.self_repair) return env.stop(ExitCode::kDataLost, why);
+  if (config.self_repair && !why.contains(storage::kBadSectorWords))
+    return env.stop(ExitCode::kDataLost, why);
   env.stop(ExitCode::kFailed, why + ". " + std::string(storage::kDamageAdvice));
 }
 

@@ -59,6 +59,9 @@ constexpr const char* kSelfRepairAdvice = ", or as it is without --no-self-repai
 // Why a daemon in doubt has not served a request.
 constexpr const char* kDoubtWords = "the disk of this daemon is in doubt (see torc status)";
 
+constexpr const char* kStrayWords =
+    "alone, and called by another cluster: is this the right data directory?";
+
 constexpr size_t kAlarmsMax = 32;
 // How far ahead another member's clock may be. Clocks that are wrong by decades exist and are
 // followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.
@@ -127,7 +130,7 @@ class NodeContext {
   LargeRecords large_records{};
   // It refuses new values. Set by the Replica.
   bool is_disk_low = false;
-  bool is_disk_stuck = false;  // it has taken no write for some seconds
+  bool is_disk_stuck = false;  // it has taken no write, or no read, for some seconds
   // Of the disk that holds the data; nothing until the shell has told.
   std::optional<DiskSpace> disk{};
 
@@ -162,7 +165,7 @@ class NodeContext {
   // Fills in `from`, `sender` and `hlc`, and sends; false as in Env::send. Large values take the
   // bulk stream, so they may be overtaken.
   bool send(const Address& to, Channel channel, pb::Envelope& message);
-  // A member's current address, from gossip or else the next one.
+  // A member's current address, from gossip; last_address_of() when gossip does not know it.
   Address address_of(NodeId id) const;
   // From `last_met`, or else from the topology; the default address when unknown.
   Address last_address_of(NodeId id) const;

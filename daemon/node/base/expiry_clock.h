@@ -89,6 +89,8 @@ class ExpiryClock final : public Part {
   uint64_t past_at(std::optional<uint64_t> now) const {
     return now && may_end_keys() ? *now : floor_;
   }
+  // Only the time could tell whether this expiry is past, and it is unknown or a mere guess.
+  bool cannot_tell(uint64_t expires_at) const { return expires_at > floor_ && !may_end_keys(); }
   // After a sleep the floors of the others may have risen unheard.
   bool has_just_woken() const { return watch_.has_just_woken(); }
   // Durable.

@@ -32,6 +32,13 @@ class Generations {
     old_.erase(old);
     return &put(key, std::move(value));
   }
+  // The same, but it does not become young.
+  const Value* peek(const std::string& key) const {
+    for (const auto* entries : {&young_, &old_}) {
+      if (const auto at = entries->find(key); at != entries->end()) return &at->second;
+    }
+    return nullptr;
+  }
   // Replaces what is there. Until the next call.
   Value& put(const std::string& key, Value value) {
     old_.erase(key);

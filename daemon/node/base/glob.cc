@@ -73,21 +73,27 @@ void Glob::add_range(size_t first, size_t last) {
   for (size_t c = first; c <= last; ++c) steps_[c * words_ + last_ / kWordBits] |= bit_of(last_);
 }
 
-bool Glob::matches(std::string_view text) const {
+bool Glob::matches(std::string_view text, uint64_t& steps) const {
+  constexpr uint64_t kStepsOfCall = 8;
   std::array<uint64_t, kPatternBytesMax / kWordBits + 1> states{1};
+  const uint64_t& last = states[last_ / kWordBits];
+  const uint64_t takes_rest = stars_[last_ / kWordBits] & bit_of(last_);
+  steps += kStepsOfCall;
   for (const char c : text) {
-    const uint64_t* const steps = &steps_[static_cast<unsigned char>(c) * words_];
+    if ((last & takes_rest) != 0) return true;
+    steps += words_;
+    const uint64_t* const taken = &steps_[static_cast<unsigned char>(c) * words_];
     uint64_t carry = 0;
     uint64_t any = 0;
     for (size_t i = 0; i < words_; ++i) {
-      const uint64_t moving = states[i] & (steps[i] | any_[i]);
+      const uint64_t moving = states[i] & (taken[i] | any_[i]);
       states[i] = (states[i] & stars_[i]) | moving << 1 | carry;
       carry = moving >> (kWordBits - 1);
       any |= states[i];
     }
     if (any == 0) return false;
   }
-  return (states[last_ / kWordBits] & bit_of(last_)) != 0;
+  return (last & bit_of(last_)) != 0;
 }
 
 }  // namespace torc::node

@@ -21,8 +21,13 @@ class Glob {
   // REQUIRES: at most kPatternBytesMax
   explicit Glob(std::string_view pattern);
 
-  bool matches(std::string_view text) const;
-  // The most work that this takes for a text of so many bytes, in steps of about a nanosecond.
+  bool matches(std::string_view text) const {
+    uint64_t steps = 0;
+    return matches(text, steps);
+  }
+  // The same, and adds the steps that it has taken, and a few for the call.
+  bool matches(std::string_view text, uint64_t& steps) const;
+  // The most work that this takes for a text of so many bytes, in steps of a few instructions.
   uint64_t steps_for(size_t bytes) const { return uint64_t{bytes} * words_; }
   bool operator==(const Glob&) const = default;
 

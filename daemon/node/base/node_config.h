@@ -38,7 +38,8 @@ struct NodeConfig {
   // An empty data directory needs exactly one of these two; a used one ignores both.
   bool bootstrap = false;
   std::vector<Address> join;
-  bool replace = false;  // with join: takes over the name, weight and rack of a dead member
+  std::vector<Address> left;  // taken out of `join`, since the cluster has moved away from there
+  bool replace = false;       // with join: takes over the name, weight and rack of a dead member
 
   // A daemon that has lost data stops with kDataLost when others can give it a copy.
   bool self_repair = true;

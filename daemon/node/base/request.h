@@ -163,6 +163,7 @@ struct GetReply {
   storage::Version version{};  // zero: not known, since the leader of an atomic key has answered
   bool causal = false;         // the value is not in the reply
   bool is_atomic = false;      // a leader has written the key, or has answered
+  uint64_t read_at = 0;        // of a key without a version: this daemon's clock (HLC)
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
 };
@@ -222,6 +223,11 @@ struct ErrorReply {
   Code code = kError;
   std::string message;  // without the code
 };
+
+inline ErrorReply no_time_error() {
+  return {ErrorReply::kUnavailable,
+          "a value has a lifetime, and this daemon has heard too few clocks to tell the time"};
+}
 
 using Reply = std::variant<GetReply, CausalReply, PutReply, AtomicReply, ScanReply, OwnersReply,
                            IntegerReply, TextReply, ErrorReply>;

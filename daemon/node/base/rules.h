@@ -29,8 +29,9 @@ enum class Rule : uint8_t {
   kPromiseAccepts,  // a leader's write counts only where its own promise stands
   kClaimFirst,      // a quorum notes that a key becomes atomic before an atomic value is written
   kFindInLog,       // a leader looks whether the commands were carried out already
+  kEndByLeader,  // a read finds an atomic value expired only once its leader has written that down
 };
-constexpr uint8_t kRules = 20;
+constexpr uint8_t kRules = 21;
 
 class RuleSet {
  public:

@@ -33,6 +33,7 @@ CausalPutOperation::CausalPutOperation(OperationServices& services, RequestId re
   ++running_->second.count;
   is_causal_ = true;
   ask_.mutable_read()->set_key(std::move(request.key));
+  ask_.mutable_read()->set_summary(true);  // it leaves out plain values only
 }
 
 CausalPutOperation::~CausalPutOperation() {
@@ -73,10 +74,13 @@ bool CausalPutOperation::prepare() {
       }
       reading_ = Reading::kDone;
       if (!use_read()) return false;
+      counted_bytes_ = shared_bytes();
       break;
 
     case Reading::kDone:
-      break;
+      if (shared_bytes() <= 2 * counted_bytes_ + kSmallBytesMax) break;
+      reading_ = Reading::kToBegin;  // they have grown while it waited for a version
+      return prepare();
   }
   // Late replies to the read must not be taken for replies to the write.
   return check_room() && choose_owners() && mint_versions();
@@ -105,6 +109,16 @@ void CausalPutOperation::on_read_outcome(NodeId from, ReadOutcome outcome) {
   advance();
 }
 
+size_t CausalPutOperation::shared_bytes() const {
+  size_t bytes = 0;
+  for (const auto& sibling : running_->second.newest.siblings) bytes += sibling.value.size();
+  return bytes;
+}
+
+size_t CausalPutOperation::bytes_to_build() const {
+  return reading_ == Reading::kRunning ? shared_bytes() : 0;
+}
+
 uint64_t CausalPutOperation::closed_since() const {
   const bool may_be_purged = RecordView::parse(read_)->version.hlc <= closed_highest_;
   return std::max(running_->second.closed, may_be_purged ? closed_highest_ : 0);
@@ -112,8 +126,9 @@ uint64_t CausalPutOperation::closed_since() const {
 
 bool CausalPutOperation::join_in(const std::string& record) {
   const auto mine = RecordView::parse(read_);
-  const auto theirs = RecordView::parse(record);
+  auto theirs = RecordView::parse(record);
   if (!theirs) return false;
+  theirs->value = {};
   std::string siblings;
   read_ = storage::encode(storage::join(*mine, *theirs, siblings));
   return true;
@@ -142,6 +157,7 @@ void CausalPutOperation::ask_leader() {
 }
 
 void CausalPutOperation::ask(uint32_t index) {
+  if (waits_for_room()) return;  // a summary has all siblings
   const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(silence_of(index));
   ask_.mutable_read()->set_waited_ms(static_cast<uint32_t>(waited.count()));
   send_read(index, ask_);
@@ -157,6 +173,8 @@ bool CausalPutOperation::use_read() {
   if (is_plain || !context().observe(record->version.hlc)) {
     if (may_be_stored()) {
       give_up();
+    } else if (is_plain && expiry.cannot_tell(record->expires_at())) {
+      fail(no_time_error().code, no_time_error().message);
     } else if (is_plain) {
       fail(ErrorReply::kWrongType, wrong_type_text(false));
     } else {

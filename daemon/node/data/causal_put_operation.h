@@ -37,6 +37,7 @@ class CausalPutOperation final : public PutOperation {
   void on_read_outcome(NodeId from, ReadOutcome outcome) override;
   const std::string* key_to_read() const override { return &ask_.read().key(); }
   size_t copies_of_record() const override { return 4; }  // of three owners, and the new one
+  size_t bytes_to_build() const override;
 
  private:
   enum class Reading { kToBegin, kRunning, kDone };
@@ -51,6 +52,8 @@ class CausalPutOperation final : public PutOperation {
   void ask(uint32_t index);
   // False when the record is malformed.
   bool join_in(const std::string& record);
+  // Of the values that the writes which run here build on.
+  size_t shared_bytes() const;
   // An owner, or a write that runs here, knows what was purged up to this time.
   uint64_t closed_since() const;
   // Both are false when the operation has ended in an error: the key holds a plain value, or too
@@ -70,7 +73,8 @@ class CausalPutOperation final : public PutOperation {
   Reading reading_ = Reading::kToBegin;
   pb::Envelope ask_;
   QuorumTally replies_;
-  std::string read_;  // the join of the replies
+  size_t counted_bytes_ = 0;  // shared_bytes() when the Coordinator last made room for them
+  std::string read_;          // the join of the replies
   // The lowest and the highest fence of the owners that replied (purge_fence.h).
   uint64_t closed_lowest_ = UINT64_MAX;
   uint64_t closed_highest_ = 0;

@@ -153,7 +153,9 @@ void Coordinator::on_merge_reply(pb::Envelope& message) {
                                       .epoch = reply.epoch(),
                                       .stale = {reply.stale_hlc(), NodeId{reply.stale_node()}},
                                       .existed = reply.existed(),
-                                      .before = {reply.before_hlc(), NodeId{reply.before_node()}}});
+                                      .before = {reply.before_hlc(), NodeId{reply.before_node()}},
+                                      .before_expiry = reply.before_expiry(),
+                                      .before_expires_at = reply.before_expires_at()});
   settle(OperationTable::slot_of(reply.operation()));
 }
 
@@ -166,6 +168,7 @@ void Coordinator::on_read_reply(pb::Envelope& message) {
                    .left_out = reply.left_out(),
                    .expiry_floor = reply.expiry_floor(),
                    .expiry_time = reply.expiry_time(),
+                   .is_atomic = reply.is_atomic(),
                    .closed = reply.closed(),
                    .promised = reply.promised()});
 }

@@ -74,12 +74,14 @@ void Coordinator::note_size(const OperationEntry& entry, const ReadOutcome& outc
 
 bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
   OperationEntry& entry = *table_.at(slot);
-  const size_t bytes = outcome.record.size();
+  const size_t bytes = std::max(outcome.record.size(),
+                                outcome.status == pb::OK ? entry.operation->bytes_to_build() : 0);
+  const bool is_first = !entry.has_record || bytes > outcome.record.size();
   const bool fits = has_room_for(entry, bytes);
   const bool needs_turn = bytes >= LargeRecords::kNotedBytesMin ||
                           ((!fits || entry.is_rewrite) && bytes > kSmallBytesMax);
   if (needs_turn && entry.place != 0) return false;
-  if (needs_turn && !entry.has_record && bytes > 2 * entry.turn_bytes) {
+  if (needs_turn && is_first && bytes > 2 * entry.turn_bytes) {
     // It has had no turn, or one for a much smaller record.
     if (entry.turn_bytes != 0) hold(entry, 0);
     end_turn(entry);

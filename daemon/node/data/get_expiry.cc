@@ -34,6 +34,13 @@ bool GetOperation::expiry_is_settled() const {
   return majority().is_met_by(judged.past) || majority().is_blocked_by(judged.ahead);
 }
 
+bool GetOperation::needs_leader() const {
+  if (wanted_ == ValueKind::kCausal || expires_at() == 0) return false;
+  // Owners that run an older version do not say it.
+  if (!is_atomic_ && !RecordView::parse(read_)->ballot) return false;
+  return majority().is_met_by(judge_expiry().past) && context().keeps(Rule::kEndByLeader);
+}
+
 void GetOperation::ask_expiry() {
   const ReplicaSet past = judge_expiry().past;
   for (uint32_t i = 0; i < owner_count(); ++i) {

@@ -69,6 +69,7 @@ void GetOperation::advance() {
 
       case Stage::kExpiring:
         if (!expiry_is_settled()) return;
+        if (needs_leader()) return ask_leader();
         tell_client();
         break;
 
@@ -85,6 +86,7 @@ void GetOperation::on_read_outcome(NodeId from, ReadOutcome outcome) {
   if (stage_ == Stage::kAsking || !index) return;
   expiry_floors_[*index] = std::max(expiry_floors_[*index], outcome.expiry_floor);
   if (outcome.expiry_time != 0) expiry_times_[*index] = outcome.expiry_time;  // it can be corrected
+  is_atomic_ |= outcome.is_atomic;
   if (replies_.agreed(*index) || replies_.failed(*index)) {
     if (stage_ != Stage::kExpiring) return;  // a duplicated reply
     heard_from(*index);
@@ -138,6 +140,7 @@ void GetOperation::restart() {
   holders_ = 0;
   expiry_floors_ = {};
   expiry_times_ = {};
+  is_atomic_ = false;
   write_back_.clear_message();
 }
 
@@ -163,9 +166,7 @@ void GetOperation::resend() {
 void GetOperation::give_up() {
   if (stage_ == Stage::kRepairing) return finish();
   if (stage_ == Stage::kExpiring && !services().expiry.now_ms()) {
-    return fail(
-        ErrorReply::kUnavailable,
-        "the value has a lifetime, and this daemon has heard too few clocks to tell the time");
+    return fail(no_time_error().code, no_time_error().message);
   }
   if (stage_ == Stage::kExpiring) {
     return fail(ErrorReply::kTimeout,
@@ -352,6 +353,7 @@ void GetOperation::tell_client() {
   assert(record.has_value());
   GetReply reply;
   reply.version = record->version;
+  if (!reply.version) reply.read_at = context().clock();
   reply.found = storage::is_key(*record);
   reply.causal = record->has_siblings();
   reply.is_atomic = bool{record->ballot};

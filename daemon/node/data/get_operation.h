@@ -84,6 +84,9 @@ class GetOperation final : public Operation {
   Expiry judge_expiry() const;
   // The client can be told whether it has expired.
   bool expiry_is_settled() const;
+  // The value of an atomic key has expired. An owner that was not heard may hold a write that found
+  // it alive, which a later leader would complete. So the leader has to write the end down.
+  bool needs_leader() const;
   // Asks those for whom it is not past again, and tells them of the expiry.
   void ask_expiry();
   void note_late_record(uint32_t index, std::string record);
@@ -107,6 +110,7 @@ class GetOperation final : public Operation {
   // What the owners told of their expiry clocks.
   std::array<uint64_t, kReplicasMax> expiry_floors_{};
   std::array<uint64_t, kReplicasMax> expiry_times_{};
+  bool is_atomic_ = false;  // an owner has said so
   QuorumTally replies_;
   QuorumTally placed_;
 };

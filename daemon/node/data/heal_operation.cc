@@ -16,6 +16,7 @@ HealOperation::HealOperation(OperationServices& services, RequestId request_id, 
                              HealRequest request)
     : Operation(services, request_id, partition), member_(request.member) {
   ask_.mutable_read()->set_key(std::move(request.key));
+  leave_out(std::move(request.left_out));
 }
 
 void HealOperation::advance() {

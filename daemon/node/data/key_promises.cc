@@ -7,25 +7,27 @@ namespace torc::node {
 using storage::Version;
 
 bool KeyPromises::promise(const std::string& key, const Version& ballot) {
-  if (const Entry* entry = entries_.find(key)) {
+  const Entry* const entry = find(key);
+  if (entry != nullptr) {
     if (entry->ballot >= ballot) return entry->ballot == ballot && !entry->gave_way;
   } else if (ballot.hlc <= floor_) {
     return false;
   }
-  put(key, {.ballot = ballot});
+  put(key, {.ballot = ballot, .has_accepted = entry != nullptr && entry->has_accepted});
   return true;
 }
 
 bool KeyPromises::accept(const std::string& key, const Version& ballot, const Version& version) {
-  Entry* const entry = entries_.find(key);
+  Entry* const entry = find(key);
   if (entry == nullptr || entry->ballot != ballot || version < entry->version) return false;
   if (entry->gave_way) return false;
   entry->version = version;
+  entry->has_accepted = true;
   return true;
 }
 
 bool KeyPromises::give_way(const std::string& key) {
-  Entry* const entry = entries_.empty() ? nullptr : entries_.find(key);
+  Entry* const entry = find(key);
   if (entry == nullptr) return true;
   if (entry->version) return false;
   entry->gave_way = true;
@@ -34,14 +36,21 @@ bool KeyPromises::give_way(const std::string& key) {
 
 bool KeyPromises::pass_on(const std::string& key, const Version& ballot, const Version& version) {
   if (!ballot) return is_free(key);
-  Entry* const entry = entries_.find(key);
+  Entry* const entry = find(key);
   if (entry == nullptr ? ballot.hlc <= floor_ : ballot < entry->ballot) return false;
   if (entry != nullptr && entry->ballot == ballot) {
     entry->version = std::max(entry->version, version);
+    entry->has_accepted = true;
   } else {
-    put(key, {ballot, version});
+    put(key, {.ballot = ballot, .version = version, .has_accepted = true});
   }
   return true;
+}
+
+KeyPromises::Entry* KeyPromises::find(const std::string& key) {
+  Entry* const entry = entries_.empty() ? nullptr : entries_.find(key);
+  if (entries_.take_forgot()) floor_ = newest_;
+  return entry;
 }
 
 void KeyPromises::put(const std::string& key, const Entry& entry) {

@@ -33,8 +33,14 @@ class KeyPromises {
                const storage::Version& version);
   // Whether a plain write may be stored.
   bool is_free(const std::string& key) {
-    const Entry* const entry = entries_.empty() ? nullptr : entries_.find(key);
+    const Entry* const entry = find(key);
     return entry == nullptr || entry->gave_way;
+  }
+  // Whether a leader's write or claim was let in, which may not be stored yet. To ask does not keep
+  // a promise from being forgotten.
+  bool has_accepted(const std::string& key) const {
+    const Entry* const entry = entries_.empty() ? nullptr : entries_.peek(key);
+    return entry != nullptr && entry->has_accepted;
   }
   // Whether a causal write or repair may be stored: the key is not atomic as long as its leader has
   // written no value, and the promise gives way. Else neither kind of write might get through.
@@ -48,7 +54,10 @@ class KeyPromises {
     storage::Version ballot;
     storage::Version version{};  // the newest that was written under it
     bool gave_way = false;       // it does not stand any more
+    bool has_accepted = false;   // under this ballot or an older one
   };
+  // Both may forget other entries, and then raise the floor.
+  Entry* find(const std::string& key);
   void put(const std::string& key, const Entry& entry);
 
   Generations<Entry> entries_{kYoungMax};

@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "daemon/node/base/owners.h"
 #include "storage/reconcile.h"
 #include "storage/record.h"
 
@@ -172,7 +173,7 @@ std::optional<uint32_t> Operation::index_of(NodeId id) const {
 }
 
 bool Operation::reachable(uint32_t index) const {
-  return context().is_live(owners_[index]);
+  return context().is_live(owners_[index]) && !contains(left_out_, owners_[index]);
 }
 
 bool Operation::may_yet_be_heard(uint32_t index) const {

@@ -47,6 +47,7 @@ constexpr uint32_t kReplicasMax = 2 * kOwnersMax;
 struct HealRequest {
   std::string key;
   NodeId member{};  // it must be among them, as long as it is an owner; zero: nobody must
+  std::vector<NodeId> left_out{};  // owners that are not asked
 };
 
 // Bounds what operations keep after their client's answer, to repair replicas that answer late.
@@ -162,6 +163,8 @@ class Operation {
   virtual const std::string* key_to_read() const { return nullptr; }
   // How many copies of the record it has on their way or in memory at once.
   virtual size_t copies_of_record() const { return 1; }
+  // While it reads: how large its record will be at least, whatever the owners hold.
+  virtual size_t bytes_to_build() const { return 0; }
 
   OperationId id() const { return id_; }
   // The client has its answer, and the operation goes on within the repair budget.
@@ -213,6 +216,8 @@ class Operation {
   std::optional<uint32_t> index_of(NodeId id) const;
   // The owner is not considered dead. A suspect counts as reachable.
   bool reachable(uint32_t index) const;
+  // These count as dead for this operation.
+  void leave_out(std::vector<NodeId> members) { left_out_ = std::move(members); }
   // The owner has not been heard from yet, but this daemon has known it for a short time only.
   bool may_yet_be_heard(uint32_t index) const;
   ReplicaSet reachable() const;
@@ -307,6 +312,7 @@ class Operation {
   ReplicaSet refused_ = 0;  // with BUSY, in this attempt
   ReplicaSet stream_lost_ = 0;
   std::array<NodeId, kReplicasMax> owners_{};
+  std::vector<NodeId> left_out_;
   std::array<Instant, kReplicasMax> sent_at_{};  // the latest message to each
   Instant attempt_at_{};
   Instant redialling_until_{};

@@ -15,7 +15,9 @@ using storage::RecordView;
 
 PageOperation::PageOperation(OperationServices& services, RequestId request_id, uint32_t partition,
                              PageQuery query)
-    : Operation(services, request_id, partition), query_(query) {}
+    : Operation(services, request_id, partition), query_(std::move(query)) {
+  leave_out(query_.left_out);
+}
 
 void PageOperation::advance() {
   while (!finished()) {
@@ -36,6 +38,10 @@ void PageOperation::advance() {
       case Stage::kReading:
         if (replies_.state() == QuorumTally::State::kPending) return;
         if (replies_.state() == QuorumTally::State::kLost) return give_up();
+        if (lacks_time()) {
+          if (context().has_no_time) give_up();  // it has waited long enough before
+          return;
+        }
         answer(query_.wants_differences ? find_differences() : join_pages());
         finish();
         break;
@@ -64,6 +70,9 @@ void PageOperation::resend() {
 }
 
 void PageOperation::give_up() {
+  if (replies_.state() == QuorumTally::State::kMet && lacks_time()) {
+    return fail(no_time_error().code, no_time_error().message);
+  }
   const bool lost = replies_.state() == QuorumTally::State::kLost;
   std::string who = who_answered(replies_.agreed_set(), replies_.failed_set());
   if (lost) {
@@ -93,6 +102,23 @@ void PageOperation::ask(uint32_t index) {
   const pb::ReplicaStatus status =
       services().replica.read_page_local(id(), epoch(), partition(), query_.from, query_.keys_max);
   if (!note_refusal(index, status, view().epoch())) await(index);
+}
+
+bool PageOperation::lacks_time() const {
+  const ExpiryClock& expiry = services().expiry;
+  // Below a majority a read promises nothing.
+  if (query_.wants_differences || query_.wanted == ValueKind::kCausal || expiry.may_end_keys() ||
+      !majority().is_met_by(replies_.agreed_set())) {
+    return false;
+  }
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if (!replies_.agreed(i)) continue;
+    for (const auto& [key, encoded] : pages_[i].keys) {
+      const auto record = RecordView::parse(encoded);
+      if (record && expiry.cannot_tell(record->expires_at())) return true;
+    }
+  }
+  return false;
 }
 
 uint64_t PageOperation::end_of_pages() const {

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <vector>
 
 #include "daemon/node/data/operation.h"
 #include "daemon/node/data/quorum_tally.h"
@@ -19,6 +20,7 @@ struct PageQuery {
   // The keys whose records differ between the owners, deleted and expired ones too; for the Healer.
   bool wants_differences = false;
   ValueKind wanted = ValueKind::kAny;
+  std::vector<NodeId> left_out{};  // owners that are not asked
 };
 
 class PageOperation final : public Operation {
@@ -44,6 +46,8 @@ class PageOperation final : public Operation {
   void answer(Reply reply) override;
 
   void ask(uint32_t index);
+  // Some of the keys have a lifetime, and this daemon cannot tell whether it is over.
+  bool lacks_time() const;
   // Up to where all of these owners have looked.
   uint64_t end_of_pages() const;
   ScanReply join_pages() const;

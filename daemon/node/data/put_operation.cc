@@ -48,8 +48,9 @@ void PutOperation::advance() {
         }
         switch (tally_.state()) {
           case QuorumTally::State::kMet:
+            if (waits_for_time()) return;
             note_missed();
-            answer(PutReply{.existed = existed_,
+            answer(PutReply{.existed = has_existed(),
                             .version = version_,
                             .kept_by = names(tally_.agreed_set() & stand_ins())});
             finish();
@@ -104,7 +105,7 @@ void PutOperation::restart() {
 }
 
 void PutOperation::resend() {
-  if (stage_ != Stage::kPlacing) return;
+  if (stage_ != Stage::kPlacing || tally_.state() == QuorumTally::State::kMet) return;
   if (stale_ != 0 && may_be_newer()) {
     // The other replicas have not replied in time. The STALE ones are up and accept a newer
     // version.
@@ -126,15 +127,17 @@ void PutOperation::resend() {
 }
 
 void PutOperation::give_up() {
+  // It is stored, and has only waited for the time.
+  if (stage_ == Stage::kPlacing && tally_.state() == QuorumTally::State::kMet) return advance();
   if (full() != 0) {
     if (tally_.agreed_set() != 0) note_missed();
     return fail_for_room(tally_);
   }
   if (sent_.empty()) {
     if (context().is_doubtful) return fail(ErrorReply::kUnavailable, kDoubtWords);
-    return fail(ErrorReply::kUnavailable, expires_in_ms_
-                                              ? kNoClocksWords
-                                              : "the clock's ceiling could not be stored in time");
+    return fail(ErrorReply::kUnavailable,
+                expires_in_ms_ ? kNoClocksWords
+                               : "this daemon's disk is too slow to store the clock's ceiling");
   }
   note_missed();
   fail(ErrorReply::kTimeout, "outcome unknown: " + who_answered(tally_.agreed_set() | stale_,
@@ -357,14 +360,6 @@ void PutOperation::note_missed() {
       services().missed.missed(owner(i), merge_.merge().key());
     }
   }
-}
-
-void PutOperation::note_before(const MergeOutcome& outcome) {
-  // A record of an earlier attempt is this request's own.
-  const bool is_own = outcome.before.node == context().self && outcome.before >= first_version_;
-  if (is_own || outcome.before < before_) return;
-  existed_ = outcome.existed || (existed_ && outcome.before == before_);
-  before_ = outcome.before;
 }
 
 void PutOperation::try_a_newer_version() {

@@ -68,8 +68,11 @@ class PutOperation : public Operation {
   void send_to_stand_in(uint32_t index);
   // Some replica may have the record.
   void note_sent();
-  // As in a quorum read, the newest version among the replies decides whether there was a value.
+  // As in a quorum read, the newest record among the replies decides whether there was a value.
   void note_before(const MergeOutcome& outcome);
+  bool has_existed() const;
+  // The deletion is done, and only the time can tell whether it counts. Never until the deadline.
+  bool waits_for_time() const;
   // A causal record is fixed once it was sent; anything else can be written again, under a newer
   // version.
   bool may_get_newer() const { return !stale_is_stored_ || expiry_of_ || written_at_ms_; }
@@ -102,11 +105,12 @@ class PutOperation : public Operation {
   ReplicaSet silent_ = 0;        // at level sloppy: owners that did not answer the last attempt
   ReplicaSet without_room_ = 0;  // likewise: those with full disks
   storage::Version version_;
-  storage::Version first_version_;  // of the first attempt
-  std::vector<uint64_t> sent_;      // HLCs of the versions that some replica may have
-  storage::Version before_;         // the newest that a replica stored before
-  bool existed_ = false;            // `before_` was a live value
-  pb::Envelope merge_;              // the key and the record live in it
+  storage::Version first_version_;                // of the first attempt
+  std::vector<uint64_t> sent_;                    // HLCs of the versions that some replica may have
+  std::pair<storage::Version, uint64_t> before_;  // the newest value and expiry that a replica had
+  bool existed_ = false;                          // `before_` was a live value, as its owners say
+  uint64_t before_expires_at_ = 0;                // as in MergeOutcome
+  pb::Envelope merge_;                            // the key and the record live in it
   Quorum quorum_;
   QuorumTally tally_;
   ReplicaSet stale_ = 0;  // owners that hold a newer version

@@ -15,6 +15,8 @@ namespace {
 // The cost of one page, whatever the reader wants.
 constexpr uint32_t kPageKeysMax = 1000;
 constexpr uint32_t kPageBytesMax = 64 * 1024;
+// The alarm about an error of the disk ends with the first success so long after the last one.
+constexpr Duration kErrorShown = std::chrono::minutes(10);
 
 // BUSY: the storage queue was full and has done nothing, so the request can be sent again.
 pb::ReplicaStatus refusal_of(const Status& status) {
@@ -269,6 +271,8 @@ void Replica::watch_disk(const Pending& request, const Status& status) {
     case StatusCode::kBusy:
       return;
     case StatusCode::kOk:
+      if (!failing_disk_.empty() && context_.now.at - failed_at_ > kErrorShown)
+        context_.restate(failing_disk_, {});
       if (request.is_merge && !full_disk_.empty()) {
         context_.withdraw(full_disk_);
         full_disk_.clear();
@@ -280,9 +284,8 @@ void Replica::watch_disk(const Pending& request, const Status& status) {
       context_.alarm(full_disk_);
       return;
     default:
-      if (alarmed_) return;
-      alarmed_ = true;
-      context_.alarm(text());
+      failed_at_ = context_.now.at;
+      if (failing_disk_.empty()) context_.restate(failing_disk_, text());
   }
 }
 
@@ -293,6 +296,8 @@ void Replica::finish_merge(const Pending& request, const storage::StorageResult&
     if (merged.key) context_.large_records.note(*merged.key, merged.record_bytes);
     outcome.existed = merged.existed;
     outcome.before = merged.before;
+    outcome.before_expiry = merged.before_expiry;
+    outcome.before_expires_at = merged.before_expires_at;
     // A record with only an expiry has no value version, so it cannot be STALE.
     const bool stale = request.version && merged.stored > request.version;
     outcome.status = merged.wrong_type ? pb::WRONG_TYPE : stale ? pb::STALE : pb::OK;
@@ -312,27 +317,33 @@ void Replica::finish_merge(const Pending& request, const storage::StorageResult&
 }
 
 void Replica::finish_read(Pending request, storage::StorageResult& result) {
-  ReadOutcome outcome{.status = refusal_of(result.status), .epoch = own_epoch()};
-  if (result.status.ok()) {
-    outcome.status = pb::OK;
-    auto& read = std::get<storage::ReadRecordResult>(result.value);
-    if (read.key) context_.large_records.note(*read.key, read.record.size() + read.left_out);
-    outcome.record = std::move(read.record);
-    outcome.left_out = read.left_out;
-    switch (judge(request, outcome.record)) {
-      case ExpiryClock::Verdict::kSettled:
-        break;
-      case ExpiryClock::Verdict::kRising:
-        request.bytes = outcome.record.size();
-        pending_bytes_ += request.bytes;
-        expired_.push_back({std::move(request), std::move(outcome)});
-        return;
-      case ExpiryClock::Verdict::kUnknown:
-        outcome = {.status = pb::BUSY, .epoch = own_epoch()};
-        break;
-    }
+  if (!result.status.ok()) {
+    return tell_read(request, {}, {.status = refusal_of(result.status), .epoch = own_epoch()});
   }
-  tell_read(request, std::move(outcome));
+  auto& read = std::get<storage::ReadRecordResult>(result.value);
+  const size_t bytes = read.record.size() + read.left_out;
+  if ((bytes >= storage::kLargeRecordBytes) != request.is_large) {
+    context_.large_records.note(read.key, bytes);
+  }
+  // A malformed one is the coordinator's to refuse.
+  const auto record = storage::RecordView::parse(read.record).value_or(storage::RecordView());
+  const uint64_t expires_at = record.expires_at();
+  const bool is_atomic = record.ballot || record.is_claimed;
+  ReadOutcome outcome{.epoch = own_epoch(),
+                      .record = std::move(read.record),
+                      .left_out = read.left_out,
+                      .is_atomic = is_atomic};
+  switch (judge(request, expires_at)) {
+    case ExpiryClock::Verdict::kSettled:
+      return tell_read(request, read.key, std::move(outcome));
+    case ExpiryClock::Verdict::kRising:
+      request.bytes = read.key.size() + outcome.record.size();
+      pending_bytes_ += request.bytes;
+      expired_.push_back({std::move(request), std::move(read.key), expires_at, std::move(outcome)});
+      return;
+    case ExpiryClock::Verdict::kUnknown:
+      return tell_read(request, read.key, {.status = pb::BUSY, .epoch = own_epoch()});
+  }
 }
 
 void Replica::finish_page(const Pending& request, storage::StorageResult& result) {
@@ -348,28 +359,27 @@ void Replica::finish_page(const Pending& request, storage::StorageResult& result
   }
 }
 
-ExpiryClock::Verdict Replica::judge(const Pending& request, const std::string& record) {
-  const auto parsed = storage::RecordView::parse(record);
-  // A malformed one is the coordinator's to refuse.
-  return std::max(expiry_.judge(parsed ? parsed->expires_at() : 0),
-                  expiry_.judge(request.expires_at));
+ExpiryClock::Verdict Replica::judge(const Pending& request, uint64_t expires_at) {
+  return std::max(expiry_.judge(expires_at), expiry_.judge(request.expires_at));
 }
 
 void Replica::on_expiry_clock() {
   for (Expired& read : std::exchange(expired_, {})) {
     pending_bytes_ -= read.request.bytes;
     // Rarely it expired while the floor was stored, or the disk refuses: then it is read again.
-    if (judge(read.request, read.outcome.record) != ExpiryClock::Verdict::kSettled) {
+    if (judge(read.request, read.expires_at) != ExpiryClock::Verdict::kSettled) {
       read.outcome = {.status = pb::BUSY, .epoch = own_epoch()};
     }
-    tell_read(read.request, std::move(read.outcome));
+    tell_read(read.request, read.key, std::move(read.outcome));
   }
 }
 
-void Replica::tell_read(const Pending& request, ReadOutcome outcome) {
+void Replica::tell_read(const Pending& request, const std::string& key, ReadOutcome outcome) {
   if (outcome.status == pb::OK) {
     outcome.expiry_floor = expiry_.floor();
     outcome.expiry_time = expiry_.now_ms().value_or(0);
+    // A claim may have been accepted since the record was read, before the floor rose.
+    outcome.is_atomic = outcome.is_atomic || promises_.has_accepted(key);
     outcome.closed = request.closed;
   }
   if (request.waited != Duration(0) && request.waited < carrying_time(outcome.record.size())) {

@@ -48,8 +48,10 @@ struct MergeOutcome {
   uint64_t epoch = 0;
   // STALE: the newer version; CLOSED, OUTDATED: the fence, as one; PROMISED: the newest ballot
   storage::Version stale{};
-  bool existed = false;       // the key had a live value before
-  storage::Version before{};  // the version stored before, live or not
+  bool existed = false;            // the key had a live value before
+  storage::Version before{};       // the version stored before, live or not
+  uint64_t before_expiry = 0;      // when its expiry was set (HLC); 0: never
+  uint64_t before_expires_at = 0;  // ms since the Unix epoch; 0: never, or it was no value
 };
 struct ReadOutcome {
   pb::ReplicaStatus status = pb::OK;
@@ -58,6 +60,7 @@ struct ReadOutcome {
   size_t left_out = 0;        // bytes of the value, which are missing at its end: this is a summary
   uint64_t expiry_floor = 0;  // OK: of the replica's ExpiryClock
   uint64_t expiry_time = 0;   // OK: its time; 0: it does not know it
+  bool is_atomic = false;     // OK: as in pb::ReadReply
   uint64_t closed = 0;        // OK: of its PurgeFence, before it read
   uint64_t promised = 0;      // PROMISED: as in pb::ReadReply
   bool no_room = false;  // BUSY: the record came, and the coordinator had no memory left for it
@@ -181,6 +184,8 @@ class Replica final : public Part {
   // A record that has expired, and may be shown as such once the floor has risen.
   struct Expired {
     Pending request;
+    std::string key;
+    uint64_t expires_at;
     ReadOutcome outcome;
   };
 
@@ -217,8 +222,8 @@ class Replica final : public Part {
   void finish_read(Pending request, storage::StorageResult& result);
   void finish_page(const Pending& request, storage::StorageResult& result);
   // What the expiries say of which the record or the reader tells.
-  ExpiryClock::Verdict judge(const Pending& request, const std::string& record);
-  void tell_read(const Pending& request, ReadOutcome outcome);
+  ExpiryClock::Verdict judge(const Pending& request, uint64_t expires_at);
+  void tell_read(const Pending& request, const std::string& key, ReadOutcome outcome);
   void reply_merge(const Address& to, uint64_t operation, const MergeOutcome& outcome);
   void reply_read(const Address& to, uint64_t operation, ReadOutcome outcome);
   void reply_page(const Address& to, uint64_t operation, PageOutcome outcome);
@@ -239,7 +244,8 @@ class Replica final : public Part {
   // When the reads among them came, by Pending::is_large; storage keeps their order.
   std::array<std::deque<Instant>, 2> read_since_;
   std::array<uint32_t, 4096> writes_{};  // partitions beyond that share a counter
-  bool alarmed_ = false;
+  std::string failing_disk_;             // the alarm about errors; empty: none
+  Instant failed_at_;
   std::string full_disk_;  // the current alarm; withdrawn when a write succeeds
   std::string low_disk_;   // likewise, while new values are refused
   pb::Envelope reply_;     // reused

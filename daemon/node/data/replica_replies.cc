@@ -14,6 +14,8 @@ void Replica::reply_merge(const Address& to, uint64_t operation, const MergeOutc
   reply.set_stale_hlc(outcome.stale.hlc);
   reply.set_stale_node(outcome.stale.node.value);
   reply.set_existed(outcome.existed);
+  reply.set_before_expiry(outcome.before_expiry);
+  reply.set_before_expires_at(outcome.before_expires_at);
   reply.set_before_hlc(outcome.before.hlc);
   reply.set_before_node(outcome.before.node.value);
   context_.send(to, Channel::kStream, reply_);
@@ -29,6 +31,7 @@ void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outc
   reply.set_left_out(static_cast<uint32_t>(outcome.left_out));
   reply.set_expiry_floor(outcome.expiry_floor);
   reply.set_expiry_time(outcome.expiry_time);
+  reply.set_is_atomic(outcome.is_atomic);
   reply.set_closed(outcome.closed);
   reply.set_promised(outcome.promised);
   const bool is_large = reply.record().size() > context_.config.summary_bytes_min;

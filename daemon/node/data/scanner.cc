@@ -29,40 +29,57 @@ void Scanner::on_scan(RequestId id, ScanRequest request) {
   // As many partitions as should hold so many keys, by what this daemon holds itself.
   const uint64_t batch =
       uint64_t{count} * context_.view->partitions() / (1 + context_.metrics.keys);
-  begin({.client = id,
-         .count = count,
-         .pattern = std::move(request.pattern),
-         .level = request.level,
-         .wanted = request.wanted,
-         .ends_at = context_.now.at + kScanTimeMax,
-         .begin = request.cursor,
-         .cursor = request.cursor,
-         .batch = static_cast<uint32_t>(std::clamp<uint64_t>(batch, 1, kPartitionsAtOnce))});
+  add({.client = id,
+       .count = count,
+       .pattern = std::move(request.pattern),
+       .level = request.level,
+       .wanted = request.wanted,
+       .begin = request.cursor,
+       .cursor = request.cursor,
+       .batch = static_cast<uint32_t>(std::clamp<uint64_t>(batch, 1, kPartitionsAtOnce))});
 }
 
 void Scanner::on_keys(RequestId id, KeysRequest request) {
-  begin({.client = id,
-         .wants_all = true,
-         .count = kKeysMax,
-         .pattern = std::move(request.pattern),
-         .level = request.level,
-         .ends_at = context_.now.at + kKeysTimeMax,
-         .batch = kPartitionsAtOnce});
+  add({.client = id,
+       .wants_all = true,
+       .count = kKeysMax,
+       .pattern = std::move(request.pattern),
+       .level = request.level,
+       .batch = kPartitionsAtOnce});
 }
 
-void Scanner::begin(Call call) {
+void Scanner::add(Call call) {
   if (call.pattern.size() > kPatternBytesMax) {
     finish(call, ErrorReply{ErrorReply::kTooBig, "a pattern has at most " +
                                                      std::to_string(kPatternBytesMax) + " bytes"});
-  } else if (calls_.size() >= (call.wants_all ? kKeysCallsMax : kCallsMax)) {
-    finish(call, ErrorReply{ErrorReply::kBusy, "this daemon already runs " +
-                                                   std::to_string(calls_.size()) + " scans"});
   } else if (call.cursor >> kPositionBits >= context_.view->partitions()) {
     finish(call, ScanReply{});  // as Redis, which takes any number for a cursor
+  } else if (waiting_.size() >= (call.wants_all ? kWaitingMax / 2 : kWaitingMax)) {
+    refuse(call);
   } else {
+    call.came_at = context_.now.at;
+    waiting_.push_back(std::move(call));
+    admit();
+  }
+}
+
+void Scanner::refuse(const Call& call) {
+  finish(call, ErrorReply{ErrorReply::kBusy,
+                          "this daemon already runs " + std::to_string(calls_.size()) + " scans"});
+}
+
+void Scanner::admit() {
+  for (auto at = waiting_.begin(); at != waiting_.end() && calls_.size() < kCallsMax;) {
+    if (at->wants_all && keys_calls_ >= kKeysCallsMax) {
+      ++at;
+      continue;
+    }
+    Call& call = calls_.emplace(++last_number_, std::move(*at)).first->second;
+    at = waiting_.erase(at);
+    keys_calls_ += call.wants_all;
+    call.ends_at = call.wants_all ? call.came_at + kKeysTimeMax : context_.now.at + kScanTimeMax;
     call.glob.emplace(call.pattern);
-    const uint32_t number = ++last_number_;
-    read_on(number, calls_.emplace(number, std::move(call)).first->second);
+    read_on(last_number_, call);
   }
 }
 
@@ -85,6 +102,10 @@ void Scanner::read_on(uint32_t number, Call& call) {
 }
 
 void Scanner::follow_up() {
+  while (!waiting_.empty() && context_.now.at - waiting_.front().came_at >= kWaitMax) {
+    refuse(waiting_.front());
+    waiting_.pop_front();
+  }
   while (true) {
     auto pages = coordinator_.take_pages();
     for (auto& [id, page] : pages) {
@@ -113,7 +134,9 @@ void Scanner::take_turn(uint32_t number) {
   if (next == Next::kTurn) return ready_.push_back(number);
   pages_awaited_ -= static_cast<uint32_t>(call.pages.size());
   if (next == Next::kBatch) return read_on(number, call);
+  keys_calls_ -= call.wants_all;
   calls_.erase(number);
+  admit();
 }
 
 Scanner::Next Scanner::take_pages(Call& call) {

@@ -1,8 +1,7 @@
 // Scanner: runs SCAN and KEYS: reads pages of some partitions at a time, in their order, until
 // enough keys were looked at. Nothing is kept between two calls: a cursor says all, the partition
 // in its high half and the position in it below. So a key that lives through a whole scan comes at
-// least once, whichever daemons the calls go to. Driven by its Node, which bounds the number of
-// calls.
+// least once, whichever daemons the calls go to. Driven by its Node.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +24,10 @@ class Scanner final : public Part {
   static constexpr uint32_t kKeysMax = 100'000;  // of the cluster, for KEYS
   static constexpr size_t kCallsMax = 64;        // running at once
   static constexpr size_t kKeysCallsMax = 48;    // KEYS takes long, and leaves room for SCAN
+  // So many more wait for a place, in the order of their arrival and about so long; KEYS only while
+  // half as many do.
+  static constexpr size_t kWaitingMax = 1024;
+  static constexpr Duration kWaitMax = std::chrono::seconds(2);
   // Few keys are in many partitions, and a busy machine makes each batch wait for its turn.
   static constexpr uint32_t kPartitionsAtOnce = 256;
   static constexpr uint32_t kPagesAtOnce = 512;  // of all calls, and one more for each
@@ -49,7 +52,7 @@ class Scanner final : public Part {
   void follow_up();
   void on_deadline(uint64_t /*cookie*/) override { timer_ = 0; }
 
-  size_t running() const { return calls_.size(); }
+  size_t running() const { return calls_.size() + waiting_.size(); }
 
  private:
   struct Call {
@@ -60,6 +63,7 @@ class Scanner final : public Part {
     std::optional<Glob> glob{};  // the pattern, once the call has begun
     Level level{};
     ValueKind wanted = ValueKind::kAny;
+    Instant came_at{};
     Instant ends_at{};
 
     uint64_t begin = 0;  // as cursors
@@ -75,7 +79,10 @@ class Scanner final : public Part {
     uint64_t steps = 0;  // that all of them take
   };
 
-  void begin(Call call);
+  void add(Call call);
+  void refuse(const Call& call);
+  // Begins the waiting calls that have a place.
+  void admit();
   void read_on(uint32_t number, Call& call);
   void take_turn(uint32_t number);
   enum class Next { kTurn, kBatch, kNothing };  // kNothing: the call has been answered
@@ -87,6 +94,8 @@ class Scanner final : public Part {
   NodeContext& context_;
   Coordinator& coordinator_;
   std::map<uint32_t, Call> calls_;  // by number
+  size_t keys_calls_ = 0;           // of them
+  std::deque<Call> waiting_;
   uint32_t last_number_ = 0;
   size_t found_bytes_ = 0;      // of all calls
   uint32_t pages_awaited_ = 0;  // likewise, until their batch has been taken in

@@ -28,7 +28,9 @@ void AddressBook::drop_seeds(const std::map<NodeId, Address>& before) {
     former.push_back(Address::from_bytes(member.peer()));
   }
   for (const auto& [member, address] : context_.last_met) std::erase(former, address);
-  std::erase_if(seeds_, [&](const Address& seed) { return std::ranges::count(former, seed) > 0; });
+  for (const Address& address : former) {
+    if (std::erase(config_.join, address) > 0) config_.left.push_back(address);
+  }
 }
 
 void AddressBook::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {

@@ -19,9 +19,9 @@ class AddressBook final : public Part {
   static constexpr std::string_view kName = "addresses";  // pb::Addresses
   static constexpr Duration kInterval = std::chrono::milliseconds(250);
 
-  // `seeds` is NodeConfig::join, from which it takes the addresses that members have left.
-  AddressBook(NodeContext& context, const Twin& twin, std::vector<Address>& seeds)
-      : context_(context), twin_(twin), seeds_(seeds) {}
+  // In `config` it moves the addresses that members have left from `join` to `left`.
+  AddressBook(NodeContext& context, const Twin& twin, NodeConfig& config)
+      : context_(context), twin_(twin), config_(config) {}
 
   // Sets NodeContext::last_met from what was stored last, unless this daemon is at its address in
   // the topology. REQUIRES: the view is set.
@@ -35,7 +35,7 @@ class AddressBook final : public Part {
 
   NodeContext& context_;
   const Twin& twin_;
-  std::vector<Address>& seeds_;
+  NodeConfig& config_;
   bool has_failed_ = false;  // the last write
 };
 

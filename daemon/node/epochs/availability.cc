@@ -148,7 +148,8 @@ std::string Availability::to_string() const {
   }
   if (full > 0) {
     return std::to_string(full) + " of " + std::to_string(partitions) +
-           " partitions take no new values at quorum: " + who;
+           " partitions take no new values at quorum" +
+           (stuck.empty() ? ": " : ", and reads can fail: ") + who;
   }
   if (without_time > 0) {
     return std::to_string(without_time) + " of " + std::to_string(partitions) +

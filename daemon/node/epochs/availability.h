@@ -17,7 +17,7 @@ namespace torc::node {
 struct Refusals {
   PartitionSet reads{};   // of some keys in these partitions
   bool values = false;    // all new ones: its disk is nearly full
-  bool is_stuck = false;  // all writes: its disk does not answer
+  bool is_stuck = false;  // all writes, and perhaps reads: its disk does not answer
   // By which keys expire here. A read of a key with a lifetime needs a majority of one kind.
   enum class Time : uint8_t { kRight, kAhead, kUnknown, kUntold };
   Time time = Time::kRight;

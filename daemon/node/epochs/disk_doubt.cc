@@ -259,7 +259,7 @@ void DiskDoubt::repair() {
     const auto answer = answers_.find(member);
     // One from before the loss may be of a member that is about to do the same.
     return answer != answers_.end() && answer->second.at > since_ &&
-           context_.now.at - answer->second.at < kFresh;
+           context_.now.at - answer->second.at < kFresh && context_.may_live(member);
   };
   // The others have to admit the empty daemon without this one's vote.
   const std::vector<NodeId> voters = membership::voters(context_.view->topology());

@@ -55,6 +55,9 @@ std::string DiskDoubt::alarm_words() const {
     words =
         "this daemon serves no reads or writes until a majority of the members "
         "has confirmed that its disk has not gone back in time";
+    if (context_.last_address_of(context_.self) != context_.config.peer) {
+      words += "; its address has changed: if theirs have, too, start it with --join to a new one";
+    }
   }
   if (!is_confirmed_ && context_.is_called_by_others) {
     return words + "; another cluster calls it: is this the right data directory?";

@@ -78,6 +78,12 @@ void GossipLink::on_packet(const pb::Envelope& message) {
   }
 }
 
+bool GossipLink::is_fresh(const pb::GossipPacket& packet) const {
+  return packet.has_ack() && std::ranges::any_of(pings_, [&](const auto& ping) {
+           return ping.first == packet.ack().sequence() && context_.now.at - ping.second <= kFresh;
+         });
+}
+
 void GossipLink::on_push_pull(const pb::Envelope& message) {
   const Address sender = Address::from_bytes(message.sender());
   const pb::PushPull& state = message.push_pull();
@@ -155,6 +161,8 @@ void GossipLink::count_members(NodeMetrics& metrics) const {
 }
 
 void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) {
+  while (!pings_.empty() && context_.now.at - pings_.front().second > kFresh) pings_.pop_front();
+  if (packet.has_ping()) pings_.emplace_back(packet.ping().sequence(), context_.now.at);
   *packet_.mutable_gossip() = packet;
   packet_.set_wall_ms(context_.now.wall_ms);
   packet_.set_cluster_ms(context_.is_time_sure ? context_.cluster_ms().value_or(0) : 0);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <utility>
@@ -23,6 +24,8 @@ class GossipLink final : public membership::GossipEnv {
   // `restarts` is the durable restart counter; incarnations start from it.
   void on_view_changed(const ClusterView* before, uint64_t restarts);
   void on_packet(const pb::Envelope& message);
+  // Whether it answers a ping that this daemon has sent just now, so that it cannot be old.
+  bool is_fresh(const pb::GossipPacket& packet) const;
   void on_push_pull(const pb::Envelope& message);
   // Tells a former member that it was removed. A ping is answered with a smaller datagram, which
   // names the epoch and makes the member ask for it; other datagrams are not answered, since they
@@ -44,6 +47,8 @@ class GossipLink final : public membership::GossipEnv {
   void on_twin(const membership::MemberInfo& other) override { twin_.heard_of(other); }
 
  private:
+  static constexpr Duration kFresh = std::chrono::seconds(1);
+
   void start(uint64_t restarts);
   // Sends the current epoch and digest in a datagram, without rumors.
   void tell_epoch(const Address& to);
@@ -51,9 +56,10 @@ class GossipLink final : public membership::GossipEnv {
   NodeContext& context_;
   TopologyKeeper& keeper_;
   Twin& twin_;
-  std::unique_ptr<membership::Gossip> gossip_;   // null until this daemon is a member
-  std::map<NodeId, membership::Liveness> told_;  // as last logged
-  std::map<NodeId, uint64_t> epochs_;            // of the members, as last heard
+  std::unique_ptr<membership::Gossip> gossip_;      // null until this daemon is a member
+  std::map<NodeId, membership::Liveness> told_;     // as last logged
+  std::map<NodeId, uint64_t> epochs_;               // of the members, as last heard
+  std::deque<std::pair<uint32_t, Instant>> pings_;  // the sequences of those sent within kFresh
   bool liveness_changed_ = false;
   Instant greet_at_{};   // not before
   pb::Envelope packet_;  // reused

@@ -76,6 +76,8 @@ pb::Place place_of_self(const NodeContext& context, const membership::Topology* 
     const bool is_new = std::ranges::find(place.seeds(), bytes) == place.seeds().end();
     if (is_new && place.seeds_size() < 2 * kOthersMax) place.add_seeds(bytes);
   }
+  for (const Address& address : context.config.left) place.add_left(address.to_bytes());
+  if (place.left_size() > 0) place.set_peer(context.config.peer.to_bytes());
   return place;
 }
 

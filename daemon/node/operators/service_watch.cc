@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/base/text.h"
+#include "daemon/node/epochs/joiner.h"
 
 namespace torc::node {
 
@@ -69,10 +70,11 @@ void ServiceWatch::look() {
   } else if (!missing_since_) {
     missing_since_ = context_.now.at;
   }
-  context_.restate(stuck_, context_.is_disk_stuck
-                               ? "the disk takes no writes, or only after seconds: those through "
-                                 "this daemon fail"
-                               : "");
+  context_.restate(
+      stuck_, context_.is_disk_stuck
+                  ? "the disk takes no writes or reads, or only after seconds: requests through "
+                    "this daemon can fail"
+                  : "");
   const bool is_lasting = missing_since_ && context_.now.at - *missing_since_ >= kPatience;
   context_.restate(raised_, is_lasting ? context_.metrics.service : std::string());
 }
@@ -123,8 +125,10 @@ void ServiceWatch::on_heir(NodeId member) {
 }
 
 void ServiceWatch::show_heirs() {
-  std::erase_if(heirs_, [this](const auto& heir) {
-    return context_.now.at - heir.second.last_at > kPatience;
+  // An heir asks one member after the other.
+  const Duration round = Joiner::kAskInterval * context_.view->topology().body().members_size();
+  std::erase_if(heirs_, [&](const auto& heir) {
+    return context_.now.at - heir.second.last_at > std::max(kPatience, 2 * round);
   });
   std::vector<std::string> names;
   for (const auto& [member, heir] : heirs_) {
@@ -139,6 +143,8 @@ void ServiceWatch::show_heirs() {
 
 void ServiceWatch::on_foreign_call() {
   foreign_at_ = context_.now.at;
+  if (foreign_.empty()) is_called_from_start_ = foreign_at_ - started_at_ < kStartMax;
+  context_.is_called_by_others = true;
   context_.restate(foreign_,
                    "daemons of another cluster call this one: either it or they run on the wrong "
                    "data directory");

@@ -20,11 +20,15 @@ class ServiceWatch final : public Part {
   static constexpr Duration kPatience = std::chrono::seconds(5);
   // Without a further call. Members call a dead one at least so often.
   static constexpr Duration kForeignMax = std::chrono::minutes(2);
+  static constexpr Duration kStartMax = std::chrono::minutes(1);  // see is_misplaced()
 
   explicit ServiceWatch(NodeContext& context) : context_(context) {}
 
   // REQUIRES, as the next: the view is set.
-  void start() { on_deadline(0); }
+  void start() {
+    started_at_ = context_.now.at;
+    on_deadline(0);
+  }
   // The view, or who lives, has changed.
   void look();
   // What another member refuses, as in Refusals; `partitions` are PartitionSet::bytes().
@@ -35,6 +39,8 @@ class ServiceWatch final : public Part {
   // A daemon that has lost the store of this member asks to take its place.
   void on_heir(NodeId member);
   void on_foreign_call();
+  // It is stray, and the calls began with its start: it runs in the place of their member.
+  bool is_misplaced() const { return context_.is_stray() && is_called_from_start_; }
   void on_deadline(uint64_t cookie) override;
 
  private:
@@ -50,10 +56,12 @@ class ServiceWatch final : public Part {
   std::set<NodeId> doubtful_;
   std::optional<Instant> missing_since_;
   std::string raised_;
-  std::string stuck_;     // likewise an alarm; empty: none
-  Instant foreign_at_;    // the last call
-  std::string foreign_;   // likewise
-  std::string returned_;  // likewise
+  std::string stuck_;    // likewise an alarm; empty: none
+  std::string foreign_;  // likewise
+  Instant foreign_at_;   // the last call
+  Instant started_at_;
+  bool is_called_from_start_ = false;
+  std::string returned_;  // an alarm
   Duration returned_for_{};
   std::string shared_;  // likewise
   Duration shared_for_{};

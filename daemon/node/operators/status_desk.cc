@@ -52,8 +52,11 @@ bool StatusDesk::ask_cluster(RequestId id, StatusOperation::Sink&& sink) {
 }
 
 void StatusDesk::on_question(const pb::Envelope& message) {
+  const Question question{Address::from_bytes(message.sender()), message.status().operation()};
+  // With the last figures: a member that did not answer would count as sound.
+  if (context_.is_disk_stuck) return answer({question});
   if (waiting_.size() >= kQuestionsMax) return;
-  waiting_.push_back({Address::from_bytes(message.sender()), message.status().operation()});
+  waiting_.push_back(question);
   ask_disk();
 }
 
@@ -61,6 +64,24 @@ void StatusDesk::on_reply(const pb::Envelope& message) {
   const auto at = operations_.find(message.status_reply().operation());
   if (at == operations_.end()) return;
   if (at->second.on_reply({message.from()}, message.status_reply())) operations_.erase(at);
+}
+
+void StatusDesk::answer(const std::vector<Question>& questions) {
+  if (questions.empty()) return;
+  pb::StatusReply reply = own_reply();
+  for (const Question& question : questions) {
+    reply.set_operation(question.operation);
+    if (question.peer) {
+      pb::Envelope message;
+      *message.mutable_status_reply() = reply;
+      context_.send(question.peer, Channel::kStream, message);
+      continue;
+    }
+    const auto own = operations_.find(question.operation);
+    if (own != operations_.end() && own->second.on_reply(context_.self, reply)) {
+      operations_.erase(own);
+    }
+  }
 }
 
 void StatusDesk::ask_disk() {
@@ -77,22 +98,9 @@ void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
     context_.restate(damage_, usage.damage.empty()
                                   ? std::string()
                                   : "a part of the data is damaged and refused: " + usage.damage);
-    pb::StatusReply reply = reply_from(usage);
-    context_.metrics.keys = reply.keys();
-    context_.metrics.bytes = reply.bytes();
-    for (const Question& question : asked) {
-      reply.set_operation(question.operation);
-      if (question.peer) {
-        pb::Envelope message;
-        *message.mutable_status_reply() = reply;
-        context_.send(question.peer, Channel::kStream, message);
-        continue;
-      }
-      const auto own = operations_.find(question.operation);
-      if (own != operations_.end() && own->second.on_reply(context_.self, reply)) {
-        operations_.erase(own);
-      }
-    }
+    context_.metrics.keys = usage.keys;
+    context_.metrics.bytes = usage.bytes;
+    answer(asked);
   } else {
     // The operations answer at their deadlines, without this daemon's figures.
     context_.env.log(LogLevel::kError, "usage cannot be read: " + result.status.message());
@@ -100,13 +108,13 @@ void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
   if (!waiting_.empty()) ask_disk();
 }
 
-pb::StatusReply StatusDesk::reply_from(const storage::ReadUsageResult& usage) {
+pb::StatusReply StatusDesk::own_reply() {
   const ClusterView& view = *context_.view;
   pb::StatusReply reply;
   reply.set_epoch(view.epoch());
   reply.set_digest(view.digest());
-  reply.set_keys(usage.keys);
-  reply.set_bytes(usage.bytes);
+  reply.set_keys(context_.metrics.keys);
+  reply.set_bytes(context_.metrics.bytes);
   reply.set_unreadable(refusals_of(context_).reads.bytes());
   tell_refusals(context_, reply);
   reply.set_is_clock_wrong(std::abs(context_.now.wall_ms - context_.best_time_ms()) >
@@ -121,6 +129,9 @@ void StatusDesk::on_deadline(uint64_t cookie) {
     context_.deadlines.set(context_.now.at + kGaugeInterval, *this, kGaugeTimer);
     return ask_disk();
   }
+  std::erase_if(waiting_,
+                [cookie](const Question& one) { return !one.peer && one.operation == cookie; });
+  if (context_.is_disk_stuck) answer({{{}, cookie}});
   const auto at = operations_.find(cookie);
   if (at == operations_.end()) return;
   at->second.on_deadline();

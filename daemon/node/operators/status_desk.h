@@ -53,7 +53,8 @@ class StatusDesk final : public Part {
   };
 
   void ask_disk();
-  pb::StatusReply reply_from(const storage::ReadUsageResult& usage);
+  void answer(const std::vector<Question>& questions);
+  pb::StatusReply own_reply();
 
   NodeContext& context_;
   const std::function<void(pb::StatusReply&)> describe_moves_;

@@ -62,20 +62,6 @@ void Comparer::suspect_all() {
   if (!round_ && next_ == 0) look_at(std::max(pass_at_, bucket_.free_at()));
 }
 
-void Comparer::compare_own() {
-  compares_own_ = true;
-  own_advanced_at_ = context_.now.at;
-  for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
-    if (!contains(context_.view->owners(partition), context_.self)) continue;
-    own_.insert(partition);
-    suspect(partition);
-  }
-}
-
-void Comparer::note_compared(uint32_t partition) {
-  if (own_.erase(partition) > 0) own_advanced_at_ = context_.now.at;
-}
-
 void Comparer::on_request(RequestId id, const RepairRequest& request) {
   if (request.partition && *request.partition >= context_.view->partitions()) {
     return context_.env.answer(
@@ -253,8 +239,13 @@ void Comparer::on_reply(const pb::Envelope& message) {
   const pb::DigestReply& reply = message.digest_reply();
   const NodeId from{message.from()};
   if (!round_ || reply.round() != round_->number || !contains(round_->owners, from)) return;
+  if (round_->stage == Stage::kHealing) return;  // to a question that was sent twice
   const bool purges = round_->stage == Stage::kPurging;
-  if (reply.status() == pb::DigestReply::REFUSED) return finish_unequal();
+  if (reply.status() == pb::DigestReply::REFUSED) {
+    // This store is about to be set aside, and may have the last copy of what that owner has lost.
+    const bool hands_over = own_.contains(round_->partition) && from != context_.self && !purges;
+    return hands_over ? go_on_without(from) : finish_unequal();
+  }
   if (reply.status() != (purges ? pb::DigestReply::PURGED : pb::DigestReply::OK)) return;
   if (!purges && reply.live_size() != static_cast<int>(round_->leaves)) return;  // a late one
   round_->comparison.add(from, reply);
@@ -275,7 +266,7 @@ void Comparer::on_digests() {
     to_purge_.push_back(round);
     return finish(true);
   }
-  if (round.differing.empty()) return finish(true);
+  if (round.differing.empty()) return round.left_out.empty() ? finish(true) : finish_unequal();
   if (round.stage == Stage::kDigests) {
     const uint64_t wanted = round.comparison.records_max() / kRecordsPerLeaf + 1;
     round.stage = Stage::kLeaves;
@@ -305,7 +296,8 @@ void Comparer::heal_on() {
   Round& round = *round_;
   while (!round.keys.empty() && round.running < kHealingMax) {
     ++round.running;
-    healer_.heal(*this, round.number, {std::move(round.keys.back())});
+    healer_.heal(*this, round.number,
+                 {.key = std::move(round.keys.back()), .left_out = round.left_out});
     round.keys.pop_back();
   }
   if (round.running > 0) return;
@@ -320,7 +312,8 @@ void Comparer::heal_on() {
   healer_.find_differences(*this, round.number, round.partition,
                            {.from = static_cast<uint32_t>(round.position),
                             .keys_max = 2 * kRecordsPerLeaf,
-                            .level = {Level::kCount, owners}});
+                            .level = {Level::kCount, owners},
+                            .left_out = round.left_out});
 }
 
 void Comparer::take_differences(const ScanReply& found) {
@@ -344,16 +337,6 @@ void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
   }
   if (const auto* found = std::get_if<ScanReply>(&reply)) take_differences(*found);
   heal_on();
-}
-
-void Comparer::note_round(const Round& round) {
-  if (!own_.contains(round.partition)) return;
-  const size_t others = round.owners.size() - contains(round.owners, context_.self);
-  if (others >= read_quorum(context_.view->owners(round.partition).size())) {
-    note_compared(round.partition);
-  } else {
-    failed_.insert(round.partition);
-  }
 }
 
 void Comparer::finish_unequal() {

@@ -90,9 +90,10 @@ class Comparer final : public Part, public HealClient {
     uint32_t partition = 0;
     uint64_t epoch = 0;
     Stage stage = Stage::kDigests;
-    std::vector<NodeId> owners{};  // that live
-    storage::PurgeMark mark{};     // none: nothing is purged
-    uint32_t writes = 0;           // of the partition here, when it began
+    std::vector<NodeId> owners{};    // that live
+    std::vector<NodeId> left_out{};  // others that live, and cannot read the partition
+    storage::PurgeMark mark{};       // none: nothing is purged
+    uint32_t writes = 0;             // of the partition here, when it began
     uint32_t leaves = 1;
     Comparison comparison{};
     uint64_t close = 0;                 // up to here before anything is purged
@@ -110,6 +111,8 @@ class Comparer final : public Part, public HealClient {
   std::vector<NodeId> living_owners(uint32_t partition) const;
   void begin(uint32_t partition);
   void ask();
+  // Begins the round again.
+  void go_on_without(NodeId owner);
   void on_digests();
   // Heals the next keys; or looks for more.
   void heal_on();

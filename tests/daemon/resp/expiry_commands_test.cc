@@ -84,8 +84,8 @@ TEST_CASE("expiry commands: a daemon that does not know the time tells and compa
   Talk talk;
   talk.say({"SET", "k", "v", "EX", "100"});
   talk.node.now_ms = 0;
-  CHECK(talk.say({"TTL", "k"}).starts_with("-UNAVAILABLE the value has a lifetime"));
-  CHECK(talk.say({"EXPIRE", "k", "50", "LT"}).starts_with("-UNAVAILABLE the value has a lifetime"));
+  CHECK(talk.say({"TTL", "k"}).starts_with("-UNAVAILABLE a value has a lifetime"));
+  CHECK(talk.say({"EXPIRE", "k", "50", "LT"}).starts_with("-UNAVAILABLE a value has a lifetime"));
   CHECK(talk.say({"EXPIRETIME", "k"}) == ":1100\r\n");
   CHECK(talk.say({"EXPIREAT", "k", "1050", "LT"}) == kYes);
   CHECK(talk.say({"TTL", "other"}) == ":-2\r\n");

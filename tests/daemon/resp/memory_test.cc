@@ -76,6 +76,17 @@ TEST_CASE("session memory: patterns, names and passwords are short, and count wh
   CHECK(talk.session.waiting_bytes() >= 1000);
 }
 
+TEST_CASE("session memory: the words of an operator's commands count while they wait") {
+  const std::string word(60'000, 'x');
+  for (const std::string& bytes :
+       {command({"TORC.BACKUP", "DELETE", word}), command({"TORC.COMMIT", word}),
+        command({"TORC.ACCEPTLOSS", word})}) {
+    Talk talk;
+    talk.session.on_bytes(bytes);
+    CHECK(talk.session.waiting_bytes() >= word.size());
+  }
+}
+
 TEST_CASE("session memory: the arguments of an unfinished command count, though they are empty") {
   std::string bytes = "*1000000\r\n";
   for (int i = 0; i < 500'000; ++i) bytes += "$0\r\n\r\n";

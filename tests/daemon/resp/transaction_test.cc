@@ -93,11 +93,18 @@ TEST_CASE("transaction: on several keys it is refused whole, and says why") {
   CHECK(talk.say({"SET", "a", "1"}) == "+OK\r\n");
 }
 
+TEST_CASE("transaction: a write that counts as made earlier is refused, and the reason names AT") {
+  Talk talk;
+  talk.say({"MULTI"});
+  CHECK(talk.say({"TORC.SET", "k", "v", "AT", "5"}) == kQueued);
+  CHECK(talk.say({"EXEC"}) == discarded(": its commands happen now, and none can have AT"));
+  CHECK(talk.node.submitted == 0);
+}
+
 TEST_CASE("transaction: what is no step on one key is refused by EXEC, and does nothing before") {
   for (const std::string& bytes :
        {command({"MGET", "k", "j"}), command({"DEL", "k", "j"}),
-        command({"CLIENT", "SETNAME", "x"}), command({"TORC.GETV", "k"}),
-        command({"TORC.SET", "k", "v", "AT", "5"}), command({"KEYS", "*"})}) {
+        command({"CLIENT", "SETNAME", "x"}), command({"TORC.GETV", "k"}), command({"KEYS", "*"})}) {
     Talk talk;
     talk.say({"MULTI"});
     talk.say({"SET", "k", "v"});

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "daemon/resp/permissions.h"
 #include "tests/daemon/resp/fixture.h"
 
 namespace torc::resp {
@@ -224,6 +225,27 @@ TEST_CASE("hostile: before AUTH a command is short, after it as long as any") {
   // The limits change between two commands of one read.
   CHECK(talk.say(command({"AUTH", "default's"}) + command({"SET", "k", big})) == "+OK\r\n+OK\r\n");
   CHECK(talk.say(command({"RESET"}) + command({"AUTH", big})).ends_with("invalid bulk length\r\n"));
+}
+
+TEST_CASE("users: patterns that read whole keys take only so many bytes of them at once") {
+  GuardedTalk talk;
+  std::vector<std::string> ends(700, "*:u");
+  ends.back() = "*:t";
+  talk.node.users["ends"] = make_user("ends", "rw", ends);
+  talk.node.users["begins"] = make_user("begins", "rw", {"t:*"});
+  const std::string a = "t:a" + std::string(60'000, 'x') + ":t";
+  const std::string b = "t:b" + std::string(60'000, 'x') + ":t";
+  talk.log_in("begins");
+  CHECK(talk.say({"MSET", a, "1", b, "2"}) == "+OK\r\n");
+  talk.log_in("ends");
+  CHECK(talk.say({"EXISTS", a}) == ":1\r\n");
+  CHECK(talk.say({"EXISTS", a, b, a}).starts_with("-TOOBIG the keys take too long to match"));
+  CHECK(talk.say({"GET", a + b}).starts_with("-TOOBIG a key has at most"));
+  node::Reply found = node::ScanReply{0, {a, b}};
+  hide_keys(*talk.node.users["begins"], found);
+  CHECK(std::get<node::ScanReply>(found).keys.size() == 2);
+  hide_keys(*talk.node.users["ends"], found);
+  CHECK(std::holds_alternative<node::ErrorReply>(found));
 }
 
 }  // namespace torc::resp

@@ -64,8 +64,9 @@ TEST_CASE("accounts: a file is taken whole or refused, and the error names the m
   CHECK(alice.may_read);
   CHECK_FALSE(alice.may_write);
   CHECK(alice.is_admin);
-  CHECK_FALSE(alice.may_use("k"));
-  CHECK(users->at("b*b")->may_use("app:1"));
+  uint64_t steps = 0;
+  CHECK_FALSE(alice.may_use("k", steps));
+  CHECK(users->at("b*b")->may_use("app:1", steps));
 
   CHECK(error_of("").contains("no users"));
   CHECK(error_of("a = {\n").contains("line 1"));

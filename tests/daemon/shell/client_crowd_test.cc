@@ -216,5 +216,24 @@ TEST_CASE("client crowd: uploads count with what they announce when one has to b
   CHECK_FALSE(writer.closed);
 }
 
+TEST_CASE("client crowd: clients that have hung up do not keep the places of new ones") {
+  Daemon daemon({.clients_max = 16});
+  daemon.answering = false;
+  std::string command = "DEL k";
+  SUBCASE("it has read their end") {}
+  SUBCASE("it reads no more from them") {
+    for (int i = 0; i < 2000; ++i) command += " " + std::to_string(i);
+  }
+  std::deque<Client> clients;
+  for (int i = 0; i < 16; ++i) clients.emplace_back(daemon).write(command + "\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 16; }));
+  for (int i = 1; i < 16; ++i) clients[i].half_close();
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 4; }));
+  // The one that is still there, and the oldest of the others, get their answers.
+  daemon.answering = true;
+  CHECK(daemon.run_until(
+      [&] { return !clients[0].received.empty() && !clients[1].received.empty(); }));
+}
+
 }  // namespace
 }  // namespace torc::shell

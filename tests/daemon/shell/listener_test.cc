@@ -37,8 +37,8 @@ TEST_CASE(
     CHECK(accepted.size() < kCrowd / 2);
     for (const size_t room : {kCrowd / 2, kCrowd}) {
       (*listener)->accept_only_while([&accepted, room] { return accepted.size() < room; });
-      usleep(2000);
-      for (size_t turn = 0; turn < kCrowd; ++turn) uv_run(&loop, UV_RUN_NOWAIT);
+      usleep(100'000);  // after a long turn it catches up at once
+      for (int turn = 0; turn < 2; ++turn) uv_run(&loop, UV_RUN_NOWAIT);
       CHECK(accepted.size() == room);
     }
     for (const int client : crowd) close(client);

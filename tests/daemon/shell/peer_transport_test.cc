@@ -278,6 +278,8 @@ TEST_CASE(
   REQUIRE(loop.run_until([] {}, [&] { return !heard.empty(); }));
   CHECK(heard == std::vector<uint64_t>{3});
   CHECK(receiver.stats().errors == 2);
+  CHECK(receiver.take_foreign());
+  CHECK_FALSE(receiver.take_foreign());
   CHECK(sender.stats().dropped == 1);
   CHECK(sender.stats().sent == 2);
 }

@@ -52,6 +52,27 @@ TEST_CASE(
   CHECK(env.error(1, ErrorReply::kUnavailable).message.ends_with(kNoClocksWords));
 }
 
+TEST_CASE(
+    "atomic desk: a leader whose time is behind runs no command on what others found expired") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  const std::string key = key_led_by_n1(env);
+  const storage::Version version = version_at(200, 3);
+  const uint64_t expiry = DataEnv::kStartWallMs + 1000;
+  const std::string record =
+      storage::encode({.version = version, .value = "1", .expiry = {version, version, expiry}});
+  env.store(key, record);
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  desk.on_request({AtomicTurn::As::kAtomic, 1, {key, std::move(command)}, {}});
+  env.run_storage();
+  for (const int member : {2, 3}) env.reply_read(member, env.take_read(member).operation(), record);
+  // An owner whose floor has passed this refuses the claim, which holds no outcome yet.
+  const pb::MergeRequest claim = env.take_merge(2);
+  CHECK(storage::RecordView::parse(claim.record())->is_claimed);
+  CHECK(claim.alive_until() == expiry);
+}
+
 // n1 leads a key, and the test plays the other two owners.
 TEST_CASE("atomic desk: when too few owners have room on their disks, the answer comes at once") {
   DataEnv env;

@@ -53,5 +53,26 @@ TEST_CASE("clock watch: a clock that is corrected while the daemon stalls is no 
   CHECK_FALSE(bench.context.clock_lead_ms);
 }
 
+TEST_CASE("clock watch: a daemon that stalls again and again says that it lacks the time") {
+  Bench bench;
+  bench.context.view = joined(*founded(), {2, 3});
+  bench.context.now.wall_ms = 1'800'000'000'000;
+  ClockWatch watch(bench.context);
+  watch.start();
+  watch.on_sample(id_of(2), bench.context.now.wall_ms, bench.context.now.wall_ms,
+                  bench.context.view->epoch());
+  const auto wake_after = [&](int64_t ms) {
+    bench.context.now.at += std::chrono::milliseconds(ms);
+    bench.context.now.wall_ms += ms;
+    watch.on_deadline(0);
+  };
+  wake_after(60'000);
+  CHECK_FALSE(bench.context.has_no_time);
+  for (int stalls = 0; stalls < 4; ++stalls) wake_after(2500);
+  CHECK(bench.context.has_no_time);
+  wake_after(1000);
+  CHECK_FALSE(bench.context.has_no_time);
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -60,5 +60,42 @@ TEST_CASE("causal put: what was deleted and purged since the key was read is not
   CHECK(env.reply<PutReply>(kPut) != nullptr);
 }
 
+TEST_CASE("causal put: a plain value is refused by its summary") {
+  DataEnv env;
+  env.coordinator->on_causal_put(1, {.key = "k", .values = {"new"}, .context = ""});
+  env.run_storage();
+  const pb::ReadRequest read = env.take_read(2);
+  CHECK(read.summary());
+  env.reply_read(2, read.operation(), record_of("", version_at(5, 2)));
+  env.error(1, ErrorReply::kWrongType);
+}
+
+TEST_CASE("causal put: writes that find a key empty take turns once others here have filled it") {
+  DataEnv env;
+  env.config.operation_bytes_max = 8 << 20;
+  constexpr RequestId kWrites = 50;
+  std::vector<uint64_t> reads;
+  for (RequestId id = 1; id <= kWrites; ++id) {
+    env.coordinator->on_causal_put(
+        id, {.key = "k", .values = {std::string(id == 1 ? 500'000 : 1, 'v')}, .context = ""});
+    reads.push_back(env.take_read(2).operation());
+  }
+  env.run_storage();
+  env.sent.clear();
+  for (const uint64_t read : reads) env.reply_read(2, read, "");
+  CHECK(env.sent_to(2) <= 4);
+  for (int round = 0; round < 200 && env.answers.size() < kWrites; ++round) {
+    env.run_storage();
+    for (const DataEnv::Sent& one : std::exchange(env.sent, {})) {
+      if (one.to != peer_of(2)) continue;
+      if (one.message.has_read()) env.reply_read(2, one.message.read().operation(), "");
+      if (one.message.has_merge()) env.reply_merge(2, one.message.merge().operation());
+    }
+    env.coordinator->follow_up();
+  }
+  for (RequestId id = 1; id <= kWrites; ++id) CHECK(env.reply<PutReply>(id) != nullptr);
+  CHECK(env.coordinator->held_bytes() == 0);
+}
+
 }  // namespace
 }  // namespace torc::node

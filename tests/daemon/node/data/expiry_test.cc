@@ -18,12 +18,17 @@ std::string expiring_record(uint64_t expires_at = kExpiry) {
                           .expiry = {version, version, expires_at}});
 }
 
-pb::ReadReply read_from(DataEnv& env, int peer, uint64_t expires_at = 0) {
+pb::Envelope read_of(const DataEnv& env, int peer) {
   pb::Envelope message = DataEnv::from(peer);
   message.mutable_read()->set_operation(1);
   message.mutable_read()->set_epoch(1);
   message.mutable_read()->set_partition(env.context.view->partition_of("k"));
   message.mutable_read()->set_key("k");
+  return message;
+}
+
+pb::ReadReply read_from(DataEnv& env, int peer, uint64_t expires_at = 0) {
+  pb::Envelope message = read_of(env, peer);
   message.mutable_read()->set_expires_at(expires_at);
   env.replica.on_read(message);
   env.run_storage();
@@ -48,14 +53,44 @@ TEST_CASE("expiry: an owner without the record judges the expiry that the reader
   CHECK(read_from(env, 2, kExpiry).expiry_floor() >= kExpiry);
 }
 
+TEST_CASE("expiry: an owner tells that a key is atomic, also if it was claimed during the read") {
+  DataEnv env;
+  const std::string plain = expiring_record();
+  storage::RecordView claimed = *storage::RecordView::parse(plain);
+  claimed.is_claimed = true;
+  env.store("k", plain);
+  pb::Envelope prepare = read_of(env, 3);
+  const uint64_t ballot = *env.clock.mint();
+  prepare.mutable_read()->set_ballot(ballot);
+  env.replica.on_read(prepare);
+  env.run_storage();
+  env.sent.clear();
+  CHECK_FALSE(read_from(env, 2).is_atomic());
+  SUBCASE("on its disk") {
+    env.store("k", storage::encode(claimed));
+    CHECK(read_from(env, 2).is_atomic());
+  }
+  SUBCASE("on its way there") {
+    pb::Envelope read = read_of(env, 2);
+    env.replica.on_read(read);
+    REQUIRE(env.replica.merge_local(1, 1, read.read().partition(),
+                                    {.kind = pb::MergeRequest::ATOMIC,
+                                     .ballot = {ballot, id_of(3)},
+                                     .is_claim = true,
+                                     .key = "k",
+                                     .record = storage::encode(claimed)}) == pb::OK);
+    env.run_storage();
+    REQUIRE(env.sent.size() == 1);
+    CHECK(env.sent[0].message.read_reply().record() == plain);
+    CHECK(env.sent[0].message.read_reply().is_atomic());
+  }
+}
+
 TEST_CASE("expiry: while the floor cannot be stored nothing is told") {
   DataEnv env;
   env.store("k", expiring_record());
   env.wait_ms(1000);
-  pb::Envelope message = DataEnv::from(2);
-  message.mutable_read()->set_epoch(1);
-  message.mutable_read()->set_partition(env.context.view->partition_of("k"));
-  message.mutable_read()->set_key("k");
+  pb::Envelope message = read_of(env, 2);
   env.replica.on_read(message);
   auto read = std::exchange(env.submitted, {});
   REQUIRE(read.size() == 1);
@@ -114,6 +149,24 @@ TEST_CASE("expiry: a guess from too few clocks sets no lifetime at any level, an
   const RequestId request = story.put(put);
   story.wait_ms(6000);
   CHECK(story.error(request, ErrorReply::kUnavailable).message == kNoClocksWords);
+}
+
+TEST_CASE("expiry: a deletion waits for the time to tell its count, but not until its deadline") {
+  for (const bool comes : {true, false}) {
+    DataEnv env;
+    env.store("k", expiring_record(DataEnv::kStartWallMs - 1000));
+    env.context.is_time_weak = true;
+    const RequestId put = env.remove("k");
+    env.run_storage();
+    env.reply_merge(2, env.take_merge(2).operation());
+    env.reply_merge(3, env.take_merge(3).operation(), pb::STALE, version_at(300, 3));
+    CHECK_FALSE(env.answered(put));
+    env.context.is_time_weak = !comes;
+    env.wait_ms(6000);
+    CHECK(env.sent.empty());  // it is not written again
+    REQUIRE(env.reply<PutReply>(put) != nullptr);
+    CHECK(env.reply<PutReply>(put)->existed == !comes);
+  }
 }
 
 TEST_CASE("expiry: at level one, a replica's guess of the time ends no key") {

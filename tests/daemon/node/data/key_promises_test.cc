@@ -28,6 +28,15 @@ TEST_CASE("key promises: the newest ballot has the key, and plain writes do not"
   CHECK(promises.newest() == 20);
 }
 
+TEST_CASE("key promises: a claim is remembered under newer ballots, and a mere promise is none") {
+  KeyPromises promises;
+  REQUIRE(promises.promise("k", at(10)));
+  CHECK_FALSE(promises.has_accepted("k"));
+  REQUIRE(promises.accept("k", at(10), {}));
+  REQUIRE(promises.promise("k", at(20)));
+  CHECK(promises.has_accepted("k"));
+}
+
 TEST_CASE("key promises: a causal write may pass until the leader has written") {
   KeyPromises promises;
   REQUIRE(promises.promise("k", at(10)));
@@ -80,6 +89,19 @@ TEST_CASE("key promises: what is forgotten is refused") {
   CHECK_FALSE(promises.promise("unknown", at(2)));
   CHECK(promises.accept(std::to_string(kMany), at(kMany), at(kMany + 1)));
   CHECK(promises.promise("1", at(kMany + 1)));
+}
+
+TEST_CASE(
+    "key promises: one that a look at other keys has pushed out is not given to an older ballot") {
+  constexpr int kGeneration = 128 * 1024;
+  KeyPromises promises;
+  REQUIRE(promises.promise("k", at(20)));
+  REQUIRE(promises.accept("k", at(20), {}));
+  for (int i = 0; i < 2 * kGeneration - 1; ++i) promises.promise(std::to_string(i), at(20));
+  REQUIRE(promises.has_accepted("k"));
+  CHECK_FALSE(promises.is_free("0"));
+  REQUIRE_FALSE(promises.has_accepted("k"));
+  CHECK_FALSE(promises.promise("k", at(10)));
 }
 
 }  // namespace

@@ -62,6 +62,32 @@ struct Story : DataEnv {
   uint64_t operation;
 };
 
+TEST_CASE(
+    "page: a daemon that does not know the time neither lists nor hides a key with a lifetime") {
+  Story story;
+  story.context.is_time_weak = true;
+  const auto reply = [&](uint64_t expires_at) {
+    for (const int member : {2, 3})
+      story.reply(member, {{"k", state_of(version_at(5, 1), false, expires_at)}});
+  };
+  SUBCASE("others at once") {
+    reply(0);
+    CHECK(story.told() == "k end");
+  }
+  SUBCASE("it waits for the time") {
+    reply(DataEnv::kStartWallMs - 1000);
+    CHECK(story.told() == "?");
+    story.context.is_time_weak = false;
+    story.wait_ms(1000);
+    CHECK(story.told() == "end");
+  }
+  SUBCASE("or gives up") {
+    reply(DataEnv::kStartWallMs - 1000);
+    story.wait_ms(6000);
+    CHECK(story.told() == no_time_error().message);
+  }
+}
+
 TEST_CASE("page: what a majority holds is joined, without what is deleted or has expired") {
   Story story;
   story.reply(2, {{"both", state_of(version_at(5, 1))},
@@ -125,15 +151,6 @@ TEST_CASE("page: a replica answers with its keys, and refuses nonsense") {
   CHECK(page.keys(0).record() == state_of(version));
   CHECK(page.next() == kPositionsEnd);
   CHECK(ask(UINT32_MAX).status() == pb::STORAGE_ERROR);
-}
-
-TEST_CASE("page: no key is left out for a time that only a minority of the clocks tells") {
-  Story story;
-  story.context.is_time_weak = true;
-  for (const int member : {2, 3}) {
-    story.reply(member, {{"k", state_of(version_at(5, 1), false, DataEnv::kStartWallMs)}});
-  }
-  CHECK(story.told() == "k end");
 }
 
 }  // namespace

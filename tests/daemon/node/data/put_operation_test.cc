@@ -241,6 +241,32 @@ TEST_CASE("put: a replica that missed a deletion does not make a second one coun
   CHECK_FALSE(env.reply<PutReply>(put)->existed);
 }
 
+TEST_CASE("put: an owner that missed an EXPIRE, or has a wrong time, does not change the count") {
+  const storage::Version version = version_at(5, 3);
+  for (const bool has_missed : {true, false}) {
+    for (const bool is_alive : {true, false}) {
+      DataEnv env;
+      const storage::Version changed = version_at(6, 3);
+      const uint64_t expiry = DataEnv::kStartWallMs + (is_alive ? 1000 : -1000);
+      env.store("k", storage::encode(
+                         {.version = version, .value = "v", .expiry = {changed, version, expiry}}));
+      const RequestId put = env.remove("k");
+      env.run_storage();
+      pb::Envelope message = DataEnv::from(2);
+      pb::MergeReply& reply = *message.mutable_merge_reply();
+      reply.set_operation(env.take_merge(2).operation());
+      reply.set_existed(!is_alive);
+      reply.set_before_expires_at(has_missed ? 2 * DataEnv::kStartWallMs - expiry : expiry);
+      reply.set_before_hlc(version.hlc);
+      reply.set_before_node(version.node.value);
+      reply.set_before_expiry(has_missed ? version.hlc : changed.hlc);
+      env.coordinator->on_merge_reply(message);
+      REQUIRE(env.reply<PutReply>(put) != nullptr);
+      CHECK(env.reply<PutReply>(put)->existed == is_alive);
+    }
+  }
+}
+
 TEST_CASE("put: deleting what is not there says so") {
   DataEnv env;
   const RequestId put = env.remove("k");

@@ -128,6 +128,13 @@ TEST_CASE("replica: a disk that refuses is a STORAGE_ERROR and one alarm, never 
   CHECK(only_reply(env, 2).merge_reply().status() == pb::STORAGE_ERROR);
   REQUIRE(env.context.alarms.size() == 1);
   CHECK(env.context.alarms[0].find("broken disk") != std::string::npos);
+  for (const size_t alarms : {1, 0}) {  // it ends after a while without errors
+    env.context.now.at += std::chrono::minutes(6);
+    read = read_from(env, 2, "k");
+    env.replica.on_read(read);
+    env.run_storage();
+    CHECK(env.context.alarms.size() == alarms);
+  }
 }
 
 TEST_CASE("replica: the alarm of a full disk stands until a write succeeds, and may come again") {

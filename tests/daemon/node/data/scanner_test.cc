@@ -56,9 +56,22 @@ TEST_CASE("scanner: a few keys in many partitions are found in a few rounds") {
 TEST_CASE("scanner: many KEYS leave room for a SCAN") {
   ScannerStory story;
   for (RequestId id = 1; id <= Scanner::kCallsMax; ++id) story.scanner.on_keys(id, {"*", {}});
-  story.error(Scanner::kCallsMax, ErrorReply::kBusy);
   story.scanner.on_scan(100, {.count = 10, .level = {}});
+  story.wait_ms(Scanner::kWaitMax / std::chrono::milliseconds(1));
+  story.scanner.follow_up();
+  story.error(Scanner::kKeysCallsMax + 1, ErrorReply::kBusy);
   CHECK_FALSE(story.answered(100));
+}
+
+TEST_CASE("scanner: a call that finds all places taken waits for one, unless too many do") {
+  ScannerStory story;
+  story.add_keys(10'000, 0);
+  constexpr RequestId kTaken = Scanner::kCallsMax + Scanner::kWaitingMax;
+  for (RequestId id = 1; id <= kTaken + 1; ++id)
+    story.scanner.on_scan(id, {.count = 1, .level = {}});
+  story.run();
+  CHECK(story.reply<ScanReply>(kTaken) != nullptr);
+  story.error(kTaken + 1, ErrorReply::kBusy);
 }
 
 TEST_CASE("scanner: a scan reads little more than it answers") {

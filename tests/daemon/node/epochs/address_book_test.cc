@@ -12,14 +12,14 @@ struct BookBench : Bench {
   BookBench(uint32_t address, const std::string& stored) {
     context.view = joined(*founded(), {2, 3});
     config.peer = peer_of(address);
+    config.join = {peer_of(1), peer_of(2), peer_of(20)};
     book.start(stored);
   }
   std::string stored() {
     return std::get<storage::WriteMeta>(take_request().op).values.at(0).second;
   }
-  std::vector<Address> seeds{peer_of(1), peer_of(2), peer_of(20)};
   Twin twin{context};
-  AddressBook book{context, twin, seeds};
+  AddressBook book{context, twin, config};
 };
 
 TEST_CASE("address book: an address is left once the daemon has served at another") {
@@ -27,19 +27,20 @@ TEST_CASE("address book: an address is left once the daemon has served at anothe
   moved.context.is_doubtful = true;
   moved.advance(AddressBook::kInterval * 2);
   CHECK(moved.env.submitted.empty());
-  CHECK(moved.seeds.size() == 3);
+  CHECK(moved.config.join.size() == 3);
   moved.context.is_doubtful = false;
   moved.advance(AddressBook::kInterval * 2);
-  CHECK(moved.seeds == std::vector{peer_of(2), peer_of(20)});
+  CHECK(moved.config.join == std::vector{peer_of(2), peer_of(20)});
+  CHECK(moved.config.left == std::vector{peer_of(1)});
   const std::string stored = moved.stored();
 
   BookBench restarted(9, stored);
   CHECK(restarted.context.last_address_of(restarted.context.self) == peer_of(9));
-  CHECK(restarted.seeds == moved.seeds);
+  CHECK(restarted.config.join == moved.config.join);
 
   BookBench back(1, stored);
   CHECK(back.context.last_met.empty());
-  CHECK(back.seeds.size() == 3);
+  CHECK(back.config.join.size() == 3);
 }
 
 }  // namespace

@@ -122,6 +122,15 @@ TEST_CASE("durable state: a damaged directory stops the daemon in words") {
   CHECK(bench.env.submitted.empty());
 }
 
+TEST_CASE("durable state: a sector that cannot be read at the start does not cost the store") {
+  StateBench bench;
+  bench.state.start();
+  const Status damage(StatusCode::kCorruption, std::string(storage::kBadSectorWords));
+  bench.complete({bench.take_request().tag, damage, {}});
+  REQUIRE(bench.env.stopped);
+  CHECK(bench.env.stopped->first == ExitCode::kFailed);
+}
+
 TEST_CASE("durable state: a disk that refuses stops the daemon") {
   StateBench bench;
   bench.state.start();

@@ -74,7 +74,8 @@ TEST_CASE("availability: so does one that does not answer") {
         "that");
   const auto all_but_n3 = [](NodeId member) { return member != id_of(3); };
   CHECK(availability_of(*view, all_but_n3, refusals).to_string() ==
-        "64 of 64 partitions take no new values at quorum: n3 is down, and n2 waits for its disk");
+        "64 of 64 partitions take no new values at quorum, and reads can fail: n3 is down, and n2 "
+        "waits for its disk");
 }
 
 TEST_CASE("availability: a member that is being replaced is told from the one with its name") {

@@ -64,6 +64,20 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("service watch: a cluster of one is misplaced only if the calls began with its start") {
+  for (const int64_t served_ms : {1000, 100'000}) {
+    DataEnv env(1);
+    ServiceWatch watch(env.context);
+    watch.start();
+    env.wait_ms(served_ms);
+    for (int calls = 0; calls < 3; ++calls) {
+      watch.on_foreign_call();
+      CHECK(watch.is_misplaced() == (served_ms == 1000));
+      env.wait_ms(100'000);
+    }
+  }
+}
+
 TEST_CASE("service watch: an alarm names members that ask in vain for a copy") {
   DataEnv env;
   ServiceWatch watch(env.context);
@@ -136,6 +150,19 @@ TEST_CASE("place: where members were heard is kept, also without copies and whil
   CHECK(place_of_self(env.context).node_id() == env.context.self.value);
   env.context.gossip = nullptr;  // as at a start
   CHECK(place_of_self(env.context).seeds().at(0) == peer_of(9).to_bytes());
+}
+
+TEST_CASE("service watch: the same in a large cluster, where each member is seldom asked") {
+  DataEnv env(16);
+  ServiceWatch watch(env.context);
+  watch.start();
+  for (int asked = 0; asked < 3; ++asked) {
+    watch.on_heir(id_of(2));
+    env.wait_ms(8000);
+  }
+  CHECK(std::ranges::any_of(env.context.alarms, [](const std::string& alarm) {
+    return alarm.contains("waits for a copy: n2.");
+  }));
 }
 
 }  // namespace

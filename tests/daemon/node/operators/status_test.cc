@@ -58,6 +58,20 @@ struct StatusBench : Bench {
   StatusDesk desk{context, [](pb::StatusReply&) {}};
 };
 
+TEST_CASE("status: a daemon whose disk hangs says so without it") {
+  StatusBench bench;
+  bench.context.is_disk_stuck = true;
+  pb::Envelope question = Bench::message(2);
+  question.mutable_status()->set_operation(1);
+  bench.env.take_sent();
+  bench.desk.on_question(question);
+  CHECK(bench.env.take_sent().at(0).message.status_reply().is_disk_stuck());
+  bench.desk.on_status(5);
+  bench.context.alarm("the disk hangs");
+  bench.wait(std::chrono::seconds(5));
+  CHECK(bench.status()["alarms"].dump().contains("the disk hangs"));
+}
+
 TEST_CASE("status: all living members are asked, and the last reply answers") {
   StatusBench bench;
   bench.greet(2);

@@ -1,0 +1,48 @@
+// DiskWatch: tells from the counters of the StorageQueue whether the disk hangs. A plain value of
+// the EventLoop.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <utility>
+
+#include "daemon/shell/storage_queue.h"
+
+namespace torc::shell {
+
+class DiskWatch {
+ public:
+  // A disk is stuck when one batch has taken so many ticks, until none has for so many.
+  static constexpr int kStuckTicks = 3;
+  static constexpr int kSoundTicks = 10;
+  // A batch of reads can wait for the disk a thousand times.
+  static constexpr int kStuckReadTicks = 15;
+
+  // Once a second. Scans are not looked at: they can take long on a sound disk. Nor are
+  // reads that fail: that is damage.
+  void on_tick(const StorageQueue::Counters& counters) {
+    const int writes = lanes_[0].wait(counters.writes, counters.writes.has_failed);
+    const int reads =
+        std::max(lanes_[1].wait(counters.reads), lanes_[2].wait(counters.large_reads));
+    const bool hangs = writes >= kStuckTicks || reads >= kStuckReadTicks;
+    ticks_left_ = hangs ? kSoundTicks : std::max(ticks_left_ - 1, 0);
+  }
+  bool is_stuck() const { return ticks_left_ > 0; }
+
+ private:
+  struct Lane {
+    uint64_t batches = 0;  // at the last tick
+    int ticks = 0;         // in a row, at which it had made no progress
+
+    int wait(const StorageQueue::LaneCounters& now, bool has_failed = false) {
+      const bool stands = std::exchange(batches, now.batches) == now.batches && now.queued > 0;
+      return ticks = stands || has_failed ? ticks + 1 : 0;
+    }
+  };
+
+  std::array<Lane, 3> lanes_{};
+  int ticks_left_ = 0;  // until the disk counts as sound again
+};
+
+}  // namespace torc::shell

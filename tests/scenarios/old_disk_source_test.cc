@@ -1,0 +1,47 @@
+// From whom a daemon on an old or damaged disk can expect a copy, and what it hands on before.
+#include "tests/scenarios/old_disk_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::seconds;
+
+TEST_CASE("old disk: it is not set aside on the word of a member that has stopped since") {
+  OldDiskStory story(3);
+  story.keep_copy(1);
+  story.write_keys(0, 20, "new");
+  story.run_for(seconds(3));
+  story.crash(2);
+  story.go_back(1);
+  story.run_for(seconds(10));
+  story.node(0).stop();
+  story.start(2);
+  story.run_for(seconds(20));
+  CHECK(story.repairs() == 0);
+  story.start(0);
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(60)));
+}
+
+TEST_CASE("bad block: a store that is set aside first hands on what another owner cannot read") {
+  OldDiskStory story(3);
+  story.write_keys(0, 20, "old");
+  story.crash(0);
+  for (const char* key : {"k7", "k8"}) story.write(1, key, "new");
+  const auto spoil = [&](size_t i, const std::string& key) {
+    story.spoil(i, std::get<node::OwnersReply>(*story.call(1, node::OwnersRequest{key})).partition,
+                key);
+  };
+  spoil(1, "k7");
+  spoil(2, "k8");
+  story.start(0);
+  story.run_for(seconds(60));
+  for (const char* member : {"n2", "n3"}) {
+    if (story.repairs() < 2) story.call(0, node::AcceptLossRequest{member});
+    story.run_for(seconds(60));
+  }
+  CHECK(story.repairs() == 2);
+  story.check_all(0);
+}
+
+}  // namespace
+}  // namespace torc::sim
