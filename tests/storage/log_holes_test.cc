@@ -2,6 +2,7 @@
 // What the older one has lost is missing in the middle of all writes.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <fstream>
 #include <iterator>
 
@@ -20,14 +21,14 @@ class TwoLogs {
  public:
   // `has_old_log`: a third one is left over, of writes that are in a table by now.
   explicit TwoLogs(bool has_old_log = false) {
-    if (has_old_log) {
-      const auto before = RocksEngine::open(temp_.path() / "running");
-      const Mutation mutation{"old", "value"};
-      REQUIRE((*before)->write(std::span(&mutation, 1), true).ok());
-      fs::copy(temp_.path() / "running", temp_.path() / "old");
-    }
     const auto engine = RocksEngine::open(temp_.path() / "running");
     REQUIRE(engine);
+    if (has_old_log) {
+      const Mutation mutation{"old", "value"};
+      REQUIRE((*engine)->write(std::span(&mutation, 1), true).ok());
+      fs::copy(temp_.path() / "running", temp_.path() / "old");
+      REQUIRE((*engine)->backup({BackupStep::kCreate, "makes-a-table", ""}));
+    }
     for (int i = 0; i < kKeys; ++i) {
       keys_.push_back("key" + std::to_string(i));
       const Mutation mutation{keys_.back(), "value"};
@@ -35,10 +36,12 @@ class TwoLogs {
     }
     fs::copy(temp_.path() / "running", dir());
     for (const auto& entry : fs::directory_iterator(dir())) {
-      if (entry.path().extension() == ".log") first_ = entry.path();
+      if (entry.path().extension() == ".log") first_ = std::max(first_, entry.path());
     }
     split();
-    if (has_old_log) fs::copy(temp_.path() / "old", dir(), fs::copy_options::skip_existing);
+    if (has_old_log)
+      fs::copy(temp_.path() / "old", dir(),
+               fs::copy_options::skip_existing | fs::copy_options::recursive);
   }
 
   fs::path dir() const { return temp_.path() / "killed"; }
