@@ -7,16 +7,24 @@
 namespace torc::node {
 namespace {
 
+constexpr int64_t kRightMs = 1'800'000'000'000;
+
+// n1 of three has just started, and has heard no clock.
+struct WatchBench : Bench {
+  explicit WatchBench(int64_t wall_ms = kRightMs) {
+    context.view = joined(*founded(), {2, 3});
+    context.now.wall_ms = wall_ms;
+    watch.start();
+  }
+  ClockWatch watch{context};
+};
+
 TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
-  Bench bench;
-  bench.context.view = joined(*founded(), {2, 3});
-  bench.context.now.wall_ms = 1'800'000'000'000;
-  ClockWatch watch(bench.context);
-  watch.start();
+  WatchBench bench;
   const auto hear_all = [&] {
     for (const uint32_t peer : {2, 3})
-      watch.on_sample(id_of(peer), bench.context.now.wall_ms, bench.context.now.wall_ms,
-                      bench.context.view->epoch());
+      bench.watch.on_sample(id_of(peer), bench.context.now.wall_ms, bench.context.now.wall_ms,
+                            bench.context.view->epoch());
   };
   const auto pass = [&](int64_t monotonic_ms, int64_t wall_ms) {
     bench.context.now.at += std::chrono::milliseconds(monotonic_ms);
@@ -26,12 +34,12 @@ TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
   REQUIRE(bench.context.is_time_sure);
   CHECK(bench.env.logged.empty());
   pass(5000, 3'605'000);
-  watch.on_deadline(0);
+  bench.watch.on_deadline(0);
   REQUIRE_FALSE(bench.context.is_time_sure);
   for (int second = 0; second < 3; ++second) {
     pass(1000, 1000);
     hear_all();
-    watch.on_deadline(0);
+    bench.watch.on_deadline(0);
   }
   REQUIRE(bench.env.logged.size() == 1);
   CHECK(
@@ -39,32 +47,23 @@ TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
 }
 
 TEST_CASE("clock watch: a clock that is corrected while the daemon stalls is no longer ahead") {
-  Bench bench;
-  bench.context.view = joined(*founded(), {2, 3});
-  const int64_t right_ms = 1'800'000'000'000;
-  bench.context.now.wall_ms = right_ms + 3'600'000;
-  ClockWatch watch(bench.context);
-  watch.start();
-  watch.on_sample(id_of(2), right_ms, right_ms, bench.context.view->epoch());
+  WatchBench bench(kRightMs + 3'600'000);
+  bench.watch.on_sample(id_of(2), kRightMs, kRightMs, bench.context.view->epoch());
   REQUIRE(bench.context.clock_lead_ms);
   bench.context.now.at += std::chrono::seconds(3);
-  bench.context.now.wall_ms = right_ms + 3000;
-  watch.on_deadline(0);
+  bench.context.now.wall_ms = kRightMs + 3000;
+  bench.watch.on_deadline(0);
   CHECK_FALSE(bench.context.clock_lead_ms);
 }
 
 TEST_CASE("clock watch: a daemon that stalls again and again says that it lacks the time") {
-  Bench bench;
-  bench.context.view = joined(*founded(), {2, 3});
-  bench.context.now.wall_ms = 1'800'000'000'000;
-  ClockWatch watch(bench.context);
-  watch.start();
-  watch.on_sample(id_of(2), bench.context.now.wall_ms, bench.context.now.wall_ms,
-                  bench.context.view->epoch());
+  WatchBench bench;
+  bench.watch.on_sample(id_of(2), bench.context.now.wall_ms, bench.context.now.wall_ms,
+                        bench.context.view->epoch());
   const auto wake_after = [&](int64_t ms) {
     bench.context.now.at += std::chrono::milliseconds(ms);
     bench.context.now.wall_ms += ms;
-    watch.on_deadline(0);
+    bench.watch.on_deadline(0);
   };
   wake_after(60'000);
   CHECK_FALSE(bench.context.has_no_time);
