@@ -47,6 +47,7 @@ launch() {
   local i=$1 home=$dir/n$1 flags=() clock=() address
   address=$(client_of "$i")
   shift
+  wait_gone "$i" || die "n$i cannot start: its last process has not ended after $stop_seconds s"
   if (: <"/dev/tcp/${address/://}") 2>/dev/null; then die "n$i cannot start: another process listens on $address"; fi
   mkdir -p "$home/data"
   [[ ! -f $home/flags ]] || mapfile -t flags <"$home/flags"
@@ -71,18 +72,19 @@ signal() {
   kill -s "$2" "$pid"
 }
 
-# has_threads I: a process that was killed may have threads that still end; until then they hold its files.
-has_threads() {
-  local process threads
+# is_ending I: a process that ends loses its command line first. It holds its ports and files until its last thread has
+# ended.
+is_ending() {
+  local process
   process=/proc/$(cat "$dir/n$1/torcd.pid" 2>/dev/null)
-  threads=("$process"/task/*)
-  [[ ${#threads[@]} -gt 1 ]] && grep -qs '^State:.Z' "$process/status"
+  [[ $(cat "$process/comm" 2>/dev/null) == torcd && -z $(tr -d '\0' 2>/dev/null <"$process/cmdline") ]] &&
+    grep -qs '^State:[[:space:]]*[^ZX[:space:]]' "$process"/task/*/status
 }
 
 # Waits until the daemon's process is gone.
 wait_gone() {
   local i=$1 deadline=$((SECONDS + stop_seconds))
-  while pid_of "$i" >/dev/null || has_threads "$i"; do
+  while pid_of "$i" >/dev/null || is_ending "$i"; do
     ((SECONDS < deadline)) || return 1
     sleep 0.05
   done

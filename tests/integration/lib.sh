@@ -38,8 +38,8 @@ resp() { "$root/scripts/resp" "$@"; }
 pid_of() { cat "$dir/n$1/torcd.pid"; }
 alive() { ! gone "$(pid_of "$1")"; }
 
-# gone PID: the process has ended, though nobody may have collected it yet.
-gone() { ! grep -qs '^State:[[:space:]]*[^ZX[:space:]]' "/proc/$1/status"; }
+# gone PID: all threads of the process have ended, though nobody may have collected it yet.
+gone() { ! grep -qs '^State:[[:space:]]*[^ZX[:space:]]' "/proc/$1"/task/*/status; }
 # memory_kb PID: resident memory.
 memory_kb() { awk '/^VmRSS:/ { print $2 }' "/proc/$1/status"; }
 
