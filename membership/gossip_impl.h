@@ -83,6 +83,8 @@ class Gossip::Impl : public ProbeHost {
   void believe_moves(Instant now);
   // The table has changed the state of `id`; `before` was its liveness.
   void follow_change(NodeId id, Liveness before, bool is_new, Instant now);
+  // With a member that may have missed rumors. Only a few of all who notice that do.
+  void want_push_pull(NodeId id, Instant now);
   void spread(const Rumor& rumor, Instant now);
   bool handle_probe(const pb::GossipPacket& packet, NodeId from, const Address& sender, Instant now,
                     pb::GossipPacket& answer);

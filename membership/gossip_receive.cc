@@ -166,6 +166,8 @@ bool Gossip::Impl::hear(Rumor rumor, Source source, Instant now) {
   if (rumor.member.liveness == Liveness::kDead && is_live(before) && is_hasty(id, source, now)) {
     rumor.member.liveness = Liveness::kSuspect;
   }
+  // The rumors that were sent to it meanwhile went to its old address.
+  const bool has_moved = known && is_live(before) && known->peer != rumor.member.peer;
   if (!known && table_.is_full_of_strangers()) {
     if (const NodeId stranger = table_.longest_gone_stranger()) forget(stranger);
   }
@@ -182,6 +184,7 @@ bool Gossip::Impl::hear(Rumor rumor, Source source, Instant now) {
       break;
     case MemberTable::Outcome::kChanged:
       follow_change(id, before, false, now);
+      if (has_moved) want_push_pull(id, now);
       break;
     case MemberTable::Outcome::kLearnt:
       follow_change(id, before, true, now);
@@ -281,12 +284,15 @@ void Gossip::Impl::follow_change(NodeId id, Liveness before, bool is_new, Instan
   } else if (before != after) {
     dials_.add_dead(id, now);
   }
-  const bool was_live = !is_new && is_live(before);
-  if (table_.is_live(id) && !was_live && env_.random() % live_members() < kPushPullsWantedMax) {
-    push_pulls_.want(id, env_.random(), now);
-  }
+  if (is_new || !is_live(before)) want_push_pull(id, now);
   spread(rumor, now);
   env_.on_member_changed(rumor.member);
+}
+
+void Gossip::Impl::want_push_pull(NodeId id, Instant now) {
+  if (table_.is_live(id) && env_.random() % live_members() < kPushPullsWantedMax) {
+    push_pulls_.want(id, env_.random(), now);
+  }
 }
 
 void Gossip::Impl::spread(const Rumor& rumor, Instant now) {

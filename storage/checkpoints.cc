@@ -149,7 +149,8 @@ Status Checkpoints::check_room() const {
   const fs::space_info room = fs::space(path_.parent_path(), error);
   if (error || room.available >= needed) return {};
   return {StatusCode::kDiskFull,
-          "a backup can grow to the size of the store: " + std::to_string(needed >> 20) +
+          "a backup can grow to the size of the store, which needs " +
+              std::to_string(kSpareBytes >> 20) + " MiB to go on: " + std::to_string(needed >> 20) +
               " MiB are needed, " + std::to_string(room.available >> 20) + " MiB are free"};
 }
 

@@ -1,6 +1,6 @@
 #include <algorithm>
-#include <chrono>
 #include <csignal>
+#include <ctime>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <random>
@@ -177,9 +177,10 @@ std::vector<std::string> names_of(const std::vector<Holder>& holders) {
 Outcome backup(Client& client, std::string name, std::optional<size_t> keep, bool json) {
   auto holders = members_of(client);
   if (!holders) return std::unexpected(holders.error());
-  const auto time = std::chrono::system_clock::now().time_since_epoch();
-  const std::string now =
-      backup_name(std::chrono::duration_cast<std::chrono::seconds>(time).count());
+  // A cluster that has lost the time may need a backup all the more.
+  long long time_ms = std::time(nullptr) * 1000;
+  if (name.empty() || keep) time_ms = fetch_time_ms(client).value_or(time_ms);
+  const std::string now = backup_name(time_ms / 1000);
   if (name.empty()) name = now;
   for (Holder& holder : *holders) {
     holder.told = ask(client, holder, {});

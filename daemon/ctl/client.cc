@@ -108,6 +108,7 @@ std::expected<Client, std::string> Client::connect(const std::vector<Endpoint>& 
 }
 
 std::expected<Client, std::string> Client::connect_to(std::string_view address) const {
+  if (address.empty()) return std::unexpected("it has moved, and not told its address since");
   const auto endpoints = parse_endpoints(address);
   if (!endpoints) return std::unexpected(endpoints.error());
   return connect_to(endpoints->front(), credentials_);

@@ -63,4 +63,14 @@ std::optional<long long> fetch_expiry_lead_ms(Client& client) {
   return std::max(std::strtoll(lead.c_str(), nullptr, 10), 0LL);
 }
 
+std::expected<long long, std::string> fetch_time_ms(Client& client) {
+  const auto time = client.ask({"TIME"});
+  if (!time) return std::unexpected(time.error());
+  if ((*time)->type != REDIS_REPLY_ARRAY || (*time)->elements != 2) {
+    return std::unexpected("the answer to TIME is not understood");
+  }
+  return std::stoll(std::string(text_of(*(*time)->element[0]))) * 1000 +
+         std::stoll(std::string(text_of(*(*time)->element[1]))) / 1000;
+}
+
 }  // namespace torc::ctl

@@ -28,4 +28,7 @@ inline long long with_lead(long long expires_at_ms, long long lead_ms) {
   return std::min(expires_at_ms, LLONG_MAX - lead_ms) + lead_ms;
 }
 
+// The cluster's time since the Unix epoch. Waits 5 s at each daemon that does not know it.
+std::expected<long long, std::string> fetch_time_ms(Client& client);
+
 }  // namespace torc::ctl

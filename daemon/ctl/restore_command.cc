@@ -42,16 +42,6 @@ std::expected<bool, std::string> is_empty(Client& client) {
   return true;
 }
 
-std::expected<long long, std::string> time_ms(Client& client) {
-  const auto time = client.ask({"TIME"});
-  if (!time) return std::unexpected(time.error());
-  if ((*time)->type != REDIS_REPLY_ARRAY || (*time)->elements != 2) {
-    return std::unexpected("the answer to TIME is not understood");
-  }
-  return std::stoll(std::string(text_of(*(*time)->element[0]))) * 1000 +
-         std::stoll(std::string(text_of(*(*time)->element[1]))) / 1000;
-}
-
 std::vector<std::vector<std::string_view>> views_of(const std::vector<Command>& commands) {
   std::vector<std::vector<std::string_view>> views;
   views.reserve(commands.size());
@@ -74,7 +64,7 @@ class Restorer {
 
   Outcome flush() {
     if (group_.empty()) return {};
-    const auto now_ms = time_ms(client_);
+    const auto now_ms = fetch_time_ms(client_);
     if (!now_ms) return std::unexpected(now_ms.error());
     std::vector<std::string> keys;
     keys.reserve(group_.size());

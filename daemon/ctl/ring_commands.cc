@@ -138,6 +138,11 @@ Outcome check(Client& client, bool json) {
     for (const Json& alarm : status->value("alarms", Json::array())) {
       if (alarm.is_string()) alarms += "ALARM " + alarm.get<std::string>() + "\n";
     }
+    for (const Json& member : (*status)["members"]) {
+      if (field(member, "liveness") == "alive" && member.value("keys", Json()).is_null())
+        alarms += "ALARM " + field(member, "name") +
+                  ": its alarms are unknown, since it was late to answer\n";
+    }
     // While data moves, one epoch follows the other, and the daemons are asked one by one.
     if (found.violations.empty() || !found.is_moving) break;
     std::this_thread::sleep_for(kCheckInterval);

@@ -59,6 +59,9 @@ std::expected<TlsStream, std::string> TlsStream::open(int socket, const std::str
                            std::string(X509_verify_cert_error_string(verdict)));
   }
   if (system_error == EAGAIN) return std::unexpected("no answer in time");
+  if (ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_WRONG_VERSION_NUMBER) {
+    return std::unexpected("no TLS: it runs without --tls-cert, or has too many clients");
+  }
   if (ERR_peek_last_error() != 0) return std::unexpected("no TLS: " + last_error());
   return std::unexpected("no TLS: " + std::string(system_error == 0 ? "the connection was closed"
                                                                     : std::strerror(system_error)));

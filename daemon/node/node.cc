@@ -132,7 +132,7 @@ std::string_view Node::Impl::unready() const {
   if (disk_doubt_.catches_up_with()) return "the disk catches up with deletions that it has lost";
   if (context_.has_lost_writes) return "the disk has lost writes; torc status tells what follows";
   if (context_.is_doubtful) return "others have yet to confirm that the disk is not an old one";
-  if (context_.is_disk_stuck) return "the disk takes no writes or reads, or only after seconds";
+  if (context_.is_disk_stuck()) return "the disk takes no writes or reads, or only after seconds";
   if (context_.clock_lead_ms) return "the clock is too far ahead to coordinate writes";
   if (context_.has_no_time) return kNoClocksWords;
   if (!clock_ready_) return "the daemon is starting";
@@ -181,11 +181,14 @@ void Node::on_client_bytes(size_t bytes) {
 void Node::on_foreign_call(Now now) {
   impl_->input(now, [&] { impl_->on_foreign_call(); });
 }
-void Node::on_disk_space(uint64_t free, uint64_t total, Now now) {
-  impl_->input(now, [&] { impl_->on_disk_space({free, total}); });
+void Node::on_disk_space(DiskSpace space, Now now) {
+  impl_->input(now, [&] { impl_->on_disk_space(space); });
 }
-void Node::on_disk_stuck(bool is_stuck, Now now) {
-  impl_->input(now, [&] { impl_->on_disk_stuck(is_stuck); });
+void Node::restate_alarm(std::string& raised, std::string text, Now now) {
+  impl_->input(now, [&] { impl_->restate_alarm(raised, std::move(text)); });
+}
+void Node::on_disk_pace(DiskPace pace, Now now) {
+  impl_->input(now, [&] { impl_->on_disk_pace(pace); });
 }
 void Node::shutdown(Now now) {
   impl_->input(now, [&] { impl_->shutdown(); });

@@ -5,7 +5,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
+#include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/env.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/base/node_metrics.h"
@@ -43,10 +45,12 @@ class Node {
   // Tells the other members that this daemon leaves; the last input before a clean stop.
   void shutdown(Now now);
 
-  // Bytes of the disk that holds the data; told now and then.
-  void on_disk_space(uint64_t free, uint64_t total, Now now);
-  // Whether writes have waited for the disk for some seconds, when that has changed.
-  void on_disk_stuck(bool is_stuck, Now now);
+  // Told now and then.
+  void on_disk_space(DiskSpace space, Now now);
+  // Told when it has changed.
+  void on_disk_pace(DiskPace pace, Now now);
+  // An alarm about what only the shell knows, as in NodeContext::restate.
+  void restate_alarm(std::string& raised, std::string text, Now now);
 
   // When on_time must be called next; kNever when no timer is set.
   Instant next_deadline() const;

@@ -81,9 +81,12 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     context_.disk = space;
     replica_.on_disk_space();
   }
-  void on_disk_stuck(bool is_stuck) {
-    context_.is_disk_stuck = is_stuck;
+  void on_disk_pace(DiskPace pace) {
+    context_.disk_pace = pace;
     if (is_member()) service_.look();
+  }
+  void restate_alarm(std::string& raised, std::string text) {
+    context_.restate(raised, std::move(text));
   }
   void shutdown() { gossip_.leave(); }
 

@@ -47,7 +47,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       keeper_.on_record(message);
     }
     if (message.message_case() == Message::kJoinRefused) joiner_.on_refused(message);
-    if (message.message_case() == Message::kGossip) joiner_.on_ping(message);
+    if (message.has_gossip() || message.has_push_pull()) joiner_.on_gossip(message);
     return;
   }
   // Of two processes under one node id only one is counted. Gossip hears both, to tell them.

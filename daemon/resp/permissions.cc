@@ -50,8 +50,7 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
       return false;
     }
     if (arguments[i].size() > node::kKeyBytesMax) {
-      answer_error("TOOBIG a key has at most " + std::to_string(node::kKeyBytesMax) + " bytes",
-                   action);
+      answer_error("TOOBIG " + node::long_key_error().message, action);
       return false;
     }
     if (user.may_use(arguments[i], steps)) continue;

@@ -1,6 +1,5 @@
 #include "daemon/resp/session.h"
 
-#include <deque>
 #include <utility>
 
 #include "daemon/resp/action.h"
@@ -9,6 +8,7 @@
 #include "daemon/resp/parser.h"
 #include "daemon/resp/permissions.h"
 #include "daemon/resp/pipeline.h"
+#include "daemon/resp/words.h"
 
 namespace torc::resp {
 namespace {
@@ -23,6 +23,12 @@ constexpr size_t kTurnBytes = 64 * 1024;
 
 void release_if_large(std::string& buffer) {
   if (buffer.capacity() > kBufferBytesKept) std::string().swap(buffer);
+}
+
+bool may_change_user(const Arguments& arguments) {
+  return arguments.size() > 0 &&
+         (equals_word(arguments[0], "AUTH") || equals_word(arguments[0], "HELLO") ||
+          equals_word(arguments[0], "RESET"));
 }
 
 // An assignment would leave its strings their memory.
@@ -45,12 +51,12 @@ class Session::Impl {
     if (stopped()) return;
     if (input_.empty()) {
       // The usual case: whole commands, parsed where the socket put them.
-      const size_t used = consume(bytes);
+      const size_t used = consume(bytes, kAllCommands);
       input_.append(bytes.substr(used));
       return;
     }
     keep(bytes);
-    resume();
+    resume(kAllCommands);
   }
 
   void keep(std::string_view bytes) {
@@ -68,8 +74,8 @@ class Session::Impl {
     input_.append(bytes);
   }
 
-  void resume() {
-    consumed_ += consume(std::string_view(input_).substr(consumed_));
+  void resume(size_t commands_max) {
+    consumed_ += consume(std::string_view(input_).substr(consumed_), commands_max);
     if (consumed_ < input_.size()) return;
     input_.clear();
     consumed_ = 0;
@@ -78,10 +84,7 @@ class Session::Impl {
 
   void on_reply(node::RequestId id, node::Reply reply) {
     if (pipeline_.overflowed() || pipeline_.postpone(id, reply)) return;
-    if (!scans_.empty() && scans_.front().command == pipeline_.command_of(id)) {
-      hide_keys(*scans_.front().user, reply);
-      scans_.pop_front();
-    }
+    if (connection_.user) hide_keys(*connection_.user, reply);
     // Only one WATCH is ever running: nothing is read meanwhile.
     if (watching_ && !stopped() && pipeline_.command_of(id) == action_.command) {
       watching_ = false;
@@ -122,11 +125,21 @@ class Session::Impl {
 
   bool wants_bytes() const {
     if (stopped() || logging_in_ || watching_ || env_.has_had_its_share()) return false;
+    if (changes_user_ && !pipeline_.empty()) return false;
     if (connection_.is_stranger() &&
         pipeline_.answer_bytes() >= kStrangerLimits.output_bytes_pause) {
       return false;
     }
     return in_parts_ ? pipeline_.has_room_for_part() : pipeline_.has_room();
+  }
+
+  bool has_one_command() {
+    if (in_parts_ || input_bytes() > kTurnBytes) return false;
+    if (parser_.parse(std::string_view(input_).substr(consumed_)) == Parser::Outcome::kMore)
+      return true;
+    const bool is_all = parser_.consumed() == input_bytes();
+    parser_.reset();
+    return is_all;
   }
 
   bool is_behind() const { return is_behind_; }
@@ -163,7 +176,7 @@ class Session::Impl {
 
   // Runs the commands at the beginning of `bytes` while there is room, and for one turn at most;
   // returns how many bytes were used.
-  size_t consume(std::string_view bytes) {
+  size_t consume(std::string_view bytes, size_t commands_max) {
     size_t used = 0;
     const size_t turn_end = pipeline_.answer_bytes() + kTurnBytes;
     is_behind_ = false;
@@ -176,12 +189,20 @@ class Session::Impl {
           stop_with_error();
           break;
         }
+        // All commands under way are those of the present user, whose rights set_user() checks.
+        changes_user_ =
+            connection_.user && !pipeline_.empty() && may_change_user(parser_.arguments(rest));
+        if (changes_user_) {
+          parser_.reset();
+          return used;
+        }
         begin_command(parser_.arguments(rest));
       }
       if (in_parts_ && !add_parts(parser_.arguments(rest))) return used;
       used += parser_.consumed();
       parser_.reset();
-      is_behind_ = used + pipeline_.answer_bytes() >= turn_end && used < bytes.size();
+      const bool is_over = --commands_max == 0 || used + pipeline_.answer_bytes() >= turn_end;
+      is_behind_ = is_over && used < bytes.size();
     }
     // Bytes after the last command of a connection are ignored.
     return stopped() ? bytes.size() : used;
@@ -204,10 +225,6 @@ class Session::Impl {
         action_.answer.clear();
         return release_if_large(action_.answer);
       case Action::Kind::kRequest:
-        if (connection_.user && (std::holds_alternative<node::ScanRequest>(action_.request) ||
-                                 std::holds_alternative<node::KeysRequest>(action_.request))) {
-          scans_.push_back({action_.command, connection_.user});
-        }
         return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request));
       case Action::Kind::kReadThenWrite:
         return pipeline_.add_read_then_write(action_.rendering, connection_.protocol,
@@ -264,15 +281,11 @@ class Session::Impl {
   Action action_;
   bool in_parts_ = false;  // action_ has keys left, and its bytes are kept
   size_t next_part_ = 0;
-  bool logging_in_ = false;  // action_ is a login, whose result is to come
-  bool watching_ = false;    // action_ is a WATCH, whose key is being read
-  bool stopping_ = false;    // nothing is read any more
-  bool is_behind_ = false;   // commands are left for the next turn
-  struct Scan {
-    CommandNumber command;
-    UserPtr user;
-  };
-  std::deque<Scan> scans_;  // under way; without a key they run one after another
+  bool logging_in_ = false;    // action_ is a login, whose result is to come
+  bool watching_ = false;      // action_ is a WATCH, whose key is being read
+  bool changes_user_ = false;  // the next command may, and waits for those before it
+  bool stopping_ = false;      // nothing is read any more
+  bool is_behind_ = false;     // commands are left for the next turn
 
   std::string input_;    // an incomplete command; empty while commands arrive whole
   size_t consumed_ = 0;  // of input_
@@ -323,8 +336,12 @@ bool Session::wants_bytes() const {
   return impl_->wants_bytes();
 }
 
-void Session::resume() {
-  impl_->resume();
+void Session::resume(size_t commands_max) {
+  impl_->resume(commands_max);
+}
+
+bool Session::has_one_command() {
+  return impl_->has_one_command();
 }
 
 bool Session::is_behind() const {

@@ -89,10 +89,13 @@ class Session {
   // true again (after on_reply, or after output was taken), call resume() to go on with bytes
   // already received.
   bool wants_bytes() const;
-  void resume();
+  static constexpr size_t kAllCommands = SIZE_MAX;
+  void resume(size_t commands_max = kAllCommands);  // at least 1
   // Whether commands were left for the next turn of the loop, so that other clients have theirs:
   // call resume() then.
   bool is_behind() const;
+  // The bytes that wait are one command of up to 64 KiB, or its beginning. Parses it to tell.
+  bool has_one_command();
   // Between MULTI and EXEC.
   bool is_in_transaction() const;
   // The connection is to be closed once output() has been sent (QUIT, a protocol error, ...).

@@ -47,7 +47,7 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
       remote_(remote_address(socket_.get())),
       writer_(as_stream(socket_.get()), SocketWriter::kSliceOfMany,
               [this](int error) {
-                if (error != 0) state_ = State::kBroken;
+                if (error != 0) break_off(error);
                 mark_dirty();
               }),
       session_({id, remote(), local_address(socket_.get()).to_string(), version, needs_user}, {},
@@ -76,6 +76,11 @@ void ClientConnection::mark_dirty() {
   if (dirty_) return;
   dirty_ = true;
   owner_.on_client_dirty(id_);
+}
+
+void ClientConnection::break_off(int error) {
+  if (std::exchange(state_, State::kBroken) != State::kBroken && error == UV_ETIMEDOUT)
+    owner_.on_client_refused(remote(), "it reads too little of its replies, or cannot be reached");
 }
 
 void ClientConnection::submit(node::RequestId id, node::Request request) {
@@ -122,8 +127,8 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   mark_dirty();
   if (bytes < 0) {
     stop_reading();
-    const bool ended_well = bytes == UV_EOF && state_ == State::kOpen;
-    state_ = ended_well ? State::kHalfClosed : State::kBroken;
+    if (bytes != UV_EOF || state_ != State::kOpen) return break_off(static_cast<int>(bytes));
+    state_ = State::kHalfClosed;
     return;
   }
   if (state_ == State::kDraining) {
@@ -137,6 +142,8 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   if (!has_time_ && static_cast<size_t>(bytes) == kLateReadBytesMax) unfinished_since_ms_ = 0;
   received_since_ += received.size();
   has_time_ ? session_.on_bytes(received) : session_.keep(received);
+  has_one_command_ = !has_time_ && !paused_ && session_.input_bytes() >= kLateReadBytesMax &&
+                     session_.has_one_command();
   if (tls_ && tls_->is_ended()) on_read(UV_EOF, nullptr);
   owner_.on_client_read(static_cast<size_t>(bytes));
   const bool may_go_on = owner_.may_read_more() && has_time_;
@@ -177,7 +184,7 @@ bool ClientConnection::write_output() {
   return true;
 }
 
-bool ClientConnection::flush() {
+bool ClientConnection::flush(size_t commands_max) {
   dirty_ = false;
   if (state_ == State::kDraining) return true;
   while (true) {
@@ -192,8 +199,8 @@ bool ClientConnection::flush() {
     if (!paused_ || session_.closing() || !session_.wants_bytes()) break;
     // There is room again for commands received earlier; they may fill the output or the pipeline
     // anew.
-    paused_ = false;
-    session_.resume();
+    paused_ = has_one_command_ = false;
+    session_.resume(commands_max);
     if (!session_.wants_bytes() || session_.closing()) {
       paused_ = true;
     } else if (session_.is_behind()) {
@@ -240,7 +247,7 @@ void ClientConnection::note_unfinished() {
 
 bool ClientConnection::has_backlog() const {
   if (!paused_ || session_.missing_bytes() > 0) return false;
-  return session_.is_behind() || session_.input_bytes() >= kLateReadBytesMax;
+  return session_.is_behind() || (!has_one_command_ && session_.input_bytes() >= kLateReadBytesMax);
 }
 
 bool ClientConnection::has_hung_up() {

@@ -60,9 +60,10 @@ class ClientConnection : private resp::SessionEnv {
   const resp::UserPtr& user() const { return session_.user(); }
   bool set_user(resp::UserPtr user) { return session_.set_user(std::move(user)); }
   resp::CommandNumber command_of(node::RequestId id) const { return session_.command_of(id); }
-  // False: the connection has ended and must be destroyed.
-  bool flush();
-  // Its next flush() may run commands for a whole turn.
+  // Runs so many of the commands that have waited, and writes. False: the connection has ended and
+  // must be destroyed.
+  bool flush(size_t commands_max);
+  // Many of its commands wait.
   bool has_backlog() const;
   // Its commands wait: for EXEC, or while it has yet to get answers to earlier ones.
   bool asks_ahead() const {
@@ -127,6 +128,8 @@ class ClientConnection : private resp::SessionEnv {
   void stop_reading();
   void drain();
   void mark_dirty();
+  // After this error of libuv.
+  void break_off(int error);
 
   const uint32_t id_;
   const bool needs_user_;
@@ -135,10 +138,11 @@ class ClientConnection : private resp::SessionEnv {
   State state_ = State::kOpen;
   bool dirty_ = false;
   bool reading_ = false;
-  bool has_time_ = false;   // the last read may be parsed at once
-  bool paused_ = false;     // the session did not want bytes, or others had to have their turn
-  uint32_t running_ = 0;    // requests and logins without a reply
-  size_t thrown_away_ = 0;  // bytes, while draining
+  bool has_time_ = false;  // the last read may be parsed at once
+  bool paused_ = false;    // the session did not want bytes, or others had to have their turn
+  bool has_one_command_ = false;  // a long one, that was kept for lack of time
+  uint32_t running_ = 0;          // requests and logins without a reply
+  size_t thrown_away_ = 0;        // bytes, while draining
   uint64_t draining_since_ms_ = 0;
   uint64_t unfinished_since_ms_ = 0;
   size_t received_since_ = 0;  // bytes, since then

@@ -23,6 +23,8 @@ constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging i
 // How long the reads of one turn of the loop may hold up everything else; likewise each line of its
 // flush.
 constexpr uint64_t kTurnNsMax = 10'000'000;
+// A client with more commands than these goes on in the line of the busy ones.
+constexpr size_t kQuickCommandsMax = 4;
 constexpr uint64_t kAheadWeightMs = 1000;  // see cut_off_heaviest()
 constexpr uint64_t kRefusalsLogged = 10;   // a second; strangers must not fill the log
 
@@ -37,6 +39,8 @@ ClientServer::ClientServer(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimi
       access_(access),
       version_(std::move(version)),
       servers_(std::max(limits.threads, 1u)),
+      strangers_max_(
+          std::max<size_t>(std::min(limits.strangers_max, limits.clients_max / 2) / servers_, 1)),
       totals_(totals),
       sink_(sink),
       last_id_(number),
@@ -81,7 +85,7 @@ void ClientServer::add(UvHandle<uv_tcp_t> socket) {
   ++totals_.connected;
   count_stranger(last_id_, *connection, connection->is_stranger());
   connections_.emplace(last_id_, std::move(connection));
-  if (strangers_.size() > limits_.strangers_max / servers_) end_strangers();
+  if (strangers_.size() > strangers_max_) end_strangers();
 }
 
 std::optional<resp::LoginResult> ClientServer::on_client_login(uint32_t id, const std::string& user,
@@ -144,7 +148,7 @@ void ClientServer::end_strangers() {
   while (!strangers_.empty()) {
     const auto [since_ms, id] = *strangers_.begin();
     const bool is_late = uv_now(loop_) > since_ms + limits_.stranger_ms_max;
-    if (!is_late && strangers_.size() <= limits_.strangers_max / servers_) return;
+    if (!is_late && strangers_.size() <= strangers_max_) return;
     ++stats_.strangers;
     end(connections_.find(id));
   }
@@ -207,6 +211,7 @@ bool ClientServer::has_time() {
 }
 
 void ClientServer::serve(std::vector<uint32_t>& line) {
+  const bool is_busy_line = &line == &busy_line_;
   flushing_.swap(line);
   began_ns_.reset();
   for (auto next = flushing_.begin(); next != flushing_.end(); ++next) {
@@ -218,9 +223,9 @@ void ClientServer::serve(std::vector<uint32_t>& line) {
     const uint32_t id = *next;
     const auto at = connections_.find(id);
     if (at == connections_.end()) continue;
-    if (&line != &busy_line_ && at->second->has_backlog()) {
+    if (!is_busy_line && at->second->has_backlog()) {
       busy_line_.push_back(id);
-    } else if (at->second->flush()) {
+    } else if (at->second->flush(is_busy_line ? resp::Session::kAllCommands : kQuickCommandsMax)) {
       if (totals_.held_bytes > limits_.held_bytes_tight) at->second->trim();
       count_held(*at->second);
       count_stranger(id, *at->second, at->second->is_stranger());

@@ -76,8 +76,9 @@ struct ClientStats {
 struct ClientTotals {
   std::atomic<size_t> arriving = 0;  // accepted, and on their way to a thread
   std::atomic<size_t> connected = 0;
-  std::atomic<size_t> held_bytes = 0;    // as last counted
-  std::atomic<size_t> answer_bytes = 0;  // of these
+  std::atomic<size_t> held_bytes = 0;     // as last counted
+  std::atomic<size_t> answer_bytes = 0;   // of these
+  std::atomic<size_t> passing_bytes = 0;  // of atomic replies, on their way to a thread
 };
 
 class CommandSink {
@@ -164,6 +165,7 @@ class ClientServer : private ClientConnection::Owner {
   const ClientAccess access_;
   const std::string version_;
   const unsigned servers_;
+  const size_t strangers_max_;  // here; they never take more than half of the places
   ClientTotals& totals_;
   CommandSink& sink_;
   ClientStats stats_;

@@ -9,6 +9,18 @@ namespace torc::shell {
 namespace {
 
 constexpr uint64_t kStatsMs = 250;
+// Short transactions can have long answers, which the Node makes faster than threads send them.
+constexpr size_t kPassingBytesMax = 16 << 20;
+
+size_t atomic_bytes(const std::vector<std::pair<node::RequestId, node::Reply>>& replies) {
+  size_t bytes = 0;
+  for (const auto& [id, reply] : replies) {
+    const auto* const atomic = std::get_if<node::AtomicReply>(&reply);
+    if (atomic == nullptr) continue;
+    for (const pb::StepOutcome& step : atomic->outcome.steps()) bytes += step.value().size();
+  }
+  return bytes;
+}
 
 }  // namespace
 
@@ -67,6 +79,11 @@ void ClientThread::add(uv_os_sock_t socket) {
 
 void ClientThread::flush() {
   if (replies_.empty()) return;
+  if (const size_t bytes = atomic_bytes(replies_); bytes > 0) {
+    for (size_t passing = 0; (passing = totals_.passing_bytes) > kPassingBytesMax;)
+      totals_.passing_bytes.wait(passing);
+    totals_.passing_bytes += bytes;
+  }
   bool is_first = false;
   {
     const std::lock_guard lock(mutex_);
@@ -109,8 +126,13 @@ void ClientThread::on_wake() {
     }
   }
   totals_.arriving -= sockets.size();
+  const size_t bytes = atomic_bytes(replying_);
   for (auto& [id, reply] : replying_) server_->on_reply(id, std::move(reply));
   replying_.clear();
+  if (bytes > 0) {
+    totals_.passing_bytes -= bytes;
+    totals_.passing_bytes.notify_one();
+  }
   if (is_stopping) {
     server_->flush();
     uv_stop(&loop_);

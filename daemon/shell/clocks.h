@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <ctime>
+#include <optional>
 
 #include "membership/instant.h"
 
@@ -19,5 +20,21 @@ inline Now read_clocks() {
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   return {monotonic_now(), std::chrono::duration_cast<std::chrono::milliseconds>(wall).count()};
 }
+
+// The time of one turn of a loop. It stays the same, unless the turn has become long: the process
+// may have been stopped in the middle of it, and read new commands since.
+class TurnClock {
+ public:
+  static constexpr Duration kAgeMax = std::chrono::milliseconds(50);
+
+  const Now& now() {
+    if (!now_ || monotonic_now() - now_->at > kAgeMax) now_ = read_clocks();
+    return *now_;
+  }
+  void end_turn() { now_.reset(); }
+
+ private:
+  std::optional<Now> now_;
+};
 
 }  // namespace torc::shell

@@ -1,5 +1,5 @@
-// DiskWatch: tells from the counters of the StorageQueue whether the disk hangs. A plain value of
-// the EventLoop.
+// DiskWatch: tells from the counters of the StorageQueue whether the disk is slow or hangs. A plain
+// value of the EventLoop.
 #pragma once
 
 #include <algorithm>
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "daemon/node/base/disk_state.h"
 #include "daemon/shell/storage_queue.h"
 
 namespace torc::shell {
@@ -18,6 +19,10 @@ class DiskWatch {
   static constexpr int kSoundTicks = 10;
   // A batch of reads can wait for the disk a thousand times.
   static constexpr int kStuckReadTicks = 15;
+  // It is slow when so many batches of writes have taken longer than this, until none has for
+  // kSoundTicks. An atomic command waits for several in a row.
+  static constexpr uint64_t kSlowBatches = 5;
+  static constexpr uint64_t kSlowUs = 500'000;
 
   // Once a second. Scans are not looked at: they can take long on a sound disk. Nor are
   // reads that fail: that is damage.
@@ -27,8 +32,16 @@ class DiskWatch {
         std::max(lanes_[1].wait(counters.reads), lanes_[2].wait(counters.large_reads));
     const bool hangs = writes >= kStuckTicks || reads >= kStuckReadTicks;
     ticks_left_ = hangs ? kSoundTicks : std::max(ticks_left_ - 1, 0);
+
+    const uint64_t slow = counters.write_batches.count_above(kSlowUs);
+    quick_ticks_ = std::exchange(slow_, slow) == slow ? std::min(quick_ticks_ + 1, kSoundTicks) : 0;
+    if (quick_ticks_ == kSoundTicks) slow_before_ = slow;
   }
-  bool is_stuck() const { return ticks_left_ > 0; }
+
+  node::DiskPace pace() const {
+    if (ticks_left_ > 0) return node::DiskPace::kStuck;
+    return slow_ - slow_before_ >= kSlowBatches ? node::DiskPace::kSlow : node::DiskPace::kSound;
+  }
 
  private:
   struct Lane {
@@ -42,7 +55,10 @@ class DiskWatch {
   };
 
   std::array<Lane, 3> lanes_{};
-  int ticks_left_ = 0;  // until the disk counts as sound again
+  int ticks_left_ = 0;        // until the disk counts as sound again
+  uint64_t slow_ = 0;         // batches, ever
+  uint64_t slow_before_ = 0;  // of these, those that count no more
+  int quick_ticks_ = 0;       // since the last one
 };
 
 }  // namespace torc::shell

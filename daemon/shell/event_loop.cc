@@ -8,7 +8,6 @@
 #include <cstdlib>
 
 #include "daemon/node/base/key_hash.h"
-#include "daemon/shell/clocks.h"
 #include "storage/data_dir.h"
 
 namespace torc::shell {
@@ -20,9 +19,7 @@ constexpr uint64_t kDrainMsMax = 500;
 // The most rounds in which answers lead to new requests that are answered at once, before sockets
 // are served again.
 constexpr int kAnswerRoundsMax = 16;
-// INFO, TORC.RING and TORC.STATUS build long texts. So many begin in one turn.
-constexpr int kReportsMax = 8;
-constexpr size_t kWaitingReportsMax = 16'384;  // those of clients that have gone wait, too
+constexpr int kReportsMax = 8;  // that begin in one turn
 // After so long the sockets come first, however little was done: some answers take long to compute.
 constexpr Duration kTurnMax = std::chrono::milliseconds(5);
 
@@ -135,11 +132,6 @@ node::ExitCode EventLoop::run() {
   return exit_code_;
 }
 
-const Now& EventLoop::now() {
-  if (!turn_at_) turn_at_ = read_clocks();
-  return *turn_at_;
-}
-
 // ---- Outputs of the Node
 
 bool EventLoop::send(const Address& to, node::Channel channel, const pb::Envelope& message) {
@@ -197,27 +189,30 @@ void EventLoop::on_message(pb::Envelope& message) {
 }
 
 void EventLoop::on_command(node::RequestId id, node::Request request) {
-  const bool is_report = std::holds_alternative<node::InfoRequest>(request) ||
-                         std::holds_alternative<node::RingRequest>(request) ||
-                         std::holds_alternative<node::StatusRequest>(request) ||
-                         std::holds_alternative<node::PlanRequest>(request) ||
-                         std::holds_alternative<node::CommitRequest>(request);
-  if (is_report && reports_.size() >= kWaitingReportsMax) {
-    answer(id, node::ErrorReply{node::ErrorReply::kBusy, "too many ask this daemon for reports"});
-  } else if (is_report) {
-    reports_.emplace_back(id, std::move(request));
+  if (ReportQueue::is_report(request)) {
+    if (!reports_.add(id, std::move(request), now().at)) refuse_report(id);
   } else if (running_) {
     node_->on_command(id, std::move(request), now());
   }
 }
 
 void EventLoop::begin_reports() {
-  for (int i = 0; i < kReportsMax && running_ && !reports_.empty(); ++i) {
-    auto [id, request] = std::move(reports_.front());
-    reports_.pop_front();
-    if (auto* info = std::get_if<node::InfoRequest>(&request)) describe_clients(*info);
-    node_->on_command(id, std::move(request), now());
+  for (int begun = 0; begun < kReportsMax && running_;) {
+    std::optional<ReportQueue::Report> report = reports_.take(now().at);
+    if (!report) return;
+    if (report->late_at <= now().at) {
+      refuse_report(report->id);
+      continue;
+    }
+    if (auto* info = std::get_if<node::InfoRequest>(&report->request)) describe_clients(*info);
+    node_->on_command(report->id, std::move(report->request), now());
+    ++begun;
   }
+}
+
+void EventLoop::refuse_report(node::RequestId id) {
+  answer(id, node::ErrorReply{node::ErrorReply::kBusy,
+                              "too many ask this daemon for reports or plans"});
 }
 
 void EventLoop::describe_clients(node::InfoRequest& info) const {
@@ -238,7 +233,7 @@ void EventLoop::on_wake() {
   for (StatusBoard::Question& question : board_.take_questions()) {
     const node::RequestId id = uint64_t{ClientServer::kNoClient} << 32 | ++last_question_;
     questions_.insert_or_assign(id, std::move(question));
-    reports_.emplace_front(id, node::StatusRequest{});
+    reports_.add_urgent(id);
   }
 }
 
@@ -264,6 +259,7 @@ void EventLoop::on_signal(int number) {
 // ---- Once per turn, before the loop sleeps
 
 void EventLoop::flush() {
+  const Instant began_at = now().at;
   deliver_lost();
   if (gossip_->take_foreign()) on_foreign_call();
   begin_reports();
@@ -273,23 +269,23 @@ void EventLoop::flush() {
     clients_->flush();
     node_->on_client_bytes(client_bytes_ = clients_->answer_bytes());
     if (answers_.empty() && !has_read) break;
-    if (monotonic_now() - now().at > kTurnMax) break;
+    if (monotonic_now() - began_at > kTurnMax) break;
   }
   if (running_ && !was_ready_ && node_->is_ready()) publish();  // /readyz need not wait for a tick
   if (running_ && std::exchange(placed_epoch_, node_->epoch()) != node_->epoch()) {
-    lost_store_.set_place(node_->place());
+    lost_store_.set_place_soon(node_->place());
   }
   peers_->flush();
   bulk_->flush();
   if (!storage_requests_.empty()) storage_->submit(storage_requests_);
 
-  if (!answers_.empty() || !lost_.empty() || (running_ && !reports_.empty())) wake_->notify();
+  if (!answers_.empty() || !lost_.empty()) wake_->notify();
   if (running_) {
     arm_timer();
   } else {
     end_when_drained();
   }
-  turn_at_.reset();
+  clock_.end_turn();
 }
 
 bool EventLoop::read_cached() {
@@ -314,6 +310,8 @@ void EventLoop::deliver_answers() {
   if (answers_.empty()) return;
   auto batch = std::exchange(answers_, {});
   for (auto& [id, reply] : batch) {
+    if (reports_.is_planning(id))
+      reports_.end_plan(monotonic_now());  // the turn may have been long
     if (id >> 32 != ClientServer::kNoClient) {
       clients_->on_reply(id, std::move(reply));
       continue;
@@ -333,7 +331,7 @@ void EventLoop::deliver_answers() {
 
 // The timer is moved only to an earlier time: a later deadline is found when it fires.
 void EventLoop::arm_timer() {
-  const Instant deadline = node_->next_deadline();
+  const Instant deadline = std::min(node_->next_deadline(), reports_.next_at());
   if (deadline >= armed_for_) return;
   armed_for_ = deadline;
   uv_update_time(&loop_);

@@ -7,7 +7,6 @@
 #include <uv.h>
 
 #include <cstdint>
-#include <deque>
 #include <expected>
 #include <memory>
 #include <optional>
@@ -20,6 +19,7 @@
 #include "daemon/node/base/env.h"
 #include "daemon/node/node.h"
 #include "daemon/shell/client_pool.h"
+#include "daemon/shell/clocks.h"
 #include "daemon/shell/cluster_key_file.h"
 #include "daemon/shell/crash_point.h"
 #include "daemon/shell/disk_watch.h"
@@ -28,6 +28,7 @@
 #include "daemon/shell/lost_store.h"
 #include "daemon/shell/peer_transport.h"
 #include "daemon/shell/read_buffer.h"
+#include "daemon/shell/report_queue.h"
 #include "daemon/shell/status_board.h"
 #include "daemon/shell/storage_queue.h"
 #include "daemon/shell/uv_handle.h"
@@ -92,6 +93,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   // False: there was nothing to read.
   bool read_cached();
   void begin_reports();
+  void refuse_report(node::RequestId id);
   void deliver_results();
   void deliver_answers();
   void deliver_lost();
@@ -102,7 +104,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void use_cluster_key();
   void end_when_drained();
 
-  const Now& now();
+  const Now& now() { return clock_.now(); }
 
   EventLoopConfig config_;
   const uint64_t lock_inode_;  // of the store that is open
@@ -110,7 +112,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   ReadBuffer buffer_;
   std::mt19937_64 random_;
 
-  std::optional<Now> turn_at_;  // the time of this turn, once read
+  TurnClock clock_;
   // False after a signal or the Node has stopped the daemon; the Node may not be called then.
   bool running_ = true;
   std::optional<uint64_t> stopping_since_ms_;
@@ -119,8 +121,9 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
 
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;
   size_t client_bytes_ = 0;  // of these, and of answers that clients have not taken
-  // Requests for reports that wait for a turn; a client has one at a time.
-  std::deque<std::pair<node::RequestId, node::Request>> reports_;
+  ReportQueue reports_;
+  std::string clients_alarm_;  // empty: none
+  std::string tls_alarm_;      // likewise
   std::vector<Address> lost_;
   std::vector<storage::StorageRequest> storage_requests_;
   std::vector<storage::StorageResult> storage_results_;

@@ -2,7 +2,6 @@
 #include <sys/statvfs.h>
 
 #include <algorithm>
-#include <filesystem>
 
 #include "daemon/node/data/replica.h"
 #include "daemon/shell/event_loop.h"
@@ -11,40 +10,37 @@
 namespace torc::shell {
 namespace {
 
-// Then a disk is full, whatever bytes it has left. Some file systems count none.
-bool lacks_inodes(const std::string& dir) {
-  constexpr fsfilcnt_t kInodesMin = 64;
-  struct statvfs disk{};
-  return statvfs(dir.c_str(), &disk) == 0 && disk.f_files != 0 && disk.f_favail < kInodesMin;
-}
+// With fewer a disk is full, whatever bytes it has left. Some file systems count none.
+constexpr fsfilcnt_t kInodesMin = 64;
+constexpr const char* kFullWords = "too many clients are connected: new ones are refused";
 
 }  // namespace
 
 void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
-  std::error_code error;
-  const std::filesystem::space_info space = std::filesystem::space(config_.data_dir, error);
-  if (error) return;
-  snapshot.disk_free_bytes = space.available;
-  snapshot.disk_total_bytes = space.capacity;
+  struct statvfs disk{};
+  if (statvfs(config_.data_dir.c_str(), &disk) != 0) return;
+  const uint64_t available = snapshot.disk_free_bytes = disk.f_bavail * disk.f_frsize;
+  const uint64_t total = snapshot.disk_total_bytes = disk.f_blocks * disk.f_frsize;
   // Only near the reserve do the logs matter, and it takes time to look at them. They hold less
   // than the machine's memory, since what is in no table is there as well.
   uint64_t for_tables = 0;
-  if (space.available < 2 * node::Replica::kDiskReserveMax + uv_get_total_memory()) {
-    for_tables = std::min<uint64_t>(storage::log_bytes(config_.data_dir), space.available);
+  if (available < 2 * node::Replica::kDiskReserveMax + uv_get_total_memory()) {
+    for_tables = std::min<uint64_t>(storage::log_bytes(config_.data_dir), available);
   }
-  const uint64_t free = space.available - for_tables;
-  if (running_)
-    node_->on_disk_space(lacks_inodes(config_.data_dir) ? 0 : free, space.capacity, now());
+  const uint64_t free = available - for_tables;
+  const bool lacks_inodes = disk.f_files != 0 && disk.f_favail < kInodesMin;
+  if (running_) node_->on_disk_space({lacks_inodes ? 0 : free, total, lacks_inodes}, now());
   // As a member again it can get all its data from the others.
-  if (running_ && node_->epoch() != 0) lost_store_.make_room(free, space.capacity);
+  if (running_ && node_->epoch() != 0) lost_store_.make_room(free, total);
 }
 
 void EventLoop::on_tick() {
   // The first file that a new store lacks: RocksDB may have written others since.
   if (const auto format = storage::read_format(config_.data_dir); format && !*format) {
     // RocksDB would go on writing to files that nobody finds again.
-    stop(node::ExitCode::kDataLost, "the files of data directory " + config_.data_dir +
-                                        " were deleted or moved while it was in use");
+    stop(node::ExitCode::kDataLost,
+         "the files of data directory " + config_.data_dir +
+             " were deleted or moved while it was in use: FORMAT is missing");
   }
   if (storage::lock_inode(config_.data_dir).value_or(lock_inode_) != lock_inode_) {
     stop(node::ExitCode::kFailed,
@@ -52,9 +48,9 @@ void EventLoop::on_tick() {
              " was replaced while it was in use, or its file LOCK deleted");
   }
   if (config_.cluster_key.refresh()) use_cluster_key();
-  const bool was_stuck = disk_watch_.is_stuck();
+  const node::DiskPace pace = disk_watch_.pace();
   disk_watch_.on_tick(storage_->counters());
-  if (running_ && disk_watch_.is_stuck() != was_stuck) node_->on_disk_stuck(!was_stuck, now());
+  if (running_ && disk_watch_.pace() != pace) node_->on_disk_pace(disk_watch_.pace(), now());
   publish();
 }
 
@@ -65,14 +61,20 @@ void EventLoop::publish() {
   snapshot.storage = storage_->counters();
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
-  if (running_) lost_store_.set_place(node_->place());
+  if (running_) lost_store_.set_place_soon(node_->place());
   if (running_ && snapshot.node.has_its_data) lost_store_.discard();
   snapshot.peers = peers_->stats();
   snapshot.gossip = gossip_->stats();
   snapshot.clients = clients_->stats();
-  if (snapshot.node.ready && snapshot.clients.connected >= config_.clients.clients_max) {
+  const bool is_full = snapshot.clients.connected >= config_.clients.clients_max;
+  if (snapshot.node.ready && is_full) {
     snapshot.node.ready = false;
-    snapshot.node.unready = "too many clients are connected: new ones are refused";
+    snapshot.node.unready = kFullWords;
+  }
+  if (running_) node_->restate_alarm(clients_alarm_, is_full ? kFullWords : "", now());
+  if (running_ && config_.access.tls) {
+    const int64_t cluster_ms = now().wall_ms - snapshot.node.clock_ahead_ms;
+    node_->restate_alarm(tls_alarm_, config_.access.tls->alarm(cluster_ms / 1000), now());
   }
   board_.publish(snapshot);
 }

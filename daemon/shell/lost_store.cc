@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <fstream>
 #include <system_error>
@@ -56,6 +57,19 @@ std::string encode(const pb::Place& place) {
   pb::Place end;
   end.set_checksum(XXH3_64bits(bytes.data(), bytes.size()));
   return bytes + end.SerializeAsString();
+}
+
+// Returns `bytes`; nothing after a failure. There is no sync, so a power loss may empty a file that
+// was just written.
+std::string write_place(const fs::path& dir, std::string bytes) {
+  if (read_text(dir / kPlace) == bytes) return bytes;
+  const fs::path draft = dir / (std::string(kPlace) + ".new");
+  std::ofstream file(draft, std::ios::binary | std::ios::trunc);
+  file << bytes;
+  file.close();
+  std::error_code error;
+  if (file) fs::rename(draft, dir / kPlace, error);
+  return file && !error ? bytes : std::string();
 }
 
 }  // namespace
@@ -155,20 +169,20 @@ std::optional<pb::Place> LostStore::place() const {
 }
 
 void LostStore::set_place(const pb::Place& place) {
-  std::string bytes = encode(place);
-  if (place.name().empty() || bytes == written_) return;
-  // The loop does not wait for a sync, so a power loss may empty a file that was just written.
-  if (read_text(dir_ / kPlace) == bytes) {
-    written_ = std::move(bytes);
-    return;
+  if (writing_.valid()) writing_.wait();
+  set_place_soon(place);
+  if (writing_.valid()) writing_.wait();
+}
+
+void LostStore::set_place_soon(const pb::Place& place) {
+  if (writing_.valid()) {
+    if (writing_.wait_for(std::chrono::seconds(0)) == std::future_status::timeout) return;
+    written_ = writing_.get();
   }
-  const fs::path draft = dir_ / (std::string(kPlace) + ".new");
-  std::ofstream file(draft, std::ios::binary | std::ios::trunc);
-  file << bytes;
-  file.close();
-  std::error_code error;
-  if (file) fs::rename(draft, dir_ / kPlace, error);
-  if (file && !error) written_ = std::move(bytes);
+  const std::string bytes = encode(place);
+  if (place.name().empty() || bytes == written_) return;
+  // If no thread can be started, the next call does it. GCC 12 would move the arguments twice then.
+  writing_ = std::async(std::launch::async | std::launch::deferred, write_place, dir_, bytes);
 }
 
 }  // namespace torc::shell

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <future>
 #include <optional>
 #include <string>
 #include <thread>
@@ -42,6 +43,8 @@ class LostStore {
   std::optional<pb::Place> place() const;
   // Writes the file when it changes. A failure leaves it as it was.
   void set_place(const pb::Place& place);
+  // Likewise in a thread of its own, since a file system can hang. Does nothing while that runs.
+  void set_place_soon(const pb::Place& place);
 
  private:
   void delete_files(bool has_reason);
@@ -51,7 +54,8 @@ class LostStore {
   std::filesystem::path draft_;  // of aside_, while the store moves there
   bool is_cleared_ = false;
   bool is_discarded_ = false;
-  std::string written_;  // the contents of PLACE
+  std::string written_;               // the contents of PLACE
+  std::future<std::string> writing_;  // gives the next of these
   std::jthread deleting_;
 };
 

@@ -4,15 +4,19 @@
 #include <openssl/ssl.h>
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <cstring>
 #include <new>
 #include <utility>
+#include <vector>
 
 namespace torc::shell {
 namespace {
 
 // With TLS 1.2; those of 1.3 are all like these: with forward secrecy, and authenticated.
 constexpr const char* kCiphers = "ECDHE+AESGCM:ECDHE+CHACHA20";
+constexpr std::time_t kClocksDifferSeconds = 10;
+constexpr std::time_t kWarnSeconds = std::time_t{30} * 24 * 3600;
 
 TlsContext new_context() {
   TlsContext context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
@@ -28,6 +32,12 @@ TlsContext new_context() {
   // An encrypted key is an error; the default would ask at the terminal.
   SSL_CTX_set_default_passwd_cb(context.get(), [](char*, int, int, void*) { return 0; });
   return context;
+}
+
+std::time_t time_of(const ASN1_TIME* time) {
+  std::tm parts{};
+  ASN1_TIME_to_tm(time, &parts);
+  return timegm(&parts);
 }
 
 std::string wrong(const char* flag, const std::string& path) {
@@ -71,6 +81,25 @@ std::expected<TlsContext, std::string> TlsFiles::read() const {
   }
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return made;
+}
+
+std::string TlsFiles::alarm(std::time_t now) const {
+  const TlsContext held = context();
+  std::vector<const X509*> chain{SSL_CTX_get0_certificate(held.get())};
+  STACK_OF(X509)* others = nullptr;
+  SSL_CTX_get0_chain_certs(held.get(), &others);
+  for (int i = 0; i < sk_X509_num(others); ++i) chain.push_back(sk_X509_value(others, i));
+  const char* words = "";
+  for (const X509* certificate : chain) {
+    const std::time_t end = time_of(X509_get0_notAfter(certificate));
+    const std::time_t begin = time_of(X509_get0_notBefore(certificate));
+    if (now + kClocksDifferSeconds < begin)
+      return "the TLS certificate is not valid yet: clients refuse this daemon";
+    if (end < now) return "the TLS certificate has expired: clients refuse this daemon";
+    if (end - now < std::min(kWarnSeconds, (end - begin) / 4))
+      words = "the TLS certificate expires soon";
+  }
+  return words;
 }
 
 void TlsFiles::reload() {

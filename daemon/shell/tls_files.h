@@ -2,6 +2,7 @@
 // have changed. Connections keep the certificate they began with.
 #pragma once
 
+#include <ctime>
 #include <expected>
 #include <memory>
 #include <mutex>
@@ -28,6 +29,10 @@ class TlsFiles {
     const std::lock_guard lock(mutex_);
     return context_;
   }
+
+  // Empty unless the certificate, or one of its chain, is not valid yet, or has less than 30 days
+  // and less than a quarter of its life left.
+  std::string alarm(std::time_t now) const;
 
   // Reads the files again if they have changed. New ones that cannot be used change nothing, and
   // the log says why. Called by one thread, now and then.

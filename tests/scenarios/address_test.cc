@@ -124,6 +124,26 @@ TEST_CASE("address: a member that starts finds one that has moved meanwhile with
   }
 }
 
+TEST_CASE("address: two members that are killed and move at once learn each other's addresses") {
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    CAPTURE(seed);
+    Story story(4, seed);
+    story.form();
+    story.run_for(seconds(5));
+    for (const size_t i : {0, 3}) story.crash(i);
+    for (const size_t i : {0, 3}) {
+      story.move(i, {story.node(2).peer()});
+      story.start(i);
+      story.run_for(milliseconds(40 * seed));
+    }
+    story.run_for(seconds(3));
+    for (size_t k = 0; k < 16; ++k) {
+      const node::GetRequest get{std::to_string(k), {.kind = node::Level::kAll}};
+      REQUIRE(heard(story.call(k % 2 * 3, get)) == "(nothing)");
+    }
+  }
+}
+
 TEST_CASE("address: a daemon that has moved asks for another copy when its repair is aborted") {
   OldDiskStory story(3);
   story.keep_copy(1);

@@ -103,6 +103,49 @@ TEST_CASE("expiry: nor does a clock that jumps in a short pause, with what was s
   }
 }
 
+TEST_CASE("expiry: a clock that was corrected during a short pause makes no majority after it") {
+  for (int moment = 0; moment < 40; ++moment) {
+    CAPTURE(moment);
+    ExpiryStory story(5);
+    for (const size_t i : {1, 3}) story.node(i).wall().jump(kHourMs);
+    story.run_for(seconds(8) + milliseconds(270 * moment));
+    story.node(0).pause();
+    story.run_for(milliseconds(1000));
+    story.node(1).wall().correct();
+    story.run_for(milliseconds(150));
+    story.node(0).wall().jump(kHourMs);
+    story.node(0).resume();
+    for (int tenths = 0; tenths < 60; ++tenths) {
+      story.run_for(milliseconds(100));
+      const auto own = story.call(0, node::TimeRequest{});
+      const auto right = story.call(2, node::TimeRequest{});
+      REQUIRE(std::get<node::IntegerReply>(*own).value <
+              std::get<node::IntegerReply>(*right).value + kHourMs / 2);
+    }
+  }
+}
+
+TEST_CASE("expiry: members that are sure of different times raise an alarm until they agree") {
+  ExpiryStory story(3);
+  const auto is_told = [&] {
+    return std::get<node::TextReply>(*story.call(1, node::StatusRequest{}))
+        .text.contains("go by times that differ");
+  };
+  for (const size_t i : {0, 1, 2}) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(12));
+  story.node(2).pause();
+  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.run_for(seconds(12));
+  story.crash(0);
+  story.node(2).resume();
+  CHECK_FALSE(is_told());
+  story.run_for(seconds(20));
+  CHECK(is_told());
+  story.start(0);
+  story.run_for(seconds(20));
+  CHECK_FALSE(is_told());
+}
+
 TEST_CASE("expiry: members cannot leave if the wrong clocks would then be a majority") {
   ExpiryStory story(5);
   for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
@@ -117,6 +160,22 @@ TEST_CASE("expiry: members cannot leave if the wrong clocks would then be a majo
   story.node(1).stop();
   story.run_for(seconds(2));
   CHECK(plan({"n4", "n5"}).contains("the clocks of n1 are wrong, and those of n2 unknown"));
+}
+
+TEST_CASE(
+    "expiry: a clock counts as wrong for a leave, although its daemon does not know the time") {
+  for (const size_t planner : {0, 1}) {
+    ExpiryStory story(2);
+    story.run_for(seconds(12));
+    story.node(0).pause();
+    story.run_for(milliseconds(2100));
+    story.node(0).wall().jump(kHourMs);
+    story.node(0).resume();
+    const auto plan = story.call(planner, node::PlanRequest{{.leaves = {"n2"}, .replication = 1}});
+    const std::string text = std::get<node::TextReply>(*plan).text;
+    CHECK_MESSAGE(text.contains("of n1"), text);
+    CHECK_FALSE(text.contains("\"refused\":null"));
+  }
 }
 
 TEST_CASE("expiry: clocks that go wrong after a plan was made keep it from being committed") {

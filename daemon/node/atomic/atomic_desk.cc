@@ -34,11 +34,7 @@ void AtomicDesk::on_request(AtomicTurn turn) {
                   .deadline = turn.deadline,
                   .may_be_done = turn.command.command.sent_as_size() > 0};
   ++running_;
-  if (key.size() > kKeyBytesMax) {
-    return answer(command,
-                  ErrorReply{ErrorReply::kTooBig,
-                             "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"});
-  }
+  if (key.size() > kKeyBytesMax) return answer(command, long_key_error());
   const HeldBytes held = held_ + coordinator_.held();
   if (!held.has_room(bytes, context_.config.operation_bytes_max)) {
     return answer(command, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
@@ -97,6 +93,7 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
 NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   std::vector<NodeId> living;
   std::vector<NodeId> reachable;
+  ptrdiff_t quick = 0;  // so many of these have a sound disk, and come first
   const auto owners = context_.view->owners(context_.view->partition_of(queue.key));
   for (const NodeId owner : owners) {
     const membership::Liveness liveness = context_.liveness_of(owner);
@@ -104,8 +101,12 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
     living.push_back(owner);
     // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
     const bool is_doubtful = queue.times_sent > 0 && liveness != membership::Liveness::kAlive;
-    if (!is_lost(owner) && !is_doubtful && !context_.without_time.contains(owner))
-      reachable.push_back(owner);
+    if (is_lost(owner) || is_doubtful) continue;
+    const auto told = context_.refusals.find(owner);
+    const bool has_told = told != context_.refusals.end();
+    if (has_told && told->second.time == Refusals::Time::kUnknown) continue;
+    const bool is_slow = has_told && (told->second.is_stuck || told->second.is_slow);
+    reachable.insert(is_slow ? reachable.end() : reachable.begin() + quick++, owner);
   }
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return context_.self;

@@ -1,4 +1,4 @@
-// AtomicDesk: carries out clients' commands on atomic keys. It sends them to the first living owner
+// AtomicDesk: carries out clients' commands on atomic keys. It sends them to the first sound owner
 // of the key, who leads it (atomic_leader.h): all that wait for a key together, and the next ones
 // when these are answered. What is not answered is sent again, to another owner if need be, and is
 // still carried out once (atomic_log.h). Driven by its Node.

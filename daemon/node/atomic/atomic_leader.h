@@ -1,6 +1,6 @@
 // AtomicLeader: leads atomic keys: carries out the commands that other daemons and this one send
 // it, one round per key at a time (atomic_round.h), with all commands that wait for the key. The
-// daemons send them to the first living owner; should two lead a key at once, that costs time and
+// daemons send them to the first sound owner; should two lead a key at once, that costs time and
 // nothing else. Used by the AtomicDesk.
 #pragma once
 

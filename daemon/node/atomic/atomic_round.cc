@@ -112,8 +112,13 @@ void AtomicRound::ask(uint32_t index) {
 
 void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
   const auto index = index_of(from);
-  if (stage_ != Stage::kPreparing || !index) return;
+  if (!index || (stage_ != Stage::kPreparing && !is_self(*index))) return;
   heard_from(*index);
+  if (stage_ != Stage::kPreparing) {
+    // The others were quicker than this daemon's disk, and its write has waited for this read.
+    if (stage_ == Stage::kAccepting) write(*index);
+    return advance();
+  }
   if (outcome.status == pb::OK && RecordView::parse(outcome.record)) {
     join_in(*index, std::move(outcome.record));
     work_.lead->purged = std::max(work_.lead->purged, outcome.closed);

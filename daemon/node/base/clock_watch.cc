@@ -41,7 +41,7 @@ std::optional<MedianBounds> median_of(std::vector<int64_t> known, size_t members
 }
 
 void ClockWatch::start() {
-  silent_since_ = context_.now.at;
+  end_silence();
   arm();
   context_.submit(*this, kRead, storage::ReadMeta{{std::string(kReachedName)}});
   doubt_time();
@@ -91,7 +91,7 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
   const std::optional<int64_t> fresh_ms = is_fresh            ? ahead_ms
                                           : before != nullptr ? before->fresh_ahead_ms
                                                               : std::nullopt;
-  silent_since_ = context_.now.at;
+  end_silence();
   Sample& sample = samples_[from] = next_sample(before, ahead_ms);
   sample.fresh_ahead_ms = fresh_ms;
   if (before != nullptr) forget_before_jump(sample);
@@ -163,16 +163,33 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
                    : context_.has_no_time ? kNoClocksWords
                    : is_deaf && may_end_keys()
                        ? "this daemon hears no other clock, and goes on with the time that it "
-                         "knew: are the others down, or is UDP blocked on the peer port?"
+                         "knew: are the others down, is UDP blocked on the peer port, or does this "
+                         "machine stall?"
                        : "");
   judge_own_clock(lead_ms());
+  compare_times();
+}
+
+void ClockWatch::compare_times() {
+  std::optional<Instant> heard_at;  // last, of a member that is sure of another time
+  for (const auto& [id, sample] : samples_) {
+    if (!context_.is_time_sure || !sample.cluster_ahead_ms || !context_.is_live(id)) continue;
+    if (std::abs(*sample.cluster_ahead_ms - *context_.cluster_ahead_ms) > kLeadMsMax)
+      heard_at = std::max(heard_at, std::optional(sample.heard_at));
+  }
+  if (!heard_at || !split_since_) split_since_ = heard_at;
+  context_.restate(split_alarm_, heard_at && *heard_at - *split_since_ >= kSilenceMax
+                                     ? "this daemon and another go by times that differ by more "
+                                       "than 10 s: lifetimes can be wrong by as much"
+                                     : "");
 }
 
 void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
-  // After a pause the verdict stays, unless the clock has jumped, which puts the time in doubt.
-  if (!ahead && context_.is_time_sure && context_.now.at < deaf_until_ + kPatience) return;
   context_.metrics.clock_ahead_ms =
       context_.is_time_sure ? own_ahead_ms() - *context_.cluster_ahead_ms : ahead.value_or(0);
+  // After a pause, until it hears clocks again, a verdict stays while the cluster's time agrees.
+  if (!ahead && context_.clock_lead_ms && context_.now.at < deaf_until_ + kPatience)
+    ahead = context_.metrics.clock_ahead_ms;
   // A guess does not tell which clock is wrong.
   if (ahead && *ahead > kLeadMsMax && context_.is_time_sure) {
     context_.clock_lead_ms = ahead;
@@ -191,20 +208,26 @@ void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
                 ": it serves all requests, but the cluster bears one wrong clock less");
 }
 
+void ClockWatch::end_silence() {
+  silent_since_ = context_.now.at;
+  silent_for_ = {};
+}
+
 bool ClockWatch::notice_silence() {
   const auto is_other = [this](const pb::TopologyMember& member) {
     const NodeId id{member.id()};
     return id != context_.self && context_.liveness_of(id) == membership::Liveness::kAlive;
   };
-  if (std::ranges::none_of(context_.view->topology().body().members(), is_other)) {
-    silent_since_ = context_.now.at;
-  }
-  if (context_.now.at - std::max(silent_since_, deaf_until_) < kSilenceMax) return false;
+  if (std::ranges::none_of(context_.view->topology().body().members(), is_other)) end_silence();
+  // A sleep counts as one interval, however long it was.
+  silent_for_ = std::min(silent_for_ + kInterval, kSilenceMax + kInterval);
+  if (silent_for_ <= kSilenceMax) return false;
   // The clocks of the others may have jumped with its own, so that one alone is no guess.
   constexpr size_t kOwnClockAndAnother = 2;
   if (context_.is_time_sure && own_.steady_since > silent_since_) {
     doubt_time();
     guessed_from_ = kOwnClockAndAnother;
+    waits_since_ = context_.now.at - kSilenceMax;
   }
   return true;
 }
@@ -276,7 +299,8 @@ std::vector<int64_t> ClockWatch::clocks_at(Instant at) const {
   // In a large cluster few members are heard twice within kSampleAgeMax.
   const bool is_large = members() > kMembersEnough;
   const auto add = [&](const Sample& sample) {
-    if ((is_large || sample.steady_since <= at) && at <= sample.heard_at)
+    // What was read right then may have waited in the socket through a short pause.
+    if ((is_large || sample.steady_since <= at) && at + kWaking <= sample.heard_at)
       clocks.push_back(sample.ahead_ms);
   };
   add(own_);

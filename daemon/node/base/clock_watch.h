@@ -31,8 +31,9 @@ struct MedianBounds {
 std::optional<MedianBounds> median_of(std::vector<int64_t> known, size_t members);
 
 inline constexpr const char* kNoClocksWords =
-    "this daemon hears the clocks of too few members, so it sets no lifetimes and leads no atomic "
-    "keys: are they down, is UDP blocked on the peer port, or does this machine stall?";
+    "this daemon hears the clocks of too few members, so lifetimes and atomic commands can fail: "
+    "are they down, is UDP blocked on the peer port, does this machine stall, or its clock keep "
+    "jumping?";
 
 class ClockWatch final : public Part {
  public:
@@ -110,8 +111,11 @@ class ClockWatch final : public Part {
   void keep_reached();
   // Whether other members are alive, and none has told its clock for kSilenceMax.
   bool notice_silence();
+  void end_silence();
   // Raises or withdraws the alarm that it is ahead, by so many ms.
   void judge_own_clock(std::optional<int64_t> ahead);
+  // Raises an alarm while members stay sure of different times, as too few clocks are heard.
+  void compare_times();
   // Forgets the cluster's time, and begins to look for it.
   void doubt_time();
   size_t members() const;
@@ -177,8 +181,10 @@ class ClockWatch final : public Part {
   bool is_guess_backed_ = false;  // by those of a majority
   std::string guess_alarm_;       // empty when there is none
   std::string off_alarm_;         // likewise
-  uint64_t moved_clock_ = 0;      // the hybrid clock when it was last moved
-  int64_t moved_at_ms_ = 0;       // and when that was, monotonic
+  std::string split_alarm_;       // likewise
+  std::optional<Instant> split_since_;
+  uint64_t moved_clock_ = 0;  // the hybrid clock when it was last moved
+  int64_t moved_at_ms_ = 0;   // and when that was, monotonic
   Instant doubted_at_;
   Instant waits_since_;      // for enough clocks
   uint64_t doubted_in_ = 0;  // the epoch; what members of earlier ones say of the time is older
@@ -188,6 +194,7 @@ class ClockWatch final : public Part {
   Instant deaf_until_;
   bool had_woken_ = false;                  // just before the last comparison
   Instant silent_since_;                    // when it last heard a clock, or there was none to hear
+  Duration silent_for_{};                   // since then, in whole intervals
   std::optional<int64_t> before_doubt_ms_;  // the last time that it was sure of, while it is not
   std::optional<int64_t> before_sleep_ms_;  // the time then, while it is found anew
 };

@@ -84,9 +84,12 @@ Address NodeContext::last_address_of(NodeId id) const {
 
 Address NodeContext::client_address_of(NodeId id) const {
   if (id == self) return config.client;
-  if (const membership::MemberInfo* heard = heard_of(id)) return heard->client;
+  const membership::MemberInfo* heard = heard_of(id);
+  if (heard != nullptr && heard->incarnation > 0) return heard->client;
+  // Where a member was before it moved, a copy of it may run.
   const pb::TopologyMember* named = named_in_topology(id);
-  return named != nullptr ? Address::from_bytes(named->client()) : Address{};
+  if (named == nullptr || address_of(id) != Address::from_bytes(named->peer())) return {};
+  return Address::from_bytes(named->client());
 }
 
 membership::Liveness NodeContext::liveness_of(NodeId id) const {

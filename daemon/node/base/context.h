@@ -14,22 +14,19 @@
 
 #include "daemon/node/base/cluster_view.h"
 #include "daemon/node/base/deadlines.h"
+#include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/env.h"
 #include "daemon/node/base/large_records.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/base/node_metrics.h"
 #include "daemon/node/base/part.h"
 #include "daemon/node/base/partition_set.h"
+#include "daemon/node/base/refusals.h"
 #include "membership/gossip.h"
 #include "membership/instant.h"
 #include "storage/hlc.h"
 
 namespace torc::node {
-
-struct DiskSpace {
-  uint64_t free = 0;  // bytes
-  uint64_t total = 0;
-};
 
 // How much a disk has made durable, as its daemon tells the others with every message.
 struct DiskMark {
@@ -86,6 +83,8 @@ class NodeContext {
   bool is_forked = false;
   // Daemons of another cluster have called this one lately. Set by ServiceWatch.
   bool is_called_by_others = false;
+  // As the members have last told, this one included. Set by ServiceWatch.
+  std::map<NodeId, Refusals> refusals{};
   // Where the members were last met, this daemon included; empty unless it has moved. Set by
   // AddressBook.
   std::map<NodeId, Address> last_met{};
@@ -103,8 +102,6 @@ class NodeContext {
   bool is_time_weak = false;
   // For ClockWatch::kSilenceMax it has heard too few clocks to end keys. Set by ClockWatch.
   bool has_no_time = false;
-  // The members that say so of themselves, this one included. Set by ServiceWatch.
-  std::set<NodeId> without_time{};
   // Its floor is further ahead of the time than ExpiryClock::kLoneMs. Set by ExpiryClock.
   bool is_time_ahead = false;
   // How far the cluster's time had got, at least, ahead of the monotonic clock. Set by ClockWatch.
@@ -130,11 +127,12 @@ class NodeContext {
   LargeRecords large_records{};
   // It refuses new values. Set by the Replica.
   bool is_disk_low = false;
-  bool is_disk_stuck = false;  // it has taken no write, or no read, for some seconds
+  DiskPace disk_pace = DiskPace::kSound;
   // Of the disk that holds the data; nothing until the shell has told.
   std::optional<DiskSpace> disk{};
 
   bool keeps(Rule rule) const { return config.rules.keeps(rule); }
+  bool is_disk_stuck() const { return disk_pace == DiskPace::kStuck; }
   // It is the only member, and another cluster calls it: it may run on the wrong directory.
   bool is_stray() const {
     return is_called_by_others && view->topology().body().members_size() == 1;

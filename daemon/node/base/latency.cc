@@ -13,6 +13,11 @@ uint64_t Latency::count() const {
   return std::accumulate(counts_.begin(), counts_.end(), uint64_t{0});
 }
 
+uint64_t Latency::count_above(uint64_t us) const {
+  const auto within = std::ranges::upper_bound(kEnds, us) - kEnds.begin();
+  return std::accumulate(counts_.begin() + within, counts_.end(), uint64_t{0});
+}
+
 std::string Latency::to_string() const {
   std::string text;
   for (size_t i = 0; i < counts_.size(); ++i) {

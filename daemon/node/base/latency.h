@@ -31,6 +31,8 @@ class Latency {
   const std::array<uint64_t, kEnds.size() + 1>& counts() const { return counts_; }
   uint64_t sum_us() const { return sum_us_; }
   uint64_t count() const;
+  // Of those that took longer. REQUIRES: `us` is one of kEnds.
+  uint64_t count_above(uint64_t us) const;
   // "50=3,100=1,inf=2": the buckets that are not empty, by their upper ends in microseconds.
   std::string to_string() const;
   // What came since `earlier`, an older state of this.

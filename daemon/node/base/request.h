@@ -224,6 +224,10 @@ struct ErrorReply {
   std::string message;  // without the code
 };
 
+inline ErrorReply long_key_error() {
+  return {ErrorReply::kTooBig, "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"};
+}
+
 inline ErrorReply no_time_error() {
   return {ErrorReply::kUnavailable,
           "a value has a lifetime, and this daemon has heard too few clocks to tell the time"};

@@ -174,7 +174,7 @@ bool CausalPutOperation::use_read() {
     if (may_be_stored()) {
       give_up();
     } else if (is_plain && expiry.cannot_tell(record->expires_at())) {
-      fail(no_time_error().code, no_time_error().message);
+      fail(no_time_error());
     } else if (is_plain) {
       fail(ErrorReply::kWrongType, wrong_type_text(false));
     } else {

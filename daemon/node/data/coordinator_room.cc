@@ -20,9 +20,7 @@ constexpr size_t kOverdraftBytes = 128 << 10;
 bool Coordinator::takes_key(RequestId id, const std::string& key) {
   NodeContext& context = services_.context;
   if (key.size() > kKeyBytesMax) {
-    context.env.answer(id,
-                       ErrorReply{ErrorReply::kTooBig,
-                                  "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"});
+    context.env.answer(id, long_key_error());
     return false;
   }
   if (key.size() <= kShortKeyBytesMax || key_bytes_ < context.config.operation_bytes_max)

@@ -35,9 +35,11 @@ bool GetOperation::expiry_is_settled() const {
 }
 
 bool GetOperation::needs_leader() const {
-  if (wanted_ == ValueKind::kCausal || expires_at() == 0) return false;
+  if (wanted_ == ValueKind::kCausal) return false;
+  const auto record = RecordView::parse(read_);
+  if (record->expires_at() == 0) return false;
   // Owners that run an older version do not say it.
-  if (!is_atomic_ && !RecordView::parse(read_)->ballot) return false;
+  if (!is_atomic_ && !record->ballot) return false;
   return majority().is_met_by(judge_expiry().past) && context().keeps(Rule::kEndByLeader);
 }
 

@@ -166,11 +166,11 @@ void GetOperation::resend() {
 void GetOperation::give_up() {
   if (stage_ == Stage::kRepairing) return finish();
   if (stage_ == Stage::kExpiring && !services().expiry.now_ms()) {
-    return fail(no_time_error().code, no_time_error().message);
+    return fail(no_time_error());
   }
   if (stage_ == Stage::kExpiring) {
     return fail(ErrorReply::kTimeout,
-                "the value expires now, but too few replicas have confirmed whether it has: " +
+                "too few replicas have confirmed whether the lifetime of the value is over: " +
                     who_answered(replies_.agreed_set(), replies_.failed_set()));
   }
   if (no_room_) return fail(ErrorReply::kUnavailable, kNoRoomWords);

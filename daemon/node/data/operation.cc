@@ -326,8 +326,9 @@ Duration Operation::silence_of(uint32_t index) const {
   return is_awaited(index) ? context().now.at - attempt_at_ : Duration(0);
 }
 
-std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed) const {
-  const ReplicaSet silent = (from_ | to_) & ~answered & ~failed;
+std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,
+                                    ReplicaSet named) const {
+  const ReplicaSet silent = (from_ | to_) & named & ~answered & ~failed;
   std::string text;
   const auto add = [&](ReplicaSet owners, const char* did) {
     if (owners == 0) return;
@@ -337,7 +338,7 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed) cons
   add(answered, " answered");
   add(failed & ~full_, " failed");
   add(failed & full_, " had no room on the disk");
-  add(silent & refused_, " refused (busy, or a disk that is full or in doubt)");
+  add(silent & refused_, " refused (busy, without the time, or a disk that is full or in doubt)");
   add(silent & ~refused_, answered == 0 ? " did not answer" : " did not");
   return text;
 }
@@ -351,16 +352,18 @@ void Operation::answer(Reply reply) {
   context().env.answer(request_, std::move(reply));
 }
 
-void Operation::fail(ErrorReply::Code code, std::string message) {
-  if (code == ErrorReply::kUnavailable) ++context().metrics.unavailable;
-  if (code == ErrorReply::kTimeout) ++context().metrics.timeouts;
-  answer(ErrorReply{code, std::move(message)});
+void Operation::fail(ErrorReply error) {
+  if (error.code == ErrorReply::kUnavailable) ++context().metrics.unavailable;
+  if (error.code == ErrorReply::kTimeout) ++context().metrics.timeouts;
+  answer(std::move(error));
   finish();
 }
 
 void Operation::fail_for_room(const QuorumTally& replies) {
+  // Before the deadline, the answers of others may be on their way.
+  const ReplicaSet named = ~(context().now.at < deadline_ ? expected() & reachable() : 0);
   fail(ErrorReply::kDiskFull, "too few replicas have room on their disks: " +
-                                  who_answered(replies.agreed_set(), replies.failed_set()));
+                                  who_answered(replies.agreed_set(), replies.failed_set(), named));
 }
 
 bool Operation::go_on_in_background(size_t bytes) {

@@ -256,7 +256,8 @@ class Operation {
   Duration silence_of(uint32_t index) const;
 
   // "n2 n3 answered, n1 failed, n4 did not".
-  std::string who_answered(ReplicaSet answered, ReplicaSet failed) const;
+  std::string who_answered(ReplicaSet answered, ReplicaSet failed,
+                           ReplicaSet named = ~ReplicaSet{0}) const;
   std::string names(ReplicaSet owners) const;
 
   // These have no room on their disks for the record of this attempt.
@@ -277,7 +278,8 @@ class Operation {
 
   // Answers the client. Called once.
   virtual void answer(Reply reply);
-  void fail(ErrorReply::Code code, std::string message);
+  void fail(ErrorReply error);
+  void fail(ErrorReply::Code code, std::string message) { fail({code, std::move(message)}); }
   // Continues in the background with so many bytes; false when the repair budget does not allow it.
   bool go_on_in_background(size_t bytes);
   void finish();

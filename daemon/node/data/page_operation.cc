@@ -71,7 +71,7 @@ void PageOperation::resend() {
 
 void PageOperation::give_up() {
   if (replies_.state() == QuorumTally::State::kMet && lacks_time()) {
-    return fail(no_time_error().code, no_time_error().message);
+    return fail(no_time_error());
   }
   const bool lost = replies_.state() == QuorumTally::State::kLost;
   std::string who = who_answered(replies_.agreed_set(), replies_.failed_set());

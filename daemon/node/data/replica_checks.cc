@@ -21,8 +21,10 @@ void Replica::on_disk_space() {
   // Some more has to be free before it ends, or it would change all the time.
   const uint64_t needed = low_disk_.empty() ? reserve : reserve + reserve / 4;
   context_.is_disk_low = context_.disk->free < needed;
-  context_.restate(low_disk_,
-                   context_.is_disk_low ? "the disk is nearly full: new values are refused" : "");
+  const char* const words = context_.disk->lacks_inodes
+                                ? "the disk has too few free inodes: writes are refused"
+                                : "the disk is nearly full: new values are refused";
+  context_.restate(low_disk_, context_.is_disk_low ? words : "");
 }
 
 void Replica::take_disk_room(size_t bytes) {

@@ -27,7 +27,8 @@ PartitionSet all_partitions(const ClusterView& view) {
 }
 
 Refusals refusals_of(const NodeContext& context) {
-  Refusals refusals{context.unreadable, context.is_disk_low, context.is_disk_stuck};
+  Refusals refusals{context.unreadable, context.is_disk_low, context.is_disk_stuck()};
+  refusals.is_slow = context.disk_pace == DiskPace::kSlow;
   if (context.is_time_ahead) refusals.time = Time::kAhead;
   if (context.has_no_time) refusals.time = Time::kUnknown;
   if (context.is_doubtful) refusals.reads = all_partitions(*context.view);

@@ -13,15 +13,6 @@
 
 namespace torc::node {
 
-// What a member that runs refuses.
-struct Refusals {
-  PartitionSet reads{};   // of some keys in these partitions
-  bool values = false;    // all new ones: its disk is nearly full
-  bool is_stuck = false;  // all writes, and perhaps reads: its disk does not answer
-  // By which keys expire here. A read of a key with a lifetime needs a majority of one kind.
-  enum class Time : uint8_t { kRight, kAhead, kUnknown, kUntold };
-  Time time = Time::kRight;
-};
 // The reads that a member refuses while its disk is in doubt.
 PartitionSet all_partitions(const ClusterView& view);
 // Of this daemon. REQUIRES: the view is set.
@@ -31,7 +22,8 @@ Refusals refusals_of(const NodeContext& context);
 template <typename Message>
 void tell_refusals(const NodeContext& context, Message& message) {
   message.set_is_disk_low(context.is_disk_low);
-  message.set_is_disk_stuck(context.is_disk_stuck);
+  message.set_is_disk_stuck(context.is_disk_stuck());
+  message.set_is_disk_slow(context.disk_pace == DiskPace::kSlow);
   message.set_has_no_time(context.has_no_time);
   message.set_is_time_ahead(context.is_time_ahead);
 }
@@ -39,6 +31,7 @@ template <typename Message>
 void take_refusals(const Message& message, Refusals& refusals) {
   refusals.values = message.is_disk_low();
   refusals.is_stuck = message.is_disk_stuck();
+  refusals.is_slow = message.is_disk_slow();
   refusals.time = message.has_no_time()          ? Refusals::Time::kUnknown
                   : !message.has_is_time_ahead() ? Refusals::Time::kUntold
                   : message.is_time_ahead()      ? Refusals::Time::kAhead

@@ -56,7 +56,7 @@ std::string DiskDoubt::alarm_words() const {
         "this daemon serves no reads or writes until a majority of the members "
         "has confirmed that its disk has not gone back in time";
     if (context_.last_address_of(context_.self) != context_.config.peer) {
-      words += "; its address has changed: if theirs have, too, start it with --join to a new one";
+      words += "; its address has changed: if theirs have, too, name all of them in its --join";
     }
   }
   if (!is_confirmed_ && context_.is_called_by_others) {

@@ -12,23 +12,14 @@ void Farewell::begin(std::shared_ptr<const membership::Topology> topology) {
   context_.dismissal = std::move(topology);
   holders_.clear();
   is_done_ = false;
-  // On an old copy of its disk, this daemon may run where its successor would have to answer.
-  const auto add_group = [this](std::vector<NodeId> group) {
-    std::erase_if(group, [this](NodeId id) {
-      return Address::from_bytes(context_.dismissal->find(id)->peer()) == context_.config.peer &&
-             context_.named_in_topology(id) == nullptr;
-    });
-    groups_.insert(std::move(group));
-  };
-  groups_.clear();
-  add_group(membership::voters(*context_.dismissal));
+  groups_ = {membership::voters(*context_.dismissal)};
   // A newcomer may be removed before it has its first view.
   const auto after = ClusterView::build(context_.dismissal);
   if (context_.view != nullptr && after) {
     for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
       if (!contains(context_.view->owners(partition), context_.self)) continue;
       const auto owners = (*after)->owners(partition);
-      add_group({owners.begin(), owners.end()});
+      groups_.emplace(owners.begin(), owners.end());
     }
   }
   context_.env.log(
@@ -60,10 +51,16 @@ void Farewell::on_held(NodeId voter, uint64_t epoch) {
 }
 
 bool Farewell::is_held_by_enough() const {
-  return std::ranges::all_of(groups_, [this](const std::vector<NodeId>& group) {
-    const auto held =
-        std::ranges::count_if(group, [this](NodeId id) { return holders_.contains(id); });
-    return group.empty() || static_cast<size_t>(held) >= membership::majority_of(group.size());
+  const auto holds = [this](NodeId id) { return holders_.contains(id); };
+  // On an old copy of its disk, this daemon may run where its successor would have to answer.
+  const auto may_answer = [&](NodeId id) {
+    return holds(id) || context_.named_in_topology(id) != nullptr ||
+           Address::from_bytes(context_.dismissal->find(id)->peer()) != context_.config.peer;
+  };
+  return std::ranges::all_of(groups_, [&](const std::vector<NodeId>& group) {
+    const auto size = static_cast<size_t>(std::ranges::count_if(group, may_answer));
+    const auto held = static_cast<size_t>(std::ranges::count_if(group, holds));
+    return size == 0 || held >= membership::majority_of(size);
   });
 }
 

@@ -91,9 +91,13 @@ void Joiner::on_refused(const pb::Envelope& message) {
   }
 }
 
-void Joiner::on_ping(const pb::Envelope& message) {
-  if (timer_ == 0 || message.gossip().ping().target() != context_.self.value) return;
-  learn(Address::from_bytes(message.sender()));
+void Joiner::on_gossip(const pb::Envelope& message) {
+  if (timer_ == 0) return;
+  const Address sender = Address::from_bytes(message.sender());
+  const NodeConfig& config = context_.config;
+  const bool has_moved = config.former_cluster != 0 && cluster_id_ == 0 && asked_ > seeds_.size() &&
+                         std::ranges::count(config.left, sender) == 0;
+  if (has_moved || message.gossip().ping().target() == context_.self.value) learn(sender);
 }
 
 void Joiner::learn(const Address& member) {

@@ -25,8 +25,9 @@ class Joiner final : public Part {
   // Stops the daemon if it was given no other daemon to ask.
   void start();
   void on_refused(const pb::Envelope& message);
-  // A ping for this daemon's id: its sender holds an epoch that names it.
-  void on_ping(const pb::Envelope& message);
+  // The sender of a ping for this daemon's id holds an epoch that names it. Any gossip of its
+  // former cluster tells where that is, if nobody answers where it was.
+  void on_gossip(const pb::Envelope& message);
   void on_deadline(uint64_t cookie) override;
   // This daemon has become a member.
   void finish();

@@ -1,9 +1,11 @@
 #include "daemon/node/operators/plan_operation.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
 
+#include "daemon/node/base/clock_watch.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/availability.h"
 
@@ -36,6 +38,23 @@ std::string unsound_disks(const NodeContext& context, const StatusOperation::Rep
          ", which can hold up the move: see torc status";
 }
 
+// The cluster's time, if this daemon or another member is sure of it.
+std::optional<int64_t> sure_time_ms(const NodeContext& context,
+                                    const StatusOperation::Replies& replies) {
+  if (context.is_time_sure) return context.cluster_ms();
+  for (const auto& [id, reply] : replies) {
+    if (reply.has_cluster_ms()) return reply.cluster_ms();
+  }
+  return std::nullopt;
+}
+
+// A member that does not know the time takes its own clock for right.
+bool is_clock_wrong(const pb::StatusReply& reply, std::optional<int64_t> time_ms) {
+  if (!time_ms || !reply.has_wall_ms()) return reply.is_clock_wrong();
+  const auto [earlier, later] = std::minmax({reply.wall_ms(), *time_ms});
+  return static_cast<uint64_t>(later) - static_cast<uint64_t>(earlier) > ClockWatch::kLeadMsMax;
+}
+
 }  // namespace
 
 std::string clock_objection(const NodeContext& context, const ChangeSteps& steps,
@@ -44,6 +63,7 @@ std::string clock_objection(const NodeContext& context, const ChangeSteps& steps
   std::vector<std::string> names;
   std::vector<std::string> silent;
   size_t staying = 0;
+  const std::optional<int64_t> time_ms = sure_time_ms(context, replies);
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {
     if (std::ranges::count(steps.leaves, member.name()) > 0) continue;
     if (std::ranges::count(steps.removes, member.name()) > 0) continue;
@@ -51,7 +71,7 @@ std::string clock_objection(const NodeContext& context, const ChangeSteps& steps
     const auto reply = replies.find({member.id()});
     if (reply == replies.end()) {
       silent.push_back(member.name());
-    } else if (reply->second.is_clock_wrong()) {
+    } else if (is_clock_wrong(reply->second, time_ms)) {
       names.push_back(member.name());
     }
   }

@@ -7,6 +7,22 @@
 #include "daemon/node/epochs/joiner.h"
 
 namespace torc::node {
+namespace {
+
+const char* alarm_of(DiskPace pace) {
+  switch (pace) {
+    case DiskPace::kSound:
+      break;
+    case DiskPace::kSlow:
+      return "the disk takes over half a second for a write: writes can time out";
+    case DiskPace::kStuck:
+      return "the disk takes no writes or reads, or only after seconds: requests through this "
+             "daemon can fail";
+  }
+  return "";
+}
+
+}  // namespace
 
 void ServiceWatch::on_gossip(const pb::Envelope& message) {
   const NodeId member{message.from()};
@@ -38,13 +54,9 @@ void ServiceWatch::look() {
     return context_.named_in_topology(told.first) == nullptr;
   });
   std::erase_if(doubtful_, [this](NodeId id) { return context_.named_in_topology(id) == nullptr; });
-  std::map<NodeId, Refusals> refusals = refusals_;
+  std::map<NodeId, Refusals>& refusals = context_.refusals = refusals_;
   for (const NodeId member : doubtful_) refusals[member].reads = all_partitions(*context_.view);
   refusals[context_.self] = refusals_of(context_);
-  context_.without_time.clear();
-  for (const auto& [member, refused] : refusals) {
-    if (refused.time == Refusals::Time::kUnknown) context_.without_time.insert(member);
-  }
   // Where few are left to confirm a suspicion, it takes half a minute to become a verdict.
   const auto& members = context_.view->topology().body().members();
   const auto is_alive = [this](NodeId member) {
@@ -70,11 +82,7 @@ void ServiceWatch::look() {
   } else if (!missing_since_) {
     missing_since_ = context_.now.at;
   }
-  context_.restate(
-      stuck_, context_.is_disk_stuck
-                  ? "the disk takes no writes or reads, or only after seconds: requests through "
-                    "this daemon can fail"
-                  : "");
+  context_.restate(pace_, alarm_of(context_.disk_pace));
   const bool is_lasting = missing_since_ && context_.now.at - *missing_since_ >= kPatience;
   context_.restate(raised_, is_lasting ? context_.metrics.service : std::string());
 }

@@ -56,7 +56,7 @@ class ServiceWatch final : public Part {
   std::set<NodeId> doubtful_;
   std::optional<Instant> missing_since_;
   std::string raised_;
-  std::string stuck_;    // likewise an alarm; empty: none
+  std::string pace_;     // likewise an alarm; empty: none
   std::string foreign_;  // likewise
   Instant foreign_at_;   // the last call
   Instant started_at_;

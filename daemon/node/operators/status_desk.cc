@@ -54,7 +54,7 @@ bool StatusDesk::ask_cluster(RequestId id, StatusOperation::Sink&& sink) {
 void StatusDesk::on_question(const pb::Envelope& message) {
   const Question question{Address::from_bytes(message.sender()), message.status().operation()};
   // With the last figures: a member that did not answer would count as sound.
-  if (context_.is_disk_stuck) return answer({question});
+  if (context_.is_disk_stuck()) return answer({question});
   if (waiting_.size() >= kQuestionsMax) return;
   waiting_.push_back(question);
   ask_disk();
@@ -119,6 +119,8 @@ pb::StatusReply StatusDesk::own_reply() {
   tell_refusals(context_, reply);
   reply.set_is_clock_wrong(std::abs(context_.now.wall_ms - context_.best_time_ms()) >
                            ClockWatch::kLeadMsMax);
+  context_.is_time_sure ? reply.set_cluster_ms(*context_.cluster_ms())
+                        : reply.set_wall_ms(context_.now.wall_ms);
   for (const std::string& alarm : context_.alarms) reply.add_alarms(alarm);
   describe_moves_(reply);
   return reply;
@@ -131,7 +133,7 @@ void StatusDesk::on_deadline(uint64_t cookie) {
   }
   std::erase_if(waiting_,
                 [cookie](const Question& one) { return !one.peer && one.operation == cookie; });
-  if (context_.is_disk_stuck) answer({{{}, cookie}});
+  if (context_.is_disk_stuck()) answer({{{}, cookie}});
   const auto at = operations_.find(cookie);
   if (at == operations_.end()) return;
   at->second.on_deadline();

@@ -113,12 +113,13 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
     const membership::MemberInfo* heard = id == context.self && context.gossip != nullptr
                                               ? &context.gossip->self()
                                               : context.heard_of(id);
+    const Address client = context.client_address_of(id);
     members.push_back({
         {"id", id.to_string()},
         {"name", member.name()},
         {"state", state_of(member.role())},
         {"liveness", membership::to_string(liveness)},
-        {"client", context.client_address_of(id).to_string()},
+        {"client", client ? client.to_string() : ""},  // unknown after a move
         {"peer", context.address_of(id).to_string()},
         {"weight", member.weight()},
         {"rack", member.rack()},
@@ -142,7 +143,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
     if (!answered) continue;
     for (const std::string& alarm : reply->second.alarms()) alarms.add(member.name(), alarm);
   }
-  std::map<NodeId, Refusals> refusals;
+  std::map<NodeId, Refusals> refusals = context.refusals;  // for those that are late to answer
   for (const auto& [id, reply] : replies) {
     refusals[id].reads = PartitionSet(reply.unreadable(), view.partitions());
     take_refusals(reply, refusals[id]);

@@ -93,6 +93,18 @@ TEST_CASE("transaction: on several keys it is refused whole, and says why") {
   CHECK(talk.say({"SET", "a", "1"}) == "+OK\r\n");
 }
 
+TEST_CASE("transaction: a level that a majority may not meet is refused") {
+  for (const std::string& step :
+       {command({"TORC.SET", "k", "v", "LEVEL", "all"}), command({"TORC.GET", "k", "LEVEL", "3"}),
+        command({"TORC.DEL", "k", "LEVEL", "255"})}) {
+    Talk talk;
+    talk.say({"MULTI"});
+    CHECK(talk.say(step) == kQueued);
+    CHECK(talk.say({"EXEC"}) ==
+          discarded(": a majority decides it, so its level cannot be all or a number"));
+  }
+}
+
 TEST_CASE("transaction: a write that counts as made earlier is refused, and the reason names AT") {
   Talk talk;
   talk.say({"MULTI"});

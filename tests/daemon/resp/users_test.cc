@@ -92,9 +92,9 @@ TEST_CASE("users: while a password is checked nothing else runs, and answers kee
   CHECK(talk.session.wants_bytes());
   talk.session.resume();
   CHECK(talk.node.running.size() == 1);
+  talk.answer_all();
   CHECK(talk.node.logins.size() == 2);
   talk.session.on_login(std::unexpected("WRONGPASS late"));
-  talk.answer_all();
   CHECK(talk.take() == "+OK\r\n+OK\r\n-WRONGPASS late\r\n");
 }
 
@@ -190,6 +190,20 @@ TEST_CASE("users: a command that is under way does not outlast the rights it beg
   talk.session.on_bytes(command({"MGET", "a1", "a2"}));
   CHECK(talk.session.set_user(make_user("reader", "rw", {"a*", "b*"})));
   CHECK_FALSE(talk.session.set_user(make_user("reader", "rw", {"b*"})));
+}
+
+TEST_CASE("users: the user does not change while its commands are under way") {
+  for (const std::string& change : {command({"RESET"}), command({"auth", "admin", "admin's"}),
+                                    command({"HELLO", "2", "AUTH", "admin", "admin's"})}) {
+    GuardedTalk talk;
+    talk.log_in("reader");
+    const UserPtr reader = talk.session.user();
+    talk.session.on_bytes(command({"GET", "app:1"}) + change);
+    CHECK(talk.session.user() == reader);
+    talk.answer_all();
+    CHECK(talk.session.user() != reader);
+    CHECK(talk.take().starts_with("$-1\r\n"));
+  }
 }
 
 TEST_CASE("users: a transaction that was queued under other rights does not run") {

@@ -179,7 +179,12 @@ TEST_CASE("client access: who has not logged in cannot send much before it reads
 TEST_CASE("client access: of those that do not log in the oldest leave, the others stay") {
   const UserFile file;
   ClientLimits limits;
-  limits.strangers_max = 3;
+  SUBCASE("of too many strangers") {
+    limits.strangers_max = 3;
+  }
+  SUBCASE("of half of the places") {
+    limits.clients_max = 6;
+  }
   Daemon daemon(limits, file.access());
   Client alice(daemon);
   log_in(daemon, alice, "alice");

@@ -52,6 +52,27 @@ TEST_CASE("client crowd: a client with one command does not wait for all that ha
   clients.back().write("PING\r\n");
   REQUIRE(daemon.run_until([&] { return clients.back().received == "+PONG\r\n"; }));
   CHECK(turns < 30);
+  clients.back().write("ECHO " + std::string(5000, 'x') + "\r\n");
+  REQUIRE(daemon.run_until([&] { return clients.back().received.ends_with("x\r\n"); }));
+  CHECK(turns < 60);
+}
+
+TEST_CASE("client crowd: ... nor for all pipelines that are short in bytes") {
+  Daemon daemon;
+  std::deque<Client> clients;
+  for (int i = 0; i <= 20; ++i) clients.emplace_back(daemon);
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 21; }));
+  int turns = 0;
+  daemon.on_each_command = [&] {
+    ++turns;
+    std::this_thread::sleep_for(std::chrono::milliseconds(11));
+  };
+  // Only the last command of each takes long.
+  for (int i = 0; i < 20; ++i) clients[i].write(times(100, "PING\r\n") + "GET k\r\n");
+  REQUIRE(daemon.run_until([&] { return turns >= 2; }));
+  clients.back().write("PING\r\n");
+  REQUIRE(daemon.run_until([&] { return clients.back().received == "+PONG\r\n"; }));
+  CHECK(turns < 15);
 }
 
 TEST_CASE("client crowd: short commands with long answers run in turns") {

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <string_view>
+#include <thread>
 
 namespace torc::shell {
 namespace {
@@ -35,6 +36,13 @@ TEST_CASE("clocks: the time of a suspend counts") {
     return;
   }
   CHECK(WEXITSTATUS(status) == kCounts);
+}
+
+TEST_CASE("clocks: a pause in the middle of a turn counts") {
+  TurnClock clock;
+  const Instant before = clock.now().at;
+  std::this_thread::sleep_for(2 * TurnClock::kAgeMax);
+  CHECK(clock.now().at - before >= 2 * TurnClock::kAgeMax);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 namespace torc::shell {
 namespace {
 
+using node::DiskPace;
 using Counters = StorageQueue::Counters;
 
 TEST_CASE("disk watch: a disk is stuck when reads or writes hang, and sound a while after") {
@@ -17,7 +18,7 @@ TEST_CASE("disk watch: a disk is stuck when reads or writes hang, and sound a wh
         (counters.*lane).batches += batches_of_tick;
         watch.on_tick(counters);
       }
-      return watch.is_stuck();
+      return watch.pace() == DiskPace::kStuck;
     };
     CHECK_FALSE(ticks(20, 0));
     (counters.*lane).queued = 5;
@@ -28,6 +29,23 @@ TEST_CASE("disk watch: a disk is stuck when reads or writes hang, and sound a wh
     CHECK(ticks(DiskWatch::kSoundTicks - 1, 1) == (lane != &Counters::scans));
     CHECK_FALSE(ticks(1, 1));
   }
+}
+
+TEST_CASE("disk watch: a disk is slow when writes take over half a second again and again") {
+  DiskWatch watch;
+  Counters counters;
+  // One batch takes so long, and then so many ticks pass.
+  const auto batch = [&](uint64_t us, int ticks) {
+    counters.write_batches.add(us, 1);
+    for (int i = 0; i < ticks; ++i) watch.on_tick(counters);
+    return watch.pace();
+  };
+  for (int i = 0; i < 9; ++i) CHECK(batch(DiskWatch::kSlowUs, 1) == DiskPace::kSound);
+  for (int i = 0; i < 9; ++i) CHECK(batch(600'000, DiskWatch::kSoundTicks + 1) == DiskPace::kSound);
+  for (int i = 0; i < 4; ++i) CHECK(batch(600'000, 2) == DiskPace::kSound);
+  CHECK(batch(600'000, 1) == DiskPace::kSlow);
+  CHECK(batch(100, DiskWatch::kSoundTicks - 1) == DiskPace::kSlow);
+  CHECK(batch(100, 1) == DiskPace::kSound);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "daemon/shell/lost_store.h"
 
 #include <doctest/doctest.h>
+#include <sys/stat.h>
 
 #include <chrono>
 #include <filesystem>
@@ -124,6 +125,19 @@ TEST_CASE("lost store: the place is remembered while the daemon is a member") {
   CHECK(lost.place()->others(0) == "somewhere");
   REQUIRE(lost.set_aside("old").ok());
   CHECK(lost.place());
+}
+
+TEST_CASE("lost store: nobody has to wait for a place that cannot be written yet") {
+  StoreDir at;
+  LostStore lost(at.dir.path());
+  const fs::path draft = fs::path(at.dir.path()) / "PLACE.new";
+  REQUIRE(mkfifo(draft.c_str(), 0600) == 0);  // to open it waits for a reader
+  pb::Place place;
+  place.set_name("n2");
+  auto call = std::async(std::launch::async, [&] { lost.set_place_soon(place); });
+  CHECK(call.wait_for(std::chrono::seconds(10)) == std::future_status::ready);
+  std::ifstream reader(draft);
+  CHECK(std::string(std::istreambuf_iterator<char>(reader), {}).contains("n2"));
 }
 
 }  // namespace

@@ -93,7 +93,7 @@ TEST_CASE("atomic desk: when too few owners have room on their disks, the answer
   reply(2, pb::DISK_FULL);
   CHECK_FALSE(env.answered(1));
   reply(3, pb::DISK_FULL);
-  env.error(1, ErrorReply::kDiskFull);
+  CHECK_FALSE(env.error(1, ErrorReply::kDiskFull).message.contains("did not"));  // n1 still writes
 
   // With one full disk it is another leader that stands in the way, and that is asked again.
   count(2, {2, 3});
@@ -234,6 +234,25 @@ TEST_CASE("atomic desk: large writes that hold all the room keep no small comman
   command.add_steps()->set_kind(pb::AtomicStep::DELETE);
   desk.on_request({AtomicTurn::As::kAtomic, 1000, {"k", std::move(command)}, {}});
   CHECK_FALSE(env.answered(1000));
+}
+
+TEST_CASE("atomic desk: a leader whose read comes after the others' promises still writes") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  const std::string key = key_led_by_n1(env);
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  desk.on_request({AtomicTurn::As::kAtomic, 1, {key, std::move(command)}, {}});
+  for (const int member : {2, 3}) env.reply_read(member, env.take_read(member).operation(), "");
+  // The claim, and then the record. n3 has no room for either.
+  for (int writes = 0; writes < 2; ++writes) {
+    const uint64_t operation = env.take_merge(2).operation();
+    env.reply_merge(2, operation);
+    env.reply_merge(3, operation, pb::DISK_FULL);
+    env.run_storage();
+  }
+  desk.follow_up();
+  CHECK(env.reply<AtomicReply>(1) != nullptr);
 }
 
 }  // namespace

@@ -160,12 +160,18 @@ TEST_CASE("atomic desk: a long transaction does not join the bundle of a command
   CHECK(env.sent.at(0).message.atomic_bundle().commands_size() == 1);
 }
 
-TEST_CASE("atomic desk: an owner that does not know the time is not asked to lead") {
-  DeskEnv env;
-  env.context.without_time = {id_of(2), id_of(3)};
-  for (RequestId request = 1; request <= 20; ++request)
-    env.ask(request, command_of(pb::AtomicStep::GET));
-  CHECK(env.sent_to(4) == 20);
+TEST_CASE("atomic desk: an owner without the time, or with a slow disk, is not asked to lead") {
+  const Refusals timeless{.time = Refusals::Time::kUnknown};
+  const Refusals slow{.is_slow = true};
+  // Of the first two owners, and of the third.
+  for (const auto& [first, third] :
+       {std::pair{timeless, Refusals{}}, {timeless, slow}, {slow, {}}, {{.is_stuck = true}, {}}}) {
+    DeskEnv env;
+    env.context.refusals = {{id_of(2), first}, {id_of(3), first}, {id_of(4), third}};
+    for (RequestId request = 1; request <= 20; ++request)
+      env.ask(request, command_of(pb::AtomicStep::GET));
+    CHECK(env.sent_to(4) == 20);
+  }
 }
 
 TEST_CASE("atomic desk: commands on long keys take turns") {

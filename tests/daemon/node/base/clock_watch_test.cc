@@ -219,7 +219,7 @@ TEST_CASE("clock watch: a daemon that was stopped does not take old words for sl
   story.run(5);
   CHECK(story.context.alarms.empty());
   story.ahead_ms = {-20'000, -20'000};
-  story.run(2);
+  story.run(3);
   CHECK(story.context.alarms.size() == 1);  // it listens again
 }
 

@@ -49,6 +49,8 @@ TEST_CASE(
   CHECK(bench.context.address_of(id_of(1)) == peer_of(1));
   CHECK(bench.context.address_of(id_of(2)) == peer_of(2));
   CHECK(bench.context.client_address_of(id_of(2)) == client_of(2));
+  bench.context.last_met[id_of(2)] = peer_of(7);
+  CHECK(!bench.context.client_address_of(id_of(2)));
   CHECK(!bench.context.address_of(id_of(9)));
   CHECK(bench.context.liveness_of(id_of(1)) == membership::Liveness::kAlive);
   CHECK(bench.context.liveness_of(id_of(2)) == membership::Liveness::kDead);

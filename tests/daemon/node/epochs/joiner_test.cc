@@ -101,17 +101,37 @@ TEST_CASE("joiner: it asks those as well whom it has heard of, and whoever calls
   bench.joiner.on_refused(wait);
   pb::Envelope ping = Bench::message(4);
   ping.mutable_gossip()->mutable_ping()->set_target(id_of(3).value);
-  bench.joiner.on_ping(ping);
+  bench.joiner.on_gossip(ping);
   // Another cluster may still call whoever had this address before.
   pb::Envelope strange = Bench::message(5);
   strange.mutable_gossip()->mutable_ping()->set_target(id_of(9).value);
-  bench.joiner.on_ping(strange);
+  bench.joiner.on_gossip(strange);
 
   bench.env.take_sent();
   bench.wait(std::chrono::seconds(4));
   std::set<Address> asked;
   for (const auto& sent : bench.env.take_sent()) asked.insert(sent.to);
   CHECK(asked == std::set<Address>{peer_of(1), peer_of(2), peer_of(4)});
+}
+
+TEST_CASE("joiner: one that has lost its store asks those who call, if its cluster has moved") {
+  JoinerBench bench;
+  bench.config.former_cluster = 77;
+  bench.config.left = {peer_of(6)};
+  const auto greet = [&](uint32_t from) {
+    pb::Envelope greeting = Bench::message(from);
+    greeting.mutable_push_pull();
+    bench.joiner.on_gossip(greeting);
+  };
+  bench.joiner.start();
+  greet(4);  // those that it knows may yet answer
+  bench.wait(std::chrono::seconds(2));
+  greet(5);
+  greet(6);
+  bench.wait(std::chrono::seconds(4));
+  std::set<Address> asked;
+  for (const auto& sent : bench.env.take_sent()) asked.insert(sent.to);
+  CHECK(asked == std::set<Address>{peer_of(1), peer_of(2), peer_of(5)});
 }
 
 TEST_CASE("joiner: once it has heard from a member it asks that one again, and shows it") {

@@ -106,6 +106,11 @@ TEST_CASE("availability: the status counts what each member says that it refuses
   replies[id_of(1)].set_is_disk_low(true);
   status = json::parse(status_json(bench.context, replies));
   CHECK(status["partitions_full"] == 64);
+
+  // n2 lives, but is late with its answer.
+  replies = {{id_of(1), {}}};
+  bench.context.refusals[id_of(2)].values = true;
+  CHECK(json::parse(status_json(bench.context, replies))["partitions_full"] == 64);
 }
 
 TEST_CASE("availability: a member raises an alarm while others lack what it cannot read") {

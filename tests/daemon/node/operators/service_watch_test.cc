@@ -29,11 +29,24 @@ TEST_CASE("service watch: members that do not know the time count, as their goss
   watch.look();
   CHECK(env.context.metrics.partitions_without_time == env.context.metrics.partitions);
   CHECK(env.context.metrics.service.ends_with(" do not know the time"));
-  CHECK(env.context.without_time == std::set{id_of(2), id_of(3)});
+  for (const int member : {2, 3})
+    CHECK(env.context.refusals.at(id_of(member)).time == Refusals::Time::kUnknown);
   watch.on_gossip(gossip_of(2));
   watch.look();
   CHECK(env.context.metrics.partitions_without_time == 0);
   CHECK(env.context.metrics.failures_survived == 0);
+}
+
+TEST_CASE("service watch: a slow disk raises an alarm, and gossip tells the others") {
+  DataEnv env;
+  ServiceWatch watch(env.context);
+  env.context.disk_pace = DiskPace::kSlow;
+  pb::Envelope message = gossip_of(2);
+  tell_refusals(env.context, message);
+  watch.on_gossip(message);
+  watch.look();
+  for (const int member : {1, 2}) CHECK(env.context.refusals.at(id_of(member)).is_slow);
+  CHECK(env.context.alarms.at(0).contains("half a second"));
 }
 
 TEST_CASE("service watch: an alarm stands while daemons of another cluster call") {

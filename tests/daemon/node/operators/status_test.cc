@@ -60,7 +60,7 @@ struct StatusBench : Bench {
 
 TEST_CASE("status: a daemon whose disk hangs says so without it") {
   StatusBench bench;
-  bench.context.is_disk_stuck = true;
+  bench.context.disk_pace = DiskPace::kStuck;
   pb::Envelope question = Bench::message(2);
   question.mutable_status()->set_operation(1);
   bench.env.take_sent();

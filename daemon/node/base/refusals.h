@@ -1,0 +1,20 @@
+// Refusals: what a member that runs cannot do (epochs/availability.h). A plain value.
+#pragma once
+
+#include <cstdint>
+
+#include "daemon/node/base/partition_set.h"
+
+namespace torc::node {
+
+struct Refusals {
+  PartitionSet reads{};   // of some keys in these partitions
+  bool values = false;    // all new ones: its disk is nearly full
+  bool is_stuck = false;  // all writes, and perhaps reads: its disk does not answer
+  // By which keys expire here. A read of a key with a lifetime needs a majority of one kind.
+  enum class Time : uint8_t { kRight, kAhead, kUnknown, kUntold };
+  Time time = Time::kRight;
+  bool is_slow = false;  // nothing, but its disk makes writes wait
+};
+
+}  // namespace torc::node

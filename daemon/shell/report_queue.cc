@@ -1,0 +1,43 @@
+#include "daemon/shell/report_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace torc::shell {
+
+bool ReportQueue::add(node::RequestId id, node::Request request, Instant now) {
+  const bool is_plan = std::holds_alternative<node::PlanRequest>(request);
+  std::deque<Report>& line = is_plan ? plans_ : others_;
+  if (line.size() >= kWaitingMax) return false;
+  line.push_back({id, std::move(request), now + (is_plan ? kPlanWaitMax : kWaitMax)});
+  return true;
+}
+
+std::optional<ReportQueue::Report> ReportQueue::take(Instant now) {
+  const bool is_plan = next_plan_at() <= now;
+  std::deque<Report>& line = is_plan ? plans_ : others_;
+  if (line.empty()) return std::nullopt;
+  Report report = std::move(line.front());
+  line.pop_front();
+  if (is_plan && now < report.late_at) {
+    planning_ = report.id;
+    began_at_ = now;
+  }
+  return report;
+}
+
+void ReportQueue::end_plan(Instant now) {
+  planning_.reset();
+  rests_until_ = now + std::min<Duration>(now - began_at_, kRestMax);
+}
+
+Instant ReportQueue::next_plan_at() const {
+  if (plans_.empty()) return kNever;
+  return std::min(plans_.front().late_at, planning_ ? kNever : rests_until_);
+}
+
+Instant ReportQueue::next_at() const {
+  return others_.empty() ? next_plan_at() : Instant{};
+}
+
+}  // namespace torc::shell

@@ -1,0 +1,58 @@
+// A ClockWatch on a machine that stalls.
+#include <doctest/doctest.h>
+
+#include "daemon/node/base/clock_watch.h"
+#include "tests/daemon/node/data/data_env.h"
+
+namespace torc::node {
+namespace {
+
+TEST_CASE("clock watch: a daemon that runs only briefly between stalls shows what it misses") {
+  DataEnv env;
+  env.watch.start();
+  const auto hear = [&] {
+    const int64_t right_ms = env.context.now.wall_ms;
+    for (const int peer : {2, 3})
+      env.watch.on_sample(id_of(peer), right_ms, right_ms, env.context.view->epoch());
+  };
+  const auto stall = [&] {
+    env.context.now.at += std::chrono::milliseconds(2100);
+    env.context.now.wall_ms += 2100;
+    env.wait_ms(0);
+    env.wait_ms(1000);
+    hear();
+  };
+  hear();
+  stall();
+  REQUIRE(env.context.is_time_sure);
+  CHECK(env.context.alarms.empty());
+  SUBCASE("the clocks of the others") {
+    for (int i = 0; i < 5; ++i) stall();
+    REQUIRE(env.context.alarms.size() == 1);
+    CHECK(env.context.alarms[0].contains("hears no other clock"));
+  }
+  SUBCASE("that its own has jumped") {
+    env.context.now.wall_ms += 3'600'000;
+    env.wait_ms(1000);
+    CHECK(env.context.metrics.clock_ahead_ms == 3'600'000);
+    REQUIRE(env.context.alarms.size() == 1);
+    CHECK(env.context.alarms[0].contains("ahead of the cluster's time"));
+  }
+}
+
+TEST_CASE(
+    "clock watch: a daemon that hears no clock while its own jumps is never without an alarm") {
+  DataEnv env;
+  env.watch.start();
+  env.watch.on_sample(id_of(2), env.context.now.wall_ms);
+  env.wait_ms(1000);
+  env.context.now.wall_ms += 3'600'000;
+  for (int second = 0; second < 30; ++second) {
+    env.wait_ms(1000);
+    REQUIRE_FALSE(env.context.alarms.empty());
+  }
+  CHECK(env.context.has_no_time);
+}
+
+}  // namespace
+}  // namespace torc::node

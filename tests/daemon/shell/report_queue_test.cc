@@ -1,0 +1,46 @@
+#include "daemon/shell/report_queue.h"
+
+#include <doctest/doctest.h>
+
+namespace torc::shell {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr Instant kStart = Instant{} + std::chrono::hours(1);
+
+TEST_CASE("reports: plans run one at a time, with pauses, and hold up no other report") {
+  ReportQueue queue;
+  for (const node::RequestId id : {1, 2, 3}) queue.add(id, node::PlanRequest{}, kStart);
+  queue.add(4, node::InfoRequest{}, kStart);
+  queue.add_urgent(5);
+  for (const node::RequestId id : {1, 5, 4}) CHECK(queue.take(kStart).value().id == id);
+  CHECK(queue.is_planning(1));
+  CHECK_FALSE(queue.take(kStart));
+
+  queue.end_plan(kStart + milliseconds(100));
+  CHECK(queue.next_at() == kStart + milliseconds(200));
+  CHECK_FALSE(queue.take(kStart + milliseconds(199)));
+  CHECK(queue.take(kStart + milliseconds(200)).value().id == 2);
+
+  const Instant late = kStart + ReportQueue::kPlanWaitMax;
+  CHECK(queue.next_at() == late);
+  CHECK(queue.take(late).value().late_at == late);
+  CHECK(queue.next_at() == kNever);
+
+  queue.end_plan(late);
+  queue.add(6, node::PlanRequest{}, late);
+  CHECK(queue.next_at() == late + ReportQueue::kRestMax);
+}
+
+TEST_CASE("reports: each line has a limit") {
+  ReportQueue queue;
+  size_t added = 0;
+  while (added <= ReportQueue::kWaitingMax && queue.add(added, node::PlanRequest{}, kStart))
+    ++added;
+  CHECK(added == ReportQueue::kWaitingMax);
+  CHECK(queue.add(added, node::StatusRequest{}, kStart));
+}
+
+}  // namespace
+}  // namespace torc::shell
