@@ -93,7 +93,7 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
 NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   std::vector<NodeId> living;
   std::vector<NodeId> reachable;
-  ptrdiff_t quick = 0;  // so many of these have a sound disk, and come first
+  ptrdiff_t quick = 0;  // so many of these have a sound disk; the others are a last resort
   const auto owners = context_.view->owners(context_.view->partition_of(queue.key));
   for (const NodeId owner : owners) {
     const membership::Liveness liveness = context_.liveness_of(owner);
@@ -110,6 +110,8 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   }
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return context_.self;
+  const bool has_time = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
+  if (quick > 0 && has_time) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;
   return leaders[queue.times_sent / kTriesMax % leaders.size()];
 }

@@ -8,8 +8,9 @@ OwnersReply owners_reply(const NodeContext& context, std::string_view key) {
   const auto describe = [&context](std::span<const NodeId> owners) {
     std::vector<OwnersReply::Owner> described;
     for (const NodeId owner : owners) {
+      const Address client = context.client_address_of(owner);  // unknown after a move
       described.push_back({context.name_of(owner), owner.to_string(),
-                           context.client_address_of(owner).to_string(),
+                           client ? client.to_string() : "",
                            membership::to_string(context.liveness_of(owner))});
     }
     return described;

@@ -48,13 +48,16 @@ TEST_CASE("client crowd: a client with one command does not wait for all that ha
     std::this_thread::sleep_for(std::chrono::milliseconds(11));
   };
   for (int i = 0; i < 100; ++i) clients[i].write("GET k\r\n" + times(1000, "PING\r\n"));
-  REQUIRE(daemon.run_until([&] { return turns >= 5; }));
-  clients.back().write("PING\r\n");
-  REQUIRE(daemon.run_until([&] { return clients.back().received == "+PONG\r\n"; }));
+  std::string word = "short";
+  SUBCASE("a short one, later") {
+    REQUIRE(daemon.run_until([&] { return turns >= 5; }));
+  }
+  SUBCASE("a long one, when the turn has no time left") {
+    word.assign(5000, 'x');
+  }
+  clients.back().write("ECHO " + word + "\r\n");
+  REQUIRE(daemon.run_until([&] { return clients.back().received.ends_with(word + "\r\n"); }));
   CHECK(turns < 30);
-  clients.back().write("ECHO " + std::string(5000, 'x') + "\r\n");
-  REQUIRE(daemon.run_until([&] { return clients.back().received.ends_with("x\r\n"); }));
-  CHECK(turns < 60);
 }
 
 TEST_CASE("client crowd: ... nor for all pipelines that are short in bytes") {

@@ -174,6 +174,16 @@ TEST_CASE("atomic desk: an owner without the time, or with a slow disk, is not a
   }
 }
 
+TEST_CASE("atomic desk: owners with slow disks are asked to lead when the time runs out") {
+  DeskEnv env;
+  env.context.refusals = {{id_of(2), {.is_slow = true}}, {id_of(3), {.is_slow = true}}};
+  env.ask(1, command_of(pb::AtomicStep::GET));
+  env.wait_ms(2900);
+  CHECK(env.sent_to(4) == env.sent.size());
+  env.wait_ms(1500);
+  CHECK(env.sent_to(4) < env.sent.size());
+}
+
 TEST_CASE("atomic desk: commands on long keys take turns") {
   DeskEnv env;
   env.key.assign(30'000, 'k');
