@@ -110,8 +110,8 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   }
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return context_.self;
-  const bool has_time = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
-  if (quick > 0 && has_time) reachable.resize(static_cast<size_t>(quick));
+  const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
+  if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;
   return leaders[queue.times_sent / kTriesMax % leaders.size()];
 }

@@ -8,9 +8,7 @@ OwnersReply owners_reply(const NodeContext& context, std::string_view key) {
   const auto describe = [&context](std::span<const NodeId> owners) {
     std::vector<OwnersReply::Owner> described;
     for (const NodeId owner : owners) {
-      const Address client = context.client_address_of(owner);  // unknown after a move
-      described.push_back({context.name_of(owner), owner.to_string(),
-                           client ? client.to_string() : "",
+      described.push_back({context.name_of(owner), owner.to_string(), client_text(context, owner),
                            membership::to_string(context.liveness_of(owner))});
     }
     return described;
@@ -18,6 +16,11 @@ OwnersReply owners_reply(const NodeContext& context, std::string_view key) {
   reply.owners = describe(context.view->owners(reply.partition));
   reply.next_owners = describe(context.view->next_owners(reply.partition));
   return reply;
+}
+
+std::string client_text(const NodeContext& context, NodeId id) {
+  const Address client = context.client_address_of(id);
+  return client ? client.to_string() : "";
 }
 
 }  // namespace torc::node

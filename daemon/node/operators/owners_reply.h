@@ -1,6 +1,7 @@
 // The answer to TORC.OWNERS: the members that own a key, and their liveness. Pure.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "daemon/node/base/context.h"
@@ -10,5 +11,8 @@ namespace torc::node {
 
 // REQUIRES: the view is set.
 OwnersReply owners_reply(const NodeContext& context, std::string_view key);
+
+// Where clients reach the member, as HOST:PORT; empty while that is unknown after a move.
+std::string client_text(const NodeContext& context, NodeId id);
 
 }  // namespace torc::node

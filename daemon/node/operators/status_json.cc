@@ -6,6 +6,7 @@
 
 #include "daemon/node/epochs/availability.h"
 #include "daemon/node/operators/migration_json.h"
+#include "daemon/node/operators/owners_reply.h"
 
 namespace torc::node {
 namespace {
@@ -113,13 +114,12 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
     const membership::MemberInfo* heard = id == context.self && context.gossip != nullptr
                                               ? &context.gossip->self()
                                               : context.heard_of(id);
-    const Address client = context.client_address_of(id);
     members.push_back({
         {"id", id.to_string()},
         {"name", member.name()},
         {"state", state_of(member.role())},
         {"liveness", membership::to_string(liveness)},
-        {"client", client ? client.to_string() : ""},  // unknown after a move
+        {"client", client_text(context, id)},
         {"peer", context.address_of(id).to_string()},
         {"weight", member.weight()},
         {"rack", member.rack()},

@@ -37,45 +37,44 @@ TEST_CASE("client crowd: commands that arrive together do not all run in one tur
   CHECK(most <= 12);  // 10 ms of reads, and 10 ms of those that waited
 }
 
-TEST_CASE("client crowd: a client with one command does not wait for all that have many") {
-  Daemon daemon;
+// Each request takes longer than a turn may, so each has a turn of its own.
+struct SlowDaemon : Daemon {
+  explicit SlowDaemon(size_t count) {
+    for (size_t i = 0; i < count; ++i) clients.emplace_back(*this);
+    REQUIRE(run_until([&] { return server->stats().connected == count; }));
+    on_each_command = [this] {
+      ++turns;
+      std::this_thread::sleep_for(std::chrono::milliseconds(11));
+    };
+  }
   std::deque<Client> clients;
-  for (int i = 0; i <= 100; ++i) clients.emplace_back(daemon);
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 101; }));
   int turns = 0;
-  daemon.on_each_command = [&] {
-    ++turns;
-    std::this_thread::sleep_for(std::chrono::milliseconds(11));
-  };
-  for (int i = 0; i < 100; ++i) clients[i].write("GET k\r\n" + times(1000, "PING\r\n"));
+};
+
+TEST_CASE("client crowd: a client with one command does not wait for all that have many") {
+  SlowDaemon daemon(101);
+  for (int i = 0; i < 100; ++i) daemon.clients[i].write("GET k\r\n" + times(1000, "PING\r\n"));
   std::string word = "short";
   SUBCASE("a short one, later") {
-    REQUIRE(daemon.run_until([&] { return turns >= 5; }));
+    REQUIRE(daemon.run_until([&] { return daemon.turns >= 5; }));
   }
   SUBCASE("a long one, when the turn has no time left") {
     word.assign(5000, 'x');
   }
-  clients.back().write("ECHO " + word + "\r\n");
-  REQUIRE(daemon.run_until([&] { return clients.back().received.ends_with(word + "\r\n"); }));
-  CHECK(turns < 30);
+  daemon.clients.back().write("ECHO " + word + "\r\n");
+  REQUIRE(
+      daemon.run_until([&] { return daemon.clients.back().received.ends_with(word + "\r\n"); }));
+  CHECK(daemon.turns < 30);
 }
 
 TEST_CASE("client crowd: ... nor for all pipelines that are short in bytes") {
-  Daemon daemon;
-  std::deque<Client> clients;
-  for (int i = 0; i <= 20; ++i) clients.emplace_back(daemon);
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 21; }));
-  int turns = 0;
-  daemon.on_each_command = [&] {
-    ++turns;
-    std::this_thread::sleep_for(std::chrono::milliseconds(11));
-  };
+  SlowDaemon daemon(21);
   // Only the last command of each takes long.
-  for (int i = 0; i < 20; ++i) clients[i].write(times(100, "PING\r\n") + "GET k\r\n");
-  REQUIRE(daemon.run_until([&] { return turns >= 2; }));
-  clients.back().write("PING\r\n");
-  REQUIRE(daemon.run_until([&] { return clients.back().received == "+PONG\r\n"; }));
-  CHECK(turns < 15);
+  for (int i = 0; i < 20; ++i) daemon.clients[i].write(times(100, "PING\r\n") + "GET k\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.turns >= 2; }));
+  daemon.clients.back().write("PING\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.clients.back().received == "+PONG\r\n"; }));
+  CHECK(daemon.turns < 15);
 }
 
 TEST_CASE("client crowd: short commands with long answers run in turns") {
