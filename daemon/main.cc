@@ -25,6 +25,7 @@
 #include "daemon/shell/recent_log.h"
 #include "daemon/shell/socket_address.h"
 #include "storage/batch_executor.h"
+#include "storage/checkpoint_reader.h"
 #include "storage/data_dir.h"
 #include "storage/rocks_engine.h"
 
@@ -244,6 +245,11 @@ int run(const Config& config) {
     if (!opened) return fail(kBadConfig, "--cluster-key " + opened.error());
     secrets.peers = *std::move(opened);
     spdlog::info("cluster keys: {}", secrets.peers.keys()->to_string());
+  }
+  if (storage::CheckpointReader::is_backup(config.data_dir)) {
+    return fail(kRefused, config.data_dir +
+                              " is a part of a backup, and no data directory: "
+                              "start a new cluster, and give it the parts with torc restore");
   }
   spdlog::info("torcd {} '{}' opens {}", TORC_VERSION, config.name, config.data_dir);
 

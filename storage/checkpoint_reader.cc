@@ -119,6 +119,14 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
   return std::make_unique<ReadOnlyEngine>(std::unique_ptr<rocksdb::DB>(db));
 }
 
+bool CheckpointReader::is_backup(const std::string& dir) {
+  // A store that an older version has opened there has a synced mark.
+  std::error_code error;
+  return fs::exists(fs::path(dir) / Checkpoints::kAboutFile, error) &&
+         fs::exists(fs::path(dir) / "CURRENT", error) &&
+         !fs::exists(fs::path(dir) / kSyncedFile, error);
+}
+
 bool CheckpointReader::has_sizes(const std::string& dir) {
   std::string sizes;
   const fs::path path = fs::path(dir) / Checkpoints::kSizesFile;

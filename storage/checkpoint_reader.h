@@ -14,6 +14,8 @@ class CheckpointReader {
   // Writing to this engine fails. kInvalidArgument: no backup is there; kUnsupported: its format is
   // another one.
   static Result<std::unique_ptr<Engine>> open(const std::string& dir);
+  // Whether the directory is a backup, sound or not.
+  static bool is_backup(const std::string& dir);
   // Whether open() can tell that no file has lost its end. Not so in backups of older versions.
   static bool has_sizes(const std::string& dir);
   // BackupStep::about.

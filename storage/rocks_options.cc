@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "storage/bad_sectors.h"
+#include "storage/key_codec.h"
 
 namespace torc::storage {
 namespace {
@@ -33,6 +34,10 @@ constexpr uint64_t kTablesOfDisk = 160;
 constexpr size_t kBytesPerIndexByte = 64;
 // Such a value begins a block, or a look at any partition of the keys before it would read it.
 constexpr size_t kOwnBlockBytesMin = 16 << 10;
+// A pass over all partitions reads a block once for each that it spans, also for empty ones. So a
+// large block ends before that comes to so many times the length of the key. This cuts more often
+// than the rule above only where blocks span 8 partitions, so at most once in 8 partitions.
+constexpr size_t kReadBytesPerIndexByte = 8 * kBytesPerIndexByte;
 
 class BlockPolicy : public rocksdb::FlushBlockPolicy {
  public:
@@ -42,15 +47,22 @@ class BlockPolicy : public rocksdb::FlushBlockPolicy {
     const size_t longest = std::max(key.size(), std::exchange(last_key_bytes_, key.size()));
     const size_t bytes_min = longest * kBytesPerIndexByte;
     const bool is_large = value.size() >= std::max(kOwnBlockBytesMin, bytes_min);
-    const bool begins =
-        (by_size_->Update(key, value) && bytes_ >= bytes_min) || (is_large && bytes_ > 0);
-    bytes_ = (begins ? 0 : bytes_) + key.size() + value.size();
+    const size_t grown = bytes_ + key.size() + value.size();
+    const auto data = decode_data_key(key.ToStringView());
+    const uint32_t partition = data ? data->partition : first_partition_;
+    const bool is_wide = grown >= kOwnBlockBytesMin &&
+                         grown * (partition - first_partition_) >= longest * kReadBytesPerIndexByte;
+    const bool begins = (by_size_->Update(key, value) && bytes_ >= bytes_min) ||
+                        ((is_large || is_wide) && bytes_ > 0);
+    if (begins || bytes_ == 0) first_partition_ = partition;
+    bytes_ = begins ? grown - bytes_ : grown;
     return begins;
   }
 
  private:
   const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
-  size_t bytes_ = 0;  // of the present block
+  size_t bytes_ = 0;              // of the present block
+  uint32_t first_partition_ = 0;  // likewise
   size_t last_key_bytes_ = 0;
 };
 

@@ -1,6 +1,7 @@
 #include "daemon/ctl/cluster_status.h"
 
 #include <algorithm>
+#include <climits>
 
 #include "daemon/ctl/top_text.h"
 
@@ -56,11 +57,27 @@ std::expected<void, std::string> service_of(const Json& status) {
   return std::unexpected(words.is_string() ? words.get<std::string>() : "keys are unavailable");
 }
 
-std::optional<long long> fetch_expiry_lead_ms(Client& client) {
-  const auto info = client.ask({"INFO", "cluster"});
-  const std::string lead(info ? info_field(text_of(**info), "torc_expiry_lead_ms") : "");
-  if (lead.empty()) return std::nullopt;
-  return std::max(std::strtoll(lead.c_str(), nullptr, 10), 0LL);
+std::expected<long long, std::string> ExpiryLead::added_to(long long at_ms) {
+  const auto lead = lead_ms();
+  return lead ? std::min(at_ms, LLONG_MAX - *lead) + *lead : lead;
+}
+
+std::expected<long long, std::string> ExpiryLead::taken_from(long long at_ms) {
+  const auto lead = lead_ms();
+  return lead ? std::max(at_ms - *lead, 1LL) : lead;
+}
+
+std::expected<long long, std::string> ExpiryLead::lead_ms() {
+  if (lead_ms_) return *lead_ms_;
+  const auto fail = [](const std::string& why) {
+    return std::unexpected(why + " (keys with a lifetime need TIME and INFO)");
+  };
+  // A daemon that does not know the time can only estimate the lead.
+  if (const auto time = fetch_time_ms(client_); !time) return fail(time.error());
+  const auto info = client_.ask({"INFO", "cluster"});
+  if (!info) return fail(info.error());
+  const std::string lead(info_field(text_of(**info), "torc_expiry_lead_ms"));  // Redis has none
+  return lead_ms_.emplace(std::max(std::strtoll(lead.c_str(), nullptr, 10), 0LL));
 }
 
 std::expected<long long, std::string> fetch_time_ms(Client& client) {

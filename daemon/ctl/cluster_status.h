@@ -1,8 +1,6 @@
 // TORC.STATUS as JSON, with the members sorted by name. A plain function.
 #pragma once
 
-#include <algorithm>
-#include <climits>
 #include <expected>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -20,13 +18,22 @@ std::expected<nlohmann::json, std::string> fetch_status(Client& client);
 // An error, in the cluster's words, when a part of the keys can be neither read nor written.
 std::expected<void, std::string> service_of(const nlohmann::json& status);
 
-// By how much the time of expiries is ahead of the clocks (CONSISTENCY.md, Clocks). Nullopt: the
-// server does not tell, as a Redis.
-std::optional<long long> fetch_expiry_lead_ms(Client& client);
-// REQUIRES: neither is negative.
-inline long long with_lead(long long expires_at_ms, long long lead_ms) {
-  return std::min(expires_at_ms, LLONG_MAX - lead_ms) + lead_ms;
-}
+// Converts the expiries of one group of keys between the clocks and the time by which keys expire,
+// which can be ahead of them (CONSISTENCY.md, Clocks). It asks when the first key needs that, and
+// fails if the cluster cannot tell. Times are ms since the Unix epoch, and above 0.
+class ExpiryLead {
+ public:
+  explicit ExpiryLead(Client& client) : client_(client) {}
+
+  std::expected<long long, std::string> added_to(long long at_ms);
+  std::expected<long long, std::string> taken_from(long long at_ms);
+
+ private:
+  std::expected<long long, std::string> lead_ms();
+
+  Client& client_;
+  std::optional<long long> lead_ms_;
+};
 
 // The cluster's time since the Unix epoch. Waits 5 s at each daemon that does not know it.
 std::expected<long long, std::string> fetch_time_ms(Client& client);

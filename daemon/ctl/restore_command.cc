@@ -71,7 +71,7 @@ class Restorer {
     for (const Key& key : group_) keys.push_back(key.key);
     const auto types = types_of(keys);
     if (!types) return std::unexpected(types.error());
-    const long long lead_ms = fetch_expiry_lead_ms(client_).value_or(0);
+    ExpiryLead lead(client_);
     std::vector<Command> writes;
     std::vector<std::string> written;
     for (size_t i = 0; i < group_.size(); ++i) {
@@ -84,8 +84,11 @@ class Restorer {
         ++kept_;
         continue;
       }
+      const auto at_ms =
+          key.expires_at_ms == 0 ? 0LL : lead.added_to(static_cast<long long>(key.expires_at_ms));
+      if (!at_ms) return std::unexpected(at_ms.error());
       written.push_back(key.key);
-      writes.push_back(write_of(key, *now_ms, lead_ms));
+      writes.push_back(write_of(key, *now_ms, *at_ms));
     }
     group_.clear();
     bytes_ = 0;
@@ -140,7 +143,7 @@ class Restorer {
     return {};
   }
 
-  static Command write_of(Key& key, long long now_ms, long long lead_ms) {
+  static Command write_of(Key& key, long long now_ms, long long expires_at_ms) {
     Command command{key.is_causal ? "TORC.SETV" : "TORC.SET", key.key,
                     std::move(key.values.front())};
     if (key.is_causal) {
@@ -151,10 +154,7 @@ class Restorer {
       return command;
     }
     command.insert(command.end(), {"AT", std::to_string(now_ms - kHeadStartMs)});
-    if (key.expires_at_ms != 0) {
-      const long long at_ms = with_lead(static_cast<long long>(key.expires_at_ms), lead_ms);
-      command.insert(command.end(), {"PXAT", std::to_string(at_ms)});
-    }
+    if (expires_at_ms != 0) command.insert(command.end(), {"PXAT", std::to_string(expires_at_ms)});
     return command;
   }
 

@@ -134,6 +134,11 @@ Outcome check(Client& client, bool json) {
     found = check_rings(ask_members(client, *status));
     if (auto service = service_of(*status); !service) found.violations.push_back(service.error());
     service_words = field(*status, "service");
+    // Those of a member that is being removed or replaced.
+    if (const Json missing = status->value("copies_missing", Json());
+        found.violations.empty() && missing.is_number_unsigned() && missing != 0) {
+      found.violations.push_back(missing.dump() + " copies are missing: " + service_words);
+    }
     alarms.clear();
     for (const Json& alarm : status->value("alarms", Json::array())) {
       if (alarm.is_string()) alarms += "ALARM " + alarm.get<std::string>() + "\n";

@@ -42,7 +42,7 @@ bool is_unreadable(std::string_view error) {
   return error.starts_with("ERR storage failed");
 }
 
-Outcome export_group(Client& client, const std::vector<std::string_view>& keys, long long lead_ms,
+Outcome export_group(Client& client, const std::vector<std::string_view>& keys, ExpiryLead& lead,
                      Exported& done) {
   std::vector<std::vector<std::string_view>> commands;
   for (const std::string_view key : keys) {
@@ -70,8 +70,9 @@ Outcome export_group(Client& client, const std::vector<std::string_view>& keys, 
       if (reply->type == REDIS_REPLY_ERROR) return std::unexpected(std::string(text_of(*reply)));
     }
     if (expiry.integer == kNoKey) continue;  // expired meanwhile
-    print(set_command(keys[i], text_of(value),
-                      expiry.integer < 0 ? -1 : std::max(expiry.integer - lead_ms, 1LL)));
+    const auto at_ms = expiry.integer < 0 ? -1LL : lead.taken_from(expiry.integer);
+    if (!at_ms) return std::unexpected(at_ms.error());
+    print(set_command(keys[i], text_of(value), *at_ms));
     ++done.keys;
   }
   return {};
@@ -100,21 +101,24 @@ struct Waiting {
 };
 
 Outcome send_all(Client& client, Waiting& waiting, size_t& done) {
-  const long long lead_ms = fetch_expiry_lead_ms(client).value_or(0);
+  const auto fail = [&done](std::string_view why) {
+    return std::unexpected(std::string(why) + " (after " + std::to_string(done) +
+                           " commands; it can be started again)");
+  };
+  ExpiryLead lead(client);
   std::deque<std::string> expiries;  // the commands point to them
   for (std::vector<std::string_view>& command : waiting.commands) {
-    if (lead_ms == 0 || command.size() != 5 || command[0] != "SET" || command[3] != "PXAT")
-      continue;
-    const long long at_ms = std::strtoll(std::string(command[4]).c_str(), nullptr, 10);
-    if (at_ms > 0) command[4] = expiries.emplace_back(std::to_string(with_lead(at_ms, lead_ms)));
+    if (command.size() != 5 || command[0] != "SET" || command[3] != "PXAT") continue;
+    const long long given_ms = std::strtoll(std::string(command[4]).c_str(), nullptr, 10);
+    if (given_ms <= 0) continue;
+    const auto at_ms = lead.added_to(given_ms);
+    if (!at_ms) return fail(at_ms.error());
+    if (*at_ms != given_ms) command[4] = expiries.emplace_back(std::to_string(*at_ms));
   }
   const auto replies = client.run_all(waiting.commands);
   if (!replies) return std::unexpected(replies.error());
   for (const Reply& reply : *replies) {
-    if (reply->type == REDIS_REPLY_ERROR) {
-      return std::unexpected(std::string(text_of(*reply)) + " (after " + std::to_string(done) +
-                             " commands; it can be started again)");
-    }
+    if (reply->type == REDIS_REPLY_ERROR) return fail(text_of(*reply));
     ++done;
   }
   waiting = {};
@@ -126,7 +130,6 @@ Outcome send_all(Client& client, Waiting& waiting, size_t& done) {
 Outcome export_keys(Client& client) {
   Exported done;
   std::string cursor = "0";
-  long long lead_ms = 0;
   do {
     const auto page = client.ask({"SCAN", cursor, "COUNT", kScanCount});
     if (!page && is_unreadable(page.error())) {
@@ -141,13 +144,12 @@ Outcome export_keys(Client& client) {
     }
     cursor = text_of(*(*page)->element[0]);
     const redisReply& keys = *(*page)->element[1];
-    lead_ms = fetch_expiry_lead_ms(client).value_or(lead_ms);
+    ExpiryLead lead(client);
     std::vector<std::string_view> group;
     for (size_t i = 0; i < keys.elements; ++i) {
       group.push_back(text_of(*keys.element[i]));
       if (group.size() < kReadAtOnce && i + 1 < keys.elements) continue;
-      if (const Outcome outcome = export_group(client, group, lead_ms, done); !outcome)
-        return outcome;
+      if (const Outcome outcome = export_group(client, group, lead, done); !outcome) return outcome;
       group.clear();
     }
   } while (cursor != "0");

@@ -6,8 +6,8 @@
 namespace torc::resp {
 namespace {
 
-node::AtomicRequest with_step(std::string key, pb::AtomicStep step) {
-  node::AtomicRequest request{.key = std::move(key), .command = {}};
+node::AtomicRequest with_step(std::string key, pb::AtomicStep step, node::Level level = {}) {
+  node::AtomicRequest request{.key = std::move(key), .command = {}, .level = level};
   *request.command.add_steps() = std::move(step);
   return request;
 }
@@ -41,7 +41,7 @@ std::optional<node::AtomicRequest> atomic_form(node::Request request) {
   step.set_kind(put->tombstone ? pb::AtomicStep::DELETE : pb::AtomicStep::SET);
   step.set_value(std::move(put->value));
   set_expiry(*put, step);
-  return with_step(std::move(put->key), std::move(step));
+  return with_step(std::move(put->key), std::move(step), put->level);
 }
 
 node::AtomicRequest atomic_form(Pipeline::ReadThenWrite command, Rendering rendering) {
@@ -60,7 +60,7 @@ node::AtomicRequest atomic_form(Pipeline::ReadThenWrite command, Rendering rende
     step.set_value(std::move(put.value));
     step.set_keeps_expiry(true);
   }
-  return with_step(std::move(put.key), std::move(step));
+  return with_step(std::move(put.key), std::move(step), put.level);
 }
 
 node::Request as_its_level_wants(node::Request request) {

@@ -122,7 +122,7 @@ constexpr auto kCommands = std::to_array<Command>({
     {"UNLINK", -2, "write fast", 1, -1, 1, handlers::del, "Deletes keys"},
     {"UNWATCH", 1, "noscript loading stale fast", 0, 0, 0, handlers::unwatch,
      "Watches no key any more"},
-    {"WATCH", -2, "noscript loading stale fast", 1, -1, 1, handlers::watch,
+    {"WATCH", -2, "readonly noscript loading stale fast", 1, -1, 1, handlers::watch,
      "Has EXEC do nothing if the key changes before it"},
 });
 static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
@@ -221,7 +221,7 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
   const Command* command = find_command(arguments[0]);
   action.command =
       command != nullptr ? static_cast<CommandNumber>(command - kCommands.data() + 1) : 0;
-  if (connection.is_stranger() && (command == nullptr || !command->flags.ends_with("no_auth"))) {
+  if (connection.is_stranger() && (command == nullptr || !command->needs_no_user())) {
     return answer_error("NOAUTH Authentication required.", action);
   }
   bool has_run = false;

@@ -24,6 +24,9 @@ struct Command {
   int key_step;
   Handler handler;
   std::string_view summary;  // for people
+
+  // It logs in or out, or ends the connection.
+  bool needs_no_user() const { return flags.ends_with("no_auth"); }
 };
 
 // All commands, by name.

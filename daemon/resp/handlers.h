@@ -110,6 +110,7 @@ void request_get(std::string_view key, node::Level level, Rendering rendering, A
                  node::ValueKind wanted = node::ValueKind::kPlain);
 void request_put(node::PutRequest put, Rendering rendering, Action& action);
 void request_read_then_write(Pipeline::ReadThenWrite command, Rendering rendering, Action& action);
-void request_step(std::string_view key, pb::AtomicStep step, Rendering rendering, Action& action);
+void request_step(std::string_view key, pb::AtomicStep step, Rendering rendering,
+                  const Connection& connection, Action& action);
 
 }  // namespace torc::resp

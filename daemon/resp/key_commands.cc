@@ -219,7 +219,7 @@ void set(const Arguments& arguments, Connection& connection, Action& action) {
     step.set_wants_value(options->get);
     if (keeps_expiry) step.set_keeps_expiry(true);
     return request_step(arguments[1], std::move(step),
-                        options->get ? Rendering::kValue : Rendering::kOk, action);
+                        options->get ? Rendering::kValue : Rendering::kOk, connection, action);
   }
   if (!keeps_expiry) return request_put(std::move(put), Rendering::kOk, action);
   request_read_then_write({{}, connection.read_level, std::move(put)}, Rendering::kOk, action);

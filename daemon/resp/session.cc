@@ -8,7 +8,6 @@
 #include "daemon/resp/parser.h"
 #include "daemon/resp/permissions.h"
 #include "daemon/resp/pipeline.h"
-#include "daemon/resp/words.h"
 
 namespace torc::resp {
 namespace {
@@ -26,9 +25,8 @@ void release_if_large(std::string& buffer) {
 }
 
 bool may_change_user(const Arguments& arguments) {
-  return arguments.size() > 0 &&
-         (equals_word(arguments[0], "AUTH") || equals_word(arguments[0], "HELLO") ||
-          equals_word(arguments[0], "RESET"));
+  const Command* const command = arguments.size() > 0 ? find_command(arguments[0]) : nullptr;
+  return command != nullptr && command->needs_no_user();
 }
 
 // An assignment would leave its strings their memory.

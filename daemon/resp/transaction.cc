@@ -1,10 +1,20 @@
 #include "daemon/resp/transaction.h"
 
+#include <climits>
 #include <utility>
 
 #include "daemon/resp/words.h"
 
 namespace torc::resp {
+namespace {
+
+// By which levels are compared: 0 for those that need a majority at most.
+unsigned owners_of(node::Level level) {
+  if (level.kind == node::Level::kAll) return UINT_MAX;
+  return level.kind == node::Level::kCount ? level.count : 0;
+}
+
+}  // namespace
 
 bool Transaction::takes_key(std::string_view name) {
   constexpr size_t kQuotedBytesMax = 64;
@@ -17,6 +27,7 @@ bool Transaction::takes_key(std::string_view name) {
 
 void Transaction::add(node::AtomicRequest request, Rendering rendering) {
   if (!refusal.empty() || !takes_key(request.key)) return;
+  if (owners_of(request.level) > owners_of(level)) level = request.level;
   add_step(std::move(*request.command.mutable_steps(0)), rendering);
 }
 

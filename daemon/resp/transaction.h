@@ -21,6 +21,7 @@ struct Transaction {
   bool is_open = false;              // between MULTI and EXEC
   std::optional<std::string> key{};  // of everything below
   pb::AtomicCommand command{};       // with the watched version, and a step for each queued command
+  node::Level level{};               // the highest of their writes
   std::vector<Rendering> renderings{};  // of the steps
   size_t bytes = 0;                     // of the values in the steps
   std::string refusal{};  // if not empty: what EXEC says behind "Transaction discarded"

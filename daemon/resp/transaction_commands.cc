@@ -32,17 +32,6 @@ std::optional<node::AtomicRequest> step_of(const Arguments& arguments, const Con
   }
 }
 
-// With the level `all` or a number. Redis's own commands cannot name one, and run at a majority.
-bool asks_for_copies(const Command& command, const Action& action) {
-  if (action.kind != Action::Kind::kRequest || !command.name.starts_with("TORC.")) return false;
-  const auto* const get = std::get_if<node::GetRequest>(&action.request);
-  const auto* const put = std::get_if<node::PutRequest>(&action.request);
-  const node::Level level = get != nullptr   ? get->level
-                            : put != nullptr ? put->level
-                                             : node::Level();
-  return level.kind == node::Level::kAll || level.kind == node::Level::kCount;
-}
-
 }  // namespace
 
 void queue(const Command& command, const Arguments& arguments, Connection& connection,
@@ -54,9 +43,6 @@ void queue(const Command& command, const Arguments& arguments, Connection& conne
     connection.transaction.add_unwatch();
   } else if (put != nullptr && put->written_at_ms) {
     connection.transaction.refuse(": its commands happen now, and none can have AT");
-  } else if (asks_for_copies(command, action)) {
-    connection.transaction.refuse(
-        ": a majority decides it, so its level cannot be all or a number");
   } else if (auto step = step_of(arguments, connection, action)) {
     connection.transaction.add(*std::move(step), action.rendering);
   } else {
@@ -101,7 +87,8 @@ void exec(const Arguments&, Connection& connection, Action& action) {
   if (transaction.renderings.empty()) transaction.command.add_steps();
   action.kind = Action::Kind::kTransaction;
   action.request = node::AtomicRequest{.key = *std::move(transaction.key),
-                                       .command = std::move(transaction.command)};
+                                       .command = std::move(transaction.command),
+                                       .level = transaction.level};
   action.renderings = std::move(transaction.renderings);
 }
 

@@ -23,6 +23,9 @@ class DiskWatch {
   // kSoundTicks. An atomic command waits for several in a row.
   static constexpr uint64_t kSlowBatches = 5;
   static constexpr uint64_t kSlowUs = 500'000;
+  // Likewise it is stuck beyond this: a plain write can wait for four syncs, two of them for the
+  // clock's ceiling, and has 5 s.
+  static constexpr uint64_t kStuckUs = 1'500'000;
 
   // Once a second. Scans are not looked at: they can take long on a sound disk. Nor are
   // reads that fail: that is damage.
@@ -33,14 +36,13 @@ class DiskWatch {
     const bool hangs = writes >= kStuckTicks || reads >= kStuckReadTicks;
     ticks_left_ = hangs ? kSoundTicks : std::max(ticks_left_ - 1, 0);
 
-    const uint64_t slow = counters.write_batches.count_above(kSlowUs);
-    quick_ticks_ = std::exchange(slow_, slow) == slow ? std::min(quick_ticks_ + 1, kSoundTicks) : 0;
-    if (quick_ticks_ == kSoundTicks) slow_before_ = slow;
+    slow_.on_tick(counters.write_batches.count_above(kSlowUs));
+    stuck_.on_tick(counters.write_batches.count_above(kStuckUs));
   }
 
   node::DiskPace pace() const {
-    if (ticks_left_ > 0) return node::DiskPace::kStuck;
-    return slow_ - slow_before_ >= kSlowBatches ? node::DiskPace::kSlow : node::DiskPace::kSound;
+    if (ticks_left_ > 0 || stuck_.are_many()) return node::DiskPace::kStuck;
+    return slow_.are_many() ? node::DiskPace::kSlow : node::DiskPace::kSound;
   }
 
  private:
@@ -54,11 +56,23 @@ class DiskWatch {
     }
   };
 
+  // Batches of writes that took longer than some limit.
+  struct LateBatches {
+    uint64_t ever = 0;
+    uint64_t forgotten = 0;  // of these
+    int quick_ticks = 0;     // since the last one
+
+    void on_tick(uint64_t now) {
+      quick_ticks = std::exchange(ever, now) == now ? std::min(quick_ticks + 1, kSoundTicks) : 0;
+      if (quick_ticks == kSoundTicks) forgotten = ever;
+    }
+    bool are_many() const { return ever - forgotten >= kSlowBatches; }
+  };
+
   std::array<Lane, 3> lanes_{};
-  int ticks_left_ = 0;        // until the disk counts as sound again
-  uint64_t slow_ = 0;         // batches, ever
-  uint64_t slow_before_ = 0;  // of these, those that count no more
-  int quick_ticks_ = 0;       // since the last one
+  int ticks_left_ = 0;  // until the disk counts as sound again
+  LateBatches slow_;
+  LateBatches stuck_;
 };
 
 }  // namespace torc::shell

@@ -118,6 +118,7 @@ AtomicWorkload::Ask AtomicWorkload::write(const Key& key) {
 
 AtomicWorkload::Ask AtomicWorkload::change(const Key& key) {
   node::AtomicRequest request{.key = key.name, .command = {}};
+  if (key.history.size() % 16 == 15) request.level = {node::Level::kAll};
   add_steps(key, request.command);
   Ask ask{.command = request.command};
   // The version stays when the value expires.

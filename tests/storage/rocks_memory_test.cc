@@ -1,5 +1,7 @@
 #include <doctest/doctest.h>
+#include <rocksdb/perf_context.h>
 
+#include "storage/key_codec.h"
 #include "storage/rocks_engine.h"
 #include "tests/heap.h"
 #include "tests/storage/temp_dir.h"
@@ -29,6 +31,29 @@ TEST_CASE("rocks: long keys do not stay in memory with the index of their table"
   const size_t before = heap_bytes();
   engine = *RocksEngine::open(dir.data(), {.cache_bytes = 2 << 20});  // makes a table of the log
   CHECK(heap_bytes() < before + (10 << 20));
+}
+
+TEST_CASE("rocks: the empty partitions between long keys are not paid for with their values") {
+  const TempDir dir;
+  auto engine = *RocksEngine::open(dir.data());
+  constexpr uint32_t kKeys = 40;
+  constexpr uint32_t kApart = 100;
+  for (uint32_t i = 0; i < kKeys; ++i) {
+    const Mutation mutation{data_key(i * kApart, std::string(4000, 'k')),
+                            std::string(100'000, 'v')};
+    REQUIRE(engine->write(std::span(&mutation, 1), false).ok());
+  }
+  engine.reset();
+  engine = *RocksEngine::open(dir.data());  // makes a table of the log
+  rocksdb::get_perf_context()->Reset();
+  uint32_t found = 0;
+  for (uint32_t partition = 0; partition < kKeys * kApart; ++partition) {
+    const KeyRange range = partition_range(partition);
+    const auto count = [&](std::string_view, std::string_view) { return ++found > 0; };
+    REQUIRE(engine->scan(range.begin, range.end, count).ok());
+  }
+  CHECK(found == kKeys);
+  CHECK(rocksdb::get_perf_context()->block_read_count == kKeys);
 }
 
 }  // namespace

@@ -31,10 +31,15 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   const size_t bytes = turn.command.held_bytes();
   Command command{.as = turn.as,
                   .request = turn.request,
+                  .level = turn.command.level,
                   .deadline = turn.deadline,
                   .may_be_done = turn.command.command.sent_as_size() > 0};
   ++running_;
   if (key.size() > kKeyBytesMax) return answer(command, long_key_error());
+  if (LevelOperation::is_needed(*context_.view, key, command.level)) {
+    auto refusal = LevelOperation::refusal_of(context_, key, command.level);
+    if (refusal) return answer(command, *std::move(refusal));
+  }
   const HeldBytes held = held_ + coordinator_.held();
   if (!held.has_room(bytes, context_.config.operation_bytes_max)) {
     return answer(command, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
@@ -105,7 +110,7 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
     const auto told = context_.refusals.find(owner);
     const bool has_told = told != context_.refusals.end();
     if (has_told && told->second.time == Refusals::Time::kUnknown) continue;
-    const bool is_slow = has_told && (told->second.is_stuck || told->second.is_slow);
+    const bool is_slow = has_told && told->second.pace != DiskPace::kSound;
     reachable.insert(is_slow ? reachable.end() : reachable.begin() + quick++, owner);
   }
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
@@ -287,64 +292,21 @@ void AtomicDesk::take_outcomes(Queue& queue, pb::AtomicReply& reply) {
   const size_t twice = std::min(2 * static_cast<size_t>(count), kBundleCommandsMax);
   queue.commands_max = count < commands.size() ? twice : std::max(queue.commands_max, twice);
   std::vector<Command> again;
+  std::vector<Decided> decided;
   for (int i = 0; i < commands.size(); ++i) {
     Command& command = queue.sent[static_cast<size_t>(i)];
     if (command.is_answered) continue;
     if (i < count && !needs_turn(command, outcomes[i])) {
-      answer(command, reply_of(command, now_ms, outcomes[i]));
+      answer_done(queue, command, reply_of(command, now_ms, outcomes[i]), decided);
     } else {
       command.command = std::move(commands[i]);
       again.push_back(std::move(command));
     }
   }
+  for (Decided& group : decided) await_level(queue, std::move(group));
   queue.sent.clear();
   queue.waiting.insert(queue.waiting.begin(), std::make_move_iterator(again.begin()),
                        std::make_move_iterator(again.end()));
-}
-
-Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms,
-                           pb::AtomicOutcome& outcome) const {
-  switch (command.as) {
-    case AtomicTurn::As::kAtomic:
-      return AtomicReply{std::move(outcome), now_ms};
-    case AtomicTurn::As::kHeal:
-      return IntegerReply{1};
-    case AtomicTurn::As::kGet: {
-      pb::StepOutcome& step = *outcome.mutable_steps(0);
-      GetReply reply;
-      reply.found = step.existed();
-      reply.is_atomic = true;
-      reply.record = std::move(*step.mutable_value());
-      reply.expires_at_ms = step.expires_at_ms();
-      reply.now_ms = now_ms;
-      reply.version = {outcome.hlc(), NodeId{outcome.node()}};
-      if (!reply.version) reply.read_at = context_.clock();
-      return reply;
-    }
-    default:
-      return PutReply{.existed = outcome.steps(0).existed()};
-  }
-}
-
-void AtomicDesk::answer(Command& command, Reply reply) {
-  command.is_answered = true;
-  held_.remove(command.bytes);
-  --running_;
-  auto* const error = std::get_if<ErrorReply>(&reply);
-  if (error != nullptr && error->code == ErrorReply::kUnavailable && command.may_be_done) {
-    *error = {ErrorReply::kTimeout, "outcome unknown: " + error->message};
-  }
-  const bool is_repair =
-      command.as == AtomicTurn::As::kHandoff || command.as == AtomicTurn::As::kHeal;
-  if (is_repair) return coordinator_.add_healed(command.request, std::move(reply));
-  context_.env.answer(command.request, std::move(reply));
-}
-
-void AtomicDesk::answer_all(std::vector<Command>& commands, ErrorReply::Code code,
-                            const std::string& why) {
-  for (Command& command : commands) {
-    if (!command.is_answered) answer(command, ErrorReply{code, why});
-  }
 }
 
 void AtomicDesk::on_clock_ready() {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "daemon/node/atomic/atomic_leader.h"
+#include "daemon/node/atomic/level_operation.h"
 #include "daemon/node/base/clock_keeper.h"
 #include "daemon/node/base/context.h"
 #include "daemon/node/base/expiry_clock.h"
@@ -53,6 +54,7 @@ class AtomicDesk final : public Part {
   struct Command {
     AtomicTurn::As as{};
     RequestId request = 0;
+    Level level{};
     Instant deadline{};
     size_t bytes = 0;
     size_t returned_bytes_max = 0;  // as its client wants it
@@ -107,7 +109,12 @@ class AtomicDesk final : public Part {
   void expire(Queue& queue);
   // Those without time left, and large ones with less than they need.
   void refuse_waiting(Queue& queue, Duration large_needs);
+  // The leader has carried it out. An answer that has to wait for its level goes into `decided`.
+  void answer_done(const Queue& queue, Command& command, Reply reply,
+                   std::vector<Decided>& decided);
+  void await_level(const Queue& queue, Decided decided);
   void answer(Command& command, Reply reply);
+  void release(Command& command);
   void answer_all(std::vector<Command>& commands, ErrorReply::Code code, const std::string& why);
   Reply reply_of(const Command& command, int64_t now_ms, pb::AtomicOutcome& outcome) const;
 

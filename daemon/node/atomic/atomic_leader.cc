@@ -58,7 +58,9 @@ void AtomicLeader::add(Bundle bundle) {
 void AtomicLeader::start(const std::string& key, std::vector<Bundle> bundles) {
   waiting_.try_emplace(key);
   KeyWork work{.key = key, .bundles = std::move(bundles)};
-  if (Lead* lead = leads_.find(key)) work.lead = std::move(*lead);
+  // An owner that lacks the record may have forgotten its promise, so it is asked for a new one.
+  const bool is_rewrite = std::ranges::any_of(work.bundles, &Bundle::has_rewrite);
+  if (Lead* lead = leads_.find(key); lead != nullptr && !is_rewrite) work.lead = std::move(*lead);
   leads_.erase(key);
   const uint32_t partition = context_.view->partition_of(key);
   size_t bytes = 0;

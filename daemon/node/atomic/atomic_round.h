@@ -8,6 +8,7 @@
 // in the log of the newest record (atomic_log.h).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -41,6 +42,12 @@ struct Bundle {
   Address reply_to{};
   pb::AtomicBundle commands;
   pb::AtomicReply reply{};
+
+  // A command without steps has the record written again.
+  bool has_rewrite() const {
+    return std::ranges::any_of(commands.commands(),
+                               [](const auto& one) { return one.steps().empty(); });
+  }
 };
 
 struct KeyWork {

@@ -98,10 +98,8 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
   if (is_written) return true;
   if (is_read) return false;
   // That nothing has changed must be written down if another sending, or an earlier attempt of this
-  // round, could yet change something. Without steps, the record is to be written again.
-  const bool is_noted =
-      may_be_done_ || bundle.commands.is_repeated() ||
-      std::ranges::any_of(commands, [](const auto& command) { return command.steps().empty(); });
+  // round, could yet change something.
+  const bool is_noted = may_be_done_ || bundle.commands.is_repeated() || bundle.has_rewrite();
   reply.set_is_final(is_noted);
   return is_noted;
 }

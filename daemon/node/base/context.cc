@@ -62,12 +62,18 @@ bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message
 }
 
 int64_t NodeContext::expiry_lead_ms() const {
-  constexpr int64_t kUsualMsMax = 2000;
-  if (!is_time_sure) return 0;
+  // A guess can go on from a time that was stored 10 s before the floor
+  // (ClockWatch::kKeepInterval).
+  const int64_t usual_ms_max = is_time_sure ? 2000 : 12'000;
+  int64_t now_ms = best_time_ms();
+  if (!cluster_ahead_ms || is_time_weak) {
+    if (!reached_ahead_ms) return 0;
+    now_ms = std::max(now_ms, monotonic_ms() + *reached_ahead_ms);  // its clock may be behind
+  }
   const bool is_alone = view->topology().body().members_size() == 1;
   const RunningFloor& floor = is_alone ? own_floor : majority_floor;
-  const int64_t lead_ms = static_cast<int64_t>(floor.at(monotonic_ms())) - best_time_ms();
-  return lead_ms > kUsualMsMax ? lead_ms : 0;
+  const int64_t lead_ms = static_cast<int64_t>(floor.at(monotonic_ms())) - now_ms;
+  return lead_ms > usual_ms_max ? lead_ms : 0;
 }
 
 Address NodeContext::address_of(NodeId id) const {

@@ -3,18 +3,18 @@
 
 #include <cstdint>
 
+#include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/partition_set.h"
 
 namespace torc::node {
 
 struct Refusals {
-  PartitionSet reads{};   // of some keys in these partitions
-  bool values = false;    // all new ones: its disk is nearly full
-  bool is_stuck = false;  // all writes, and perhaps reads: its disk does not answer
+  PartitionSet reads{};              // of some keys in these partitions
+  bool values = false;               // all new ones: its disk is nearly full
+  DiskPace pace = DiskPace::kSound;  // kStuck: all writes, and perhaps reads
   // By which keys expire here. A read of a key with a lifetime needs a majority of one kind.
   enum class Time : uint8_t { kRight, kAhead, kUnknown, kUntold };
   Time time = Time::kRight;
-  bool is_slow = false;  // nothing, but its disk makes writes wait
 };
 
 }  // namespace torc::node

@@ -81,6 +81,8 @@ struct CausalPutRequest {
 struct AtomicRequest {
   std::string key;
   pb::AtomicCommand command;
+  // A majority decides it at any level. The answer waits until so many owners store the result.
+  Level level{};
 
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
   size_t held_bytes() const {

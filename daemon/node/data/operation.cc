@@ -12,33 +12,6 @@
 
 namespace torc::node {
 
-Duration request_timeout(const ClusterView& view) {
-  constexpr uint32_t kDefaultMs = 5000;
-  const uint32_t ms = view.topology().body().parameters().request_timeout_ms_max();
-  return std::chrono::milliseconds(ms == 0 ? kDefaultMs : ms);
-}
-
-std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners) {
-  switch (level.kind) {
-    case Level::kOne:
-      return 1;
-    case Level::kQuorum:
-    case Level::kLinear:
-    case Level::kSloppy:
-      return static_cast<uint32_t>(membership::majority_of(owners));
-    case Level::kAll:
-      return std::max(owners, 1u);
-    case Level::kCount:
-      break;
-  }
-  if (level.count == 0) return std::unexpected("a level needs at least 1 replica");
-  if (level.count > owners) {
-    return std::unexpected("level " + std::to_string(level.count) + " of a key with " +
-                           std::to_string(owners) + (owners == 1 ? " replica" : " replicas"));
-  }
-  return level.count;
-}
-
 Operation::Operation(OperationServices& services, RequestId request, uint32_t partition)
     : services_(services), request_(request), partition_(partition) {}
 
@@ -176,12 +149,6 @@ bool Operation::reachable(uint32_t index) const {
   return context().is_live(owners_[index]) && !contains(left_out_, owners_[index]);
 }
 
-bool Operation::may_yet_be_heard(uint32_t index) const {
-  const membership::MemberInfo* heard = context().heard_of(owners_[index]);
-  return heard != nullptr && heard->incarnation == 0 &&
-         context().now.at - heard->since < kFirstWordMax;
-}
-
 ReplicaSet Operation::reachable() const {
   ReplicaSet found = 0;
   for (uint32_t i = 0; i < owner_count_; ++i) {
@@ -202,7 +169,7 @@ bool Operation::check_reachable(const Quorum& quorum) {
   for (uint32_t i = 0; i < owner_count_; ++i) {
     if ((found >> i & 1) != 0) continue;
     const bool may_answer = now < redialling_until_ && services_.redialer.redial(owners_[i]);
-    if (may_answer || may_yet_be_heard(i)) hopeful |= 1u << i;
+    if (may_answer || may_yet_be_heard(context(), owners_[i])) hopeful |= 1u << i;
   }
   if (!quorum.is_met_by(found | hopeful)) {
     fail_unreachable();
@@ -222,11 +189,7 @@ void Operation::fail_unreachable() {
   const ReplicaSet found = reachable();
   // One may have come to life since.
   const Quorum::Group& group = redialled_for_->missed_by(found);
-  const uint32_t size = group.size();
-  std::string message = "needs " + std::to_string(group.needed) + " of " + std::to_string(size) +
-                        (size == 1 ? " replica" : " replicas");
-  if (const ReplicaSet missing = group.members & ~found) message += "; missing: " + names(missing);
-  fail(ErrorReply::kUnavailable, std::move(message));
+  fail(too_few_replicas_error(group.needed, group.size(), names(group.members & ~found)));
 }
 
 bool Operation::note_refusal(uint32_t index, pb::ReplicaStatus status, uint64_t epoch) {
@@ -276,7 +239,8 @@ pb::ReplicaStatus Operation::send_read(uint32_t index, pb::Envelope& message) {
                                                                 {.key = read.key(),
                                                                  .expires_at = read.expires_at(),
                                                                  .closed = read.closed(),
-                                                                 .ballot = read.ballot()});
+                                                                 .ballot = read.ballot(),
+                                                                 .summary = read.summary()});
   if (status == pb::PROMISED) return status;
   if (!note_refusal(index, status, view().epoch())) await(index);
   return pb::OK;
@@ -343,8 +307,10 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,
   return text;
 }
 
-void Operation::go_on_as(AtomicTurn::As as, std::string key, pb::AtomicCommand command) {
-  services_.atomic.push_back({as, request_, {std::move(key), std::move(command)}, deadline_});
+void Operation::go_on_as(AtomicTurn::As as, std::string key, pb::AtomicCommand command,
+                         Level level) {
+  services_.atomic.push_back(
+      {as, request_, {std::move(key), std::move(command), level}, deadline_});
   finish();
 }
 

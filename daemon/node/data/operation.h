@@ -22,6 +22,7 @@
 #include "daemon/node/data/quorum_tally.h"
 #include "daemon/node/data/redialer.h"
 #include "daemon/node/data/replica.h"
+#include "daemon/node/data/request_rules.h"
 #include "daemon/node/data/topology_hooks.h"
 #include "storage/causal.h"
 
@@ -34,9 +35,6 @@ constexpr Duration kRetryDelayMax = std::chrono::seconds(1);
 // After the first refusal (the replica is catching up, or its queue is full) the request is sent
 // again sooner.
 constexpr Duration kRetryDelayRefused = std::chrono::milliseconds(20);
-// After its start, or after learning of a new member, a daemon waits this long for a sign of life
-// before it reports the member as missing.
-constexpr Duration kFirstWordMax = std::chrono::seconds(2);
 // How long a request waits for owners that are considered dead to answer.
 constexpr Duration kRedialMax = std::chrono::seconds(1);
 
@@ -85,9 +83,6 @@ constexpr const char* kNoRoomWords =
     "this daemon had no room for the value: other large "
     "requests, or answers that clients have not taken, hold all of it";
 
-// How long a request may take.
-Duration request_timeout(const ClusterView& view);
-
 class Operation;
 // An operation, and what the Coordinator counts for it.
 struct OperationEntry {
@@ -120,9 +115,6 @@ struct OperationServices {
   std::vector<std::pair<RequestId, Reply>> healed{};    // for the Healer
   std::vector<AtomicTurn> atomic{};                     // for the AtomicDesk
 };
-
-// How many of so many owners a level needs; the error says why it cannot be.
-std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners);
 
 class Operation {
  public:
@@ -218,8 +210,6 @@ class Operation {
   bool reachable(uint32_t index) const;
   // These count as dead for this operation.
   void leave_out(std::vector<NodeId> members) { left_out_ = std::move(members); }
-  // The owner has not been heard from yet, but this daemon has known it for a short time only.
-  bool may_yet_be_heard(uint32_t index) const;
   ReplicaSet reachable() const;
   // False when too few owners are reachable: the dead are redialled, and UNAVAILABLE is answered
   // when that cannot help. While it may, nothing is answered yet.
@@ -274,7 +264,7 @@ class Operation {
   void note_promise() { is_promised_ = true; }
   bool is_promised() const { return is_promised_; }
   // Ends this operation; what it was asked for is done atomically.
-  void go_on_as(AtomicTurn::As as, std::string key, pb::AtomicCommand command);
+  void go_on_as(AtomicTurn::As as, std::string key, pb::AtomicCommand command, Level level = {});
 
   // Answers the client. Called once.
   virtual void answer(Reply reply);

@@ -137,7 +137,7 @@ void PutOperation::give_up() {
     if (context().is_doubtful) return fail(ErrorReply::kUnavailable, kDoubtWords);
     return fail(ErrorReply::kUnavailable,
                 expires_in_ms_ ? kNoClocksWords
-                               : "this daemon's disk is too slow to store the clock's ceiling");
+                               : "this daemon's disk is too slow or too full (see torc status)");
   }
   note_missed();
   fail(ErrorReply::kTimeout, "outcome unknown: " + who_answered(tally_.agreed_set() | stale_,
@@ -326,7 +326,7 @@ void PutOperation::ask_leader() {
   }
   if (expires_at_ != 0) step.set_expires_at_ms(static_cast<int64_t>(expires_at_));
   go_on_as(is_handoff_ ? AtomicTurn::As::kHandoff : AtomicTurn::As::kPut, merge.key(),
-           std::move(command));
+           std::move(command), level_);
 }
 
 void PutOperation::send_to_stand_in(uint32_t index) {

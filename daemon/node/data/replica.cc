@@ -30,13 +30,15 @@ void Replica::on_merge(pb::Envelope& message) {
   const Address sender = Address::from_bytes(message.sender());
   pb::ReplicaStatus status =
       check_peer(sender, request.epoch(), request.partition(), request.key(), true);
-  MergeCommand command{
-      .kind = request.kind(), .closed = request.closed(), .alive_until = request.alive_until()};
+  MergeCommand command{.kind = request.kind(),
+                       .closed = request.closed(),
+                       .alive_until = request.alive_until(),
+                       .record = std::move(*request.mutable_record())};
   if (status == pb::OK) {
-    const auto record = storage::RecordView::parse(request.record());
+    const auto record = storage::RecordView::parse(command.record);
     // A version is stored even if its time is far ahead, unless it is implausible. This daemon's
     // next version must be above it.
-    if (record && !request.record().empty() && request.record().size() <= kRecordBytesMax &&
+    if (record && !command.record.empty() && command.record.size() <= kRecordBytesMax &&
         context_.observe(std::max(record->version.hlc, record->expiry.version.hlc))) {
       command.version = record->version;
       command.newest_hlc = storage::newest_hlc(*record);
@@ -65,13 +67,12 @@ void Replica::on_merge(pb::Envelope& message) {
   Pending pending{.is_merge = true,
                   .operation = request.operation(),
                   .partition = request.partition(),
-                  .bytes = request.key().size() + request.record().size(),
+                  .bytes = request.key().size() + command.record.size(),
                   .version = command.version,
                   .reply_to = sender};
   if (!asked_.insert(key_of(pending)).second) return;  // the first will be answered
   const uint64_t cookie = admit(std::move(pending));
   command.key = std::move(*request.mutable_key());
-  command.record = std::move(*request.mutable_record());
   submit_merge(cookie, request.partition(), std::move(command));
 }
 
@@ -99,7 +100,6 @@ void Replica::on_read(pb::Envelope& message) {
   storage::ReadRecord read{.partition = request.partition(),
                            .key = std::move(*request.mutable_key()),
                            .in_order = bool{ballot}};
-  if (request.summary()) read.record_bytes_max = context_.config.summary_bytes_min;
   submit_read(std::move(pending), std::move(read));
 }
 
@@ -156,6 +156,7 @@ pb::ReplicaStatus Replica::read_local(uint64_t operation, uint64_t epoch, uint32
   }
   if (status != pb::OK) return status;
   const Pending pending{.local = true,
+                        .summary = command.summary,
                         .operation = operation,
                         .partition = partition,
                         .bytes = command.key.size(),
@@ -228,6 +229,7 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
 
 void Replica::submit_read(Pending request, storage::ReadRecord read) {
   request.is_large = read.is_large = is_large(read.key);
+  if (request.summary) read.record_bytes_max = context_.config.summary_bytes_min;
   if (!read.in_order) read_since_[read.is_large].push_back(context_.now.at);
   ++context_.metrics.replica_reads;
   context_.submit(*this, admit(std::move(request)), std::move(read));

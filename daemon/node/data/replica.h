@@ -93,6 +93,7 @@ struct ReadCommand {
   uint64_t expires_at = 0;
   uint64_t closed = 0;
   uint64_t ballot = 0;
+  bool summary = false;
 };
 
 // A record that is to be stored, and what it is.
@@ -210,6 +211,7 @@ class Replica final : public Part {
   bool has_disk_room(const MergeCommand& command) const;
   // A write takes so many bytes, of which the shell tells the Node a while later.
   void take_disk_room(size_t bytes);
+  void judge_disk_space();
   pb::ReplicaStatus check_promise(const std::string& key, const MergeCommand& command);
   // It may have been purged here since it was read elsewhere.
   bool may_be_purged(const MergeCommand& command) const;

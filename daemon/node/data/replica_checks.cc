@@ -9,6 +9,9 @@
 namespace torc::node {
 namespace {
 
+// A record takes room in the log, and then in a table.
+constexpr uint64_t kTimesWritten = 2;
+
 uint64_t reserve_of(const DiskSpace& disk) {
   const uint64_t least = std::min(Replica::kDiskReserveMin, disk.total / 4);
   return std::clamp(disk.total / 10, least, Replica::kDiskReserveMax);
@@ -17,6 +20,11 @@ uint64_t reserve_of(const DiskSpace& disk) {
 }  // namespace
 
 void Replica::on_disk_space() {
+  take_disk_room(pending_bytes_);  // the disk does not show these yet
+  judge_disk_space();
+}
+
+void Replica::judge_disk_space() {
   const uint64_t reserve = reserve_of(*context_.disk);
   // Some more has to be free before it ends, or it would change all the time.
   const uint64_t needed = low_disk_.empty() ? reserve : reserve + reserve / 4;
@@ -28,10 +36,10 @@ void Replica::on_disk_space() {
 }
 
 void Replica::take_disk_room(size_t bytes) {
-  if (!context_.disk || is_disk_low()) return;
+  if (!context_.disk) return;
   uint64_t& free = context_.disk->free;
-  free -= std::min<uint64_t>(free, 2 * bytes);  // in the log, and then in a table
-  if (free < reserve_of(*context_.disk)) on_disk_space();
+  free -= std::min<uint64_t>(free, kTimesWritten * bytes);
+  if (!is_disk_low() && free < reserve_of(*context_.disk)) judge_disk_space();
 }
 
 pb::ReplicaStatus Replica::check_stamp(uint64_t epoch, uint32_t partition) const {
@@ -79,10 +87,13 @@ pb::ReplicaStatus Replica::check_write(const std::string& key, const MergeComman
 }
 
 bool Replica::has_disk_room(const MergeCommand& command) const {
-  if (!is_disk_low()) return true;
+  if (!context_.disk) return true;
   const uint64_t reserve = reserve_of(*context_.disk);
   // The tombstone of an absent key takes room, too. A claim writes the whole record again.
   if (command.is_deletion && !command.is_claim) return context_.disk->free >= reserve / 4;
+  // On a small disk, one value can be larger than the reserve.
+  if (context_.disk->free < reserve / 4 + kTimesWritten * command.record.size()) return false;
+  if (!is_disk_low()) return true;
   // What clients may no longer write here, others would bring as repairs. These have half of the
   // reserve, for reads that must write back.
   return command.kind == pb::MergeRequest::REPAIR && context_.disk->free >= reserve / 2;

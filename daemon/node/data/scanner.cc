@@ -9,6 +9,9 @@ namespace torc::node {
 namespace {
 
 constexpr int kPositionBits = 32;
+// Pages that began with their call time out before it: their errors name the owners.
+constexpr Duration kPagesFirst = std::chrono::milliseconds(10);
+constexpr const char* kTooSlowWords = "KEYS takes too long here: use SCAN";
 
 // The request id of a page: the number of its call and its place in the batch.
 constexpr int kPlaceBits = 8;
@@ -63,21 +66,27 @@ void Scanner::add(Call call) {
   }
 }
 
-void Scanner::refuse(const Call& call) {
+void Scanner::refuse(Call& call) {
   finish(call, ErrorReply{ErrorReply::kBusy,
                           "this daemon already runs " + std::to_string(calls_.size()) + " scans"});
 }
 
 void Scanner::admit() {
+  if (waiting_.empty()) return;
+  size_t keys_calls =
+      std::ranges::count_if(calls_, [](const auto& one) { return one.second.wants_all; });
   for (auto at = waiting_.begin(); at != waiting_.end() && calls_.size() < kCallsMax;) {
-    if (at->wants_all && keys_calls_ >= kKeysCallsMax) {
+    if (at->wants_all && keys_calls >= kKeysCallsMax) {
       ++at;
       continue;
     }
-    Call& call = calls_.emplace(++last_number_, std::move(*at)).first->second;
+    last_number_ = last_number_ % UINT32_MAX + 1;
+    Call& call = calls_.emplace(last_number_, std::move(*at)).first->second;
     at = waiting_.erase(at);
-    keys_calls_ += call.wants_all;
+    keys_calls += call.wants_all;
     call.ends_at = call.wants_all ? call.came_at + kKeysTimeMax : context_.now.at + kScanTimeMax;
+    call.timer = context_.deadlines.set(
+        call.came_at + request_timeout(*context_.view) + kPagesFirst, *this, last_number_);
     call.glob.emplace(call.pattern);
     read_on(last_number_, call);
   }
@@ -128,13 +137,29 @@ void Scanner::follow_up() {
   }
 }
 
+void Scanner::on_deadline(uint64_t cookie) {
+  if (cookie == 0) {
+    timer_ = 0;
+    return;
+  }
+  Call& call = calls_.at(static_cast<uint32_t>(cookie));
+  call.timer = 0;
+  if (call.wants_all) {
+    finish(call, ErrorReply{ErrorReply::kError, kTooSlowWords});
+  } else if (call.cursor == call.begin) {
+    finish(call, ErrorReply{ErrorReply::kTimeout, "too few replicas have sent their keys in time"});
+  } else {
+    finish(call, ScanReply{call.cursor, std::move(call.keys)});
+  }
+  call.keys = {};
+}
+
 void Scanner::take_turn(uint32_t number) {
   Call& call = calls_.at(number);
-  const Next next = take_pages(call);
+  const Next next = call.is_answered ? Next::kNothing : take_pages(call);
   if (next == Next::kTurn) return ready_.push_back(number);
   pages_awaited_ -= static_cast<uint32_t>(call.pages.size());
   if (next == Next::kBatch) return read_on(number, call);
-  keys_calls_ -= call.wants_all;
   calls_.erase(number);
   admit();
 }
@@ -195,10 +220,12 @@ Scanner::Next Scanner::end_batch(Call& call) {
                                         " keys, and there are more: use SCAN"
                            : is_full ? "the keys that KEYS finds here have more than " +
                                            std::to_string(kFoundBytesMax >> 20) + " MiB: use SCAN"
-                                     : "KEYS takes too long here: use SCAN"});
+                                     : kTooSlowWords});
 }
 
-Scanner::Next Scanner::finish(const Call& call, Reply reply) {
+Scanner::Next Scanner::finish(Call& call, Reply reply) {
+  call.is_answered = true;
+  context_.deadlines.cancel(std::exchange(call.timer, 0));
   found_bytes_ -= call.found_bytes;
   context_.env.answer(call.client, std::move(reply));
   return Next::kNothing;

@@ -50,7 +50,8 @@ class Scanner final : public Part {
   void on_keys(RequestId id, KeysRequest request);
   // Goes on with the pages that have come; to be called after every input.
   void follow_up();
-  void on_deadline(uint64_t /*cookie*/) override { timer_ = 0; }
+  // `cookie`: the number of a call whose time is over; 0: there are steps again.
+  void on_deadline(uint64_t cookie) override;
 
   size_t running() const { return calls_.size() + waiting_.size(); }
 
@@ -65,6 +66,8 @@ class Scanner final : public Part {
     ValueKind wanted = ValueKind::kAny;
     Instant came_at{};
     Instant ends_at{};
+    Deadlines::Handle timer = 0;  // for the request's time limit, which no batch may outlast
+    bool is_answered = false;     // it only waits for the end of its batch
 
     uint64_t begin = 0;  // as cursors
     uint64_t cursor = 0;
@@ -80,7 +83,7 @@ class Scanner final : public Part {
   };
 
   void add(Call call);
-  void refuse(const Call& call);
+  void refuse(Call& call);
   // Begins the waiting calls that have a place.
   void admit();
   void read_on(uint32_t number, Call& call);
@@ -89,12 +92,11 @@ class Scanner final : public Part {
   // Takes in pages of the batch, for one turn.
   Next take_pages(Call& call);
   Next end_batch(Call& call);
-  Next finish(const Call& call, Reply reply);
+  Next finish(Call& call, Reply reply);
 
   NodeContext& context_;
   Coordinator& coordinator_;
   std::map<uint32_t, Call> calls_;  // by number
-  size_t keys_calls_ = 0;           // of them
   std::deque<Call> waiting_;
   uint32_t last_number_ = 0;
   size_t found_bytes_ = 0;      // of all calls

@@ -27,8 +27,7 @@ PartitionSet all_partitions(const ClusterView& view) {
 }
 
 Refusals refusals_of(const NodeContext& context) {
-  Refusals refusals{context.unreadable, context.is_disk_low, context.is_disk_stuck()};
-  refusals.is_slow = context.disk_pace == DiskPace::kSlow;
+  Refusals refusals{context.unreadable, context.is_disk_low, context.disk_pace};
   if (context.is_time_ahead) refusals.time = Time::kAhead;
   if (context.has_no_time) refusals.time = Time::kUnknown;
   if (context.is_doubtful) refusals.reads = all_partitions(*context.view);
@@ -56,7 +55,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       auto& names = refused_reads == view.partitions() ? result.in_doubt : result.unable_to_read;
       names.push_back(member.name());
     }
-    if (running[id]->is_stuck) result.stuck.push_back(member.name());
+    if (running[id]->pace == DiskPace::kStuck) result.stuck.push_back(member.name());
     if (running[id]->values) result.without_room.push_back(member.name());
     if (running[id]->time == Time::kUnknown) result.time_unknown.push_back(member.name());
     if (running[id]->time == Time::kAhead) result.time_ahead.push_back(member.name());
@@ -85,7 +84,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         }
         ++up;
         read += !member->second->reads.contains(partition);
-        roomy += !member->second->values && !member->second->is_stuck;
+        roomy += !member->second->values && member->second->pace != DiskPace::kStuck;
         const Time time = member->second->time;
         on_time += time == Time::kRight || time == Time::kUntold;
         ahead += time == Time::kAhead || time == Time::kUntold;

@@ -30,8 +30,9 @@ void tell_refusals(const NodeContext& context, Message& message) {
 template <typename Message>
 void take_refusals(const Message& message, Refusals& refusals) {
   refusals.values = message.is_disk_low();
-  refusals.is_stuck = message.is_disk_stuck();
-  refusals.is_slow = message.is_disk_slow();
+  refusals.pace = message.is_disk_stuck()  ? DiskPace::kStuck
+                  : message.is_disk_slow() ? DiskPace::kSlow
+                                           : DiskPace::kSound;
   refusals.time = message.has_no_time()          ? Refusals::Time::kUnknown
                   : !message.has_is_time_ahead() ? Refusals::Time::kUntold
                   : message.is_time_ahead()      ? Refusals::Time::kAhead

@@ -26,9 +26,14 @@ const char* alarm_of(DiskPace pace) {
 
 void ServiceWatch::on_gossip(const pb::Envelope& message) {
   const NodeId member{message.from()};
-  const bool tells = message.wall_ms() != 0 || message.has_is_time_ahead();
-  if (tells && context_.named_in_topology(member) != nullptr)
-    take_refusals(message, refusals_[member]);
+  if (context_.named_in_topology(member) == nullptr) return;
+  const bool is_datagram = message.wall_ms() != 0;
+  if (is_datagram || message.has_is_time_ahead()) take_refusals(message, refusals_[member]);
+  if (is_datagram) {
+    detours_.erase(member);
+  } else if (Detours& detours = detours_[member]; context_.now.at - detours.last_at >= kInterval) {
+    detours = {detours.count + 1, context_.now.at};
+  }
 }
 
 void ServiceWatch::on_damage(NodeId member, const std::string& partitions) {
@@ -126,6 +131,18 @@ void ServiceWatch::show_shared_address() {
   context_.restate(shared_, shared_for_ > kPatience ? words : std::string());
 }
 
+void ServiceWatch::show_lost_datagrams() {
+  std::erase_if(detours_, [this](const auto& of) { return !context_.is_live(of.first); });
+  std::vector<std::string> names;
+  for (const auto& [member, detours] : detours_) {
+    if (detours.count >= kDetoursMax) names.push_back(context_.name_of(member));
+  }
+  context_.restate(lost_datagrams_, names.empty()
+                                        ? ""
+                                        : "no datagrams arrive from " + list_of(std::move(names)) +
+                                              ": is UDP blocked on the peer port?");
+}
+
 void ServiceWatch::on_heir(NodeId member) {
   if (context_.named_in_topology(member) == nullptr) return;
   heirs_.try_emplace(member, context_.now.at, context_.now.at).first->second.last_at =
@@ -163,6 +180,7 @@ void ServiceWatch::on_deadline(uint64_t /*cookie*/) {
   show_returned();
   show_heirs();
   show_shared_address();
+  show_lost_datagrams();
   if (context_.now.at - foreign_at_ > kForeignMax) context_.restate(foreign_, {});
   context_.is_called_by_others = !foreign_.empty();
   context_.deadlines.set(context_.now.at + kInterval, *this, 0);

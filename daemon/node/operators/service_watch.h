@@ -21,6 +21,9 @@ class ServiceWatch final : public Part {
   // Without a further call. Members call a dead one at least so often.
   static constexpr Duration kForeignMax = std::chrono::minutes(2);
   static constexpr Duration kStartMax = std::chrono::minutes(1);  // see is_misplaced()
+  // Gossip uses a stream when a probe has failed. So often in a row, in different intervals, that
+  // is no bad luck.
+  static constexpr uint32_t kDetoursMax = 8;
 
   explicit ServiceWatch(NodeContext& context) : context_(context) {}
 
@@ -50,6 +53,8 @@ class ServiceWatch final : public Part {
   void show_heirs();
   // This daemon advertises an address of another member.
   void show_shared_address();
+  // Members that are alive by their streams alone.
+  void show_lost_datagrams();
 
   NodeContext& context_;
   std::map<NodeId, Refusals> refusals_;  // of the others
@@ -71,6 +76,12 @@ class ServiceWatch final : public Part {
   };
   std::map<NodeId, Heir> heirs_;
   std::string waiting_heirs_;  // an alarm
+  struct Detours {
+    uint32_t count = 0;
+    Instant last_at{};
+  };
+  std::map<NodeId, Detours> detours_;  // since the last datagram of each
+  std::string lost_datagrams_;         // an alarm
 };
 
 }  // namespace torc::node

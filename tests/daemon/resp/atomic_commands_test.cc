@@ -31,6 +31,23 @@ TEST_CASE("atomic commands: each is one request") {
         "$1\r\nv\r\n:1\r\n");
 }
 
+TEST_CASE("atomic commands: each has the connection's level for writes") {
+  Talk talk;
+  talk.node.is_atomic = true;
+  talk.say({"SET", "a", "1"});
+  talk.say({"TORC.CONSISTENCY", "WRITE", "all"});
+  for (const std::string& bytes :
+       {command({"INCR", "a"}), command({"SET", "a", "2", "XX"}), command({"EXPIRE", "a", "9"}),
+        command({"SET", "a", "3", "KEEPTTL"}), command({"GETDEL", "a"}),
+        command({"MULTI"}) + command({"DEL", "a"}) + command({"EXEC"})}) {
+    talk.session.on_bytes(bytes);
+    if (std::holds_alternative<node::GetRequest>(talk.node.running.at(0).request)) talk.answer(0);
+    CHECK(std::get<node::AtomicRequest>(talk.node.running.at(0).request).level.kind ==
+          node::Level::kAll);
+    talk.answer_all();
+  }
+}
+
 TEST_CASE("atomic commands: numbers that cannot be added get Redis's words") {
   Talk talk;
   talk.say({"SET", "k", "word"});

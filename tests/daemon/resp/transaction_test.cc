@@ -93,16 +93,18 @@ TEST_CASE("transaction: on several keys it is refused whole, and says why") {
   CHECK(talk.say({"SET", "a", "1"}) == "+OK\r\n");
 }
 
-TEST_CASE("transaction: a level that a majority may not meet is refused") {
-  for (const std::string& step :
-       {command({"TORC.SET", "k", "v", "LEVEL", "all"}), command({"TORC.GET", "k", "LEVEL", "3"}),
-        command({"TORC.DEL", "k", "LEVEL", "255"})}) {
+TEST_CASE("transaction: it has the highest level of its writes") {
+  const auto level_of = [](std::initializer_list<std::string_view> levels) {
     Talk talk;
     talk.say({"MULTI"});
-    CHECK(talk.say(step) == kQueued);
-    CHECK(talk.say({"EXEC"}) ==
-          discarded(": a majority decides it, so its level cannot be all or a number"));
-  }
+    CHECK(talk.say({"TORC.GET", "k", "LEVEL", "all"}) == kQueued);
+    for (const auto level : levels) CHECK(talk.say({"TORC.DEL", "k", "LEVEL", level}) == kQueued);
+    talk.session.on_bytes(command({"EXEC"}));
+    return std::get<node::AtomicRequest>(talk.node.running.at(0).request).level;
+  };
+  CHECK(level_of({"one", "sloppy"}).kind == node::Level::kQuorum);
+  CHECK(level_of({"3", "all", "one"}).kind == node::Level::kAll);
+  CHECK(level_of({"2", "4", "3", "quorum"}).count == 4);
 }
 
 TEST_CASE("transaction: a write that counts as made earlier is refused, and the reason names AT") {

@@ -142,6 +142,7 @@ TEST_CASE("users: each right is needed, and its error names it") {
   CHECK(talk.say({"GETEX", "app:1", "EX", "9"}) == "-NOPERM 'getex' " + no_read);
   CHECK(talk.node.store["app:1"].value == "v");
   CHECK(talk.say({"SCAN", "0"}) == "-NOPERM 'scan' " + no_read);
+  CHECK(talk.say({"WATCH", "app:1"}) == "-NOPERM 'watch' " + no_read);
   CHECK(talk.say({"TORC.STATUS"}) == "-NOPERM 'torc.status' " + no_read);
 
   talk.log_in("admin");

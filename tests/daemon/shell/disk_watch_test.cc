@@ -48,5 +48,18 @@ TEST_CASE("disk watch: a disk is slow when writes take over half a second again 
   CHECK(batch(100, 1) == DiskPace::kSound);
 }
 
+TEST_CASE("disk watch: a disk is stuck, too, when no write hangs and all take two seconds") {
+  DiskWatch watch;
+  Counters counters;
+  for (uint64_t batch = 0; batch < DiskWatch::kSlowBatches; ++batch) {
+    CHECK(watch.pace() == DiskPace::kSound);
+    counters.write_batches.add(2'000'000, 1);
+    watch.on_tick(counters);
+  }
+  CHECK(watch.pace() == DiskPace::kStuck);
+  for (int i = 0; i < DiskWatch::kSoundTicks; ++i) watch.on_tick(counters);
+  CHECK(watch.pace() == DiskPace::kSound);
+}
+
 }  // namespace
 }  // namespace torc::shell

@@ -162,10 +162,12 @@ TEST_CASE("atomic desk: a long transaction does not join the bundle of a command
 
 TEST_CASE("atomic desk: an owner without the time, or with a slow disk, is not asked to lead") {
   const Refusals timeless{.time = Refusals::Time::kUnknown};
-  const Refusals slow{.is_slow = true};
+  const Refusals slow{.pace = DiskPace::kSlow};
   // Of the first two owners, and of the third.
-  for (const auto& [first, third] :
-       {std::pair{timeless, Refusals{}}, {timeless, slow}, {slow, {}}, {{.is_stuck = true}, {}}}) {
+  for (const auto& [first, third] : {std::pair{timeless, Refusals{}},
+                                     {timeless, slow},
+                                     {slow, {}},
+                                     {{.pace = DiskPace::kStuck}, {}}}) {
     DeskEnv env;
     env.context.refusals = {{id_of(2), first}, {id_of(3), first}, {id_of(4), third}};
     for (RequestId request = 1; request <= 20; ++request)
@@ -176,7 +178,8 @@ TEST_CASE("atomic desk: an owner without the time, or with a slow disk, is not a
 
 TEST_CASE("atomic desk: owners with slow disks are asked to lead when the time runs out") {
   DeskEnv env;
-  env.context.refusals = {{id_of(2), {.is_slow = true}}, {id_of(3), {.is_slow = true}}};
+  env.context.refusals = {{id_of(2), {.pace = DiskPace::kSlow}},
+                          {id_of(3), {.pace = DiskPace::kSlow}}};
   env.ask(1, command_of(pb::AtomicStep::GET));
   env.wait_ms(2900);
   CHECK(env.sent_to(4) == env.sent.size());

@@ -40,6 +40,21 @@ TEST_CASE("expiry clock: an alarm tells when it is far ahead of the time") {
   CHECK(env.context.alarms.size() == 1);
 }
 
+TEST_CASE("expiry clock: the lead is told without a sure time, and a slow clock makes none") {
+  constexpr int64_t kHour = 3'600'000;
+  DataEnv env;
+  NodeContext& context = env.context;
+  context.majority_floor.raise(kStart + kHour, context.monotonic_ms());
+  CHECK(context.expiry_lead_ms() == kHour);
+  context.is_time_sure = false;
+  CHECK(context.expiry_lead_ms() == kHour);
+  context.reached_ahead_ms = std::exchange(context.cluster_ahead_ms, std::nullopt);
+  CHECK(context.expiry_lead_ms() == kHour);
+  context.majority_floor = {kStart + 10'000, context.monotonic_ms()};
+  context.now.wall_ms -= kHour;
+  CHECK(context.expiry_lead_ms() == 0);
+}
+
 TEST_CASE("expiry clock: ahead of the time it goes on, slower, until the time has caught up") {
   DataEnv env;
   ExpiryClock clock(env.context, env.time);

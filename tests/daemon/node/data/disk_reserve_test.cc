@@ -18,7 +18,7 @@ struct ReserveEnv : DataEnv {
     replica.on_disk_space();
     return status_now(kind, std::move(record));
   }
-  pb::ReplicaStatus status_now(Kind::Kind kind, std::string record) {
+  void submit(Kind::Kind kind, std::string record) {
     pb::Envelope message = from(2);
     pb::MergeRequest& merge = *message.mutable_merge();
     merge.set_epoch(1);
@@ -28,6 +28,9 @@ struct ReserveEnv : DataEnv {
     merge.set_record(std::move(record));
     merge.set_ballot(kind == Kind::ATOMIC ? 9 : 0);
     replica.on_merge(message);
+  }
+  pb::ReplicaStatus status_now(Kind::Kind kind, std::string record) {
+    submit(kind, std::move(record));
     run_storage();
     REQUIRE(sent.size() == 1);
     return std::exchange(sent, {})[0].message.merge_reply().status();
@@ -52,6 +55,25 @@ TEST_CASE("replica: what it writes counts before the disk is looked at again") {
   int taken = 1;
   while (taken < 10 && env.status_now(Kind::WRITE, value) == pb::OK) ++taken;
   CHECK(taken == 4);
+}
+
+TEST_CASE("replica: repairs count as well, and no value takes the room for deletions") {
+  ReserveEnv env;
+  const std::string value = record_of(std::string(1 << 20, 'v'), version_at(5, 2));
+  CHECK(env.status_of(kReserve / 2 + value.size(), Kind::REPAIR, value) == pb::OK);
+  CHECK(env.status_now(Kind::REPAIR, value) == pb::DISK_FULL);
+  env.context.disk = DiskSpace{.free = 2 << 20, .total = 4 << 20};
+  env.replica.on_disk_space();
+  CHECK_FALSE(env.replica.is_disk_low());
+  CHECK(env.status_now(Kind::WRITE, value) == pb::DISK_FULL);
+}
+
+TEST_CASE("replica: what waits for the disk still counts when that is looked at again") {
+  ReserveEnv env;
+  env.submit(Kind::WRITE, record_of(std::string(1000, 'v'), version_at(5, 2)));
+  env.context.disk = DiskSpace{.free = kReserve + 1000, .total = kReserve * 100};
+  env.replica.on_disk_space();
+  CHECK(env.replica.is_disk_low());
 }
 
 TEST_CASE("replica: a nearly full disk takes deletions until a quarter of the reserve is left") {

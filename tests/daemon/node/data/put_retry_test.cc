@@ -332,7 +332,7 @@ TEST_CASE("put: a disk that refuses the ceiling is asked again until the deadlin
   CHECK(env.submitted.size() == 1);
   env.fail_storage();
   env.wait_ms(4750);
-  CHECK(env.error(put, ErrorReply::kUnavailable).message.find("clock") != std::string::npos);
+  CHECK(env.error(put, ErrorReply::kUnavailable).message.contains("too slow or too full"));
   CHECK(env.sent.empty());
 }
 

@@ -53,6 +53,19 @@ TEST_CASE("scanner: a few keys in many partitions are found in a few rounds") {
   CHECK(story.reply<ScanReply>(2)->keys.size() >= 10);
 }
 
+TEST_CASE("scanner: a slow batch does not keep a call beyond the time of a request") {
+  ScannerStory story;
+  story.scanner.on_keys(1, {"*", {}});
+  story.wait_ms(3900);
+  story.run_storage();
+  story.scanner.follow_up();  // begins the next batch
+  story.wait_ms(1000);
+  CHECK_FALSE(story.answered(1));
+  story.wait_ms(200);
+  story.error(1, ErrorReply::kError);
+  CHECK(story.run() == 1);
+}
+
 TEST_CASE("scanner: many KEYS leave room for a SCAN") {
   ScannerStory story;
   for (RequestId id = 1; id <= Scanner::kCallsMax; ++id) story.scanner.on_keys(id, {"*", {}});

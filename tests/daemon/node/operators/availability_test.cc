@@ -66,7 +66,7 @@ TEST_CASE("availability: a full disk counts as well") {
 TEST_CASE("availability: so does one that does not answer") {
   const auto view = joined(*founded(), {2, 3});
   const std::map<NodeId, Refusals> refusals{
-      {id_of(2), {.reads = {}, .values = false, .is_stuck = true}}};
+      {id_of(2), {.reads = {}, .values = false, .pace = DiskPace::kStuck}}};
   CHECK(availability_of(
             *view, [](NodeId) { return true; }, refusals)
             .to_string() ==

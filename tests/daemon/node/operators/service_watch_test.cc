@@ -45,8 +45,29 @@ TEST_CASE("service watch: a slow disk raises an alarm, and gossip tells the othe
   tell_refusals(env.context, message);
   watch.on_gossip(message);
   watch.look();
-  for (const int member : {1, 2}) CHECK(env.context.refusals.at(id_of(member)).is_slow);
+  for (const int member : {1, 2})
+    CHECK(env.context.refusals.at(id_of(member)).pace == DiskPace::kSlow);
   CHECK(env.context.alarms.at(0).contains("half a second"));
+}
+
+TEST_CASE("service watch: an alarm names a member whose gossip comes only by a stream") {
+  DataEnv env;
+  ServiceWatch watch(env.context);
+  watch.start();
+  pb::Envelope datagram = gossip_of(3);
+  datagram.set_wall_ms(1);
+  for (int i = 0; i < 20; ++i) watch.on_gossip(gossip_of(2));  // as after a pause
+  for (uint32_t i = 1; i < ServiceWatch::kDetoursMax; ++i) {
+    env.wait_ms(1000);
+    CHECK(env.context.alarms.empty());
+    for (const auto& message : {gossip_of(2), gossip_of(3), datagram}) watch.on_gossip(message);
+  }
+  env.wait_ms(1000);
+  CHECK(env.context.alarms.at(0).starts_with("no datagrams arrive from n2:"));
+  datagram.set_from(id_of(2).value);
+  watch.on_gossip(datagram);
+  env.wait_ms(1000);
+  CHECK(env.context.alarms.empty());
 }
 
 TEST_CASE("service watch: an alarm stands while daemons of another cluster call") {

@@ -1,0 +1,91 @@
+// How an AtomicDesk answers its commands.
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "daemon/node/atomic/atomic_desk.h"
+
+namespace torc::node {
+namespace {
+
+// Commands whose deadlines are so close wait for their level together.
+constexpr Duration kDeadlinesApart = std::chrono::milliseconds(500);
+
+}  // namespace
+
+Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms,
+                           pb::AtomicOutcome& outcome) const {
+  switch (command.as) {
+    case AtomicTurn::As::kAtomic:
+      return AtomicReply{std::move(outcome), now_ms};
+    case AtomicTurn::As::kHeal:
+      return IntegerReply{1};
+    case AtomicTurn::As::kGet: {
+      pb::StepOutcome& step = *outcome.mutable_steps(0);
+      GetReply reply;
+      reply.found = step.existed();
+      reply.is_atomic = true;
+      reply.record = std::move(*step.mutable_value());
+      reply.expires_at_ms = step.expires_at_ms();
+      reply.now_ms = now_ms;
+      reply.version = {outcome.hlc(), NodeId{outcome.node()}};
+      if (!reply.version) reply.read_at = context_.clock();
+      return reply;
+    }
+    default:
+      return PutReply{.existed = outcome.steps(0).existed()};
+  }
+}
+
+void AtomicDesk::answer_done(const Queue& queue, Command& command, Reply reply,
+                             std::vector<Decided>& decided) {
+  const auto* const atomic = std::get_if<AtomicReply>(&reply);
+  const bool is_refused = atomic != nullptr && atomic->outcome.refused_bytes() > 0;
+  if (is_refused || !LevelOperation::is_needed(*context_.view, queue.key, command.level))
+    return answer(command, std::move(reply));
+  release(command);
+  auto group = std::ranges::find_if(decided, [&](const Decided& other) {
+    return other.level.kind == command.level.kind && other.level.count == command.level.count &&
+           other.deadline <= command.deadline &&
+           command.deadline < other.deadline + kDeadlinesApart;
+  });
+  if (group == decided.end()) group = decided.insert(group, {command.level, command.deadline});
+  group->bytes += sizeof(reply) + (atomic != nullptr ? atomic->outcome.ByteSizeLong() : 0);
+  group->answers.emplace_back(command.request, std::move(reply));
+}
+
+void AtomicDesk::await_level(const Queue& queue, Decided decided) {
+  const size_t bytes = queue.key.size() + decided.bytes;
+  coordinator_.run(
+      [&](OperationServices& services) {
+        return std::make_unique<LevelOperation>(services, queue.key, std::move(decided));
+      },
+      bytes);
+}
+
+void AtomicDesk::release(Command& command) {
+  command.is_answered = true;
+  held_.remove(command.bytes);
+  --running_;
+}
+
+void AtomicDesk::answer(Command& command, Reply reply) {
+  release(command);
+  auto* const error = std::get_if<ErrorReply>(&reply);
+  if (error != nullptr && error->code == ErrorReply::kUnavailable && command.may_be_done) {
+    *error = {ErrorReply::kTimeout, "outcome unknown: " + error->message};
+  }
+  const bool is_repair =
+      command.as == AtomicTurn::As::kHandoff || command.as == AtomicTurn::As::kHeal;
+  if (is_repair) return coordinator_.add_healed(command.request, std::move(reply));
+  context_.env.answer(command.request, std::move(reply));
+}
+
+void AtomicDesk::answer_all(std::vector<Command>& commands, ErrorReply::Code code,
+                            const std::string& why) {
+  for (Command& command : commands) {
+    if (!command.is_answered) answer(command, ErrorReply{code, why});
+  }
+}
+
+}  // namespace torc::node

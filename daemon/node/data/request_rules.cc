@@ -1,0 +1,48 @@
+#include "daemon/node/data/request_rules.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace torc::node {
+
+Duration request_timeout(const ClusterView& view) {
+  constexpr uint32_t kDefaultMs = 5000;
+  const uint32_t ms = view.topology().body().parameters().request_timeout_ms_max();
+  return std::chrono::milliseconds(ms == 0 ? kDefaultMs : ms);
+}
+
+std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners) {
+  switch (level.kind) {
+    case Level::kOne:
+      return 1;
+    case Level::kQuorum:
+    case Level::kLinear:
+    case Level::kSloppy:
+      return static_cast<uint32_t>(membership::majority_of(owners));
+    case Level::kAll:
+      return std::max(owners, 1u);
+    case Level::kCount:
+      break;
+  }
+  if (level.count == 0) return std::unexpected("a level needs at least 1 replica");
+  if (level.count > owners) {
+    return std::unexpected("level " + std::to_string(level.count) + " of a key with " +
+                           std::to_string(owners) + (owners == 1 ? " replica" : " replicas"));
+  }
+  return level.count;
+}
+
+ErrorReply too_few_replicas_error(uint32_t needed, uint32_t owners, const std::string& missing) {
+  std::string message = "needs " + std::to_string(needed) + " of " + std::to_string(owners) +
+                        (owners == 1 ? " replica" : " replicas");
+  if (!missing.empty()) message += "; missing: " + missing;
+  return {ErrorReply::kUnavailable, std::move(message)};
+}
+
+bool may_yet_be_heard(const NodeContext& context, NodeId member) {
+  const membership::MemberInfo* heard = context.heard_of(member);
+  return heard != nullptr && heard->incarnation == 0 &&
+         context.now.at - heard->since < kFirstWordMax;
+}
+
+}  // namespace torc::node

@@ -1,0 +1,27 @@
+// What every request to the owners of a key goes by: its time, and how many of them it needs. Pure.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <string>
+
+#include "daemon/node/base/context.h"
+#include "daemon/node/base/request.h"
+
+namespace torc::node {
+
+// After its start, or after learning of a new member, a daemon waits this long for a sign of life
+// before it reports the member as missing.
+constexpr Duration kFirstWordMax = std::chrono::seconds(2);
+
+// How long a request may take.
+Duration request_timeout(const ClusterView& view);
+
+// How many of so many owners a level needs; the error says why it cannot be.
+std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners);
+// UNAVAILABLE. `missing`: the names of those that are down.
+ErrorReply too_few_replicas_error(uint32_t needed, uint32_t owners, const std::string& missing);
+// The member has not been heard from yet, but this daemon has known it for a short time only.
+bool may_yet_be_heard(const NodeContext& context, NodeId member);
+
+}  // namespace torc::node
