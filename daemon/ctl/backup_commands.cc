@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <algorithm>
 #include <csignal>
 #include <ctime>
@@ -24,13 +26,24 @@ using enum Table::Align;
 
 // A daemon first writes to disk what it has in memory.
 constexpr int kCreateTimeoutS = 600;
+// For the list of a daemon whose disk hangs.
+constexpr int kStuckTimeoutS = 5;
 
 volatile std::sig_atomic_t interrupted = 0;
+
+void on_interrupt(int signal) {
+  interrupted = 1;
+  std::signal(signal, SIG_DFL);
+  constexpr std::string_view kWords =
+      "torc: deletes the parts when the daemons have answered; interrupt again to leave them\n";
+  [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, kWords.data(), kWords.size());
+}
 
 // A daemon and the backups on its disk, or why it does not tell.
 struct Holder {
   std::string name;
   std::string address;
+  bool is_stuck = false;  // it waits for its disk
   std::expected<Json, std::string> told{};
 
   bool has(const std::string& backup) const { return find(backup) != nullptr; }
@@ -47,7 +60,7 @@ std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
                                      const std::vector<std::string>& words) {
   auto member = client.connect_to(holder.address);
   if (!member) return std::unexpected(member.error());
-  member->wait_up_to(kCreateTimeoutS);
+  member->wait_up_to(holder.is_stuck && words.empty() ? kStuckTimeoutS : kCreateTimeoutS);
   std::vector<std::string_view> command{"TORC.BACKUP"};
   command.insert(command.end(), words.begin(), words.end());
   const auto reply = member->run(command);
@@ -70,6 +83,8 @@ std::expected<std::vector<Holder>, std::string> members_of(Client& client) {
   std::vector<Holder> holders;
   for (const Json& member : (*status)["members"]) {
     Holder holder{member["name"].get<std::string>(), member.value("client", std::string())};
+    const Json stuck = status->value("waiting_for_disks", Json::array());
+    holder.is_stuck = std::find(stuck.begin(), stuck.end(), holder.name) != stuck.end();
     // While a daemon takes the place of a member at its address, both are members.
     const auto is_same = [&](const Holder& other) {
       return other.name == holder.name && other.address == holder.address;
@@ -110,7 +125,11 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
   const std::string id = std::to_string(std::random_device()());
   std::vector<std::string> present;
   std::string absent;
+  std::ranges::stable_partition(holders, [](const Holder& holder) { return !holder.is_stuck; });
   for (Holder& holder : holders) {
+    if (holder.is_stuck && missing_parts(before->saved.table, present).empty()) {
+      holder.told = std::unexpected("it waits for its disk");
+    }
     if (holder.told) {
       std::vector<std::string> words{"CREATE", name};
       if (holder.told->value("takes_id", Json()) == true) words.insert(words.end(), {"ID", id});
@@ -189,9 +208,7 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
     }
   }
   // What there is of it is deleted before the tool ends.
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
-    std::signal(signal, [](int) { interrupted = 1; });
-  }
+  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, on_interrupt);
   std::string warning;
   if (const Outcome made = create_parts(client, *holders, name, warning); !made) {
     for (Holder& holder : *holders) {

@@ -104,7 +104,8 @@ class Restorer {
     if (expired_ > 0) words += "left out " + std::to_string(expired_) + " that have expired\n";
     if (deleted_ > 0) {
       words += "left " + std::to_string(deleted_) +
-               " deleted: they were deleted in the last ten seconds, or while clocks were ahead; "
+               " deleted: they were deleted in the last ten seconds, or while versions were ahead, "
+               "as after wrong clocks or many restarts; "
                "try again later\n";
     }
     return words;

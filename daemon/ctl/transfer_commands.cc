@@ -162,8 +162,8 @@ Outcome export_keys(Client& client) {
   return std::unexpected(
       "the export is not complete: " + std::to_string(done.unreadable_keys) + " keys, and " +
       std::to_string(done.unreadable_partitions) +
-      " partitions in whole or in part, cannot be read. To save more: torc accept-loss, and let "
-      "another daemon join");
+      " partitions in whole or in part, cannot be read. To save more: free space where disks are "
+      "full; after damage, torc accept-loss, and let another daemon join");
 }
 
 Outcome import_keys(Client& client) {

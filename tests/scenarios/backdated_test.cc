@@ -55,8 +55,10 @@ struct PurgedStory : Story {
     const auto has_purged = [&](size_t i) { return node(i).metrics().purged_records > 0; };
     CHECK(run_until([&] { return has_purged(0) && has_purged(1) && has_purged(2); }, seconds(60)));
   }
-  std::string set_at(const std::string& key, const std::string& value, int64_t at_ms) {
+  std::string set_at(const std::string& key, const std::string& value, int64_t at_ms,
+                     node::Level level = {}) {
     node::PutRequest put;
+    put.level = level;
     put.key = key;
     put.value = value;
     put.written_at_ms = at_ms;
@@ -79,6 +81,13 @@ TEST_CASE(
   CHECK(story.read(2, "kept") == "client's");
   CHECK(story.set(0, "deleted", "later") == "OK");
   CHECK(story.read(2, "deleted") == "later");
+}
+
+TEST_CASE("backdated: a value from before a purge is stored at any level") {
+  PurgedStory story;
+  story.purge("k");
+  CHECK(story.set_at("k", "restored", wall_ms(story) - 3'600'000, {node::Level::kAll}) == "OK");
+  CHECK(story.read(2, "k") == "restored");
 }
 
 TEST_CASE(

@@ -255,5 +255,30 @@ TEST_CASE("moves: after force, a survivor that leaves hands over what only it ho
   story.check_all(0);
 }
 
+TEST_CASE("move: atomic commands with large answers get them while the owners change") {
+  MoveStory story(4);
+  story.begin(3);
+  for (size_t i = 0; i < 3; ++i) story.node(i).disk().config().sync_slowdown = 10;
+  story.start(3);
+  int errors = 0;
+  for (int round = 0; round < 2 || !story.is_at_rest(0, 4); ++round) {
+    int running = 16;
+    for (int k = 0; k < running; ++k) {
+      node::AtomicRequest swap{.key = "large" + std::to_string(k), .command = {}};
+      pb::AtomicStep& step = *swap.command.add_steps();
+      step.set_kind(pb::AtomicStep::SET);
+      step.set_value(std::string(20'000, static_cast<char>('a' + round % 26)));
+      step.set_wants_value(true);
+      story.submit(0, swap, [&](const node::Reply* reply) {
+        errors += !std::holds_alternative<node::AtomicReply>(*reply);
+        --running;
+      });
+    }
+    REQUIRE(story.run_until([&] { return running == 0; }, std::chrono::seconds(6)));
+    REQUIRE(round < 2000);
+  }
+  CHECK(errors == 0);
+}
+
 }  // namespace
 }  // namespace torc::sim

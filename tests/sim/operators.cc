@@ -241,7 +241,13 @@ void Operators::abort_what_waits() {
   const size_t i = random_.below(cluster_.size());
   if (!cluster_.node(i).running() || cluster_.node(i).metrics().partitions_moving == 0) return;
   expect_drops();
-  cluster_.submit(i, node::AbortRequest{}, [](const node::Reply*) {});
+  cluster_.submit(i, node::AbortRequest{}, [this](const node::Reply*) {
+    // At once, or a daemon joins again, and its move waits for the same dead member.
+    if (!config_.single_copies)
+      cluster_.queue().after(Duration(0), [this] {
+        if (!ended_) remove_dead();
+      });
+  });
 }
 
 void Operators::remove_dead() {

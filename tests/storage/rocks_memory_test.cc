@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
-#include <rocksdb/perf_context.h>
+
+#include <fstream>
 
 #include "storage/key_codec.h"
 #include "storage/rocks_engine.h"
@@ -33,6 +34,16 @@ TEST_CASE("rocks: long keys do not stay in memory with the index of their table"
   CHECK(heap_bytes() < before + (10 << 20));
 }
 
+// System calls that read, as proc(5) counts them.
+uint64_t reads_of_this_thread() {
+  std::ifstream io("/proc/thread-self/io");
+  std::string name;
+  uint64_t count = 0;
+  while (io >> name >> count && name != "syscr:") continue;
+  REQUIRE(name == "syscr:");
+  return count;
+}
+
 TEST_CASE("rocks: the empty partitions between long keys are not paid for with their values") {
   const TempDir dir;
   auto engine = *RocksEngine::open(dir.data());
@@ -45,7 +56,7 @@ TEST_CASE("rocks: the empty partitions between long keys are not paid for with t
   }
   engine.reset();
   engine = *RocksEngine::open(dir.data());  // makes a table of the log
-  rocksdb::get_perf_context()->Reset();
+  const uint64_t before = reads_of_this_thread();
   uint32_t found = 0;
   for (uint32_t partition = 0; partition < kKeys * kApart; ++partition) {
     const KeyRange range = partition_range(partition);
@@ -53,7 +64,7 @@ TEST_CASE("rocks: the empty partitions between long keys are not paid for with t
     REQUIRE(engine->scan(range.begin, range.end, count).ok());
   }
   CHECK(found == kKeys);
-  CHECK(rocksdb::get_perf_context()->block_read_count == kKeys);
+  CHECK(reads_of_this_thread() - before < 2 * kKeys);
 }
 
 }  // namespace

@@ -30,6 +30,13 @@ AtomicLog::Found AtomicLog::find(NodeId node, uint64_t id,
   return id <= log_.forgotten() ? Found::kUnknown : Found::kNothing;
 }
 
+bool AtomicLog::is_cut_from(NodeId node, uint64_t id, uint64_t attempt) const {
+  return attempt != 0 &&
+         std::ranges::any_of(log_.entries(), [&](const pb::AtomicLog::Entry& entry) {
+           return entry.node() == node.value && entry.id() == id && entry.attempt() == attempt;
+         });
+}
+
 AtomicLog::LastWrite AtomicLog::last_write(const storage::Version& record) const {
   const pb::AtomicLog::LastWrite& noted = log_.last_write();
   if (noted.record_hlc() != record.hlc) return {record, record};
@@ -47,7 +54,8 @@ void AtomicLog::set_last_write(const storage::Version& record, const LastWrite& 
   noted.set_made_node(write.made.node.value);
 }
 
-void AtomicLog::add(NodeId node, uint64_t id, const RepeatedPtrField<pb::AtomicOutcome>& outcomes) {
+void AtomicLog::add(NodeId node, uint64_t id, const RepeatedPtrField<pb::AtomicOutcome>& outcomes,
+                    uint64_t attempt) {
   auto& entries = *log_.mutable_entries();
   const int64_t oldest_ms = storage::Hlc::to_ms(id) - kKeptMs;
   for (int i = 0; i < entries.size();) {
@@ -68,6 +76,7 @@ void AtomicLog::add(NodeId node, uint64_t id, const RepeatedPtrField<pb::AtomicO
   if (added.ByteSizeLong() > kOutcomeBytesMax || log_.ByteSizeLong() > kOutcomesBytesMax) {
     added.clear_outcomes();
     added.set_is_cut(true);
+    added.set_attempt(attempt);
   }
 }
 

@@ -28,6 +28,8 @@ class AtomicLog {
   };
   Found find(NodeId node, uint64_t id,
              google::protobuf::RepeatedPtrField<pb::AtomicOutcome>& outcomes) const;
+  // Whether the outcomes that were too large are those of this attempt, as given to add().
+  bool is_cut_from(NodeId node, uint64_t id, uint64_t attempt) const;
   // Whether the plain write of this daemon is part of the value.
   bool has_plain(NodeId node, uint64_t hlc) const {
     return log_.plain_hlc() == hlc && log_.plain_node() == node.value;
@@ -43,9 +45,11 @@ class AtomicLog {
   LastWrite last_write(const storage::Version& record) const;
   void set_last_write(const storage::Version& record, const LastWrite& write);
 
-  // The bundle is carried out by the record that this log will be part of.
+  // The bundle is carried out by the record that this log will be part of. `attempt` tells this run
+  // of it from any other.
   void add(NodeId node, uint64_t id,
-           const google::protobuf::RepeatedPtrField<pb::AtomicOutcome>& outcomes);
+           const google::protobuf::RepeatedPtrField<pb::AtomicOutcome>& outcomes,
+           uint64_t attempt = 0);
   std::string encode() const { return log_.SerializeAsString(); }
 
   // A sender gives up long before, so older entries are forgotten when others are added.

@@ -185,7 +185,9 @@ bool AtomicRound::decide() {
   bool is_changed = false;
   for (Bundle& bundle : work_.bundles) {
     if (!run(bundle, log, state, last, *now_ms)) continue;
-    log.add(bundle.from, bundle.commands.id(), bundle.reply.outcomes());
+    // A tag of the ballot: under each, a bundle is written once.
+    bundle.attempt = work_.lead->ballot.hlc ^ context().self.value;
+    log.add(bundle.from, bundle.commands.id(), bundle.reply.outcomes(), bundle.attempt);
     is_changed = true;
   }
   is_changed |= has_expired;

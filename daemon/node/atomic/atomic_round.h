@@ -42,6 +42,7 @@ struct Bundle {
   Address reply_to{};
   pb::AtomicBundle commands;
   pb::AtomicReply reply{};
+  uint64_t attempt = 0;  // that has made the reply, and put it into a log; 0: none
 
   // A command without steps has the record written again.
   bool has_rewrite() const {

@@ -52,6 +52,9 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
   pb::AtomicReply& reply = bundle.reply;
   const auto& commands = bundle.commands.commands();
   const bool is_read = std::ranges::all_of(commands, only_reads);
+  // The round has begun again, and its earlier write has taken effect: the reply still holds.
+  if (log.is_cut_from(bundle.from, bundle.commands.id(), bundle.attempt)) return false;
+  bundle.attempt = 0;
   reply.Clear();
   reply.set_is_final(true);
   reply.set_now_ms(now_ms);

@@ -61,6 +61,7 @@ void ClockWatch::doubt_time() {
   guessed_from_ = 0;
   is_guess_backed_ = false;
   samples_.clear();
+  disagrees_since_.reset();
   doubted_at_ = waits_since_ = context_.now.at;
   doubted_in_ = context_.view->epoch();
   steer();  // a cluster of one needs no other clock
@@ -329,16 +330,18 @@ void ClockWatch::steer() {
   }
   own_ = next_sample(&own_, own_ahead_ms());
   if (!context_.is_time_sure) return find_time();
+  if (const std::optional<int64_t> step = next_step()) move_time(*step);
+}
+
+std::optional<int64_t> ClockWatch::next_step() {
   int64_t step = step_to(clocks());
   if (std::abs(step) > kClocksAgreeMs) {
-    if (!disagrees_since_) {
-      disagrees_since_ = context_.now.at;
-      return;
-    }
-    step = confirmed_step();
-    if (step == 0) return;
+    step = disagrees_since_ ? confirmed_step() : 0;
+    disagrees_since_ = disagrees_since_.value_or(context_.now.at);
+    if (step == 0) return std::nullopt;
   }
-  move_time(step);
+  disagrees_since_.reset();
+  return step;
 }
 
 void ClockWatch::move_time(int64_t step_ms) {

@@ -148,6 +148,8 @@ class ClockWatch final : public Part {
   // that called for it at one and the same instant, and not before it was first called for. Beyond
   // kMembersEnough members only the latter holds.
   void steer();
+  // How far the time is to move; nullopt while a larger step is not confirmed.
+  std::optional<int64_t> next_step();
   void move_time(int64_t step_ms);
   // How far the time is from the median of these clocks; 0 while that is not known.
   int64_t step_to(std::vector<int64_t> clocks) const;
@@ -161,6 +163,8 @@ class ClockWatch final : public Part {
   void forget_before_jump(const Sample& sample);
   // In place of steer() while the time is in doubt.
   void find_time();
+  // Logs it if the time is now far from the guess before.
+  void tell_of_step_from(int64_t guess_ms);
   void guess_time(const std::optional<MedianBounds>& median);
   // These can run the cluster, while members that join are down.
   bool hears_most_voters() const;

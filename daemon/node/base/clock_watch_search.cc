@@ -15,8 +15,11 @@ void ClockWatch::forget_before_jump(const Sample& sample) {
 }
 
 void ClockWatch::find_time() {
+  // Keys expire by such a guess, so a median that is far from it must be confirmed (see steer()).
+  const std::optional<int64_t> guess = may_end_keys() ? context_.cluster_ahead_ms : std::nullopt;
+  const bool may_move = !guess || next_step();
   const std::optional<MedianBounds> median = median_for_all(clocks());
-  const bool is_close = median && median->high - median->low <= kClocksAgreeMs;
+  const bool is_close = may_move && median && median->high - median->low <= kClocksAgreeMs;
   std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
   if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
   if (known) {
@@ -25,9 +28,19 @@ void ClockWatch::find_time() {
     move_time(*known - *context_.cluster_ahead_ms);
     context_.is_time_sure = true;
     context_.is_time_weak = false;
-  } else if (!before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {
+  } else if (may_move && !before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {
     guess_time(median);
   }
+  if (guess) tell_of_step_from(*guess);
+}
+
+void ClockWatch::tell_of_step_from(int64_t guess_ms) {
+  const int64_t step_ms = *context_.cluster_ahead_ms - guess_ms;
+  if (std::abs(step_ms) <= kLeadMsMax) return;
+  context_.env.log(LogLevel::kWarning,
+                   "the guess of the time was " + std::to_string(std::abs(step_ms) / 1000) +
+                       (step_ms < 0 ? " s ahead: keys can live longer by as much"
+                                    : " s behind: keys can end earlier by as much"));
 }
 
 void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {

@@ -259,7 +259,14 @@ void Coordinator::settle(size_t slot) {
     end_turn(entry);
     --running_;
   }
-  if (entry.value_bytes > 0 && entry.operation->is_on_majority()) {
+  // An operation that redials sends nothing, so the next one gets its turn. If the owner answers,
+  // it goes on without one.
+  const bool is_idle = entry.operation->is_redialling();
+  if (is_idle && entry.turn_bytes != 0 && entry.place == 0 && entry.operation->key_to_read()) {
+    hold(entry, entry.value_bytes);
+    end_turn(entry);
+  }
+  if (entry.value_bytes > 0 && (is_idle || entry.operation->is_on_majority())) {
     writes_.end(std::exchange(entry.value_bytes, 0));
     if (entry.is_rewrite) end_turn(entry);
   }

@@ -62,7 +62,11 @@ void GetOperation::advance() {
       case Stage::kPlacing:
         if (is_promised()) return ask_leader();
         if (placed_.state() == QuorumTally::State::kPending) return;
-        if (placed_.state() == QuorumTally::State::kLost) return give_up();
+        if (placed_.state() == QuorumTally::State::kLost) {
+          if (read_from_full_owners()) break;
+          if (full() != 0 && (expected() & reachable()) != 0) return;  // these may be full, too
+          return give_up();
+        }
         stage_ = Stage::kExpiring;
         if (!expiry_is_settled()) ask_expiry();
         break;
@@ -122,8 +126,7 @@ void GetOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
     } else if (outcome.status == pb::PROMISED) {
       note_promise();
     } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
-      placed_.fail(*index);
-      if (outcome.status == pb::DISK_FULL) note_full_disks(1u << *index);
+      note_failed_write(*index, outcome.status);
     }
   }
   advance();
@@ -336,16 +339,6 @@ void GetOperation::note_late_record(uint32_t index, std::string record) {
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if ((is_news || i == index) && replies_.agreed(i) && (holders_ >> i & 1) == 0) repair(i);
   }
-}
-
-void GetOperation::repair(uint32_t index) {
-  ++context().metrics.read_repairs;
-  write_back(index);
-}
-
-void GetOperation::write_back(uint32_t index) {
-  if (!write_back_.has_merge()) write_back_ = repair_of(ask_.read().key(), read_, closed_);
-  if (send_repair(index, write_back_) == pb::PROMISED) note_promise();
 }
 
 void GetOperation::tell_client() {

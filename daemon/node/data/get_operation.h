@@ -92,6 +92,10 @@ class GetOperation final : public Operation {
   void note_late_record(uint32_t index, std::string record);
   void repair(uint32_t index);
   void write_back(uint32_t index);
+  void note_failed_write(uint32_t index, pb::ReplicaStatus status);
+  // Owners without room for the result may be a quorum by themselves. Then no quorum has it, and
+  // the read begins again with these alone. False if they are not, or that was tried.
+  bool read_from_full_owners();
   void tell_client();
 
   Level level_;
@@ -111,6 +115,7 @@ class GetOperation final : public Operation {
   std::array<uint64_t, kReplicasMax> expiry_floors_{};
   std::array<uint64_t, kReplicasMax> expiry_times_{};
   bool is_atomic_ = false;  // an owner has said so
+  bool reads_full_owners_ = false;
   QuorumTally replies_;
   QuorumTally placed_;
 };

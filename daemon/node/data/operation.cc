@@ -275,7 +275,7 @@ pb::ReplicaStatus Operation::send_repair(uint32_t index, pb::Envelope& message) 
                                      .is_causal = !record->causal.empty(),
                                      .key = merge.key(),
                                      .record = merge.record()});
-  if (status == pb::PROMISED) return status;
+  if (status == pb::PROMISED || status == pb::DISK_FULL) return status;
   if (!note_refusal(index, status, view().epoch())) await(index);
   return pb::OK;
 }

@@ -163,6 +163,8 @@ class Operation {
   bool in_background() const { return kept_bytes_ != 0; }
   // A majority has stored what it writes. It may wait for more, but no longer keeps them busy.
   virtual bool is_on_majority() const { return false; }
+  // Too few owners are reachable. It sends nothing, and waits for the dead to answer.
+  bool is_redialling() const { return redialled_for_.has_value(); }
   // The operation has ended; the Coordinator erases it.
   bool finished() const { return finished_; }
 
@@ -238,7 +240,7 @@ class Operation {
   pb::ReplicaStatus send_read(uint32_t index, pb::Envelope& message);
   // A MergeRequest for owners that lack the record. `closed` as in pb::MergeRequest.
   pb::Envelope repair_of(const std::string& key, std::string record, uint64_t closed) const;
-  // Likewise.
+  // As send_read(); it can also return DISK_FULL.
   pb::ReplicaStatus send_repair(uint32_t index, pb::Envelope& message);
   // False while the last message to this owner, of so many bytes, may still be on its way.
   bool may_resend(uint32_t index, size_t bytes) const;

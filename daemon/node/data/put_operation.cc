@@ -56,8 +56,10 @@ void PutOperation::advance() {
             finish();
             return;
           case QuorumTally::State::kLost:
-            if (!may_go_on()) return give_up();
-            break;
+            if (may_go_on()) break;
+            // Those that have not answered may yet allow a newer version: see may_be_newer().
+            if (stale_ != 0 && !met_newer_ && (expected() & reachable()) != 0) return;
+            return give_up();
           case QuorumTally::State::kPending:
             if (!may_go_on()) {
               if (lacks_room(quorum_)) give_up();

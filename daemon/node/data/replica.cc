@@ -134,8 +134,6 @@ pb::ReplicaStatus Replica::merge_local(uint64_t operation, uint64_t epoch, uint3
   pb::ReplicaStatus status = check_stamp(epoch, partition);
   if (status == pb::OK) status = check_room(true);
   if (status == pb::OK) status = check_write(command.key, command);
-  const bool is_repair = command.kind == pb::MergeRequest::REPAIR;
-  if (status == pb::DISK_FULL && is_repair) return pb::BUSY;  // there may be room soon
   if (status != pb::OK) return status;
   const uint64_t cookie = admit({.is_merge = true,
                                  .local = true,

@@ -17,6 +17,12 @@ uint64_t reserve_of(const DiskSpace& disk) {
   return std::clamp(disk.total / 10, least, Replica::kDiskReserveMax);
 }
 
+// A compaction takes the room of 16 tables, which have 4 MiB on a small disk
+// (storage/rocks_options.cc), unless their records are larger.
+uint64_t room_to_compact(size_t record_bytes) {
+  return record_bytes > (4 << 20) ? 16 * record_bytes : 0;
+}
+
 }  // namespace
 
 void Replica::on_disk_space() {
@@ -88,15 +94,17 @@ pb::ReplicaStatus Replica::check_write(const std::string& key, const MergeComman
 
 bool Replica::has_disk_room(const MergeCommand& command) const {
   if (!context_.disk) return true;
-  const uint64_t reserve = reserve_of(*context_.disk);
+  const uint64_t free = context_.disk->free;
+  const uint64_t reserve =
+      std::max(reserve_of(*context_.disk), room_to_compact(command.record.size()));
   // The tombstone of an absent key takes room, too. A claim writes the whole record again.
-  if (command.is_deletion && !command.is_claim) return context_.disk->free >= reserve / 4;
+  if (command.is_deletion && !command.is_claim) return free >= reserve / 4;
   // On a small disk, one value can be larger than the reserve.
-  if (context_.disk->free < reserve / 4 + kTimesWritten * command.record.size()) return false;
-  if (!is_disk_low()) return true;
+  if (free < reserve / 4 + kTimesWritten * command.record.size()) return false;
+  if (!is_disk_low() && free >= reserve) return true;
   // What clients may no longer write here, others would bring as repairs. These have half of the
   // reserve, for reads that must write back.
-  return command.kind == pb::MergeRequest::REPAIR && context_.disk->free >= reserve / 2;
+  return command.kind == pb::MergeRequest::REPAIR && free >= reserve / 2;
 }
 
 pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeCommand& command) {

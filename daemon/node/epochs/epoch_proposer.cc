@@ -258,6 +258,8 @@ void EpochProposer::show_what_is_stuck() {
 }
 
 std::string EpochProposer::who_is_missing() const {
+  // It stores its own promise before it asks the others.
+  if (context_.is_disk_stuck()) return "waits for the disk of " + context_.config.name;
   const std::string who = agreement_.is_running() ? agreement_.holdouts() : "";
   return who.empty() ? "" : "waits for " + who;
 }

@@ -16,6 +16,11 @@ std::optional<pb::CopyState> parse(const std::optional<std::string>& value, uint
   return state;
 }
 
+bool waits_for_disk(const NodeContext& context, NodeId member) {
+  const auto told = context.refusals.find(member);
+  return told != context.refusals.end() && told->second.pace == DiskPace::kStuck;
+}
+
 }  // namespace
 
 std::string CopyReceiver::name_of(NodeId source) {
@@ -175,15 +180,18 @@ std::vector<NodeId> CopyReceiver::sources_of(uint32_t partition,
   const std::vector<NodeId> copied = copied_from(partition);
   std::vector<NodeId> all;
   std::vector<NodeId> able;
+  std::vector<NodeId> ready;
   for (const Source* source : living) {
     all.push_back(source->id);
-    if (!source->failed.contains(partition)) able.push_back(source->id);
+    if (source->failed.contains(partition)) continue;
+    able.push_back(source->id);
+    if (!waits_for_disk(context_, source->id)) ready.push_back(source->id);
   }
-  auto wanted = sources_wanted(move, context_.self, copied, able, quorum_of(move));
+  auto wanted = sources_wanted(move, context_.self, copied, ready, quorum_of(move));
   for (const NodeId source : sources_left_out(move, context_.self, copied, able)) {
     if (!contains(wanted, source)) wanted.push_back(source);
   }
-  if (!wanted.empty() || able.size() == all.size()) return wanted;
+  if (!wanted.empty() || ready.size() == all.size()) return wanted;
   return sources_wanted(move, context_.self, copied, all, quorum_of(move));
 }
 
@@ -381,6 +389,7 @@ void CopyReceiver::on_deadline(uint64_t cookie) {
   if (!source.stream) return begin_streams();
   if (source.asked) source.ask_again = std::min(source.ask_again * 2, kAskAgainMax);
   ask(source);
+  if (waits_for_disk(context_, source.id)) begin_streams();  // others may have the same data
 }
 
 }  // namespace torc::node

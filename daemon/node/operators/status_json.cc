@@ -207,6 +207,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"partitions_without_time", service.without_time},
       {"failures_survived", service.failures_survived},
       {"copies_missing", service.copies_missing},
+      {"waiting_for_disks", service.stuck},
       {"shortfall", view.shortfall()},
       {"hints", {{"count", hints}, {"bytes", hint_bytes}}},
       // Two members may have the same partition to compare.

@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "daemon/node/base/clock_watch.h"
-#include "tests/daemon/node/fake_env.h"
+#include "tests/daemon/node/moves/moves_bench.h"
 
 namespace torc::node {
 namespace {
@@ -10,13 +10,11 @@ namespace {
 constexpr int64_t kRightMs = 1'800'000'000'000;
 
 // n1 of three has just started, and has heard no clock.
-struct WatchBench : Bench {
-  explicit WatchBench(int64_t wall_ms = kRightMs) {
-    context.view = joined(*founded(), {2, 3});
+struct WatchBench : MovesBench {
+  explicit WatchBench(int64_t wall_ms = kRightMs) : MovesBench(joined(*founded(), {2, 3}), 1) {
     context.now.wall_ms = wall_ms;
     watch.start();
   }
-  ClockWatch watch{context};
 };
 
 TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
@@ -44,6 +42,31 @@ TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
   REQUIRE(bench.env.logged.size() == 1);
   CHECK(
       bench.env.logged[0].second.starts_with("the clocks of a majority have jumped 3600 s ahead"));
+}
+
+TEST_CASE("clock watch: a guess follows only clocks that have agreed at one instant") {
+  constexpr int64_t kHourMs = 3'600'000;
+  WatchBench bench;
+  // In each second these members tell a clock that is an hour ahead.
+  const auto hear = [&](int seconds, std::initializer_list<uint32_t> peers) {
+    for (int second = 0; second < seconds; ++second) {
+      bench.context.now.at += std::chrono::seconds(1);
+      bench.context.now.wall_ms += 1000;
+      for (const uint32_t peer : peers)
+        bench.watch.on_sample(id_of(peer), bench.context.now.wall_ms + kHourMs);
+      bench.watch.on_deadline(0);
+    }
+    REQUIRE(bench.watch.may_end_keys());
+    return *bench.context.cluster_ms() - bench.context.now.wall_ms;
+  };
+  CHECK(hear(4, {2}) == 0);
+  CHECK(hear(4, {3}) == 0);  // n2 may have been corrected
+  CHECK_FALSE(bench.context.is_time_sure);
+  CHECK(hear(3, {2, 3}) == kHourMs);
+  CHECK(bench.context.is_time_sure);
+  CHECK(std::ranges::any_of(bench.env.logged, [](const auto& line) {
+    return line.second.starts_with("the guess of the time was 3600 s behind");
+  }));
 }
 
 TEST_CASE("clock watch: a clock that is corrected while the daemon stalls is no longer ahead") {

@@ -57,15 +57,19 @@ TEST_CASE("replica: what it writes counts before the disk is looked at again") {
   CHECK(taken == 4);
 }
 
-TEST_CASE("replica: repairs count as well, and no value takes the room for deletions") {
+TEST_CASE("replica: repairs count as well, and large values leave room for their compaction") {
   ReserveEnv env;
-  const std::string value = record_of(std::string(1 << 20, 'v'), version_at(5, 2));
+  const std::string value = record_of(std::string(5 << 20, 'v'), version_at(5, 2));
   CHECK(env.status_of(kReserve / 2 + value.size(), Kind::REPAIR, value) == pb::OK);
   CHECK(env.status_now(Kind::REPAIR, value) == pb::DISK_FULL);
-  env.context.disk = DiskSpace{.free = 2 << 20, .total = 4 << 20};
+  env.context.disk = DiskSpace{.free = 4 << 20, .total = 32 << 20};
+  CHECK(env.status_now(Kind::REPAIR, record_of(std::string(3 << 20, 'v'), version_at(5, 2))) ==
+        pb::DISK_FULL);
+  env.context.disk = DiskSpace{.free = 79 << 20, .total = 120 << 20};
   env.replica.on_disk_space();
   CHECK_FALSE(env.replica.is_disk_low());
   CHECK(env.status_now(Kind::WRITE, value) == pb::DISK_FULL);
+  CHECK(env.status_now(Kind::WRITE, record_of("v", version_at(6, 2))) == pb::OK);
 }
 
 TEST_CASE("replica: what waits for the disk still counts when that is looked at again") {
@@ -74,6 +78,25 @@ TEST_CASE("replica: what waits for the disk still counts when that is looked at 
   env.context.disk = DiskSpace{.free = kReserve + 1000, .total = kReserve * 100};
   env.replica.on_disk_space();
   CHECK(env.replica.is_disk_low());
+}
+
+TEST_CASE("get: a write that only a minority had room for does not hide the value before") {
+  ReserveEnv env;
+  const std::string before = record_of("before", version_at(5, 2));
+  env.store("k", before);
+  env.context.disk = DiskSpace{.free = kReserve / 4, .total = kReserve * 100};
+  env.replica.on_disk_space();
+  const RequestId get = env.get("k");
+  uint64_t operation = env.take_read(2).operation();
+  env.run_storage();
+  env.reply_read(2, operation, record_of("refused", version_at(6, 2)));
+  env.reply_read(3, operation, before);
+  env.sent.clear();
+  env.reply_merge(3, operation, pb::DISK_FULL);
+  CHECK(env.sent_to(2) == 0);
+  env.reply_read(3, env.take_read(3).operation(), before);
+  env.run_storage();
+  CHECK(env.told(get) == "before");
 }
 
 TEST_CASE("replica: a nearly full disk takes deletions until a quarter of the reserve is left") {

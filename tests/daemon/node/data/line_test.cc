@@ -44,6 +44,22 @@ TEST_CASE("line: large reads begin one after the other, and a later one does not
   CHECK(env.coordinator->held_bytes() == 0);
 }
 
+TEST_CASE("line: what waits for a dead owner at level all keeps no turn from others") {
+  LineEnv env;
+  env.set_liveness(3, pb::DEAD);
+  env.get("k", {Level::kAll});
+  env.get("k");
+  env.coordinator->follow_up();
+  CHECK(env.sent_to(2) == 1);
+
+  env.sent.clear();
+  env.config.operation_bytes_max = 100 << 20;
+  env.put("a", std::string(15 << 20, 'v'), {Level::kAll});
+  env.put("b", std::string(2 << 20, 'v'));
+  env.coordinator->follow_up();
+  CHECK(env.sent_to(2) == 1);
+}
+
 TEST_CASE("line: small reads and writes pass it") {
   LineEnv env;
   for (int i = 0; i < 10; ++i) env.get("k");

@@ -209,6 +209,16 @@ TEST_CASE("proposer: a member that comes back while its removal waits is not rem
         "'n3' is alive; only a dead member can be removed, a live one can leave");
 }
 
+TEST_CASE("proposer: it does not blame others while its own disk hangs") {
+  ProposerBench bench(joined(*founded(), {2, 3}));
+  bench.context.disk_pace = DiskPace::kStuck;
+  bench.ask_to_join(member(4));
+  bench.wait(JoinDesk::kWindow);
+  bench.wait(EpochProposer::kStuckAfter + EpochProposer::kLookInterval);
+  CHECK(
+      bench.context.alarms.at(0).ends_with("is stuck: waits for the disk of " + bench.config.name));
+}
+
 TEST_CASE("proposer: a stuck agreement is an alarm with names, withdrawn when it is over") {
   ProposerBench bench(joined(*founded(), {2, 3}));
   bench.ask_to_join(member(4));

@@ -201,6 +201,28 @@ TEST_CASE("copy receiver: what a dead owner had is merged from the others") {
   CHECK(copy_all(bench) == expected);
 }
 
+TEST_CASE("copy receiver: what an owner with a hung disk has is merged from the others") {
+  ReceiverBench bench;
+  bench.context.refusals[id_of(3)].pace = DiskPace::kStuck;
+  bench.load();
+  auto expected = replacing(*bench.context.view, 3, {1, 2});
+  expected.merge(replacing(*bench.context.view, 1, {1}));
+  expected.merge(replacing(*bench.context.view, 2, {2}));
+  CHECK(copy_all(bench) == expected);
+}
+
+TEST_CASE("copy receiver: where the owners become fewer, it also asks one with a hung disk") {
+  EpochChange change;
+  change.joins.push_back(member(4));
+  change.steps.replication = 2;
+  ReceiverBench bench(view_of(next_epoch(*joined(*founded(), {2, 3}), change)));
+  bench.context.refusals[id_of(3)].pace = DiskPace::kStuck;
+  bench.load();
+  const auto copied = copy_all(bench);
+  REQUIRE_FALSE(copied.empty());
+  for (const auto& [partition, sources] : copied) CHECK(sources.contains(3));
+}
+
 TEST_CASE("copy receiver: just started, it waits a little for a source that it has not heard of") {
   ReceiverBench bench(joining(*joined(*founded(), {2, 3}), {4}), id_of(3));
   bench.load();
