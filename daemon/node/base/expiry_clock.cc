@@ -32,7 +32,9 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   if (!now) return;
   drop_lone_floor(*now);
   const uint64_t ahead = ahead_ms();
-  context_.is_time_ahead = may_end_keys() && ahead > *now + kLoneMs;
+  // All members rise to the floor of a majority, so up to that they agree.
+  const uint64_t shared = std::max(*now, now_at(context_.majority_floor));
+  context_.is_time_ahead = may_end_keys() && ahead > shared + kLoneMs;
   if (ahead > *now) judge(ahead);  // a restart must not lose it
   const bool is_far = may_end_keys() && ahead > *now + kAheadMsMax;
   const uint64_t minutes = is_far ? (ahead - *now) / 60'000 + 1 : 0;

@@ -168,6 +168,15 @@ TEST_CASE("expiry clock: a lone floor falls only while all others have the right
   CHECK_FALSE(env.context.is_time_ahead);
 }
 
+TEST_CASE("expiry clock: a floor close to that of a majority is not told to be ahead") {
+  DataEnv env;
+  ExpiryClock clock(env.context, env.time);
+  clock.start(kStart + ExpiryClock::kLoneMs + 1000);
+  for (const int peer : {2, 3}) clock.on_peer_floor(id_of(peer), kStart + ExpiryClock::kLoneMs);
+  env.wait_ms(1000);
+  CHECK_FALSE(env.context.is_time_ahead);
+}
+
 TEST_CASE("expiry clock: after a freeze it is right as soon as a majority has told its time") {
   DataEnv env;
   ClockWatch watch(env.context);
