@@ -203,6 +203,9 @@ NodeMetrics Node::metrics() const {
 bool Node::is_ready() const {
   return impl_->unready().empty();
 }
+bool Node::has_room_for_reports() const {
+  return impl_->has_room_for_reports();
+}
 uint64_t Node::epoch() const {
   return impl_->epoch();
 }

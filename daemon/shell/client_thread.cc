@@ -9,15 +9,20 @@ namespace torc::shell {
 namespace {
 
 constexpr uint64_t kStatsMs = 250;
-// Short transactions can have long answers, which the Node makes faster than threads send them.
+// Short commands can have long answers, which the Node makes faster than threads send them.
 constexpr size_t kPassingBytesMax = 16 << 20;
 
-size_t atomic_bytes(const std::vector<std::pair<node::RequestId, node::Reply>>& replies) {
+// Not of reads: these begin only while there is room for their answers.
+size_t passing_bytes(const std::vector<std::pair<node::RequestId, node::Reply>>& replies) {
   size_t bytes = 0;
   for (const auto& [id, reply] : replies) {
-    const auto* const atomic = std::get_if<node::AtomicReply>(&reply);
-    if (atomic == nullptr) continue;
-    for (const pb::StepOutcome& step : atomic->outcome.steps()) bytes += step.value().size();
+    if (const auto* const atomic = std::get_if<node::AtomicReply>(&reply)) {
+      for (const pb::StepOutcome& step : atomic->outcome.steps()) bytes += step.value().size();
+    } else if (const auto* const scan = std::get_if<node::ScanReply>(&reply)) {
+      for (const std::string& key : scan->keys) bytes += sizeof(key) + key.size();
+    } else if (const auto* const text = std::get_if<node::TextReply>(&reply)) {
+      bytes += text->text.size();
+    }
   }
   return bytes;
 }
@@ -79,7 +84,7 @@ void ClientThread::add(uv_os_sock_t socket) {
 
 void ClientThread::flush() {
   if (replies_.empty()) return;
-  if (const size_t bytes = atomic_bytes(replies_); bytes > 0) {
+  if (const size_t bytes = passing_bytes(replies_); bytes > 0) {
     for (size_t passing = 0; (passing = totals_.passing_bytes) > kPassingBytesMax;)
       totals_.passing_bytes.wait(passing);
     totals_.passing_bytes += bytes;
@@ -126,7 +131,7 @@ void ClientThread::on_wake() {
     }
   }
   totals_.arriving -= sockets.size();
-  const size_t bytes = atomic_bytes(replying_);
+  const size_t bytes = passing_bytes(replying_);
   for (auto& [id, reply] : replying_) server_->on_reply(id, std::move(reply));
   replying_.clear();
   if (bytes > 0) {

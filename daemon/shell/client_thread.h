@@ -35,7 +35,7 @@ class ClientThread final : private CommandSink {
   void on_reply(node::RequestId id, node::Reply reply) {
     replies_.emplace_back(id, std::move(reply));
   }
-  // Passes the replies on. Waits while the threads are far behind with long atomic ones.
+  // Passes the replies on. Waits while the threads are far behind with long ones.
   void flush();
   // The commands since the last call; `taken` was emptied, and lends its memory.
   void take_commands(ClientCommands& taken);

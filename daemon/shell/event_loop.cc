@@ -198,6 +198,7 @@ void EventLoop::on_command(node::RequestId id, node::Request request) {
 
 void EventLoop::begin_reports() {
   for (int begun = 0; begun < kReportsMax && running_;) {
+    reports_.set_held(!node_->has_room_for_reports());
     std::optional<ReportQueue::Report> report = reports_.take(now().at);
     if (!report) return;
     if (report->late_at <= now().at) {
@@ -331,6 +332,7 @@ void EventLoop::deliver_answers() {
 
 // The timer is moved only to an earlier time: a later deadline is found when it fires.
 void EventLoop::arm_timer() {
+  reports_.set_held(!node_->has_room_for_reports());
   const Instant deadline = std::min(node_->next_deadline(), reports_.next_at());
   if (deadline >= armed_for_) return;
   armed_for_ = deadline;

@@ -15,8 +15,8 @@ bool ReportQueue::add(node::RequestId id, node::Request request, Instant now) {
 
 std::optional<ReportQueue::Report> ReportQueue::take(Instant now) {
   const bool is_plan = next_plan_at() <= now;
+  if (!is_plan && next_other_at() > now) return std::nullopt;
   std::deque<Report>& line = is_plan ? plans_ : others_;
-  if (line.empty()) return std::nullopt;
   Report report = std::move(line.front());
   line.pop_front();
   if (is_plan && now < report.late_at) {
@@ -36,8 +36,13 @@ Instant ReportQueue::next_plan_at() const {
   return std::min(plans_.front().late_at, planning_ ? kNever : rests_until_);
 }
 
+Instant ReportQueue::next_other_at() const {
+  if (others_.empty()) return kNever;
+  return is_held_ ? others_.front().late_at : Instant{};
+}
+
 Instant ReportQueue::next_at() const {
-  return others_.empty() ? next_plan_at() : Instant{};
+  return std::min(next_plan_at(), next_other_at());
 }
 
 }  // namespace torc::shell

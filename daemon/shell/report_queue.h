@@ -30,6 +30,8 @@ class ReportQueue {
     return std::holds_alternative<node::InfoRequest>(request) ||
            std::holds_alternative<node::RingRequest>(request) ||
            std::holds_alternative<node::StatusRequest>(request) ||
+           std::holds_alternative<node::SizeRequest>(request) ||
+           std::holds_alternative<node::MigrationRequest>(request) ||
            std::holds_alternative<node::PlanRequest>(request) ||
            std::holds_alternative<node::CommitRequest>(request);
   }
@@ -38,6 +40,8 @@ class ReportQueue {
   bool add(node::RequestId id, node::Request request, Instant now);
   // A status that goes before all others.
   void add_urgent(node::RequestId id) { others_.push_front({id, node::StatusRequest{}, kNever}); }
+  // While the Node has no room for reports, all but plans wait.
+  void set_held(bool is_held) { is_held_ = is_held; }
   // The next one that may begin, or is late.
   std::optional<Report> take(Instant now);
   // The plan that runs; its answer is to be told by end_plan().
@@ -48,9 +52,11 @@ class ReportQueue {
 
  private:
   Instant next_plan_at() const;
+  Instant next_other_at() const;
 
   std::deque<Report> plans_;
   std::deque<Report> others_;
+  bool is_held_ = false;
   std::optional<node::RequestId> planning_;
   Instant began_at_;     // that plan
   Instant rests_until_;  // after the last one

@@ -84,12 +84,33 @@ TEST_CASE("returned member: an alarm advises an abort, after which it keeps its 
   story.return_disk();
   story.run_for(seconds(20));
   CHECK(story.alarms().contains("is down: torc abort"));
+  CHECK(story.alarms().contains("the new n2 is down"));
   const std::string next = story.abort();
   REQUIRE(next.starts_with("remove n2-"));
   story.change(0, {.removes = {next.substr(next.find(' ') + 1)}});
   CHECK(story.run_until([&] { return story.is_at_rest(0, 3); }, seconds(120)));
   CHECK(story.members(0) == "n1 n2 n3");
   story.check_all(1);
+}
+
+TEST_CASE("returned member: alarm and advice hold after a second replacement has renamed it") {
+  ReturnStory story(5);
+  story.pause_moves(0, true);
+  story.lose_disk();
+  REQUIRE(story.run_until([&] { return story.is_moving(0); }, seconds(90)));
+  story.crash(2);
+  story.pause_moves(0, false);
+  story.run_for(seconds(60));  // it copies what n3 does not own
+  REQUIRE(story.is_moving(0));
+  story.set_up_anew(2, true, "its disk is lost");
+  story.start(2);
+  story.return_disk();
+  story.run_for(seconds(60));
+  REQUIRE(story.members(0).contains("n2-"));
+  CHECK(story.alarms().contains("is down: torc abort"));
+  const std::string next = story.abort() + " ";
+  CHECK(next.contains("remove n2 "));
+  CHECK_FALSE(next.contains("n2-"));
 }
 
 TEST_CASE("returned member: its loss can be accepted, though another member has its name") {

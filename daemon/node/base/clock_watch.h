@@ -52,6 +52,9 @@ class ClockWatch final : public Part {
   // In a larger cluster the clocks that are heard stand for all, as soon as they are a majority of
   // so many. Gossip probes one member a second, so it hears more within kSampleAgeMax.
   static constexpr size_t kMembersEnough = 31;
+  // Up to so many members, a daemon that starts counts only clocks that it has heard together. With
+  // more, that would take many probes, and so many clocks are not wrong by the same amount.
+  static constexpr size_t kMembersTogetherMax = 7;
   // A daemon that starts takes the median for the cluster's time once it is known this closely, or
   // else the time that another member is sure of. After a while it guesses from the clocks that it
   // has heard. Of those that can be the median it takes the closest to the time that the cluster
@@ -165,9 +168,14 @@ class ClockWatch final : public Part {
   void find_time();
   // Logs it if the time is now far from the guess before.
   void tell_of_step_from(int64_t guess_ms);
-  void guess_time(const std::optional<MedianBounds>& median);
-  // These can run the cluster, while members that join are down.
-  bool hears_most_voters() const;
+  // The most living peers whose clocks are known for one and the same instant. An old sample must
+  // not make a majority with a new one (see steer()).
+  std::vector<NodeId> heard_together() const;
+  // Their clocks and this daemon's.
+  std::vector<int64_t> clocks_with(const std::vector<NodeId>& peers) const;
+  void guess_time(const std::vector<NodeId>& peers);
+  // With this daemon. These can run the cluster, while members that join are down.
+  bool are_most_voters(const std::vector<NodeId>& peers) const;
   // The cluster's time as those tell it who are sure.
   std::vector<int64_t> told_times() const;
   std::optional<int64_t> told_ahead_ms() const;

@@ -14,11 +14,36 @@ void ClockWatch::forget_before_jump(const Sample& sample) {
                 [this](const auto& one) { return one.second.heard_at < context_.now.at; });
 }
 
+std::vector<NodeId> ClockWatch::heard_together() const {
+  const auto heard_around = [this](std::optional<Instant> at) {
+    std::vector<NodeId> peers;
+    for (const auto& [id, sample] : samples_) {
+      if (context_.is_live(id) && (!at || (sample.steady_since <= *at && *at <= sample.heard_at)))
+        peers.push_back(id);
+    }
+    return peers;
+  };
+  if (members() > kMembersTogetherMax) return heard_around(std::nullopt);
+  std::pair<size_t, Instant> best;  // of equally many, the latest
+  for (const auto& [id, sample] : samples_) {
+    best = std::max(best, {heard_around(sample.heard_at).size(), sample.heard_at});
+  }
+  return heard_around(best.second);
+}
+
+std::vector<int64_t> ClockWatch::clocks_with(const std::vector<NodeId>& peers) const {
+  std::vector<int64_t> clocks{own_ahead_ms()};
+  for (const NodeId peer : peers) clocks.push_back(samples_.at(peer).ahead_ms);
+  return clocks;
+}
+
 void ClockWatch::find_time() {
   // Keys expire by such a guess, so a median that is far from it must be confirmed (see steer()).
-  const std::optional<int64_t> guess = may_end_keys() ? context_.cluster_ahead_ms : std::nullopt;
-  const bool may_move = !guess || next_step();
-  const std::optional<MedianBounds> median = median_for_all(clocks());
+  const bool had_guess = may_end_keys();
+  const int64_t guess_ms = context_.cluster_ahead_ms.value_or(0);
+  const bool may_move = !had_guess || next_step();
+  const std::vector<NodeId> peers = heard_together();
+  const std::optional<MedianBounds> median = median_for_all(clocks_with(peers));
   const bool is_close = may_move && median && median->high - median->low <= kClocksAgreeMs;
   std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
   if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
@@ -29,9 +54,9 @@ void ClockWatch::find_time() {
     context_.is_time_sure = true;
     context_.is_time_weak = false;
   } else if (may_move && !before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {
-    guess_time(median);
+    guess_time(peers);
   }
-  if (guess) tell_of_step_from(*guess);
+  if (had_guess) tell_of_step_from(guess_ms);
 }
 
 void ClockWatch::tell_of_step_from(int64_t guess_ms) {
@@ -43,10 +68,11 @@ void ClockWatch::tell_of_step_from(int64_t guess_ms) {
                                     : " s behind: keys can end earlier by as much"));
 }
 
-void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
-  const std::vector<int64_t> clocks = this->clocks();
+void ClockWatch::guess_time(const std::vector<NodeId>& peers) {
+  const std::vector<int64_t> clocks = clocks_with(peers);
+  const std::optional<MedianBounds> median = median_for_all(clocks);
   // The clocks of a minority may all be wrong.
-  const bool is_backed = median || hears_most_voters();
+  const bool is_backed = median || are_most_voters(peers);
   const bool was_backed = is_guess_backed_;
   is_guess_backed_ |= is_backed;
   context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
@@ -65,11 +91,10 @@ void ClockWatch::guess_time(const std::optional<MedianBounds>& median) {
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
 }
 
-bool ClockWatch::hears_most_voters() const {
+bool ClockWatch::are_most_voters(const std::vector<NodeId>& peers) const {
   const std::vector<NodeId> voters = membership::voters(context_.view->topology());
-  const auto heard = std::ranges::count_if(voters, [this](NodeId voter) {
-    return voter == context_.self || (samples_.contains(voter) && context_.is_live(voter));
-  });
+  const auto heard = std::ranges::count_if(
+      voters, [&](NodeId voter) { return voter == context_.self || contains(peers, voter); });
   return static_cast<size_t>(heard) >= membership::majority_of(voters.size());
 }
 

@@ -20,6 +20,13 @@ std::string numbers(const std::vector<uint32_t>& partitions) {
   return text + " and " + std::to_string(partitions.size() - kNamedMax) + " more";
 }
 
+// While one daemon takes the place of another, both have the name.
+std::string plain_name(const pb::TopologyBody& body, const pb::TopologyMember& member) {
+  const auto name_of = [](const pb::TopologyMember& other) { return other.name(); };
+  if (std::ranges::count(body.members(), member.name(), name_of) == 1) return member.name();
+  return (member.role() == pb::LEAVING ? "the former " : "the new ") + member.name();
+}
+
 }  // namespace
 
 PartitionSet all_partitions(const ClusterView& view) {
@@ -42,11 +49,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
   for (const pb::TopologyMember& member : view.topology().body().members()) {
     const NodeId id{member.id()};
     if (!runs(id)) {
-      // While another daemon takes its place, both have the name.
-      const auto namesakes = std::ranges::count(view.topology().body().members(), member.name(),
-                                                [](const auto& other) { return other.name(); });
-      const bool is_replaced = member.role() == pb::LEAVING && namesakes > 1;
-      result.down.push_back((is_replaced ? "the former " : "") + member.name());
+      result.down.push_back(plain_name(view.topology().body(), member));
       continue;
     }
     const auto refused = refusals.find(id);

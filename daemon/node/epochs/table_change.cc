@@ -16,8 +16,12 @@ using placement::RingSnapshot;
 
 constexpr size_t kIdDigits = 8;  // of a name that is made up
 
+std::string suffix_of(NodeId member) {
+  return "-" + member.to_string().substr(0, kIdDigits);
+}
+
 std::string made_up_name(const std::string& name, NodeId member) {
-  const std::string suffix = "-" + member.to_string().substr(0, kIdDigits);
+  const std::string suffix = suffix_of(member);
   return name.substr(0, placement::kNameBytesMax - suffix.size()) + suffix;
 }
 
@@ -123,10 +127,20 @@ void rename_doubles(pb::TopologyBody& body, const std::set<NodeId>& down) {
   }
 }
 
+bool has_made_up_name(const pb::TopologyMember& member) {
+  return member.name().ends_with(suffix_of({member.id()}));
+}
+
 bool has_renamed_double(const pb::TopologyBody& body, const std::string& name) {
   return std::ranges::any_of(body.members(), [&](const pb::TopologyMember& member) {
     return member.name() == made_up_name(name, {member.id()});
   });
+}
+
+bool are_doubles(const pb::TopologyMember& one, const pb::TopologyMember& other) {
+  return one.id() != other.id() &&
+         (one.name() == other.name() || one.name() == made_up_name(other.name(), {one.id()}) ||
+          other.name() == made_up_name(one.name(), {other.id()}));
 }
 
 RingSnapshot present_table(const ClusterView& view, const pb::TopologyBody& body) {

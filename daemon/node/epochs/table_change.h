@@ -43,8 +43,11 @@ placement::RingSnapshot stamped(const placement::RingSnapshot& ring,
 // two such members one gets another name, under which it can be removed: the one that is `down`, or
 // else that was there first.
 void rename_doubles(pb::TopologyBody& body, const std::set<NodeId>& down = {});
+bool has_made_up_name(const pb::TopologyMember& member);
 // Whether a member that lost this name is still there, with a part of its data.
 bool has_renamed_double(const pb::TopologyBody& body, const std::string& name);
+// Whether one of the two has come to take the other's place, also if one was renamed since.
+bool are_doubles(const pb::TopologyMember& one, const pb::TopologyMember& other);
 
 // The owners of this moment, in a transition of which some partitions are settled, as a table of
 // the members of `body`. Partitions that were not settled have changed their owners' roles in its

@@ -3,7 +3,30 @@
 #include <algorithm>
 #include <set>
 
+#include "daemon/node/epochs/table_change.h"
+
 namespace torc::node {
+namespace {
+
+// It was joining in nobody's place. What it owns by now it gives back when it leaves.
+bool is_newcomer(const ClusterView& view, NodeId id) {
+  const pb::TopologyMember& member = *view.topology().find(id);
+  return member.role() == pb::JOINING &&
+         std::ranges::none_of(view.topology().body().members(),
+                              [&](const auto& other) { return are_doubles(member, other); });
+}
+
+// Of two doubles the one that is down goes, or else the one that has lost the name.
+bool is_spare_double(const ClusterView& view, const pb::TopologyMember& member,
+                     const std::function<bool(NodeId)>& runs) {
+  return std::ranges::any_of(view.topology().body().members(), [&](const auto& other) {
+    if (!are_doubles(member, other)) return false;
+    const bool other_runs = runs({other.id()});
+    return runs({member.id()}) != other_runs ? other_runs : has_made_up_name(member);
+  });
+}
+
+}  // namespace
 
 AbortReport report_abort(const ClusterView& before, const ClusterView& after,
                          const std::function<bool(NodeId)>& runs) {
@@ -27,27 +50,11 @@ AbortReport report_abort(const ClusterView& before, const ClusterView& after,
     report.next += " --force";
     return report;
   }
-  const auto step_out = [&](const pb::TopologyMember& member) {
-    return (runs({member.id()}) ? "leave " : "remove ") + member.name();
-  };
-  // A newcomer that owns something by now gives it back when it leaves. Where it was taking the
-  // place of a member, the one that has lost the name goes. Whatever else was changed is as before,
-  // and only the table is uneven.
-  const auto& members = before.topology().body().members();
-  for (const pb::TopologyMember& member : members) {
-    const pb::TopologyMember* const now = after.topology().find(NodeId{member.id()});
-    if (member.role() != pb::JOINING || now == nullptr) continue;
-    const auto former = std::ranges::find_if(members, [&](const pb::TopologyMember& other) {
-      return other.id() != member.id() && other.name() == member.name();
-    });
-    std::string step = step_out(*now);
-    if (former != members.end()) {
-      const pb::TopologyMember* const rest = after.topology().find(NodeId{former->id()});
-      if (rest == nullptr) continue;  // it owned nothing any more, and is gone
-      const pb::TopologyMember* const renamed = rest->name() == member.name() ? now : rest;
-      step = step_out(*renamed);
-    }
-    report.next += (report.next.empty() ? "" : " ") + step;
+  // Whatever else was changed is as before, and only the table is uneven.
+  for (const pb::TopologyMember& member : after.topology().body().members()) {
+    if (!is_newcomer(before, {member.id()}) && !is_spare_double(after, member, runs)) continue;
+    report.next += report.next.empty() ? "" : " ";
+    report.next += (runs({member.id()}) ? "leave " : "remove ") + member.name();
   }
   if (report.next.empty()) report.next = "rebalance";
   return report;

@@ -5,6 +5,7 @@
 
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/joiner.h"
+#include "daemon/node/epochs/table_change.h"
 
 namespace torc::node {
 namespace {
@@ -93,13 +94,16 @@ void ServiceWatch::look() {
 }
 
 void ServiceWatch::show_returned() {
-  const membership::Topology& topology = context_.view->topology();
+  const auto& members = context_.view->topology().body().members();
   std::string words;
-  for (const pb::TopologyMember& member : topology.body().members()) {
+  for (const pb::TopologyMember& member : members) {
     if (member.role() != pb::LEAVING) continue;
-    const NodeId heir{topology.find(member.name())->id()};
+    const auto is_dead_heir = [&](const pb::TopologyMember& other) {
+      return other.role() != pb::LEAVING && are_doubles(member, other) &&
+             !context_.is_live({other.id()});
+    };
     if (context_.liveness_of({member.id()}) == membership::Liveness::kAlive &&
-        !context_.is_live(heir)) {
+        std::ranges::any_of(members, is_dead_heir)) {
       words = member.name() +
               " runs again, and the daemon that was to take its place is down: torc abort";
     }
@@ -109,10 +113,11 @@ void ServiceWatch::show_returned() {
 }
 
 void ServiceWatch::show_shared_address() {
+  const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
   std::string words;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (member.name() == context_.name_of(context_.self)) continue;  // or the one that it replaces
+    if (id == context_.self || (self != nullptr && are_doubles(*self, member))) continue;
     const auto say = [&](const char* kind, const Address& address) {
       words = "this daemon advertises " + address.to_string() + ", which is the " + kind +
               " address of " + member.name();

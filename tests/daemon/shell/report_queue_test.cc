@@ -33,6 +33,23 @@ TEST_CASE("reports: plans run one at a time, with pauses, and hold up no other r
   CHECK(queue.next_at() == late + ReportQueue::kRestMax);
 }
 
+TEST_CASE("reports: while they are held only plans begin, and those that are late are refused") {
+  ReportQueue queue;
+  queue.set_held(true);
+  queue.add(1, node::SizeRequest{}, kStart);
+  queue.add(2, node::StatusRequest{}, kStart + milliseconds(1));
+  queue.add(3, node::PlanRequest{}, kStart);
+  CHECK(queue.take(kStart).value().id == 3);
+  CHECK_FALSE(queue.take(kStart));
+
+  const Instant late = kStart + ReportQueue::kWaitMax;
+  CHECK(queue.next_at() == late);
+  CHECK(queue.take(late).value().id == 1);
+  CHECK_FALSE(queue.take(late));
+  queue.set_held(false);
+  CHECK(queue.take(late).value().id == 2);
+}
+
 TEST_CASE("reports: each line has a limit") {
   ReportQueue queue;
   size_t added = 0;

@@ -8,6 +8,7 @@ namespace torc::node {
 namespace {
 
 constexpr int64_t kRightMs = 1'800'000'000'000;
+constexpr int64_t kHourMs = 3'600'000;
 
 // n1 of three has just started, and has heard no clock.
 struct WatchBench : MovesBench {
@@ -45,7 +46,6 @@ TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
 }
 
 TEST_CASE("clock watch: a guess follows only clocks that have agreed at one instant") {
-  constexpr int64_t kHourMs = 3'600'000;
   WatchBench bench;
   // In each second these members tell a clock that is an hour ahead.
   const auto hear = [&](int seconds, std::initializer_list<uint32_t> peers) {
@@ -67,6 +67,41 @@ TEST_CASE("clock watch: a guess follows only clocks that have agreed at one inst
   CHECK(std::ranges::any_of(bench.env.logged, [](const auto& line) {
     return line.second.starts_with("the guess of the time was 3600 s behind");
   }));
+}
+
+TEST_CASE("clock watch: at a start, an old clock and a new one make no majority") {
+  const auto pass = [](MovesBench& bench, int seconds) {
+    bench.context.now.at += std::chrono::seconds(seconds);
+    bench.context.now.wall_ms += seconds * 1000;
+  };
+  const auto hear = [](MovesBench& bench, uint32_t peer, int64_t ahead_ms) {
+    bench.watch.on_sample(id_of(peer), bench.context.now.wall_ms + ahead_ms);
+  };
+  SUBCASE("of three, against its own") {
+    WatchBench bench;
+    hear(bench, 2, kHourMs);
+    pass(bench, 1);
+    hear(bench, 3, kHourMs);
+    CHECK_FALSE(bench.watch.may_end_keys());
+    for (int second = 0; second < 3; ++second) {
+      pass(bench, 1);
+      bench.watch.on_deadline(0);
+    }
+    CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
+  }
+  SUBCASE("of five, with its own") {
+    MovesBench bench(joined(*founded(), {2, 3, 4, 5}), 1);
+    bench.watch.start();
+    hear(bench, 2, 0);
+    for (int second = 0; second < 5; ++second) {
+      pass(bench, 1);
+      hear(bench, 3, 0);
+      bench.watch.on_deadline(0);
+    }
+    CHECK_FALSE(bench.watch.may_end_keys());
+    hear(bench, 2, 0);
+    CHECK(bench.context.is_time_sure);
+  }
 }
 
 TEST_CASE("clock watch: a clock that is corrected while the daemon stalls is no longer ahead") {
