@@ -16,6 +16,7 @@
 #include "daemon/config.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/open_store.h"
+#include "daemon/shell/background_sink.h"
 #include "daemon/shell/cluster_key_file.h"
 #include "daemon/shell/datagram_seal.h"
 #include "daemon/shell/event_loop.h"
@@ -39,7 +40,8 @@ constexpr int kRefused = static_cast<int>(node::ExitCode::kRefused);
 constexpr rlim_t kOtherFiles = 2048;
 
 void start_log(const std::string& level) {
-  const auto to_stderr = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+  const auto to_stderr =
+      std::make_shared<shell::BackgroundSink>(std::make_shared<spdlog::sinks::stderr_sink_mt>());
   const spdlog::sinks_init_list sinks = {std::make_shared<shell::LimitedSink>(to_stderr),
                                          shell::recent_log()};
   auto logger = std::make_shared<spdlog::logger>("torcd", sinks);
@@ -112,6 +114,7 @@ void open_standard_streams() {
 }
 
 int fail(int exit_code, const std::string& why) {
+  spdlog::default_logger()->flush();  // this is to be the last line
   std::fprintf(stderr, "torcd: %s\n", why.c_str());
   return exit_code;
 }

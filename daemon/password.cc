@@ -102,7 +102,7 @@ bool is_password_hash(std::string_view text) {
 
 bool is_password(std::string_view password, std::string_view hash) {
   const std::optional<Parts> parts = parse(hash);
-  if (!parts) return false;
+  if (!parts || password.ends_with('\0')) return false;  // HMAC pads its key with zeros
   const std::string made = scrypt(password, parts->salt, parts->log_cost, parts->rounds);
   return made.size() == parts->hash.size() &&
          CRYPTO_memcmp(made.data(), parts->hash.data(), made.size()) == 0;

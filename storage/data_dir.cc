@@ -69,7 +69,8 @@ Result<std::optional<uint32_t>> read_format(const fs::path& dir) {
   const char* const end = line.data() + line.size();
   const char* const digits = line.data() + std::min(kFormatPrefix.size(), line.size());
   const auto parsed = std::from_chars(digits, end, version);
-  if (!line.starts_with(kFormatPrefix) || parsed.ec != std::errc() || parsed.ptr != end) {
+  if (!line.starts_with(kFormatPrefix) || parsed.ec != std::errc() || parsed.ptr != end ||
+      version == 0) {
     return std::unexpected(
         Status(StatusCode::kCorruption, path.string() + " does not hold a data format"));
   }

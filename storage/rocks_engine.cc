@@ -147,10 +147,12 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const auto format = read_format(dir);
   if (!format) return std::unexpected(format.error());
   if (*format && **format != kFormatVersion) {
-    return std::unexpected(
-        Status(StatusCode::kUnsupported, "data directory " + dir + " has format " +
-                                             std::to_string(**format) + ", this program knows " +
-                                             std::to_string(kFormatVersion)));
+    return std::unexpected(Status(StatusCode::kUnsupported,
+                                  "data directory " + dir + " has format " +
+                                      std::to_string(**format) + ", this program knows " +
+                                      std::to_string(kFormatVersion) +
+                                      ": run the version that wrote it. If that is this one, "
+                                      "its file FORMAT is damaged"));
   }
 
   if (Status status = check_room_to_open(dir); !status.ok()) return std::unexpected(status);

@@ -129,6 +129,10 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
   for (Holder& holder : holders) {
     if (holder.is_stuck && missing_parts(before->saved.table, present).empty()) {
       holder.told = std::unexpected("it waits for its disk");
+    } else if (holder.is_stuck && holder.told) {
+      print("waits up to " + std::to_string(kCreateTimeoutS / 60) + " min for the disk of " +
+                holder.name + ", whose part is needed\n",
+            stderr);
     }
     if (holder.told) {
       std::vector<std::string> words{"CREATE", name};

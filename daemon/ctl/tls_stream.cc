@@ -39,6 +39,9 @@ std::expected<TlsStream, std::string> TlsStream::open(int socket, const std::str
     if (SSL_CTX_use_PrivateKey_file(context.get(), options.key.c_str(), SSL_FILETYPE_PEM) != 1) {
       return std::unexpected("--tls-key " + options.key + ": " + last_error());
     }
+    if (SSL_CTX_check_private_key(context.get()) != 1) {  // it is of another type
+      return std::unexpected("--tls-key " + options.key + ": it is not the key of the certificate");
+    }
   }
 
   TlsStream stream(SSL_new(context.get()));

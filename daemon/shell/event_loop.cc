@@ -32,6 +32,7 @@ std::mt19937_64 seeded_random() {
 
 [[noreturn]] void crash() {
   spdlog::warn("ends here, as --crash-at says");
+  spdlog::default_logger()->flush();
   std::raise(SIGKILL);
   std::abort();
 }

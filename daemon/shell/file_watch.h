@@ -31,7 +31,7 @@ class FileWatch {
   struct Mark {
     ino_t file = 0;
     off_t bytes = 0;
-    time_t s = 0;
+    time_t s = 0;  // of the last change, also of its owner or mode: it may be readable now
     long ns = 0;
     bool operator==(const Mark&) const = default;
   };
@@ -41,7 +41,7 @@ class FileWatch {
     for (const std::string& path : paths_) {
       struct stat file{};
       if (path.empty() || stat(path.c_str(), &file) != 0) file = {};
-      marks.push_back({file.st_ino, file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec});
+      marks.push_back({file.st_ino, file.st_size, file.st_ctim.tv_sec, file.st_ctim.tv_nsec});
     }
     return marks;
   }

@@ -116,6 +116,7 @@ Status LostStore::set_aside(const std::string& reason) {
 
 bool LostStore::is_in_the_way(uint64_t bytes, uint64_t free, uint64_t total) {
   const uint64_t reserve = node::CopyReceiver::disk_free_min(total);
+  if (free + bytes < reserve) return false;                  // the copy would wait without it, too
   return free < reserve + std::min(2 * bytes, reserve / 2);  // a log and its table, for a while
 }
 

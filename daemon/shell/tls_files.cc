@@ -68,9 +68,13 @@ std::expected<TlsContext, std::string> TlsFiles::read() const {
   if (SSL_CTX_use_certificate_chain_file(context, paths_.certificate.c_str()) != 1) {
     return std::unexpected(wrong("--tls-cert", paths_.certificate));
   }
-  // This also compares the two.
+  // This also compares the two, but only if their keys are of one type.
   if (SSL_CTX_use_PrivateKey_file(context, paths_.key.c_str(), SSL_FILETYPE_PEM) != 1) {
     return std::unexpected(wrong("--tls-key", paths_.key));
+  }
+  if (SSL_CTX_check_private_key(context) != 1) {
+    ERR_clear_error();
+    return std::unexpected("--tls-key " + paths_.key + ": it is not the key of the certificate");
   }
   if (paths_.authorities.empty()) return made;
   STACK_OF(X509_NAME)* names = SSL_load_client_CA_file(paths_.authorities.c_str());

@@ -313,7 +313,8 @@ TEST_CASE("rocks engine: the directory says its format, and another one is refus
 
   std::ofstream(format) << "torc data format 3\n";
   CHECK(open_code(temp.data()) == StatusCode::kUnsupported);
-  for (const char* damaged : {"", "torc data format ", "torc data format 1x\n", "1\n"}) {
+  for (const char* damaged :
+       {"", "torc data format ", "torc data format 1x\n", "1\n", "torc data format 0\n"}) {
     std::ofstream(format, std::ios::trunc) << damaged;
     CHECK(open_code(temp.data()) == StatusCode::kCorruption);
   }

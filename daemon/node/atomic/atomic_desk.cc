@@ -188,7 +188,8 @@ void AtomicDesk::refuse_waiting(Queue& queue, Duration large_needs) {
     if (left > large_needs || (left > Duration() && large_bytes_of(queue, command) == 0))
       return false;
     const std::string why = context_.is_doubtful ? kDoubtWords : "earlier commands took too long";
-    answer(command, ErrorReply{ErrorReply::kUnavailable, "nothing has happened: " + why});
+    const char* const outcome = command.may_be_done ? "" : "nothing has happened: ";
+    answer(command, ErrorReply{ErrorReply::kUnavailable, outcome + why});
     return true;
   });
 }

@@ -51,7 +51,8 @@ std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t 
 const pb::Plan* PlanShelf::find(const std::string& id) const {
   const auto at = std::ranges::find(plans_.plans(), id, &pb::Plan::id);
   if (at == plans_.plans().end()) return nullptr;
-  return context_.best_time_ms() - at->made_ms() > kPlanAgeMsMax ? nullptr : &*at;
+  const bool is_old = context_.best_time_ms() - at->made_ms() > kPlanAgeMsMax;
+  return is_old && context_.is_time_sure ? nullptr : &*at;  // its own clock may be days ahead
 }
 
 void PlanShelf::remove(const std::string& id, uint64_t cookie) {

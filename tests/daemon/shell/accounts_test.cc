@@ -42,6 +42,7 @@ TEST_CASE("password: the hash is salted, others' hashes are read, and only the p
   CHECK(is_password_hash(hash));
   CHECK(is_password("secret", hash));
   CHECK_FALSE(is_password("Secret", hash));
+  CHECK_FALSE(is_password(std::string("secret") + '\0', hash));
   CHECK(is_password("pleaseletmein", kCheapHash));
   CHECK_FALSE(is_password("", kCheapHash));
 }

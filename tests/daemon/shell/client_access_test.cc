@@ -308,6 +308,15 @@ TEST_CASE("client access: a new certificate is shown without a restart, a broken
   CHECK(first.say("PING\r\n", 7) == "+PONG\r\n");
 }
 
+TEST_CASE("client access: a file is read again when only its mode has changed") {
+  const Certificate certificate("mode");
+  FileWatch watch({certificate.path});
+  std::this_thread::sleep_for(std::chrono::milliseconds(20));  // the times of files are coarse
+  std::filesystem::permissions(certificate.path, std::filesystem::perms::owner_read);
+  CHECK_FALSE(watch.has_changed());
+  CHECK(watch.has_changed());
+}
+
 TEST_CASE("client access: files that do not fit together are named") {
   const Certificate one("one"), other("other");
   const auto error = [](const TlsFiles::Paths& paths) {
@@ -315,6 +324,9 @@ TEST_CASE("client access: files that do not fit together are named") {
     return files ? "" : files.error();
   };
   CHECK(error({one.path, other.key_path, ""}).starts_with("--tls-key " + other.key_path + ": "));
+  other.make("other", true);
+  CHECK(error({one.path, other.key_path, ""}).ends_with("is not the key of the certificate"));
+  CHECK(error({other.path, one.key_path, ""}).ends_with("is not the key of the certificate"));
   CHECK(error({"/nowhere", one.key_path, ""}).starts_with("--tls-cert /nowhere: "));
   CHECK(error({one.path, one.key_path, one.key_path}).starts_with("--tls-ca " + one.key_path));
 }

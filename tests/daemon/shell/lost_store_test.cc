@@ -49,6 +49,7 @@ TEST_CASE("lost store: it makes room before the copy reaches the reserve, and th
   constexpr uint64_t kMiB = 1 << 20;
   CHECK(!LostStore::is_in_the_way(1000 * kMiB, 190 * kMiB, 600 * kMiB));
   CHECK(LostStore::is_in_the_way(1000 * kMiB, 170 * kMiB, 600 * kMiB));
+  CHECK(!LostStore::is_in_the_way(kMiB, 40 * kMiB, 600 * kMiB));  // something else is
   CHECK(!LostStore::is_in_the_way(kMiB, 170 * kMiB, 600 * kMiB));
   CHECK(!LostStore::is_in_the_way(1000 * kMiB, 3100 * kMiB, 1'000'000 * kMiB));
   CHECK(LostStore::is_in_the_way(1000 * kMiB, 3000 * kMiB, 1'000'000 * kMiB));

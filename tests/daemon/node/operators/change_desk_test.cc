@@ -278,6 +278,7 @@ TEST_CASE("change desk: plans survive a restart, for a day") {
   DeskBench after;
   after.desk.start();
   after.load(before.stored);
+  after.context.now.wall_ms += PlanShelf::kPlanAgeMsMax + 1;  // and it does not know the time yet
   after.commit(id);
   CHECK(after.proposals.size() == 1);
 
@@ -285,6 +286,7 @@ TEST_CASE("change desk: plans survive a restart, for a day") {
   late.desk.start();
   late.load(before.stored);
   late.context.now.wall_ms += PlanShelf::kPlanAgeMsMax + 1;
+  late.context.is_time_sure = true;
   late.commit(id);
   CHECK(late.last_error().contains("there is no plan"));
 
