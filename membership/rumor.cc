@@ -56,7 +56,8 @@ const char* to_string(Liveness liveness) {
 }
 
 std::string to_sentence(const std::string& name, Liveness liveness) {
-  return name + (liveness == Liveness::kLeft ? " has " : " is ") + to_string(liveness);
+  return name +
+         (liveness == Liveness::kLeft ? " has stopped" : " is " + std::string(to_string(liveness)));
 }
 
 bool supersedes(const MemberInfo& rumor, const MemberInfo& known) {

@@ -44,14 +44,15 @@ EngineFigures BackgroundJobs::figures() const {
   return figures_;
 }
 
-// After some errors, as when it could not open a file, RocksDB refuses all writes until it is
-// opened again. The daemon would live, vote and own data, and store nothing, so it ends, as by kill
-// -9: nothing that was acknowledged is lost, and it can be started again. A full disk is not final,
-// unless a new log cannot be created: RocksDB goes on by itself when there is room.
+// After some errors, as when it could not open a file or read a new table back, RocksDB refuses all
+// writes until it is opened again. The daemon would live, vote and own data, and store nothing, so
+// it ends, as by kill -9: nothing that was acknowledged is lost, and it can be started again. A
+// full disk is not final, unless a new log cannot be created: RocksDB goes on by itself when there
+// is room.
 void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
                                        rocksdb::Status* error) {
-  const bool is_final = error->severity() >= rocksdb::Status::Severity::kFatalError;
-  if (!is_final || !error->IsIOError()) return;
+  // TableDamage is asked first, and has taken back the error of a compaction that met damage.
+  if (error->severity() < rocksdb::Status::Severity::kFatalError) return;
   const std::string why =
       error->IsPathNotFound()
           ? "files of its store were deleted or moved while it was in use: " + error->ToString() +

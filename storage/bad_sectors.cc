@@ -20,9 +20,11 @@ using rocksdb::IOStatus;
 constexpr int kTriesMax = 11;
 constexpr auto kPause = std::chrono::seconds(1);
 
-// RocksDB keeps no errno, only its text (env/io_posix.cc).
+// RocksDB keeps no errno, only its text (env/io_posix.cc). Besides EIO, Linux file systems use
+// EBADMSG for a wrong checksum and EUCLEAN for damage to their own structures.
 bool is_bad_sector(const IOStatus& status) {
-  return status.IsIOError() && status.ToString().ends_with(std::strerror(EIO));
+  const auto is_told = [&](int error) { return status.ToString().ends_with(std::strerror(error)); };
+  return status.IsIOError() && (is_told(EIO) || is_told(EBADMSG) || is_told(EUCLEAN));
 }
 
 class Table final : public rocksdb::FSRandomAccessFileOwnerWrapper {

@@ -62,7 +62,7 @@ void Transaction::refuse(std::string reason) {
 
 void Transaction::on_watched(const node::Reply& reply) {
   const auto* read = std::get_if<node::GetReply>(&reply);
-  if (read == nullptr) return refuse(": the key that it watches could not be read");
+  if (read == nullptr) return refuse(kUnreadWords);
   command.set_is_watched(true);
   command.set_watched_hlc(read->version.hlc);
   command.set_watched_node(read->version.node.value);

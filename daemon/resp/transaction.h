@@ -17,6 +17,7 @@ namespace torc::resp {
 struct Transaction {
   static constexpr size_t kStepsMax = 1024;
   static constexpr size_t kBytesMax = node::kValueBytesMax;  // of all values together
+  static constexpr const char* kUnreadWords = ": the key that it watches could not be read";
 
   bool is_open = false;              // between MULTI and EXEC
   std::optional<std::string> key{};  // of everything below

@@ -98,6 +98,7 @@ void watch(const Arguments& arguments, Connection& connection, Action& action) {
   for (size_t i = 1; i < arguments.size(); ++i) {
     if (!check_key(arguments[i], action)) return;
   }
+  if (transaction.refusal == Transaction::kUnreadWords) transaction.refusal.clear();  // a new try
   for (size_t i = 1; i < arguments.size(); ++i) {
     if (!transaction.takes_key(arguments[i])) break;
   }

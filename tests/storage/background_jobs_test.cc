@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "storage/rocks_engine.h"
@@ -46,6 +47,30 @@ TEST_CASE("helper: a writer without file descriptors" * doctest::skip()) {
   getrlimit(RLIMIT_NOFILE, &files);
   files.rlim_cur = 3;
   setrlimit(RLIMIT_NOFILE, &files);
+  write_until_the_end(*engine);
+}
+
+TEST_CASE("background jobs: so does one whose new table is damaged when it is read back") {
+  const TempDir temp;
+  const int status = run_helper("helper: a writer whose tables are damaged", temp.data());
+  REQUIRE(WIFEXITED(status));
+  CHECK(WEXITSTATUS(status) == EXIT_FAILURE);
+}
+
+TEST_CASE("helper: a writer whose tables are damaged" * doctest::skip()) {
+  const char* dir = helper_dir();
+  if (dir == nullptr) return;
+  const auto engine = RocksEngine::open(dir, {.memtable_bytes = 3 << 20}).value();
+  // A race with each flush. One that is won is enough.
+  std::thread([dir] {
+    for (std::error_code gone;;) {
+      for (const auto& file : std::filesystem::directory_iterator(dir, gone)) {
+        if (file.path().extension() != ".sst") continue;
+        std::fstream table(file.path(), std::ios::in | std::ios::out | std::ios::binary);
+        table.seekp(-8, std::ios::end) << "XXXXXXXX";
+      }
+    }
+  }).detach();
   write_until_the_end(*engine);
 }
 

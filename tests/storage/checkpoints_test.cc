@@ -1,6 +1,8 @@
 #include "storage/checkpoints.h"
 
 #include <doctest/doctest.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <optional>
@@ -116,6 +118,22 @@ TEST_CASE("checkpoints: a backup whose manifest has lost its end is refused") {
   CHECK(CheckpointReader::has_sizes(path));
   fs::resize_file(path / Checkpoints::kSizesFile, 0);
   CHECK_FALSE(CheckpointReader::has_sizes(path));
+}
+
+TEST_CASE("checkpoints: a diagnostic line that cannot be written does no harm") {
+  const TempDir temp;
+  const auto engine = RocksEngine::open(temp.data()).value();
+  const int full = ::open("/dev/full", O_WRONLY);
+  int replaced = 0;
+  for (const auto& file : fs::directory_iterator("/proc/self/fd")) {
+    std::error_code other;
+    if (!fs::equivalent(file, fs::path(temp.data()) / "LOG", other)) continue;
+    replaced += ::dup2(full, std::stoi(file.path().filename())) >= 0;
+  }
+  ::close(full);
+  REQUIRE(replaced == 1);
+  // Each of them writes some.
+  for (const char* name : {"one", "two"}) CHECK(engine->backup({BackupStep::kCreate, name}));
 }
 
 }  // namespace

@@ -62,7 +62,8 @@ void ClockWatch::doubt_time() {
   is_guess_backed_ = false;
   samples_.clear();
   disagrees_since_.reset();
-  doubted_at_ = waits_since_ = context_.now.at;
+  doubted_at_ = context_.now.at;
+  if (!context_.has_no_time) waits_since_ = doubted_at_;
   doubted_in_ = context_.view->epoch();
   steer();  // a cluster of one needs no other clock
 }

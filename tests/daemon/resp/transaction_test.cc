@@ -276,8 +276,14 @@ TEST_CASE("transaction: a WATCH that failed is not taken for one that has succee
   talk.node.broken["k"] = {node::ErrorReply::kUnavailable, "x"};
   CHECK(talk.say({"WATCH", "k"}) == "-UNAVAILABLE x\r\n");
   talk.node.broken.clear();
-  talk.say(command({"MULTI"}) + command({"SET", "k", "v"}));
-  CHECK(talk.say({"EXEC"}) == discarded(": the key that it watches could not be read"));
+  SUBCASE("by itself") {
+    talk.say(command({"MULTI"}) + command({"SET", "k", "v"}));
+    CHECK(talk.say({"EXEC"}) == discarded(": the key that it watches could not be read"));
+  }
+  SUBCASE("but it can be tried again") {
+    talk.say(command({"WATCH", "k"}) + command({"MULTI"}) + command({"SET", "k", "v"}));
+    CHECK(talk.say({"EXEC"}) == "*1\r\n+OK\r\n");
+  }
   CHECK(talk.say({"SET", "k", "v"}) == "+OK\r\n");
 }
 

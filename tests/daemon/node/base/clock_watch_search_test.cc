@@ -69,6 +69,20 @@ TEST_CASE("clock watch: a guess follows only clocks that have agreed at one inst
   }));
 }
 
+TEST_CASE("clock watch: a guess does not follow one clock back") {
+  WatchBench bench;
+  bench.watch.on_reached(kRightMs - 30'000);
+  for (const int64_t ahead_ms : {kHourMs, int64_t{-30'000}}) {
+    for (int second = 0; second < 5; ++second) {
+      bench.context.now.at += std::chrono::seconds(1);
+      bench.context.now.wall_ms += 1000;
+      bench.watch.on_sample(id_of(2), bench.context.now.wall_ms + ahead_ms);
+      bench.watch.on_deadline(0);
+    }
+    CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
+  }
+}
+
 TEST_CASE("clock watch: at a start, an old clock and a new one make no majority") {
   const auto pass = [](MovesBench& bench, int seconds) {
     bench.context.now.at += std::chrono::seconds(seconds);

@@ -31,6 +31,18 @@ TEST_CASE("clock watch: a daemon that runs only briefly between stalls shows wha
     REQUIRE(env.context.alarms.size() == 1);
     CHECK(env.context.alarms[0].contains("hears no other clock"));
   }
+  SUBCASE("the time, also when it begins to doubt it") {
+    const auto wake = [&](int64_t jump_ms) {
+      env.context.now.at += std::chrono::milliseconds(2100);
+      env.context.now.wall_ms += 2100 + jump_ms;
+      env.wait_ms(0);
+    };
+    for (int i = 0; i < 8; ++i) wake(0);
+    REQUIRE(env.context.has_no_time);
+    wake(3'600'000);
+    CHECK_FALSE(env.context.is_time_sure);
+    CHECK(env.context.has_no_time);
+  }
   SUBCASE("that its own has jumped") {
     env.context.now.wall_ms += 3'600'000;
     env.wait_ms(1000);
