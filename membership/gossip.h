@@ -23,7 +23,7 @@ constexpr bool is_live(Liveness liveness) {
 }
 
 const char* to_string(Liveness liveness);
-// "n2 is dead", "n2 has left".
+// "n2 is dead", "n2 has stopped".
 std::string to_sentence(const std::string& name, Liveness liveness);
 
 // One member as this daemon knows it.
