@@ -115,7 +115,9 @@ void open_standard_streams() {
 
 int fail(int exit_code, const std::string& why) {
   spdlog::default_logger()->flush();  // this is to be the last line
+  ::alarm(5);                         // ends the process if standard error hangs
   std::fprintf(stderr, "torcd: %s\n", why.c_str());
+  ::alarm(0);
   return exit_code;
 }
 
@@ -269,8 +271,8 @@ int run(const Config& config) {
     } else if (reason) {
       const std::string repairs =
           *reason + "; what is left of the store lies in " + lost.path() +
-          " until this daemon has a copy of its data from the others, or until the disk has no "
-          "room for both";
+          " until this daemon has a copy of its data from the others, or until the copy needs "
+          "its room";
       ending = serve(place ? as_heir(config, *place) : as_member(config), secrets,
                      {.repairs = repairs, .place = place.value_or(pb::Place()), .has_copies = true},
                      crash_at);

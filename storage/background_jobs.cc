@@ -1,6 +1,7 @@
 #include "storage/background_jobs.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <cstdio>
 #include <cstdlib>
@@ -58,6 +59,7 @@ void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/
           ? "files of its store were deleted or moved while it was in use: " + error->ToString() +
                 ". Move them back, if you can. " + std::string(kDamageAdvice)
           : "its store takes no more writes; start it again: " + error->ToString();
+  ::alarm(5);  // ends the process if standard error hangs
   std::fprintf(stderr, "torcd: ends, since %s\n", why.c_str());
   std::_Exit(EXIT_FAILURE);
 }

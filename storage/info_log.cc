@@ -30,7 +30,8 @@ class InfoLog final : public rocksdb::Logger {
     const int wanted = std::vsnprintf(line.data() + size, line.size() - size, format, arguments);
     size = std::min(size + static_cast<size_t>(std::max(wanted, 0)), line.size() - 1);
     if (line[size - 1] != '\n') line[size++] = '\n';
-    if (::write(file_, line.data(), size) > 0) bytes_ += size;
+    bytes_ += size;  // also if it is lost: then the next file is tried in time
+    [[maybe_unused]] const ssize_t written = ::write(file_, line.data(), size);
   }
   size_t GetLogFileSize() const override { return bytes_; }
 

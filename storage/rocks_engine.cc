@@ -40,7 +40,7 @@ constexpr const char* kTablesBeforeStall = "1000000";
 rocksdb::Status open_db(rocksdb::Options options, const std::string& dir,
                         const std::shared_ptr<TableDamage>& damage,
                         const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db) {
-  options.listeners.push_back(damage);
+  options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
   options.listeners.push_back(jobs);
   rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
   if (!opened.IsCorruption() || !are_logs_whole(dir, options)) return opened;

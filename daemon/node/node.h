@@ -58,7 +58,8 @@ class Node {
   NodeMetrics metrics() const;
   // As in metrics(), and cheap.
   bool is_ready() const;
-  // False while nearly as many requests ask all members as can. The rest is for plans and aborts.
+  // False while nearly all places for requests that ask every member are taken. The rest is for
+  // plans and aborts.
   bool has_room_for_reports() const;
   uint64_t epoch() const;
   // Without a name while this daemon is no member.

@@ -97,7 +97,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   NodeMetrics metrics() const;
   // Why this daemon cannot coordinate requests; empty when it can.
   std::string_view unready() const;
-  bool has_room_for_reports() const { return status_.running() < StatusDesk::kReportsMax; }
+  bool has_room_for_reports() const { return status_.running() < StatusDesk::kCrowdedFrom; }
   uint64_t epoch() const { return context_.metrics.epoch; }
   pb::Place place() const {
     return is_member() ? place_of_self(context_, context_.dismissal.get()) : pb::Place();

@@ -1,6 +1,6 @@
 // LostStore: the store of a daemon that has lost data, set aside within the data directory while
 // the daemon gets a copy from the others. It is deleted when the daemon has all of it, or when the
-// disk has no room for both. Beside the store lies PLACE, which tells an emptied daemon who it was
+// copy needs its room. Beside the store lies PLACE, which tells an emptied daemon who it was
 // and who has its data. Used by main before a store is opened, and by the EventLoop while one is.
 #pragma once
 

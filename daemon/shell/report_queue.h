@@ -27,11 +27,12 @@ class ReportQueue {
   };
 
   static bool is_report(const node::Request& request) {
+    if (const auto* migration = std::get_if<node::MigrationRequest>(&request))
+      return !migration->rate && !migration->paused;
     return std::holds_alternative<node::InfoRequest>(request) ||
            std::holds_alternative<node::RingRequest>(request) ||
            std::holds_alternative<node::StatusRequest>(request) ||
            std::holds_alternative<node::SizeRequest>(request) ||
-           std::holds_alternative<node::MigrationRequest>(request) ||
            std::holds_alternative<node::PlanRequest>(request) ||
            std::holds_alternative<node::CommitRequest>(request);
   }

@@ -88,9 +88,9 @@ void ClockWatch::guess_time(const std::vector<NodeId>& peers) {
     const int64_t candidate = std::clamp(clock, bounds.low, bounds.high);
     if (std::abs(candidate - reached) < std::abs(closest - reached)) closest = candidate;
   }
-  // A guess that keys may have expired by goes back only if it cannot be the median.
-  const int64_t least = was_backed ? std::max(reached, *context_.cluster_ahead_ms) : reached;
-  context_.cluster_ahead_ms = std::clamp(least, closest, bounds.high);
+  context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
+  // Keys expire by it, so later guesses go on from here, also those of the others.
+  if (is_backed) on_reached(*context_.cluster_ms());
 }
 
 bool ClockWatch::are_most_voters(const std::vector<NodeId>& peers) const {

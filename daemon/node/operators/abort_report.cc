@@ -10,10 +10,10 @@ namespace {
 
 // It was joining in nobody's place. What it owns by now it gives back when it leaves.
 bool is_newcomer(const ClusterView& view, NodeId id) {
-  const pb::TopologyMember& member = *view.topology().find(id);
-  return member.role() == pb::JOINING &&
+  const pb::TopologyMember* const member = view.topology().find(id);
+  return member != nullptr && member->role() == pb::JOINING &&
          std::ranges::none_of(view.topology().body().members(),
-                              [&](const auto& other) { return are_doubles(member, other); });
+                              [&](const auto& other) { return are_doubles(*member, other); });
 }
 
 // Of two doubles the one that is down goes, or else the one that has lost the name.

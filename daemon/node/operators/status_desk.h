@@ -19,8 +19,8 @@ class StatusDesk final : public Part {
  public:
   static constexpr Duration kGaugeInterval = std::chrono::seconds(1);
   static constexpr size_t kOperationsMax = 1024;
-  static constexpr size_t kReportsMax = kOperationsMax - 64;  // see Node::has_room_for_reports()
-  static constexpr size_t kQuestionsMax = 1024;               // of peers; more are ignored
+  static constexpr size_t kCrowdedFrom = kOperationsMax - 64;  // see Node::has_room_for_reports()
+  static constexpr size_t kQuestionsMax = 1024;                // of peers; more are ignored
 
   // `describe_moves` adds what this member copies.
   StatusDesk(NodeContext& context, std::function<void(pb::StatusReply&)> describe_moves)

@@ -81,6 +81,7 @@ TEST_CASE("clock watch: a guess does not follow one clock back") {
     }
     CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
   }
+  CHECK(bench.context.reached_ahead_ms == bench.context.cluster_ahead_ms);  // as gossip tells
 }
 
 TEST_CASE("clock watch: at a start, an old clock and a new one make no majority") {

@@ -37,6 +37,12 @@ TEST_CASE("abort report: where nothing had moved, there is nothing to move back"
   CHECK(report.next.empty());
 }
 
+TEST_CASE("abort report: one that has begun to join since the abort is left alone") {
+  const auto moving = joining(*joined(*founded(), {2, 3}), {4});
+  const auto later = joining(*aborted(*one_moved(*moving)), {5});
+  CHECK(report_abort(*moving, *later, all_run).next == "leave n4");
+}
+
 TEST_CASE("abort report: a newcomer that owns something gives it back when it leaves") {
   const auto moving = joining(*joined(*founded(), {2, 3}), {4});
   const AbortReport report = report_abort(*moving, *aborted(*one_moved(*moving)), all_run);
