@@ -56,7 +56,9 @@ TEST_CASE("rocks: the empty partitions between long keys are not paid for with t
   }
   engine.reset();
   engine = *RocksEngine::open(dir.data());  // makes a table of the log
+  const uint64_t first = reads_of_this_thread();
   const uint64_t before = reads_of_this_thread();
+  const uint64_t of_counting = before - first;
   uint32_t found = 0;
   for (uint32_t partition = 0; partition < kKeys * kApart; ++partition) {
     const KeyRange range = partition_range(partition);
@@ -64,7 +66,7 @@ TEST_CASE("rocks: the empty partitions between long keys are not paid for with t
     REQUIRE(engine->scan(range.begin, range.end, count).ok());
   }
   CHECK(found == kKeys);
-  CHECK(reads_of_this_thread() - before < 2 * kKeys);
+  CHECK(reads_of_this_thread() - before == kKeys + of_counting);
 }
 
 }  // namespace

@@ -57,7 +57,18 @@ TEST_CASE("replica: what it writes counts before the disk is looked at again") {
   CHECK(taken == 4);
 }
 
-TEST_CASE("replica: repairs count as well, and large values leave room for their compaction") {
+TEST_CASE("replica: repairs count as well, and no value takes the room for deletions") {
+  ReserveEnv env;
+  const std::string value = record_of(std::string(1 << 20, 'v'), version_at(5, 2));
+  CHECK(env.status_of(kReserve / 2 + value.size(), Kind::REPAIR, value) == pb::OK);
+  CHECK(env.status_now(Kind::REPAIR, value) == pb::DISK_FULL);
+  env.context.disk = DiskSpace{.free = 2 << 20, .total = 4 << 20};
+  env.replica.on_disk_space();
+  CHECK_FALSE(env.replica.is_disk_low());
+  CHECK(env.status_now(Kind::WRITE, value) == pb::DISK_FULL);
+}
+
+TEST_CASE("replica: large values leave room for their compaction") {
   ReserveEnv env;
   const std::string value = record_of(std::string(5 << 20, 'v'), version_at(5, 2));
   CHECK(env.status_of(kReserve / 2 + value.size(), Kind::REPAIR, value) == pb::OK);
