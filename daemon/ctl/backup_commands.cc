@@ -80,10 +80,10 @@ std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
 std::expected<std::vector<Holder>, std::string> members_of(Client& client) {
   const auto status = fetch_status(client);
   if (!status) return std::unexpected(status.error());
+  const Json stuck = status->value("waiting_for_disks", Json::array());
   std::vector<Holder> holders;
   for (const Json& member : (*status)["members"]) {
     Holder holder{member["name"].get<std::string>(), member.value("client", std::string())};
-    const Json stuck = status->value("waiting_for_disks", Json::array());
     holder.is_stuck = std::find(stuck.begin(), stuck.end(), holder.name) != stuck.end();
     // While a daemon takes the place of a member at its address, both are members.
     const auto is_same = [&](const Holder& other) {

@@ -17,8 +17,8 @@ struct BackgroundSink::Shared {
     while (true) {
       changed.wait(lock, [this] { return is_ended || !lines.empty(); });
       if (is_ended) return;
-      const spdlog::details::log_msg& line =
-          lines.front();  // stays in place while others are added
+      // It stays in place while others are added.
+      const spdlog::details::log_msg& line = lines.front();
       const size_t lost = lines.size() == 1 ? std::exchange(left_out, 0) : 0;
       lock.unlock();
       next->log(line);

@@ -67,7 +67,7 @@ TEST_CASE("helper: a writer whose tables are damaged" * doctest::skip()) {
       for (const auto& file : std::filesystem::directory_iterator(dir, gone)) {
         if (file.path().extension() != ".sst") continue;
         std::fstream table(file.path(), std::ios::in | std::ios::out | std::ios::binary);
-        table.seekp(-8, std::ios::end) << "XXXXXXXX";
+        table.seekp(-8, std::ios::end) << "damaged!";
       }
     }
   }).detach();

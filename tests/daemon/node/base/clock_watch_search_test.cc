@@ -18,6 +18,15 @@ struct WatchBench : MovesBench {
   }
 };
 
+void pass_a_second(MovesBench& bench) {
+  bench.context.now.at += std::chrono::seconds(1);
+  bench.context.now.wall_ms += 1000;
+}
+
+void hear_clock(MovesBench& bench, uint32_t peer, int64_t ahead_ms) {
+  bench.watch.on_sample(id_of(peer), bench.context.now.wall_ms + ahead_ms);
+}
+
 TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
   WatchBench bench;
   const auto hear_all = [&] {
@@ -50,10 +59,8 @@ TEST_CASE("clock watch: a guess follows only clocks that have agreed at one inst
   // In each second these members tell a clock that is an hour ahead.
   const auto hear = [&](int seconds, std::initializer_list<uint32_t> peers) {
     for (int second = 0; second < seconds; ++second) {
-      bench.context.now.at += std::chrono::seconds(1);
-      bench.context.now.wall_ms += 1000;
-      for (const uint32_t peer : peers)
-        bench.watch.on_sample(id_of(peer), bench.context.now.wall_ms + kHourMs);
+      pass_a_second(bench);
+      for (const uint32_t peer : peers) hear_clock(bench, peer, kHourMs);
       bench.watch.on_deadline(0);
     }
     REQUIRE(bench.watch.may_end_keys());
@@ -74,9 +81,8 @@ TEST_CASE("clock watch: a guess does not follow one clock back") {
   bench.watch.on_reached(kRightMs - 30'000);
   for (const int64_t ahead_ms : {kHourMs, int64_t{-30'000}}) {
     for (int second = 0; second < 5; ++second) {
-      bench.context.now.at += std::chrono::seconds(1);
-      bench.context.now.wall_ms += 1000;
-      bench.watch.on_sample(id_of(2), bench.context.now.wall_ms + ahead_ms);
+      pass_a_second(bench);
+      hear_clock(bench, 2, ahead_ms);
       bench.watch.on_deadline(0);
     }
     CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
@@ -85,21 +91,14 @@ TEST_CASE("clock watch: a guess does not follow one clock back") {
 }
 
 TEST_CASE("clock watch: at a start, an old clock and a new one make no majority") {
-  const auto pass = [](MovesBench& bench, int seconds) {
-    bench.context.now.at += std::chrono::seconds(seconds);
-    bench.context.now.wall_ms += seconds * 1000;
-  };
-  const auto hear = [](MovesBench& bench, uint32_t peer, int64_t ahead_ms) {
-    bench.watch.on_sample(id_of(peer), bench.context.now.wall_ms + ahead_ms);
-  };
   SUBCASE("of three, against its own") {
     WatchBench bench;
-    hear(bench, 2, kHourMs);
-    pass(bench, 1);
-    hear(bench, 3, kHourMs);
+    hear_clock(bench, 2, kHourMs);
+    pass_a_second(bench);
+    hear_clock(bench, 3, kHourMs);
     CHECK_FALSE(bench.watch.may_end_keys());
     for (int second = 0; second < 3; ++second) {
-      pass(bench, 1);
+      pass_a_second(bench);
       bench.watch.on_deadline(0);
     }
     CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
@@ -107,14 +106,14 @@ TEST_CASE("clock watch: at a start, an old clock and a new one make no majority"
   SUBCASE("of five, with its own") {
     MovesBench bench(joined(*founded(), {2, 3, 4, 5}), 1);
     bench.watch.start();
-    hear(bench, 2, 0);
+    hear_clock(bench, 2, 0);
     for (int second = 0; second < 5; ++second) {
-      pass(bench, 1);
-      hear(bench, 3, 0);
+      pass_a_second(bench);
+      hear_clock(bench, 3, 0);
       bench.watch.on_deadline(0);
     }
     CHECK_FALSE(bench.watch.may_end_keys());
-    hear(bench, 2, 0);
+    hear_clock(bench, 2, 0);
     CHECK(bench.context.is_time_sure);
   }
 }

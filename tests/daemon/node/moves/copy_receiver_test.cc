@@ -191,19 +191,14 @@ std::map<uint32_t, std::set<uint32_t>> replacing(const ClusterView& view, uint32
   return partitions;
 }
 
-TEST_CASE("copy receiver: what a dead owner had is merged from the others") {
+TEST_CASE("copy receiver: what an owner cannot give is merged from the others") {
   ReceiverBench bench;
-  bench.set_liveness(id_of(3), pb::DEAD);
-  bench.load();
-  auto expected = replacing(*bench.context.view, 3, {1, 2});
-  expected.merge(replacing(*bench.context.view, 1, {1}));
-  expected.merge(replacing(*bench.context.view, 2, {2}));
-  CHECK(copy_all(bench) == expected);
-}
-
-TEST_CASE("copy receiver: what an owner with a hung disk has is merged from the others") {
-  ReceiverBench bench;
-  bench.context.refusals[id_of(3)].pace = DiskPace::kStuck;
+  SUBCASE("it is dead") {
+    bench.set_liveness(id_of(3), pb::DEAD);
+  }
+  SUBCASE("its disk hangs") {
+    bench.context.refusals[id_of(3)].pace = DiskPace::kStuck;
+  }
   bench.load();
   auto expected = replacing(*bench.context.view, 3, {1, 2});
   expected.merge(replacing(*bench.context.view, 1, {1}));
