@@ -144,6 +144,24 @@ TEST_CASE("purge: it goes on after a clock was a year ahead") {
   CHECK(story.node(0).metrics().purged_records >= 100);
 }
 
+TEST_CASE("purge: expired keys go while their time is ahead of the clocks, and others stay") {
+  RepairStory story;
+  const auto write_brief = [&] {
+    for (const std::string& key : story.keys) story.call(2, put_request(key, "short", 500));
+  };
+  story.write_all(0, "value");
+  for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(int64_t{365} * 24 * 3'600'000);
+  story.run_for(seconds(5));
+  write_brief();
+  REQUIRE(story.becomes_equal(seconds(60), true));
+  for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
+  story.run_for(seconds(10));
+  write_brief();
+  story.call(2, put_request("lasting", "long", 100'000));
+  CHECK(story.becomes_equal(seconds(60), true));
+  CHECK(story.read(0, "lasting") == "long");
+}
+
 TEST_CASE("purge: nothing goes while an owner is away, and its old values stay gone") {
   RepairStory story;
   story.write_all(0, "value");

@@ -173,7 +173,9 @@ class ClockWatch final : public Part {
   std::vector<NodeId> heard_together() const;
   // Their clocks and this daemon's.
   std::vector<int64_t> clocks_with(const std::vector<NodeId>& peers) const;
-  void guess_time(const std::vector<NodeId>& peers);
+  // From these clocks, which may tell a median. `is_backed`: a majority's are among them.
+  void guess_time(const std::vector<int64_t>& clocks, std::optional<MedianBounds> median,
+                  bool is_backed);
   // With this daemon. These can run the cluster, while members that join are down.
   bool are_most_voters(const std::vector<NodeId>& peers) const;
   // The cluster's time as those tell it who are sure.

@@ -43,7 +43,8 @@ void ClockWatch::find_time() {
   const int64_t guess_ms = context_.cluster_ahead_ms.value_or(0);
   const bool may_move = !had_guess || next_step();
   const std::vector<NodeId> peers = heard_together();
-  const std::optional<MedianBounds> median = median_for_all(clocks_with(peers));
+  const std::vector<int64_t> clocks = clocks_with(peers);
+  const std::optional<MedianBounds> median = median_for_all(clocks);
   const bool is_close = may_move && median && median->high - median->low <= kClocksAgreeMs;
   std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
   if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
@@ -54,7 +55,8 @@ void ClockWatch::find_time() {
     context_.is_time_sure = true;
     context_.is_time_weak = false;
   } else if (may_move && !before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {
-    guess_time(peers);
+    // The clocks of a minority may all be wrong.
+    guess_time(clocks, median, median || are_most_voters(peers));
   }
   if (had_guess) tell_of_step_from(guess_ms);
 }
@@ -68,11 +70,8 @@ void ClockWatch::tell_of_step_from(int64_t guess_ms) {
                                     : " s behind: keys can end earlier by as much"));
 }
 
-void ClockWatch::guess_time(const std::vector<NodeId>& peers) {
-  const std::vector<int64_t> clocks = clocks_with(peers);
-  const std::optional<MedianBounds> median = median_for_all(clocks);
-  // The clocks of a minority may all be wrong.
-  const bool is_backed = median || are_most_voters(peers);
+void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<MedianBounds> median,
+                            bool is_backed) {
   const bool was_backed = is_guess_backed_;
   is_guess_backed_ |= is_backed;
   context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;

@@ -72,6 +72,15 @@ std::expected<ClusterView::Table, std::string> ClusterView::decode(
 ClusterView::ClusterView(std::shared_ptr<const membership::Topology> topology, Table source)
     : topology_(std::move(topology)), source_(std::move(source)) {}
 
+std::string ClusterView::distinct_name(NodeId member) const {
+  const pb::TopologyMember* const named = topology_->find(member);
+  if (named == nullptr) return member.to_string();
+  const auto name_of = [](const pb::TopologyMember& other) { return other.name(); };
+  if (std::ranges::count(topology_->body().members(), named->name(), name_of) == 1)
+    return named->name();
+  return (named->role() == pb::LEAVING ? "the former " : "the new ") + named->name();
+}
+
 uint32_t ClusterView::partition_of(std::string_view key) const {
   return placement::partition_of(key, partitions(), topology_->body().parameters().hash_seed());
 }

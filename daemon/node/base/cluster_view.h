@@ -36,6 +36,8 @@ class ClusterView {
   uint64_t digest() const { return topology_->digest(); }
   uint32_t partitions() const { return source_.table.partitions(); }
   uint32_t partition_of(std::string_view key) const;
+  // While one daemon takes the place of another, both have the name: "the former n3", "the new n3".
+  std::string distinct_name(NodeId member) const;
 
   // The owners of a partition in order, the head first; at most kOwnersMax. While its data moves:
   // those it moves from.

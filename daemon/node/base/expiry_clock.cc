@@ -60,35 +60,64 @@ void ExpiryClock::on_peer_time(NodeId peer, int64_t ms) {
   if (ms <= 0 || ms - kLoneMs > context_.cluster_ms().value_or(0)) lone_since_ms_.reset();
 }
 
+std::optional<uint64_t> ExpiryClock::floor_at(NodeId member) const {
+  if (member == context_.self) return ahead_ms();
+  const auto told = peer_floors_.find(member);
+  return told == peer_floors_.end() ? std::nullopt : std::optional(now_at(told->second));
+}
+
 uint64_t ExpiryClock::floor_of(size_t members) const {
   std::vector<uint64_t> floors;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    const auto told = peer_floors_.find({member.id()});
-    const uint64_t untold = member.id() == context_.self.value ? ahead_ms() : 0;
-    floors.push_back(told == peer_floors_.end() ? untold : now_at(told->second));
+    floors.push_back(floor_at({member.id()}).value_or(0));
   }
   std::ranges::sort(floors, std::greater());
   return floors[members - 1];
 }
 
-void ExpiryClock::drop_lone_floor(uint64_t now_ms) {
-  const std::optional<int64_t> since_ms = std::exchange(lone_since_ms_, std::nullopt);
-  if (ahead_ms() <= now_ms + kLoneMs) return;  // as usual
-  if (!context_.is_time_sure || context_.view->transition_id() != 0) return;
-  const pb::TopologyBody& body = context_.view->topology().body();
-  const size_t owners = std::min<size_t>(body.parameters().replication(), body.members_size());
-  const uint64_t shared = std::max(
+uint64_t ExpiryClock::shared_floor(uint64_t now_ms) const {
+  const ClusterView& view = *context_.view;
+  const size_t owners = std::min(view.source_ring().owners(0).size(), view.ring().owners(0).size());
+  return std::max(
       {now_ms, now_at(context_.majority_floor), floor_of(membership::majority_of(owners))});
-  if (ahead_ms() <= shared + kLoneMs) return;
-  lone_since_ms_ = since_ms.value_or(context_.monotonic_ms());
-  const bool have_all_told = std::ranges::all_of(body.members(), [&](const auto& member) {
+}
+
+bool ExpiryClock::have_all_told(int64_t since_ms) const {
+  return std::ranges::all_of(context_.view->topology().body().members(), [&](const auto& member) {
     const auto told = peer_floors_.find({member.id()});
     return member.id() == context_.self.value ||
-           (told != peer_floors_.end() && told->second.seen_at_ms >= *lone_since_ms_ + kLoneMs);
+           (told != peer_floors_.end() && told->second.seen_at_ms >= since_ms + kLoneMs);
   });
-  if (!have_all_told || proposed_ != 0) return;
+}
+
+bool ExpiryClock::seems_lone(uint64_t floor) const {
+  const auto now_ms = static_cast<uint64_t>(context_.best_time_ms());
+  return floor > now_ms + kLoneMs && floor > shared_floor(now_ms) + kLoneMs;
+}
+
+void ExpiryClock::on_source_floor(uint64_t floor) {
+  if (seems_lone(floor)) lone_source_at_ms_ = context_.monotonic_ms();
+}
+
+std::optional<uint64_t> ExpiryClock::share_of(uint64_t floor) {
+  const int64_t now_ms = context_.monotonic_ms();
+  const int64_t since_ms = std::exchange(waits_since_ms_, std::nullopt).value_or(now_ms);
+  if (floor <= floor_ || !seems_lone(floor) || now_ms - since_ms >= kLoneWaitMsMax) return floor;
+  if (have_all_told(std::max(since_ms, lone_source_at_ms_))) {
+    return shared_floor(static_cast<uint64_t>(context_.best_time_ms())) +
+           ClockWatch::kClocksAgreeMs;
+  }
+  waits_since_ms_ = since_ms;
+  return std::nullopt;
+}
+
+void ExpiryClock::drop_lone_floor(uint64_t now_ms) {
+  const std::optional<int64_t> since_ms = std::exchange(lone_since_ms_, std::nullopt);
+  if (!context_.is_time_sure || !seems_lone(ahead_ms())) return;
+  lone_since_ms_ = since_ms.value_or(context_.monotonic_ms());
+  if (!have_all_told(*lone_since_ms_) || proposed_ != 0) return;
   // With the floor of a member whose time is slightly ahead, it may have made a majority.
-  const uint64_t kept = shared + ClockWatch::kClocksAgreeMs;
+  const uint64_t kept = shared_floor(now_ms) + ClockWatch::kClocksAgreeMs;
   floor_ = std::min(floor_, kept);
   context_.own_floor = {kept, context_.monotonic_ms()};
   store(kept);
@@ -102,23 +131,27 @@ uint64_t ExpiryClock::ahead_ms() const {
   return now_at(context_.own_floor);
 }
 
-uint64_t ExpiryClock::floor_of_most(std::span<const NodeId> members) const {
+uint64_t ExpiryClock::floor_of_most(std::span<const NodeId> members, uint64_t untold) const {
   if (members.empty()) return 0;
   std::array<uint64_t, kOwnersMax> floors{};
-  std::ranges::transform(members, floors.begin(), [this](NodeId member) {
-    const auto told = peer_floors_.find(member);
-    return told == peer_floors_.end() ? ahead_ms() : now_at(told->second);
-  });
+  std::ranges::transform(members, floors.begin(),
+                         [&](NodeId member) { return floor_at(member).value_or(untold); });
   std::ranges::sort(floors, std::greater());
   return floors[membership::majority_of(members.size()) - 1];
+}
+
+uint64_t ExpiryClock::past_for_all(std::span<const NodeId> owners) const {
+  uint64_t lowest = floor_;
+  for (const NodeId owner : owners) lowest = std::min(lowest, floor_at(owner).value_or(0));
+  return std::max(lowest, std::min(floor_, *cluster_ms()));
 }
 
 std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
   const std::optional<uint64_t> time = cluster_ms();
   if (!time || !may_end_keys()) return std::nullopt;
-  uint64_t floor = floor_of_most(context_.view->owners(partition));
-  const auto next = context_.view->next_owners(partition);
-  if (!next.empty()) floor = std::min(floor, floor_of_most(next));
+  uint64_t floor = floor_of_most(context_.view->owners(partition), ahead_ms());
+  // A key that is past for the old owners or for the new ones cannot be read.
+  floor = std::max(floor, floor_of_most(context_.view->next_owners(partition), 0));
   // Owners that are away rise to this when they return.
   return std::max({*time, floor, now_at(context_.majority_floor)});
 }

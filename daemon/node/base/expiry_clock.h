@@ -33,7 +33,8 @@
 //
 // One floor can fall: a floor ahead of the time that too few members have to be a majority of any
 // owners. No reader was told "expired" by it. If it stayed, a copy would pass it on and end new
-// keys, and with one owner down no read of these could be decided.
+// keys, and with one owner down no read of these could be decided. For the same reason a member
+// that copies does not take such a floor over.
 #pragma once
 
 #include <cstdint>
@@ -71,6 +72,8 @@ class ExpiryClock final : public Part {
   // A floor falls if it is further ahead of the others than this, and all of them still say so this
   // much later: by then none of them goes by the wrong time any more.
   static constexpr int64_t kLoneMs = 5000;
+  // So long a member that copies waits for all to say so; then it takes the floor over.
+  static constexpr int64_t kLoneWaitMsMax = 30'000;
 
   // With the two floors that the disk holds; 0 on an empty one.
   void start(uint64_t stored_floor, uint64_t of_majority = 0);
@@ -83,6 +86,9 @@ class ExpiryClock final : public Part {
   // The time that the keys of this partition live by, for those who answer clients; nullopt unless
   // may_end_keys().
   std::optional<uint64_t> now_for(uint32_t partition) const;
+  // What is past here, and what all of these owners will let their floors rise to: the cluster's
+  // time, or the lowest of their floors if all are ahead of it. REQUIRES: the time is known.
+  uint64_t past_for_all(std::span<const NodeId> owners) const;
   // Whether it is more than the guess of a daemon that has heard too few clocks.
   bool may_end_keys() const { return watch_.may_end_keys(); }
   // What has expired for sure when it is `now`: by a mere guess, only what the floor covers.
@@ -109,6 +115,10 @@ class ExpiryClock final : public Part {
   // The cluster's time as that member has it; 0: it is not sure.
   void on_peer_time(NodeId peer, int64_t ms);
 
+  // A source of a copy has told this floor.
+  void on_source_floor(uint64_t floor);
+  // How much of the highest of these floors this daemon must take over; nullopt: ask again later.
+  std::optional<uint64_t> share_of(uint64_t floor);
   // Begins to raise the floor to one that another daemon has, unless it is as high or being raised:
   // then the caller tries again.
   void raise(uint64_t floor);
@@ -123,9 +133,17 @@ class ExpiryClock final : public Part {
   uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
   // The highest that so many members have, as far as they have told.
   uint64_t floor_of(size_t members) const;
+  // The time, or the highest floor that a majority of some owners may have.
+  uint64_t shared_floor(uint64_t now_ms) const;
+  // Whether all other members have told their floors kLoneMs after this monotonic time, or later.
+  bool have_all_told(int64_t since_ms) const;
   void drop_lone_floor(uint64_t now_ms);
-  // The highest that a majority of these members has.
-  uint64_t floor_of_most(std::span<const NodeId> members) const;
+  // Whether this floor is ahead of what enough members have, as far as they have told.
+  bool seems_lone(uint64_t floor) const;
+  // The highest that a majority of these members has, if those that have not told have `untold`.
+  uint64_t floor_of_most(std::span<const NodeId> members, uint64_t untold) const;
+  // Of any member; nullopt if it has not told.
+  std::optional<uint64_t> floor_at(NodeId member) const;
 
   void store(uint64_t floor);
   void go_on_from(uint64_t floor);
@@ -138,7 +156,10 @@ class ExpiryClock final : public Part {
   uint64_t floor_ = 0;
   uint64_t proposed_ = 0;  // being stored; 0 when no write is in flight
   bool ended_ = false;
-  std::optional<int64_t> lone_since_ms_;        // monotonic
+  std::optional<int64_t> lone_since_ms_;  // monotonic
+  // Likewise: when share_of() began to wait, and when a source last told a floor that seems lone.
+  std::optional<int64_t> waits_since_ms_;
+  int64_t lone_source_at_ms_ = 0;
   std::map<NodeId, RunningFloor> peer_floors_;  // of the topology's members, as they last told
   std::string ahead_alarm_;                     // empty when there is none
 };

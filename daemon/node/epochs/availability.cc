@@ -20,13 +20,6 @@ std::string numbers(const std::vector<uint32_t>& partitions) {
   return text + " and " + std::to_string(partitions.size() - kNamedMax) + " more";
 }
 
-// While one daemon takes the place of another, both have the name.
-std::string plain_name(const pb::TopologyBody& body, const pb::TopologyMember& member) {
-  const auto name_of = [](const pb::TopologyMember& other) { return other.name(); };
-  if (std::ranges::count(body.members(), member.name(), name_of) == 1) return member.name();
-  return (member.role() == pb::LEAVING ? "the former " : "the new ") + member.name();
-}
-
 }  // namespace
 
 PartitionSet all_partitions(const ClusterView& view) {
@@ -49,7 +42,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
   for (const pb::TopologyMember& member : view.topology().body().members()) {
     const NodeId id{member.id()};
     if (!runs(id)) {
-      result.down.push_back(plain_name(view.topology().body(), member));
+      result.down.push_back(view.distinct_name(id));
       continue;
     }
     const auto refused = refusals.find(id);
@@ -69,7 +62,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     bool has_majority = true;
     bool is_read = true;
     bool has_room = true;
-    bool has_time = true;
+    bool is_on_time = true;
+    bool is_ahead = true;
     std::set<NodeId> missing;  // an owner may be an old and a new one
     // While its data moves, a partition needs majorities of both its old and its new owners.
     for (const auto owners : {view.owners(partition), view.next_owners(partition)}) {
@@ -97,7 +91,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       is_read = is_read && read >= quorum;
       has_room = has_room && roomy >= quorum;
       const size_t agreed = std::max(on_time, ahead);
-      has_time = has_time && agreed >= quorum;
+      is_on_time = is_on_time && on_time >= quorum;
+      is_ahead = is_ahead && ahead >= quorum;
       const size_t able = std::min({read, roomy, agreed});
       result.failures_survived = std::min(result.failures_survived,
                                           static_cast<uint32_t>(able < quorum ? 0 : able - quorum));
@@ -105,7 +100,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     result.copies_missing += missing.size();
     result.unavailable += !is_read;
     result.full += has_majority && !has_room;
-    result.without_time += has_majority && !has_time;
+    // Old and new owners must agree with each other, too.
+    result.without_time += has_majority && !is_on_time && !is_ahead;
     if (has_majority && !is_read) result.unreadable.push_back(partition);
   }
   return result;
@@ -130,8 +126,8 @@ std::string Availability::to_string() const {
   };
   add(down, " is down", " are down");
   add(stuck, " waits for its disk", " wait for their disks");
-  add(in_doubt, " serves no reads while its disk is in doubt",
-      " serve no reads while their disks are in doubt");
+  add(in_doubt, " serves no reads while its disk is in doubt or damaged",
+      " serve no reads while their disks are in doubt or damaged");
   add(unable_to_read, " cannot read all of its data", " cannot read all of their data");
   add(without_room, " has no room for new values", " have no room for new values");
   add(time_unknown, " does not know the time", " do not know the time");

@@ -43,6 +43,9 @@ void CopyReceiver::confirm() {
   if (confirming_ || copied_ == confirmed_) return;
   // The store may yet be given up, and the sources would drop their copies.
   if (context_.is_doubtful) return confirm_soon(kConfirmInterval);
+  const std::optional<uint64_t> floor = expiry_.share_of(expiry_floor_);
+  if (!floor) return confirm_soon(kConfirmInterval);
+  expiry_floor_ = *floor;
   if (expiry_.floor() < expiry_floor_) {
     expiry_.raise(expiry_floor_);
     return confirm_soon(kNotYet);
@@ -83,10 +86,7 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
     advances |= !fails && source.stream;
     if (source.stream || fails)
       streams.push_back(context_.name_of(source.id) + (fails ? " (damaged)" : ""));
-    if (lives) continue;
-    const std::string name = context_.name_of(source.id);
-    dead.push_back((name == context_.name_of(context_.self) ? "the former " : "") + name +
-                   " (dead)");
+    if (!lives) dead.push_back(context_.view->distinct_name(source.id) + " (dead)");
   }
   // What is read again and again up to the same damage gives no time of arrival.
   if ((!advances && !streams.empty()) || context_.is_doubtful) reply.set_copy_rate(0);

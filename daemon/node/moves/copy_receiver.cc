@@ -298,6 +298,7 @@ void CopyReceiver::on_failed(Source& source) {
 CopyReceiver::Block CopyReceiver::receive(Source& source, pb::CopyReply& reply) {
   throttle_.take(source.bucket, reply.block().size());
   expiry_floor_ = std::max(expiry_floor_, reply.expiry_floor());
+  expiry_.on_source_floor(reply.expiry_floor());
   CopyStream& stream = *source.stream;
   Block block{.bytes = std::move(*reply.mutable_block()),
               .summary = {reply.records(), reply.digest()},

@@ -158,7 +158,8 @@ void ServiceWatch::show_heirs() {
   // An heir asks one member after the other.
   const Duration round = Joiner::kAskInterval * context_.view->topology().body().members_size();
   std::erase_if(heirs_, [&](const auto& heir) {
-    return context_.now.at - heir.second.last_at > std::max(kPatience, 2 * round);
+    return context_.now.at - heir.second.last_at > std::max(kPatience, 2 * round) ||
+           context_.named_in_topology(heir.first) == nullptr;
   });
   std::vector<std::string> names;
   for (const auto& [member, heir] : heirs_) {

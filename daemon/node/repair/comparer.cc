@@ -197,8 +197,7 @@ void Comparer::begin(uint32_t partition) {
     round.mark.hlc = purge_hlc();
     // So that the floor follows the time, though nothing is read.
     if (*now_ms >= expiry_.floor() + kFenceStepMs) expiry_.judge(*now_ms);
-    // The floor may be ahead of the time, and the other owners' floors not.
-    round.mark.expired_ms = std::min(expiry_.floor(), *now_ms) / kFenceStepMs * kFenceStepMs;
+    round.mark.expired_ms = expiry_.past_for_all(round.owners) / kFenceStepMs * kFenceStepMs;
   }
   ask();
 }

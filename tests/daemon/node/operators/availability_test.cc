@@ -46,7 +46,7 @@ TEST_CASE("availability: a copy that cannot be read counts as one that is missin
             .find("in the partitions 0, 1, 2, 3, 4 and 59 more: ") != std::string::npos);
   CHECK(availability_of(*view, all, refusals)
             .to_string()
-            .starts_with("n2 serves no reads while its disk is in doubt, but"));
+            .starts_with("n2 serves no reads while its disk is in doubt or damaged, but"));
 }
 
 TEST_CASE("availability: a full disk counts as well") {

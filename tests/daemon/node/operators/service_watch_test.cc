@@ -186,6 +186,20 @@ TEST_CASE("place: where members were heard is kept, also without copies and whil
   CHECK(place_of_self(env.context).seeds().at(0) == peer_of(9).to_bytes());
 }
 
+TEST_CASE("service watch: no alarm tells of the wait of a member that is one no more") {
+  DataEnv env(4);
+  ServiceWatch watch(env.context);
+  watch.start();
+  for (int second = 0; second < 12; ++second) {
+    watch.on_heir(id_of(4));
+    env.wait_ms(1000);
+  }
+  REQUIRE(env.context.alarms.size() == 1);
+  env.context.view = DataEnv(3).context.view;
+  env.wait_ms(1000);
+  CHECK(env.context.alarms.empty());
+}
+
 TEST_CASE("service watch: the same in a large cluster, where each member is seldom asked") {
   DataEnv env(16);
   ServiceWatch watch(env.context);

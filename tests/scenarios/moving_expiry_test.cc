@@ -1,0 +1,97 @@
+// Lifetimes while data moves, after clocks that were ahead have left some members ahead.
+#include <doctest/doctest.h>
+
+#include <initializer_list>
+#include <string>
+
+#include "daemon/node/base/durable_counter.h"
+#include "daemon/node/base/expiry_clock.h"
+#include "storage/key_codec.h"
+#include "tests/scenarios/expiry_story.h"
+#include "tests/scenarios/move_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::seconds;
+
+// A fourth member has joined, and has no data yet.
+struct AheadStory : MoveStory {
+  AheadStory() : MoveStory(ClusterOptions{.nodes = 4}) {
+    begin(3);
+    pause_moves(0, true);
+    start(3);
+    REQUIRE(run_until([&] { return is_moving(3); }, seconds(30)));
+    run_for(seconds(10));
+  }
+
+  // As if only these members had seen a key expire while all clocks were an hour ahead.
+  void leave_ahead(std::initializer_list<size_t> members) {
+    const int64_t now_ms = std::get<node::IntegerReply>(*call(1, node::TimeRequest{})).value;
+    for (const size_t i : members) {
+      crash(i);
+      Disk::Copy disk = node(i).disk().copy();
+      disk.push_back({storage::meta_key(node::ExpiryClock::kFloorName),
+                      node::encode_counter(now_ms + kHourMs)});
+      node(i).disk().restore(disk);
+      start(i);
+    }
+    run_for(seconds(4));
+  }
+  void write_with_lifetimes() {
+    for (auto& [key, value] : written) {
+      CHECK(heard(call(0, put_request(key, value = "lasting", kHourMs / 4))) == "OK");
+    }
+  }
+  void finish_move() {
+    pause_moves(0, false);
+    REQUIRE(run_until([&] { return is_at_rest(0, 4); }, seconds(60)));
+  }
+};
+
+TEST_CASE("expiry: one member that is left ahead goes back, also while data moves") {
+  AheadStory story;
+  story.leave_ahead({2});
+  REQUIRE(story.status(0)["service"].get<std::string>().starts_with("n3 expires keys ahead"));
+  story.run_for(seconds(20));
+  CHECK_FALSE(story.status(0).dump().contains("ahead"));
+}
+
+TEST_CASE("expiry: a copy from a member that alone is ahead ends no keys") {
+  AheadStory story;
+  story.write_with_lifetimes();
+  story.leave_ahead({2});
+  story.finish_move();
+  story.run_for(seconds(20));
+  story.check_all(0);
+}
+
+TEST_CASE("expiry: a member that is ahead and restarts does not take an absent newcomer for so") {
+  AheadStory story;
+  story.crash(3);
+  story.write_with_lifetimes();
+  story.leave_ahead({2});
+  story.run_for(seconds(6));
+  const auto keys = story.call(2, node::KeysRequest{"k*", {}});
+  CHECK(std::get<node::ScanReply>(*keys).keys.size() == story.written.size());
+}
+
+TEST_CASE("expiry: a move does not wait for ever for the floor of a member that is down") {
+  AheadStory story;
+  story.crash(0);
+  story.leave_ahead({2});
+  story.pause_moves(1, false);
+  CHECK(story.run_until([&] { return !story.is_moving(1); }, seconds(90)));
+}
+
+TEST_CASE("expiry: while old and new owners differ on the time, new keys live, and status tells") {
+  AheadStory story;
+  story.leave_ahead({1, 2});
+  story.run_for(seconds(20));
+  CHECK(story.status(0)["partitions_without_time"] > 0);
+  story.write_with_lifetimes();
+  story.check_all(0);
+}
+
+}  // namespace
+}  // namespace torc::sim
