@@ -14,6 +14,9 @@ torc_library(torc_resp SOURCES ${resp_sources} LINK torc_node)
 # Hashes of passwords, for the daemon and the tool.
 torc_library(torc_password SOURCES password.cc LINK OpenSSL::Crypto)
 
+# The files of settings and of users.
+torc_library(torc_toml SOURCES toml_text.cc LINK tomlplusplus::tomlplusplus)
+
 # The shell: sockets, threads, clocks and files.
 file(GLOB shell_sources CONFIGURE_DEPENDS shell/*.cc)
 # The live page is a file of its own, and a part of the program.
@@ -27,12 +30,12 @@ const std::string_view kPage = R\"html(@page_html@)html\";
 }
 ")
 torc_library(torc_shell SOURCES ${shell_sources} ${CMAKE_CURRENT_BINARY_DIR}/page.cc
-             LINK torc_resp torc_rocks torc_password PkgConfig::LIBUV OpenSSL::SSL tomlplusplus::tomlplusplus spdlog::spdlog prometheus-cpp::core
+             LINK torc_resp torc_rocks torc_password torc_toml PkgConfig::LIBUV OpenSSL::SSL spdlog::spdlog prometheus-cpp::core
                   ${CIVETWEB_CPP} ${CIVETWEB} Threads::Threads)
 
 # Flags and the config file, apart from the program so that tests can reach them.
 torc_library(torc_config SOURCES config.cc settings.cc
-             LINK torc_placement torc_membership CLI11::CLI11 tomlplusplus::tomlplusplus)
+             LINK torc_placement torc_membership torc_toml CLI11::CLI11)
 target_compile_definitions(torc_config PUBLIC TORC_VERSION="${PROJECT_VERSION}")
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)

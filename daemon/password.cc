@@ -3,6 +3,7 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cstdint>
 #include <new>
@@ -88,6 +89,12 @@ std::string scrypt(std::string_view password, std::string_view salt, unsigned lo
 }
 
 }  // namespace
+
+bool is_user_name(std::string_view name) {
+  constexpr size_t kBytesMax = 128;
+  return !name.empty() && name.size() <= kBytesMax &&
+         std::ranges::all_of(name, [](char c) { return c > ' ' && c < 0x7f; });
+}
 
 std::string hash_password(std::string_view password, std::string_view salt) {
   const std::string hash = scrypt(password, salt, kLogCost, kRounds);

@@ -8,6 +8,11 @@
 
 namespace torc {
 
+// What `torc user` may print, and `torcd` reads.
+constexpr size_t kUserPatternBytesMax = 1024;
+constexpr const char* kUserNameRule = "a user's name has 1..128 ASCII characters without spaces";
+bool is_user_name(std::string_view name);
+
 // The PHC string format: "$scrypt$ln=15,r=8,p=3$SALT$HASH". `salt` should be 16 random bytes.
 std::string hash_password(std::string_view password, std::string_view salt);
 

@@ -1,12 +1,15 @@
 #include "daemon/settings.h"
 
-#include <toml++/toml.h>
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
 #include <filesystem>
+#include <fstream>
 #include <optional>
+#include <sstream>
 #include <utility>
+
+#include "daemon/toml_text.h"
 
 namespace torc {
 namespace {
@@ -109,16 +112,13 @@ std::expected<void, ConfigError> read_file(const std::string& path, Settings& se
   if (std::filesystem::is_directory(path, unknown)) {
     return std::unexpected(bad_config("--config " + path + ": a directory, not a file"));
   }
-  toml::table table;
-  try {
-    table = toml::parse_file(path);
-  } catch (const toml::parse_error& error) {
-    const auto line = error.source().begin.line;  // 0 when it is not about a line
-    return std::unexpected(bad_config("--config " + path + ": " +
-                                      (line > 0 ? "line " + std::to_string(line) + ": " : "") +
-                                      std::string(error.description())));
-  }
-  for (const auto& [key, node] : table) {
+  const std::ifstream file(path, std::ios::binary);
+  if (!file) return std::unexpected(bad_config("--config " + path + ": cannot be opened"));
+  std::ostringstream content;
+  content << file.rdbuf();
+  const auto table = parse_toml(content.view());
+  if (!table) return std::unexpected(bad_config("--config " + path + ": " + table.error()));
+  for (const auto& [key, node] : *table) {
     const auto* option = std::find_if(kOptions.begin(), kOptions.end(),
                                       [&](const Option& o) { return key.str() == o.name; });
     const std::string where = path + ": " + std::string(key.str());

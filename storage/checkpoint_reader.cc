@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <map>
 
 #include "storage/checkpoints.h"
 #include "storage/data_dir.h"
@@ -30,18 +31,41 @@ Status read_only() {
   return {StatusCode::kUnsupported, "a backup cannot be written to"};
 }
 
-// RocksDB takes a file that has lost its end for one that was being written, and opens an older
-// state. Backups of older versions have no list.
-Status check_sizes(const fs::path& dir) {
+// Of RocksDB's files, by name. Backups of older versions have no list.
+using Sizes = std::map<std::string, uintmax_t>;
+
+Sizes read_sizes(const fs::path& dir) {
+  Sizes sizes;
   std::ifstream list(dir / Checkpoints::kSizesFile);
   std::string name;
-  for (uintmax_t bytes = 0; list >> name >> bytes;) {
+  for (uintmax_t bytes = 0; list >> name >> bytes;) sizes.emplace(name, bytes);
+  return sizes;
+}
+
+Status damaged(const fs::path& dir, const std::string& what) {
+  return {StatusCode::kCorruption, "the backup in " + dir.string() + " is damaged: " + what};
+}
+
+// RocksDB takes a file that has lost its end for one that was being written, and opens an older
+// state.
+Status check_sizes(const fs::path& dir, const Sizes& sizes) {
+  for (const auto& [name, bytes] : sizes) {
     std::error_code error;
     const uintmax_t found = fs::file_size(dir / name, error);
     if (found == bytes) continue;
-    return {StatusCode::kCorruption, "the backup in " + dir.string() + " is damaged: " + name +
-                                         " had " + std::to_string(bytes) + " bytes, and " +
-                                         (error ? "is missing" : "has " + std::to_string(found))};
+    return damaged(dir, name + " had " + std::to_string(bytes) + " bytes, and " +
+                            (error ? "is missing" : "has " + std::to_string(found)));
+  }
+  return {};
+}
+
+// It does the same when the last records of the manifest are zeros, or one has a wrong length.
+Status check_tables(const fs::path& dir, Sizes sizes, rocksdb::DB& db) {
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db.GetLiveFilesMetaData(&tables);
+  for (const rocksdb::LiveFileMetaData& table : tables) sizes.erase(table.relative_filename);
+  for (const auto& [name, bytes] : sizes) {
+    if (name.ends_with(".sst")) return damaged(dir, "its MANIFEST does not name " + name);
   }
   return {};
 }
@@ -105,7 +129,8 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
                                              std::to_string(**format) + ", this program knows " +
                                              std::to_string(RocksEngine::kFormatVersion)));
   }
-  if (Status whole = check_sizes(dir); !whole.ok()) return std::unexpected(std::move(whole));
+  const Sizes sizes = read_sizes(dir);
+  if (Status whole = check_sizes(dir, sizes); !whole.ok()) return std::unexpected(std::move(whole));
   rocksdb::Options options;
   options.max_open_files = kOpenFilesMax;
   options.info_log = std::make_shared<NoLog>();
@@ -116,7 +141,10 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
     return std::unexpected(
         Status(status.code(), "the backup in " + dir + " cannot be opened: " + status.message()));
   }
-  return std::make_unique<ReadOnlyEngine>(std::unique_ptr<rocksdb::DB>(db));
+  auto engine = std::make_unique<ReadOnlyEngine>(std::unique_ptr<rocksdb::DB>(db));
+  if (Status whole = check_tables(dir, sizes, *db); !whole.ok())
+    return std::unexpected(std::move(whole));
+  return engine;
 }
 
 bool CheckpointReader::is_backup(const std::string& dir) {

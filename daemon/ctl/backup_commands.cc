@@ -26,7 +26,7 @@ using enum Table::Align;
 
 // A daemon first writes to disk what it has in memory.
 constexpr int kCreateTimeoutS = 600;
-// For the list of a daemon whose disk hangs.
+// For all else, at a daemon whose disk hangs.
 constexpr int kStuckTimeoutS = 5;
 
 volatile std::sig_atomic_t interrupted = 0;
@@ -60,7 +60,8 @@ std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
                                      const std::vector<std::string>& words) {
   auto member = client.connect_to(holder.address);
   if (!member) return std::unexpected(member.error());
-  member->wait_up_to(holder.is_stuck && words.empty() ? kStuckTimeoutS : kCreateTimeoutS);
+  const bool creates = !words.empty() && words.front() == "CREATE";
+  member->wait_up_to(holder.is_stuck && !creates ? kStuckTimeoutS : kCreateTimeoutS);
   std::vector<std::string_view> command{"TORC.BACKUP"};
   command.insert(command.end(), words.begin(), words.end());
   const auto reply = member->run(command);

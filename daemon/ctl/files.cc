@@ -1,5 +1,8 @@
 #include "daemon/ctl/files.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -42,6 +45,19 @@ std::expected<void, std::string> write_file(const std::string& name, std::string
     return failure_of(name);
   }
   return {};
+}
+
+void reserve_closed_streams() {
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    // The lowest free number is the one that is opened.
+    if (::fcntl(stream, F_GETFD) < 0)
+      ::open("/dev/null", stream == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+  }
+}
+
+std::expected<void, std::string> flush_output() {
+  if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return {};
+  return std::unexpected("standard output cannot be written");
 }
 
 void print(std::string_view text, std::FILE* to) {

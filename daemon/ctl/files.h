@@ -16,7 +16,12 @@ std::expected<std::string, std::string> read_file(const std::string& name, size_
 
 std::expected<void, std::string> write_file(const std::string& name, std::string_view text);
 
-// main() checks whether standard output could be written.
+// A standard stream that is closed would be the next socket, and values would go to the daemon as
+// commands. This takes its number, and it still cannot be used.
+void reserve_closed_streams();
+
+// An error if anything that was printed to standard output could not be written.
+std::expected<void, std::string> flush_output();
 void print(std::string_view text, std::FILE* to = stdout);
 void print_json(const nlohmann::json& json);
 

@@ -14,6 +14,7 @@
 #include "daemon/ctl/change_commands.h"
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/files.h"
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/placement_commands.h"
 #include "daemon/ctl/plan_words.h"
@@ -208,6 +209,7 @@ void add_credentials(CLI::App& app, Credentials& credentials, std::string& passw
 int main(int argc, char** argv) {
   // A closed pipe or connection is reported as an error, not by a signal.
   std::signal(SIGPIPE, SIG_IGN);
+  reserve_closed_streams();
   CLI::App app("Talks to a torc cluster.", "torc");
   app.require_subcommand(1);
   app.fallthrough();
@@ -359,7 +361,7 @@ int main(int argc, char** argv) {
   }
   if (run_offline) {
     const PlacementResult result = run_offline();
-    if (std::fflush(stdout) != 0) return fail("standard output cannot be written", kRefused);
+    if (const Outcome written = flush_output(); !written) return fail(written.error(), kRefused);
     if (!result) return fail(result.error().words, result.error().is_usage ? kUsage : kRefused);
     return 0;
   }
@@ -385,6 +387,6 @@ int main(int argc, char** argv) {
     return fail(std::string("the daemon's answer is not what torc expects: ") + error.what(),
                 kRefused);
   }
-  if (std::fflush(stdout) != 0) return fail("standard output cannot be written", kRefused);
+  if (const Outcome written = flush_output(); !written) return fail(written.error(), kRefused);
   return 0;
 }

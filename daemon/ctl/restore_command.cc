@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 #include <thread>
 #include <utility>
@@ -49,6 +50,17 @@ std::vector<std::vector<std::string_view>> views_of(const std::vector<Command>& 
   return views;
 }
 
+// Of a TORC.SETV, whose other options come in pairs.
+bool is_oversize(const Command& command) {
+  return command.size() % 2 == 0;
+}
+
+// Daemons that wrote a causal key at once may have taken it beyond the limits of one write.
+bool is_beyond_limits(const Command& command, std::string_view error) {
+  return error.starts_with("TOOBIG") ||
+         (is_oversize(command) && (error.starts_with("NOPERM") || error.starts_with("ERR syntax")));
+}
+
 // Writes keys in groups, each after asking which of them the cluster has.
 class Restorer {
  public:
@@ -93,6 +105,7 @@ class Restorer {
     group_.clear();
     bytes_ = 0;
     if (const Outcome done = write(std::move(writes)); !done) return done;
+    std::erase_if(written, [this](const std::string& key) { return refused_.contains(key); });
     if (const Outcome counted = count(written); !counted) return counted;
     show_progress();
     return {};
@@ -109,6 +122,19 @@ class Restorer {
                "try again later\n";
     }
     return words;
+  }
+
+  // An error unless the cluster took all keys.
+  Outcome report_refused() const {
+    for (const auto& [key, why] : refused_) {
+      print("not restored: " +
+                nlohmann::json(key).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) +
+                ": " + why + "\n",
+            stderr);
+    }
+    if (refused_.empty()) return {};
+    return std::unexpected(std::to_string(refused_.size()) +
+                           " causal keys are beyond the limits of one write, and were refused");
   }
 
  private:
@@ -165,7 +191,7 @@ class Restorer {
       const auto replies = client_.run_all(views_of(commands));
       std::vector<Command> failed;
       if (!replies) {
-        if (tries == kTriesMax || !client_.reconnect()) return std::unexpected(replies.error());
+        if (tries >= kTriesMax || !client_.reconnect()) return std::unexpected(replies.error());
         failed = std::move(commands);
         commands.clear();
       }
@@ -176,10 +202,19 @@ class Restorer {
         const std::string_view words = text_of(reply);
         // A client has made it a key of the other kind meanwhile: that is newer.
         if (words.starts_with("WRONGTYPE")) continue;
+        if (commands[i].front() == "TORC.SETV" && is_beyond_limits(commands[i], words)) {
+          if (is_oversize(commands[i])) {
+            refused_.emplace(commands[i][1], words);
+          } else {
+            failed.push_back(std::move(commands[i]));
+            failed.back().emplace_back("OVERSIZE");
+          }
+          continue;
+        }
         why = words;
         const bool may_go_better = words.starts_with("TIMEOUT") ||
                                    words.starts_with("UNAVAILABLE") || words.starts_with("BUSY");
-        if (!may_go_better || tries == kTriesMax) {
+        if (!may_go_better || tries >= kTriesMax) {
           return std::unexpected(why + " (start it again with --merge; what is there stays)");
         }
         failed.push_back(std::move(commands[i]));
@@ -224,6 +259,7 @@ class Restorer {
   size_t kept_ = 0;
   size_t expired_ = 0;
   size_t deleted_ = 0;
+  std::map<std::string, std::string> refused_;  // keys, and why
   const bool is_terminal_ = isatty(STDERR_FILENO) != 0;
   std::chrono::steady_clock::time_point shown_at_{};
 };
@@ -251,7 +287,7 @@ Outcome restore(Client& client, const RestoreOptions& options) {
   if (!read) return read;
   if (const Outcome written = restorer.flush(); !written) return written;
   print(restorer.summary());
-  return {};
+  return restorer.report_refused();
 }
 
 }  // namespace torc::ctl

@@ -139,6 +139,10 @@ Outcome check(Client& client, bool json) {
         found.violations.empty() && missing.is_number_unsigned() && missing != 0) {
       found.violations.push_back(missing.dump() + " copies are missing: " + service_words);
     }
+    // The copies on a disk that hangs serve nobody either.
+    if (found.violations.empty() && !status->value("waiting_for_disks", Json::array()).empty()) {
+      found.violations.push_back(service_words);
+    }
     alarms.clear();
     for (const Json& alarm : status->value("alarms", Json::array())) {
       if (alarm.is_string()) alarms += "ALARM " + alarm.get<std::string>() + "\n";

@@ -92,7 +92,7 @@ Outcome top(Client& client, std::optional<uint32_t> looks) {
     // From the upper left corner; what was below it is cleared.
     print(in_place ? "\x1b[H\x1b[J" + top_picture(*status, traffic, seconds)
                    : top_line(*status, traffic, seconds));
-    if (std::fflush(stdout) != 0) return {};
+    if (Outcome written = flush_output(); !written) return written;
     before = std::move(now);
     asked_at = at;
   }

@@ -42,40 +42,71 @@ bool is_unreadable(std::string_view error) {
   return error.starts_with("ERR storage failed");
 }
 
+// What GET and PEXPIRETIME answer for a key. Either can be an error.
+struct Read {
+  Reply first;
+  Reply second{};  // null: the first has both, or is an error
+
+  const redisReply& part(size_t i) const {
+    if (first->type == REDIS_REPLY_ARRAY && first->elements == 2) return *first->element[i];
+    return i == 1 && second ? *second : *first;
+  }
+};
+
+// Both parts are of one moment: two reads could pair the value of one write with the expiry of
+// another. Only older versions of torc offer nothing better, since a transaction writes to their
+// disks.
+std::expected<std::vector<Read>, std::string> read_keys(Client& client,
+                                                        const std::vector<std::string_view>& keys) {
+  std::vector<std::vector<std::string_view>> commands;
+  for (const std::string_view key : keys) commands.push_back({"TORC.GET", key, "WITHEXPIRY"});
+  auto replies = client.ask_all(commands);
+  const bool is_error = replies && replies->front()->type == REDIS_REPLY_ERROR;
+  const bool is_redis = is_error && text_of(*replies->front()).starts_with("ERR unknown command");
+  const bool is_older = is_error && text_of(*replies->front()).starts_with("ERR syntax");
+  if (is_redis || is_older) {
+    commands.clear();
+    for (const std::string_view key : keys) {
+      if (is_redis) commands.push_back({"MULTI"});
+      commands.insert(commands.end(), {{"GET", key}, {"PEXPIRETIME", key}});
+      if (is_redis) commands.push_back({"EXEC"});
+    }
+    replies = client.ask_all(commands);
+  }
+  if (!replies) return std::unexpected(replies.error());
+  std::vector<Read> reads;
+  const size_t each = commands.size() / keys.size();
+  for (size_t last = each - 1; last < commands.size(); last += each) {
+    Reply& reply = (*replies)[last];
+    reads.push_back(is_older ? Read{std::move((*replies)[last - 1]), std::move(reply)}
+                             : Read{std::move(reply)});
+  }
+  return reads;
+}
+
 Outcome export_group(Client& client, const std::vector<std::string_view>& keys, ExpiryLead& lead,
                      Exported& done) {
-  std::vector<std::vector<std::string_view>> commands;
-  for (const std::string_view key : keys) {
-    commands.push_back({"GET", key});
-    commands.push_back({"PEXPIRETIME", key});
-  }
-  const auto replies = client.ask_all(commands);
-  if (!replies) return std::unexpected(replies.error());
+  const auto reads = read_keys(client, keys);
+  if (!reads) return std::unexpected(reads.error());
   for (size_t i = 0; i < keys.size(); ++i) {
-    const redisReply& value = *(*replies)[2 * i];
-    const redisReply& expiry = *(*replies)[2 * i + 1];
+    const redisReply& value = (*reads)[i].part(0);
+    const redisReply& expiry = (*reads)[i].part(1);
     if (value.type == REDIS_REPLY_NIL) continue;  // deleted meanwhile
-    if (value.type == REDIS_REPLY_ERROR && text_of(value).starts_with("WRONGTYPE")) {
-      ++done.left_out;
+    if (value.type == REDIS_REPLY_ERROR || expiry.type == REDIS_REPLY_ERROR) {
+      const std::string_view error = text_of(value.type == REDIS_REPLY_ERROR ? value : expiry);
+      const bool is_other_type = error.starts_with("WRONGTYPE");
+      if (!is_other_type && !is_unreadable(error)) return std::unexpected(std::string(error));
+      ++(is_other_type ? done.left_out : done.unreadable_keys);
       continue;
     }
-    const auto has_failed = [](const redisReply& reply) {
-      return reply.type == REDIS_REPLY_ERROR && is_unreadable(text_of(reply));
-    };
-    if (has_failed(value) || has_failed(expiry)) {
-      ++done.unreadable_keys;
-      continue;
-    }
-    for (const redisReply* reply : {&value, &expiry}) {
-      if (reply->type == REDIS_REPLY_ERROR) return std::unexpected(std::string(text_of(*reply)));
-    }
+    if (expiry.type != REDIS_REPLY_INTEGER) return std::unexpected("an answer is not understood");
     if (expiry.integer == kNoKey) continue;  // expired meanwhile
     const auto at_ms = expiry.integer < 0 ? -1LL : lead.taken_from(expiry.integer);
     if (!at_ms) return std::unexpected(at_ms.error());
     print(set_command(keys[i], text_of(value), *at_ms));
     ++done.keys;
   }
-  return {};
+  return flush_output();
 }
 
 struct FreeReader {
@@ -129,6 +160,10 @@ Outcome send_all(Client& client, Waiting& waiting, size_t& done) {
 
 Outcome export_keys(Client& client) {
   Exported done;
+  const auto fail = [&done](const std::string& why) {
+    return std::unexpected("the export ends after " + std::to_string(done.keys) +
+                           " keys, and is not complete: " + why);
+  };
   std::string cursor = "0";
   do {
     const auto page = client.ask({"SCAN", cursor, "COUNT", kScanCount});
@@ -138,7 +173,7 @@ Outcome export_keys(Client& client) {
       ++done.unreadable_partitions;
       continue;
     }
-    if (!page) return std::unexpected(page.error());
+    if (!page) return fail(page.error());
     if ((*page)->type != REDIS_REPLY_ARRAY || (*page)->elements != 2) {
       return std::unexpected("the answer to SCAN is not understood");
     }
@@ -149,7 +184,8 @@ Outcome export_keys(Client& client) {
     for (size_t i = 0; i < keys.elements; ++i) {
       group.push_back(text_of(*keys.element[i]));
       if (group.size() < kReadAtOnce && i + 1 < keys.elements) continue;
-      if (const Outcome outcome = export_group(client, group, lead, done); !outcome) return outcome;
+      if (const Outcome outcome = export_group(client, group, lead, done); !outcome)
+        return fail(outcome.error());
       group.clear();
     }
   } while (cursor != "0");

@@ -38,17 +38,27 @@ std::string read_password() {
   return password;
 }
 
-// JSON's strings and lists are also TOML's.
+// JSON's strings and lists are also TOML's, but for surrogate pairs, and DEL as it is.
 std::string to_toml(const nlohmann::json& value) {
-  return value.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+  std::string text;
+  for (const char c : value.dump()) text += c == '\x7f' ? "\\u007f" : std::string(1, c);
+  return text;
+}
+
+bool is_pattern(const std::string& text) {
+  using enum nlohmann::json::error_handler_t;
+  const nlohmann::json json = text;
+  const bool is_utf8 = json.dump(-1, ' ', false, replace) == json.dump(-1, ' ', false, ignore);
+  return is_utf8 && text.size() <= kUserPatternBytesMax;
 }
 
 }  // namespace
 
 std::expected<void, std::string> make_user(const UserFlags& flags) {
-  const bool is_plain = std::ranges::all_of(flags.name, [](char c) { return c > ' ' && c < 0x7f; });
-  if (flags.name.empty() || !is_plain) {
-    return std::unexpected("a user's name has ASCII characters without spaces");
+  if (!is_user_name(flags.name)) return std::unexpected(kUserNameRule);
+  if (!std::ranges::all_of(flags.keys, is_pattern)) {
+    return std::unexpected("a pattern of keys is UTF-8, and has at most " +
+                           std::to_string(kUserPatternBytesMax) + " bytes");
   }
   const std::string password = read_password();
   if (password.empty()) return std::unexpected("there is no password on standard input");

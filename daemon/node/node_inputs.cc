@@ -184,8 +184,7 @@ void Node::Impl::on_command(RequestId id, Request request) {
   } else if (const auto* loss = std::get_if<AcceptLossRequest>(&request)) {
     disk_doubt_.accept_loss(id, loss->member);
   } else if (const auto* migration = std::get_if<MigrationRequest>(&request)) {
-    const bool is_question = !migration->rate && !migration->paused;
-    is_question ? status_.on_migration(id) : changes_.on_migration(id, *migration);
+    migration->is_question() ? status_.on_migration(id) : changes_.on_migration(id, *migration);
   } else if (const auto* repair = std::get_if<RepairRequest>(&request)) {
     repairer_.on_request(id, *repair);
   } else if (auto* backup = std::get_if<BackupRequest>(&request)) {

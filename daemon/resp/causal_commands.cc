@@ -36,14 +36,18 @@ void set_causal(const Arguments& arguments, Connection&, Action& action) {
   if (!check_key(arguments[1], action) || !check_value(arguments[2], action)) return;
   node::CausalPutRequest put{
       .key = std::string(arguments[1]), .values = {std::string(arguments[2])}, .context = {}};
-  bool is_understood = arguments.size() % 2 == 1;
+  put.is_oversize =
+      arguments.size() % 2 == 0 && equals_word(arguments[arguments.size() - 1], "OVERSIZE");
+  const size_t end = arguments.size() - (put.is_oversize ? 1 : 0);
+  const size_t values_max = node::kSiblingsMax * (put.is_oversize ? node::kOversizeFactor : 1);
+  bool is_understood = end % 2 == 1;
   bool has_context = false;
-  for (size_t i = 3; i < arguments.size() && is_understood; i += 2) {
+  for (size_t i = 3; i < end && is_understood; i += 2) {
     if (equals_word(arguments[i], "AND")) {
       if (!check_value(arguments[i + 1], action)) return;
-      if (put.values.size() == node::kSiblingsMax) {
-        return answer_error(
-            "TOOBIG a key has at most " + std::to_string(node::kSiblingsMax) + " values", action);
+      if (put.values.size() == values_max) {
+        return answer_error("TOOBIG a key has at most " + std::to_string(values_max) + " values",
+                            action);
       }
       put.values.emplace_back(arguments[i + 1]);
     } else {

@@ -10,13 +10,6 @@ namespace torc::resp {
 namespace {
 
 constexpr size_t kQuotedBytesMax = 128;
-// Of matching the keys of one command or reply, during which other clients wait.
-constexpr uint64_t kStepsMax = 64 << 20;
-
-std::string too_long_for(const User& user) {
-  return "the keys take too long to match with the patterns of user '" + user.name +
-         "': ask for fewer at once";
-}
 
 bool refuse(const User& user, const Command& command, std::string_view right, Action& action) {
   answer_error("NOPERM '" + lower_case(command.name) + "' needs the right '" + std::string(right) +
@@ -45,15 +38,17 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
   uint64_t steps = 0;
   for (auto i = static_cast<size_t>(command.first_key); i < end;
        i += static_cast<size_t>(command.key_step)) {
-    if (steps > kStepsMax) {
-      answer_error("TOOBIG " + too_long_for(user), action);
+    if (steps > node::kUserStepsMax) {
+      answer_error("TOOBIG the keys take too long to match with the patterns of user '" +
+                       user.name + "': ask for fewer at once",
+                   action);
       return false;
     }
     if (arguments[i].size() > node::kKeyBytesMax) {
       answer_error("TOOBIG " + node::long_key_error().message, action);
       return false;
     }
-    if (user.may_use(arguments[i], steps)) continue;
+    if (node::any_matches(user.keys, arguments[i], steps)) continue;
     answer_error("NOPERM user '" + user.name + "' may not use the key '" +
                      escaped(arguments[i], kQuotedBytesMax) + "'",
                  action);
@@ -63,21 +58,17 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
 }
 
 bool is_permitted(const User& user, const Command& command, Action& action) {
+  const auto* const causal = action.kind == Action::Kind::kRequest
+                                 ? std::get_if<node::CausalPutRequest>(&action.request)
+                                 : nullptr;
+  if (causal != nullptr && causal->is_oversize && !user.is_admin) {
+    return refuse(user, command, "admin", action);
+  }
   const bool shows_value =
       (action.kind == Action::Kind::kRequest || action.kind == Action::Kind::kReadThenWrite) &&
       (action.rendering == Rendering::kValue || action.rendering == Rendering::kSum ||
        action.rendering == Rendering::kFloatSum);
   return !shows_value || user.may_read || refuse(user, command, "read", action);
-}
-
-void hide_keys(const User& user, node::Reply& reply) {
-  auto* const scan = std::get_if<node::ScanReply>(&reply);
-  if (scan == nullptr) return;
-  uint64_t steps = 0;
-  std::erase_if(scan->keys, [&](const std::string& key) {
-    return steps > kStepsMax || !user.may_use(key, steps);
-  });
-  if (steps > kStepsMax) reply = node::ErrorReply{node::ErrorReply::kTooBig, too_long_for(user)};
 }
 
 }  // namespace torc::resp

@@ -12,11 +12,8 @@ namespace torc::resp {
 // If not, the action holds the error, which names what is missing.
 bool is_permitted(const User& user, const Command& command, const Arguments& arguments,
                   Action& action);
-// The same for what a handler has made of the command: some that write also show a value.
+// The same for what a handler has made of the command: some that write also show a value, or go
+// beyond a limit.
 bool is_permitted(const User& user, const Command& command, Action& action);
-
-// Takes the keys that are not the user's out of the reply to SCAN or KEYS; an error instead if that
-// would take too long.
-void hide_keys(const User& user, node::Reply& reply);
 
 }  // namespace torc::resp

@@ -111,6 +111,12 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
   switch (rendering) {
     case Rendering::kValue:
       return render_value(std::get<node::GetReply>(reply), writer);
+    case Rendering::kValueAndExpiry: {
+      const int64_t expiry = expiry_of(as<node::GetReply>(reply), Rendering::kPexpireTime);
+      writer.array(2);
+      render_value(std::get<node::GetReply>(reply), writer);
+      return writer.integer(expiry);
+    }
     case Rendering::kLength: {
       const auto& get = as<node::GetReply>(reply);
       return writer.integer(get.found ? static_cast<int64_t>(get.value().size()) : 0);

@@ -14,17 +14,18 @@
 namespace torc::resp {
 
 enum class Rendering : uint8_t {
-  kText,      // was written when the command came
-  kValue,     // GET: the value or null
-  kOneValue,  // MGET of one key in a transaction: an array of that
-  kLength,    // STRLEN
-  kType,      // TYPE: string, causal or none
-  kOk,        // SET: null if its condition did not hold
-  kKept,      // TORC.SET: OK, or KEPT BY and the members that keep it for owners
-  kExisted,   // TORC.DEL: 1 or 0
-  kChanged,   // EXPIRE, SETNX: 1, or 0 if nothing was written
-  kTtl,       // seconds that are left; -1 never, -2 no such key, as in the three below
-  kPttl,      // milliseconds that are left
+  kText,            // was written when the command came
+  kValue,           // GET: the value or null
+  kOneValue,        // MGET of one key in a transaction: an array of that
+  kValueAndExpiry,  // TORC.GET ... WITHEXPIRY: what GET and PEXPIRETIME answer
+  kLength,          // STRLEN
+  kType,            // TYPE: string, causal or none
+  kOk,              // SET: null if its condition did not hold
+  kKept,            // TORC.SET: OK, or KEPT BY and the members that keep it for owners
+  kExisted,         // TORC.DEL: 1 or 0
+  kChanged,         // EXPIRE, SETNX: 1, or 0 if nothing was written
+  kTtl,             // seconds that are left; -1 never, -2 no such key, as in the three below
+  kPttl,            // milliseconds that are left
   kExpireTime,
   kPexpireTime,
   kScan,         // the next cursor and the keys

@@ -21,6 +21,10 @@ std::optional<uint64_t> parse_cursor(std::string_view text) {
   return cursor;
 }
 
+node::VisibleKeys keys_of(const UserPtr& user) {
+  return user && !user->may_use_all() ? node::VisibleKeys(user, &user->keys) : nullptr;
+}
+
 }  // namespace
 
 namespace handlers {
@@ -28,7 +32,8 @@ namespace handlers {
 void scan(const Arguments& arguments, Connection& connection, Action& action) {
   const std::optional<uint64_t> cursor = parse_cursor(arguments[1]);
   if (!cursor) return answer_error("ERR invalid cursor", action);
-  node::ScanRequest request{.cursor = *cursor, .level = connection.read_level};
+  node::ScanRequest request{
+      .cursor = *cursor, .level = connection.read_level, .visible = keys_of(connection.user)};
   bool has_type = true;
   for (size_t i = 2; i < arguments.size(); i += 2) {
     const bool has_value = i + 1 < arguments.size();
@@ -62,7 +67,8 @@ void scan(const Arguments& arguments, Connection& connection, Action& action) {
 void keys(const Arguments& arguments, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kKeys;
-  action.request = node::KeysRequest{std::string(arguments[1]), connection.read_level};
+  action.request =
+      node::KeysRequest{std::string(arguments[1]), connection.read_level, keys_of(connection.user)};
 }
 
 }  // namespace handlers

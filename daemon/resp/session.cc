@@ -6,7 +6,6 @@
 #include "daemon/resp/commands.h"
 #include "daemon/resp/connection.h"
 #include "daemon/resp/parser.h"
-#include "daemon/resp/permissions.h"
 #include "daemon/resp/pipeline.h"
 
 namespace torc::resp {
@@ -82,7 +81,6 @@ class Session::Impl {
 
   void on_reply(node::RequestId id, node::Reply reply) {
     if (pipeline_.overflowed() || pipeline_.postpone(id, reply)) return;
-    if (connection_.user) hide_keys(*connection_.user, reply);
     // Only one WATCH is ever running: nothing is read meanwhile.
     if (watching_ && !stopped() && pipeline_.command_of(id) == action_.command) {
       watching_ = false;

@@ -108,9 +108,14 @@ void status(const Arguments&, Connection&, Action& action) {
   action.request = node::StatusRequest{};
 }
 
+// [WITHEXPIRY] [LEVEL l]
 void get_at(const Arguments& arguments, Connection& connection, Action& action) {
-  const auto level = level_option(arguments, 2, true, connection.read_level, action);
-  if (level) request_get(arguments[1], *level, Rendering::kValue, action);
+  const bool with_expiry = arguments.size() > 2 && equals_word(arguments[2], "WITHEXPIRY");
+  const auto level =
+      level_option(arguments, with_expiry ? 3 : 2, true, connection.read_level, action);
+  if (!level) return;
+  request_get(arguments[1], *level, with_expiry ? Rendering::kValueAndExpiry : Rendering::kValue,
+              action);
 }
 
 // [LEVEL l] [PXAT ms] [AT ms]

@@ -43,7 +43,8 @@ void Transaction::add_step(pb::AtomicStep step, Rendering rendering) {
   if (bytes > kBytesMax) {
     return refuse(": its values have more than " + std::to_string(kBytesMax >> 20) + " MiB");
   }
-  if (rendering == Rendering::kValue || rendering == Rendering::kOneValue) {
+  if (rendering == Rendering::kValue || rendering == Rendering::kOneValue ||
+      rendering == Rendering::kValueAndExpiry) {
     step.set_wants_value(true);
   } else {
     step.set_omits_value(true);

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "daemon/node/base/glob.h"
@@ -20,11 +19,6 @@ struct User {
   bool is_admin = false;         // may change the cluster
   std::vector<node::Glob> keys;  // a key must match one of them
 
-  // Adds its work to `steps`, as in Glob.
-  bool may_use(std::string_view key, uint64_t& steps) const {
-    return std::ranges::any_of(keys,
-                               [&](const node::Glob& glob) { return glob.matches(key, steps); });
-  }
   bool may_use_all() const { return std::ranges::count(keys, node::Glob("*")) > 0; }
   // Patterns are compared as they are written.
   bool has_rights_of(const User& other) const {

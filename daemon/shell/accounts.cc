@@ -4,7 +4,6 @@
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 #include <spdlog/spdlog.h>
-#include <toml++/toml.h>
 
 #include <algorithm>
 #include <optional>
@@ -13,11 +12,13 @@
 
 #include "daemon/password.h"
 #include "daemon/shell/text_file.h"
+#include "daemon/toml_text.h"
 
 namespace torc::shell {
 namespace {
 
-constexpr size_t kNameBytesMax = 128;
+static_assert(kUserPatternBytesMax <= node::kPatternBytesMax);
+
 // Wrong passwords that recall() tells: about as many a second as check() does.
 constexpr auto kMissCost = std::chrono::milliseconds(250);
 constexpr int kMissesAtOnce = 8;
@@ -43,10 +44,7 @@ std::expected<resp::UserPtr, std::string> parse_user(std::string name, const tom
   const auto wrong = [&](const std::string& why) {
     return std::unexpected("user '" + name + "': " + why);
   };
-  const bool is_plain = std::ranges::all_of(name, [](char c) { return c > ' ' && c < 0x7f; });
-  if (name.empty() || !is_plain || name.size() > kNameBytesMax) {
-    return std::unexpected("a user's name has 1..128 ASCII characters without spaces");
-  }
+  if (!is_user_name(name)) return std::unexpected(kUserNameRule);
   const toml::table* table = node.as_table();
   if (table == nullptr) return wrong("expected { password = ..., rights = [...], keys = [...] }");
   for (const auto& [key, value] : *table) {
@@ -70,8 +68,8 @@ std::expected<resp::UserPtr, std::string> parse_user(std::string name, const tom
   const auto keys = texts_of(table->get("keys"));
   if (!keys) return wrong("keys: expected a list of patterns, like [\"app:*\"]");
   for (const std::string& pattern : *keys) {
-    if (pattern.size() > node::kPatternBytesMax) {
-      return wrong("keys: a pattern has at most " + std::to_string(node::kPatternBytesMax) +
+    if (pattern.size() > kUserPatternBytesMax) {
+      return wrong("keys: a pattern has at most " + std::to_string(kUserPatternBytesMax) +
                    " bytes");
     }
     user.keys.emplace_back(pattern);
@@ -83,15 +81,10 @@ std::expected<resp::UserPtr, std::string> parse_user(std::string name, const tom
 }  // namespace
 
 std::expected<Users, std::string> parse_users(std::string_view toml) {
-  toml::table table;
-  try {
-    table = toml::parse(toml);
-  } catch (const toml::parse_error& error) {
-    return std::unexpected("line " + std::to_string(error.source().begin.line) + ": " +
-                           std::string(error.description()));
-  }
+  const auto table = parse_toml(toml);
+  if (!table) return std::unexpected(table.error());
   Users users;
-  for (const auto& [name, node] : table) {
+  for (const auto& [name, node] : *table) {
     auto user = parse_user(std::string(name.str()), node);
     if (!user) return std::unexpected(std::move(user.error()));
     users.emplace((*user)->name, *user);

@@ -199,8 +199,7 @@ void EventLoop::on_command(node::RequestId id, node::Request request) {
 
 void EventLoop::begin_reports() {
   for (int begun = 0; begun < kReportsMax && running_;) {
-    reports_.set_held(!node_->has_room_for_reports());
-    std::optional<ReportQueue::Report> report = reports_.take(now().at);
+    auto report = reports_.take(now().at, node_->has_room_for_reports());
     if (!report) return;
     if (report->late_at <= now().at) {
       refuse_report(report->id);
@@ -333,8 +332,8 @@ void EventLoop::deliver_answers() {
 
 // The timer is moved only to an earlier time: a later deadline is found when it fires.
 void EventLoop::arm_timer() {
-  reports_.set_held(!node_->has_room_for_reports());
-  const Instant deadline = std::min(node_->next_deadline(), reports_.next_at());
+  const Instant deadline =
+      std::min(node_->next_deadline(), reports_.next_at(node_->has_room_for_reports()));
   if (deadline >= armed_for_) return;
   armed_for_ = deadline;
   uv_update_time(&loop_);

@@ -129,8 +129,8 @@ int HttpStatus::admit(const char* authorization, const std::string& host, bool s
   return user->may_read && (!shows_keys || user->may_use_all()) ? 200 : 403;
 }
 
-int HttpStatus::answer(mg_connection* connection, void* http) {
-  auto& self = *static_cast<HttpStatus*>(http);
+int HttpStatus::answer(mg_connection* connection) {
+  auto& self = *static_cast<HttpStatus*>(mg_get_user_data(mg_get_context(connection)));
   // Else the library waits for the rest of a request's body, however slowly that comes.
   mg_disable_connection_keep_alive(connection);
   const mg_request_info* request = mg_get_request_info(connection);
@@ -164,12 +164,13 @@ std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
     if (first_message.empty()) first_message = message;
     return 1;
   };
+  // A handler of paths would not see every request: none that asks for a WebSocket.
+  callbacks.begin_request = answer;
   first_message.clear();
-  http->server_ = mg_start(&callbacks, nullptr, options);
+  http->server_ = mg_start(&callbacks, http.get(), options);
   if (http->server_ == nullptr) {
     return std::unexpected("cannot listen for HTTP on " + listen + ": " + first_message);
   }
-  mg_set_request_handler(http->server_, "/", answer, http.get());
   return http;
 }
 

@@ -33,7 +33,7 @@ class HttpStatus {
   HttpStatus(const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts)
       : address_(address), board_(board), accounts_(std::move(accounts)) {}
 
-  static int answer(mg_connection* connection, void* http);
+  static int answer(mg_connection* connection);
   // Why this request is refused, as an HTTP code; 200 if it is not.
   int admit(const char* authorization, const std::string& host, bool shows_keys);
 

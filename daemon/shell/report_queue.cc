@@ -13,9 +13,9 @@ bool ReportQueue::add(node::RequestId id, node::Request request, Instant now) {
   return true;
 }
 
-std::optional<ReportQueue::Report> ReportQueue::take(Instant now) {
+std::optional<ReportQueue::Report> ReportQueue::take(Instant now, bool has_room) {
   const bool is_plan = next_plan_at() <= now;
-  if (!is_plan && next_other_at() > now) return std::nullopt;
+  if (!is_plan && next_other_at(has_room) > now) return std::nullopt;
   std::deque<Report>& line = is_plan ? plans_ : others_;
   Report report = std::move(line.front());
   line.pop_front();
@@ -36,13 +36,13 @@ Instant ReportQueue::next_plan_at() const {
   return std::min(plans_.front().late_at, planning_ ? kNever : rests_until_);
 }
 
-Instant ReportQueue::next_other_at() const {
+Instant ReportQueue::next_other_at(bool has_room) const {
   if (others_.empty()) return kNever;
-  return is_held_ ? others_.front().late_at : Instant{};
+  return has_room ? Instant{} : others_.front().late_at;
 }
 
-Instant ReportQueue::next_at() const {
-  return std::min(next_plan_at(), next_other_at());
+Instant ReportQueue::next_at(bool has_room) const {
+  return std::min(next_plan_at(), next_other_at(has_room));
 }
 
 }  // namespace torc::shell

@@ -28,7 +28,7 @@ class ReportQueue {
 
   static bool is_report(const node::Request& request) {
     if (const auto* migration = std::get_if<node::MigrationRequest>(&request))
-      return !migration->rate && !migration->paused;
+      return migration->is_question();
     return std::holds_alternative<node::InfoRequest>(request) ||
            std::holds_alternative<node::RingRequest>(request) ||
            std::holds_alternative<node::StatusRequest>(request) ||
@@ -41,23 +41,21 @@ class ReportQueue {
   bool add(node::RequestId id, node::Request request, Instant now);
   // A status that goes before all others.
   void add_urgent(node::RequestId id) { others_.push_front({id, node::StatusRequest{}, kNever}); }
-  // While the Node has no room for reports, all but plans wait.
-  void set_held(bool is_held) { is_held_ = is_held; }
-  // The next one that may begin, or is late.
-  std::optional<Report> take(Instant now);
+  // The next one that may begin, or is late. While the Node has no room for reports, all but plans
+  // wait.
+  std::optional<Report> take(Instant now, bool has_room);
   // The plan that runs; its answer is to be told by end_plan().
   bool is_planning(node::RequestId id) const { return planning_ == id; }
   void end_plan(Instant now);
   // From when take() has something.
-  Instant next_at() const;
+  Instant next_at(bool has_room) const;
 
  private:
   Instant next_plan_at() const;
-  Instant next_other_at() const;
+  Instant next_other_at(bool has_room) const;
 
   std::deque<Report> plans_;
   std::deque<Report> others_;
-  bool is_held_ = false;
   std::optional<node::RequestId> planning_;
   Instant began_at_;     // that plan
   Instant rests_until_;  // after the last one

@@ -242,6 +242,21 @@ TEST_CASE("causal: the values of a key have a limit together") {
   CHECK(story.setv(1, "k", half, story.getv(1, "k").context) == "OK");
 }
 
+TEST_CASE("causal: a restore may go beyond the limits, but only so far") {
+  CausalStory story;
+  const auto restore = [&](const char* key, size_t count, size_t bytes) {
+    return heard(
+        story.call(0, node::CausalPutRequest{key, {count, std::string(bytes, 'x')}, "", true}));
+  };
+  CHECK(restore("many", 1600, 10) == "OK");
+  CHECK(story.getv(1, "many").values.size() == 1600);
+  CHECK(restore("many", 1, 10).starts_with("ERR the key already has 1600 values"));
+  CHECK(restore("large", 16, 1 << 20) == "OK");
+  CHECK(story.getv(1, "large").values.size() == 16);
+  CHECK(restore("larger", 17, 1 << 20).contains("at most 16777216 bytes"));
+  CHECK(story.setv(1, "large", "all", story.getv(1, "large").context) == "OK");
+}
+
 TEST_CASE("causal: SCAN lists the key while it has values, and tells the types apart") {
   CausalStory story;
   CHECK(story.setv(0, "k", "v") == "OK");

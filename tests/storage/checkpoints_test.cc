@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <fstream>
 #include <optional>
 #include <string>
 #include <vector>
@@ -118,6 +119,31 @@ TEST_CASE("checkpoints: a backup whose manifest has lost its end is refused") {
   CHECK(CheckpointReader::has_sizes(path));
   fs::resize_file(path / Checkpoints::kSizesFile, 0);
   CHECK_FALSE(CheckpointReader::has_sizes(path));
+}
+
+TEST_CASE("checkpoints: no changed byte of the manifest makes a backup open in an older state") {
+  const TempDir temp;
+  const auto engine = RocksEngine::open(temp.data()).value();
+  fs::path path;
+  for (const char* value : {"old", "new"}) {
+    const std::vector<Mutation> write{{"a", value}};
+    REQUIRE(engine->write(write, false).ok());
+    path = fs::path(engine->backup({BackupStep::kCreate, value, ""})->path) / value;
+  }
+  std::string name;
+  std::ifstream(path / "CURRENT") >> name;
+  const auto flip = [&](uintmax_t at) {
+    std::fstream file(path / name, std::ios::in | std::ios::out | std::ios::binary);
+    const int byte = file.seekg(static_cast<std::streamoff>(at)).get();
+    REQUIRE(file.seekp(static_cast<std::streamoff>(at)).put(static_cast<char>(byte ^ 0x10)));
+  };
+  for (uintmax_t at = 0; at < fs::file_size(path / name); ++at) {
+    CAPTURE(at);
+    flip(at);
+    if (const auto backup = CheckpointReader::open(path)) CHECK(value_of(**backup, "a") == "new");
+    flip(at);
+  }
+  CHECK(value_of(*CheckpointReader::open(path).value(), "a") == "new");
 }
 
 TEST_CASE("checkpoints: a diagnostic line that cannot be written does no harm") {

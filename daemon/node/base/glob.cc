@@ -96,4 +96,8 @@ bool Glob::matches(std::string_view text, uint64_t& steps) const {
   return (last & bit_of(last_)) != 0;
 }
 
+bool any_matches(const std::vector<Glob>& globs, std::string_view text, uint64_t& steps) {
+  return std::ranges::any_of(globs, [&](const Glob& glob) { return glob.matches(text, steps); });
+}
+
 }  // namespace torc::node

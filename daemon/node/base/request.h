@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 
 #include "daemon/node/base/atomic.pb.h"
 #include "daemon/node/base/change_steps.h"
+#include "daemon/node/base/glob.h"
 #include "storage/backup.h"
 #include "storage/version.h"
 
@@ -23,6 +25,9 @@ using RequestId = uint64_t;
 constexpr size_t kKeyBytesMax = 64 * 1024;
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
 constexpr size_t kSiblingsMax = 100;  // values of a causal key
+// Daemons that write a causal key at once can take it beyond its limits. A restore may go so many
+// times as far.
+constexpr size_t kOversizeFactor = 16;
 
 // How many replicas must answer: a majority, all, or a number. At kSloppy, for writes only, other
 // members make up for owners that do not answer, and keep the write for them. kLinear is a
@@ -74,6 +79,7 @@ struct CausalPutRequest {
   std::string key;
   std::vector<std::string> values;  // all are written, or none; empty: a deletion
   std::string context;              // of a CausalReply; empty: nothing was seen
+  bool is_oversize = false;         // see kOversizeFactor
 };
 
 // Steps on one key that happen together and exactly once, whatever else happens to it meanwhile.
@@ -90,6 +96,9 @@ struct AtomicRequest {
   }
 };
 
+// The patterns of the keys that a client may see; null: all.
+using VisibleKeys = std::shared_ptr<const std::vector<Glob>>;
+
 // SCAN: the next keys behind `cursor`, in an order of the daemon's own.
 struct ScanRequest {
   uint64_t cursor = 0;        // 0 begins; then as the last reply says
@@ -97,11 +106,13 @@ struct ScanRequest {
   std::string pattern = "*";  // of the keys that are wanted (glob.h)
   Level level;
   ValueKind wanted = ValueKind::kAny;
+  VisibleKeys visible{};
 };
 // KEYS: all keys of this pattern, or an error when there are too many to look at.
 struct KeysRequest {
   std::string pattern;
   Level level;
+  VisibleKeys visible{};
 };
 
 struct OwnersRequest {
@@ -137,6 +148,8 @@ constexpr uint64_t kMigrationRateMin = 64 * 1024;
 struct MigrationRequest {
   std::optional<uint64_t> rate{};  // bytes/s of each stream
   std::optional<bool> paused{};
+
+  bool is_question() const { return !rate && !paused; }
 };
 
 // Has the copies of all partitions compared now, or of one. Answered at once; how far it is stands

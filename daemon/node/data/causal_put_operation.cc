@@ -29,6 +29,7 @@ CausalPutOperation::CausalPutOperation(OperationServices& services, RequestId re
     : PutOperation(services, request_id, partition, put_of(request.key)),
       context_(decode_context(request.context, request.key)),
       values_(std::move(request.values)),
+      limit_factor_(request.is_oversize ? kOversizeFactor : 1),
       running_(services.causal_writes.try_emplace(request.key).first) {
   ++running_->second.count;
   is_causal_ = true;
@@ -216,15 +217,16 @@ bool CausalPutOperation::check_room() {
     ++count;
     bytes += sibling.value.size();
   }
-  if (count > kSiblingsMax) {
-    fail(ErrorReply::kError, "the key already has " + std::to_string(kSiblingsMax) +
+  if (count > kSiblingsMax * limit_factor_) {
+    fail(ErrorReply::kError, "the key already has " + std::to_string(kSiblingsMax * limit_factor_) +
                                  " values that this write has not seen: read them with TORC.GETV "
                                  "and write with its context");
     return false;
   }
-  if (bytes > kSiblingBytesMax) {
+  if (bytes > kSiblingBytesMax * limit_factor_) {
     fail(ErrorReply::kTooBig, "the values of a causal key have at most " +
-                                  std::to_string(kSiblingBytesMax) + " bytes together");
+                                  std::to_string(kSiblingBytesMax * limit_factor_) +
+                                  " bytes together");
     return false;
   }
   if (count == kSiblingsWarned) {

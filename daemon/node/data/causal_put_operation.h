@@ -67,6 +67,7 @@ class CausalPutOperation final : public PutOperation {
 
   const std::optional<storage::VersionVector> context_;  // nothing: it is malformed
   std::vector<std::string> values_;
+  const size_t limit_factor_;
   std::vector<storage::Version> versions_;  // of all values but the last, which has the record's
   std::vector<storage::Version> written_;   // of those that are in CausalWrites
   const std::map<std::string, CausalWrites>::iterator running_;

@@ -12,16 +12,23 @@ constexpr int kPositionBits = 32;
 // Pages that began with their call time out before it: their errors name the owners.
 constexpr Duration kPagesFirst = std::chrono::milliseconds(10);
 constexpr const char* kTooSlowWords = "KEYS takes too long here: use SCAN";
+constexpr const char* kTooManyStepsWords =
+    "the patterns of this user take too long here: use SCAN with a lower COUNT";
 
 // The request id of a page: the number of its call and its place in the batch.
 constexpr int kPlaceBits = 8;
 static_assert(Scanner::kPartitionsAtOnce <= 1 << kPlaceBits);
 
-uint64_t steps_of(const Reply& page, const Glob& glob) {
+// At most, but for a few steps a key.
+uint64_t steps_of(const Reply& page, const Glob& glob, const VisibleKeys& visible) {
   const auto* const found = std::get_if<ScanReply>(&page);
-  if (found == nullptr) return 0;
-  uint64_t steps = 0;
-  for (const std::string& key : found->keys) steps += glob.steps_for(key.size());
+  if (found == nullptr || found->keys.empty()) return 0;
+  size_t bytes = 0;
+  for (const std::string& key : found->keys) bytes += key.size();
+  uint64_t steps = glob.steps_for(bytes);
+  if (visible) {
+    for (const Glob& own : *visible) steps += own.steps_for(bytes);
+  }
   return steps;
 }
 
@@ -37,6 +44,7 @@ void Scanner::on_scan(RequestId id, ScanRequest request) {
        .pattern = std::move(request.pattern),
        .level = request.level,
        .wanted = request.wanted,
+       .visible = std::move(request.visible),
        .begin = request.cursor,
        .cursor = request.cursor,
        .batch = static_cast<uint32_t>(std::clamp<uint64_t>(batch, 1, kPartitionsAtOnce))});
@@ -48,6 +56,7 @@ void Scanner::on_keys(RequestId id, KeysRequest request) {
        .count = kKeysMax,
        .pattern = std::move(request.pattern),
        .level = request.level,
+       .visible = std::move(request.visible),
        .batch = kPartitionsAtOnce});
 }
 
@@ -120,7 +129,7 @@ void Scanner::follow_up() {
     for (auto& [id, page] : pages) {
       const auto number = static_cast<uint32_t>(id >> kPlaceBits);
       Call& call = calls_.at(number);
-      call.steps += steps_of(page, *call.glob);
+      call.steps += steps_of(page, *call.glob, call.visible);
       call.pages[id & ((1u << kPlaceBits) - 1)] = std::move(page);
       if (--call.awaited > 0) continue;
       call.steps < kStepsOfTurn ? take_turn(number) : ready_.push_back(number);
@@ -177,16 +186,11 @@ Scanner::Next Scanner::take_pages(Call& call) {
       if (call.wants_all || call.cursor == call.begin) return finish(call, *reply);
       return finish(call, ScanReply{call.cursor, std::move(call.keys)});
     }
-    const uint64_t page_steps = steps_of(*reply, *call.glob);
-    steps += page_steps;
-    if (call.steps >= kStepsOfTurn) steps_.take(page_steps, kStepsPerSecond, context_.now.at);
-    for (std::string& key : page->keys) {
-      ++call.looked_at;
-      if (!call.glob->matches(key)) continue;
-      call.found_bytes += key.size() + sizeof(key);
-      found_bytes_ += key.size() + sizeof(key);
-      call.keys.push_back(std::move(key));
-    }
+    const std::optional<uint64_t> page_steps = take_keys(call, page->keys);
+    const uint64_t taken = page_steps.value_or(kUserStepsMax);
+    steps += taken;
+    if (call.steps >= kStepsOfTurn) steps_.take(taken, kStepsPerSecond, context_.now.at);
+    if (!page_steps) return finish(call, ErrorReply{ErrorReply::kTooBig, kTooManyStepsWords});
     const uint64_t partition = call.cursor >> kPositionBits;
     const bool ends = page->cursor == storage::kPositionsEnd;
     call.cursor =
@@ -199,6 +203,22 @@ Scanner::Next Scanner::take_pages(Call& call) {
     if (!ends || call.looked_at >= call.count || found_bytes_ >= kFoundBytesMax) break;
   }
   return end_batch(call);
+}
+
+std::optional<uint64_t> Scanner::take_keys(Call& call, std::vector<std::string>& keys) {
+  uint64_t steps = 0;
+  uint64_t user_steps = 0;
+  for (std::string& key : keys) {
+    ++call.looked_at;
+    // First, so that no limit and no delay tells whether the pattern matches a hidden key.
+    const bool is_visible = !call.visible || any_matches(*call.visible, key, user_steps);
+    if (user_steps > kUserStepsMax) return std::nullopt;
+    if (!is_visible || !call.glob->matches(key, steps)) continue;
+    call.found_bytes += key.size() + sizeof(key);
+    found_bytes_ += key.size() + sizeof(key);
+    call.keys.push_back(std::move(key));
+  }
+  return steps + user_steps;
 }
 
 Scanner::Next Scanner::end_batch(Call& call) {

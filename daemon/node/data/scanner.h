@@ -64,6 +64,7 @@ class Scanner final : public Part {
     std::optional<Glob> glob{};  // the pattern, once the call has begun
     Level level{};
     ValueKind wanted = ValueKind::kAny;
+    VisibleKeys visible{};
     Instant came_at{};
     Instant ends_at{};
     Deadlines::Handle timer = 0;  // for the request's time limit, which no batch may outlast
@@ -79,7 +80,7 @@ class Scanner final : public Part {
     std::vector<std::optional<Reply>> pages{};  // of this batch
     size_t awaited = 0;
     size_t taken = 0;    // of the pages
-    uint64_t steps = 0;  // that all of them take
+    uint64_t steps = 0;  // that all of them take, at most
   };
 
   void add(Call call);
@@ -91,6 +92,8 @@ class Scanner final : public Part {
   enum class Next { kTurn, kBatch, kNothing };  // kNothing: the call has been answered
   // Takes in pages of the batch, for one turn.
   Next take_pages(Call& call);
+  // Keeps those that are wanted, and returns the steps; nullopt: they are too many.
+  std::optional<uint64_t> take_keys(Call& call, std::vector<std::string>& keys);
   Next end_batch(Call& call);
   Next finish(Call& call, Reply reply);
 

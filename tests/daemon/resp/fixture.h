@@ -18,6 +18,14 @@
 
 namespace torc::resp {
 
+inline std::vector<std::string> only(const node::VisibleKeys& visible,
+                                     std::vector<std::string> keys) {
+  uint64_t steps = 0;
+  std::erase_if(
+      keys, [&](const std::string& key) { return visible && !any_matches(*visible, key, steps); });
+  return keys;
+}
+
 struct FakeNode : SessionEnv {
   struct Running {
     node::RequestId id;
@@ -92,10 +100,10 @@ struct FakeNode : SessionEnv {
       return node::OwnersReply{7, {{"n1", "a1", "127.0.0.1:7001", "alive"}}, {}};
     }
     if (const auto* scan = std::get_if<node::ScanRequest>(&request)) {
-      return node::ScanReply{scan->cursor + scan->count, {scan->pattern}};
+      return node::ScanReply{scan->cursor + scan->count, only(scan->visible, {scan->pattern})};
     }
     if (const auto* keys = std::get_if<node::KeysRequest>(&request)) {
-      return node::ScanReply{0, {keys->pattern, "k"}};
+      return node::ScanReply{0, only(keys->visible, {keys->pattern, "k"})};
     }
     // An estimate: it does not wait for the writes before it.
     if (std::holds_alternative<node::SizeRequest>(request)) return node::IntegerReply{42};

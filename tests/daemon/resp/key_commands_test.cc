@@ -248,6 +248,21 @@ TEST_CASE("keys: at the level linear each read and write of a plain key is atomi
   CHECK_FALSE(is_atomic(command({"TORC.GET", "a", "LEVEL", "quorum"})));
 }
 
+TEST_CASE("keys: one read tells a value and its expiry") {
+  Talk talk;
+  CHECK(talk.say({"TORC.GET", "k", "withexpiry"}) == "*2\r\n$-1\r\n:-2\r\n");
+  talk.say({"SET", "k", "v"});
+  CHECK(talk.say({"TORC.GET", "k", "WITHEXPIRY"}) == "*2\r\n$1\r\nv\r\n:-1\r\n");
+  talk.say({"SET", "k", "w", "PXAT", "9000000"});
+  const std::string both = "*2\r\n$1\r\nw\r\n:9000000\r\n";
+  const size_t before = talk.node.submitted;
+  CHECK(talk.say({"TORC.GET", "k", "WITHEXPIRY"}) == both);
+  CHECK(talk.node.submitted == before + 1);
+  CHECK(talk.say({"TORC.GET", "k", "WITHEXPIRY", "LEVEL", "linear"}) == both);
+  talk.say(command({"MULTI"}) + command({"TORC.GET", "k", "WITHEXPIRY"}));
+  CHECK(talk.say({"EXEC"}) == "*1\r\n" + both);
+}
+
 TEST_CASE("keys: levels that do not exist are refused in words") {
   Talk talk;
   CHECK(talk.say({"TORC.CONSISTENCY", "READ", "sloppy"}) ==

@@ -287,6 +287,25 @@ TEST_CASE("transaction: a WATCH that failed is not taken for one that has succee
   CHECK(talk.say({"SET", "k", "v"}) == "+OK\r\n");
 }
 
+TEST_CASE("transaction: nor is a WATCH that was refused before it read anything") {
+  Talk talk;
+  const std::string long_key(node::kKeyBytesMax + 1, 'k');
+  const auto exec = [&] {
+    talk.say(command({"MULTI"}) + command({"SET", "k", "v"}));
+    return talk.say({"EXEC"});
+  };
+  CHECK(talk.say({"WATCH", long_key}).starts_with("-TOOBIG"));
+  CHECK(exec() == discarded(": the key that it watches could not be read"));
+  talk.say(command({"WATCH", "k"}) + command({"WATCH"}) + command({"WATCH", "k"}));
+  CHECK(exec() == discarded(" because of previous errors."));
+  talk.say(command({"WATCH", long_key}) + command({"WATCH", "k"}));
+  CHECK(exec().starts_with("-EXECABORT"));
+  talk.say(command({"WATCH", "k", long_key}) + command({"WATCH", "k"}));
+  CHECK(exec().starts_with("-EXECABORT"));
+  talk.say(command({"WATCH"}) + command({"WATCH", "k"}));
+  CHECK(exec() == "*1\r\n+OK\r\n");
+}
+
 TEST_CASE("transaction: it has at most so many commands and bytes") {
   Talk talk;
   talk.say({"MULTI"});

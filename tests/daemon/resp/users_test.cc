@@ -141,6 +141,8 @@ TEST_CASE("users: each right is needed, and its error names it") {
   CHECK(talk.say({"GETEX", "app:1"}) == "-NOPERM 'getex' " + no_read);
   CHECK(talk.say({"GETEX", "app:1", "EX", "9"}) == "-NOPERM 'getex' " + no_read);
   CHECK(talk.node.store["app:1"].value == "v");
+  CHECK(talk.say({"TORC.SETV", "app:2", "v", "OVERSIZE"})
+            .starts_with("-NOPERM 'torc.setv' needs the right 'admin'"));
   CHECK(talk.say({"SCAN", "0"}) == "-NOPERM 'scan' " + no_read);
   CHECK(talk.say({"WATCH", "app:1"}) == "-NOPERM 'watch' " + no_read);
   CHECK(talk.say({"TORC.STATUS"}) == "-NOPERM 'torc.status' " + no_read);
@@ -256,11 +258,6 @@ TEST_CASE("users: patterns that read whole keys take only so many bytes of them 
   CHECK(talk.say({"EXISTS", a}) == ":1\r\n");
   CHECK(talk.say({"EXISTS", a, b, a}).starts_with("-TOOBIG the keys take too long to match"));
   CHECK(talk.say({"GET", a + b}).starts_with("-TOOBIG a key has at most"));
-  node::Reply found = node::ScanReply{0, {a, b}};
-  hide_keys(*talk.node.users["begins"], found);
-  CHECK(std::get<node::ScanReply>(found).keys.size() == 2);
-  hide_keys(*talk.node.users["ends"], found);
-  CHECK(std::holds_alternative<node::ErrorReply>(found));
 }
 
 }  // namespace torc::resp

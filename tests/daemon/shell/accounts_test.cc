@@ -66,8 +66,8 @@ TEST_CASE("accounts: a file is taken whole or refused, and the error names the m
   CHECK_FALSE(alice.may_write);
   CHECK(alice.is_admin);
   uint64_t steps = 0;
-  CHECK_FALSE(alice.may_use("k", steps));
-  CHECK(users->at("b*b")->may_use("app:1", steps));
+  CHECK_FALSE(any_matches(alice.keys, "k", steps));
+  CHECK(any_matches(users->at("b*b")->keys, "app:1", steps));
 
   CHECK(error_of("").contains("no users"));
   CHECK(error_of("a = {\n").contains("line 1"));

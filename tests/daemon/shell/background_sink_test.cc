@@ -39,5 +39,14 @@ TEST_CASE("background sink: a log that hangs stops nobody, and later tells what 
   CHECK(hung->lines[kMax].starts_with("(7 lines were left out"));
 }
 
+TEST_CASE("background sink: a log that hangs does not keep the daemon from ending") {
+  const auto hung = std::make_shared<HungSink>();
+  auto ended = std::async(std::launch::async, [&] {
+    BackgroundSink(hung).log({"torcd", spdlog::level::info, "last words"});
+  });
+  CHECK(ended.wait_for(10 * BackgroundSink::kFlushWaitMax) == std::future_status::ready);
+  hung->open.set_value();
+}
+
 }  // namespace
 }  // namespace torc::shell

@@ -40,6 +40,10 @@ struct ScannerStory : DataEnv {
   size_t pages = 0;      // ever read
 };
 
+VisibleKeys visible(size_t patterns, std::string_view each) {
+  return std::make_shared<const std::vector<Glob>>(patterns, Glob(each));
+}
+
 }  // namespace
 
 TEST_CASE("scanner: a few keys in many partitions are found in a few rounds") {
@@ -134,6 +138,32 @@ TEST_CASE("scanner: the keys that all calls have found take a limited memory") {
   story.scanner.on_keys(++id, {"key7.*", {}});
   story.run();
   CHECK(story.reply<ScanReply>(id)->keys.size() == 1);
+}
+
+TEST_CASE("scanner: no limit tells a user whether its pattern matches the keys of others") {
+  constexpr size_t kKeyBytes = 60'000;
+  ScannerStory story;
+  story.add_keys(Scanner::kFoundBytesMax / kKeyBytes + 10, kKeyBytes);
+  story.scanner.on_keys(1, {"*", {}, visible(1, "key7.*")});
+  story.scanner.on_scan(2, {.count = 10'000, .level = {}, .visible = visible(1, "other*")});
+  story.run();
+  CHECK(story.reply<ScanReply>(1)->keys.size() == 1);
+  CHECK(story.reply<ScanReply>(2)->keys.empty());
+}
+
+TEST_CASE("scanner: a user's patterns that read whole keys take only so many bytes at once") {
+  ScannerStory story;
+  story.add_keys(2, 60'000);
+  story.scanner.on_keys(1, {"*", {}, visible(1200, "key*")});
+  story.scanner.on_keys(2, {"none", {}, visible(1200, "*:u")});
+  story.run();
+  CHECK(story.reply<ScanReply>(1)->keys.size() == 2);
+  story.error(2, ErrorReply::kTooBig);
+  // They count for the rate as the pattern of the call does.
+  const Instant began = story.context.now.at;
+  for (const RequestId id : {3, 4}) story.scanner.on_keys(id, {"none", {}, visible(500, "*:u")});
+  story.run();
+  CHECK(story.context.now.at - began >= std::chrono::milliseconds(500));
 }
 
 TEST_CASE("scanner: long keys and a long pattern are matched at a limited rate, in turns") {
