@@ -45,6 +45,7 @@ struct Holder {
   std::string address;
   bool is_stuck = false;  // it waits for its disk
   std::expected<Json, std::string> told{};
+  bool may_have_made = false;  // a part for this run of the tool
 
   bool has(const std::string& backup) const { return find(backup) != nullptr; }
   const Json* find(const std::string& backup) const {
@@ -117,6 +118,15 @@ std::string delete_everywhere(const Client& client, std::vector<Holder>& holders
   return failures;
 }
 
+// Likewise of those that have not told what they have.
+std::string untold(const std::vector<Holder>& holders) {
+  std::string failures;
+  for (const Holder& holder : holders) {
+    if (!holder.told) failures += "; " + holder.name + " may have a part: " + holder.told.error();
+  }
+  return failures;
+}
+
 // Has every member that has listed its backups make its part. The error says why the backup would
 // not be whole.
 Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::string& name,
@@ -139,6 +149,13 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
       std::vector<std::string> words{"CREATE", name};
       if (holder.told->value("takes_id", Json()) == true) words.insert(words.end(), {"ID", id});
       holder.told = ask(client, holder, words);
+      // All runs ask the members in one order, so of two with the same name one goes on.
+      if (!holder.told && holder.told.error().ends_with("exists already")) {
+        // A part where this run has failed may be of the other one.
+        for (Holder& other : holders) other.may_have_made &= other.told.has_value();
+        return std::unexpected("another run makes a backup '" + name + "' just now");
+      }
+      holder.may_have_made = true;
     }
     if (interrupted != 0) return std::unexpected("interrupted");
     if (holder.told) {
@@ -216,12 +233,13 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, on_interrupt);
   std::string warning;
   if (const Outcome made = create_parts(client, *holders, name, warning); !made) {
+    std::erase_if(*holders, [](const Holder& holder) { return !holder.may_have_made; });
     for (Holder& holder : *holders) {
       if (!holder.told)
         holder.told = ask(client, holder, {});  // it may have made its part all the same
     }
     return std::unexpected("there is no backup: " + made.error() +
-                           delete_everywhere(client, *holders, name));
+                           delete_everywhere(client, *holders, name) + untold(*holders));
   }
   std::string failures;
   if (keep) {
@@ -231,6 +249,7 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
   }
   if (json) {
     print_json(parts_json(*holders, name));
+    print(warning, stderr);
   } else {
     print("backup " + name + "\n\n");
     print_parts(*holders, name);
@@ -276,10 +295,7 @@ Outcome delete_backup(Client& client, const std::string& name) {
   for (Holder& holder : *holders) holder.told = ask(client, holder, {});
   const auto held = std::ranges::count_if(*holders, [&](const Holder& h) { return h.has(name); });
   if (held == 0) return std::unexpected("no member has a backup '" + name + "'");
-  std::string failures = delete_everywhere(client, *holders, name);
-  for (const Holder& holder : *holders) {
-    if (!holder.told) failures += "; " + holder.name + " may have a part: " + holder.told.error();
-  }
+  const std::string failures = delete_everywhere(client, *holders, name) + untold(*holders);
   if (!failures.empty()) return std::unexpected("not deleted everywhere" + failures);
   print("deleted " + std::to_string(held) + (held == 1 ? " part\n" : " parts\n"));
   return {};

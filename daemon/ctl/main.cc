@@ -335,7 +335,6 @@ int main(int argc, char** argv) {
       ->check(CLI::IsMember({"read", "write", "admin"}))
       ->capture_default_str();
   user_command->add_option("--keys", user.keys, "patterns of the keys, like app:*")
-      ->delimiter(',')
       ->allow_extra_args(false)
       ->capture_default_str();
   user_command->callback([&] {

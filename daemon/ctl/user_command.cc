@@ -9,6 +9,8 @@
 #include <cstdlib>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <utility>
+#include <vector>
 
 #include "daemon/ctl/files.h"
 #include "daemon/password.h"
@@ -45,6 +47,27 @@ std::string to_toml(const nlohmann::json& value) {
   return text;
 }
 
+// Splits them at commas, but for those in a set, or behind a backslash.
+std::vector<std::string> patterns_of(const std::vector<std::string>& lists) {
+  std::vector<std::string> patterns;
+  for (const std::string& list : lists) {
+    patterns.emplace_back();
+    bool is_escaped = false;
+    bool is_in_set = false;
+    for (const char c : list) {
+      const bool is_special = !std::exchange(is_escaped, !is_escaped && c == '\\');
+      if (is_special && (c == '[' || c == ']')) is_in_set = c == '[';
+      if (is_special && c == ',' && !is_in_set) {
+        patterns.emplace_back();
+      } else {
+        patterns.back() += c;
+      }
+    }
+  }
+  std::erase(patterns, "");
+  return patterns;
+}
+
 bool is_pattern(const std::string& text) {
   using enum nlohmann::json::error_handler_t;
   const nlohmann::json json = text;
@@ -56,7 +79,8 @@ bool is_pattern(const std::string& text) {
 
 std::expected<void, std::string> make_user(const UserFlags& flags) {
   if (!is_user_name(flags.name)) return std::unexpected(kUserNameRule);
-  if (!std::ranges::all_of(flags.keys, is_pattern)) {
+  const std::vector<std::string> keys = patterns_of(flags.keys);
+  if (!std::ranges::all_of(keys, is_pattern)) {
     return std::unexpected("a pattern of keys is UTF-8, and has at most " +
                            std::to_string(kUserPatternBytesMax) + " bytes");
   }
@@ -67,7 +91,7 @@ std::expected<void, std::string> make_user(const UserFlags& flags) {
     return std::unexpected("the system gives no random numbers");
   }
   print(to_toml(flags.name) + " = { password = " + to_toml(hash_password(password, salt)) +
-        ", rights = " + to_toml(flags.rights) + ", keys = " + to_toml(flags.keys) + " }\n");
+        ", rights = " + to_toml(flags.rights) + ", keys = " + to_toml(keys) + " }\n");
   return {};
 }
 
@@ -75,7 +99,8 @@ std::expected<std::string, std::string> find_password(const std::string& file) {
   constexpr size_t kFileBytesMax = 16 * 1024;
   const char* given = std::getenv("TORC_PASSWORD");
   if (file.empty()) return given == nullptr ? "" : given;
-  auto text = read_file(file, kFileBytesMax);
+  // The rest of standard input may be a value, or keys to import.
+  auto text = file == "-" ? read_password() : read_file(file, kFileBytesMax);
   if (!text) return text;
   std::string line = text->substr(0, text->find_first_of("\r\n"));
   if (line.empty()) return std::unexpected("--password-file " + file + " holds no password");

@@ -223,11 +223,10 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
   const Command* command = find_command(arguments[0]);
   action.command =
       command != nullptr ? static_cast<CommandNumber>(command - kCommands.data() + 1) : 0;
-  if (connection.is_stranger() && (command == nullptr || !command->needs_no_user())) {
-    return answer_error("NOAUTH Authentication required.", action);
-  }
   bool has_run = false;
-  if (command != nullptr) {
+  if (connection.is_stranger() && (command == nullptr || !command->needs_no_user())) {
+    answer_error("NOAUTH Authentication required.", action);
+  } else if (command != nullptr) {
     has_run = run(*command, arguments, connection, action);
   } else if (const auto refusal = refusal_of(arguments[0])) {
     answer_error(*refusal, action);

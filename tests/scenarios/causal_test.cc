@@ -248,12 +248,20 @@ TEST_CASE("causal: a restore may go beyond the limits, but only so far") {
     return heard(
         story.call(0, node::CausalPutRequest{key, {count, std::string(bytes, 'x')}, "", true}));
   };
-  CHECK(restore("many", 1600, 10) == "OK");
-  CHECK(story.getv(1, "many").values.size() == 1600);
-  CHECK(restore("many", 1, 10).starts_with("ERR the key already has 1600 values"));
-  CHECK(restore("large", 16, 1 << 20) == "OK");
-  CHECK(story.getv(1, "large").values.size() == 16);
-  CHECK(restore("larger", 17, 1 << 20).contains("at most 16777216 bytes"));
+  CHECK(restore("many", 400, 10) == "OK");
+  CHECK(story.getv(1, "many").values.size() == 400);
+  CHECK(restore("many", 1, 10).starts_with("ERR the key already has 400 values"));
+  CHECK(restore("larger", 5, 1 << 20).contains("at most 4194304 bytes together"));
+  // The most that is allowed, through all daemons at once.
+  size_t answers = 0;
+  for (size_t i = 0; i < 3; ++i) {
+    story.submit(i,
+                 node::CausalPutRequest{
+                     "large", {node::kOversizeFactor, std::string(1 << 20, 'x')}, "", true},
+                 [&](const node::Reply*) { ++answers; });
+  }
+  REQUIRE(story.run_until([&] { return answers == 3; }, std::chrono::seconds(10)));
+  CHECK(story.getv(1, "large").values.size() == 3 * node::kOversizeFactor);
   CHECK(story.setv(1, "large", "all", story.getv(1, "large").context) == "OK");
 }
 

@@ -76,6 +76,19 @@ TEST_CASE("expiry: a member that is ahead and restarts does not take an absent n
   CHECK(std::get<node::ScanReply>(*keys).keys.size() == story.written.size());
 }
 
+TEST_CASE("expiry: nor does a shrink to one owner pass on the floor of a single member") {
+  AheadStory story;
+  story.finish_move();
+  for (const auto& [key, value] : story.written) story.set(0, key, std::string(400'000, 'v'));
+  story.steer(0, {.rate = node::kMigrationRateMin});
+  story.leave_ahead({2});
+  story.change(0, {.replication = 1});
+  story.run_for(seconds(45));
+  REQUIRE(story.is_moving(0));
+  REQUIRE(story.run_until([&] { return !story.is_moving(0); }, seconds(600)));
+  CHECK(story.status(0).dump().contains("\"n3: the cluster's time was ahead"));
+}
+
 TEST_CASE("expiry: a move does not wait for ever for the floor of a member that is down") {
   AheadStory story;
   story.crash(0);

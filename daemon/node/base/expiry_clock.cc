@@ -30,7 +30,7 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   const std::optional<uint64_t> now = cluster_ms();
   context_.is_time_ahead = false;
   if (!now) return;
-  drop_lone_floor(*now);
+  drop_lone_floor();
   const uint64_t ahead = ahead_ms();
   // All members rise to the floor of a majority, so up to that they agree.
   const uint64_t shared = std::max(*now, now_at(context_.majority_floor));
@@ -75,49 +75,62 @@ uint64_t ExpiryClock::floor_of(size_t members) const {
   return floors[members - 1];
 }
 
-uint64_t ExpiryClock::shared_floor(uint64_t now_ms) const {
-  const ClusterView& view = *context_.view;
-  const size_t owners = std::min(view.source_ring().owners(0).size(), view.ring().owners(0).size());
-  return std::max(
-      {now_ms, now_at(context_.majority_floor), floor_of(membership::majority_of(owners))});
+uint64_t ExpiryClock::shared_floor(size_t owners) const {
+  return std::max({static_cast<uint64_t>(context_.best_time_ms()), now_at(context_.majority_floor),
+                   floor_of(membership::majority_of(owners))});
+}
+
+bool ExpiryClock::has_told(NodeId member, int64_t since_ms) const {
+  const auto told = peer_floors_.find(member);
+  return told != peer_floors_.end() && told->second.seen_at_ms >= since_ms + kLoneMs;
 }
 
 bool ExpiryClock::have_all_told(int64_t since_ms) const {
   return std::ranges::all_of(context_.view->topology().body().members(), [&](const auto& member) {
-    const auto told = peer_floors_.find({member.id()});
-    return member.id() == context_.self.value ||
-           (told != peer_floors_.end() && told->second.seen_at_ms >= since_ms + kLoneMs);
+    return member.id() == context_.self.value || has_told({member.id()}, since_ms);
   });
 }
 
-bool ExpiryClock::seems_lone(uint64_t floor) const {
-  const auto now_ms = static_cast<uint64_t>(context_.best_time_ms());
-  return floor > now_ms + kLoneMs && floor > shared_floor(now_ms) + kLoneMs;
+bool ExpiryClock::seems_lone(uint64_t floor, size_t owners) const {
+  if (floor <= static_cast<uint64_t>(context_.best_time_ms() + kLoneMs)) return false;  // as usual
+  return floor > shared_floor(owners) + kLoneMs;
 }
 
-void ExpiryClock::on_source_floor(uint64_t floor) {
-  if (seems_lone(floor)) lone_source_at_ms_ = context_.monotonic_ms();
-}
-
-std::optional<uint64_t> ExpiryClock::share_of(uint64_t floor) {
+std::optional<uint64_t> ExpiryClock::share_of(std::span<SourceFloor> floors) {
   const int64_t now_ms = context_.monotonic_ms();
   const int64_t since_ms = std::exchange(waits_since_ms_, std::nullopt).value_or(now_ms);
-  if (floor <= floor_ || !seems_lone(floor) || now_ms - since_ms >= kLoneWaitMsMax) return floor;
-  if (have_all_told(std::max(since_ms, lone_source_at_ms_))) {
-    return shared_floor(static_cast<uint64_t>(context_.best_time_ms())) +
-           ClockWatch::kClocksAgreeMs;
+  // A copy carries what the old owners alone have decided. Later reads ask the new ones, too.
+  const size_t owners = context_.view->source_ring().owners(0).size();
+  uint64_t needed = 0;
+  bool waits = false;
+  for (auto& [source, floor, told_at_ms] : floors) {
+    if (seems_lone(floor, owners) && has_told(source, told_at_ms)) {
+      floor = std::min(floor, *floor_at(source));  // it may have fallen
+    }
+    if (floor > floor_ && seems_lone(floor, owners)) {
+      if (have_all_told(told_at_ms)) {
+        floor = shared_floor(owners) + ClockWatch::kClocksAgreeMs;
+      } else {
+        waits = true;
+      }
+    }
+    needed = std::max(needed, floor);
   }
+  if (!waits || now_ms - since_ms >= kLoneWaitMsMax) return needed;
   waits_since_ms_ = since_ms;
   return std::nullopt;
 }
 
-void ExpiryClock::drop_lone_floor(uint64_t now_ms) {
+void ExpiryClock::drop_lone_floor() {
   const std::optional<int64_t> since_ms = std::exchange(lone_since_ms_, std::nullopt);
-  if (!context_.is_time_sure || !seems_lone(ahead_ms())) return;
+  if (!context_.is_time_sure) return;
+  const ClusterView& view = *context_.view;
+  const size_t owners = std::min(view.source_ring().owners(0).size(), view.ring().owners(0).size());
+  if (!seems_lone(ahead_ms(), owners)) return;
   lone_since_ms_ = since_ms.value_or(context_.monotonic_ms());
   if (!have_all_told(*lone_since_ms_) || proposed_ != 0) return;
   // With the floor of a member whose time is slightly ahead, it may have made a majority.
-  const uint64_t kept = shared_floor(now_ms) + ClockWatch::kClocksAgreeMs;
+  const uint64_t kept = shared_floor(owners) + ClockWatch::kClocksAgreeMs;
   floor_ = std::min(floor_, kept);
   context_.own_floor = {kept, context_.monotonic_ms()};
   store(kept);

@@ -115,10 +115,15 @@ class ExpiryClock final : public Part {
   // The cluster's time as that member has it; 0: it is not sure.
   void on_peer_time(NodeId peer, int64_t ms);
 
-  // A source of a copy has told this floor.
-  void on_source_floor(uint64_t floor);
-  // How much of the highest of these floors this daemon must take over; nullopt: ask again later.
-  std::optional<uint64_t> share_of(uint64_t floor);
+  // The floor that came last with a copy from this member, and when.
+  struct SourceFloor {
+    NodeId source;
+    uint64_t ms = 0;
+    int64_t told_at_ms = 0;  // monotonic
+  };
+  // The floor that this daemon must reach before it confirms these copies; nullopt: ask again
+  // later. Lowers those of `floors` that turn out to be lone.
+  std::optional<uint64_t> share_of(std::span<SourceFloor> floors);
   // Begins to raise the floor to one that another daemon has, unless it is as high or being raised:
   // then the caller tries again.
   void raise(uint64_t floor);
@@ -133,13 +138,14 @@ class ExpiryClock final : public Part {
   uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
   // The highest that so many members have, as far as they have told.
   uint64_t floor_of(size_t members) const;
-  // The time, or the highest floor that a majority of some owners may have.
-  uint64_t shared_floor(uint64_t now_ms) const;
-  // Whether all other members have told their floors kLoneMs after this monotonic time, or later.
+  // The time, or the highest floor that a majority of so many owners may have.
+  uint64_t shared_floor(size_t owners) const;
+  // Whether this member has told its floor kLoneMs after this monotonic time, or later.
+  bool has_told(NodeId member, int64_t since_ms) const;
   bool have_all_told(int64_t since_ms) const;
-  void drop_lone_floor(uint64_t now_ms);
+  void drop_lone_floor();
   // Whether this floor is ahead of what enough members have, as far as they have told.
-  bool seems_lone(uint64_t floor) const;
+  bool seems_lone(uint64_t floor, size_t owners) const;
   // The highest that a majority of these members has, if those that have not told have `untold`.
   uint64_t floor_of_most(std::span<const NodeId> members, uint64_t untold) const;
   // Of any member; nullopt if it has not told.
@@ -156,10 +162,8 @@ class ExpiryClock final : public Part {
   uint64_t floor_ = 0;
   uint64_t proposed_ = 0;  // being stored; 0 when no write is in flight
   bool ended_ = false;
-  std::optional<int64_t> lone_since_ms_;  // monotonic
-  // Likewise: when share_of() began to wait, and when a source last told a floor that seems lone.
-  std::optional<int64_t> waits_since_ms_;
-  int64_t lone_source_at_ms_ = 0;
+  std::optional<int64_t> lone_since_ms_;        // monotonic
+  std::optional<int64_t> waits_since_ms_;       // likewise, of share_of()
   std::map<NodeId, RunningFloor> peer_floors_;  // of the topology's members, as they last told
   std::string ahead_alarm_;                     // empty when there is none
 };

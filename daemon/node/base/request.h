@@ -26,8 +26,8 @@ constexpr size_t kKeyBytesMax = 64 * 1024;
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
 constexpr size_t kSiblingsMax = 100;  // values of a causal key
 // Daemons that write a causal key at once can take it beyond its limits. A restore may go so many
-// times as far.
-constexpr size_t kOversizeFactor = 16;
+// times as far: what five restores write at once must still fit into a record.
+constexpr size_t kOversizeFactor = 4;
 
 // How many replicas must answer: a majority, all, or a number. At kSloppy, for writes only, other
 // members make up for owners that do not answer, and keep the write for them. kLinear is a

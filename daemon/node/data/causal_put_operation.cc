@@ -6,6 +6,7 @@
 
 #include "daemon/node/base/text.h"
 #include "daemon/node/data/causal_context.h"
+#include "daemon/node/data/replica.h"
 #include "storage/reconcile.h"
 
 namespace torc::node {
@@ -15,6 +16,8 @@ using storage::RecordView;
 using storage::Version;
 
 namespace {
+
+static_assert(5 * kOversizeFactor * kSiblingBytesMax < kRecordBytesMax);
 
 PutRequest put_of(const std::string& key) {
   PutRequest request;

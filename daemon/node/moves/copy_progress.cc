@@ -43,11 +43,10 @@ void CopyReceiver::confirm() {
   if (confirming_ || copied_ == confirmed_) return;
   // The store may yet be given up, and the sources would drop their copies.
   if (context_.is_doubtful) return confirm_soon(kConfirmInterval);
-  const std::optional<uint64_t> floor = expiry_.share_of(expiry_floor_);
+  const std::optional<uint64_t> floor = expiry_.share_of(floors_);
   if (!floor) return confirm_soon(kConfirmInterval);
-  expiry_floor_ = *floor;
-  if (expiry_.floor() < expiry_floor_) {
-    expiry_.raise(expiry_floor_);
+  if (expiry_.floor() < *floor) {
+    expiry_.raise(*floor);
     return confirm_soon(kNotYet);
   }
   confirming_ = copied_;

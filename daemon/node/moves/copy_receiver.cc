@@ -77,7 +77,7 @@ void CopyReceiver::on_view_changed() {
   context_.restate(low_disk_, {});
   sources_.clear();
   transition_ = transition;
-  expiry_floor_ = 0;
+  floors_.clear();
   loaded_ = false;
   confirming_.reset();
   bytes_ = 0;
@@ -121,10 +121,10 @@ void CopyReceiver::on_loaded(const storage::StorageResult& result) {
   }
   for (size_t i = 0; i < sources_.size(); ++i) {
     const auto state = parse(values[i + 1], transition_);
+    floors_.push_back({sources_[i].id, state ? state->expiry_floor() : 0, context_.monotonic_ms()});
     if (!state) continue;
     Place& stored = sources_[i].stored;
     stored.copied = PartitionSet(state->copied(), partitions);
-    expiry_floor_ = std::max(expiry_floor_, state->expiry_floor());
     if (!state->has_after()) continue;
     stored.begun = state->partition();
     stored.after = state->after();
@@ -297,8 +297,10 @@ void CopyReceiver::on_failed(Source& source) {
 
 CopyReceiver::Block CopyReceiver::receive(Source& source, pb::CopyReply& reply) {
   throttle_.take(source.bucket, reply.block().size());
-  expiry_floor_ = std::max(expiry_floor_, reply.expiry_floor());
-  expiry_.on_source_floor(reply.expiry_floor());
+  auto& floor = floor_of(source);  // one that runs on with the time is not told anew
+  if (reply.expiry_floor() > floor.ms + ExpiryClock::kLoneMs)
+    floor.told_at_ms = context_.monotonic_ms();
+  floor.ms = reply.expiry_floor();
   CopyStream& stream = *source.stream;
   Block block{.bytes = std::move(*reply.mutable_block()),
               .summary = {reply.records(), reply.digest()},
@@ -316,7 +318,7 @@ void CopyReceiver::store(Source& source, Block block) {
   pb::CopyState state;
   state.set_transition(transition_);
   state.set_copied(block.end.copied.bytes());
-  state.set_expiry_floor(expiry_floor_);
+  state.set_expiry_floor(floor_of(source).ms);
   if (block.end.begun) {
     state.set_partition(*block.end.begun);
     state.set_after(*block.end.after);

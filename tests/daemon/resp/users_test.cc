@@ -120,6 +120,14 @@ TEST_CASE("users: a client that is cut off with a SCAN under way does no harm") 
   talk.answer(0);
 }
 
+TEST_CASE("users: a WATCH before the login lets no EXEC run") {
+  GuardedTalk talk;
+  CHECK(talk.say({"WATCH", "k"}).starts_with("-NOAUTH"));
+  talk.log_in("default");
+  talk.say(command({"MULTI"}) + command({"SET", "k", "v"}));
+  CHECK(talk.say({"EXEC"}).starts_with("-EXECABORT"));
+}
+
 TEST_CASE("users: each right is needed, and its error names it") {
   GuardedTalk talk;
   talk.log_in("reader");

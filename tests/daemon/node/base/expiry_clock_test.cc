@@ -40,6 +40,28 @@ TEST_CASE("expiry clock: an alarm tells when it is far ahead of the time") {
   CHECK(env.context.alarms.size() == 1);
 }
 
+TEST_CASE("expiry clock: a copy waits for a floor that seems lone, but not for one that fell") {
+  constexpr uint64_t kAhead = kStart + 3'600'000;
+  DataEnv env;
+  std::vector<ExpiryClock::SourceFloor> floors{{id_of(2), kAhead, env.context.monotonic_ms()}};
+  CHECK_FALSE(env.expiry.share_of(floors));
+  env.wait_ms(ExpiryClock::kLoneMs);
+  SUBCASE("its source tells a lower one, while the third member is silent") {
+    env.expiry.on_peer_floor(id_of(2), kStart);
+    CHECK(env.expiry.share_of(floors).value_or(kAhead) == kStart);
+  }
+  SUBCASE("its source keeps it, and the third member is silent for long") {
+    env.expiry.on_peer_floor(id_of(2), kAhead);
+    CHECK_FALSE(env.expiry.share_of(floors));
+    env.wait_ms(ExpiryClock::kLoneWaitMsMax);
+    CHECK(env.expiry.share_of(floors) == kAhead);
+  }
+  SUBCASE("the third member has it, too") {
+    for (const int member : {2, 3}) env.expiry.on_peer_floor(id_of(member), kAhead);
+    CHECK(env.expiry.share_of(floors) == kAhead);
+  }
+}
+
 TEST_CASE("expiry clock: the lead is told without a sure time, and a slow clock makes none") {
   constexpr int64_t kHour = 3'600'000;
   DataEnv env;
