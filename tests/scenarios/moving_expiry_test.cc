@@ -79,8 +79,9 @@ TEST_CASE("expiry: a member that is ahead and restarts does not take an absent n
 TEST_CASE("expiry: nor does a shrink to one owner pass on the floor of a single member") {
   AheadStory story;
   story.finish_move();
-  for (const auto& [key, value] : story.written) story.set(0, key, std::string(400'000, 'v'));
-  story.steer(0, {.rate = node::kMigrationRateMin});
+  // A long copy, whose blocks follow each other closely.
+  for (int k = 0; k < 600; ++k) story.set(0, std::to_string(k), std::string(250'000, 'v'));
+  story.steer(0, {.rate = 5 * node::kMigrationRateMin});
   story.leave_ahead({2});
   story.change(0, {.replication = 1});
   story.run_for(seconds(45));
