@@ -113,7 +113,9 @@ std::expected<void, ConfigError> read_file(const std::string& path, Settings& se
     return std::unexpected(bad_config("--config " + path + ": a directory, not a file"));
   }
   const std::ifstream file(path, std::ios::binary);
-  if (!file) return std::unexpected(bad_config("--config " + path + ": cannot be opened"));
+  if (!file)
+    return std::unexpected(
+        bad_config("--config " + path + ": File could not be opened for reading"));
   std::ostringstream content;
   content << file.rdbuf();
   const auto table = parse_toml(content.view());

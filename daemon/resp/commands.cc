@@ -238,10 +238,9 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
   if (transaction.is_open && !has_run && is_error(action)) {
     transaction.refuse(kPreviousErrors);
   } else if (!transaction.is_open && command != nullptr && command->handler == handlers::watch &&
-             is_error(action)) {
+             arguments.size() > 1 && is_error(action)) {
     // Only a WATCH of the same key is a new try.
-    if (!transaction.key && arguments.size() > 1)
-      transaction.key = arguments[1].substr(0, node::kKeyBytesMax + 1);
+    if (!transaction.key) transaction.key = arguments[1].substr(0, node::kKeyBytesMax + 1);
     // A pipeline has sent its EXEC already. A new try would forget what an earlier WATCH has read.
     transaction.refuse(transaction.command.is_watched() || arguments.size() > 2
                            ? kPreviousErrors

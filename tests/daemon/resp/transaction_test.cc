@@ -296,13 +296,13 @@ TEST_CASE("transaction: nor is a WATCH that was refused before it read anything"
   };
   CHECK(talk.say({"WATCH", long_key}).starts_with("-TOOBIG"));
   CHECK(exec() == discarded(": the key that it watches could not be read"));
-  talk.say(command({"WATCH", "k"}) + command({"WATCH"}) + command({"WATCH", "k"}));
+  talk.say(command({"WATCH", "k"}) + command({"WATCH", long_key}) + command({"WATCH", "k"}));
   CHECK(exec() == discarded(" because of previous errors."));
   talk.say(command({"WATCH", long_key}) + command({"WATCH", "k"}));
   CHECK(exec().starts_with("-EXECABORT"));
   talk.say(command({"WATCH", "k", long_key}) + command({"WATCH", "k"}));
   CHECK(exec().starts_with("-EXECABORT"));
-  talk.say(command({"WATCH"}) + command({"WATCH", "k"}));
+  talk.say({"WATCH"});  // as in Redis: it names nothing that should be watched
   CHECK(exec() == "*1\r\n+OK\r\n");
 }
 
