@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
-#include <sstream>
 #include <utility>
 
 #include "daemon/toml_text.h"
@@ -112,13 +111,16 @@ std::expected<void, ConfigError> read_file(const std::string& path, Settings& se
   if (std::filesystem::is_directory(path, unknown)) {
     return std::unexpected(bad_config("--config " + path + ": a directory, not a file"));
   }
-  const std::ifstream file(path, std::ios::binary);
+  std::ifstream file(path, std::ios::binary);
   if (!file)
     return std::unexpected(
         bad_config("--config " + path + ": File could not be opened for reading"));
-  std::ostringstream content;
-  content << file.rdbuf();
-  const auto table = parse_toml(content.view());
+  constexpr size_t kBytesMax = 16 << 20;  // a device may have no end
+  std::string content;
+  for (char c = 0; content.size() <= kBytesMax && file.get(c);) content += c;
+  if (!file.eof())
+    return std::unexpected(bad_config("--config " + path + ": cannot be read to its end"));
+  const auto table = parse_toml(content);
   if (!table) return std::unexpected(bad_config("--config " + path + ": " + table.error()));
   for (const auto& [key, node] : *table) {
     const auto* option = std::find_if(kOptions.begin(), kOptions.end(),

@@ -31,7 +31,10 @@ std::string set_command(std::string_view key, std::string_view value, long long 
   return format_command({"SET", key, value, "PXAT", std::to_string(expires_at_ms)});
 }
 
+enum class Server { kTorc, kOlderTorc, kRedis };
+
 struct Exported {
+  Server server = Server::kTorc;  // until it answers otherwise
   size_t keys = 0;
   size_t left_out = 0;  // of types that SET cannot store
   size_t unreadable_keys = 0;
@@ -57,36 +60,40 @@ struct Read {
 // another. Only older versions of torc offer nothing better, since a transaction writes to their
 // disks.
 std::expected<std::vector<Read>, std::string> read_keys(Client& client,
-                                                        const std::vector<std::string_view>& keys) {
+                                                        const std::vector<std::string_view>& keys,
+                                                        Server& server) {
   std::vector<std::vector<std::string_view>> commands;
-  for (const std::string_view key : keys) commands.push_back({"TORC.GET", key, "WITHEXPIRY"});
-  auto replies = client.ask_all(commands);
-  const bool is_error = replies && replies->front()->type == REDIS_REPLY_ERROR;
-  const bool is_redis = is_error && text_of(*replies->front()).starts_with("ERR unknown command");
-  const bool is_older = is_error && text_of(*replies->front()).starts_with("ERR syntax");
-  if (is_redis || is_older) {
-    commands.clear();
-    for (const std::string_view key : keys) {
-      if (is_redis) commands.push_back({"MULTI"});
+  for (const std::string_view key : keys) {
+    if (server == Server::kTorc) {
+      commands.push_back({"TORC.GET", key, "WITHEXPIRY"});
+    } else if (server == Server::kRedis) {
+      commands.insert(commands.end(), {{"MULTI"}, {"GET", key}, {"PEXPIRETIME", key}, {"EXEC"}});
+    } else {
       commands.insert(commands.end(), {{"GET", key}, {"PEXPIRETIME", key}});
-      if (is_redis) commands.push_back({"EXEC"});
     }
-    replies = client.ask_all(commands);
   }
+  auto replies = client.ask_all(commands);
   if (!replies) return std::unexpected(replies.error());
+  if (server == Server::kTorc && replies->front()->type == REDIS_REPLY_ERROR) {
+    const std::string_view error = text_of(*replies->front());
+    if (error.starts_with("ERR unknown command")) server = Server::kRedis;
+    if (error.starts_with("ERR syntax")) server = Server::kOlderTorc;
+    if (server != Server::kTorc) return read_keys(client, keys, server);
+  }
   std::vector<Read> reads;
   const size_t each = commands.size() / keys.size();
   for (size_t last = each - 1; last < commands.size(); last += each) {
     Reply& reply = (*replies)[last];
-    reads.push_back(is_older ? Read{std::move((*replies)[last - 1]), std::move(reply)}
-                             : Read{std::move(reply)});
+    reads.push_back(server == Server::kOlderTorc
+                        ? Read{std::move((*replies)[last - 1]), std::move(reply)}
+                        : Read{std::move(reply)});
   }
   return reads;
 }
 
 Outcome export_group(Client& client, const std::vector<std::string_view>& keys, ExpiryLead& lead,
                      Exported& done) {
-  const auto reads = read_keys(client, keys);
+  const auto reads = read_keys(client, keys, done.server);
   if (!reads) return std::unexpected(reads.error());
   for (size_t i = 0; i < keys.size(); ++i) {
     const redisReply& value = (*reads)[i].part(0);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
@@ -20,8 +21,8 @@ namespace {
 
 constexpr size_t kSaltBytes = 16;
 
-// The first line of standard input, without its end.
-std::string read_password() {
+// The first line of standard input, without its end. It stops at one byte more than `bytes_max`.
+std::string read_password(size_t bytes_max = SIZE_MAX) {
   const bool is_terminal = isatty(STDIN_FILENO) == 1;
   termios shown{};
   if (is_terminal && tcgetattr(STDIN_FILENO, &shown) == 0) {
@@ -31,7 +32,7 @@ std::string read_password() {
     print("password: ", stderr);
   }
   std::string password;
-  std::getline(std::cin, password);
+  for (char c = 0; password.size() <= bytes_max && std::cin.get(c) && c != '\n';) password += c;
   if (is_terminal) {
     tcsetattr(STDIN_FILENO, TCSAFLUSH, &shown);
     print("\n", stderr);
@@ -100,8 +101,10 @@ std::expected<std::string, std::string> find_password(const std::string& file) {
   const char* given = std::getenv("TORC_PASSWORD");
   if (file.empty()) return given == nullptr ? "" : given;
   // The rest of standard input may be a value, or keys to import.
-  auto text = file == "-" ? read_password() : read_file(file, kFileBytesMax);
+  auto text = file == "-" ? read_password(kFileBytesMax) : read_file(file, kFileBytesMax);
   if (!text) return text;
+  if (text->size() > kFileBytesMax)
+    return std::unexpected(file + ": more than " + std::to_string(kFileBytesMax) + " bytes");
   std::string line = text->substr(0, text->find_first_of("\r\n"));
   if (line.empty()) return std::unexpected("--password-file " + file + " holds no password");
   return line;
