@@ -15,6 +15,21 @@ namespace {
 
 using std::chrono::seconds;
 
+// As if only these members had seen a key expire while all clocks were an hour ahead.
+void leave_ahead(Story& story, std::initializer_list<size_t> members, size_t asked = 1) {
+  const int64_t now_ms =
+      std::get<node::IntegerReply>(*story.call(asked, node::TimeRequest{})).value;
+  for (const size_t i : members) {
+    story.crash(i);
+    Disk::Copy disk = story.node(i).disk().copy();
+    disk.push_back(
+        {storage::meta_key(node::ExpiryClock::kFloorName), node::encode_counter(now_ms + kHourMs)});
+    story.node(i).disk().restore(disk);
+    story.start(i);
+  }
+  story.run_for(seconds(4));
+}
+
 // A fourth member has joined, and has no data yet.
 struct AheadStory : MoveStory {
   AheadStory() : MoveStory(ClusterOptions{.nodes = 4}) {
@@ -25,19 +40,6 @@ struct AheadStory : MoveStory {
     run_for(seconds(10));
   }
 
-  // As if only these members had seen a key expire while all clocks were an hour ahead.
-  void leave_ahead(std::initializer_list<size_t> members) {
-    const int64_t now_ms = std::get<node::IntegerReply>(*call(1, node::TimeRequest{})).value;
-    for (const size_t i : members) {
-      crash(i);
-      Disk::Copy disk = node(i).disk().copy();
-      disk.push_back({storage::meta_key(node::ExpiryClock::kFloorName),
-                      node::encode_counter(now_ms + kHourMs)});
-      node(i).disk().restore(disk);
-      start(i);
-    }
-    run_for(seconds(4));
-  }
   void write_with_lifetimes() {
     for (auto& [key, value] : written) {
       CHECK(heard(call(0, put_request(key, value = "lasting", kHourMs / 4))) == "OK");
@@ -51,7 +53,7 @@ struct AheadStory : MoveStory {
 
 TEST_CASE("expiry: one member that is left ahead goes back, also while data moves") {
   AheadStory story;
-  story.leave_ahead({2});
+  leave_ahead(story, {2});
   REQUIRE(story.status(0)["service"].get<std::string>().starts_with("n3 expires keys ahead"));
   story.run_for(seconds(20));
   CHECK_FALSE(story.status(0).dump().contains("ahead"));
@@ -60,7 +62,7 @@ TEST_CASE("expiry: one member that is left ahead goes back, also while data move
 TEST_CASE("expiry: a copy from a member that alone is ahead ends no keys") {
   AheadStory story;
   story.write_with_lifetimes();
-  story.leave_ahead({2});
+  leave_ahead(story, {2});
   story.finish_move();
   story.run_for(seconds(20));
   story.check_all(0);
@@ -70,7 +72,7 @@ TEST_CASE("expiry: a member that is ahead and restarts does not take an absent n
   AheadStory story;
   story.crash(3);
   story.write_with_lifetimes();
-  story.leave_ahead({2});
+  leave_ahead(story, {2});
   story.run_for(seconds(6));
   const auto keys = story.call(2, node::KeysRequest{"k*", {}});
   CHECK(std::get<node::ScanReply>(*keys).keys.size() == story.written.size());
@@ -82,7 +84,7 @@ TEST_CASE("expiry: nor does a shrink to one owner pass on the floor of a single 
   // A long copy, whose blocks follow each other closely.
   for (int k = 0; k < 600; ++k) story.set(0, std::to_string(k), std::string(250'000, 'v'));
   story.steer(0, {.rate = 5 * node::kMigrationRateMin});
-  story.leave_ahead({2});
+  leave_ahead(story, {2});
   story.change(0, {.replication = 1});
   story.run_for(seconds(45));
   REQUIRE(story.is_moving(0));
@@ -90,17 +92,57 @@ TEST_CASE("expiry: nor does a shrink to one owner pass on the floor of a single 
   CHECK(story.status(0).dump().contains("\"n3: the cluster's time was ahead"));
 }
 
+TEST_CASE("expiry: lifetimes go on counting from the lead of an only member while another joins") {
+  MoveStory story(ClusterOptions{.nodes = 2});
+  story.begin(1);
+  leave_ahead(story, {0}, 0);
+  story.start(1);
+  int answered = 0;
+  const int kKeys = 5000;
+  for (int k = 0; k < kKeys; ++k) {
+    const std::string key = "new" + std::to_string(k);
+    story.submit(0, put_request(key, "v", kHourMs / 4), [&, key](const node::Reply* reply) {
+      ++answered;
+      if (heard(*reply) == "OK") story.written[key] = "v";
+    });
+    story.run_for(std::chrono::milliseconds(1));
+  }
+  REQUIRE(
+      story.run_until([&] { return answered == kKeys && story.is_at_rest(0, 2); }, seconds(60)));
+  CHECK(story.written.size() > kKeys / 2);
+  story.check_all(0);
+}
+
+TEST_CASE("expiry: an old copy from a member's time alone passes on no lead") {
+  MoveStory story(ClusterOptions{.nodes = 3});
+  story.begin(1);
+  story.crash(0);
+  Disk::Copy old = story.node(0).disk().copy();
+  story.begin(3);
+  for (auto& [key, value] : story.written) {
+    CHECK(heard(story.call(1, put_request(key, value, kHourMs / 4))) == "OK");
+  }
+  const int64_t now_ms = std::get<node::IntegerReply>(*story.call(1, node::TimeRequest{})).value;
+  old.push_back(
+      {storage::meta_key(node::ExpiryClock::kFloorName), node::encode_counter(now_ms + kHourMs)});
+  story.crash(0);
+  story.put_back(0, old);
+  story.start(0);
+  story.run_for(seconds(40));
+  story.check_all(1);
+}
+
 TEST_CASE("expiry: a move does not wait for ever for the floor of a member that is down") {
   AheadStory story;
   story.crash(0);
-  story.leave_ahead({2});
+  leave_ahead(story, {2});
   story.pause_moves(1, false);
   CHECK(story.run_until([&] { return !story.is_moving(1); }, seconds(90)));
 }
 
 TEST_CASE("expiry: while old and new owners differ on the time, new keys live, and status tells") {
   AheadStory story;
-  story.leave_ahead({1, 2});
+  leave_ahead(story, {1, 2});
   story.run_for(seconds(20));
   CHECK(story.status(0)["partitions_without_time"] > 0);
   story.write_with_lifetimes();

@@ -140,6 +140,17 @@ void ExpiryClock::go_on_from(uint64_t floor) {
   context_.own_floor.raise(floor, context_.monotonic_ms());
 }
 
+// The only member was a majority, and those that it lets in rise to its floor. An old copy from its
+// time alone skips epochs, and has no such say.
+void ExpiryClock::on_view_changed(const ClusterView* before) {
+  const auto is_alone = [](const ClusterView& view) {
+    return view.topology().body().members_size() == 1;
+  };
+  if (before == nullptr || !is_alone(*before) || is_alone(*context_.view)) return;
+  if (context_.view->epoch() != before->epoch() + 1) return;
+  context_.majority_floor.raise(ahead_ms(), context_.monotonic_ms());
+}
+
 uint64_t ExpiryClock::ahead_ms() const {
   return now_at(context_.own_floor);
 }
