@@ -27,6 +27,18 @@ class NoLog : public rocksdb::Logger {
   void Logv(const char* /*format*/, va_list /*arguments*/) override {}
 };
 
+// All that was acknowledged before a backup began is in its tables. RocksDB would replay any newer
+// log that it finds beside them, also that of another backup that was unpacked there before.
+class WithoutLogs : public rocksdb::EnvWrapper {
+ public:
+  WithoutLogs() : EnvWrapper(rocksdb::Env::Default()) {}
+  rocksdb::Status GetChildren(const std::string& dir, std::vector<std::string>* names) override {
+    const rocksdb::Status listed = EnvWrapper::GetChildren(dir, names);
+    std::erase_if(*names, [](const std::string& name) { return name.ends_with(".log"); });
+    return listed;
+  }
+};
+
 Status read_only() {
   return {StatusCode::kUnsupported, "a backup cannot be written to"};
 }
@@ -131,7 +143,9 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
   }
   const Sizes sizes = read_sizes(dir);
   if (Status whole = check_sizes(dir, sizes); !whole.ok()) return std::unexpected(std::move(whole));
+  static WithoutLogs env;
   rocksdb::Options options;
+  options.env = &env;
   options.max_open_files = kOpenFilesMax;
   options.info_log = std::make_shared<NoLog>();
   rocksdb::DB* db = nullptr;

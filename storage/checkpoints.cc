@@ -112,7 +112,7 @@ Status Checkpoints::create(const BackupStep& step) {
     return status;
   }
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
-  // Writes the memtables to tables first, so no log is copied.
+  // Writes the memtables to tables first. The log that is copied has only what came later.
   if (Status status = from_rocks(checkpoint->CreateCheckpoint(draft().string())); !status.ok()) {
     return status;
   }

@@ -28,6 +28,7 @@ using enum Table::Align;
 constexpr int kCreateTimeoutS = 600;
 // For all else, at a daemon whose disk hangs.
 constexpr int kStuckTimeoutS = 5;
+constexpr const char* kChangedWords = "the topology has changed meanwhile; start it again";
 
 volatile std::sig_atomic_t interrupted = 0;
 
@@ -47,11 +48,12 @@ struct Holder {
   std::expected<Json, std::string> told{};
   bool may_have_made = false;  // a part for this run of the tool
 
+  uint64_t epoch() const { return told ? told->value("epoch", uint64_t{0}) : 0; }
   bool has(const std::string& backup) const { return find(backup) != nullptr; }
   const Json* find(const std::string& backup) const {
     if (!told) return nullptr;
     for (const Json& held : (*told)["backups"]) {
-      if (held["name"] == backup) return &held;
+      if (held.at("name") == backup) return &held;
     }
     return nullptr;
   }
@@ -79,12 +81,10 @@ std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
   return told;
 }
 
-std::expected<std::vector<Holder>, std::string> members_of(Client& client) {
-  const auto status = fetch_status(client);
-  if (!status) return std::unexpected(status.error());
-  const Json stuck = status->value("waiting_for_disks", Json::array());
+std::vector<Holder> members_of(const Json& status) {
+  const Json stuck = status.value("waiting_for_disks", Json::array());
   std::vector<Holder> holders;
-  for (const Json& member : (*status)["members"]) {
+  for (const Json& member : status["members"]) {
     Holder holder{member["name"].get<std::string>(), member.value("client", std::string())};
     holder.is_stuck = std::find(stuck.begin(), stuck.end(), holder.name) != stuck.end();
     // While a daemon takes the place of a member at its address, both are members.
@@ -94,6 +94,29 @@ std::expected<std::vector<Holder>, std::string> members_of(Client& client) {
     if (std::ranges::none_of(holders, is_same)) holders.push_back(std::move(holder));
   }
   return holders;
+}
+
+// All members, with what they tell. A daemon that has missed epochs may not know them all: then
+// `client` goes on to one that is further.
+std::expected<std::vector<Holder>, std::string> survey(Client& client, bool may_go_on = true) {
+  const auto status = fetch_status(client);
+  if (!status) return std::unexpected(status.error());
+  std::vector<Holder> holders = members_of(*status);
+  for (Holder& holder : holders) holder.told = ask(client, holder, {});
+  const auto furthest = std::ranges::max_element(holders, {}, &Holder::epoch);
+  if (furthest == holders.end() || furthest->epoch() <= status->value("epoch", uint64_t{0}))
+    return holders;
+  if (!may_go_on) return std::unexpected(kChangedWords);
+  auto further = client.connect_to(furthest->address);
+  if (!further) return std::unexpected(further.error());
+  const auto other = fetch_status(*further);
+  if (!other) return std::unexpected(other.error());
+  if (other->value("cluster_id", Json()) != status->value("cluster_id", Json())) {
+    return std::unexpected(furthest->address + " is now the address of another cluster's " +
+                           furthest->name);
+  }
+  client = *std::move(further);
+  return survey(client, false);
 }
 
 std::expected<LiveRing, std::string> fetch_ring(Client& client) {
@@ -138,7 +161,12 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
   std::string absent;
   std::ranges::stable_partition(holders, [](const Holder& holder) { return !holder.is_stuck; });
   for (Holder& holder : holders) {
-    if (holder.is_stuck && missing_parts(before->saved.table, present).empty()) {
+    // Parts of different epochs do not fit together. It may have got this one since it was asked.
+    if (holder.told && holder.epoch() < before->epoch) holder.told = ask(client, holder, {});
+    if (holder.told && holder.epoch() < before->epoch) {
+      holder.told = std::unexpected("it is in epoch " + std::to_string(holder.epoch()) + ", not " +
+                                    std::to_string(before->epoch));
+    } else if (holder.is_stuck && missing_parts(before->saved.table, present).empty()) {
       holder.told = std::unexpected("it waits for its disk");
     } else if (holder.is_stuck && holder.told) {
       print("waits up to " + std::to_string(kCreateTimeoutS / 60) + " min for the disk of " +
@@ -158,6 +186,7 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
       holder.may_have_made = true;
     }
     if (interrupted != 0) return std::unexpected("interrupted");
+    if (holder.epoch() > before->epoch) return std::unexpected(kChangedWords);
     if (holder.told) {
       present.push_back(holder.name);
       if (holder.told->value("is_damaged", Json()) == true) {
@@ -170,9 +199,7 @@ Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::st
   if (!missing_parts(before->saved.table, present).empty()) return std::unexpected(absent);
   const auto after = fetch_ring(client);
   if (!after) return std::unexpected(after.error());
-  if (after->epoch != before->epoch) {
-    return std::unexpected("the topology has changed meanwhile; start it again");
-  }
+  if (after->epoch != before->epoch) return std::unexpected(kChangedWords);
   if (!absent.empty()) {
     warning += "it is whole without the part of " + absent + "\n";
   }
@@ -184,7 +211,7 @@ void print_parts(const std::vector<Holder>& holders, const std::string& name) {
   for (const Holder& holder : holders) {
     const Json* held = holder.find(name);
     if (held == nullptr) continue;
-    table.add({holder.name, (*held)["bytes"].dump(),
+    table.add({holder.name, held->at("bytes").dump(),
                (*holder.told)["path"].get<std::string>() + "/" + name});
   }
   print(table.to_string());
@@ -197,7 +224,7 @@ Json parts_json(const std::vector<Holder>& holders, const std::string& name) {
     if (held == nullptr) continue;
     parts.push_back({{"member", holder.name},
                      {"client", holder.address},
-                     {"bytes", (*held)["bytes"]},
+                     {"bytes", held->at("bytes")},
                      {"path", (*holder.told)["path"].get<std::string>() + "/" + name}});
   }
   return {{"name", name}, {"parts", std::move(parts)}};
@@ -208,7 +235,7 @@ std::vector<std::string> names_of(const std::vector<Holder>& holders) {
   for (const Holder& holder : holders) {
     if (!holder.told) continue;
     for (const Json& held : (*holder.told)["backups"])
-      names.insert(held["name"].get<std::string>());
+      names.insert(held.at("name").get<std::string>());
   }
   return {names.begin(), names.end()};
 }
@@ -216,15 +243,14 @@ std::vector<std::string> names_of(const std::vector<Holder>& holders) {
 }  // namespace
 
 Outcome backup(Client& client, std::string name, std::optional<size_t> keep, bool json) {
-  auto holders = members_of(client);
+  auto holders = survey(client);
   if (!holders) return std::unexpected(holders.error());
   // A cluster that has lost the time may need a backup all the more.
   long long time_ms = std::time(nullptr) * 1000;
   if (name.empty() || keep) time_ms = fetch_time_ms(client).value_or(time_ms);
   const std::string now = backup_name(time_ms / 1000);
   if (name.empty()) name = now;
-  for (Holder& holder : *holders) {
-    holder.told = ask(client, holder, {});
+  for (const Holder& holder : *holders) {
     if (holder.has(name)) {
       return std::unexpected(holder.name + " has a backup '" + name + "' already");
     }
@@ -260,9 +286,8 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
 }
 
 Outcome list_backups(Client& client, bool json) {
-  auto holders = members_of(client);
+  auto holders = survey(client);
   if (!holders) return std::unexpected(holders.error());
-  for (Holder& holder : *holders) holder.told = ask(client, holder, {});
   const std::vector<std::string> names = names_of(*holders);
   if (json) {
     Json list = Json::array();
@@ -277,7 +302,7 @@ Outcome list_backups(Client& client, bool json) {
     for (const Holder& holder : *holders) {
       const Json* held = holder.find(name);
       if (held == nullptr) continue;
-      bytes += (*held)["bytes"].get<uint64_t>();
+      bytes += held->at("bytes").get<uint64_t>();
       members += (members.empty() ? "" : " ") + holder.name;
     }
     table.add({name, std::to_string(bytes), members});
@@ -290,9 +315,8 @@ Outcome list_backups(Client& client, bool json) {
 }
 
 Outcome delete_backup(Client& client, const std::string& name) {
-  auto holders = members_of(client);
+  auto holders = survey(client);
   if (!holders) return std::unexpected(holders.error());
-  for (Holder& holder : *holders) holder.told = ask(client, holder, {});
   const auto held = std::ranges::count_if(*holders, [&](const Holder& h) { return h.has(name); });
   if (held == 0) return std::unexpected("no member has a backup '" + name + "'");
   const std::string failures = delete_everywhere(client, *holders, name) + untold(*holders);

@@ -41,14 +41,6 @@ std::expected<Endpoint, std::string> parse_endpoint(std::string_view text) {
   return Endpoint{std::string(host), port};
 }
 
-// The answer of one command, or its error.
-std::expected<Reply, std::string> only(std::expected<std::vector<Reply>, std::string> replies) {
-  if (!replies) return std::unexpected(std::move(replies.error()));
-  Reply& reply = replies->front();
-  if (reply->type == REDIS_REPLY_ERROR) return std::unexpected(std::string(text_of(*reply)));
-  return std::move(reply);
-}
-
 // The daemon has done none of this, and another one may. A part of it is not sent again: commands
 // on one key would lose their order.
 bool is_unavailable(const std::vector<Reply>& replies) {
@@ -252,8 +244,22 @@ std::expected<Reply, std::string> Client::ask(const std::vector<std::string_view
   return only(ask_all({arguments}));
 }
 
+std::expected<Reply, std::string> only(std::expected<std::vector<Reply>, std::string> replies) {
+  if (!replies) return std::unexpected(std::move(replies.error()));
+  Reply& reply = replies->front();
+  if (reply->type == REDIS_REPLY_ERROR) return std::unexpected(std::string(text_of(*reply)));
+  return std::move(reply);
+}
+
 std::string_view text_of(const redisReply& reply) {
   return reply.str == nullptr ? std::string_view() : std::string_view(reply.str, reply.len);
+}
+
+bool is_transient(const redisReply& reply) {
+  const std::string_view words = text_of(reply);
+  return reply.type == REDIS_REPLY_ERROR &&
+         (words.starts_with("TIMEOUT") || words.starts_with("UNAVAILABLE") ||
+          words.starts_with("BUSY"));
 }
 
 }  // namespace torc::ctl

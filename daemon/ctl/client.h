@@ -6,6 +6,7 @@
 
 #include <hiredis/hiredis.h>
 
+#include <chrono>
 #include <expected>
 #include <memory>
 #include <optional>
@@ -100,7 +101,16 @@ class Client {
   std::optional<TlsStream> tls_;  // over the context's socket
 };
 
+// The answer of one command, or its error.
+std::expected<Reply, std::string> only(std::expected<std::vector<Reply>, std::string> replies);
+
 // The bytes of a string or status answer; of another one, none.
 std::string_view text_of(const redisReply& reply);
+
+// Whether this is an error that may be gone a little later. Commands that take long, such as export
+// and restore, then try so often, with this delay.
+bool is_transient(const redisReply& reply);
+constexpr int kTriesMax = 10;
+constexpr auto kRetryDelay = std::chrono::seconds(1);
 
 }  // namespace torc::ctl

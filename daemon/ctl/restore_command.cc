@@ -18,8 +18,6 @@ namespace {
 
 constexpr size_t kWrittenAtOnce = 512;
 constexpr size_t kWrittenBytesAtOnce = 4 << 20;
-constexpr int kTriesMax = 10;
-constexpr auto kRetryDelay = std::chrono::seconds(1);
 // After a connection broke: so long its last writes may still run.
 constexpr auto kWriteTimeMax = std::chrono::seconds(5);
 constexpr auto kProgressInterval = std::chrono::seconds(1);
@@ -212,9 +210,7 @@ class Restorer {
           continue;
         }
         why = words;
-        const bool may_go_better = words.starts_with("TIMEOUT") ||
-                                   words.starts_with("UNAVAILABLE") || words.starts_with("BUSY");
-        if (!may_go_better || tries >= kTriesMax) {
+        if (!is_transient(reply) || tries >= kTriesMax) {
           return std::unexpected(why + " (start it again with --merge; what is there stays)");
         }
         failed.push_back(std::move(commands[i]));

@@ -56,6 +56,23 @@ TEST_CASE("checkpoints: a backup has the store as it was, and survives what the 
   CHECK_FALSE((*backup)->write(change, true).ok());
 }
 
+TEST_CASE("checkpoints: a later log that lies beside a backup changes nothing") {
+  const TempDir temp;
+  const auto engine = RocksEngine::open(temp.data()).value();
+  const std::vector<Mutation> first{{"a", "1"}};
+  REQUIRE(engine->write(first, false).ok());
+  const fs::path path = fs::path(engine->backup({BackupStep::kCreate, "a", ""})->path) / "a";
+  const std::vector<Mutation> later{{"a", "2"}};
+  REQUIRE(engine->write(later, true).ok());
+  int copied = 0;
+  for (const auto& file : fs::directory_iterator(temp.data())) {
+    if (file.path().extension() != ".log") continue;
+    fs::copy_file(file, path / ("00010" + std::to_string(copied++) + ".log"));
+  }
+  REQUIRE(copied > 0);
+  CHECK(value_of(*CheckpointReader::open(path).value(), "a") == "1");
+}
+
 TEST_CASE("checkpoints: backups are listed and deleted, and a wrong name changes nothing") {
   const TempDir temp;
   const auto engine = RocksEngine::open(temp.data()).value();
