@@ -131,7 +131,7 @@ Outcome plan(Client& client, const std::vector<std::string>& words, bool json) {
   if (std::string refusal = refusal_of(*shown); !refusal.empty()) {
     return std::unexpected("this cannot be committed: " + refusal);
   }
-  if (!json) print("\ncommit it with: torc commit " + text((*shown)["plan"]) + "\n");
+  if (!json) print("\ncommit it with: torc commit " + text(shown->at("plan")) + "\n");
   return {};
 }
 

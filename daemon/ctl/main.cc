@@ -32,6 +32,12 @@ int fail(const std::string& why, int code) {
   return code;
 }
 
+// The exit code of a command that went well, unless its output is lost.
+int succeed() {
+  const Outcome written = flush_output();
+  return written ? 0 : fail(written.error(), kRefused);
+}
+
 // CLI11 takes an empty text for no number, wraps a large one, and its words name the largest
 // double.
 auto at_least(uint32_t least) {
@@ -270,7 +276,7 @@ int main(int argc, char** argv) {
 
   command("export", "print all plain keys as SET commands, for `import` and `redis-cli --pipe`",
           export_keys);
-  command("import", "run the commands on standard input, as `export` prints them", import_keys);
+  command("import", "run the SET commands on standard input, as `export` prints them", import_keys);
 
   std::string backup_name;
   std::optional<size_t> keep;
@@ -349,7 +355,7 @@ int main(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    if (error.get_exit_code() == 0) return app.exit(error);
+    if (error.get_exit_code() == 0 && app.exit(error) == 0) return succeed();
     // For an unknown command, CLI11 only reports that a command is missing.
     const auto words = app.remaining();
     if (app.get_subcommands().empty() && !words.empty()) {
@@ -360,9 +366,8 @@ int main(int argc, char** argv) {
   }
   if (run_offline) {
     const PlacementResult result = run_offline();
-    if (const Outcome written = flush_output(); !written) return fail(written.error(), kRefused);
-    if (!result) return fail(result.error().words, result.error().is_usage ? kUsage : kRefused);
-    return 0;
+    if (const int code = succeed(); code != 0 || result) return code;
+    return fail(result.error().words, result.error().is_usage ? kUsage : kRefused);
   }
   const auto endpoints = parse_endpoints(addresses);
   if (!endpoints) return fail(endpoints.error(), kUsage);
@@ -386,6 +391,5 @@ int main(int argc, char** argv) {
     return fail(std::string("the daemon's answer is not what torc expects: ") + error.what(),
                 kRefused);
   }
-  if (const Outcome written = flush_output(); !written) return fail(written.error(), kRefused);
-  return 0;
+  return succeed();
 }

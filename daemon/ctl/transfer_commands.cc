@@ -1,11 +1,13 @@
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstdio>
 #include <cstdlib>
 #include <deque>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -23,7 +25,8 @@ constexpr long long kNoKey = -2;  // says PEXPIRETIME
 constexpr size_t kWrittenAtOnce = 256;
 constexpr size_t kWrittenBytesAtOnce = 1 << 20;
 
-constexpr const char* kNoCommands = "the input is no list of commands, as `torc export` writes it";
+constexpr const char* kNoCommands =
+    "the input is no list of commands, as `torc export` writes it: only SET is taken";
 
 // A SET that stores the key as it is, with its expiry.
 std::string set_command(std::string_view key, std::string_view value, long long expires_at_ms) {
@@ -43,6 +46,17 @@ struct Exported {
 
 bool is_unreadable(std::string_view error) {
   return error.starts_with("ERR storage failed");
+}
+
+// An export cannot go on where it has stopped, so it outlasts short trouble.
+std::expected<std::vector<Reply>, std::string> ask_with_retries(
+    Client& client, const std::vector<std::vector<std::string_view>>& commands) {
+  for (int tries = 1;; ++tries) {
+    auto replies = client.ask_all(commands);
+    const auto may_pass = [](const Reply& reply) { return is_transient(*reply); };
+    if (!replies || tries == kTriesMax || std::ranges::none_of(*replies, may_pass)) return replies;
+    std::this_thread::sleep_for(kRetryDelay);
+  }
 }
 
 // What GET and PEXPIRETIME answer for a key. Either can be an error.
@@ -72,7 +86,7 @@ std::expected<std::vector<Read>, std::string> read_keys(Client& client,
       commands.insert(commands.end(), {{"GET", key}, {"PEXPIRETIME", key}});
     }
   }
-  auto replies = client.ask_all(commands);
+  auto replies = ask_with_retries(client, commands);
   if (!replies) return std::unexpected(replies.error());
   if (server == Server::kTorc && replies->front()->type == REDIS_REPLY_ERROR) {
     const std::string_view error = text_of(*replies->front());
@@ -131,6 +145,11 @@ std::vector<std::string_view> arguments_of(const redisReply& command) {
   return arguments;
 }
 
+bool is_set(std::string_view command) {
+  return std::ranges::equal(command, std::string_view("SET"), {},
+                            [](unsigned char c) { return std::toupper(c); });
+}
+
 // Commands that wait to be sent together.
 struct Waiting {
   std::vector<Reply> owned{};
@@ -173,7 +192,7 @@ Outcome export_keys(Client& client) {
   };
   std::string cursor = "0";
   do {
-    const auto page = client.ask({"SCAN", cursor, "COUNT", kScanCount});
+    const auto page = only(ask_with_retries(client, {{"SCAN", cursor, "COUNT", kScanCount}}));
     if (!page && is_unreadable(page.error())) {
       // The high half of a cursor is the partition (node/data/scanner.h).
       cursor = std::to_string(((std::strtoull(cursor.c_str(), nullptr, 10) >> 32) + 1) << 32);
@@ -223,7 +242,8 @@ Outcome import_keys(Client& client) {
       if (found == nullptr) break;
       Reply command(static_cast<redisReply*>(found));
       auto arguments = arguments_of(*command);
-      if (arguments.empty()) return std::unexpected(kNoCommands);
+      // Others, such as MULTI, can answer OK for what is never stored.
+      if (arguments.empty() || !is_set(arguments.front())) return std::unexpected(kNoCommands);
       for (const std::string_view argument : arguments) waiting.bytes += argument.size();
       waiting.commands.push_back(std::move(arguments));
       waiting.owned.push_back(std::move(command));

@@ -1,6 +1,7 @@
 #include "daemon/ctl/user_command.h"
 
 #include <openssl/rand.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -39,6 +40,14 @@ std::string read_password(size_t bytes_max = SIZE_MAX) {
   }
   if (password.ends_with('\r')) password.pop_back();
   return password;
+}
+
+// Also under another name, such as /dev/stdin.
+bool is_standard_input(const std::string& file) {
+  struct stat named{};
+  struct stat input{};
+  return file == "-" || (::stat(file.c_str(), &named) == 0 && ::fstat(STDIN_FILENO, &input) == 0 &&
+                         named.st_dev == input.st_dev && named.st_ino == input.st_ino);
 }
 
 // JSON's strings and lists are also TOML's, but for surrogate pairs, and DEL as it is.
@@ -101,7 +110,8 @@ std::expected<std::string, std::string> find_password(const std::string& file) {
   const char* given = std::getenv("TORC_PASSWORD");
   if (file.empty()) return given == nullptr ? "" : given;
   // The rest of standard input may be a value, or keys to import.
-  auto text = file == "-" ? read_password(kFileBytesMax) : read_file(file, kFileBytesMax);
+  auto text =
+      is_standard_input(file) ? read_password(kFileBytesMax) : read_file(file, kFileBytesMax);
   if (!text) return text;
   if (text->size() > kFileBytesMax)
     return std::unexpected(file + ": more than " + std::to_string(kFileBytesMax) + " bytes");
