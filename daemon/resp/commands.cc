@@ -149,8 +149,6 @@ void abort_exec(Connection& connection, Action& action) {
       action);
 }
 
-constexpr const char* kPreviousErrors = " because of previous errors.";
-
 // What runs at once though a transaction is open.
 bool is_never_queued(const Command& command) {
   constexpr auto kHandlers =
@@ -236,15 +234,10 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
   // As in Redis, MULTI or WATCH out of place does no harm.
   Transaction& transaction = connection.transaction;
   if (transaction.is_open && !has_run && is_error(action)) {
-    transaction.refuse(kPreviousErrors);
+    transaction.refuse(Transaction::kPreviousErrorsWords);
   } else if (!transaction.is_open && command != nullptr && command->handler == handlers::watch &&
              arguments.size() > 1 && is_error(action)) {
-    // Only a WATCH of the same key is a new try.
-    if (!transaction.key) transaction.key = arguments[1].substr(0, node::kKeyBytesMax + 1);
-    // A pipeline has sent its EXEC already. A new try would forget what an earlier WATCH has read.
-    transaction.refuse(transaction.command.is_watched() || arguments.size() > 2
-                           ? kPreviousErrors
-                           : Transaction::kUnreadWords);
+    transaction.on_watch_refused(arguments[1], arguments.size() - 1);
   }
 }
 

@@ -72,4 +72,10 @@ void Transaction::on_watched(const node::Reply& reply) {
   if (read->found) command.set_watched_expiry(static_cast<uint64_t>(read->expires_at_ms));
 }
 
+void Transaction::on_watch_refused(std::string_view first_key, size_t keys) {
+  // Only a WATCH of the same key is a new try, and none may forget what an earlier one has read.
+  if (!key) key = first_key.substr(0, node::kKeyBytesMax + 1);
+  refuse(command.is_watched() || keys > 1 ? kPreviousErrorsWords : kUnreadWords);
+}
+
 }  // namespace torc::resp

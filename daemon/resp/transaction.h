@@ -18,6 +18,7 @@ struct Transaction {
   static constexpr size_t kStepsMax = 1024;
   static constexpr size_t kBytesMax = node::kValueBytesMax;  // of all values together
   static constexpr const char* kUnreadWords = ": the key that it watches could not be read";
+  static constexpr const char* kPreviousErrorsWords = " because of previous errors.";
 
   bool is_open = false;              // between MULTI and EXEC
   std::optional<std::string> key{};  // of everything below
@@ -41,6 +42,8 @@ struct Transaction {
   void refuse(std::string reason);
   // WATCH has read its key.
   void on_watched(const node::Reply& reply);
+  // A WATCH of so many keys was refused. EXEC will be, too: a pipeline has sent it already.
+  void on_watch_refused(std::string_view first_key, size_t keys);
 
  private:
   void add_step(pb::AtomicStep step, Rendering rendering);
