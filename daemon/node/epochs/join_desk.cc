@@ -97,6 +97,10 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
     return refuse(to, newcomer, kBusyWords, JoinRefused::WAIT);
   }
   if (!wait.empty()) return refuse(to, newcomer, wait, JoinRefused::WAIT);
+  if (message.join().replace() && may_have_just_joined(newcomer.name())) {
+    return refuse(to, newcomer, "it is not yet known whether '" + newcomer.name() + "' runs",
+                  JoinRefused::WAIT);
+  }
   if (is_waiting(id) || joins_.size() + heirs_.size() == kJoinsMax) return;
   EpochChange trial = change();
   (message.join().replace() ? trial.replaces : trial.joins).push_back(newcomer);
@@ -158,6 +162,12 @@ bool JoinDesk::is_waiting(NodeId newcomer) const {
   return std::ranges::any_of(joins_, same_id) || std::ranges::any_of(heirs_, same_id);
 }
 
+bool JoinDesk::may_have_just_joined(const std::string& name) const {
+  const pb::TopologyMember* const holder = context_.view->topology().find(name);
+  if (holder == nullptr || context_.now.at >= hears_all_at_) return false;
+  return !context_.is_live({holder->id()}) && context_.may_live({holder->id()});
+}
+
 bool JoinDesk::has_silent() const {
   return std::ranges::any_of(asked_at_, [this](const auto& asked) {
     return context_.now.at - asked.second > kSilenceMax;
@@ -181,6 +191,9 @@ void JoinDesk::on_view_changed() {
       return view.topology().find(NodeId{join.id()}) != nullptr;
     });
   }
+  hears_all_at_ = context_.now.at + kUnheardMax;
+  // Another has got the place. They ask again.
+  std::erase_if(heirs_, [this](const auto& heir) { return may_have_just_joined(heir.name()); });
   if (view.transition_id() != 0) {
     for (const pb::TopologyMember& join : std::exchange(joins_, {})) {
       refuse(address_of(join), join, kBusyWords, JoinRefused::WAIT);

@@ -23,6 +23,9 @@ class JoinDesk {
   static constexpr Duration kWindow = std::chrono::milliseconds(200);
   // A newcomer that has not asked again for so long may have ended.
   static constexpr Duration kSilenceMax = std::chrono::seconds(5);
+  // Gossip calls a new member dead until it is first heard. For so long after an epoch, a member
+  // that was never heard is not replaced.
+  static constexpr Duration kUnheardMax = std::chrono::seconds(10);
   static constexpr size_t kJoinsMax = 256;  // waiting; more are dropped, and come again
   static constexpr int kOthersMax = 16;     // members that a waiting newcomer is told
   static constexpr uint64_t kWindowTimer = 0;
@@ -51,6 +54,7 @@ class JoinDesk {
   // A daemon that has lost its store asks for a place that has long been another's.
   bool is_superseded(const pb::JoinRequest& join) const;
   bool is_waiting(NodeId newcomer) const;
+  bool may_have_just_joined(const std::string& name) const;
   // Why nobody can take the place of this member now: the last copy of its data would be given up.
   // REQUIRES: there is such a member.
   std::string copy_objection(const std::string& name) const;
@@ -67,6 +71,7 @@ class JoinDesk {
   std::vector<pb::TopologyMember> heirs_;  // to take over the name of a dead member
   std::map<NodeId, Instant> asked_at_;     // last, by each of them
   Deadlines::Handle window_timer_ = 0;
+  Instant hears_all_at_;
 };
 
 }  // namespace torc::node

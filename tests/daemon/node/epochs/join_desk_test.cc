@@ -69,6 +69,7 @@ TEST_CASE("joins: one that comes while others join waits until their data has mo
 
 TEST_CASE("joins: a dead member is replaced while data moves, even one that joins itself") {
   ProposerBench bench(joining(*joined(*founded(), {2, 3}), {4}));
+  bench.wait(JoinDesk::kUnheardMax);
   for (const uint32_t dead : {3u, 4u}) {
     pb::TopologyMember heir = member(dead);
     heir.set_id(id_of(10 + dead).value);
@@ -82,6 +83,37 @@ TEST_CASE("joins: a dead member is replaced while data moves, even one that join
   CHECK(topology.find(id_of(3))->role() == pb::LEAVING);
   CHECK(topology.find(id_of(14)) != nullptr);
   CHECK(topology.find(id_of(4)) == nullptr);  // it owned nothing
+}
+
+TEST_CASE("joins: a member that has just joined is not replaced before it can have been heard") {
+  const auto three = joined(*founded(), {2, 3});
+  ProposerBench bench(three);
+  bench.wait(JoinDesk::kUnheardMax);
+  bench.publish(joining(*three, {4}));
+  pb::TopologyMember heir = member(4);
+  heir.set_id(id_of(14).value);
+  bench.ask_to_join(heir, true);
+  CHECK(bench.refusal() == "wait: it is not yet known whether 'n4' runs");
+  bench.wait(JoinDesk::kUnheardMax);
+  bench.ask_to_join(heir, true);
+  bench.wait(JoinDesk::kWindow);
+  bench.agree({2});
+  CHECK(bench.context.view->topology().find(id_of(14)) != nullptr);
+}
+
+TEST_CASE("joins: of two that ask for one place, the second does not replace the first") {
+  const auto three = joined(*founded(), {2, 3});
+  ProposerBench bench(three);
+  bench.wait(JoinDesk::kUnheardMax);
+  pb::TopologyMember second = member(23);
+  second.set_name("n3");
+  bench.ask_to_join(second, true);
+  EpochChange first{.replaces = {member(13)}};
+  first.replaces[0].set_name("n3");
+  bench.publish(view_of(next_epoch(*three, first)));
+  bench.wait(JoinDesk::kWindow);
+  bench.agree({2});
+  CHECK(bench.context.view->topology().find(id_of(23)) == nullptr);
 }
 
 TEST_CASE("joins: the damaged disk of a member that was replaced does not take the place again") {
