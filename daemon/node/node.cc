@@ -73,6 +73,7 @@ void Node::Impl::on_state_ready() {
 void Node::Impl::on_view_changed(const ClusterView* before) {
   const ClusterView& view = *context_.view;
   replica_.on_view_changed();  // first: others may write to it at once
+  expiry_clock_.on_view_changed(before);
   context_.metrics.epoch = view.epoch();
   context_.metrics.digest = view.digest();
   context_.env.log(LogLevel::kInfo,
@@ -103,6 +104,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     twin_.start();
     seeds_.start();
     service_.start();
+    streams_.start();
   } else {
     service_.look();
   }

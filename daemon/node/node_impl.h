@@ -43,6 +43,7 @@
 #include "daemon/node/operators/ring_json.h"
 #include "daemon/node/operators/service_watch.h"
 #include "daemon/node/operators/status_desk.h"
+#include "daemon/node/operators/stream_watch.h"
 #include "daemon/node/operators/time_desk.h"
 #include "daemon/node/repair/repairer.h"
 
@@ -184,6 +185,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   BackupDesk backups_{context_, ring_};
   TimeDesk time_{context_, clock_watch_};
   ServiceWatch service_{context_};
+  StreamWatch streams_{context_};
 };
 
 }  // namespace torc::node

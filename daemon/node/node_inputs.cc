@@ -80,6 +80,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       return coordinator_.on_page_reply(message);
     case Message::kGossip:
       service_.on_gossip(message);
+      streams_.on_gossip(message);
       // By a stream, only to see whether the sender lives.
       if (message.wall_ms() == 0) return gossip_.on_packet(message);
       if (context_.named_in_topology(from) != nullptr)
@@ -91,6 +92,8 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       return gossip_.on_packet(message);
     case Message::kPushPull:
       return gossip_.on_push_pull(message);
+    case Message::kStreamProbe:
+      return streams_.on_probe(message);
     case Message::kTopologyPull:
       return keeper_.on_pull(message);
     case Message::kTopology:

@@ -20,5 +20,54 @@ TEST_CASE("health: the status tells at once of a majority that is lost for the s
   CHECK(status.text.contains("can be neither read nor written"));
 }
 
+TEST_CASE("health: members that only datagrams reach count as down, until streams work again") {
+  Story story(3);
+  story.form();
+  const auto status = [&] {
+    return std::get<node::TextReply>(*story.call(0, node::StatusRequest{})).text;
+  };
+  story.network().config().stream_loss = 1'000'000;
+  story.run_for(seconds(15));
+  CHECK(story.node(0).metrics().members_alive == 3);
+  CHECK(story.node(0).metrics().partitions_unavailable > 0);
+  CHECK(status().contains("can be neither read nor written"));
+  CHECK(status().contains("no TCP passes to and from n2, n3"));
+  story.network().config().stream_loss = 0;
+  story.run_for(seconds(4));
+  CHECK(story.node(0).metrics().partitions_unavailable == 0);
+  CHECK_FALSE(status().contains("no TCP"));
+}
+
+TEST_CASE("health: atomic commands do not wait for a member that no stream reaches") {
+  Story story(3);
+  story.form();
+  story.network().cut(1, 0);
+  story.run_for(seconds(30));
+  for (int k = 0; k < 12; ++k) {
+    for (size_t i = 0; i < story.size(); ++i) {
+      CAPTURE(k);
+      CAPTURE(i);
+      node::AtomicRequest request{.key = std::to_string(k), .command = {}};
+      request.command.add_steps()->set_kind(pb::AtomicStep::ADD);
+      request.command.mutable_steps(0)->set_number(1);
+      const Instant began = story.now();
+      CHECK(std::holds_alternative<node::AtomicReply>(*story.call(i, request)));
+      CHECK(story.now() - began < seconds(1));
+    }
+  }
+}
+
+TEST_CASE("health: a member that is heard only through others counts as down after a restart") {
+  Story story(3);
+  story.form();
+  story.crash(0);
+  story.network().cut(1, 0);
+  story.start(0);
+  story.run_for(seconds(30));
+  CHECK(story.node(0).metrics().members_alive == 3);
+  const auto status = std::get<node::TextReply>(*story.call(0, node::StatusRequest{}));
+  CHECK(status.text.contains("no TCP passes to and from n2,"));
+}
+
 }  // namespace
 }  // namespace torc::sim

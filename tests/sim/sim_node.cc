@@ -222,6 +222,11 @@ void SimNode::fire_timer() {
   after_input();
 }
 
+void SimNode::tell_disk_space(node::DiskSpace space) {
+  node_->on_disk_space(space, now());
+  after_input();
+}
+
 void SimNode::command(node::RequestId id, node::Request request) {
   assert(running());
   input([this, id, asked = std::move(request)]() mutable {

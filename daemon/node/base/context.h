@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -109,6 +110,8 @@ class NodeContext {
   // ExpiryClock.
   RunningFloor own_floor{};
   RunningFloor majority_floor{};
+  // Members that are alive by their datagrams, and of no use for requests. Set by StreamWatch.
+  std::set<NodeId> without_streams{};
   // How long requests of clients wait for this daemon's disk, smoothed over the last few dozen, and
   // how many have waited so far. Set by the Replica.
   Duration storage_wait{};

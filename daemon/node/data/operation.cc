@@ -146,7 +146,9 @@ std::optional<uint32_t> Operation::index_of(NodeId id) const {
 }
 
 bool Operation::reachable(uint32_t index) const {
-  return context().is_live(owners_[index]) && !contains(left_out_, owners_[index]);
+  const NodeId id = owners_[index];
+  return context().is_live(id) && !context().without_streams.contains(id) &&
+         !contains(left_out_, id);
 }
 
 ReplicaSet Operation::reachable() const {
@@ -240,6 +242,7 @@ pb::ReplicaStatus Operation::send_read(uint32_t index, pb::Envelope& message) {
                                                                  .expires_at = read.expires_at(),
                                                                  .closed = read.closed(),
                                                                  .ballot = read.ballot(),
+                                                                 .yields = read.yields(),
                                                                  .summary = read.summary()});
   if (status == pb::PROMISED) return status;
   if (!note_refusal(index, status, view().epoch())) await(index);

@@ -172,6 +172,7 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
   packet_.set_expiry_floor(context_.own_floor.at(monotonic_ms));
   packet_.set_majority_floor(context_.majority_floor.at(monotonic_ms));
   tell_refusals(context_, packet_);
+  packet_.set_answers_stream_probes(true);
   // No two datagrams have the same clock, so that one which is sent again can be told.
   context_.tick();
   context_.send(to, Channel::kDatagram, packet_);
@@ -181,6 +182,7 @@ void GossipLink::send_packet_by_stream(const Address& to, const pb::GossipPacket
   pb::Envelope message;
   *message.mutable_gossip() = packet;
   tell_refusals(context_, message);
+  message.set_answers_stream_probes(true);
   context_.send(to, Channel::kStream, message);
 }
 

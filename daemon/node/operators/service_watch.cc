@@ -73,7 +73,10 @@ void ServiceWatch::look() {
   const bool are_few = 2 * alive < members.size();
   const Availability found = availability_of(
       *context_.view,
-      [&](NodeId member) { return are_few ? is_alive(member) : context_.is_live(member); },
+      [&](NodeId member) {
+        return (are_few ? is_alive(member) : context_.is_live(member)) &&
+               !context_.without_streams.contains(member);
+      },
       refusals);
   context_.metrics.partitions = found.partitions;
   context_.metrics.partitions_unavailable = found.unavailable;

@@ -159,6 +159,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       std::ranges::any_of(body.members(), [&](const auto& one) { return is_suspect({one.id()}); });
   const bool are_few = 2 * std::ssize(replies) < body.members_size() && has_doubts;
   const auto runs = [&](NodeId id) {
+    if (context.without_streams.contains(id)) return replies.contains(id);
     return id != context.self && (is_suspect(id) || are_few) ? replies.contains(id)
                                                              : context.is_live(id);
   };
