@@ -264,8 +264,10 @@ Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
     return MergeRecordResult{.stored = {}, .existed = true, .before = {}, .wrong_type = true};
   }
 
-  if ((stored->ballot > incoming->ballot && request.origin != Origin::kCopy) ||
-      (stored->is_claimed && is_plain_write)) {
+  // A claim stays beside causal values that have won over it, and must not keep more of them out.
+  const bool meets_claim =
+      stored->is_claimed && request.origin == Origin::kClient && !stored->has_siblings();
+  if ((stored->ballot > incoming->ballot && request.origin != Origin::kCopy) || meets_claim) {
     return MergeRecordResult{
         .stored = stored->version, .existed = false, .before = {}, .outvoted = true};
   }

@@ -158,7 +158,7 @@ TEST_CASE("causal: a value that one owner has beside a plain one can be read and
   story.settle();
   story.crash(2);
   for (const std::string& key : keys) {
-    CHECK(is_wrong_type(story.put(1, key, "more")));
+    CHECK(story.set(1, key, "more") == "TIMEOUT");  // not all owners refuse it
     const node::CausalReply found = story.getv(1, key);
     CHECK(found.values == Values{"causal"});
     CHECK(story.delv(1, key, found.context) == "OK");
@@ -203,12 +203,32 @@ TEST_CASE("causal: an atomic command that was refused does not keep a key from b
   }
 }
 
+TEST_CASE("causal: a plain write that an owner has stored is not called refused") {
+  CausalStory story;
+  CHECK(story.setv(0, "k", "v") == "OK");
+  story.run_for(seconds(1));
+  const std::string context = story.getv(2, "k").context;
+  // The deletion reaches n3 first, and n3 answers last.
+  for (const size_t i : {0, 1}) story.network().clog(2, i, microseconds(100'000));
+  const uint64_t merges = story.node(2).metrics().replica_merges;
+  story.submit(2, CausalStory::putv("k", std::nullopt, context), [](const node::Reply*) {});
+  REQUIRE(
+      story.run_until([&] { return story.node(2).metrics().replica_merges > merges; }, seconds(2)));
+  story.run_for(microseconds(10'000));
+  CHECK(story.set(0, "k", "plain") == "TIMEOUT");
+  story.run_for(seconds(10));
+  CHECK(heard(story.call(0, node::GetRequest{"k", {node::Level::kAll}})) == "plain");
+}
+
 TEST_CASE("causal: after a restart of all daemons a plain write still does not overwrite the key") {
   CausalStory story;
   CHECK(story.setv(0, "k", "v") == "OK");
   for (size_t i = 0; i < story.size(); ++i) story.crash(i);
   story.start_all();
   story.settle();
+  CHECK(story.set(0, "k", "w") == "TIMEOUT");  // one owner had not stored the value yet
+  CHECK(story.getv(0, "k").values == Values{"v"});
+  story.run_for(seconds(10));
   CHECK(is_wrong_type(story.put(0, "k", "w")));
   CHECK(story.getv(0, "k").values == Values{"v"});
 }

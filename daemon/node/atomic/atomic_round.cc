@@ -43,6 +43,7 @@ void AtomicRound::advance() {
           start_over();
           break;
         }
+        if ((differing_ & expected() & reachable()) != 0) return;
         is_prepared_ = true;
         stage_ = Stage::kDeciding;
         break;
@@ -94,10 +95,13 @@ void AtomicRound::prepare() {
   work_.lead->purged = 0;
   work_.lead->closed = UINT64_MAX;
   work_.lead->claimed_until.reset();
+  work_.lead->known = 0;
   expiry_floor_ = 0;
   holders_ = 0;
   replies_ = QuorumTally(majority());
   ask_.mutable_read()->set_ballot(work_.lead->ballot.hlc);
+  // Else plain writes could keep the key from ever becoming atomic.
+  ask_.mutable_read()->set_yields(!has_proposed_);
   stage_ = Stage::kPreparing;
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (reachable(i)) ask(i);
@@ -112,7 +116,9 @@ void AtomicRound::ask(uint32_t index) {
 
 void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
   const auto index = index_of(from);
-  if (!index || (stage_ != Stage::kPreparing && !is_self(*index))) return;
+  if (!index) return;
+  if (stage_ == Stage::kAccepting && is_claiming_) note_late_promise(*index, outcome);
+  if (stage_ != Stage::kPreparing && !is_self(*index)) return;
   heard_from(*index);
   if (stage_ != Stage::kPreparing) {
     // The others were quicker than this daemon's disk, and its write has waited for this read.
@@ -121,6 +127,7 @@ void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
   }
   if (outcome.status == pb::OK && RecordView::parse(outcome.record)) {
     join_in(*index, std::move(outcome.record));
+    work_.lead->known |= 1u << *index;
     work_.lead->purged = std::max(work_.lead->purged, outcome.closed);
     work_.lead->closed = std::min(work_.lead->closed, outcome.closed);
     expiry_floor_ = std::max(expiry_floor_, outcome.expiry_floor);
@@ -206,7 +213,8 @@ bool AtomicRound::decide() {
   }
   if (!base->ballot && work_.lead->claimed_until != alive_until_ &&
       context().keeps(Rule::kClaimFirst)) {
-    return claim(*base);
+    claim(*base);
+    return true;
   }
   const auto hlc = services().clock.mint();
   if (!hlc) return false;
@@ -227,21 +235,6 @@ bool AtomicRound::decide() {
   return true;
 }
 
-bool AtomicRound::claim(const RecordView& base) {
-  RecordView claimed = base;
-  if (!base.version) {
-    const auto hlc = services().clock.mint();
-    if (!hlc) return false;
-    claimed.version = claim_ = {*hlc, context().self};
-    claimed.tombstone = true;
-  }
-  claimed.is_claimed = true;
-  is_claiming_ = true;
-  std::string siblings;
-  propose(storage::join(claimed, {}, siblings));  // without an expiry that is dead
-  return true;
-}
-
 void AtomicRound::propose(const RecordView& record) {
   pb::MergeRequest& merge = *merge_.mutable_merge();
   merge.set_record(storage::encode(record));
@@ -252,6 +245,7 @@ void AtomicRound::propose(const RecordView& record) {
   merge.set_partition(partition());
   merge.set_alive_until(alive_until_);
   replies_ = QuorumTally(majority());
+  has_proposed_ = true;
   stage_ = Stage::kAccepting;
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (reachable(i)) write(i);
@@ -295,7 +289,7 @@ void AtomicRound::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
   if (stage_ != Stage::kAccepting || !index) return;
   heard_from(*index);
   if (outcome.status == pb::OK) {
-    replies_.agree(*index);
+    counts(*index) ? replies_.agree(*index) : replies_.fail(*index);
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     note_failure(*index, outcome.status);
     context().observe(outcome.stale.hlc);
@@ -315,6 +309,7 @@ void AtomicRound::note_missed() {
 }
 
 void AtomicRound::restart() {
+  differing_ = 0;
   // Its promises may be incomplete, or it is unknown which owners have the record.
   work_.lead.reset();
   stage_ = Stage::kAddressing;
@@ -331,11 +326,16 @@ void AtomicRound::start_over() {
 }
 
 void AtomicRound::resend() {
+  if (stage_ == Stage::kPreparing) differing_ = 0;  // they have had their time
   if (stage_ == Stage::kResting) stage_ = Stage::kAddressing;
   if (stage_ != Stage::kPreparing && stage_ != Stage::kAccepting) return;
   // An owner that has restarted has forgotten its promise, and the others may be down.
   const ReplicaSet may_agree = replies_.agreed_set() | (expected() & reachable());
-  if (replies_.failed_set() != 0 && !majority().is_met_by(may_agree)) return start_over();
+  // The owners that count for a claim were heard in an earlier round, and may be silent by now.
+  const bool is_outdated = stage_ == Stage::kAccepting && is_claiming_ && !is_prepared_;
+  if (replies_.failed_set() != 0 && (is_outdated || !majority().is_met_by(may_agree))) {
+    return start_over();
+  }
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (replies_.agreed(i) || replies_.failed(i) || !reachable(i)) continue;
     if (stage_ == Stage::kPreparing) {

@@ -26,8 +26,9 @@ namespace torc::node {
 // record.
 struct Lead {
   storage::Version ballot;
-  uint64_t epoch = 0;  // in which they promised
-  std::string record;  // encoded
+  uint64_t epoch = 0;    // in which they promised
+  std::string record;    // encoded
+  ReplicaSet known = 0;  // the owners whose records were taken into account
   // Of the key, bundles up to this id may have been forgotten when the owners purged it.
   uint64_t purged = 0;
   uint64_t closed = UINT64_MAX;  // the lowest fence of the owners that replied (purge_fence.h)
@@ -103,8 +104,12 @@ class AtomicRound final : public Operation {
   // A plain key becomes atomic in two steps: first a quorum of the owners notes on disk that no
   // plain write may replace its record. Else an atomic record that only a few got would win, some
   // day, over the plain writes of others who have forgotten their promises. They refuse the claim
-  // of a value that a reader may have found expired. False while the clock has no version.
-  bool claim(const storage::RecordView& base);
+  // of a value that a reader may have found expired.
+  void claim(const storage::RecordView& base);
+  // Takes note of an owner that answers after the claim has begun.
+  void note_late_promise(uint32_t index, const ReadOutcome& outcome);
+  // Whether it counts that this owner has taken what was proposed.
+  bool counts(uint32_t index) const;
   // Has the record written under the ballot.
   void propose(const storage::RecordView& record);
   void write(uint32_t index);
@@ -120,6 +125,7 @@ class AtomicRound final : public Operation {
   std::vector<KeyWork>& done_;
   Stage stage_ = Stage::kAddressing;
   bool is_prepared_ = false;   // in this attempt
+  bool has_proposed_ = false;  // in any attempt
   bool may_be_done_ = false;   // some replica may have written a record of this round
   bool is_claiming_ = false;   // ... which only claims the key
   storage::Version claim_{};   // of the tombstone that claims a key which was never written
@@ -127,6 +133,9 @@ class AtomicRound final : public Operation {
   uint64_t alive_until_ = 0;   // as in pb::MergeRequest
   ReplicaSet holders_ = 0;     // of the base
   uint64_t expiry_floor_ = 0;  // the highest of the owners that promised (expiry_clock.h)
+  // Owners that answered too late, with a record that mattered. The next attempt waits for them:
+  // the quicker ones may be unable to store a claim.
+  ReplicaSet differing_ = 0;
   pb::Envelope ask_;
   pb::Envelope merge_;
   QuorumTally replies_;

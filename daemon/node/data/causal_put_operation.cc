@@ -57,6 +57,7 @@ bool CausalPutOperation::prepare() {
       }
       reading_ = Reading::kRunning;
       read_.clear();
+      met_atomic_ = false;
       closed_lowest_ = UINT64_MAX;
       closed_highest_ = 0;
       replies_ = QuorumTally(majority());
@@ -106,6 +107,7 @@ void CausalPutOperation::on_read_outcome(NodeId from, ReadOutcome outcome) {
   if (outcome.status == pb::OK && join_in(outcome.record)) {
     closed_lowest_ = std::min(closed_lowest_, outcome.closed);
     closed_highest_ = std::max(closed_highest_, outcome.closed);
+    met_atomic_ |= outcome.is_atomic;
     replies_.agree(*index);
   } else if (outcome.status == pb::OK || !note_refusal(*index, outcome.status, outcome.epoch)) {
     replies_.fail(*index);
@@ -157,7 +159,8 @@ void CausalPutOperation::give_up() {
 }
 
 void CausalPutOperation::ask_leader() {
-  fail(ErrorReply::kWrongType, wrong_type_text(false));
+  // Some owners may have stored it, and either command may win.
+  fail(ErrorReply::kTimeout, "an atomic command has claimed the key at the same time");
 }
 
 void CausalPutOperation::ask(uint32_t index) {
@@ -172,7 +175,7 @@ bool CausalPutOperation::use_read() {
   assert(record.has_value());
   const ExpiryClock& expiry = services().expiry;
   const uint64_t now = expiry.past_at(expiry.now_for(partition()));
-  const bool is_plain = !record->has_siblings() && record->is_live(now);
+  const bool is_plain = !record->has_siblings() && (record->is_live(now) || met_atomic_);
   // The new version must be above it.
   if (is_plain || !context().observe(record->version.hlc)) {
     if (may_be_stored()) {

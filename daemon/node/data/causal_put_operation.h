@@ -79,6 +79,7 @@ class CausalPutOperation final : public PutOperation {
   // The lowest and the highest fence of the owners that replied (purge_fence.h).
   uint64_t closed_lowest_ = UINT64_MAX;
   uint64_t closed_highest_ = 0;
+  bool met_atomic_ = false;  // some owner has said that the key is
 };
 
 }  // namespace torc::node

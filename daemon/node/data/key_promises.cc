@@ -6,14 +6,16 @@ namespace torc::node {
 
 using storage::Version;
 
-bool KeyPromises::promise(const std::string& key, const Version& ballot) {
+bool KeyPromises::promise(const std::string& key, const Version& ballot, bool yields) {
   const Entry* const entry = find(key);
   if (entry != nullptr) {
     if (entry->ballot >= ballot) return entry->ballot == ballot && !entry->gave_way;
   } else if (ballot.hlc <= floor_) {
     return false;
   }
-  put(key, {.ballot = ballot, .has_accepted = entry != nullptr && entry->has_accepted});
+  put(key, {.ballot = ballot,
+            .yields = yields,
+            .has_accepted = entry != nullptr && entry->has_accepted});
   return true;
 }
 
@@ -22,20 +24,29 @@ bool KeyPromises::accept(const std::string& key, const Version& ballot, const Ve
   if (entry == nullptr || entry->ballot != ballot || version < entry->version) return false;
   if (entry->gave_way) return false;
   entry->version = version;
-  entry->has_accepted = true;
+  entry->is_claimed = entry->has_accepted = true;
   return true;
 }
 
-bool KeyPromises::give_way(const std::string& key) {
+bool KeyPromises::give_way(const std::string& key, bool is_repair) {
   Entry* const entry = find(key);
   if (entry == nullptr) return true;
-  if (entry->version) return false;
+  if (entry->version || (entry->is_claimed && !entry->gave_way && !is_repair)) return false;
   entry->gave_way = true;
   return true;
 }
 
+bool KeyPromises::let_pass(const std::string& key, const Version& version) {
+  Entry* const entry = find(key);
+  if (entry == nullptr) return true;
+  // The claim of an absent key is a deletion with the version of its ballot, and must not win.
+  if (version <= entry->ballot) return false;
+  entry->gave_way |= entry->yields && !entry->has_accepted;
+  return entry->gave_way;
+}
+
 bool KeyPromises::pass_on(const std::string& key, const Version& ballot, const Version& version) {
-  if (!ballot) return is_free(key);
+  if (!ballot) return let_pass(key, version);
   Entry* const entry = find(key);
   if (entry == nullptr ? ballot.hlc <= floor_ : ballot < entry->ballot) return false;
   if (entry != nullptr && entry->ballot == ballot) {

@@ -22,7 +22,8 @@ class KeyPromises {
   void start(uint64_t ceiling) { floor_ = newest_ = ceiling; }
 
   // Promises the key to this ballot; false: to a newer one already, or that was forgotten.
-  bool promise(const std::string& key, const storage::Version& ballot);
+  // `yields`: as in pb::ReadRequest.
+  bool promise(const std::string& key, const storage::Version& ballot, bool yields = false);
   // The leader writes this version: whether the promise to its ballot stands, and it has not
   // written a newer one.
   bool accept(const std::string& key, const storage::Version& ballot,
@@ -31,11 +32,8 @@ class KeyPromises {
   // plain one: whether it may be stored here. If so, the key is promised to its ballot.
   bool pass_on(const std::string& key, const storage::Version& ballot,
                const storage::Version& version);
-  // Whether a plain write may be stored.
-  bool is_free(const std::string& key) {
-    const Entry* const entry = find(key);
-    return entry == nullptr || entry->gave_way;
-  }
+  // Whether a plain write of this version may be stored. A promise that yields gives way to it.
+  bool let_pass(const std::string& key, const storage::Version& version);
   // Whether a leader's write or claim was let in, which may not be stored yet. To ask does not keep
   // a promise from being forgotten.
   bool has_accepted(const std::string& key) const {
@@ -44,7 +42,8 @@ class KeyPromises {
   }
   // Whether a causal write or repair may be stored: the key is not atomic as long as its leader has
   // written no value, and the promise gives way. Else neither kind of write might get through.
-  bool give_way(const std::string& key);
+  // But no write may be acknowledged once its leader has claimed the key, and may go on to write.
+  bool give_way(const std::string& key, bool is_repair);
   // A ballot that is above this (HLC) will not be refused, unless there is a newer one by then.
   uint64_t newest() const { return newest_; }
 
@@ -53,8 +52,10 @@ class KeyPromises {
   struct Entry {
     storage::Version ballot;
     storage::Version version{};  // the newest that was written under it
-    bool gave_way = false;       // it does not stand any more
-    bool has_accepted = false;   // under this ballot or an older one
+    bool yields = false;
+    bool is_claimed = false;    // under this ballot
+    bool gave_way = false;      // it does not stand any more
+    bool has_accepted = false;  // under this ballot or an older one
   };
   // Both may forget other entries, and then raise the floor.
   Entry* find(const std::string& key);

@@ -70,7 +70,12 @@ void PutOperation::advance() {
             break;
         }
         if (is_promised()) return ask_leader();
-        if (met_causal_) return fail(ErrorReply::kWrongType, wrong_type_text(true));
+        if (met_causal_) {
+          if (tally_.agreed_set() == 0 && (expected() & reachable()) != 0) return;
+          // Where it is stored it can win: the others may have missed the deletion of their values.
+          if (tally_.agreed_set() != 0 || awaited() != 0) return give_up();
+          return fail(ErrorReply::kWrongType, wrong_type_text(true));
+        }
         try_a_newer_version();
         break;
     }
@@ -142,8 +147,9 @@ void PutOperation::give_up() {
                                : "this daemon's disk is too slow or too full (see torc status)");
   }
   note_missed();
-  fail(ErrorReply::kTimeout, "outcome unknown: " + who_answered(tally_.agreed_set() | stale_,
-                                                                tally_.failed_set() & ~stale_));
+  const std::string who = who_answered(tally_.agreed_set() | stale_, tally_.failed_set() & ~stale_);
+  fail(ErrorReply::kTimeout,
+       "outcome unknown: " + who + (met_causal_ ? "; the key is causal at some owners" : ""));
 }
 
 bool PutOperation::choose_owners() {

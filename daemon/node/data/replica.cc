@@ -82,7 +82,8 @@ void Replica::on_read(pb::Envelope& message) {
   pb::ReplicaStatus status =
       check_peer(sender, request.epoch(), request.partition(), request.key(), false);
   const storage::Version ballot{request.ballot(), NodeId{message.from()}};
-  if (status == pb::OK) status = prepare_read(request.key(), request.closed(), ballot);
+  if (status == pb::OK)
+    status = prepare_read(request.key(), request.closed(), ballot, request.yields());
   if (status != pb::OK) {
     reply_read(sender, request.operation(),
                {.status = status, .epoch = own_epoch(), .promised = promised()});
@@ -150,7 +151,8 @@ pb::ReplicaStatus Replica::read_local(uint64_t operation, uint64_t epoch, uint32
   pb::ReplicaStatus status = check_stamp(epoch, partition);
   if (status == pb::OK) status = check_room(false, is_large(command.key));
   if (status == pb::OK) {
-    status = prepare_read(command.key, command.closed, {command.ballot, context_.self});
+    status =
+        prepare_read(command.key, command.closed, {command.ballot, context_.self}, command.yields);
   }
   if (status != pb::OK) return status;
   const Pending pending{.local = true,
@@ -164,15 +166,6 @@ pb::ReplicaStatus Replica::read_local(uint64_t operation, uint64_t epoch, uint32
       pending,
       {.partition = partition, .key = std::move(command.key), .in_order = command.ballot != 0});
   return pb::OK;
-}
-
-pb::ReplicaStatus Replica::prepare_read(const std::string& key, uint64_t closed,
-                                        const storage::Version& ballot) {
-  if (!fence_.close(closed)) return pb::BUSY;
-  if (!ballot) return pb::OK;
-  if (ballot.hlc <= fence_.refused()) return pb::PROMISED;
-  if (!clock_.covers(ballot.hlc)) return pb::BUSY;
-  return promises_.promise(key, ballot) ? pb::OK : pb::PROMISED;
 }
 
 pb::ReplicaStatus Replica::read_page_local(uint64_t operation, uint64_t epoch, uint32_t partition,
@@ -205,7 +198,9 @@ uint64_t Replica::admit(Pending request) {
 void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command) {
   ++context_.metrics.replica_merges;
   ++writes_[partition % writes_.size()];
-  const auto origin = command.kind == pb::MergeRequest::WRITE ? storage::Origin::kClient
+  const bool is_clients =
+      command.kind == pb::MergeRequest::WRITE || command.kind == pb::MergeRequest::EXPIRY;
+  const auto origin = is_clients ? storage::Origin::kClient
                       : command.kind == pb::MergeRequest::ATOMIC && !command.is_claim
                           ? storage::Origin::kAccept
                           : storage::Origin::kRepair;

@@ -93,6 +93,7 @@ struct ReadCommand {
   uint64_t expires_at = 0;
   uint64_t closed = 0;
   uint64_t ballot = 0;
+  bool yields = false;
   bool summary = false;
 };
 
@@ -205,7 +206,7 @@ class Replica final : public Part {
   bool is_large(const std::string& key) const { return context_.large_records.bytes_of(key) > 0; }
   // Closes as far as another replica, and promises the key to the ballot; OK, or why not now.
   pb::ReplicaStatus prepare_read(const std::string& key, uint64_t closed,
-                                 const storage::Version& ballot);
+                                 const storage::Version& ballot, bool yields);
   // OK, or what keeps it out: the fence, the disk, or a promise.
   pb::ReplicaStatus check_write(const std::string& key, const MergeCommand& command);
   bool has_disk_room(const MergeCommand& command) const;

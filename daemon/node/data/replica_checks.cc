@@ -84,6 +84,15 @@ pb::ReplicaStatus Replica::check_peer(const Address& sender, uint64_t epoch, uin
   return status == pb::OK ? check_room(is_write, !is_write && is_large(key)) : status;
 }
 
+pb::ReplicaStatus Replica::prepare_read(const std::string& key, uint64_t closed,
+                                        const storage::Version& ballot, bool yields) {
+  if (!fence_.close(closed)) return pb::BUSY;
+  if (!ballot) return pb::OK;
+  if (ballot.hlc <= fence_.refused()) return pb::PROMISED;
+  if (!clock_.covers(ballot.hlc)) return pb::BUSY;
+  return promises_.promise(key, ballot, yields) ? pb::OK : pb::PROMISED;
+}
+
 pb::ReplicaStatus Replica::check_write(const std::string& key, const MergeCommand& command) {
   const bool is_repair = command.kind == pb::MergeRequest::REPAIR;
   // A disk that has gone back in time would take what is older than the writes that it has lost.
@@ -119,10 +128,13 @@ pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeComm
                 !context_.keeps(Rule::kPromiseAccepts);
   } else {
     const bool is_repair = command.kind == pb::MergeRequest::REPAIR;
-    may_store = command.is_causal && !command.ballot ? promises_.give_way(key)
-                : is_repair ? promises_.pass_on(key, command.ballot, command.version)
-                            : promises_.is_free(key);
-    may_store |= !context_.keeps(is_repair ? Rule::kPromiseRepairs : Rule::kPromiseWrites);
+    if (!context_.keeps(is_repair ? Rule::kPromiseRepairs : Rule::kPromiseWrites)) return pb::OK;
+    // A record that is only an expiry has no version of a value.
+    const auto version =
+        command.version ? command.version : storage::Version{command.newest_hlc, {}};
+    may_store = command.is_causal && !command.ballot ? promises_.give_way(key, is_repair)
+                : is_repair ? promises_.pass_on(key, command.ballot, version)
+                            : promises_.let_pass(key, version);
   }
   return may_store ? pb::OK : pb::PROMISED;
 }

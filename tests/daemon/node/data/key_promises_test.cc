@@ -15,10 +15,10 @@ constexpr Version at(uint64_t hlc, uint64_t node = 1) {
 
 TEST_CASE("key promises: the newest ballot has the key, and plain writes do not") {
   KeyPromises promises;
-  CHECK(promises.is_free("k"));
+  CHECK(promises.let_pass("k", at(1000)));
   CHECK(promises.promise("k", at(10)));
-  CHECK_FALSE(promises.is_free("k"));
-  CHECK(promises.is_free("other"));
+  CHECK_FALSE(promises.let_pass("k", at(1000)));
+  CHECK(promises.let_pass("other", at(1000)));
   CHECK(promises.promise("k", at(10)));
   CHECK(promises.accept("k", at(10), at(11)));
   CHECK(promises.promise("k", at(20, 2)));
@@ -37,17 +37,33 @@ TEST_CASE("key promises: a claim is remembered under newer ballots, and a mere p
   CHECK(promises.has_accepted("k"));
 }
 
-TEST_CASE("key promises: a causal write may pass until the leader has written") {
+TEST_CASE("key promises: one that yields lets newer plain writes pass, until the key is claimed") {
+  KeyPromises promises;
+  REQUIRE(promises.promise("k", at(10), true));
+  CHECK_FALSE(promises.let_pass("k", at(9)));
+  CHECK(promises.pass_on("k", {}, at(11)));
+  CHECK_FALSE(promises.let_pass("k", at(9)));
+  CHECK_FALSE(promises.accept("k", at(10), {}));
+  REQUIRE(promises.promise("k", at(20), true));
+  CHECK(promises.accept("k", at(20), {}));
+  CHECK_FALSE(promises.let_pass("k", at(21)));
+}
+
+TEST_CASE(
+    "key promises: a causal write may pass until the claim, a repair until the leader has "
+    "written") {
   KeyPromises promises;
   REQUIRE(promises.promise("k", at(10)));
   CHECK(promises.accept("k", at(10), {}));  // it only claims the key
-  CHECK(promises.give_way("k"));
+  CHECK_FALSE(promises.give_way("k", false));
+  CHECK(promises.give_way("k", true));
+  CHECK(promises.give_way("k", false));
   CHECK_FALSE(promises.accept("k", at(10), at(11)));
   CHECK_FALSE(promises.promise("k", at(10)));
   REQUIRE(promises.promise("k", at(20)));
   CHECK(promises.accept("k", at(20), at(21)));
-  CHECK_FALSE(promises.give_way("k"));
-  CHECK_FALSE(promises.is_free("k"));
+  CHECK_FALSE(promises.give_way("k", true));
+  CHECK_FALSE(promises.let_pass("k", at(1000)));
 }
 
 TEST_CASE("key promises: a leader's late message does not replace its newer one") {
@@ -76,7 +92,7 @@ TEST_CASE("key promises: after a restart no ballot counts that may have been ref
   CHECK_FALSE(promises.promise("k", at(100)));
   CHECK_FALSE(promises.pass_on("k", at(99), at(200)));
   CHECK_FALSE(promises.accept("k", at(99), at(200)));
-  CHECK(promises.is_free("k"));
+  CHECK(promises.let_pass("k", at(1000)));
   CHECK(promises.promise("k", at(101)));
 }
 
@@ -99,7 +115,7 @@ TEST_CASE(
   REQUIRE(promises.accept("k", at(20), {}));
   for (int i = 0; i < 2 * kGeneration - 1; ++i) promises.promise(std::to_string(i), at(20));
   REQUIRE(promises.has_accepted("k"));
-  CHECK_FALSE(promises.is_free("0"));
+  CHECK_FALSE(promises.let_pass("0", at(1000)));
   REQUIRE_FALSE(promises.has_accepted("k"));
   CHECK_FALSE(promises.promise("k", at(10)));
 }

@@ -1,0 +1,211 @@
+// How a plain key becomes atomic, and when it does not.
+#include <string>
+
+#include "tests/scenarios/story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+struct ClaimStory : Story {
+  ClaimStory() {
+    form();
+    run_for(seconds(10));
+    while (std::get<node::OwnersReply>(*call(0, node::OwnersRequest{key})).owners[0].name != "n1")
+      key += "k";
+  }
+
+  node::AtomicRequest step(pb::AtomicStep::Kind kind) const {
+    node::AtomicRequest request{.key = key, .command = {}};
+    pb::AtomicStep& step = *request.command.add_steps();
+    step.set_kind(kind);
+    step.set_number(1);
+    return request;
+  }
+  void read_linear() {
+    REQUIRE(std::holds_alternative<node::AtomicReply>(*call(0, step(pb::AtomicStep::GET))));
+  }
+  void begin_increment() {
+    submit(0, step(pb::AtomicStep::ADD), [this](const node::Reply*) { is_answered = true; });
+  }
+  // Those that n1 reaches have only the claim. They have restarted, and n1 is down.
+  void leave_value_with_leader() {
+    const uint64_t merges = node(0).metrics().replica_merges;
+    for (const size_t i : {1, 2}) network().clog(i, 0, milliseconds(100));
+    begin_increment();
+    REQUIRE(run_until([&] { return node(0).metrics().replica_merges > merges; }, seconds(1)));
+    run_for(milliseconds(50));
+    for (const size_t i : {1, 2}) network().cut(0, i);
+    REQUIRE(run_until([&] { return node(0).metrics().replica_merges > merges + 1; }, seconds(1)));
+    run_for(milliseconds(50));
+    for (const size_t i : {0, 1, 2}) crash(i);
+    heal_network();
+    for (const size_t i : {1, 2}) start(i);
+    run_for(seconds(20));
+  }
+  std::string read_afterwards() {
+    heal_network();
+    REQUIRE(run_until([this] { return is_answered; }, seconds(10)));
+    return read(1, key);
+  }
+
+  std::string key = "k";  // n1 leads it
+  bool is_answered = false;
+};
+
+TEST_CASE("claim: an atomic command that writes nothing leaves a key plain") {
+  ClaimStory story;
+  CHECK(story.set(0, story.key, "word") == "OK");
+  story.run_for(seconds(1));
+  SUBCASE("a read") {
+    story.read_linear();
+  }
+  SUBCASE("a refused change") {
+    story.call(0, story.step(pb::AtomicStep::ADD));
+  }
+  story.run_for(seconds(1));
+  story.crash(0);
+  story.crash(1);
+  auto put = std::get<node::PutRequest>(put_request(story.key, "new"));
+  put.level = {node::Level::kCount, 1};
+  CHECK(heard(story.call(2, put)) == "OK");
+}
+
+TEST_CASE("claim: that of an absent key deletes no plain write that its leader has missed") {
+  ClaimStory story;
+  story.read_linear();
+  story.run_for(milliseconds(100));
+  story.isolate(0);
+  SUBCASE("the promises give way") {}
+  SUBCASE("they are forgotten") {
+    for (const size_t i : {1, 2}) story.crash(i);
+    for (const size_t i : {1, 2}) story.start(i);
+    story.run_for(seconds(3));
+  }
+  REQUIRE(story.set(1, story.key, "5") == "OK");
+  story.begin_increment();
+  story.run_for(milliseconds(100));
+  CHECK(story.read_afterwards() == "6");
+}
+
+TEST_CASE("claim: an owner that its leader has not heard does not count") {
+  ClaimStory story;
+  CHECK(story.set(0, story.key, "1") == "OK");
+  story.run_for(seconds(1));
+  story.network().clog(0, 2, milliseconds(300));
+  story.read_linear();
+  story.network().clog(1, 0, milliseconds(900));
+  // n2 takes it after its promise, n3 before.
+  REQUIRE(story.set(1, story.key, "5") == "OK");
+  story.begin_increment();
+  story.run_for(milliseconds(800));
+  CHECK(story.read_afterwards() == "6");
+}
+
+TEST_CASE("claim: it does not wait for a silent owner that an earlier read has heard") {
+  ClaimStory story;
+  CHECK(story.set(0, story.key, "1") == "OK");
+  story.run_for(seconds(1));
+  story.network().clog(0, 2, milliseconds(50));
+  story.read_linear();
+  story.run_for(milliseconds(100));
+  story.network().clog(1, 0, seconds(10));
+  story.begin_increment();
+  CHECK(story.run_until([&] { return story.is_answered; }, seconds(1)));
+  CHECK(story.read(0, story.key) == "2");
+}
+
+TEST_CASE("claim: beside a full disk, a slow owner that alone has the newest value is heard") {
+  ClaimStory story;
+  CHECK(story.set(0, story.key, "1") == "OK");
+  story.run_for(seconds(1));
+  story.read_linear();  // so that the owners' clocks cover the next ballot
+  story.run_for(milliseconds(20));
+  story.node(1).tell_disk_space({.free = 0, .total = uint64_t{1} << 40});
+  story.network().config().stream_loss = 1'000'000;
+  auto put = std::get<node::PutRequest>(put_request(story.key, "5"));
+  put.level = {node::Level::kCount, 1};
+  REQUIRE(heard(story.call(2, put)) == "OK");
+  story.network().config().stream_loss = 0;
+  story.network().clog(2, 0, milliseconds(10));
+  story.begin_increment();
+  CHECK(story.run_until([&] { return story.is_answered; }, milliseconds(200)));
+  CHECK(story.read_afterwards() == "6");
+}
+
+TEST_CASE("claim: it keeps out a plain change of the expiry, also after a restart") {
+  ClaimStory story;
+  CHECK(story.set(0, story.key, "1") == "OK");
+  story.run_for(seconds(1));
+  story.leave_value_with_leader();
+  const auto before = std::get<node::GetReply>(*story.get(1, story.key));
+  REQUIRE(before.value() == "1");
+  auto expire = std::get<node::PutRequest>(put_request(story.key, "1", 3'600'000));
+  expire.expiry_of = before.version;
+  REQUIRE(heard(story.call(1, expire)) == "OK");
+  story.start(0);
+  story.run_for(seconds(10));
+  CHECK(std::get<node::GetReply>(*story.get(0, story.key)).expires_at_ms != 0);
+}
+
+node::Request causal_write(const std::string& key) {
+  return node::CausalPutRequest{.key = key, .values = {"v"}, .context = {}};
+}
+
+TEST_CASE("claim: it keeps out a causal write, also after a restart") {
+  ClaimStory story;
+  story.leave_value_with_leader();
+  CHECK(heard(story.call(1, causal_write(story.key))).contains("plain value"));
+}
+
+TEST_CASE("claim: a causal write that is refused for an atomic key is stored nowhere") {
+  ClaimStory story;
+  story.isolate(2);
+  story.call(0, story.step(pb::AtomicStep::ADD));
+  REQUIRE(heard(story.del(0, story.key)) == "OK");
+  story.heal_network();
+  CHECK(heard(story.call(2, causal_write(story.key))).contains("plain value"));
+  story.run_for(seconds(5));
+  const auto read = story.call(2, node::GetRequest{story.key, {}, node::ValueKind::kCausal});
+  CHECK(std::get<node::CausalReply>(*read).values.empty());
+}
+
+TEST_CASE("claim: of a causal write and an atomic command at the same time, at most one succeeds") {
+  ClaimStory story;
+  int writes = 0;
+  int increments = 0;
+  for (int k = 0; k < 600; ++k) {
+    CAPTURE(k);
+    story.key = std::to_string(k);
+    int answered = 0;
+    bool is_counted = false;
+    bool is_written = false;
+    const auto write = [&] {
+      story.submit(k % 3, causal_write(story.key), [&](const node::Reply* reply) {
+        ++answered;
+        is_written = heard(*reply) == "OK";
+      });
+    };
+    if (k < 100) write();
+    story.submit(0, story.step(pb::AtomicStep::ADD), [&](const node::Reply* reply) {
+      ++answered;
+      is_counted = std::holds_alternative<node::AtomicReply>(*reply);
+    });
+    story.run_for(std::chrono::microseconds(k * 10));
+    if (k >= 100) write();
+    REQUIRE(story.run_until([&] { return answered == 2; }, seconds(10)));
+    CHECK_FALSE((is_counted && is_written));
+    writes += is_written;
+    increments += is_counted;
+    if (!is_written) continue;
+    const auto read = story.call(1, node::GetRequest{story.key, {}, node::ValueKind::kCausal});
+    CHECK(std::get<node::CausalReply>(*read).values.size() == 1);
+  }
+  CHECK(writes > 50);
+  CHECK(increments > 50);
+}
+
+}  // namespace
+}  // namespace torc::sim
