@@ -102,11 +102,11 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   const auto owners = context_.view->owners(context_.view->partition_of(queue.key));
   for (const NodeId owner : owners) {
     const membership::Liveness liveness = context_.liveness_of(owner);
-    if (!membership::is_live(liveness) || context_.without_streams.contains(owner)) continue;
+    if (!membership::is_live(liveness)) continue;
     living.push_back(owner);
     // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
     const bool is_doubtful = queue.times_sent > 0 && liveness != membership::Liveness::kAlive;
-    if (is_lost(owner) || is_doubtful) continue;
+    if (is_lost(owner) || is_doubtful || context_.without_streams.contains(owner)) continue;
     const auto told = context_.refusals.find(owner);
     const bool has_told = told != context_.refusals.end();
     if (has_told && told->second.time == Refusals::Time::kUnknown) continue;

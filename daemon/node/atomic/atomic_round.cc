@@ -330,7 +330,11 @@ void AtomicRound::resend() {
   if (stage_ == Stage::kResting) stage_ = Stage::kAddressing;
   if (stage_ != Stage::kPreparing && stage_ != Stage::kAccepting) return;
   // An owner that has restarted has forgotten its promise, and the others may be down.
-  const ReplicaSet may_agree = replies_.agreed_set() | (expected() & reachable());
+  ReplicaSet may_agree = expected() & reachable();
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if (context().without_streams.contains(owner(i))) may_agree &= ~(1u << i);
+  }
+  may_agree |= replies_.agreed_set();
   // The owners that count for a claim were heard in an earlier round, and may be silent by now.
   const bool is_outdated = stage_ == Stage::kAccepting && is_claiming_ && !is_prepared_;
   if (replies_.failed_set() != 0 && (is_outdated || !majority().is_met_by(may_agree))) {

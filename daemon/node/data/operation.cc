@@ -146,9 +146,7 @@ std::optional<uint32_t> Operation::index_of(NodeId id) const {
 }
 
 bool Operation::reachable(uint32_t index) const {
-  const NodeId id = owners_[index];
-  return context().is_live(id) && !context().without_streams.contains(id) &&
-         !contains(left_out_, id);
+  return context().is_live(owners_[index]) && !contains(left_out_, owners_[index]);
 }
 
 ReplicaSet Operation::reachable() const {
