@@ -102,6 +102,35 @@ std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
   return daemons;
 }
 
+// Whether all copies serve, as the daemon sees it whose status this is.
+Outcome all_copies_serve(const Json& status) {
+  if (auto service = service_of(status); !service) return service;
+  // Those of a member that is being removed or replaced, or that no stream reaches.
+  if (const Json missing = status.value("copies_missing", Json());
+      missing.is_number_unsigned() && missing != 0) {
+    return std::unexpected(missing.dump() + " copies are missing: " + field(status, "service"));
+  }
+  // The copies on a disk that hangs serve nobody either.
+  if (!status.value("waiting_for_disks", Json::array()).empty()) {
+    return std::unexpected(field(status, "service"));
+  }
+  return {};
+}
+
+// Two members may be cut off from each other, while the one that gave `status` reaches both.
+std::vector<std::string> violations_seen_by_others(const Client& asker, const Json& status) {
+  std::vector<std::string> violations;
+  for (const Json& member : status["members"]) {
+    const std::string name = field(member, "name");
+    if (name == field(status, "me") || field(member, "state") != "active") continue;
+    auto client = asker.connect_to(field(member, "client"));
+    const auto seen = client ? fetch_status(*client) : std::unexpected(client.error());
+    const Outcome served = seen ? all_copies_serve(*seen) : std::unexpected(seen.error());
+    if (!served) violations.push_back("by " + name + ": " + served.error());
+  }
+  return violations;
+}
+
 }  // namespace
 
 Outcome ring(Client& client, const std::string& svg_file, bool json) {
@@ -132,17 +161,11 @@ Outcome check(Client& client, bool json) {
     const auto status = fetch_status(client);
     if (!status) return std::unexpected(status.error());
     found = check_rings(ask_members(client, *status));
-    if (auto service = service_of(*status); !service) found.violations.push_back(service.error());
+    // A member that does not answer has been named, and needs no second line for its copies.
+    const Outcome served =
+        found.violations.empty() ? all_copies_serve(*status) : service_of(*status);
+    if (!served) found.violations.push_back(served.error());
     service_words = field(*status, "service");
-    // Those of a member that is being removed or replaced.
-    if (const Json missing = status->value("copies_missing", Json());
-        found.violations.empty() && missing.is_number_unsigned() && missing != 0) {
-      found.violations.push_back(missing.dump() + " copies are missing: " + service_words);
-    }
-    // The copies on a disk that hangs serve nobody either.
-    if (found.violations.empty() && !status->value("waiting_for_disks", Json::array()).empty()) {
-      found.violations.push_back(service_words);
-    }
     alarms.clear();
     for (const Json& alarm : status->value("alarms", Json::array())) {
       if (alarm.is_string()) alarms += "ALARM " + alarm.get<std::string>() + "\n";
@@ -152,8 +175,11 @@ Outcome check(Client& client, bool json) {
         alarms += "ALARM " + field(member, "name") +
                   ": its alarms are unknown, since it was late to answer\n";
     }
+    // A member that misses copies raises an alarm. It may be about to hear of a restart.
+    const bool asks_others = found.violations.empty() && !alarms.empty();
+    if (asks_others) found.violations = violations_seen_by_others(client, *status);
     // While data moves, one epoch follows the other, and the daemons are asked one by one.
-    if (found.violations.empty() || !found.is_moving) break;
+    if (found.violations.empty() || !(found.is_moving || asks_others)) break;
     std::this_thread::sleep_for(kCheckInterval);
   }
   const bool is_ok = found.violations.empty();
