@@ -54,7 +54,8 @@ void ClockWatch::on_view_changed(const ClusterView& before) {
 }
 
 void ClockWatch::doubt_time() {
-  if (context_.cluster_ahead_ms) context_.reached_ahead_ms = context_.cluster_ahead_ms;
+  // A weak guess has ended no key, and may be one wrong clock.
+  if (may_end_keys()) context_.reached_ahead_ms = context_.cluster_ahead_ms;
   if (context_.is_time_sure) before_doubt_ms_ = context_.cluster_ahead_ms;
   context_.cluster_ahead_ms.reset();
   context_.is_time_sure = false;

@@ -76,6 +76,20 @@ TEST_CASE("clock watch: a guess follows only clocks that have agreed at one inst
   }));
 }
 
+TEST_CASE("clock watch: a guess from one clock of two is no time that the cluster has reached") {
+  MovesBench bench(joined(*founded(), {2}), 1);
+  bench.context.now.wall_ms = kRightMs + kHourMs;
+  bench.watch.start();
+  for (int second = 0; second < 6; ++second) {
+    pass_a_second(bench);
+    bench.watch.on_deadline(0);
+  }
+  REQUIRE(bench.context.is_time_weak);
+  const auto before = std::exchange(bench.context.view, joined(*bench.context.view, {3}));
+  bench.watch.on_view_changed(*before);
+  CHECK_FALSE(bench.context.reached_ahead_ms);
+}
+
 TEST_CASE("clock watch: a guess does not follow one clock back") {
   WatchBench bench;
   bench.watch.on_reached(kRightMs - 30'000);
