@@ -168,7 +168,7 @@ class Application {
   bool is_new(const pb::TopologyMember& newcomer) {
     if (std::string wrong = check_newcomer(newcomer); !wrong.empty()) return fail(wrong);
     if (before_.find_removed(NodeId{newcomer.id()}) != nullptr) {
-      return fail(removed_words(called(newcomer.name())));
+      return fail(removed_words(called(newcomer.name()), before_.find(newcomer.name()) != nullptr));
     }
     return before_.find(NodeId{newcomer.id()}) == nullptr ||
            fail(called(newcomer.name()) + " is a member already");
@@ -247,10 +247,11 @@ std::string MigrationSettings::to_string() const {
          (paused ? ", paused" : "");
 }
 
-std::string removed_words(const std::string& who) {
+std::string removed_words(const std::string& who, bool is_name_taken) {
   return who +
          " is no longer a member of this cluster; to join again, start it with an empty data "
-         "directory and --join";
+         "directory and --join" +
+         (is_name_taken ? ", and --replace: another member has its name" : "");
 }
 
 std::set<NodeId> lost_members(const pb::TopologyBody& body, const std::vector<std::string>& names) {

@@ -73,6 +73,6 @@ std::string liveness_objection(const membership::Topology& before, const EpochCh
 std::string liveness_objection(const NodeContext& context, const EpochChange& change);
 
 // The message that `who` is no longer a member, and how it can join again.
-std::string removed_words(const std::string& who);
+std::string removed_words(const std::string& who, bool is_name_taken);
 
 }  // namespace torc::node

@@ -61,7 +61,9 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   }
   // No later epoch changes these reasons, so they need no check.
   if (topology.find_removed(id) != nullptr) {
-    return refuse(to, newcomer, removed_words("this daemon"), JoinRefused::FOR_GOOD);
+    return refuse(to, newcomer,
+                  removed_words("this daemon", topology.find(newcomer.name()) != nullptr),
+                  JoinRefused::FOR_GOOD);
   }
   if (keeper_.forked()) return refuse(to, newcomer, kForkedWords, JoinRefused::WAIT);
   if (context_.is_stray()) {

@@ -66,7 +66,8 @@ bool TopologyKeeper::is_old_copy(const Topology& topology) const {
 
 void TopologyKeeper::dismiss(const Topology& topology) {
   const pb::TopologyMember* const heir = heir_in(topology);
-  if (heir == nullptr) return context_.env.stop(ExitCode::kRefused, removed_words("this daemon"));
+  if (heir == nullptr)
+    return context_.env.stop(ExitCode::kRefused, removed_words("this daemon", false));
   const NodeConfig& config = context_.config;
   if (config.self_repair && is_old_copy(topology)) {
     return context_.env.stop(
@@ -81,8 +82,7 @@ void TopologyKeeper::dismiss(const Topology& topology) {
         ExitCode::kReplaced,
         "an operator has aborted the copy of the data of '" + config.name + "' to this daemon");
   }
-  context_.env.stop(ExitCode::kRefused,
-                    removed_words("this daemon") + ", and --replace: another member has its name");
+  context_.env.stop(ExitCode::kRefused, removed_words("this daemon", true));
 }
 
 void TopologyKeeper::publish(std::shared_ptr<const ClusterView> view) {

@@ -180,6 +180,13 @@ TEST_CASE("joins: who cannot be let in is told why at once, and whether that may
     bench.ask_to_join(member(2));
     CHECK(bench.refusal().find("this daemon is no longer a member") == 0);
   }
+  SUBCASE("one whose name another member has by now") {
+    bench.publish(left(*joined(*founded(), {2}), 2));
+    pb::TopologyMember former = member(2);
+    former.set_name("n1");
+    bench.ask_to_join(former);
+    CHECK(bench.refusal().ends_with("and --replace: another member has its name"));
+  }
   SUBCASE("after a fork") {
     bench.keeper.on_epoch_heard(peer_of(2), 1, bench.context.view->digest() + 1);
     bench.ask_to_join(member(2));
