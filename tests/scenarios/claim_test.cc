@@ -1,5 +1,8 @@
 // How a plain key becomes atomic, and when it does not.
+#include <algorithm>
+#include <random>
 #include <string>
+#include <vector>
 
 #include "tests/scenarios/story.h"
 
@@ -205,6 +208,66 @@ TEST_CASE("claim: of a causal write and an atomic command at the same time, at m
   }
   CHECK(writes > 50);
   CHECK(increments > 50);
+}
+
+// Sends the requests at once, to any daemons, while some links are slow. Returns their replies.
+std::vector<node::Reply> race(ClaimStory& story, std::mt19937& random,
+                              const std::vector<node::Request>& requests) {
+  std::vector<node::Reply> replies(requests.size());
+  size_t answered = 0;
+  for (size_t i = 0; i < requests.size(); ++i) {
+    story.submit(random() % 3, requests[i], [&, i](const node::Reply* reply) {
+      replies[i] = *reply;
+      ++answered;
+    });
+  }
+  for (int steps = 0; steps < 10'000 && answered < requests.size(); ++steps) {
+    const size_t from = random() % 3;
+    story.network().clog(from, (from + 1 + random() % 2) % 3,
+                         std::chrono::microseconds(random() % 6000));
+    story.run_for(std::chrono::microseconds(random() % 2000));
+  }
+  REQUIRE(answered == requests.size());
+  return replies;
+}
+
+TEST_CASE("claim: beside readers, too, causal writes and an atomic command do not both succeed") {
+  ClaimStory story;
+  std::mt19937 random(1);
+  for (int k = 0; k < 3000; ++k) {
+    CAPTURE(k);
+    const std::string& key = story.key = std::to_string(k);
+    std::vector<node::Request> requests(4, causal_write(key));
+    requests.insert(requests.end(), 4, node::GetRequest{key, {}, node::ValueKind::kCausal});
+    requests.emplace_back(story.step(pb::AtomicStep::ADD));
+    const auto replies = race(story, random, requests);
+    const auto is_stored = [](const node::Reply& reply) {
+      return std::holds_alternative<node::PutReply>(reply);
+    };
+    if (std::ranges::none_of(replies, is_stored)) continue;
+    CHECK_FALSE(std::holds_alternative<node::AtomicReply>(replies.back()));
+    CHECK(std::holds_alternative<node::CausalReply>(*story.call(k % 3, requests[4])));
+  }
+}
+
+TEST_CASE(
+    "claim: a plain end of a value does not end the one that an atomic command has put there") {
+  ClaimStory story;
+  std::mt19937 random(1);
+  int afterwards = 0;
+  for (int k = 0; k < 300; ++k) {
+    CAPTURE(k);
+    const std::string& key = story.key = std::to_string(k);
+    REQUIRE(story.set(0, key, "5") == "OK");
+    auto expire = std::get<node::PutRequest>(put_request(key, "5"));
+    expire.expiry_of = std::get<node::GetReply>(*story.get(0, key)).version;
+    expire.expires_at_ms = 1;
+    const auto replies = race(story, random, {expire, story.step(pb::AtomicStep::ADD)});
+    if (std::get<node::AtomicReply>(replies[1]).outcome.steps(0).number() != 1) continue;
+    ++afterwards;
+    CHECK(story.read(0, key) == "1");
+  }
+  CHECK(afterwards > 30);
 }
 
 }  // namespace

@@ -72,7 +72,9 @@ void AtomicDesk::release(Command& command) {
 void AtomicDesk::answer(Command& command, Reply reply) {
   release(command);
   auto* const error = std::get_if<ErrorReply>(&reply);
-  if (error != nullptr && error->code == ErrorReply::kUnavailable && command.may_be_done) {
+  // Both tell a client that nothing was written. A kept write is dropped for WRONGTYPE.
+  if (error != nullptr && command.may_be_done && command.as != AtomicTurn::As::kHandoff &&
+      (error->code == ErrorReply::kUnavailable || error->code == ErrorReply::kWrongType)) {
     *error = {ErrorReply::kTimeout, "outcome unknown: " + error->message};
   }
   const bool is_repair =

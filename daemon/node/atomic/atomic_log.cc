@@ -8,11 +8,13 @@ namespace torc::node {
 
 using google::protobuf::RepeatedPtrField;
 
-AtomicLog::AtomicLog(std::string_view encoded, const storage::Version& plain, uint64_t purged) {
+AtomicLog::AtomicLog(const storage::RecordView& record, uint64_t purged) {
+  const std::string_view encoded = record.log;
   if (encoded.empty()) {
     log_.set_forgotten(purged);
-    log_.set_plain_hlc(plain.hlc);
-    log_.set_plain_node(plain.node.value);
+    log_.set_plain_hlc(record.version.hlc);
+    log_.set_plain_node(record.version.node.value);
+    if (record.expiry.of == record.version) log_.set_plain_expiry_hlc(record.expiry.version.hlc);
   } else if (!log_.ParseFromArray(encoded.data(), static_cast<int>(encoded.size()))) {
     log_.set_forgotten(UINT64_MAX);  // a later version's
   }
@@ -35,6 +37,15 @@ bool AtomicLog::is_cut_from(NodeId node, uint64_t id, uint64_t attempt) const {
          std::ranges::any_of(log_.entries(), [&](const pb::AtomicLog::Entry& entry) {
            return entry.node() == node.value && entry.id() == id && entry.attempt() == attempt;
          });
+}
+
+bool AtomicLog::has_plain(NodeId node, const pb::AtomicCommand& command) const {
+  return std::ranges::any_of(command.sent_as(), [&](uint64_t hlc) {
+    if (command.expiry_of() == 0) return log_.plain_hlc() == hlc && log_.plain_node() == node.value;
+    // A newer plain value, or a newer expiry of the same one, came after it.
+    return log_.plain_hlc() > command.expiry_of() ||
+           (log_.plain_hlc() == command.expiry_of() && log_.plain_expiry_hlc() >= hlc);
+  });
 }
 
 AtomicLog::LastWrite AtomicLog::last_write(const storage::Version& record) const {

@@ -11,15 +11,15 @@
 #include "daemon/node/base/atomic.pb.h"
 #include "daemon/node/data/replica.h"
 #include "membership/node_id.h"
-#include "storage/version.h"
+#include "storage/record.h"
 
 namespace torc::node {
 
 class AtomicLog {
  public:
-  // Of a record that holds none, `plain` is the version of the write that the key has, and the key
-  // had no older bundle than `purged` that can still be known.
-  AtomicLog(std::string_view encoded, const storage::Version& plain, uint64_t purged);
+  // The log of this record. If it holds none, the key had no older bundle than `purged` that can
+  // still be known.
+  AtomicLog(const storage::RecordView& record, uint64_t purged);
 
   enum class Found {
     kNothing,   // it has not been carried out
@@ -30,10 +30,8 @@ class AtomicLog {
              google::protobuf::RepeatedPtrField<pb::AtomicOutcome>& outcomes) const;
   // Whether the outcomes that were too large are those of this attempt, as given to add().
   bool is_cut_from(NodeId node, uint64_t id, uint64_t attempt) const;
-  // Whether the plain write of this daemon is part of the value.
-  bool has_plain(NodeId node, uint64_t hlc) const {
-    return log_.plain_hlc() == hlc && log_.plain_node() == node.value;
-  }
+  // Whether the command, which this daemon has sent as a plain write before, has happened as such.
+  bool has_plain(NodeId node, const pb::AtomicCommand& command) const;
 
   // The last write of a client to the key. It can be older than the record: a leader also writes a
   // record again, under a new version, for an owner that lacks it or to note an outcome.

@@ -178,7 +178,7 @@ bool AtomicRound::decide() {
     deliver();
     return false;
   }
-  AtomicLog log(base->log, base->version, work_.lead->purged);
+  AtomicLog log(*base, work_.lead->purged);
   AtomicState state;
   alive_until_ = 0;
   if (base->is_live(*now_ms)) {

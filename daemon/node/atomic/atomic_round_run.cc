@@ -81,9 +81,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
     if (command.is_watched() &&
         !is_as_watched(command, state, last.stored, version, work_.lead->purged)) {
       outcome.set_is_changed(true);
-    } else if (is_late || std::ranges::any_of(command.sent_as(), [&](uint64_t hlc) {
-                 return log.has_plain(bundle.from, hlc);
-               })) {
+    } else if (is_late || log.has_plain(bundle.from, command)) {
       outcome.add_steps()->set_is_done(true);
     } else {
       outcome = apply(command, state, now_ms);

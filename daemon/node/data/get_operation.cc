@@ -123,8 +123,6 @@ void GetOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
     // A replica that is STALE stores a newer record, which covers this one.
     if (outcome.status == pb::OK || outcome.status == pb::STALE) {
       placed_.agree(*index);
-    } else if (outcome.status == pb::PROMISED) {
-      note_promise();
     } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
       note_failed_write(*index, outcome.status);
     }

@@ -14,13 +14,17 @@ void GetOperation::repair(uint32_t index) {
 void GetOperation::write_back(uint32_t index) {
   if (!write_back_.has_merge()) write_back_ = repair_of(ask_.read().key(), read_, closed_);
   const pb::ReplicaStatus status = send_repair(index, write_back_);
-  if (status == pb::PROMISED) note_promise();
-  if (status == pb::DISK_FULL) note_failed_write(index, status);
+  if (status == pb::PROMISED || status == pb::DISK_FULL) note_failed_write(index, status);
 }
 
 void GetOperation::note_failed_write(uint32_t index, pb::ReplicaStatus status) {
   placed_.fail(index);
   if (status == pb::DISK_FULL) note_full_disks(1u << index);
+  if (status != pb::PROMISED) return;
+  // A claim at a minority of the owners can be one that has lost to these causal values.
+  const bool may_be_causal = storage::RecordView::parse(read_)->has_siblings() &&
+                             placed_.state() != QuorumTally::State::kLost;
+  if (!may_be_causal) note_promise();
 }
 
 bool GetOperation::read_from_full_owners() {

@@ -19,19 +19,22 @@ bool KeyPromises::promise(const std::string& key, const Version& ballot, bool yi
   return true;
 }
 
-bool KeyPromises::accept(const std::string& key, const Version& ballot, const Version& version) {
+bool KeyPromises::accept(const std::string& key, const Version& ballot, const Version& version,
+                         Instant round_ends) {
   Entry* const entry = find(key);
   if (entry == nullptr || entry->ballot != ballot || version < entry->version) return false;
   if (entry->gave_way) return false;
   entry->version = version;
+  entry->round_ends = round_ends;
   entry->is_claimed = entry->has_accepted = true;
   return true;
 }
 
-bool KeyPromises::give_way(const std::string& key, bool is_repair) {
+bool KeyPromises::give_way(const std::string& key, bool is_repair, Instant now) {
   Entry* const entry = find(key);
   if (entry == nullptr) return true;
-  if (entry->version || (entry->is_claimed && !entry->gave_way && !is_repair)) return false;
+  if (entry->version || now < entry->round_ends) return false;
+  if (entry->is_claimed && !entry->gave_way && !is_repair) return false;
   entry->gave_way = true;
   return true;
 }

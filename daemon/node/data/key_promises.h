@@ -13,6 +13,7 @@
 #include <string>
 
 #include "daemon/node/base/generations.h"
+#include "membership/instant.h"
 #include "storage/version.h"
 
 namespace torc::node {
@@ -25,9 +26,9 @@ class KeyPromises {
   // `yields`: as in pb::ReadRequest.
   bool promise(const std::string& key, const storage::Version& ballot, bool yields = false);
   // The leader writes this version: whether the promise to its ballot stands, and it has not
-  // written a newer one.
+  // written a newer one. Without a version it claims the key, and may write until `round_ends`.
   bool accept(const std::string& key, const storage::Version& ballot,
-              const storage::Version& version);
+              const storage::Version& version, Instant round_ends = {});
   // Another daemon passes a record on that was written under this ballot, which is zero for a
   // plain one: whether it may be stored here. If so, the key is promised to its ballot.
   bool pass_on(const std::string& key, const storage::Version& ballot,
@@ -43,7 +44,8 @@ class KeyPromises {
   // Whether a causal write or repair may be stored: the key is not atomic as long as its leader has
   // written no value, and the promise gives way. Else neither kind of write might get through.
   // But no write may be acknowledged once its leader has claimed the key, and may go on to write.
-  bool give_way(const std::string& key, bool is_repair);
+  // A repair would open the way for writes, so it waits for the end of that round.
+  bool give_way(const std::string& key, bool is_repair, Instant now);
   // A ballot that is above this (HLC) will not be refused, unless there is a newer one by then.
   uint64_t newest() const { return newest_; }
 
@@ -52,6 +54,7 @@ class KeyPromises {
   struct Entry {
     storage::Version ballot;
     storage::Version version{};  // the newest that was written under it
+    Instant round_ends{};        // of the claim
     bool yields = false;
     bool is_claimed = false;    // under this ballot
     bool gave_way = false;      // it does not stand any more

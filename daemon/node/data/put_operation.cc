@@ -73,7 +73,7 @@ void PutOperation::advance() {
         if (met_causal_) {
           if (tally_.agreed_set() == 0 && (expected() & reachable()) != 0) return;
           // Where it is stored it can win: the others may have missed the deletion of their values.
-          if (tally_.agreed_set() != 0 || awaited() != 0) return give_up();
+          if (may_be_taken()) return give_up();
           return fail(ErrorReply::kWrongType, wrong_type_text(true));
         }
         try_a_newer_version();
@@ -153,6 +153,7 @@ void PutOperation::give_up() {
 }
 
 bool PutOperation::choose_owners() {
+  was_taken_ = may_be_taken();
   address_owners(Rule::kJointWrites);
   if (level_.kind == Level::kSloppy) address_stand_ins(~reachable() | silent_ | without_room_);
   note_full_disks(without_room_);
@@ -326,6 +327,7 @@ void PutOperation::ask_leader() {
   pb::AtomicStep& step = *command.add_steps();
   if (expiry_of_) {
     step.set_kind(pb::AtomicStep::EXPIRE);
+    command.set_expiry_of(expiry_of_->hlc);
   } else if (tombstone_) {
     step.set_kind(pb::AtomicStep::DELETE);
   } else {

@@ -68,6 +68,8 @@ class PutOperation : public Operation {
   void send_to_stand_in(uint32_t index);
   // Some replica may have the record.
   void note_sent();
+  // Not every owner that it was sent to has refused it, in this attempt or an earlier one.
+  bool may_be_taken() const { return was_taken_ || tally_.agreed_set() != 0 || awaited() != 0; }
   // As in a quorum read, the newest record among the replies decides whether there was a value.
   void note_before(const MergeOutcome& outcome);
   bool has_existed() const;
@@ -120,6 +122,7 @@ class PutOperation : public Operation {
   uint64_t purged_hlc_ = 0;               // a replica has purged the key up to here
   bool met_newer_ = false;                // a replica has a newer version
   bool met_causal_ = false;               // an owner refuses it, since the key is causal there
+  bool was_taken_ = false;                // as may_be_taken(), when this attempt began
 };
 
 }  // namespace torc::node

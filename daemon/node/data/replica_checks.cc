@@ -3,6 +3,7 @@
 
 #include "daemon/node/base/owners.h"
 #include "daemon/node/data/replica.h"
+#include "daemon/node/data/request_rules.h"
 #include "storage/reconcile.h"
 #include "storage/record.h"
 
@@ -124,7 +125,8 @@ pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeComm
     // What has purged the key since may have let plain writes in.
     if (command.ballot.hlc <= fence_.refused()) return pb::CLOSED;
     const bool is_alive = command.alive_until == 0 || command.alive_until > expiry_.floor();
-    may_store = (is_alive && promises_.accept(key, command.ballot, command.version)) ||
+    const Instant round_ends = context_.now.at + request_timeout(*context_.view);
+    may_store = (is_alive && promises_.accept(key, command.ballot, command.version, round_ends)) ||
                 !context_.keeps(Rule::kPromiseAccepts);
   } else {
     const bool is_repair = command.kind == pb::MergeRequest::REPAIR;
@@ -132,7 +134,8 @@ pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeComm
     // A record that is only an expiry has no version of a value.
     const auto version =
         command.version ? command.version : storage::Version{command.newest_hlc, {}};
-    may_store = command.is_causal && !command.ballot ? promises_.give_way(key, is_repair)
+    may_store = command.is_causal && !command.ballot
+                    ? promises_.give_way(key, is_repair, context_.now.at)
                 : is_repair ? promises_.pass_on(key, command.ballot, version)
                             : promises_.let_pass(key, version);
   }

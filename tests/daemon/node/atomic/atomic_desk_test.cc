@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/causal.h"
 #include "tests/daemon/node/data/data_env.h"
 
 namespace torc::node {
@@ -36,6 +37,34 @@ std::string key_led_by_n1(const DataEnv& env) {
     key = "k" + std::to_string(++tried);
   }
   return key;
+}
+
+TEST_CASE("atomic desk: a plain write that some owner may hold is not refused for causal values") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  const std::string key = key_led_by_n1(env);
+  storage::CausalValue value;
+  value.write({}, version_at(100, 3), "causal");
+  const std::string record =
+      storage::encode({.version = value.newest(), .tombstone = true, .causal = value.encode()});
+  env.store(key, record);
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::SET);
+  command.add_sent_as(env.context.clock());
+  desk.on_request({AtomicTurn::As::kPut, 1, {key, command}, {}});
+  env.run_storage();
+  env.reply_read(2, env.take_read(2).operation(), record);
+  desk.follow_up();
+  CHECK(env.error(1, ErrorReply::kTimeout).message.contains("causal"));
+
+  // A kept write would be tried again for ever.
+  desk.on_request({AtomicTurn::As::kHandoff, 2, {key, command}, {}});
+  env.run_storage();
+  env.reply_read(2, env.take_read(2).operation(), record);
+  desk.follow_up();
+  const auto healed = env.coordinator->take_healed();
+  REQUIRE(healed.size() == 1);
+  CHECK(std::get<ErrorReply>(healed[0].second).code == ErrorReply::kWrongType);
 }
 
 TEST_CASE(

@@ -97,5 +97,46 @@ TEST_CASE("causal put: writes that find a key empty take turns once others here 
   CHECK(env.coordinator->held_bytes() == 0);
 }
 
+std::string one_causal_value() {
+  CausalValue value;
+  value.write({}, version_at(100, 3), "causal");
+  return causal_record(value);
+}
+
+TEST_CASE(
+    "causal put: a plain write beside it is not called refused if an earlier attempt stored it") {
+  DataEnv env;
+  env.store("k", one_causal_value());
+  const RequestId put = env.put("k", "v", {.kind = Level::kAll});
+  const uint64_t first = env.take_merge(2).operation();
+  env.reply_merge(2, first);
+  env.reply_merge(3, first, pb::STALE, {env.context.clock() + 1, id_of(3)});
+  const uint64_t second = env.take_merge(2).operation();
+  env.run_storage();
+  for (const int member : {2, 3}) env.reply_merge(member, second, pb::WRONG_TYPE);
+  env.error(put, ErrorReply::kTimeout);
+}
+
+TEST_CASE("causal put: its value is read although one owner is claimed for an atomic command") {
+  DataEnv env;
+  env.store("k", one_causal_value());
+  constexpr RequestId kGet = 77;
+  env.coordinator->on_get(kGet, {"k", {}, ValueKind::kCausal});
+  env.run_storage();
+  const uint64_t operation = env.take_read(2).operation();
+  env.reply_read(2, operation, "");
+  env.reply_merge(2, operation, pb::PROMISED);
+  CHECK_FALSE(env.answered(kGet));
+  SUBCASE("the third owner has it") {
+    env.reply_read(3, operation, one_causal_value());
+    CHECK(env.reply<CausalReply>(kGet) != nullptr);
+  }
+  SUBCASE("not if two are") {
+    env.reply_read(3, operation, "");
+    env.reply_merge(3, operation, pb::PROMISED);
+    env.error(kGet, ErrorReply::kWrongType);
+  }
+}
+
 }  // namespace
 }  // namespace torc::node

@@ -50,19 +50,21 @@ TEST_CASE("key promises: one that yields lets newer plain writes pass, until the
 }
 
 TEST_CASE(
-    "key promises: a causal write may pass until the claim, a repair until the leader has "
-    "written") {
+    "key promises: a causal write may pass until the claim, a repair also after a round "
+    "without a write") {
   KeyPromises promises;
   REQUIRE(promises.promise("k", at(10)));
-  CHECK(promises.accept("k", at(10), {}));  // it only claims the key
-  CHECK_FALSE(promises.give_way("k", false));
-  CHECK(promises.give_way("k", true));
-  CHECK(promises.give_way("k", false));
+  constexpr Instant kRoundEnds{std::chrono::seconds(5)};
+  CHECK(promises.accept("k", at(10), {}, kRoundEnds));  // it only claims the key
+  CHECK_FALSE(promises.give_way("k", true, kRoundEnds - std::chrono::seconds(1)));
+  CHECK_FALSE(promises.give_way("k", false, kRoundEnds));
+  CHECK(promises.give_way("k", true, kRoundEnds));
+  CHECK(promises.give_way("k", false, kRoundEnds));
   CHECK_FALSE(promises.accept("k", at(10), at(11)));
   CHECK_FALSE(promises.promise("k", at(10)));
   REQUIRE(promises.promise("k", at(20)));
   CHECK(promises.accept("k", at(20), at(21)));
-  CHECK_FALSE(promises.give_way("k", true));
+  CHECK_FALSE(promises.give_way("k", true, kRoundEnds));
   CHECK_FALSE(promises.let_pass("k", at(1000)));
 }
 
