@@ -9,9 +9,9 @@
 namespace torc::storage {
 
 struct BackupStep {
-  enum Kind : uint8_t { kList, kCreate, kDelete };
+  enum Kind : uint8_t { kList, kCreate, kDelete, kAbout };
   Kind kind = kList;
-  std::string name{};   // to create or delete: up to 64 letters, digits, '-', '_' and '.'
+  std::string name{};   // except to list: up to 64 letters, digits, '-', '_' and '.'
   std::string about{};  // to create: text that is kept in the backup, for whoever reads it
 };
 
@@ -22,6 +22,7 @@ struct BackupList {
   };
   std::string path{};             // of the directory that holds the backups, each under its name
   std::vector<Backup> backups{};  // after the step, by name
+  std::string about{};            // for kAbout: the text that the backup was created with
 };
 
 }  // namespace torc::storage

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "storage/checkpoint_reader.h"
 #include "storage/data_dir.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_status.h"
@@ -65,12 +66,17 @@ Status io_error(const std::string& what, const std::error_code& error) {
 }  // namespace
 
 Result<BackupList> Checkpoints::run(const BackupStep& step) {
-  if (step.kind != BackupStep::kList) {
-    if (!is_name(step.name)) {
-      return std::unexpected(Status(StatusCode::kInvalidArgument,
-                                    "the name of a backup has up to 64 letters, digits, '-', '_' "
-                                    "and '.', and does not begin with '.'"));
-    }
+  if (step.kind != BackupStep::kList && !is_name(step.name)) {
+    return std::unexpected(Status(StatusCode::kInvalidArgument,
+                                  "the name of a backup has up to 64 letters, digits, '-', '_' "
+                                  "and '.', and does not begin with '.'"));
+  }
+  BackupList list{fs::absolute(path_).lexically_normal().string(), {}};
+  if (step.kind == BackupStep::kAbout) {
+    auto about = CheckpointReader::about(path_ / step.name);
+    if (!about) return std::unexpected(about.error());
+    list.about = *std::move(about);
+  } else if (step.kind != BackupStep::kList) {
     if (Status cleared = clear(); !cleared.ok()) return std::unexpected(cleared);
     const Status done = step.kind == BackupStep::kCreate ? create(step) : remove(step.name);
     if (!done.ok()) {
@@ -78,7 +84,6 @@ Result<BackupList> Checkpoints::run(const BackupStep& step) {
       return std::unexpected(done);
     }
   }
-  BackupList list{fs::absolute(path_).lexically_normal().string(), {}};
   std::error_code error;
   for (fs::directory_iterator at(path_, error), end; !error && at != end; at.increment(error)) {
     const std::string name = at->path().filename();

@@ -44,6 +44,7 @@ void on_interrupt(int signal) {
 struct Holder {
   std::string name;
   std::string address;
+  Json cluster_id;
   bool is_stuck = false;  // it waits for its disk
   std::expected<Json, std::string> told{};
   bool may_have_made = false;  // a part for this run of the tool
@@ -75,6 +76,10 @@ std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
       !told.value("path", Json()).is_string()) {
     return std::unexpected("the answer to TORC.BACKUP is not understood");
   }
+  // Older daemons do not tell it.
+  if (told.value("cluster_id", holder.cluster_id) != holder.cluster_id) {
+    return std::unexpected("a daemon of another cluster runs at " + holder.address);
+  }
   if (const Json me = told.value("me", Json()); me != holder.name) {
     return std::unexpected(holder.address + " is now the address of " + me.dump());
   }
@@ -85,7 +90,8 @@ std::vector<Holder> members_of(const Json& status) {
   const Json stuck = status.value("waiting_for_disks", Json::array());
   std::vector<Holder> holders;
   for (const Json& member : status["members"]) {
-    Holder holder{member["name"].get<std::string>(), member.value("client", std::string())};
+    Holder holder{member["name"].get<std::string>(), member.value("client", std::string()),
+                  status.value("cluster_id", Json())};
     holder.is_stuck = std::find(stuck.begin(), stuck.end(), holder.name) != stuck.end();
     // While a daemon takes the place of a member at its address, both are members.
     const auto is_same = [&](const Holder& other) {
@@ -240,6 +246,42 @@ std::vector<std::string> names_of(const std::vector<Holder>& holders) {
   return {names.begin(), names.end()};
 }
 
+// Who owned the keys when a backup was made. Older daemons do not tell.
+std::optional<LiveRing> ring_of(const Client& client, const std::vector<Holder>& holders,
+                                const std::string& name) {
+  for (const Holder& holder : holders) {
+    if (!holder.has(name) || holder.is_stuck) continue;
+    const auto told = ask(client, holder, {"ABOUT", name});
+    if (!told) continue;
+    if (auto ring = read_live_ring(told->value("about", std::string()))) return *std::move(ring);
+  }
+  return std::nullopt;
+}
+
+// The members without whose parts a backup cannot be restored, as when its tool was killed. Empty
+// also if that is unknown: a member that does not tell may have a part.
+std::string lacking_parts(const Client& client, const std::vector<Holder>& holders,
+                          const std::string& name) {
+  std::vector<std::string> possible;
+  for (const Holder& holder : holders) {
+    if (!holder.told || holder.has(name)) possible.push_back(holder.name);
+  }
+  const auto ring = ring_of(client, holders, name);
+  return ring ? missing_parts(ring->saved.table, possible) : std::string();
+}
+
+// Whether the parts that the members have listed are enough.
+bool is_surely_whole(const Client& client, const std::vector<Holder>& holders,
+                     const std::string& name) {
+  std::vector<std::string> present;
+  for (const Holder& holder : holders) {
+    if (holder.has(name)) present.push_back(holder.name);
+  }
+  const auto ring = ring_of(client, holders, name);
+  return ring ? missing_parts(ring->saved.table, present).empty()
+              : present.size() == holders.size();
+}
+
 }  // namespace
 
 Outcome backup(Client& client, std::string name, std::optional<size_t> keep, bool json) {
@@ -269,7 +311,10 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
   }
   std::string failures;
   if (keep) {
-    for (const std::string& old : outdated_backups(names_of(*holders), *keep, now)) {
+    const auto is_whole = [&](const std::string& other) {
+      return is_surely_whole(client, *holders, other);
+    };
+    for (const std::string& old : outdated_backups(names_of(*holders), *keep, now, is_whole)) {
       if (old != name) failures += delete_everywhere(client, *holders, old);
     }
   }
@@ -291,7 +336,10 @@ Outcome list_backups(Client& client, bool json) {
   const std::vector<std::string> names = names_of(*holders);
   if (json) {
     Json list = Json::array();
-    for (const std::string& name : names) list.push_back(parts_json(*holders, name));
+    for (const std::string& name : names) {
+      list.push_back(parts_json(*holders, name));
+      list.back()["incomplete"] = !lacking_parts(client, *holders, name).empty();
+    }
     print_json(list);
     return {};
   }
@@ -304,6 +352,9 @@ Outcome list_backups(Client& client, bool json) {
       if (held == nullptr) continue;
       bytes += held->at("bytes").get<uint64_t>();
       members += (members.empty() ? "" : " ") + holder.name;
+    }
+    if (const std::string lacking = lacking_parts(client, *holders, name); !lacking.empty()) {
+      members += " (incomplete: lacks " + lacking + ")";
     }
     table.add({name, std::to_string(bytes), members});
   }

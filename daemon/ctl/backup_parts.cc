@@ -47,14 +47,16 @@ std::string backup_name(int64_t unix_s) {
 }
 
 std::vector<std::string> outdated_backups(std::vector<std::string> names, size_t keep,
-                                          const std::string& now) {
+                                          const std::string& now,
+                                          const std::function<bool(const std::string&)>& is_whole) {
   assert(keep > 0);
   std::erase_if(names,
                 [&](const std::string& name) { return !is_backup_name(name) || name > now; });
   std::ranges::sort(names, std::greater<>());
   names.erase(std::unique(names.begin(), names.end()), names.end());
-  names.erase(names.begin(), names.begin() + static_cast<ptrdiff_t>(std::min(keep, names.size())));
-  return names;
+  auto old = names.begin();
+  for (; old != names.end() && keep > 0; ++old) keep -= is_whole(*old);
+  return {old, names.end()};
 }
 
 }  // namespace torc::ctl

@@ -1,6 +1,7 @@
 // Which parts of a backup are enough, and which backups are old. Pure.
 #pragma once
 
+#include <functional>
 #include <span>
 #include <string>
 #include <vector>
@@ -18,10 +19,11 @@ std::string missing_parts(const placement::RingSnapshot& ring,
 // "2026-12-31T23-59-59Z": what `torc backup` calls a backup that is given no name.
 std::string backup_name(int64_t unix_s);
 
-// Of all backups, those with such names except the newest `keep`. Those with later names than
-// `now` neither count nor are outdated: one of the two clocks was wrong.
+// Of all backups, those with such names that are older than `keep` whole ones. Those with later
+// names than `now` neither count nor are outdated: a clock was wrong.
 // REQUIRES: keep > 0
 std::vector<std::string> outdated_backups(std::vector<std::string> names, size_t keep,
-                                          const std::string& now);
+                                          const std::string& now,
+                                          const std::function<bool(const std::string&)>& is_whole);
 
 }  // namespace torc::ctl

@@ -63,20 +63,23 @@ void migration(const Arguments& arguments, Connection&, Action& action) {
   request_document(request, action);
 }
 
-// [CREATE name | DELETE name]
+// [CREATE name [ID number] | DELETE name | ABOUT name]
 void backup(const Arguments& arguments, Connection&, Action& action) {
   storage::BackupStep step;
   std::optional<int64_t> id = 0;
   if (arguments.size() > 1) {
     const bool creates = equals_word(arguments[1], "CREATE");
+    const bool deletes = equals_word(arguments[1], "DELETE");
     const bool has_id = creates && arguments.size() == 5 && equals_word(arguments[3], "ID");
     if (has_id) id = parse_integer(arguments[4]);
     if ((arguments.size() != 3 && !has_id) || !id ||
-        (!creates && !equals_word(arguments[1], "DELETE"))) {
-      return answer_error("ERR syntax error: TORC.BACKUP [CREATE name [ID number] | DELETE name]",
-                          action);
+        !(creates || deletes || equals_word(arguments[1], "ABOUT"))) {
+      return answer_error(
+          "ERR syntax error: TORC.BACKUP [CREATE name [ID number] | DELETE name | ABOUT name]",
+          action);
     }
-    step.kind = creates ? storage::BackupStep::kCreate : storage::BackupStep::kDelete;
+    using enum storage::BackupStep::Kind;
+    step.kind = creates ? kCreate : deletes ? kDelete : kAbout;
     step.name = arguments[2];
   }
   request_document(node::BackupRequest{std::move(step), *id}, action);

@@ -82,6 +82,7 @@ TEST_CASE("checkpoints: backups are listed and deleted, and a wrong name changes
     CAPTURE(name);
     CHECK_FALSE(engine->backup({BackupStep::kCreate, name, ""}));
     CHECK_FALSE(engine->backup({BackupStep::kDelete, name, ""}));
+    CHECK_FALSE(engine->backup({BackupStep::kAbout, name, ""}));
   }
   CHECK_FALSE(engine->backup({BackupStep::kCreate, "a", ""}));
   CHECK_FALSE(engine->backup({BackupStep::kDelete, "c", ""}));

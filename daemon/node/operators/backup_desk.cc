@@ -42,12 +42,15 @@ void BackupDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result
   for (const auto& backup : list.backups) {
     backups.push_back({{"name", backup.name}, {"bytes", backup.bytes}});
   }
-  const ordered_json answer = {{"me", context_.name_of(context_.self)},
-                               {"epoch", context_.view->epoch()},
-                               {"path", list.path},
-                               {"takes_id", true},
-                               {"is_damaged", !context_.unreadable.empty()},
-                               {"backups", std::move(backups)}};
+  ordered_json answer = {
+      {"me", context_.name_of(context_.self)},
+      {"cluster_id", NodeId{context_.view->topology().body().cluster_id()}.to_string()},
+      {"epoch", context_.view->epoch()},
+      {"path", list.path},
+      {"takes_id", true},
+      {"is_damaged", !context_.unreadable.empty()},
+      {"backups", std::move(backups)}};
+  if (!list.about.empty()) answer["about"] = list.about;
   context_.env.answer(
       id, TextReply{answer.dump(-1, ' ', false, ordered_json::error_handler_t::replace)});
 }
