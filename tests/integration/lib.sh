@@ -146,3 +146,12 @@ finish() {
   echo "$checks checks, $failures failed"
   [[ $checks -gt 0 && $failures -eq 0 ]]
 }
+
+# start_stand_ins PORT=DIR...: as stand_in; they run until stop_stand_ins.
+start_stand_ins() {
+  local line
+  coproc stand_in { exec "$root/tests/integration/stand_in" "$@"; }
+  stand_ins_input=${stand_in[1]}
+  if ! read -r -t 20 line <&"${stand_in[0]}" || [[ $line != ready ]]; then fail "the stand-ins do not listen"; fi
+}
+stop_stand_ins() { exec {stand_ins_input}>&-; }

@@ -71,15 +71,15 @@ void AtomicDesk::release(Command& command) {
 
 void AtomicDesk::answer(Command& command, Reply reply) {
   release(command);
-  auto* const error = std::get_if<ErrorReply>(&reply);
-  // Both tell a client that nothing was written. A kept write is dropped for WRONGTYPE.
-  if (error != nullptr && command.may_be_done && command.as != AtomicTurn::As::kHandoff &&
-      (error->code == ErrorReply::kUnavailable || error->code == ErrorReply::kWrongType)) {
-    *error = {ErrorReply::kTimeout, "outcome unknown: " + error->message};
-  }
   const bool is_repair =
       command.as == AtomicTurn::As::kHandoff || command.as == AtomicTurn::As::kHeal;
   if (is_repair) return coordinator_.add_healed(command.request, std::move(reply));
+  auto* const error = std::get_if<ErrorReply>(&reply);
+  // Both tell a client that nothing was written.
+  if (error != nullptr && command.may_be_done &&
+      (error->code == ErrorReply::kUnavailable || error->code == ErrorReply::kWrongType)) {
+    *error = {ErrorReply::kTimeout, "outcome unknown: " + error->message};
+  }
   context_.env.answer(command.request, std::move(reply));
 }
 
