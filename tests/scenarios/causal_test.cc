@@ -220,6 +220,50 @@ TEST_CASE("causal: a plain write that an owner has stored is not called refused"
   CHECK(heard(story.call(0, node::GetRequest{"k", {node::Level::kAll}})) == "plain");
 }
 
+TEST_CASE("causal: a deletion that finds nothing leaves a plain value that is written meanwhile") {
+  CausalStory story;
+  story.run_for(seconds(10));
+  std::string context;
+  SUBCASE("the key was never written") {}
+  SUBCASE("its values are deleted") {
+    CHECK(story.setv(0, "k", "v") == "OK");
+    context = story.getv(0, "k").context;
+    CHECK(story.delv(0, "k", context) == "OK");
+    story.run_for(seconds(1));
+  }
+  // The owners answer its read at once, and n3 hears that late.
+  for (const size_t i : {0, 1}) story.network().clog(i, 2, microseconds(100'000));
+  std::optional<node::Reply> deleted;
+  story.submit(2, CausalStory::putv("k", std::nullopt, context),
+               [&](const node::Reply* reply) { deleted = *reply; });
+  story.run_for(microseconds(20'000));
+  CHECK(story.set(0, "k", "plain") == "OK");
+  REQUIRE(story.run_until([&] { return deleted.has_value(); }, seconds(5)));
+  CHECK_FALSE(std::get<node::PutReply>(*deleted).existed);
+  CHECK(story.read(1, "k") == "plain");
+}
+
+TEST_CASE("causal: a deletion that finds another one at a single owner makes that durable") {
+  CausalStory story;
+  story.run_for(seconds(10));
+  CHECK(story.setv(0, "k", "v") == "OK");
+  const std::string context = story.getv(0, "k").context;
+  story.run_for(seconds(1));
+  const uint64_t merges = story.node(0).metrics().replica_merges;
+  for (const size_t i : {1, 2}) story.network().clog(i, 0, microseconds(50'000));
+  story.submit(0, CausalStory::putv("k", std::nullopt, context), [](const node::Reply*) {});
+  story.run_for(microseconds(20'000));
+  story.network().config().stream_loss = 1'000'000;
+  story.run_for(microseconds(80'000));
+  REQUIRE(story.node(0).metrics().replica_merges == merges + 1);
+  story.network().config().stream_loss = 0;
+  story.heal_network();
+  const auto second = story.call(0, CausalStory::putv("k", std::nullopt, context));
+  CHECK_FALSE(std::get<node::PutReply>(*second).existed);
+  story.crash(0);
+  CHECK(story.getv(1, "k").values.empty());
+}
+
 TEST_CASE("causal: after a restart of all daemons a plain write still does not overwrite the key") {
   CausalStory story;
   CHECK(story.setv(0, "k", "v") == "OK");

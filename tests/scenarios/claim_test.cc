@@ -1,5 +1,6 @@
 // How a plain key becomes atomic, and when it does not.
 #include <algorithm>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -208,6 +209,52 @@ TEST_CASE("claim: of a causal write and an atomic command at the same time, at m
   }
   CHECK(writes > 50);
   CHECK(increments > 50);
+}
+
+TEST_CASE("claim: a reader does not open the way for causal writes while the round runs") {
+  ClaimStory story;
+  story.read_linear();  // so that the owners' clocks cover the next ballot
+  story.run_for(milliseconds(20));
+  const auto ignore = [](const node::Reply*) {};
+  story.network().clog(0, 2, seconds(2));
+  story.network().clog(2, 0, seconds(2));
+  // n3 reads n2 before the claim, and writes after it: it alone has the value.
+  story.network().clog(1, 2, milliseconds(50));
+  story.submit(2, causal_write(story.key), ignore);
+  story.run_for(milliseconds(10));
+  story.network().clog(1, 0, milliseconds(20));
+  const uint64_t merges = story.node(1).metrics().replica_merges;
+  std::optional<node::Reply> counted;
+  story.submit(0, story.step(pb::AtomicStep::ADD),
+               [&](const node::Reply* reply) { counted = *reply; });
+  REQUIRE(story.run_until([&] { return story.node(1).metrics().replica_merges > merges; },
+                          milliseconds(40)));
+  story.network().clog(0, 1, milliseconds(500));  // n1 alone has the atomic value
+  story.run_for(milliseconds(100));
+  story.submit(2, node::GetRequest{story.key, {}, node::ValueKind::kCausal}, ignore);
+  story.run_for(milliseconds(150));
+  CHECK(heard(story.call(2, causal_write(story.key))) != "OK");
+  story.heal_network();
+  REQUIRE(story.run_until([&] { return counted.has_value(); }, seconds(10)));
+  CHECK(std::holds_alternative<node::AtomicReply>(*counted));
+}
+
+TEST_CASE("claim: while an owner is down, a reader outlasts one that loses to causal values") {
+  ClaimStory story;
+  story.crash(2);
+  story.run_for(seconds(30));
+  story.read_linear();
+  // n2 stores the value after 100 ms. The read finds it there, and the claim comes later.
+  story.network().clog(0, 1, milliseconds(100));
+  story.submit(1, causal_write(story.key), [](const node::Reply*) {});
+  story.run_for(milliseconds(30));
+  std::optional<node::Reply> read;
+  story.submit(0, node::GetRequest{story.key, {}, node::ValueKind::kCausal},
+               [&](const node::Reply* reply) { read = *reply; });
+  story.run_for(milliseconds(30));
+  story.begin_increment();
+  REQUIRE(story.run_until([&] { return read.has_value(); }, seconds(2)));
+  CHECK(std::get<node::CausalReply>(*read).values == std::vector<std::string>{"v"});
 }
 
 // Sends the requests at once, to any daemons, while some links are slow. Returns their replies.

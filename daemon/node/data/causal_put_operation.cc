@@ -32,6 +32,7 @@ CausalPutOperation::CausalPutOperation(OperationServices& services, RequestId re
     : PutOperation(services, request_id, partition, put_of(request.key)),
       context_(decode_context(request.context, request.key)),
       values_(std::move(request.values)),
+      is_deletion_(values_.empty()),
       limit_factor_(request.is_oversize ? kOversizeFactor : 1),
       running_(services.causal_writes.try_emplace(request.key).first) {
   ++running_->second.count;
@@ -87,6 +88,12 @@ bool CausalPutOperation::prepare() {
       reading_ = Reading::kToBegin;  // they have grown while it waited for a version
       return prepare();
   }
+  const Version newest = running_->second.newest.newest();
+  if (is_deletion_ && !newest) {
+    succeed();  // no causal value was ever written, or all are purged
+    return false;
+  }
+  keep_version(changes_nothing() ? newest : Version());
   // Late replies to the read must not be taken for replies to the write.
   return check_room() && choose_owners() && mint_versions();
 }
@@ -255,12 +262,16 @@ bool CausalPutOperation::mint_versions() {
   return true;
 }
 
-std::string CausalPutOperation::make_record(const Version& version) {
-  CausalValue& newest = running_->second.newest;
-  const bool replaces = std::ranges::any_of(newest.siblings, [&](const auto& sibling) {
+bool CausalPutOperation::replaces() const {
+  return std::ranges::any_of(running_->second.newest.siblings, [this](const auto& sibling) {
     return storage::covers(*context_, sibling.version);
   });
-  if (values_.empty()) newest.write(*context_, version, std::nullopt);
+}
+
+std::string CausalPutOperation::make_record(const Version& version) {
+  CausalValue& newest = running_->second.newest;
+  note_causal(replaces());
+  if (values_.empty() && !changes_nothing()) newest.write(*context_, version, std::nullopt);
   versions_.push_back(version);
   for (size_t i = 0; i < values_.size(); ++i) {
     newest.write(*context_, versions_[i], std::move(values_[i]));
@@ -269,7 +280,6 @@ std::string CausalPutOperation::make_record(const Version& version) {
   }
   values_.clear();
   closed_ = std::max<uint64_t>(running_->second.closed, 1);
-  note_causal(replaces);
   const std::string causal = newest.encode();
   return storage::encode({.version = version, .tombstone = true, .causal = causal});
 }

@@ -7,6 +7,9 @@
 // Its version stands for all earlier writes of this daemon to the key. The acknowledged ones are on
 // a quorum, so the read has found them. Those that still run here are in CausalWrites, and it
 // builds on them. One that ended with an unknown outcome may be missing; then it never took effect.
+//
+// A deletion that finds nothing to delete gets no version, which would replace a plain value that
+// was written since the read. It places what it has read, so that an earlier deletion is durable.
 #pragma once
 
 #include <map>
@@ -64,9 +67,13 @@ class CausalPutOperation final : public PutOperation {
   bool check_room();
   // False: the clock has no versions now.
   bool mint_versions();
+  // Whether the context has seen one of the values that the running writes build on.
+  bool replaces() const;
+  bool changes_nothing() const { return is_deletion_ && !replaces(); }
 
   const std::optional<storage::VersionVector> context_;  // nothing: it is malformed
   std::vector<std::string> values_;
+  const bool is_deletion_;
   const size_t limit_factor_;
   std::vector<storage::Version> versions_;  // of all values but the last, which has the record's
   std::vector<storage::Version> written_;   // of those that are in CausalWrites

@@ -138,7 +138,7 @@ void GetOperation::restart() {
   no_room_ = false;
   closed_ = UINT64_MAX;
   closed_highest_ = 0;
-  holders_ = 0;
+  holders_ = claimed_ = 0;
   expiry_floors_ = {};
   expiry_times_ = {};
   is_atomic_ = false;

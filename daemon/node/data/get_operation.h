@@ -111,6 +111,7 @@ class GetOperation final : public Operation {
   bool no_room_ = false;            // for the whole record; it is asked for later
   std::vector<Summary> summaries_;  // not compared with a whole record yet
   ReplicaSet holders_ = 0;          // that replied with all of `read_`
+  ReplicaSet claimed_ = 0;          // that have refused causal values, and are asked again
   // What the owners told of their expiry clocks.
   std::array<uint64_t, kReplicasMax> expiry_floors_{};
   std::array<uint64_t, kReplicasMax> expiry_times_{};

@@ -18,13 +18,15 @@ void GetOperation::write_back(uint32_t index) {
 }
 
 void GetOperation::note_failed_write(uint32_t index, pb::ReplicaStatus status) {
+  if (status == pb::PROMISED && storage::RecordView::parse(read_)->has_siblings()) {
+    // A claim at a minority of the owners can be one that has lost to these causal values. Its
+    // owner takes them when that round is over.
+    claimed_ |= 1u << index;
+    if (majority().is_met_by(~claimed_ | placed_.agreed_set())) return;
+  }
   placed_.fail(index);
   if (status == pb::DISK_FULL) note_full_disks(1u << index);
-  if (status != pb::PROMISED) return;
-  // A claim at a minority of the owners can be one that has lost to these causal values.
-  const bool may_be_causal = storage::RecordView::parse(read_)->has_siblings() &&
-                             placed_.state() != QuorumTally::State::kLost;
-  if (!may_be_causal) note_promise();
+  if (status == pb::PROMISED) note_promise();
 }
 
 bool GetOperation::read_from_full_owners() {

@@ -50,11 +50,7 @@ void PutOperation::advance() {
           case QuorumTally::State::kMet:
             if (waits_for_time()) return;
             note_missed();
-            answer(PutReply{.existed = has_existed(),
-                            .version = version_,
-                            .kept_by = names(tally_.agreed_set() & stand_ins())});
-            finish();
-            return;
+            return succeed();
           case QuorumTally::State::kLost:
             if (may_go_on()) break;
             // Those that have not answered may yet allow a newer version: see may_be_newer().
@@ -131,6 +127,13 @@ void PutOperation::resend() {
       send_to(i);
     }
   }
+}
+
+void PutOperation::succeed() {
+  answer(PutReply{.existed = has_existed(),
+                  .version = version_,
+                  .kept_by = names(tally_.agreed_set() & stand_ins())});
+  finish();
 }
 
 void PutOperation::give_up() {
@@ -252,6 +255,11 @@ void PutOperation::note_causal(bool replaces) {
   existed_ |= replaces;
   stale_is_stored_ = true;
   note_sent();
+}
+
+void PutOperation::keep_version(const storage::Version& version) {
+  is_kept_version_ = static_cast<bool>(version);
+  version_ = version;
 }
 
 void PutOperation::place() {

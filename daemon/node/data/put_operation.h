@@ -44,6 +44,11 @@ class PutOperation : public Operation {
   virtual void ask_leader();
   // The record replaces a value, and others may build on it: it may take effect from now on.
   void note_causal(bool replaces);
+  // The next record gets this version, which some write has had, and is sent as a repair. Zero: it
+  // gets a new one.
+  void keep_version(const storage::Version& version);
+  // Answers the client, and ends it.
+  void succeed();
 
   // The record, with what it builds on, is out of date: prepares and makes it again.
   void make_anew();
