@@ -32,6 +32,8 @@ TEST_CASE("health: members that only datagrams reach count as down, until stream
   CHECK(story.node(0).metrics().partitions_unavailable > 0);
   CHECK(status().contains("can be neither read nor written"));
   CHECK(status().contains("no TCP passes to and from n2, n3"));
+  CHECK(status().contains("n2, n3 cannot be reached by TCP"));
+  CHECK_FALSE(status().contains("are down"));
   story.network().config().stream_loss = 0;
   story.run_for(seconds(4));
   CHECK(story.node(0).metrics().partitions_unavailable == 0);

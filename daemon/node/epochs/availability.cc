@@ -117,6 +117,14 @@ std::string service_lost(const ClusterView& before, const ClusterView& after,
          " down: start, replace or remove what is down first";
 }
 
+void Availability::note_streams(const NodeContext& context) {
+  for (const NodeId id : context.without_streams) {
+    if (context.named_in_topology(id) == nullptr) continue;
+    std::string name = context.view->distinct_name(id);
+    if (std::ranges::count(down, name) > 0) without_streams.push_back(std::move(name));
+  }
+}
+
 std::string Availability::to_string() const {
   std::string who;
   const auto add = [&who](const std::vector<std::string>& names, const char* one,
@@ -124,7 +132,10 @@ std::string Availability::to_string() const {
     if (names.empty()) return;
     who += (who.empty() ? "" : ", and ") + list_of(names) + (names.size() == 1 ? one : several);
   };
-  add(down, " is down", " are down");
+  std::vector<std::string> silent = down;
+  for (const std::string& name : without_streams) std::erase(silent, name);
+  add(silent, " is down", " are down");
+  add(without_streams, " cannot be reached by TCP", " cannot be reached by TCP");
   add(stuck, " waits for its disk", " wait for their disks");
   add(in_doubt, " serves no reads while its disk is in doubt or damaged",
       " serve no reads while their disks are in doubt or damaged");

@@ -49,6 +49,7 @@ struct Availability {
   uint64_t copies_missing = 0;      // of partitions, on members that are down
   uint32_t failures_survived = 0;   // of any more members, until a partition lacks something
   std::vector<std::string> down{};  // names of members
+  std::vector<std::string> without_streams{};  // of these, those whose gossip arrives
   // Names of members that run, and refuse reads or values.
   std::vector<std::string> in_doubt{};  // all reads
   std::vector<std::string> unable_to_read{};
@@ -58,6 +59,8 @@ struct Availability {
   std::vector<std::string> time_ahead{};
 
   bool is_whole() const { return unavailable == 0 && full == 0 && without_time == 0; }
+  // Takes NodeContext::without_streams over.
+  void note_streams(const NodeContext& context);
   // One sentence, also when nothing is wrong.
   std::string to_string() const;
 };

@@ -71,13 +71,14 @@ void ServiceWatch::look() {
   const auto alive =
       std::ranges::count_if(members, [&](const auto& one) { return is_alive({one.id()}); });
   const bool are_few = 2 * alive < members.size();
-  const Availability found = availability_of(
+  Availability found = availability_of(
       *context_.view,
       [&](NodeId member) {
         return (are_few ? is_alive(member) : context_.is_live(member)) &&
                !context_.without_streams.contains(member);
       },
       refusals);
+  found.note_streams(context_);
   context_.metrics.partitions = found.partitions;
   context_.metrics.partitions_unavailable = found.unavailable;
   context_.metrics.partitions_full = found.full;

@@ -163,7 +163,8 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
     return id != context.self && (is_suspect(id) || are_few) ? replies.contains(id)
                                                              : context.is_live(id);
   };
-  const Availability service = availability_of(view, runs, refusals);
+  Availability service = availability_of(view, runs, refusals);
+  service.note_streams(context);
 
   ordered_json removed = ordered_json::array();
   for (const pb::RemovedMember& member : body.removed()) {
