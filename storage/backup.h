@@ -18,7 +18,8 @@ struct BackupStep {
 struct BackupList {
   struct Backup {
     std::string name;
-    uint64_t bytes = 0;  // of its files; they are the store's own until that has rewritten them
+    uint64_t bytes = 0;    // of its files; they are the store's own until that has rewritten them
+    bool is_whole = true;  // no file is missing, or has another size than it was written with
   };
   std::string path{};             // of the directory that holds the backups, each under its name
   std::vector<Backup> backups{};  // after the step, by name

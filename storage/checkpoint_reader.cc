@@ -169,6 +169,11 @@ bool CheckpointReader::is_backup(const std::string& dir) {
          !fs::exists(fs::path(dir) / kSyncedFile, error);
 }
 
+bool CheckpointReader::is_whole(const std::string& dir) {
+  const auto format = read_format(dir);
+  return format && *format && is_backup(dir) && check_sizes(dir, read_sizes(dir)).ok();
+}
+
 bool CheckpointReader::has_sizes(const std::string& dir) {
   std::string sizes;
   const fs::path path = fs::path(dir) / Checkpoints::kSizesFile;

@@ -16,6 +16,8 @@ class CheckpointReader {
   static Result<std::unique_ptr<Engine>> open(const std::string& dir);
   // Whether the directory is a backup, sound or not.
   static bool is_backup(const std::string& dir);
+  // Whether it is one, and its files have the sizes that they were written with.
+  static bool is_whole(const std::string& dir);
   // Whether open() can tell that no file has lost its end. Not so in backups of older versions.
   static bool has_sizes(const std::string& dir);
   // BackupStep::about.

@@ -87,7 +87,8 @@ Result<BackupList> Checkpoints::run(const BackupStep& step) {
   std::error_code error;
   for (fs::directory_iterator at(path_, error), end; !error && at != end; at.increment(error)) {
     const std::string name = at->path().filename();
-    if (is_name(name)) list.backups.push_back({name, bytes_in(at->path())});
+    if (!is_name(name)) continue;
+    list.backups.push_back({name, bytes_in(at->path()), CheckpointReader::is_whole(at->path())});
   }
   std::ranges::sort(list.backups, {}, &BackupList::Backup::name);
   return list;
@@ -112,6 +113,8 @@ Status Checkpoints::create(const BackupStep& step) {
   if (Status room = check_room(); !room.ok()) return room;
   if (Status made = create_dir_durably(path_); !made.ok()) return made;
 
+  // A checkpoint needs the file OPTIONS, which nothing else misses. This writes it anew.
+  (void)db_.SetOptions({{"report_bg_io_stats", "false"}});
   rocksdb::Checkpoint* made = nullptr;
   if (Status status = from_rocks(rocksdb::Checkpoint::Create(&db_, &made)); !status.ok()) {
     return status;

@@ -51,6 +51,10 @@ struct Holder {
 
   uint64_t epoch() const { return told ? told->value("epoch", uint64_t{0}) : 0; }
   bool has(const std::string& backup) const { return find(backup) != nullptr; }
+  // Older daemons do not look.
+  bool has_whole(const std::string& backup) const {
+    return has(backup) && find(backup)->value("is_whole", true);
+  }
   const Json* find(const std::string& backup) const {
     if (!told) return nullptr;
     for (const Json& held : (*told)["backups"]) {
@@ -231,6 +235,7 @@ Json parts_json(const std::vector<Holder>& holders, const std::string& name) {
     parts.push_back({{"member", holder.name},
                      {"client", holder.address},
                      {"bytes", held->at("bytes")},
+                     {"damaged", !holder.has_whole(name)},
                      {"path", (*holder.told)["path"].get<std::string>() + "/" + name}});
   }
   return {{"name", name}, {"parts", std::move(parts)}};
@@ -258,28 +263,25 @@ std::optional<LiveRing> ring_of(const Client& client, const std::vector<Holder>&
   return std::nullopt;
 }
 
-// The members without whose parts a backup cannot be restored, as when its tool was killed. Empty
-// also if that is unknown: a member that does not tell may have a part.
-std::string lacking_parts(const Client& client, const std::vector<Holder>& holders,
-                          const std::string& name) {
-  std::vector<std::string> possible;
-  for (const Holder& holder : holders) {
-    if (!holder.told || holder.has(name)) possible.push_back(holder.name);
-  }
-  const auto ring = ring_of(client, holders, name);
-  return ring ? missing_parts(ring->saved.table, possible) : std::string();
-}
+// What is assumed of members that do not tell their backups.
+enum class Silent { kHaveParts, kHaveNone };
 
-// Whether the parts that the members have listed are enough.
-bool is_surely_whole(const Client& client, const std::vector<Holder>& holders,
-                     const std::string& name) {
+// The members without whose parts a backup cannot be restored, as when its tool was killed; empty
+// if the whole parts are enough. Where the owners are unknown, only all parts are sure to be.
+std::string lacking_parts(const Client& client, const std::vector<Holder>& holders,
+                          const std::string& name, Silent silent) {
   std::vector<std::string> present;
+  std::string absent;
   for (const Holder& holder : holders) {
-    if (holder.has(name)) present.push_back(holder.name);
+    if (holder.told ? holder.has_whole(name) : silent == Silent::kHaveParts) {
+      present.push_back(holder.name);
+    } else {
+      absent += (absent.empty() ? "" : ", ") + holder.name;
+    }
   }
   const auto ring = ring_of(client, holders, name);
-  return ring ? missing_parts(ring->saved.table, present).empty()
-              : present.size() == holders.size();
+  if (ring) return missing_parts(ring->saved.table, present);
+  return silent == Silent::kHaveNone || present.empty() ? absent : std::string();
 }
 
 }  // namespace
@@ -312,7 +314,7 @@ Outcome backup(Client& client, std::string name, std::optional<size_t> keep, boo
   std::string failures;
   if (keep) {
     const auto is_whole = [&](const std::string& other) {
-      return is_surely_whole(client, *holders, other);
+      return lacking_parts(client, *holders, other, Silent::kHaveNone).empty();
     };
     for (const std::string& old : outdated_backups(names_of(*holders), *keep, now, is_whole)) {
       if (old != name) failures += delete_everywhere(client, *holders, old);
@@ -338,7 +340,8 @@ Outcome list_backups(Client& client, bool json) {
     Json list = Json::array();
     for (const std::string& name : names) {
       list.push_back(parts_json(*holders, name));
-      list.back()["incomplete"] = !lacking_parts(client, *holders, name).empty();
+      list.back()["incomplete"] =
+          !lacking_parts(client, *holders, name, Silent::kHaveParts).empty();
     }
     print_json(list);
     return {};
@@ -352,10 +355,10 @@ Outcome list_backups(Client& client, bool json) {
       if (held == nullptr) continue;
       bytes += held->at("bytes").get<uint64_t>();
       members += (members.empty() ? "" : " ") + holder.name;
+      if (!holder.has_whole(name)) members += " (damaged)";
     }
-    if (const std::string lacking = lacking_parts(client, *holders, name); !lacking.empty()) {
-      members += " (incomplete: lacks " + lacking + ")";
-    }
+    const std::string lacking = lacking_parts(client, *holders, name, Silent::kHaveParts);
+    if (!lacking.empty()) members += " (incomplete: lacks " + lacking + ")";
     table.add({name, std::to_string(bytes), members});
   }
   print(names.empty() ? "no backups\n" : table.to_string());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <set>
 #include <string>
 #include <thread>
 #include <utility>
@@ -131,8 +132,7 @@ class Restorer {
             stderr);
     }
     if (refused_.empty()) return {};
-    return std::unexpected(std::to_string(refused_.size()) +
-                           " causal keys are beyond the limits of one write, and were refused");
+    return std::unexpected(std::to_string(refused_.size()) + " keys were refused");
   }
 
  private:
@@ -162,9 +162,18 @@ class Restorer {
   Outcome count(const std::vector<std::string>& written) {
     const auto types = types_of(written);
     if (!types) return std::unexpected(types.error());
-    const auto absent = static_cast<size_t>(std::ranges::count(*types, "none"));
-    deleted_ += absent;
-    restored_ += written.size() - absent;
+    for (size_t i = 0; i < written.size(); ++i) {
+      const bool is_absent = (*types)[i] == "none";
+      if (!of_other_kind_.contains(written[i])) {
+        ++(is_absent ? deleted_ : restored_);
+      } else if (is_absent) {
+        refused_.emplace(written[i],
+                         "it was deleted as a key of another kind, and does not take this one yet");
+      } else {
+        ++kept_;  // a client has written it meanwhile
+      }
+    }
+    of_other_kind_.clear();
     return {};
   }
 
@@ -198,8 +207,10 @@ class Restorer {
         const redisReply& reply = *(*replies)[i];
         if (reply.type != REDIS_REPLY_ERROR) continue;
         const std::string_view words = text_of(reply);
-        // A client has made it a key of the other kind meanwhile: that is newer.
-        if (words.starts_with("WRONGTYPE")) continue;
+        if (words.starts_with("WRONGTYPE")) {
+          of_other_kind_.insert(commands[i][1]);
+          continue;
+        }
         if (commands[i].front() == "TORC.SETV" && is_beyond_limits(commands[i], words)) {
           if (is_oversize(commands[i])) {
             refused_.emplace(commands[i][1], words);
@@ -233,6 +244,7 @@ class Restorer {
         const auto values = client_.ask({"TORC.GETV", command[1]});
         const bool is_plain = !values && values.error().starts_with("WRONGTYPE");
         if (!values && !is_plain) return std::unexpected(values.error());
+        if (is_plain) of_other_kind_.insert(command[1]);
         is_there = is_plain || (*values)->elements > 1;
       }
       if (!is_there) left.push_back(std::move(command));
@@ -256,6 +268,7 @@ class Restorer {
   size_t expired_ = 0;
   size_t deleted_ = 0;
   std::map<std::string, std::string> refused_;  // keys, and why
+  std::set<std::string> of_other_kind_;         // keys of the group that have answered WRONGTYPE
   const bool is_terminal_ = isatty(STDERR_FILENO) != 0;
   std::chrono::steady_clock::time_point shown_at_{};
 };

@@ -56,6 +56,40 @@ TEST_CASE("checkpoints: a backup has the store as it was, and survives what the 
   CHECK_FALSE((*backup)->write(change, true).ok());
 }
 
+TEST_CASE("checkpoints: a store that has lost its files OPTIONS is backed up") {
+  const TempDir temp;
+  const auto engine = RocksEngine::open(temp.data()).value();
+  size_t removed = 0;
+  for (const auto& file : fs::directory_iterator(temp.data())) {
+    if (file.path().filename().string().starts_with("OPTIONS-")) removed += fs::remove(file);
+  }
+  REQUIRE(removed > 0);
+  CHECK(names(engine->backup({BackupStep::kCreate, "a", ""})) == std::vector<std::string>{"a"});
+}
+
+TEST_CASE("checkpoints: the list tells which backups have lost a file, or the end of one") {
+  const TempDir temp;
+  const auto engine = RocksEngine::open(temp.data()).value();
+  const auto made = engine->backup({BackupStep::kCreate, "a", ""});
+  CHECK(made->backups.at(0).is_whole);
+  const fs::path path = fs::path(made->path) / "a";
+  SUBCASE("a file is cut") {
+    fs::resize_file(path / "CURRENT", 3);
+  }
+  SUBCASE("what tells its owners is gone") {
+    fs::remove(path / Checkpoints::kAboutFile);
+  }
+  SUBCASE("it is empty") {
+    fs::remove_all(path);
+    fs::create_directory(path);
+  }
+  SUBCASE("it is no directory") {
+    fs::remove_all(path);
+    std::ofstream(path) << "an archive";
+  }
+  CHECK_FALSE(engine->backup({})->backups.at(0).is_whole);
+}
+
 TEST_CASE("checkpoints: a later log that lies beside a backup changes nothing") {
   const TempDir temp;
   const auto engine = RocksEngine::open(temp.data()).value();

@@ -40,7 +40,8 @@ void BackupDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result
   const auto& list = std::get<storage::BackupList>(result.value);
   ordered_json backups = ordered_json::array();
   for (const auto& backup : list.backups) {
-    backups.push_back({{"name", backup.name}, {"bytes", backup.bytes}});
+    backups.push_back(
+        {{"name", backup.name}, {"bytes", backup.bytes}, {"is_whole", backup.is_whole}});
   }
   ordered_json answer = {
       {"me", context_.name_of(context_.self)},
