@@ -120,7 +120,7 @@ void Batch::prepare(const MergeRecord& merge, Slot& slot) {
   if (is_first) slot.head = overview_->heads.find(engine_key);
   if (slot.head != nullptr && !slot.head->is_enough_for(*record, merge.origin)) slot.head = nullptr;
   overview_->bounds.raise(merge.partition, newest_hlc(*record));
-  if (!record->causal.empty() || record->ballot || record->is_claimed) {
+  if (!record->causal.empty() || record->ballot || record->claimed_at != 0) {
     overview_->typed.add(engine_key);
   }
 }
@@ -266,7 +266,7 @@ Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
 
   // A claim stays beside causal values that have won over it, and must not keep more of them out.
   const bool meets_claim =
-      stored->is_claimed && request.origin == Origin::kClient && !stored->has_siblings();
+      stored->claimed_at != 0 && request.origin == Origin::kClient && !stored->has_siblings();
   if ((stored->ballot > incoming->ballot && request.origin != Origin::kCopy) || meets_claim) {
     return MergeRecordResult{
         .stored = stored->version, .existed = false, .before = {}, .outvoted = true};

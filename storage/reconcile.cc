@@ -37,7 +37,7 @@ RecordView join(const RecordView& a, const RecordView& b, std::string& siblings)
   // An atomic value replaces all that others have written, siblings included: those that a minority
   // of the owners took are never acknowledged.
   if (joined.ballot) return joined;
-  joined.is_claimed = a.is_claimed || b.is_claimed;
+  joined.claimed_at = std::max(a.claimed_at, b.claimed_at);
   joined.expiry = expiry_order(a.expiry) < expiry_order(b.expiry) ? b.expiry : a.expiry;
   if (is_dead(joined.expiry, joined)) joined.expiry = {};
   joined.causal = join_siblings(a.causal, b.causal, siblings);
@@ -45,7 +45,8 @@ RecordView join(const RecordView& a, const RecordView& b, std::string& siblings)
 }
 
 uint64_t newest_hlc(const RecordView& record) {
-  return std::max({record.version.hlc, record.expiry.version.hlc, record.expiry.of.hlc});
+  return std::max(
+      {record.version.hlc, record.expiry.version.hlc, record.expiry.of.hlc, record.claimed_at});
 }
 
 uint64_t oldest_hlc(const RecordView& record) {

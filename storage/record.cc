@@ -1,5 +1,6 @@
 #include "storage/record.h"
 
+#include <algorithm>
 #include <cassert>
 #include <optional>
 
@@ -13,6 +14,8 @@ namespace {
 // versions may make it longer; the limit keeps a damaged length from being believed.
 constexpr size_t kHeaderBytesWritten = 127;
 constexpr size_t kHeaderBytesMax = 1024;
+// RecordView::claimed_at of a claim that an older version has written.
+constexpr uint64_t kClaimUndated = 1;
 
 std::unexpected<Status> malformed(const char* what) {
   return std::unexpected(Status(StatusCode::kCorruption, std::string("malformed record: ") + what));
@@ -44,7 +47,8 @@ const char* nonsense_in(const RecordView& record) {
   if (record.ballot && record.ballot.hlc >= record.version.hlc) return "a ballot after its version";
   if (!record.ballot && (record.ballot != Version{} || !record.log.empty()))
     return "a log without a ballot";
-  if (record.is_claimed && (record.ballot || !record.version)) return "a claim to no plain record";
+  if (record.claimed_at != 0 && (record.ballot || !record.version))
+    return "a claim to no plain record";
   if (record.tombstone && !record.value.empty()) return "a tombstone with a value";
   const Expiry& expiry = record.expiry;
   if (!expiry.version && expiry != Expiry{}) return "an expiry without a version";
@@ -84,16 +88,17 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
   encoded.remove_prefix(*length);
   const size_t before_value = size_t{header.causal_bytes()} + header.log_bytes();
   if (before_value > encoded.size()) return malformed("the siblings or the log are cut off");
-  const RecordView record{.version = {header.hlc(), NodeId{header.node()}},
-                          .tombstone = header.tombstone(),
-                          .value = encoded.substr(before_value),
-                          .expiry = {.version = {header.expiry_hlc(), NodeId{header.expiry_node()}},
-                                     .of = {header.of_hlc(), NodeId{header.of_node()}},
-                                     .expires_at = header.expires_at()},
-                          .causal = encoded.substr(0, header.causal_bytes()),
-                          .ballot = {header.ballot_hlc(), NodeId{header.ballot_node()}},
-                          .log = encoded.substr(header.causal_bytes(), header.log_bytes()),
-                          .is_claimed = header.is_claimed()};
+  const RecordView record{
+      .version = {header.hlc(), NodeId{header.node()}},
+      .tombstone = header.tombstone(),
+      .value = encoded.substr(before_value),
+      .expiry = {.version = {header.expiry_hlc(), NodeId{header.expiry_node()}},
+                 .of = {header.of_hlc(), NodeId{header.of_node()}},
+                 .expires_at = header.expires_at()},
+      .causal = encoded.substr(0, header.causal_bytes()),
+      .ballot = {header.ballot_hlc(), NodeId{header.ballot_node()}},
+      .log = encoded.substr(header.causal_bytes(), header.log_bytes()),
+      .claimed_at = header.is_claimed() ? std::max(header.claimed_at(), kClaimUndated) : 0};
   if (const char* what = nonsense_in(record)) return malformed(what);
   return record;
 }
@@ -114,7 +119,8 @@ std::string encode(const RecordView& record) {
   header.set_ballot_hlc(record.ballot.hlc);
   header.set_ballot_node(record.ballot.node.value);
   header.set_log_bytes(static_cast<uint32_t>(record.log.size()));
-  header.set_is_claimed(record.is_claimed);
+  header.set_is_claimed(record.claimed_at != 0);
+  if (record.claimed_at != kClaimUndated) header.set_claimed_at(record.claimed_at);
   const size_t header_bytes = header.ByteSizeLong();
   assert(header_bytes <= kHeaderBytesWritten);
 

@@ -36,9 +36,9 @@ struct RecordView {
   // versions.
   Version ballot = {};
   std::string_view log = {};  // of an atomic key; means nothing to storage
-  // A plain record that no client's plain write may replace, since the key is about to become
-  // atomic.
-  bool is_claimed = false;
+  // Of a plain record that no client's plain write may replace, since the key is about to become
+  // atomic: the newest ballot (HLC) that has claimed it. 0: none has.
+  uint64_t claimed_at = 0;
 
   // A causal key that lives.
   bool has_siblings() const;
@@ -53,6 +53,9 @@ struct RecordView {
   // record.
   static Result<RecordView> parse(std::string_view encoded);
 };
+
+// Of the tombstone that carries the claim of an absent key. It loses to every write.
+constexpr Version kNeverWritten{1, {}};
 
 // Whether it counts as a key: it has a value or siblings. An expired one does until it is purged.
 inline bool is_key(const RecordView& record) {

@@ -79,16 +79,23 @@ TEST_CASE("claim: an atomic command that writes nothing leaves a key plain") {
 
 TEST_CASE("claim: that of an absent key deletes no plain write that its leader has missed") {
   ClaimStory story;
+  const int64_t before_ms = std::get<node::IntegerReply>(*story.call(1, node::TimeRequest{})).value;
+  story.run_for(milliseconds(100));
   story.read_linear();
   story.run_for(milliseconds(100));
   story.isolate(0);
+  auto put = std::get<node::PutRequest>(put_request(story.key, "5"));
   SUBCASE("the promises give way") {}
   SUBCASE("they are forgotten") {
     for (const size_t i : {1, 2}) story.crash(i);
     for (const size_t i : {1, 2}) story.start(i);
     story.run_for(seconds(3));
+    SUBCASE("and the write is newer") {}
+    SUBCASE("and the write is older than the ballot") {
+      put.written_at_ms = before_ms;
+    }
   }
-  REQUIRE(story.set(1, story.key, "5") == "OK");
+  REQUIRE(heard(story.call(1, put)) == "OK");
   story.begin_increment();
   story.run_for(milliseconds(100));
   CHECK(story.read_afterwards() == "6");

@@ -39,7 +39,7 @@ inline RecordView any_record() {
 inline RecordView any_record_of_any_key() {
   if (*rc::gen::inRange(0, 2) == 0) {
     RecordView record = any_record();
-    record.is_claimed = record.version && *rc::gen::inRange(0, 2) == 0;
+    if (record.version && *rc::gen::inRange(0, 2) == 0) record.claimed_at = any_version().hlc;
     return record;
   }
   const Version version = {*rc::gen::inRange<uint64_t>(3, 6), NodeId{1}};

@@ -115,6 +115,18 @@ TEST_CASE("purge: a value whose expiry was changed lately stays") {
   CHECK(bench.holds("k"));
 }
 
+TEST_CASE("purge: an old tombstone that was claimed lately stays") {
+  PurgeBench bench;
+  RecordView claim = tombstone_of(5);
+  claim.claimed_at = 11;
+  bench.store("key", claim);
+  for (const uint64_t mark : {10, 11}) {
+    bench.ask<PurgeRecordsResult>(
+        PurgeRecords{.partition = kPartition, .end = kPositionsEnd, .mark = {mark, 0}});
+    CHECK(bench.holds("key") == (mark < 11));
+  }
+}
+
 TEST_CASE("purge: a large partition is purged in pieces") {
   PurgeBench bench;
   for (int k = 0; k < 50; ++k) bench.store("k" + std::to_string(k), tombstone_of(5));

@@ -113,6 +113,15 @@ TEST_CASE("record: what no writer can have meant is refused") {
   }
 }
 
+TEST_CASE("record: a claim without a time, as older versions write it, is kept as it is") {
+  pb::RecordHeader header;
+  header.set_hlc(7);
+  header.set_is_claimed(true);
+  const std::string older = with_header(header, "v");
+  CHECK(RecordView::parse(older)->claimed_at != 0);
+  CHECK(encode(*RecordView::parse(older)) == older);
+}
+
 TEST_CASE("record: fields of a later version are passed over") {
   const std::string encoded = encode({.version = {7, NodeId{1}}, .value = "v"});
   const std::string_view unknown_field = "\x78\x05";  // field 15, varint 5

@@ -188,7 +188,7 @@ bool AtomicRound::decide() {
   // That a value has expired is written down, so no other daemon's clock finds it alive again.
   const bool has_expired = !base->tombstone && base->version && !state.value;
   AtomicLog::LastWrite last;
-  if (base->version != claim_) last = log.last_write(base->version);
+  if (base->version != storage::kNeverWritten) last = log.last_write(base->version);
   bool is_changed = false;
   for (Bundle& bundle : work_.bundles) {
     if (!run(bundle, log, state, last, *now_ms)) continue;
@@ -239,7 +239,8 @@ void AtomicRound::propose(const RecordView& record) {
   pb::MergeRequest& merge = *merge_.mutable_merge();
   merge.set_record(storage::encode(record));
   merge.set_ballot(work_.lead->ballot.hlc);
-  merge.set_closed(work_.lead->closed);
+  // The claim of an absent key brings nothing back that was purged.
+  merge.set_closed(record.version == storage::kNeverWritten ? UINT64_MAX : work_.lead->closed);
   merge.set_operation(id());
   merge.set_epoch(epoch());
   merge.set_partition(partition());

@@ -128,7 +128,6 @@ class AtomicRound final : public Operation {
   bool has_proposed_ = false;  // in any attempt
   bool may_be_done_ = false;   // some replica may have written a record of this round
   bool is_claiming_ = false;   // ... which only claims the key
-  storage::Version claim_{};   // of the tombstone that claims a key which was never written
   uint32_t refusals_ = 0;      // attempts that others have ended
   uint64_t alive_until_ = 0;   // as in pb::MergeRequest
   ReplicaSet holders_ = 0;     // of the base

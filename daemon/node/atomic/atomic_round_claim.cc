@@ -1,5 +1,7 @@
 // How an AtomicRound claims a plain key. Until then owners can forget their promises, or let them
 // give way, and take plain writes. None of those that was acknowledged may be lost.
+#include <algorithm>
+
 #include "daemon/node/atomic/atomic_round.h"
 #include "storage/reconcile.h"
 
@@ -10,11 +12,11 @@ using storage::RecordView;
 void AtomicRound::claim(const RecordView& base) {
   RecordView claimed = base;
   if (!base.version) {
-    // One owner is enough to spread it. So it is older than what was written since the promises.
-    claimed.version = claim_ = work_.lead->ballot;
+    // One owner is enough to spread it, and the others may have taken any write by then.
+    claimed.version = storage::kNeverWritten;
     claimed.tombstone = true;
   }
-  claimed.is_claimed = true;
+  claimed.claimed_at = std::max(base.claimed_at, work_.lead->ballot.hlc);
   is_claiming_ = true;
   std::string siblings;
   propose(storage::join(claimed, {}, siblings));  // without an expiry that is dead
@@ -26,7 +28,7 @@ void AtomicRound::note_late_promise(uint32_t index, const ReadOutcome& outcome) 
   const RecordView base = *RecordView::parse(work_.lead->record);
   std::string siblings;
   RecordView joined = storage::join(base, *held, siblings);
-  joined.is_claimed = base.is_claimed;
+  joined.claimed_at = base.claimed_at;
   (joined == base ? work_.lead->known : differing_) |= 1u << index;
 }
 

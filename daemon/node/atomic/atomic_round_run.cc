@@ -85,7 +85,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
       outcome.add_steps()->set_is_done(true);
     } else {
       outcome = apply(command, state, now_ms);
-      if (only_reads(command) && last.stored != kThisRound && version != claim_) {
+      if (only_reads(command) && last.stored != kThisRound && version != storage::kNeverWritten) {
         outcome.set_hlc(version.hlc);
         outcome.set_node(version.node.value);
       }

@@ -343,7 +343,7 @@ void GetOperation::tell_client() {
   const auto record = RecordView::parse(read_);
   assert(record.has_value());
   GetReply reply;
-  reply.version = record->version;
+  if (record->version != storage::kNeverWritten) reply.version = record->version;
   if (!reply.version) reply.read_at = context().clock();
   reply.found = storage::is_key(*record);
   reply.causal = record->has_siblings();

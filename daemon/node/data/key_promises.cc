@@ -42,7 +42,7 @@ bool KeyPromises::give_way(const std::string& key, bool is_repair, Instant now) 
 bool KeyPromises::let_pass(const std::string& key, const Version& version) {
   Entry* const entry = find(key);
   if (entry == nullptr) return true;
-  // The claim of an absent key is a deletion with the version of its ballot, and must not win.
+  // Older versions claim an absent key by a deletion with the version of the ballot.
   if (version <= entry->ballot) return false;
   entry->gave_way |= entry->yields && !entry->has_accepted;
   return entry->gave_way;

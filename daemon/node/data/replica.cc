@@ -323,7 +323,7 @@ void Replica::finish_read(Pending request, storage::StorageResult& result) {
   // A malformed one is the coordinator's to refuse.
   const auto record = storage::RecordView::parse(read.record).value_or(storage::RecordView());
   const uint64_t expires_at = record.expires_at();
-  const bool is_atomic = record.ballot || record.is_claimed;
+  const bool is_atomic = record.ballot || record.claimed_at != 0;
   ReadOutcome outcome{.epoch = own_epoch(),
                       .record = std::move(read.record),
                       .left_out = read.left_out,

@@ -98,7 +98,7 @@ TEST_CASE(
   for (const int member : {2, 3}) env.reply_read(member, env.take_read(member).operation(), record);
   // An owner whose floor has passed this refuses the claim, which holds no outcome yet.
   const pb::MergeRequest claim = env.take_merge(2);
-  CHECK(storage::RecordView::parse(claim.record())->is_claimed);
+  CHECK(storage::RecordView::parse(claim.record())->claimed_at != 0);
   CHECK(claim.alive_until() == expiry);
 }
 

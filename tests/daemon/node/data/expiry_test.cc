@@ -57,7 +57,7 @@ TEST_CASE("expiry: an owner tells that a key is atomic, also if it was claimed d
   DataEnv env;
   const std::string plain = expiring_record();
   storage::RecordView claimed = *storage::RecordView::parse(plain);
-  claimed.is_claimed = true;
+  claimed.claimed_at = 1;
   env.store("k", plain);
   pb::Envelope prepare = read_of(env, 3);
   const uint64_t ballot = *env.clock.mint();
