@@ -61,8 +61,13 @@ void Node::Impl::on_state_ready() {
   agreement_.start(state_.agreement());
   if (state_.topology()) {
     keeper_.resume(*state_.topology());
-  } else if (config_.bootstrap == !config_.join.empty()) {
+  } else if (!config_.bootstrap && config_.join.empty()) {
     context_.env.stop(ExitCode::kRefused, kNoClusterWords);
+  } else if (config_.bootstrap && !config_.join.empty()) {
+    // The settings cannot have both: the addresses come from the data directory.
+    context_.env.stop(ExitCode::kRefused,
+                      "the data directory has lost its store, and belongs to a member of a "
+                      "cluster: start it with --replace and --join instead of --bootstrap");
   } else if (config_.bootstrap) {
     bootstrap(context_, keeper_);
   } else {
