@@ -300,6 +300,8 @@ Result<uint64_t> BatchExecutor::drop_purged(const PurgedRange& range,
     std::set<std::string> kept;
     for (const StorageRequest& request : block) {
       const auto& merge = std::get<MergeRecord>(request.op);
+      const auto record = RecordView::parse(merge.record);
+      if (record && record->version == kNeverWritten) continue;  // it replaces nothing
       kept.insert(data_key(merge.partition, merge.key));
     }
     std::erase_if(found->keys,

@@ -86,12 +86,14 @@ Status visit_joined(std::span<Engine* const> copies, uint32_t partition, const L
 
     const std::string key = *first;
     std::string joined;
-    uint64_t purged = 0;  // by those that do not have it
+    uint64_t purged = 0;  // by those that do not have it, or only a claim to it
     for (Cursor& cursor : cursors) {
       if (cursor.key() == nullptr || *cursor.key() != key) {
         purged = std::max(purged, cursor.purged());
         continue;
       }
+      const auto held = RecordView::parse(cursor.record());
+      if (held && held->version == kNeverWritten) purged = std::max(purged, cursor.purged());
       if (Status done = join_into(joined, cursor.record()); !done.ok()) return done;
       cursor.next();
     }

@@ -29,7 +29,7 @@ Result<Garbage> find_purged(Engine& engine, const PurgedRange& range, bool skips
   const KeyRange keys = partition_range(range.partition, range.after, range.last);
   const auto visit = [&](std::string_view key, std::string_view encoded) {
     const auto record = RecordView::parse(encoded);
-    if (record && newest_hlc(*record) <= range.hlc) {
+    if (record && record->version != kNeverWritten && newest_hlc(*record) <= range.hlc) {
       garbage.keys.push_back({std::string(key), is_key(*record)});
       garbage.bytes += key.size() + encoded.size();
     }

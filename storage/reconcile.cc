@@ -45,8 +45,7 @@ RecordView join(const RecordView& a, const RecordView& b, std::string& siblings)
 }
 
 uint64_t newest_hlc(const RecordView& record) {
-  return std::max(
-      {record.version.hlc, record.expiry.version.hlc, record.expiry.of.hlc, record.claimed_at});
+  return std::max({record.version.hlc, record.expiry.version.hlc, record.expiry.of.hlc});
 }
 
 uint64_t oldest_hlc(const RecordView& record) {

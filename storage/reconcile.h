@@ -26,7 +26,7 @@ namespace torc::storage {
 // `siblings` takes their bytes if neither argument has them; the arguments may be views into it.
 RecordView join(const RecordView& a, const RecordView& b, std::string& siblings);
 
-// The greatest HLC among the versions that a record holds or speaks of, and its claim.
+// The greatest HLC among the versions that a record holds or speaks of.
 uint64_t newest_hlc(const RecordView& record);
 // Of the oldest value: a causal key may have several.
 uint64_t oldest_hlc(const RecordView& record);

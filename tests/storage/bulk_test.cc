@@ -309,6 +309,22 @@ TEST_CASE("bulk: a block of several records keeps its limit, a large record has 
   CHECK(records == 20);
 }
 
+TEST_CASE("bulk: the claim of an absent key keeps no purged value, and is not dropped itself") {
+  const std::string claim = encode({.version = kNeverWritten, .tombstone = true, .claimed_at = 12});
+  Disk source;
+  source.put(3, "deleted", claim);
+  const ReadBlockResult block = source.read({.partitions = {3}});
+  Disk disk;
+  disk.put(3, "deleted", value_record(6, "stale"));
+  disk.put(3, "claimed here", claim);
+  REQUIRE(disk.ask(StoreBlock{.block = block.block,
+                              .expected = block.summary,
+                              .purged = {{.partition = 3, .hlc = 10}}})
+              .status.ok());
+  CHECK(disk.get(3, "deleted") == claim);
+  CHECK(disk.get(3, "claimed here") == claim);
+}
+
 TEST_CASE("bulk: a store that has forgotten its purges makes no receiver delete anything") {
   Disk disk;
   REQUIRE(disk.ask(StoreBlock{.purged = {{.partition = 7, .hlc = 9}}}).status.ok());

@@ -97,7 +97,8 @@ pb::ReplicaStatus Replica::prepare_read(const std::string& key, uint64_t closed,
 pb::ReplicaStatus Replica::check_write(const std::string& key, const MergeCommand& command) {
   const bool is_repair = command.kind == pb::MergeRequest::REPAIR;
   // A disk that has gone back in time would take what is older than the writes that it has lost.
-  if (!is_repair && context_.is_doubtful) return pb::BUSY;
+  // And it would join causal values with older ones whose deletion it has lost.
+  if ((!is_repair || command.is_causal) && context_.is_doubtful) return pb::BUSY;
   if (!is_repair && !command.is_claim && command.newest_hlc <= fence_.refused()) return pb::CLOSED;
   return has_disk_room(command) ? check_promise(key, command) : pb::DISK_FULL;
 }

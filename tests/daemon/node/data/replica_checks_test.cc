@@ -166,6 +166,14 @@ TEST_CASE("replica: while its disk may have gone back in time it takes repairs, 
   CHECK(merge_reply(env, message).status() == pb::BUSY);
   message.mutable_merge()->set_kind(pb::MergeRequest::REPAIR);
   CHECK(merge_reply(env, message).status() == pb::OK);
+  storage::CausalValue value;
+  value.write({}, version_at(5, 2), "v");
+  const std::string causal = value.encode();
+  pb::Envelope joins =
+      merge_from(env, 2, "c",
+                 storage::encode({.version = value.newest(), .tombstone = true, .causal = causal}));
+  joins.mutable_merge()->set_kind(pb::MergeRequest::REPAIR);
+  CHECK(merge_reply(env, joins).status() == pb::BUSY);
   env.context.is_doubtful = false;
   message.mutable_merge()->set_kind(pb::MergeRequest::WRITE);
   CHECK(merge_reply(env, message).status() == pb::OK);
