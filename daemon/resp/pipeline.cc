@@ -21,6 +21,11 @@ constexpr size_t kAtomicReadsMax = 32;
 // So many commands may run however little memory the clients have left.
 constexpr size_t kEntriesMin = 16;
 
+// Its value and its key may each be small.
+constexpr bool is_small(size_t request_bytes) {
+  return request_bytes <= 2 * node::kSmallBytesMax;
+}
+
 const std::string* key_of(const node::Request& request) {
   if (const auto* get = std::get_if<node::GetRequest>(&request)) return &get->key;
   if (const auto* put = std::get_if<node::PutRequest>(&request)) return &put->key;
@@ -61,7 +66,7 @@ bool Pipeline::has_room_for_part() const {
   if (overflowed_ || count_ >= limits_.pipeline_max) return false;
   if (count_ == ring_.size() && !may_grow_) return false;
   if (running_bytes_ + value_bytes_ >= limits_.running_bytes_pause) return false;
-  if (atomic_reads_ >= kAtomicReadsMax) return false;
+  if (small_bytes_ >= limits_.small_bytes_pause || atomic_reads_ >= kAtomicReadsMax) return false;
   if (gather_.is_streaming() && answer_bytes() >= limits_.output_bytes_pause) return false;
   // One read may always run; more run only while all their replies should fit.
   const size_t expected = reads_ * read_bytes_expected_;
@@ -137,6 +142,7 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
   const uint32_t sequence = head_ + count_ - 1;
   added.request_bytes = bytes_of(request);
   running_bytes_ += added.request_bytes;
+  if (is_small(added.request_bytes)) small_bytes_ += added.request_bytes;
   reads_ += added.reads ? 1 : 0;
   added.state = State::kParked;
   const std::string* key = key_of(request);
@@ -256,6 +262,7 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   Entry& done = entry(sequence);
   done.state = State::kDone;
   running_bytes_ -= done.request_bytes;
+  if (is_small(done.request_bytes)) small_bytes_ -= done.request_bytes;
   value_bytes_ -= done.value_bytes;
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);
   reads_ -= done.reads ? 1 : 0;

@@ -149,6 +149,7 @@ class Pipeline {
   std::string output_;
   size_t ends_ = 0;           // ends of commands among the entries
   size_t running_bytes_ = 0;  // keys and values of requests without a reply
+  size_t small_bytes_ = 0;    // of those, in small requests
   size_t value_bytes_ = 0;    // values that were read and go on in requests; the Node holds them
   size_t waiting_bytes_ = 0;  // answers that wait for their turn
   size_t reads_ = 0;          // requests under way that return a value

@@ -67,7 +67,10 @@ EventLoop::EventLoop(EventLoopConfig config)
 
   peers_ = std::make_unique<PeerTransport>(&loop_, buffer_, config_.peers,
                                            static_cast<PeerEvents&>(*this));
-  bulk_ = std::make_unique<PeerTransport>(&loop_, buffer_, config_.peers,
+  // Else probes alone would keep a second connection between any two members open.
+  PeerLimits bulk_limits = config_.peers;
+  bulk_limits.idle_ms_max /= 10;
+  bulk_ = std::make_unique<PeerTransport>(&loop_, buffer_, bulk_limits,
                                           static_cast<PeerEvents&>(*this));
   gossip_ = std::make_unique<GossipSocket>(&loop_, buffer_,
                                            [this](pb::Envelope& message) { on_message(message); });
@@ -147,6 +150,10 @@ bool EventLoop::send(const Address& to, node::Channel channel, const pb::Envelop
   }
   gossip_->send(to, message);
   return true;
+}
+
+node::Backlog EventLoop::backlog(const Address& to, node::Channel channel) {
+  return (channel == node::Channel::kBulk ? bulk_ : peers_)->backlog(to);
 }
 
 void EventLoop::submit(storage::StorageRequest request) {

@@ -72,6 +72,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
 
   // node::Env
   bool send(const Address& to, node::Channel channel, const pb::Envelope& message) override;
+  node::Backlog backlog(const Address& to, node::Channel channel) override;
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId request, node::Reply reply) override;
   uint64_t random() override { return random_(); }

@@ -35,13 +35,25 @@ bool OutgoingLink::send(const pb::Envelope& message, uint64_t cluster_id) {
   if (queued >= limits_.queue_bytes_max) return false;
   if (queued >= limits_.large_bytes_max && message.ByteSizeLong() > node::kSmallBytesMax)
     return false;
+  const Instant now = measure();
   if (!frames_.append(message, cluster_id)) {
     spdlog::error("a message of {} bytes to {} was not sent", message.ByteSizeLong(),
                   to_.to_string());
     return false;
   }
+  meter_.add(now, queued_bytes() - queued);
   mark_dirty();
   return true;
+}
+
+Instant OutgoingLink::measure() {
+  const Instant now{std::chrono::milliseconds(uv_now(loop_))};
+  if (meter_.is_stale(now)) {
+    const size_t sent =
+        writer_ ? writer_->unwritten_bytes() + unacknowledged_bytes(socket_.get()) : 0;
+    meter_.note_left(now, queue_.size() + sent);
+  }
+  return now;
 }
 
 void OutgoingLink::mark_dirty() {
@@ -176,6 +188,7 @@ void OutgoingLink::lose(const char* reason) {
   socket_.reset();
   frames_.finish();
   std::string().swap(queue_);
+  meter_ = {};
   state_ = State::kBackoff;
   start_timer(backoff_ms_);
   backoff_ms_ = std::min(backoff_ms_ * 2, limits_.backoff_ms_max);

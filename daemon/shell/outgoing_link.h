@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "daemon/node/base/backlog.h"
 #include "daemon/node/base/frame.h"
 #include "daemon/shell/socket_writer.h"
 #include "daemon/shell/tls_channel.h"
@@ -56,6 +57,7 @@ class OutgoingLink {
   // Ends the open frame, so that the next message starts one of its own.
   void finish_frame() { frames_.finish(); }
   void flush();
+  node::Backlog backlog() { return meter_.at(measure()); }
 
   const Address& to() const { return to_; }
   size_t queued_bytes() const { return queue_.size() + (writer_ ? writer_->bytes_under_way() : 0); }
@@ -87,6 +89,8 @@ class OutgoingLink {
   void on_timer();
   void mark_dirty();
   void start_timer(uint64_t ms);
+  // Brings the meter up to date, and returns its time.
+  Instant measure();
 
   uv_loop_t* loop_;
   Address to_;
@@ -96,6 +100,7 @@ class OutgoingLink {
   State state_ = State::kIdle;
   std::string queue_;
   node::FrameWriter frames_{queue_};
+  node::BacklogMeter meter_;
   bool dirty_ = false;
   uint64_t last_used_ms_;
   uint64_t connected_at_ms_ = 0;

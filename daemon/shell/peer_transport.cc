@@ -66,6 +66,11 @@ bool PeerTransport::send(const Address& to, const pb::Envelope& message) {
   return true;
 }
 
+node::Backlog PeerTransport::backlog(const Address& to) {
+  const auto at = outgoing_.find(to);
+  return at == outgoing_.end() ? node::Backlog() : at->second->backlog();
+}
+
 // A peer that takes nothing must not use up the room of the others, nor values the room of votes,
 // acknowledgements and refusals.
 bool PeerTransport::has_room(const OutgoingLink& link, const pb::Envelope& message) const {

@@ -81,6 +81,7 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
 
   // False: too much is queued, or the message fits no frame, and it is dropped.
   bool send(const Address& to, const pb::Envelope& message);
+  node::Backlog backlog(const Address& to);
   // From now on, frames carry this id and frames of other clusters are refused.
   void set_cluster(uint64_t cluster_id);
   // From now on streams are encrypted, and peers must have one of these keys. Ends connections

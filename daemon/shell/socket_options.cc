@@ -1,8 +1,10 @@
 #include "daemon/shell/socket_options.h"
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 namespace torc::shell {
@@ -25,6 +27,13 @@ void limit_unsent(uv_tcp_t* tcp, unsigned bytes) {
   uv_os_fd_t fd = 0;
   if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) != 0) return;
   setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
+
+size_t unacknowledged_bytes(uv_tcp_t* tcp) {
+  uv_os_fd_t fd = 0;
+  int bytes = 0;
+  if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) == 0) ioctl(fd, SIOCOUTQ, &bytes);
+  return static_cast<size_t>(bytes);
 }
 
 bool has_hung_up(uv_tcp_t* tcp) {

@@ -4,6 +4,8 @@
 
 #include <uv.h>
 
+#include <cstddef>
+
 namespace torc::shell {
 
 // The kernel breaks the connection when data has waited for `stalled_ms_max` without being
@@ -12,6 +14,9 @@ void set_stream_options(uv_tcp_t* tcp, unsigned stalled_ms_max);
 
 // The kernel holds about `bytes` that the receiver has no room for, instead of megabytes.
 void limit_unsent(uv_tcp_t* tcp, unsigned bytes);
+
+// What the kernel has taken and the other side has not acknowledged; 0 on an error.
+size_t unacknowledged_bytes(uv_tcp_t* tcp);
 
 // Whether the other side has closed or reset the connection, also if bytes wait to be read.
 bool has_hung_up(uv_tcp_t* tcp);

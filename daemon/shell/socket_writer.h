@@ -5,6 +5,7 @@
 
 #include <uv.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -31,6 +32,12 @@ class SocketWriter {
 
   bool busy() const { return bytes_under_way_ > 0; }
   size_t bytes_under_way() const { return bytes_under_way_; }
+  // Of those, what the kernel has not taken.
+  size_t unwritten_bytes() const {
+    if (!busy()) return 0;
+    return bytes_under_way_ - std::min(bytes_under_way_, slice_bytes_) +
+           uv_stream_get_write_queue_size(stream_);
+  }
   // All of a write stays in memory until its last byte is sent.
   size_t held_bytes() const { return busy() ? write_bytes_ : 0; }
   // The loop's time since which the receiver has held up the write; each slice that it takes makes

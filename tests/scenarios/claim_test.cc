@@ -220,11 +220,11 @@ TEST_CASE("claim: of a causal write and an atomic command at the same time, at m
 
 TEST_CASE("claim: a reader does not open the way for causal writes while the round runs") {
   ClaimStory story;
-  story.read_linear();  // so that the owners' clocks cover the next ballot
-  story.run_for(milliseconds(20));
-  const auto ignore = [](const node::Reply*) {};
   story.network().clog(0, 2, seconds(2));
   story.network().clog(2, 0, seconds(2));
+  story.read_linear();  // so that n1 has the promise of n2
+  story.run_for(milliseconds(20));
+  const auto ignore = [](const node::Reply*) {};
   // n3 reads n2 before the claim, and writes after it: it alone has the value.
   story.network().clog(1, 2, milliseconds(50));
   story.submit(2, causal_write(story.key), ignore);

@@ -26,7 +26,7 @@ node::NodeConfig node_config(const ClusterOptions& options, size_t i) {
   config.replication = options.replication;
   config.partitions = options.partitions;
   config.gossip = options.gossip;
-  config.summary_bytes_min = 100;  // so that the larger values of the workload are summarized
+  config.summary_bytes_min = options.summary_bytes_min;
   config.copy_block_bytes = options.copy_block_bytes;
   config.repair = options.repair;
   config.rules = options.rules;

@@ -32,6 +32,7 @@ struct ClusterOptions {
   uint32_t partitions = 16;
   uint32_t replication = 3;
   size_t copy_block_bytes = 1 << 20;
+  size_t summary_bytes_min = 100;  // so that the larger values of the workload are summarized
   membership::GossipConfig gossip{};
   DiskConfig disk{};
   node::RepairConfig repair{};

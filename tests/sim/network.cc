@@ -60,9 +60,25 @@ void Network::send(size_t from, const Address& to, node::Channel channel, std::s
     if (channel != node::Channel::kDatagram) refuse_stream(from, to);
   } else if (channel == node::Channel::kDatagram) {
     send_datagram(from, found->second, std::move(bytes));
+  } else if (channel == node::Channel::kBulk && config_.bulk_loss != 0 &&
+             random_.chance(config_.bulk_loss)) {
+    ++figures_.lost;
   } else {
     send_stream(from, found->second, std::move(bytes));
   }
+}
+
+node::Backlog Network::backlog(size_t from, const Address& to) {
+  const auto found = by_address_.find(to);
+  if (found == by_address_.end()) return {};
+  const StreamPtr& stream = link(from, found->second).stream;
+  return stream ? meter_of(*stream).at(queue_.now()) : node::Backlog();
+}
+
+node::BacklogMeter& Network::meter_of(Stream& stream) {
+  if (stream.meter.is_stale(queue_.now()))
+    stream.meter.note_left(queue_.now(), stream.bytes_under_way);
+  return stream.meter;
 }
 
 // Mostly near the minimum, with a tail.
@@ -124,7 +140,13 @@ void Network::send_stream(size_t from, size_t to, std::string bytes) {
     const Duration late = random_.between(Duration(0), milliseconds(random_.coin() ? 10 : 3000));
     schedule_stream(from, to, way.stream, stream.last_arrival + late, bytes);
   }
-  Instant at = std::max(queue_.now() + latency(way), stream.last_arrival);
+  stream.last_departure = std::max(stream.last_departure, queue_.now());
+  if (config_.stream_bytes_per_ms != 0) {
+    stream.last_departure +=
+        std::chrono::microseconds(bytes.size() * 1000 / config_.stream_bytes_per_ms);
+  }
+  Instant at =
+      std::max(stream.last_departure + latency(way) + config_.stream_delay, stream.last_arrival);
   if (random_.chance(config_.stream_reorder)) {
     ++figures_.reordered;
     at += random_.between(milliseconds(1), milliseconds(2000));
@@ -136,6 +158,8 @@ void Network::send_stream(size_t from, size_t to, std::string bytes) {
 
 void Network::schedule_stream(size_t from, size_t to, StreamPtr stream, Instant at,
                               std::string bytes) {
+  meter_of(*stream).add(queue_.now(), bytes.size());
+  stream->bytes_under_way += bytes.size();
   queue_.at(at, [this, from, to, stream = std::move(stream), sent = std::move(bytes)]() mutable {
     arrive_stream(from, to, stream, std::move(sent));
   });
@@ -162,6 +186,7 @@ void Network::arrive_stream(size_t from, size_t to, const StreamPtr& stream, std
 
 void Network::deliver_stream(size_t from, size_t to, const StreamPtr& stream,
                              std::string_view bytes) {
+  stream->bytes_under_way -= bytes.size();
   const Endpoint& receiver = endpoints_[to];
   if (!receiver.up || receiver.life != stream->receiver_life) {
     ++figures_.lost;

@@ -35,6 +35,11 @@ struct NetworkConfig {
   uint32_t stream_loss = 0;
   uint32_t stream_duplicate = 0;
   uint32_t stream_reorder = 0;
+  // What each stream carries in a millisecond; 0: any amount.
+  size_t stream_bytes_per_ms = 0;
+  Duration stream_delay{};  // which datagrams do not have
+  // Of messages on the bulk channel alone, which otherwise share the stream.
+  uint32_t bulk_loss = 0;
 };
 
 struct NetworkFigures {
@@ -67,6 +72,7 @@ class Network {
   void set_down(size_t endpoint);
 
   void send(size_t from, const Address& to, node::Channel channel, std::string bytes);
+  node::Backlog backlog(size_t from, const Address& to);
 
   // Cuts one direction; cuts of several faults add up.
   void cut(size_t from, size_t to);
@@ -84,6 +90,9 @@ class Network {
     bool broken = false;         // what still arrives on it is lost
     Instant last_arrival{};
     std::deque<std::string> held;  // stands before a cut, in order
+    Instant last_departure{};
+    size_t bytes_under_way = 0;
+    node::BacklogMeter meter;
   };
   using StreamPtr = std::shared_ptr<Stream>;
 
@@ -104,6 +113,7 @@ class Network {
   void release_held(size_t from, size_t to, const StreamPtr& stream);
   void break_stream(size_t from, size_t to, const StreamPtr& stream, Duration until_noticed);
   void drop(Stream& stream);
+  node::BacklogMeter& meter_of(Stream& stream);
   void refuse_stream(size_t from, const Address& to);
 
   struct Endpoint {

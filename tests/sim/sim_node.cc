@@ -262,7 +262,7 @@ bool SimNode::receive(node::Channel channel, std::string_view bytes) {
 }
 
 void SimNode::deliver(pb::Envelope& message) {
-  if (world_.trace.verbose() && !message.has_gossip()) {
+  if (world_.trace.verbose() && !message.has_gossip() && !message.has_stream_probe()) {
     world_.trace.say(world_.queue.now(), index_, "<- " + message.ShortDebugString());
   }
   if (deaf_ && message.has_topology()) return;
@@ -343,6 +343,10 @@ bool SimNode::send(const Address& to, node::Channel channel, const pb::Envelope&
   }
   world_.network.send(index_, to, channel, std::move(bytes));
   return true;
+}
+
+node::Backlog SimNode::backlog(const Address& to, node::Channel /*channel*/) {
+  return world_.network.backlog(index_, to);
 }
 
 void SimNode::submit(storage::StorageRequest request) {

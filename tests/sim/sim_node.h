@@ -117,6 +117,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
 
   // node::Env
   bool send(const Address& to, node::Channel channel, const pb::Envelope& message) override;
+  node::Backlog backlog(const Address& to, node::Channel channel) override;
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId id, node::Reply reply) override;
   uint64_t random() override { return random_.next(); }

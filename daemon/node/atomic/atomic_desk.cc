@@ -91,7 +91,7 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
     limit_answer(queue, command);
     *bundle.add_commands() = std::move(command.command);
   }
-  queue.times_sent = 0;
+  queue.tries = queue.times_sent = 0;
   send(id);
 }
 
@@ -105,7 +105,7 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
     if (!membership::is_live(liveness)) continue;
     living.push_back(owner);
     // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
-    const bool is_doubtful = queue.times_sent > 0 && liveness != membership::Liveness::kAlive;
+    const bool is_doubtful = queue.tries > 0 && liveness != membership::Liveness::kAlive;
     if (is_lost(owner) || is_doubtful || context_.without_streams.contains(owner)) continue;
     const auto told = context_.refusals.find(owner);
     const bool has_told = told != context_.refusals.end();
@@ -118,7 +118,7 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;
-  return leaders[queue.times_sent / kTriesMax % leaders.size()];
+  return leaders[queue.tries / kTriesMax % leaders.size()];
 }
 
 bool AtomicDesk::is_lost(NodeId member) const {
@@ -128,15 +128,21 @@ bool AtomicDesk::is_lost(NodeId member) const {
 
 void AtomicDesk::send(Queues::Id id) {
   Queue& queue = *queues_.find(id);
-  queue.leader = choose_leader(queue);
-  const Duration delay = kResendFirst * (1u << std::min(queue.times_sent, 4u));
-  queue.bundle.mutable_atomic_bundle()->set_is_repeated(queue.times_sent > 0);
-  ++queue.times_sent;
+  const NodeId former = std::exchange(queue.leader, choose_leader(queue));
+  const Duration delay = kResendFirst * (1u << std::min(queue.tries++, 4u));
   arm(id, std::min(delay, kResendMax) + carrying_time(std::max(queue.bytes, queue.large_bytes)));
+  const Address to = context_.address_of(queue.leader);
+  const Duration waited = context_.now.at - queue.sent_at;
+  if (queue.times_sent > 0 && queue.leader == former && waited >= kResendFirst &&
+      waited <= context_.backlog(to, value_bytes(queue.bundle)).age) {
+    return;  // it is still in the queue
+  }
+  queue.sent_at = context_.now.at;
+  queue.bundle.mutable_atomic_bundle()->set_is_repeated(queue.times_sent++ > 0);
   if (queue.leader == context_.self) {
     leader_.add({.from = context_.self, .commands = queue.bundle.atomic_bundle()});
   } else {
-    context_.send(context_.address_of(queue.leader), Channel::kStream, queue.bundle);
+    context_.send(to, Channel::kStream, queue.bundle);
   }
 }
 
@@ -255,7 +261,7 @@ void AtomicDesk::on_reply(pb::AtomicReply& reply) {
   // Outcomes that were too large for the log may be on their way: small replies overtake large
   // ones.
   const bool is_cut = reply.result() == pb::AtomicReply::UNKNOWN && reply.is_final();
-  if (is_cut && !is_only_one && queue->times_sent <= kTriesMax + 1) return;
+  if (is_cut && !is_only_one && queue->tries <= kTriesMax + 1) return;
   switch (reply.result()) {
     case pb::AtomicReply::BUSY:
       return arm(id, kSoon + carrying_time(queue->bytes));

@@ -75,7 +75,9 @@ class AtomicDesk final : public Part {
     size_t commands_max = kBundleCommandsMax;
     size_t line_bytes = 0;  // of the turn that it waits for; 0: it is in no line
     NodeId leader{};
-    uint32_t times_sent = 0;
+    uint32_t tries = 0;
+    uint32_t times_sent = 0;  // a try sends nothing while the bundle waits in the stream
+    Instant sent_at{};        // to that leader
     Deadlines::Handle timer = 0;
     Instant wakes_at{};  // when that is set
   };

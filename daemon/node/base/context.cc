@@ -7,7 +7,6 @@
 #include "storage/engine.h"
 
 namespace torc::node {
-namespace {
 
 size_t value_bytes(const pb::Envelope& message) {
   switch (message.message_case()) {
@@ -24,8 +23,6 @@ size_t value_bytes(const pb::Envelope& message) {
       return 0;
   }
 }
-
-}  // namespace
 
 int64_t NodeContext::monotonic_ms() const {
   return std::chrono::duration_cast<std::chrono::milliseconds>(now.at.time_since_epoch()).count();
@@ -59,6 +56,11 @@ bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message
   message.set_disk_start(disk_mark.start);
   const bool is_large = value_bytes(message) > config.summary_bytes_min;
   return env.send(to, is_large ? Channel::kBulk : channel, message);
+}
+
+Backlog NodeContext::backlog(const Address& to, size_t value_bytes) const {
+  return env.backlog(to,
+                     value_bytes > config.summary_bytes_min ? Channel::kBulk : Channel::kStream);
 }
 
 int64_t NodeContext::expiry_lead_ms() const {

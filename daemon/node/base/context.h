@@ -64,6 +64,9 @@ constexpr size_t kAlarmsMax = 32;
 // followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.
 constexpr int64_t kClockLeadMsMax = int64_t{100} * 365 * 24 * 3600 * 1000;
 
+// Of the records or atomic commands in a message.
+size_t value_bytes(const pb::Envelope& message);
+
 class NodeContext {
  public:
   NodeContext(Env& world, const NodeConfig& settings) : env(world), config(settings) {}
@@ -165,6 +168,8 @@ class NodeContext {
   // Fills in `from`, `sender` and `hlc`, and sends; false as in Env::send. Large values take the
   // bulk stream, so they may be overtaken.
   bool send(const Address& to, Channel channel, pb::Envelope& message);
+  // Of the stream that send() chooses for a message with so many bytes of values.
+  Backlog backlog(const Address& to, size_t value_bytes) const;
   // A member's current address, from gossip; last_address_of() when gossip does not know it.
   Address address_of(NodeId id) const;
   // From `last_met`, or else from the topology; the default address when unknown.

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "daemon/node/base/backlog.h"
 #include "daemon/node/base/peer.pb.h"
 #include "daemon/node/base/request.h"
 #include "membership/address.h"
@@ -39,6 +40,8 @@ class Env {
   // breaks. False: the message was dropped at once, because too much is queued for this address. A
   // small message can still be sent when a large one was dropped.
   virtual bool send(const Address& to, Channel channel, const pb::Envelope& message) = 0;
+  // Of what was sent on this stream. Nothing is behind in a world without delays.
+  virtual Backlog backlog(const Address& /*to*/, Channel /*channel*/) { return {}; }
   // Answered by Node::on_storage_done with the same tag.
   virtual void submit(storage::StorageRequest request) = 0;
   virtual void answer(RequestId request, Reply reply) = 0;

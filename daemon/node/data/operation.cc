@@ -53,7 +53,9 @@ void Operation::on_timer() {
   }
   retry_delay_ = std::min(retry_delay_ * 2, kRetryDelayMax);
   arm(now + retry_delay_);
+  is_resending_ = true;
   resend();
+  is_resending_ = false;
   go_on();
 }
 
@@ -220,11 +222,22 @@ void Operation::hurry() {
 }
 
 void Operation::send(uint32_t index, pb::Envelope& message) {
-  await(index);
-  stream_lost_ &= ~(1u << index);
   const Address to = context().address_of(owners_[index]);
-  const bool is_sent = context().send(to, Channel::kStream, message);
-  sent_at_[index] = is_sent ? context().now.at : Instant{};  // else it may be sent again soon
+  const size_t bytes = value_bytes(message);
+  const Backlog backlog = context().backlog(to, bytes);
+  const Instant now = context().now.at;
+  // To repeat a message that is still in the queue would make a slow link slower.
+  if (is_resending_ && (expected() >> index & 1) != 0 && now - sent_at_[index] <= backlog.age)
+    return;
+  await(index);
+  if (comes_in_time(backlog, bytes, deadline_ - now) &&
+      context().send(to, Channel::kStream, message)) {
+    stream_lost_ &= ~(1u << index);
+    sent_at_[index] = now;
+  } else {
+    stream_lost_ |= 1u << index;
+    sent_at_[index] = {};
+  }
 }
 
 pb::ReplicaStatus Operation::send_read(uint32_t index, pb::Envelope& message) {

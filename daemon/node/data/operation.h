@@ -225,7 +225,7 @@ class Operation {
     awaited_ &= ~(1u << index);
     if (id_ % kTimedEvery == 0 && sent_at_[index] != Instant{}) note_round_trip(index);
   }
-  // Awaited, and their streams have not broken since.
+  // Awaited; the message was sent, and their streams have not broken since.
   ReplicaSet expected() const { return awaited_ & ~stream_lost_; }
   // Brings the next resend forward, once.
   void hurry();
@@ -234,6 +234,8 @@ class Operation {
   // BEHIND, AHEAD, NOT_OWNER and BUSY are refusals: the owner has done nothing and may be asked
   // again. Asks for a newer view where there is one, and retries soon; false for any other status.
   bool note_refusal(uint32_t index, pb::ReplicaStatus status, uint64_t epoch);
+  // The owner is awaited from now on. On a stream that is behind, the message may be left to a
+  // later resend().
   void send(uint32_t index, pb::Envelope& message);
   // Sends a ReadRequest of this attempt. This daemon's own replica is asked directly; PROMISED: it
   // refuses for good, and anything else is OK.
@@ -294,6 +296,7 @@ class Operation {
   bool finished_ = false;
   bool is_promised_ = false;
   bool waits_for_room_ = false;
+  bool is_resending_ = false;
   bool hurried_ = false;                   // a refusal has brought a retry forward
   std::optional<Quorum> redialled_for_{};  // while too few owners are reachable: what is needed
   uint32_t owner_count_ = 0;

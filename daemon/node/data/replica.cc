@@ -377,8 +377,11 @@ void Replica::tell_read(const Pending& request, const std::string& key, ReadOutc
     outcome.is_atomic = outcome.is_atomic || promises_.has_accepted(key);
     outcome.closed = request.closed;
   }
-  if (request.waited != Duration(0) && request.waited < carrying_time(outcome.record.size())) {
-    return;  // the first reply may still be on its way
+  if (request.waited != Duration(0)) {
+    const size_t bytes = outcome.record.size();
+    const Backlog backlog = request.local ? Backlog() : context_.backlog(request.reply_to, bytes);
+    // The first reply may still be on its way.
+    if (request.waited < std::max(carrying_time(bytes), backlog.age)) return;
   }
   if (request.local) {
     sink_->on_local_read(request.operation, std::move(outcome));

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "daemon/node/data/replica.h"
+#include "daemon/node/data/request_rules.h"
 
 namespace torc::node {
 
@@ -34,8 +35,11 @@ void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outc
   reply.set_is_atomic(outcome.is_atomic);
   reply.set_closed(outcome.closed);
   reply.set_promised(outcome.promised);
-  const bool is_large = reply.record().size() > context_.config.summary_bytes_min;
-  if (!context_.send(to, Channel::kStream, reply_)) {
+  const size_t bytes = reply.record().size();
+  const bool is_large = bytes > context_.config.summary_bytes_min;
+  const bool is_in_time = bytes == 0 || comes_in_time(context_.backlog(to, bytes), bytes,
+                                                      request_timeout(*context_.view));
+  if (!is_in_time || !context_.send(to, Channel::kStream, reply_)) {
     reply.set_status(pb::BUSY);  // else the reader would wait for it
     reply.clear_record();
     context_.send(to, Channel::kStream, reply_);

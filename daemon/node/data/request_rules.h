@@ -17,6 +17,11 @@ constexpr Duration kFirstWordMax = std::chrono::seconds(2);
 // How long a request may take.
 Duration request_timeout(const ClusterView& view);
 
+// Whether a message with so many bytes of values is worth sending behind this backlog, when its
+// request has so much time left. What comes too late would only delay others. Values above 1 KiB
+// get half of the time, so that small requests pass while those fill the link.
+bool comes_in_time(const Backlog& backlog, size_t value_bytes, Duration time_left);
+
 // How many of so many owners a level needs; the error says why it cannot be.
 std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners);
 // UNAVAILABLE. `missing`: the names of those that are down.

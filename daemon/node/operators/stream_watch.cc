@@ -1,5 +1,6 @@
 #include "daemon/node/operators/stream_watch.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -24,9 +25,28 @@ size_t StreamWatch::limit_of(NodeId member) const {
 }
 
 void StreamWatch::on_probe(const pb::Envelope& message) {
-  if (!message.stream_probe().is_answer()) return send(Address::from_bytes(message.sender()), true);
+  const pb::StreamProbe& probe = message.stream_probe();
+  if (!probe.is_answer()) {
+    pb::Envelope answer;
+    answer.mutable_stream_probe()->set_is_answer(true);
+    answer.mutable_stream_probe()->set_is_large(probe.is_large());
+    if (probe.has_sent_ms()) answer.mutable_stream_probe()->set_sent_ms(probe.sent_ms());
+    context_.send(Address::from_bytes(message.sender()), Channel::kStream, answer);
+    return;
+  }
   const auto asked = unanswered_.find({message.from()});
-  if (asked != unanswered_.end()) asked->second = 0;
+  if (asked == unanswered_.end()) return;
+  Unanswered& unanswered = asked->second;
+  const auto took_at_most = [&](Duration limit) {
+    return probe.sent_ms() >= context_.monotonic_ms() - limit / std::chrono::milliseconds(1);
+  };
+  if (!probe.has_sent_ms()) {
+    unanswered = {};
+  } else if (took_at_most(kUnansweredMax * kInterval / 2)) {
+    // A large one says nothing of the stream that requests take.
+    if (!probe.is_large()) unanswered.in_time = 0;
+    if (took_at_most(kInterval)) (probe.is_large() ? unanswered.large : unanswered.small) = 0;
+  }
 }
 
 void StreamWatch::on_deadline(uint64_t /*cookie*/) {
@@ -36,35 +56,59 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   });
   std::erase_if(unanswered_, [this](const auto& of) { return limit_of(of.first) == 0; });
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    if (limit_of({member.id()}) != 0) unanswered_.try_emplace({member.id()}, 0);
+    if (limit_of({member.id()}) != 0) unanswered_.try_emplace({member.id()});
   }
   if (!unanswered_.empty()) {
     const auto next = unanswered_.upper_bound(last_);
+    if (next == unanswered_.end()) ++round_;
     last_ = (next != unanswered_.end() ? next : unanswered_.begin())->first;
   }
   context_.without_streams.clear();
   std::vector<std::string> names;
-  for (auto& [member, count] : unanswered_) {
-    // Of a suspect, gossip will tell.
-    const bool is_alive = context_.liveness_of(member) == membership::Liveness::kAlive;
-    if (count >= limit_of(member)) {
+  std::vector<std::string> slow;
+  for (auto& [member, unanswered] : unanswered_) {
+    if (unanswered.in_time >= limit_of(member)) {
       context_.without_streams.insert(member);
       names.push_back(context_.name_of(member));
+    } else if (std::max(unanswered.small, unanswered.large) >= kUnansweredMax) {
+      slow.push_back(context_.name_of(member));
     }
-    if (!is_alive || (count == 0 && member != last_)) continue;
-    ++count;
-    send(context_.address_of(member), false);
+    // Of a suspect, gossip will tell.
+    if (context_.liveness_of(member) == membership::Liveness::kAlive) probe(member, unanswered);
   }
-  context_.restate(alarm_, names.empty()
-                               ? ""
-                               : "no TCP passes to and from " + list_of(std::move(names)) +
-                                     ", although gossip does: is the peer port blocked?");
+  context_.restate(
+      alarm_,
+      names.empty()
+          ? ""
+          : "no TCP passes to and from " + list_of(std::move(names)) +
+                ", although gossip does: is the peer port blocked, or the link overloaded?");
+  context_.restate(
+      slow_alarm_,
+      slow.empty()
+          ? ""
+          : "messages take over a second, or large ones are lost, between this daemon and " +
+                list_of(std::move(slow)) + ": is the link overloaded, or its MTU wrong?");
 }
 
-void StreamWatch::send(const Address& to, bool is_answer) {
+void StreamWatch::probe(NodeId member, Unanswered& unanswered) {
+  const bool has_turn = member == last_;
+  const bool is_large = unanswered.large > 0 || (has_turn && round_ % kRoundsPerLarge == 0);
+  if (!has_turn && !is_large && unanswered.in_time == 0 && unanswered.small == 0) return;
+  if (unanswered.in_time++ == 0) {
+    ++unanswered.small;
+    if (is_large) ++unanswered.large;
+  }
+  send(member, false);
+  if (is_large) send(member, true);
+}
+
+void StreamWatch::send(NodeId member, bool is_large) {
   pb::Envelope message;
-  message.mutable_stream_probe()->set_is_answer(is_answer);
-  context_.send(to, Channel::kStream, message);
+  pb::StreamProbe& probe = *message.mutable_stream_probe();
+  probe.set_sent_ms(context_.monotonic_ms());
+  probe.set_is_large(is_large);
+  if (is_large) probe.mutable_padding()->resize(kPaddingBytes);
+  context_.send(context_.address_of(member), is_large ? Channel::kBulk : Channel::kStream, message);
 }
 
 }  // namespace torc::node

@@ -1,6 +1,7 @@
 // StreamWatch: finds members that gossip calls alive although streams with them do not work, as
-// behind a firewall that lets only UDP pass. Each interval it probes the next member, and those
-// that have not answered yet. Driven by its Node.
+// behind a firewall that lets only UDP pass, and those with which streams are slow or pass small
+// messages only. Each interval it probes the next member, and those that have not answered yet.
+// Driven by its Node.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +18,10 @@ class StreamWatch final : public Part {
   // In a row: twice as long as a request may take.
   static constexpr uint32_t kUnansweredMax = 10;
 
+  // In one round of so many the bulk stream is probed, too, with more than a jumbo frame holds.
+  static constexpr uint32_t kRoundsPerLarge = 5;
+  static constexpr size_t kPaddingBytes = 10'000;
+
   explicit StreamWatch(NodeContext& context) : context_(context) {}
 
   // REQUIRES, as the others: the view is set.
@@ -26,15 +31,26 @@ class StreamWatch final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
+  // Probes in a row without an answer.
+  struct Unanswered {
+    uint32_t in_time = 0;  // of a request
+    // Within an interval. These count only while answers come in time.
+    uint32_t small = 0;
+    uint32_t large = 0;
+  };
+
   // How many probes in a row this member may leave unanswered; 0 when it is not to be probed.
   size_t limit_of(NodeId member) const;
-  void send(const Address& to, bool is_answer);
+  void probe(NodeId member, Unanswered& unanswered);
+  void send(NodeId member, bool is_large);
 
   NodeContext& context_;
-  std::map<NodeId, bool> answers_probes_;  // as its last gossip said; older versions do not
-  std::map<NodeId, uint32_t> unanswered_;  // of the members that are probed
-  NodeId last_;                            // whose turn it was
+  std::map<NodeId, bool> answers_probes_;    // as its last gossip said; older versions do not
+  std::map<NodeId, Unanswered> unanswered_;  // of the members that are probed
+  NodeId last_;                              // whose turn it was
+  uint32_t round_ = 0;
   std::string alarm_;
+  std::string slow_alarm_;
 };
 
 }  // namespace torc::node

@@ -149,6 +149,22 @@ TEST_CASE("pipeline: requests that hold many bytes pause reading before their nu
   CHECK(talk.take() == "+OK\r\n+OK\r\n+OK\r\n");
 }
 
+TEST_CASE("pipeline: one client runs a MiB of small writes at once, and more of large ones") {
+  const auto running_of = [](size_t value_bytes) {
+    Talk talk;
+    for (int i = 0; i < 100 && talk.session.wants_bytes(); ++i) {
+      talk.session.on_bytes(command({"SET", std::to_string(i), std::string(value_bytes, 'v')}));
+      talk.session.resume();
+    }
+    const size_t running = talk.node.running.size();
+    talk.answer_all();
+    CHECK(talk.session.wants_bytes());
+    return running;
+  };
+  CHECK(running_of(16 << 10) == 64);
+  CHECK(running_of(64 << 10) == 100);
+}
+
 TEST_CASE("pipeline: unsent answers pause reading until they are taken") {
   Talk talk({.output_bytes_pause = 10});
   talk.session.on_bytes(command({"PING"}) + command({"PING"}) + command({"PING"}));

@@ -181,7 +181,7 @@ TEST_CASE("client crowd: who asks ahead of its answers is cut off before one tha
   daemon.answering = false;
   Client patient(daemon), eager(daemon);
   for (int i = 0; i < 1100; ++i)
-    eager.write(set_command(std::to_string(i), std::string(5000, 'v')));
+    eager.write(set_command(std::to_string(i), std::string(i < 130 ? 40'000 : 1, 'v')));
   REQUIRE(daemon.run_until([&] { return daemon.waiting() == resp::SessionLimits().pipeline_max; }));
   patient.write(set_command("k", std::string(8 << 20, 'v')));
   REQUIRE(daemon.run_until([&] { return patient.closed || eager.closed; }));

@@ -307,6 +307,14 @@ TEST_CASE("put: a large record that was dropped on its way out is sent again at 
   CHECK(env.reply<PutReply>(put) != nullptr);
 }
 
+TEST_CASE("put: an owner to which the write was never sent gets a hint") {
+  DataEnv env;
+  env.drops_large = true;
+  env.put("k", std::string(kValueBytesMax, 'v'), {Level::kOne});
+  env.run_storage();
+  CHECK(env.missed_by["k"].size() == 2);
+}
+
 TEST_CASE("refusals: an error tells owners that refuse from those that are silent, and own doubt") {
   DataEnv env;
   const RequestId get = env.get("k");

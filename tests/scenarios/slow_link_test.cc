@@ -1,0 +1,171 @@
+// Streams that carry less than clients ask of them.
+#include <doctest/doctest.h>
+
+#include <functional>
+#include <string>
+
+#include "tests/scenarios/story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr size_t kValueBytes = 15'000;
+constexpr size_t kBytesPerMs = 250;  // 2 Mbit/s
+
+using MakeRequest = std::function<node::Request(std::string key)>;
+
+node::Request write(std::string key) {
+  return put_request(std::move(key), std::string(kValueBytes, 'v'));
+}
+
+node::Request write_atomically(std::string key) {
+  node::AtomicRequest request{.key = std::move(key), .command = {}};
+  request.command.add_steps()->set_kind(pb::AtomicStep::SET);
+  request.command.mutable_steps(0)->set_value(std::string(kValueBytes, 'v'));
+  return request;
+}
+
+// Clients of node 0, each with a key of its own and one request at a time.
+struct SlowLink : Story {
+  SlowLink() : Story(ClusterOptions{.summary_bytes_min = node::kSmallBytesMax}) { form(); }
+
+  void slow_down() { network().config().stream_bytes_per_ms = kBytesPerMs; }
+  // Each asks once, and again until then.
+  void start_clients(int count, const MakeRequest& make, Instant until = {}) {
+    for (int i = 0; i < count; ++i) ask(std::to_string(i), make, until);
+  }
+  void ask(const std::string& key, const MakeRequest& make, Instant until) {
+    submit(0, make(key), [=, this](const node::Reply* reply) {
+      ++(std::holds_alternative<node::ErrorReply>(*reply) ? failed : served);
+      if (now() < until) queue().after(milliseconds(10), [=, this] { ask(key, make, until); });
+    });
+  }
+  bool status_has(std::string_view words) {
+    return std::get<node::TextReply>(*call(0, node::StatusRequest{})).text.contains(words);
+  }
+
+  size_t served = 0;
+  size_t failed = 0;
+};
+
+constexpr std::string_view kSlowWords = "messages take over a second, or large ones are lost";
+
+TEST_CASE("slow link: what still waits in a stream is not sent again") {
+  SlowLink story;
+  MakeRequest make = write;
+  SUBCASE("writes") {}
+  SUBCASE("answers to reads") {
+    story.start_clients(30, write);
+    story.run_for(seconds(1));
+    make = get_request;
+  }
+  story.slow_down();
+  story.served = 0;
+  story.start_clients(30, make);  // 1.8 s of the link
+  story.run_for(milliseconds(2500));
+  CHECK(story.served == 30);
+  for (size_t other = 1; other < story.size(); ++other) {
+    const Address far = story.node(other).peer();
+    CHECK(story.network().backlog(0, far).age < milliseconds(200));
+    CHECK(story.network().backlog(other, story.node(0).peer()).age < milliseconds(200));
+  }
+}
+
+TEST_CASE("slow link: an atomic command that waits in a stream is not sent to its leader again") {
+  Story story(2, 1, 1);  // so that leaders have nobody to write to
+  story.form();
+  story.network().config().stream_bytes_per_ms = kBytesPerMs;
+  int answered = 0;
+  for (int i = 0; i < 60; ++i) {
+    story.submit(0, write_atomically(std::to_string(i)), [&](const node::Reply* reply) {
+      answered += std::holds_alternative<node::AtomicReply>(*reply);
+    });
+  }
+  story.run_for(seconds(1));
+  REQUIRE(story.network().backlog(0, story.node(1).peer()).age > milliseconds(900));
+  REQUIRE(story.run_until([&] { return answered == 60; }, seconds(4)));
+  story.run_for(milliseconds(300));
+  CHECK(story.network().backlog(0, story.node(1).peer()).age < milliseconds(200));
+}
+
+TEST_CASE("slow link: an owner whose promise is late is sent the atomic value all the same") {
+  SlowLink story;
+  for (size_t i = 0; i < story.size(); ++i) {
+    for (size_t to = 0; to < story.size(); ++to) {
+      story.network().clog(i, to, milliseconds(i + to == 1 ? 150 : 400));
+    }
+  }
+  std::string key = "k";
+  const auto owners = [&] {
+    return std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{key}));
+  };
+  while (owners().owners[0].name != "n1") key += "k";
+  REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, write_atomically(key))));
+  story.run_for(milliseconds(500));
+  CHECK(story.node(2).metrics().replica_merges >= story.node(0).metrics().replica_merges);
+}
+
+TEST_CASE("slow link: under overload the link stays of use, and small requests pass") {
+  SlowLink story;
+  MakeRequest make = write;
+  SUBCASE("of writes") {}
+  SUBCASE("of reads") {
+    story.start_clients(150, write);
+    story.run_for(seconds(1));
+    make = get_request;
+  }
+  story.slow_down();
+  const Instant end = story.now() + seconds(50);
+  story.start_clients(150, make, end);  // 9 s of the link
+  story.run_for(seconds(20));
+  story.served = 0;
+  while (story.now() < end - seconds(5)) REQUIRE(story.set(0, "small", "v") == "OK");
+  CHECK(story.status_has(kSlowWords));
+  story.run_for(end - story.now());
+  CHECK(story.failed > 0);
+  CHECK(story.served > 30'000 * kBytesPerMs / kValueBytes / 2);  // half of the link
+
+  // Also while the copies are repaired.
+  while (story.now() < end + seconds(40)) {
+    REQUIRE(story.set(0, "small", "v") == "OK");
+    story.run_for(milliseconds(200));
+  }
+  story.network().config().stream_bytes_per_ms = 0;
+  story.run_for(seconds(8));
+  CHECK_FALSE(story.status_has(kSlowWords));
+  story.settle();
+}
+
+TEST_CASE("slow link: members whose answers come too late for any request count as down") {
+  SlowLink story;
+  story.network().config().stream_delay = seconds(3);
+  story.run_for(seconds(25));
+  CHECK(story.node(0).metrics().members_alive == 3);
+  CHECK(story.set(0, "k", "v") == "TIMEOUT");
+  CHECK(story.node(0).metrics().partitions_unavailable > 0);
+  story.network().config().stream_delay = {};
+  story.run_for(seconds(10));
+  CHECK(story.node(0).metrics().partitions_unavailable == 0);
+}
+
+TEST_CASE("slow link: an alarm stands while only the bulk stream fails") {
+  SlowLink story;
+  story.run_for(seconds(30));
+  CHECK_FALSE(story.status_has(kSlowWords));
+  story.network().config().bulk_loss = 1'000'000;
+  story.run_for(seconds(25));
+  for (int i = 0; i < 20; ++i) {
+    CHECK(story.status_has(std::string(kSlowWords) + ", between this daemon and n2, n3"));
+    story.run_for(seconds(1));
+  }
+  CHECK(story.node(0).metrics().partitions_unavailable == 0);
+  story.network().config().bulk_loss = 0;
+  story.run_for(seconds(3));
+  CHECK_FALSE(story.status_has(kSlowWords));
+}
+
+}  // namespace
+}  // namespace torc::sim
