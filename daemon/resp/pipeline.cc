@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "daemon/node/base/large_records.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/resp/atomic_form.h"
 #include "daemon/resp/held_bytes.h"
@@ -18,12 +19,22 @@ constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
 // An atomic command cannot run again, so its value must be kept. So many share half of the output;
 // one whose value is above its share does not happen until its answer is the next one.
 constexpr size_t kAtomicReadsMax = 32;
+// An atomic command sends the whole record to the owners, however short it is itself. Its size is
+// guessed from the last ones. After a timeout it is taken to be the largest that takes no turn.
+constexpr size_t kRecordBytesExpectedFirst = node::kSmallBytesMax;
+constexpr size_t kRecordBytesExpectedMax = node::LargeRecords::kNotedBytesMin;
 // So many commands may run however little memory the clients have left.
 constexpr size_t kEntriesMin = 16;
 
 // Its value and its key may each be small.
 constexpr bool is_small(size_t request_bytes) {
   return request_bytes <= 2 * node::kSmallBytesMax;
+}
+
+bool is_overload(const node::Reply& reply) {
+  const auto* const error = std::get_if<node::ErrorReply>(&reply);
+  return error != nullptr && (error->code == node::ErrorReply::kTimeout ||
+                              error->code == node::ErrorReply::kUnavailable);
 }
 
 const std::string* key_of(const node::Request& request) {
@@ -60,7 +71,8 @@ Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv&
       limits_(limits),
       env_(env),
       counts_(counts),
-      read_bytes_expected_(kReadBytesExpectedFirst) {}
+      read_bytes_expected_(kReadBytesExpectedFirst),
+      record_bytes_expected_(kRecordBytesExpectedFirst) {}
 
 bool Pipeline::has_room_for_part() const {
   if (overflowed_ || count_ >= limits_.pipeline_max) return false;
@@ -142,7 +154,11 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
   const uint32_t sequence = head_ + count_ - 1;
   added.request_bytes = bytes_of(request);
   running_bytes_ += added.request_bytes;
-  if (is_small(added.request_bytes)) small_bytes_ += added.request_bytes;
+  if (is_small(added.request_bytes)) {
+    const bool is_atomic = std::holds_alternative<node::AtomicRequest>(request);
+    added.small_bytes = added.request_bytes + (is_atomic ? record_bytes_expected_ : 0);
+    small_bytes_ += added.small_bytes;
+  }
   reads_ += added.reads ? 1 : 0;
   added.state = State::kParked;
   const std::string* key = key_of(request);
@@ -262,7 +278,14 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   Entry& done = entry(sequence);
   done.state = State::kDone;
   running_bytes_ -= done.request_bytes;
-  if (is_small(done.request_bytes)) small_bytes_ -= done.request_bytes;
+  small_bytes_ -= done.small_bytes;
+  if (const auto* const atomic = std::get_if<node::AtomicReply>(&reply)) {
+    record_bytes_expected_ =
+        std::clamp(atomic->record_bytes, record_bytes_expected_ - record_bytes_expected_ / 4,
+                   kRecordBytesExpectedMax);
+  } else if (is_overload(reply)) {
+    record_bytes_expected_ = kRecordBytesExpectedMax;
+  }
   value_bytes_ -= done.value_bytes;
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);
   reads_ -= done.reads ? 1 : 0;

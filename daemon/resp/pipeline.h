@@ -101,6 +101,7 @@ class Pipeline {
     uint32_t follower = 0;     // the next entry of the same key
     size_t request_bytes = 0;  // counted in running_bytes_ until done
     size_t value_bytes = 0;    // that a ReadThenWrite has read; counted in value_bytes_ until done
+    size_t small_bytes = 0;    // counted in small_bytes_ until done
     uint64_t key_hash = 0;
     // Nothing, or what may be submitted yet, or the answer (a Reply, or its text).
     std::variant<std::monostate, node::Request, node::Reply, std::string> content;
@@ -149,12 +150,13 @@ class Pipeline {
   std::string output_;
   size_t ends_ = 0;           // ends of commands among the entries
   size_t running_bytes_ = 0;  // keys and values of requests without a reply
-  size_t small_bytes_ = 0;    // of those, in small requests
+  size_t small_bytes_ = 0;    // of small requests, and the records of atomic ones
   size_t value_bytes_ = 0;    // values that were read and go on in requests; the Node holds them
   size_t waiting_bytes_ = 0;  // answers that wait for their turn
   size_t reads_ = 0;          // requests under way that return a value
   size_t atomic_reads_ = 0;   // of them
   size_t read_bytes_expected_;
+  size_t record_bytes_expected_;  // of the next atomic key
   bool overflowed_ = false;
 };
 

@@ -23,8 +23,8 @@ struct SessionLimits {
   size_t command_bytes_max = 64 * 1024 * 1024;    // all arguments of one command
   size_t pipeline_max = 1024;                     // commands running; reading pauses at this many
   size_t running_bytes_pause = 64 * 1024 * 1024;  // or when their keys and values measure this much
-  // Or this much in small requests. Those take no turns, and share one stream with those of all
-  // other clients.
+  // Or this much in small requests, with the records of atomic keys. Most of those take no turns,
+  // and share one stream with the requests of all other clients.
   size_t small_bytes_pause = 1024 * 1024;
   // Reading pauses while this much is unsent, with the values that are being read. One always is.
   size_t output_bytes_pause = 1024 * 1024;

@@ -74,6 +74,24 @@ TEST_CASE("slow link: what still waits in a stream is not sent again") {
   }
 }
 
+TEST_CASE("slow link: a large record that is alone in its stream crosses it once") {
+  Story story(2, 1, 1);
+  story.form();
+  std::string key = "k";
+  while (std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{key})).owners[0].name !=
+         "n2")
+    key += "k";
+  const std::string value(500'000, 'v');  // 2 s of the link
+  REQUIRE(story.set(1, key, value) == "OK");
+  story.run_for(seconds(1));
+  story.network().config().stream_bytes_per_ms = kBytesPerMs;
+  story.network().clog(0, 1, milliseconds(100));  // the first question takes longer than the next
+  story.queue().after(milliseconds(1), [&] { story.network().clog(0, 1, {}); });
+  CHECK(story.read(0, key) == value);
+  story.run_for(milliseconds(300));
+  CHECK(story.network().backlog(1, story.node(0).peer()).age < milliseconds(200));
+}
+
 TEST_CASE("slow link: an atomic command that waits in a stream is not sent to its leader again") {
   Story story(2, 1, 1);  // so that leaders have nobody to write to
   story.form();
@@ -108,6 +126,16 @@ TEST_CASE("slow link: an owner whose promise is late is sent the atomic value al
   CHECK(story.node(2).metrics().replica_merges >= story.node(0).metrics().replica_merges);
 }
 
+TEST_CASE(
+    "slow link: the answer to an atomic command tells the size of the record, for pipelines") {
+  SlowLink story;
+  story.call(0, write_atomically("k"));
+  for (size_t i = 0; i < story.size(); ++i) {
+    CHECK(std::get<node::AtomicReply>(*story.call(i, write_atomically("k"))).record_bytes >
+          kValueBytes);
+  }
+}
+
 TEST_CASE("slow link: under overload the link stays of use, and small requests pass") {
   SlowLink story;
   MakeRequest make = write;
@@ -126,7 +154,7 @@ TEST_CASE("slow link: under overload the link stays of use, and small requests p
   CHECK(story.status_has(kSlowWords));
   story.run_for(end - story.now());
   CHECK(story.failed > 0);
-  CHECK(story.served > 30'000 * kBytesPerMs / kValueBytes / 2);  // half of the link
+  CHECK(story.served > 30'000 * kBytesPerMs / kValueBytes * 3 / 4);  // of the link
 
   // Also while the copies are repaired.
   while (story.now() < end + seconds(40)) {
@@ -137,6 +165,28 @@ TEST_CASE("slow link: under overload the link stays of use, and small requests p
   story.run_for(seconds(8));
   CHECK_FALSE(story.status_has(kSlowWords));
   story.settle();
+}
+
+TEST_CASE("slow link: scans leave room for small requests, and their load ends with them") {
+  SlowLink story;
+  for (int i = 0; i < 200; ++i) story.set(0, std::to_string(i) + std::string(1000, 'k'), "v");
+  const MakeRequest scan = [](std::string) {
+    return node::KeysRequest{.pattern = "*", .level = {}};
+  };
+  story.slow_down();
+
+  SUBCASE("two") {  // 1.8 s of the link
+    story.start_clients(2, scan);
+    story.run_for(milliseconds(2500));
+    CHECK(story.served == 2);
+    CHECK(story.network().backlog(1, story.node(0).peer()).age < milliseconds(200));
+  }
+  SUBCASE("too many") {
+    const Instant end = story.now() + seconds(40);
+    story.start_clients(10, scan, end);
+    story.run_for(seconds(15));
+    while (story.now() < end + seconds(10)) REQUIRE(story.set(0, "small", "v") == "OK");
+  }
 }
 
 TEST_CASE("slow link: members whose answers come too late for any request count as down") {

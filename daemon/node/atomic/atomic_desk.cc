@@ -134,7 +134,7 @@ void AtomicDesk::send(Queues::Id id) {
   const Address to = context_.address_of(queue.leader);
   const Duration waited = context_.now.at - queue.sent_at;
   if (queue.times_sent > 0 && queue.leader == former && waited >= kResendFirst &&
-      waited <= context_.backlog(to, value_bytes(queue.bundle)).age) {
+      may_be_queued(context_.backlog(to, value_bytes(queue.bundle)), waited)) {
     return;  // it is still in the queue
   }
   queue.sent_at = context_.now.at;
@@ -304,7 +304,8 @@ void AtomicDesk::take_outcomes(Queue& queue, pb::AtomicReply& reply) {
     Command& command = queue.sent[static_cast<size_t>(i)];
     if (command.is_answered) continue;
     if (i < count && !needs_turn(command, outcomes[i])) {
-      answer_done(queue, command, reply_of(command, now_ms, outcomes[i]), decided);
+      answer_done(queue, command, reply_of(command, now_ms, reply.record_bytes(), outcomes[i]),
+                  decided);
     } else {
       command.command = std::move(commands[i]);
       again.push_back(std::move(command));

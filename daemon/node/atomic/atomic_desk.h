@@ -118,7 +118,8 @@ class AtomicDesk final : public Part {
   void answer(Command& command, Reply reply);
   void release(Command& command);
   void answer_all(std::vector<Command>& commands, ErrorReply::Code code, const std::string& why);
-  Reply reply_of(const Command& command, int64_t now_ms, pb::AtomicOutcome& outcome) const;
+  Reply reply_of(const Command& command, int64_t now_ms, size_t record_bytes,
+                 pb::AtomicOutcome& outcome) const;
 
   NodeContext& context_;
   ClockKeeper& clock_;

@@ -13,11 +13,11 @@ constexpr Duration kDeadlinesApart = std::chrono::milliseconds(500);
 
 }  // namespace
 
-Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms,
+Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, size_t record_bytes,
                            pb::AtomicOutcome& outcome) const {
   switch (command.as) {
     case AtomicTurn::As::kAtomic:
-      return AtomicReply{std::move(outcome), now_ms};
+      return AtomicReply{std::move(outcome), now_ms, record_bytes};
     case AtomicTurn::As::kHeal:
       return IntegerReply{1};
     case AtomicTurn::As::kGet: {

@@ -109,8 +109,6 @@ void AtomicRound::prepare() {
 }
 
 void AtomicRound::ask(uint32_t index) {
-  const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(silence_of(index));
-  ask_.mutable_read()->set_waited_ms(static_cast<uint32_t>(waited.count()));
   if (send_read(index, ask_) == pb::PROMISED) replies_.fail(index);
 }
 

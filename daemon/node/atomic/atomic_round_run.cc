@@ -58,6 +58,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
   reply.Clear();
   reply.set_is_final(true);
   reply.set_now_ms(now_ms);
+  reply.set_record_bytes(static_cast<uint32_t>(work_.lead->record.size()));
   switch (!is_read && context().keeps(Rule::kFindInLog)
               ? log.find(bundle.from, bundle.commands.id(), *reply.mutable_outcomes())
               : AtomicLog::Found::kNothing) {

@@ -14,6 +14,12 @@ size_t value_bytes(const pb::Envelope& message) {
       return message.merge().record().size();
     case pb::Envelope::kReadReply:
       return message.read_reply().record().size();
+    case pb::Envelope::kPageReply: {
+      size_t bytes = 0;
+      for (const auto& key : message.page_reply().keys())
+        bytes += key.key().size() + key.record().size();
+      return bytes;
+    }
     case pb::Envelope::kHandoff:
       return message.handoff().record().size();
     case pb::Envelope::kAtomicBundle:

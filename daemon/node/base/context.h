@@ -64,7 +64,7 @@ constexpr size_t kAlarmsMax = 32;
 // followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.
 constexpr int64_t kClockLeadMsMax = int64_t{100} * 365 * 24 * 3600 * 1000;
 
-// Of the records or atomic commands in a message.
+// Of the records, pages of keys or atomic commands in a message.
 size_t value_bytes(const pb::Envelope& message);
 
 class NodeContext {

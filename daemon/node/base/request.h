@@ -197,7 +197,8 @@ struct PutReply {
 
 struct AtomicReply {
   pb::AtomicOutcome outcome;
-  int64_t now_ms = 0;  // as in GetReply
+  int64_t now_ms = 0;       // as in GetReply
+  size_t record_bytes = 0;  // of the key, which the command has sent to its owners anew
 };
 
 struct ScanReply {

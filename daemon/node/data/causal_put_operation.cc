@@ -172,8 +172,6 @@ void CausalPutOperation::ask_leader() {
 
 void CausalPutOperation::ask(uint32_t index) {
   if (waits_for_room()) return;  // a summary has all siblings
-  const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(silence_of(index));
-  ask_.mutable_read()->set_waited_ms(static_cast<uint32_t>(waited.count()));
   send_read(index, ask_);
 }
 

@@ -229,8 +229,6 @@ void GetOperation::note_holder(uint32_t index) {
 void GetOperation::ask(uint32_t index, bool whole) {
   pb::ReadRequest& read = *ask_.mutable_read();
   read.set_summary(!whole);
-  const auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(silence_of(index));
-  read.set_waited_ms(static_cast<uint32_t>(waited.count()));
   read.set_expires_at(expires_at());
   read.set_closed(fence_);
   send_read(index, ask_);

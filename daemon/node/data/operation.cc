@@ -111,7 +111,6 @@ void Operation::address_owners(Rule joint) {
   refused_ = 0;
   stream_lost_ = 0;
   sent_at_ = {};
-  attempt_at_ = context().now.at;
 }
 
 // From a member on that depends on the partition, so that all get their share.
@@ -227,7 +226,8 @@ void Operation::send(uint32_t index, pb::Envelope& message) {
   const Backlog backlog = context().backlog(to, bytes);
   const Instant now = context().now.at;
   // To repeat a message that is still in the queue would make a slow link slower.
-  if (is_resending_ && (expected() >> index & 1) != 0 && now - sent_at_[index] <= backlog.age)
+  if (is_resending_ && (expected() >> index & 1) != 0 &&
+      may_be_queued(backlog, now - sent_at_[index]))
     return;
   await(index);
   if (comes_in_time(backlog, bytes, deadline_ - now) &&
@@ -246,6 +246,7 @@ pb::ReplicaStatus Operation::send_read(uint32_t index, pb::Envelope& message) {
   read.set_operation(id_);
   read.set_epoch(epoch_);
   read.set_partition(partition_);
+  tell_times(index, read);
   if (!is_self(index)) return send(index, message), pb::OK;
   if (is_awaited(index)) return pb::OK;  // storage always answers
   const pb::ReplicaStatus status = services_.replica.read_local(id_, epoch_, partition_,
@@ -301,7 +302,7 @@ bool Operation::may_resend(uint32_t index, size_t bytes) const {
 }
 
 Duration Operation::silence_of(uint32_t index) const {
-  return is_awaited(index) ? context().now.at - attempt_at_ : Duration(0);
+  return is_awaited(index) ? context().now.at - awaited_since_[index] : Duration(0);
 }
 
 std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,

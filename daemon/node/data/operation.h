@@ -220,7 +220,10 @@ class Operation {
   // Owners that were sent something and have not answered.
   ReplicaSet awaited() const { return awaited_; }
   bool is_awaited(uint32_t index) const { return (awaited_ >> index & 1) != 0; }
-  void await(uint32_t index) { awaited_ |= 1u << index; }
+  void await(uint32_t index) {
+    if ((expected() >> index & 1) == 0) awaited_since_[index] = context().now.at;
+    awaited_ |= 1u << index;
+  }
   void heard_from(uint32_t index) {
     awaited_ &= ~(1u << index);
     if (id_ % kTimedEvery == 0 && sent_at_[index] != Instant{}) note_round_trip(index);
@@ -248,6 +251,14 @@ class Operation {
   bool may_resend(uint32_t index, size_t bytes) const;
   // How long the owner has owed a reply; 0 when it owes none.
   Duration silence_of(uint32_t index) const;
+  // Into a ReadRequest or PageRequest, so that the owner sends nothing twice or too late.
+  template <typename Question>
+  void tell_times(uint32_t index, Question& question) const {
+    constexpr std::chrono::milliseconds kMs(1);
+    const bool was_asked = (expected() >> index & 1) != 0;
+    question.set_waited_ms(was_asked ? static_cast<uint32_t>(silence_of(index) / kMs) : 0);
+    question.set_age_ms(static_cast<uint32_t>(age() / kMs));
+  }
 
   // "n2 n3 answered, n1 failed, n4 did not".
   std::string who_answered(ReplicaSet answered, ReplicaSet failed,
@@ -310,8 +321,8 @@ class Operation {
   ReplicaSet stream_lost_ = 0;
   std::array<NodeId, kReplicasMax> owners_{};
   std::vector<NodeId> left_out_;
-  std::array<Instant, kReplicasMax> sent_at_{};  // the latest message to each
-  Instant attempt_at_{};
+  std::array<Instant, kReplicasMax> sent_at_{};        // the latest message to each
+  std::array<Instant, kReplicasMax> awaited_since_{};  // the first that is unanswered
   Instant redialling_until_{};
   Instant deadline_{};
   Instant retry_at_{};

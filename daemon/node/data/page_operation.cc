@@ -94,6 +94,7 @@ void PageOperation::ask(uint32_t index) {
   page.set_partition(partition());
   page.set_from(query_.from);
   page.set_count(query_.keys_max);
+  tell_times(index, page);
   if (!is_self(index)) {
     send(index, ask_);
     return;

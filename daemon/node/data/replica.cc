@@ -93,6 +93,7 @@ void Replica::on_read(pb::Envelope& message) {
                   .operation = request.operation(),
                   .partition = request.partition(),
                   .waited = std::chrono::milliseconds(request.waited_ms()),
+                  .age = std::chrono::milliseconds(request.age_ms()),
                   .bytes = request.key().size(),
                   .expires_at = request.expires_at(),
                   .ballot = request.ballot(),
@@ -124,6 +125,8 @@ void Replica::on_page(const pb::Envelope& message) {
   Pending pending{.is_page = true,
                   .operation = request.operation(),
                   .partition = request.partition(),
+                  .waited = std::chrono::milliseconds(request.waited_ms()),
+                  .age = std::chrono::milliseconds(request.age_ms()),
                   .reply_to = sender};
   if (!asked_.insert(key_of(pending)).second) return;  // the first will be answered
   const uint64_t cookie = admit(std::move(pending));
@@ -347,6 +350,10 @@ void Replica::finish_page(const Pending& request, storage::StorageResult& result
     outcome.status = pb::OK;
     outcome.page = std::move(std::get<storage::ReadPageResult>(result.value));
   }
+  size_t bytes = 0;
+  for (const auto& [key, record] : outcome.page.keys) bytes += key.size() + record.size();
+  if (is_on_its_way(request, bytes)) return;
+  if (is_too_late(request, bytes)) outcome = {.status = pb::BUSY, .epoch = own_epoch()};
   if (request.local) {
     sink_->on_local_page(request.operation, std::move(outcome));
   } else {
@@ -377,12 +384,9 @@ void Replica::tell_read(const Pending& request, const std::string& key, ReadOutc
     outcome.is_atomic = outcome.is_atomic || promises_.has_accepted(key);
     outcome.closed = request.closed;
   }
-  if (request.waited != Duration(0)) {
-    const size_t bytes = outcome.record.size();
-    const Backlog backlog = request.local ? Backlog() : context_.backlog(request.reply_to, bytes);
-    // The first reply may still be on its way.
-    if (request.waited < std::max(carrying_time(bytes), backlog.age)) return;
-  }
+  if (is_on_its_way(request, outcome.record.size())) return;
+  if (is_too_late(request, outcome.record.size()))
+    outcome = {.status = pb::BUSY, .epoch = own_epoch()};
   if (request.local) {
     sink_->on_local_read(request.operation, std::move(outcome));
   } else {

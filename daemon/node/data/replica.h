@@ -176,6 +176,7 @@ class Replica final : public Part {
     uint64_t operation = 0;
     uint32_t partition = 0;
     Duration waited{};           // how long the sender of a read has waited
+    Duration age{};              // of the sender's request
     size_t bytes = 0;            // of key and record
     storage::Version version{};  // of the merge
     uint64_t closed = 0;         // of the fence, when it came
@@ -227,6 +228,10 @@ class Replica final : public Part {
   // What the expiries say of which the record or the reader tells.
   ExpiryClock::Verdict judge(const Pending& request, uint64_t expires_at);
   void tell_read(const Pending& request, const std::string& key, ReadOutcome outcome);
+  // Of an answer with so many bytes of records: an earlier one may still be on its way; it would
+  // wait in the stream until it is of no use.
+  bool is_on_its_way(const Pending& request, size_t bytes) const;
+  bool is_too_late(const Pending& request, size_t bytes) const;
   void reply_merge(const Address& to, uint64_t operation, const MergeOutcome& outcome);
   void reply_read(const Address& to, uint64_t operation, ReadOutcome outcome);
   void reply_page(const Address& to, uint64_t operation, PageOutcome outcome);

@@ -17,6 +17,12 @@ constexpr Duration kFirstWordMax = std::chrono::seconds(2);
 // How long a request may take.
 Duration request_timeout(const ClusterView& view);
 
+// Whether a message, or the answer to one, that was sent so long ago may still wait in this stream.
+// An answer is younger than its question, so half of that time is enough.
+inline bool may_be_queued(const Backlog& backlog, Duration waited) {
+  return waited < 2 * backlog.age;
+}
+
 // Whether a message with so many bytes of values is worth sending behind this backlog, when its
 // request has so much time left. What comes too late would only delay others. Values above 1 KiB
 // get half of the time, so that small requests pass while those fill the link.

@@ -39,6 +39,7 @@ class DataEnv : public Env,
   struct Sent {
     Address to;
     pb::Envelope message;
+    Channel channel;
   };
 
   // Members 1..`members` are alive; the epoch is 1, and the clock is ready.
@@ -316,9 +317,8 @@ class DataEnv : public Env,
   bool send(const Address& to, Channel channel, const pb::Envelope& message) override {
     CHECK(channel != Channel::kDatagram);
     if (drops_large && message.ByteSizeLong() > config.summary_bytes_min) return false;
-    pb::Envelope copy;
-    REQUIRE(copy.ParseFromString(message.SerializeAsString()));
-    sent.push_back({to, std::move(copy)});
+    sent.push_back({to, {}, channel});
+    REQUIRE(sent.back().message.ParseFromString(message.SerializeAsString()));
     return true;
   }
   void submit(storage::StorageRequest request) override { submitted.push_back(std::move(request)); }

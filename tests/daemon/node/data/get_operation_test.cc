@@ -95,6 +95,23 @@ TEST_CASE("get: a level above the number of replicas is an error") {
   env.error(get, ErrorReply::kError);
 }
 
+TEST_CASE(
+    "get: a replica is told how long it has owed an answer, not counting what it has refused") {
+  DataEnv env;
+  env.get("k");
+  const uint64_t operation = env.take_read(2).operation();
+  env.wait_ms(240);
+  env.reply_read(2, operation, "", pb::BUSY);
+  env.wait_ms(10);
+  CHECK(env.take_read(2).waited_ms() == 0);
+  env.wait_ms(500);
+  CHECK(env.take_read(2).waited_ms() == 500);
+  for (const NodeId owner : env.context.view->owners(0))
+    env.coordinator->on_peer_lost(env.context.address_of(owner));
+  env.wait_ms(1000);
+  CHECK(env.take_read(2).waited_ms() == 0);
+}
+
 TEST_CASE("get: silent replicas are asked again, and at the deadline the reply says who they are") {
   DataEnv env;
   const RequestId get = env.get("k");
@@ -104,6 +121,8 @@ TEST_CASE("get: silent replicas are asked again, and at the deadline the reply s
   pb::ReadRequest again = env.take_read(2);
   CHECK(again.waited_ms() == 250);
   again.clear_waited_ms();
+  CHECK(again.age_ms() == 250);
+  again.clear_age_ms();
   CHECK(again.SerializeAsString() == first.SerializeAsString());
   CHECK(env.submitted.empty());
   env.wait_ms(4750);
@@ -211,7 +230,7 @@ TEST_CASE("get: what replicas read waits when too much is held already, and is a
   const RequestId first = env.get("a");
   const RequestId second = env.get("b");
   const auto operation_of = [&](const std::string& key) {
-    for (const auto& [to, message] : env.sent) {
+    for (const auto& [to, message, channel] : env.sent) {
       if (message.has_read() && message.read().key() == key) return message.read().operation();
     }
     FAIL("no read");

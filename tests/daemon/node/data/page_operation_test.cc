@@ -150,6 +150,11 @@ TEST_CASE("page: a replica answers with its keys, and refuses nonsense") {
   CHECK(page.keys(0).key() == "k");
   CHECK(page.keys(0).record() == state_of(version));
   CHECK(page.next() == kPositionsEnd);
+  CHECK(env.sent[0].channel == Channel::kStream);
+  const std::string long_key(2000, 'k');
+  env.store(long_key, state_of(version));
+  ask(env.context.view->partition_of(long_key));
+  CHECK(env.sent[0].channel == Channel::kBulk);
   CHECK(ask(UINT32_MAX).status() == pb::STORAGE_ERROR);
 }
 
