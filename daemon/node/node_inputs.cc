@@ -14,6 +14,11 @@ bool relies_on_disk(const pb::Envelope& message) {
          message.has_copy_reply() || message.has_agreement();
 }
 
+// The sender keeps a write for its owners. A replica's answer would name its epoch.
+bool answers_handoff(const pb::Envelope& message) {
+  return message.has_merge_reply() && message.merge_reply().epoch() == 0;
+}
+
 }  // namespace
 
 void Node::Impl::on_peer_message(pb::Envelope& message) {
@@ -60,7 +65,10 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   }
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
   if (context_.liveness_of(from) == membership::Liveness::kDead) redialer_.redial(from);
-  if (disk_doubt_.is_unjudged(message) && relies_on_disk(message)) return;  // it is sent again
+  if (disk_doubt_.is_unjudged(message) && relies_on_disk(message)) {
+    // It is sent again. But no member asks a daemon that has left to judge its disk.
+    if (context_.dismissal == nullptr || !answers_handoff(message)) return;
+  }
   switch (message.message_case()) {
     case Message::kMerge:
       return replica_.on_merge(message);

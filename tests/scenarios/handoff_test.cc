@@ -147,7 +147,7 @@ TEST_CASE("handoff: of two writes that were kept the later one stays, though the
 // Four daemons, and each key has one owner. Others keep writes for n2, which is down. If n4
 // owns no keys, the first epoch of its leave releases it.
 struct LeavingStory : MoveStory {
-  LeavingStory(uint64_t seed, bool n4_owns_keys) : MoveStory(4, seed, 1) {
+  LeavingStory(uint64_t seed, bool n4_owns_keys) : MoveStory(5, seed, 1) {
     begin(4, 0);
     if (!n4_owns_keys) change(0, {.weights = {{"n4", 0}}});
     REQUIRE(run_until([&] { return is_at_rest(0, 4); }, seconds(60)));
@@ -166,6 +166,16 @@ struct LeavingStory : MoveStory {
       kept_by_n4 += keeper == "n4";
     }
     REQUIRE(kept_by_n4 > 0);
+  }
+  void remove_n4_unheard() {
+    isolate(3);
+    start(1);
+    const auto is = [&](const char* name, const char* liveness) {
+      return member(0, name)["liveness"] == liveness;
+    };
+    CHECK(run_until([&] { return is("n2", "alive") && is("n4", "dead"); }, seconds(60)));
+    change(0, {.removes = {"n4"}});
+    CHECK(run_until([&] { return is_at_rest(0, 3); }, seconds(60)));
   }
   void check_all_arrive() {
     CHECK(run_until([&] { return is_gone(3); }, seconds(60)));
@@ -188,17 +198,35 @@ TEST_CASE("handoff: a member that leaves gives the writes that it keeps to the o
 TEST_CASE("handoff: a member that was removed while it was cut off gives them away, too") {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     LeavingStory story(seed, false);
-    story.isolate(3);
-    story.start(1);
-    const auto is = [&](const char* name, const char* liveness) {
-      return story.member(0, name)["liveness"] == liveness;
-    };
-    CHECK(story.run_until([&] { return is("n2", "alive") && is("n4", "dead"); }, seconds(60)));
-    story.change(0, {.removes = {"n4"}});
-    CHECK(story.run_until([&] { return story.is_at_rest(0, 3); }, seconds(60)));
+    story.remove_n4_unheard();
     story.heal_network();
     story.check_all_arrive();
   }
+}
+
+TEST_CASE("handoff: a removed member gives them to members that have restarted since") {
+  LeavingStory story(1, false);
+  story.remove_n4_unheard();
+  for (size_t i = 0; i < 3; ++i) {
+    story.crash(i);
+    story.start(i);
+    story.run_for(seconds(5));
+  }
+  story.heal_network();
+  story.check_all_arrive();
+}
+
+TEST_CASE("handoff: a removed member gives them to members that have joined since") {
+  LeavingStory story(1, false);
+  story.remove_n4_unheard();
+  story.start(4);
+  REQUIRE(story.run_until([&] { return story.is_at_rest(0, 4); }, seconds(60)));
+  // The members that n4 knows have no room for them.
+  for (size_t i = 0; i < 3; ++i) story.node(i).tell_disk_space({0, 100ull << 30});
+  story.heal_network();
+  CHECK(story.run_until([&] { return story.is_gone(3); }, seconds(60)));
+  for (size_t i = 0; i < 3; ++i) story.node(i).tell_disk_space({50ull << 30, 100ull << 30});
+  story.check_all_arrive();
 }
 
 }  // namespace

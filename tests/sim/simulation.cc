@@ -159,11 +159,12 @@ class Run {
     // Messages on links that were clogged still stand in their queue.
     step(kClogMax, [] { return false; });
     const bool topology = options_.topology;
-    if (!step(topology ? 3 * kSettleMax : kSettleMax,
-              [&] { return topology ? operators_.is_whole() : cluster_.settled(); })) {
+    const auto is_settled = [&] { return topology ? operators_.is_whole() : cluster_.settled(); };
+    if (!step(topology ? 3 * kSettleMax : kSettleMax, is_settled)) {
       fail_stuck("the cluster did not settle after all faults had ended");
     }
-    if (!step(kAlarmMax, [this] { return alarms_standing() == 0; })) {
+    // An agreement that was stuck may yet begin a move.
+    if (!step(kAlarmMax, [&] { return alarms_standing() == 0 && is_settled(); })) {
       fail_stuck("an alarm still stands after all faults have ended");
     }
   }

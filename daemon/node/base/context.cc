@@ -93,6 +93,7 @@ Address NodeContext::address_of(NodeId id) const {
 Address NodeContext::last_address_of(NodeId id) const {
   if (const auto met = last_met.find(id); met != last_met.end()) return met->second;
   const pb::TopologyMember* named = named_in_topology(id);
+  if (named == nullptr && dismissal != nullptr) named = dismissal->find(id);
   return named != nullptr ? Address::from_bytes(named->peer()) : Address{};
 }
 

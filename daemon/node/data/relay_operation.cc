@@ -9,7 +9,10 @@ RelayOperation::RelayOperation(OperationServices& services, RequestId request_id
                                uint32_t partition, pb::MergeRequest write)
     : Operation(services, request_id, partition) {
   *message_.mutable_handoff() = std::move(write);
-  for (const pb::TopologyMember& member : view().topology().body().members()) {
+  // The view of a daemon that has left stays behind.
+  const pb::TopologyBody& newest =
+      (context().dismissal != nullptr ? *context().dismissal : view().topology()).body();
+  for (const pb::TopologyMember& member : newest.members()) {
     const NodeId id{member.id()};
     if (id != context().self && member.role() != pb::LEAVING) members_.push_back(id);
   }
@@ -17,7 +20,7 @@ RelayOperation::RelayOperation(OperationServices& services, RequestId request_id
   // From a member on that depends on the partition, so that all get their share; the living first.
   std::ranges::rotate(members_, members_.begin() + partition % members_.size());
   std::ranges::stable_partition(members_, [this](NodeId id) { return context().is_live(id); });
-  const size_t owners = view().topology().body().parameters().replication();
+  const size_t owners = newest.parameters().replication();
   needed_ = membership::majority_of(std::min(owners, members_.size()));
   wanted_ = needed_;
 }

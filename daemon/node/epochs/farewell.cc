@@ -34,10 +34,8 @@ void Farewell::tell() {
   pb::Envelope record;
   *record.mutable_topology() = context_.dismissal->record();
   for (const NodeId voter : membership::voters(*context_.dismissal)) {
-    if (holders_.contains(voter)) continue;
-    Address address = context_.address_of(voter);
-    if (!address) address = Address::from_bytes(context_.dismissal->find(voter)->peer());
-    context_.send(address, Channel::kStream, record);
+    if (!holders_.contains(voter))
+      context_.send(context_.address_of(voter), Channel::kStream, record);
   }
   timer_ = context_.deadlines.set(context_.now.at + kTellAgain, *this, 0);
 }
