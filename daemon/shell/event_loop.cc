@@ -67,11 +67,6 @@ EventLoop::EventLoop(EventLoopConfig config)
 
   peers_ = std::make_unique<PeerTransport>(&loop_, buffer_, config_.peers,
                                            static_cast<PeerEvents&>(*this));
-  // Else probes alone would keep a second connection between any two members open.
-  PeerLimits bulk_limits = config_.peers;
-  bulk_limits.idle_ms_max /= 10;
-  bulk_ = std::make_unique<PeerTransport>(&loop_, buffer_, bulk_limits,
-                                          static_cast<PeerEvents&>(*this));
   gossip_ = std::make_unique<GossipSocket>(&loop_, buffer_,
                                            [this](pb::Envelope& message) { on_message(message); });
   clients_ = std::make_unique<ClientPool>(&loop_, buffer_, config_.clients, config_.access,
@@ -87,7 +82,6 @@ EventLoop::~EventLoop() {
   clients_.reset();
   gossip_.reset();
   peers_.reset();
-  bulk_.reset();
   before_sleep_.reset();
   wake_.reset();
   timer_.reset();
@@ -140,20 +134,13 @@ node::ExitCode EventLoop::run() {
 
 bool EventLoop::send(const Address& to, node::Channel channel, const pb::Envelope& message) {
   if (config_.crash_at.is_before(message)) crash();
-  switch (channel) {
-    case node::Channel::kStream:
-      return peers_->send(to, message);
-    case node::Channel::kBulk:
-      return bulk_->send(to, message);
-    case node::Channel::kDatagram:
-      break;
-  }
+  if (channel != node::Channel::kDatagram) return peers_->send(to, message, channel);
   gossip_->send(to, message);
   return true;
 }
 
 node::Backlog EventLoop::backlog(const Address& to, node::Channel channel) {
-  return (channel == node::Channel::kBulk ? bulk_ : peers_)->backlog(to);
+  return peers_->backlog(to, channel);
 }
 
 void EventLoop::submit(storage::StorageRequest request) {
@@ -170,7 +157,6 @@ void EventLoop::answer(node::RequestId request, node::Reply reply) {
 
 void EventLoop::set_cluster(uint64_t cluster_id) {
   peers_->set_cluster(cluster_id);
-  bulk_->set_cluster(cluster_id);
   gossip_->set_cluster(cluster_id);
 }
 
@@ -284,7 +270,6 @@ void EventLoop::flush() {
     lost_store_.set_place_soon(node_->place());
   }
   peers_->flush();
-  bulk_->flush();
   if (!storage_requests_.empty()) storage_->submit(storage_requests_);
 
   if (!answers_.empty() || !lost_.empty()) wake_->notify();
@@ -354,7 +339,6 @@ void EventLoop::arm_timer() {
 void EventLoop::use_cluster_key() {
   const SharedKeys& keys = config_.cluster_key.keys();
   peers_->set_keys(keys);
-  bulk_->set_keys(keys);
   gossip_->set_keys(keys);
 }
 

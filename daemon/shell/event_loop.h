@@ -143,9 +143,6 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   UvHandle<uv_signal_t> sigint_;
 
   std::unique_ptr<PeerTransport> peers_;
-  // Moving data and large values have connections of their own; what comes in on them is like any
-  // other stream.
-  std::unique_ptr<PeerTransport> bulk_;
   std::unique_ptr<GossipSocket> gossip_;
   std::unique_ptr<ClientPool> clients_;
   std::unique_ptr<node::Node> node_;

@@ -20,10 +20,11 @@ constexpr char kTlsTypeMax = 23;
 
 }  // namespace
 
-OutgoingLink::OutgoingLink(uv_loop_t* loop, const Address& to, const OutgoingLimits& limits,
-                           Owner& owner)
+OutgoingLink::OutgoingLink(uv_loop_t* loop, const Address& to, node::Channel channel,
+                           const OutgoingLimits& limits, Owner& owner)
     : loop_(loop),
       to_(to),
+      channel_(channel),
       limits_(limits),
       owner_(owner),
       last_used_ms_(uv_now(loop)),

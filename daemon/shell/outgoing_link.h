@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "daemon/node/base/backlog.h"
+#include "daemon/node/base/channel.h"
 #include "daemon/node/base/frame.h"
 #include "daemon/shell/socket_writer.h"
 #include "daemon/shell/tls_channel.h"
@@ -49,7 +50,8 @@ class OutgoingLink {
 
   static constexpr size_t kRefusalBytesMax = 160;
 
-  OutgoingLink(uv_loop_t* loop, const Address& to, const OutgoingLimits& limits, Owner& owner);
+  OutgoingLink(uv_loop_t* loop, const Address& to, node::Channel channel,
+               const OutgoingLimits& limits, Owner& owner);
 
   // False: the queue is full, or too full for so large a message, or that fits no frame. It is
   // dropped.
@@ -60,6 +62,7 @@ class OutgoingLink {
   node::Backlog backlog() { return meter_.at(measure()); }
 
   const Address& to() const { return to_; }
+  node::Channel channel() const { return channel_; }
   size_t queued_bytes() const { return queue_.size() + (writer_ ? writer_->bytes_under_way() : 0); }
   // The queued bytes as its owner last counted them.
   size_t counted_bytes = 0;
@@ -94,6 +97,7 @@ class OutgoingLink {
 
   uv_loop_t* loop_;
   Address to_;
+  node::Channel channel_;
   const OutgoingLimits& limits_;
   Owner& owner_;
 

@@ -17,6 +17,10 @@ constexpr uint64_t kSweepMs = 1000;
 constexpr int kBacklog = 512;
 constexpr uint64_t kWarningEveryMs = 1000;
 
+bool is_bulk(const OutgoingLink& link) {
+  return link.channel() == node::Channel::kBulk;
+}
+
 }  // namespace
 
 PeerTransport::PeerTransport(uv_loop_t* loop, ReadBuffer& buffer, const PeerLimits& limits,
@@ -45,17 +49,16 @@ std::expected<Address, std::string> PeerTransport::listen(const Address& address
   return listener_->address();
 }
 
-bool PeerTransport::send(const Address& to, const pb::Envelope& message) {
-  auto at = outgoing_.find(to);
+bool PeerTransport::send(const Address& to, const pb::Envelope& message, node::Channel stream) {
+  auto at = outgoing_.find({to, stream});
   if (at == outgoing_.end()) {
     if (!to || (outgoing_.size() >= limits_.links_out_max && !drop_idlest_link())) {
       ++stats_.messages_dropped;
       return false;
     }
-    at = outgoing_
-             .emplace(to, std::make_unique<OutgoingLink>(loop_, to, limits_.outgoing,
-                                                         static_cast<OutgoingLink::Owner&>(*this)))
-             .first;
+    auto link = std::make_unique<OutgoingLink>(loop_, to, stream, limits_.outgoing,
+                                               static_cast<OutgoingLink::Owner&>(*this));
+    at = outgoing_.emplace(Route{to, stream}, std::move(link)).first;
   }
   if (!has_room(*at->second, message) || !at->second->send(message, cluster_id_)) {
     ++stats_.messages_dropped;
@@ -66,8 +69,8 @@ bool PeerTransport::send(const Address& to, const pb::Envelope& message) {
   return true;
 }
 
-node::Backlog PeerTransport::backlog(const Address& to) {
-  const auto at = outgoing_.find(to);
+node::Backlog PeerTransport::backlog(const Address& to, node::Channel stream) {
+  const auto at = outgoing_.find({to, stream});
   return at == outgoing_.end() ? node::Backlog() : at->second->backlog();
 }
 
@@ -75,10 +78,11 @@ node::Backlog PeerTransport::backlog(const Address& to) {
 // acknowledgements and refusals.
 bool PeerTransport::has_room(const OutgoingLink& link, const pb::Envelope& message) const {
   const size_t shared = limits_.queued_bytes_max;
-  if (queued_bytes_ < shared) return true;
-  if (queued_bytes_ >= 2 * shared) return false;
+  const size_t queued = queued_bytes_[is_bulk(link)];
+  if (queued < shared) return true;
+  if (queued >= 2 * shared) return false;
   if (link.counted_bytes < shared / outgoing_.size()) return true;
-  return queued_bytes_ < shared + shared / 2 && message.ByteSizeLong() <= kControlBytesMax;
+  return queued < shared + shared / 2 && message.ByteSizeLong() <= kControlBytesMax;
 }
 
 // Closes one outgoing link to make room, so that messages from ever new addresses cannot block
@@ -94,21 +98,21 @@ bool PeerTransport::drop_idlest_link() {
     if (idlest == outgoing_.end() || rank(link) < rank(*idlest->second)) idlest = at;
   }
   if (idlest == outgoing_.end()) return false;
-  if (idlest->second->queued_bytes() > 0) events_.on_lost(idlest->first);
-  queued_bytes_ -= idlest->second->counted_bytes;
+  if (idlest->second->queued_bytes() > 0) events_.on_lost(idlest->second->to());
+  queued_bytes_[is_bulk(*idlest->second)] -= idlest->second->counted_bytes;
   outgoing_.erase(idlest);
   return true;
 }
 
 void PeerTransport::set_cluster(uint64_t cluster_id) {
   cluster_id_ = cluster_id;
-  for (const auto& [to, link] : outgoing_) link->finish_frame();
+  for (const auto& [route, link] : outgoing_) link->finish_frame();
 }
 
 void PeerTransport::set_keys(SharedKeys keys) {
   keys_ = std::move(keys);
   tls_ = peer_tls(keys_);
-  for (const auto& [to, link] : outgoing_) {
+  for (const auto& [route, link] : outgoing_) {
     if (!link->key_id().empty() && keys_->find(link->key_id()) == nullptr) {
       link->lose("its cluster key is no longer valid");
     }
@@ -130,11 +134,11 @@ void PeerTransport::flush() {
 
 void PeerTransport::count_queued(OutgoingLink& link) {
   const size_t bytes = link.queued_bytes();
-  queued_bytes_ += bytes - std::exchange(link.counted_bytes, bytes);
+  queued_bytes_[is_bulk(link)] += bytes - std::exchange(link.counted_bytes, bytes);
 }
 
 bool PeerTransport::is_drained() const {
-  for (const auto& [to, link] : outgoing_) {
+  for (const auto& [route, link] : outgoing_) {
     if (link->is_connected() && link->queued_bytes() > 0) return false;
   }
   return true;
@@ -233,7 +237,7 @@ void PeerTransport::on_link_read(uint64_t id) {
   IncomingLink& link = *incoming_.at(id);
   if (link.counted.stranger && link.has_spoken()) {
     // A daemon that has just started serves nothing until it has this one's answer.
-    for (const auto& [to, outgoing] : outgoing_) outgoing->retry_soon();
+    for (const auto& [route, outgoing] : outgoing_) outgoing->retry_soon();
   }
   count_unfinished(link, {.bytes = link.held_bytes(), .stranger = !link.has_spoken()});
   while (stranger_bytes_ > limits_.stranger_bytes_max) cut_off_largest(true);
@@ -263,8 +267,10 @@ void PeerTransport::sweep() {
   std::erase_if(outgoing_, [&](const auto& entry) {
     const OutgoingLink& link = *entry.second;
     const bool has_old_key = !link.key_id().empty() && link.key_id() != keys_->first().id;
+    const uint64_t idle_ms_max =
+        limits_.idle_ms_max / (link.channel() == node::Channel::kStream ? 1 : 10);
     return !link.is_dirty() && link.queued_bytes() == 0 &&
-           (has_old_key || now_ms - link.last_used_ms() > limits_.idle_ms_max);
+           (has_old_key || now_ms - link.last_used_ms() > idle_ms_max);
   });
   for (auto at = incoming_.begin(); at != incoming_.end();) {
     const auto here = at++;
@@ -280,7 +286,7 @@ PeerStats PeerTransport::stats() const {
   PeerStats stats = stats_;
   stats.links_out = outgoing_.size();
   stats.links_in = incoming_.size();
-  stats.queued_bytes = queued_bytes_;
+  stats.queued_bytes = queued_bytes_[0] + queued_bytes_[1];
   stats.unfinished_bytes = unfinished_bytes_;
   return stats;
 }

@@ -1,5 +1,5 @@
-// PeerTransport: the stream channel between daemons: one outgoing connection per destination, and
-// any number of incoming ones. Messages of one connection arrive whole and in order, or the
+// PeerTransport: the streams between daemons: one outgoing connection per destination and channel,
+// and any number of incoming ones. Messages of one connection arrive whole and in order, or the
 // connection ends. Never calls back from within send(). Used only on the loop's thread.
 #pragma once
 
@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/base/frame.h"
@@ -29,7 +30,8 @@ struct PeerLimits {
   Address clients;  // where clients are served; told to those that come to the wrong port
   OutgoingLimits outgoing;
   // For all peers together. Beyond it, up to twice as much, only a peer with less than an equal
-  // share gets more, and messages without a value pass. All else is dropped.
+  // share gets more, and messages without a value pass. All else is dropped. The bulk streams have
+  // as much for themselves.
   size_t queued_bytes_max = 512 << 20;
   size_t links_out_max = 4096;
   size_t links_in_max = 4096;
@@ -37,7 +39,9 @@ struct PeerLimits {
   // Links that have not sent a valid frame of our cluster share a smaller limit as well.
   size_t unfinished_bytes_max = 256 << 20;
   size_t stranger_bytes_max = 64 << 20;
-  uint64_t idle_ms_max = 5 * 60 * 1000;       // then an outgoing connection is closed
+  // Then an outgoing connection is closed. Medium and bulk streams get a tenth of it, or probes
+  // alone would keep three connections between any two members open.
+  uint64_t idle_ms_max = 5 * 60 * 1000;
   uint64_t first_message_ms_max = 10 * 1000;  // that an incoming one may stay silent
 };
 
@@ -80,8 +84,9 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   void stop_listening() { listener_.reset(); }
 
   // False: too much is queued, or the message fits no frame, and it is dropped.
-  bool send(const Address& to, const pb::Envelope& message);
-  node::Backlog backlog(const Address& to);
+  bool send(const Address& to, const pb::Envelope& message,
+            node::Channel stream = node::Channel::kStream);
+  node::Backlog backlog(const Address& to, node::Channel stream = node::Channel::kStream);
   // From now on, frames carry this id and frames of other clusters are refused.
   void set_cluster(uint64_t cluster_id);
   // From now on streams are encrypted, and peers must have one of these keys. Ends connections
@@ -113,6 +118,13 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   void on_link_read(uint64_t id) override;
 
   using Incoming = std::map<uint64_t, std::unique_ptr<IncomingLink>>;  // the oldest first
+  using Route = std::pair<Address, node::Channel>;
+  struct RouteHash {
+    size_t operator()(const Route& route) const {
+      return std::hash<Address>()(route.first) + static_cast<size_t>(route.second);
+    }
+  };
+
   bool has_room(const OutgoingLink& link, const pb::Envelope& message) const;
   void count_queued(OutgoingLink& link);
   void count_unfinished(IncomingLink& link, IncomingLink::Counted now);
@@ -132,10 +144,10 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   TlsContext tls_;
   PeerStats stats_;
 
-  std::unordered_map<Address, std::unique_ptr<OutgoingLink>> outgoing_;
+  std::unordered_map<Route, std::unique_ptr<OutgoingLink>, RouteHash> outgoing_;
   std::vector<OutgoingLink*> dirty_;
-  std::vector<OutgoingLink*> flushing_;  // keeps its capacity between turns
-  size_t queued_bytes_ = 0;              // of all outgoing links, as last counted
+  std::vector<OutgoingLink*> flushing_;   // keeps its capacity between turns
+  std::array<size_t, 2> queued_bytes_{};  // as last counted: of other links, and of bulk streams
   Incoming incoming_;
   size_t unfinished_bytes_ = 0;  // of all incoming links, as last counted
   size_t stranger_bytes_ = 0;    // of those that have not spoken

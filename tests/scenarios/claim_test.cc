@@ -17,8 +17,7 @@ struct ClaimStory : Story {
   ClaimStory() {
     form();
     run_for(seconds(10));
-    while (std::get<node::OwnersReply>(*call(0, node::OwnersRequest{key})).owners[0].name != "n1")
-      key += "k";
+    key = key_of("n1");
   }
 
   node::AtomicRequest step(pb::AtomicStep::Kind kind) const {

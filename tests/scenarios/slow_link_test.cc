@@ -1,6 +1,7 @@
 // Streams that carry less than clients ask of them.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <functional>
 #include <string>
 
@@ -9,6 +10,7 @@
 namespace torc::sim {
 namespace {
 
+using node::Channel;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
@@ -30,7 +32,12 @@ node::Request write_atomically(std::string key) {
 
 // Clients of node 0, each with a key of its own and one request at a time.
 struct SlowLink : Story {
-  SlowLink() : Story(ClusterOptions{.summary_bytes_min = node::kSmallBytesMax}) { form(); }
+  explicit SlowLink(size_t nodes = 3, uint32_t replication = 3)
+      : Story(ClusterOptions{.nodes = nodes,
+                             .replication = replication,
+                             .summary_bytes_min = node::kSmallBytesMax}) {
+    form();
+  }
 
   void slow_down() { network().config().stream_bytes_per_ms = kBytesPerMs; }
   // Each asks once, and again until then.
@@ -42,6 +49,19 @@ struct SlowLink : Story {
       ++(std::holds_alternative<node::ErrorReply>(*reply) ? failed : served);
       if (now() < until) queue().after(milliseconds(10), [=, this] { ask(key, make, until); });
     });
+  }
+  void write_small_until(Instant end) {
+    while (now() < end) {
+      REQUIRE(set(0, "small", "v") == "OK");
+      run_for(milliseconds(200));
+    }
+  }
+  // Of the stream that is furthest behind.
+  Duration lag(size_t from, size_t to) {
+    Duration age{};
+    for (const Channel channel : {Channel::kStream, Channel::kMedium, Channel::kBulk})
+      age = std::max(age, network().backlog(from, node(to).peer(), channel).age);
+    return age;
   }
   bool status_has(std::string_view words) {
     return std::get<node::TextReply>(*call(0, node::StatusRequest{})).text.contains(words);
@@ -68,34 +88,28 @@ TEST_CASE("slow link: what still waits in a stream is not sent again") {
   story.run_for(milliseconds(2500));
   CHECK(story.served == 30);
   for (size_t other = 1; other < story.size(); ++other) {
-    const Address far = story.node(other).peer();
-    CHECK(story.network().backlog(0, far).age < milliseconds(200));
-    CHECK(story.network().backlog(other, story.node(0).peer()).age < milliseconds(200));
+    CHECK(story.lag(0, other) < milliseconds(200));
+    CHECK(story.lag(other, 0) < milliseconds(200));
   }
 }
 
 TEST_CASE("slow link: a large record that is alone in its stream crosses it once") {
-  Story story(2, 1, 1);
-  story.form();
-  std::string key = "k";
-  while (std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{key})).owners[0].name !=
-         "n2")
-    key += "k";
+  SlowLink story(2, 1);
+  const std::string key = story.key_of("n2");
   const std::string value(500'000, 'v');  // 2 s of the link
   REQUIRE(story.set(1, key, value) == "OK");
   story.run_for(seconds(1));
-  story.network().config().stream_bytes_per_ms = kBytesPerMs;
+  story.slow_down();
   story.network().clog(0, 1, milliseconds(100));  // the first question takes longer than the next
   story.queue().after(milliseconds(1), [&] { story.network().clog(0, 1, {}); });
   CHECK(story.read(0, key) == value);
   story.run_for(milliseconds(300));
-  CHECK(story.network().backlog(1, story.node(0).peer()).age < milliseconds(200));
+  CHECK(story.lag(1, 0) < milliseconds(200));
 }
 
 TEST_CASE("slow link: an atomic command that waits in a stream is not sent to its leader again") {
-  Story story(2, 1, 1);  // so that leaders have nobody to write to
-  story.form();
-  story.network().config().stream_bytes_per_ms = kBytesPerMs;
+  SlowLink story(2, 1);  // so that leaders have nobody to write to
+  story.slow_down();
   int answered = 0;
   for (int i = 0; i < 60; ++i) {
     story.submit(0, write_atomically(std::to_string(i)), [&](const node::Reply* reply) {
@@ -103,10 +117,10 @@ TEST_CASE("slow link: an atomic command that waits in a stream is not sent to it
     });
   }
   story.run_for(seconds(1));
-  REQUIRE(story.network().backlog(0, story.node(1).peer()).age > milliseconds(900));
+  REQUIRE(story.lag(0, 1) > milliseconds(900));
   REQUIRE(story.run_until([&] { return answered == 60; }, seconds(4)));
   story.run_for(milliseconds(300));
-  CHECK(story.network().backlog(0, story.node(1).peer()).age < milliseconds(200));
+  CHECK(story.lag(0, 1) < milliseconds(200));
 }
 
 TEST_CASE("slow link: an owner whose promise is late is sent the atomic value all the same") {
@@ -116,11 +130,7 @@ TEST_CASE("slow link: an owner whose promise is late is sent the atomic value al
       story.network().clog(i, to, milliseconds(i + to == 1 ? 150 : 400));
     }
   }
-  std::string key = "k";
-  const auto owners = [&] {
-    return std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{key}));
-  };
-  while (owners().owners[0].name != "n1") key += "k";
+  const std::string key = story.key_of("n1");
   REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, write_atomically(key))));
   story.run_for(milliseconds(500));
   CHECK(story.node(2).metrics().replica_merges >= story.node(0).metrics().replica_merges);
@@ -150,21 +160,36 @@ TEST_CASE("slow link: under overload the link stays of use, and small requests p
   story.start_clients(150, make, end);  // 9 s of the link
   story.run_for(seconds(20));
   story.served = 0;
-  while (story.now() < end - seconds(5)) REQUIRE(story.set(0, "small", "v") == "OK");
+  story.write_small_until(end - seconds(5));
   CHECK(story.status_has(kSlowWords));
   story.run_for(end - story.now());
   CHECK(story.failed > 0);
   CHECK(story.served > 30'000 * kBytesPerMs / kValueBytes * 3 / 4);  // of the link
 
   // Also while the copies are repaired.
-  while (story.now() < end + seconds(40)) {
-    REQUIRE(story.set(0, "small", "v") == "OK");
-    story.run_for(milliseconds(200));
-  }
+  story.write_small_until(end + seconds(40));
   story.network().config().stream_bytes_per_ms = 0;
   story.run_for(seconds(8));
   CHECK_FALSE(story.status_has(kSlowWords));
   story.settle();
+}
+
+TEST_CASE("slow link: the first burst after a calm time does not hold up small requests") {
+  SlowLink story;
+  story.start_clients(300, write);
+  story.run_for(seconds(1));
+  MakeRequest make = write;
+  SUBCASE("of writes") {}
+  SUBCASE("of reads") {
+    make = get_request;
+  }
+  SUBCASE("of long keys") {
+    make = [](const std::string& key) { return get_request(key + std::string(kValueBytes, 'k')); };
+  }
+  story.slow_down();
+  story.start_clients(300, make);  // 18 s of the link
+  story.write_small_until(story.now() + seconds(20));
+  CHECK(story.failed > 0);
 }
 
 TEST_CASE("slow link: scans leave room for small requests, and their load ends with them") {
@@ -179,13 +204,13 @@ TEST_CASE("slow link: scans leave room for small requests, and their load ends w
     story.start_clients(2, scan);
     story.run_for(milliseconds(2500));
     CHECK(story.served == 2);
-    CHECK(story.network().backlog(1, story.node(0).peer()).age < milliseconds(200));
+    CHECK(story.lag(1, 0) < milliseconds(200));
   }
   SUBCASE("too many") {
     const Instant end = story.now() + seconds(40);
     story.start_clients(10, scan, end);
     story.run_for(seconds(15));
-    while (story.now() < end + seconds(10)) REQUIRE(story.set(0, "small", "v") == "OK");
+    story.write_small_until(end + seconds(10));
   }
 }
 
@@ -201,18 +226,23 @@ TEST_CASE("slow link: members whose answers come too late for any request count 
   CHECK(story.node(0).metrics().partitions_unavailable == 0);
 }
 
-TEST_CASE("slow link: an alarm stands while only the bulk stream fails") {
+TEST_CASE("slow link: an alarm stands while only a stream for larger values fails") {
   SlowLink story;
   story.run_for(seconds(30));
   CHECK_FALSE(story.status_has(kSlowWords));
-  story.network().config().bulk_loss = 1'000'000;
+  SUBCASE("medium") {
+    story.network().config().dead_stream = Channel::kMedium;
+  }
+  SUBCASE("bulk") {
+    story.network().config().dead_stream = Channel::kBulk;
+  }
   story.run_for(seconds(25));
   for (int i = 0; i < 20; ++i) {
     CHECK(story.status_has(std::string(kSlowWords) + ", between this daemon and n2, n3"));
     story.run_for(seconds(1));
   }
   CHECK(story.node(0).metrics().partitions_unavailable == 0);
-  story.network().config().bulk_loss = 0;
+  story.network().config().dead_stream.reset();
   story.run_for(seconds(3));
   CHECK_FALSE(story.status_has(kSlowWords));
 }

@@ -43,6 +43,13 @@ struct Story : Cluster {
     return heard(put(i, key, value));
   }
   std::string read(size_t i, const std::string& key) { return heard(get(i, key)); }
+  // A key whose first owner is this member.
+  std::string key_of(const std::string& member) {
+    std::string key = "k";
+    while (std::get<node::OwnersReply>(*call(0, node::OwnersRequest{key})).owners[0].name != member)
+      key += "k";
+    return key;
+  }
   void settle() {
     CHECK(run_until([this] { return settled(); }, std::chrono::seconds(90)));
     CHECK_MESSAGE(verdict().clean(), verdict().message());

@@ -35,14 +35,16 @@ void Network::set_down(size_t endpoint) {
     if (other == endpoint) continue;
     // The peer's kernel hears of it at once, unless the way back is cut: then the stream stalls.
     Link& to_dead = link(other, endpoint);
-    if (to_dead.stream && link(endpoint, other).cuts == 0) {
-      break_stream(other, endpoint, to_dead.stream, latency(to_dead));
+    for (const StreamPtr& stream : to_dead.streams) {
+      if (stream && link(endpoint, other).cuts == 0)
+        break_stream(other, endpoint, stream, latency(to_dead));
     }
     // What the dead one had sent may still arrive, even after the first words of its next life, or
     // not.
-    Link& from_dead = link(endpoint, other);
-    if (from_dead.stream && random_.coin()) drop(*from_dead.stream);
-    from_dead.stream = nullptr;
+    for (StreamPtr& stream : link(endpoint, other).streams) {
+      if (stream && random_.coin()) drop(*stream);
+      stream = nullptr;
+    }
   }
 }
 
@@ -60,18 +62,17 @@ void Network::send(size_t from, const Address& to, node::Channel channel, std::s
     if (channel != node::Channel::kDatagram) refuse_stream(from, to);
   } else if (channel == node::Channel::kDatagram) {
     send_datagram(from, found->second, std::move(bytes));
-  } else if (channel == node::Channel::kBulk && config_.bulk_loss != 0 &&
-             random_.chance(config_.bulk_loss)) {
+  } else if (channel == config_.dead_stream) {
     ++figures_.lost;
   } else {
-    send_stream(from, found->second, std::move(bytes));
+    send_stream(from, found->second, channel, std::move(bytes));
   }
 }
 
-node::Backlog Network::backlog(size_t from, const Address& to) {
+node::Backlog Network::backlog(size_t from, const Address& to, node::Channel channel) {
   const auto found = by_address_.find(to);
   if (found == by_address_.end()) return {};
-  const StreamPtr& stream = link(from, found->second).stream;
+  const StreamPtr& stream = link(from, found->second).stream(channel);
   return stream ? meter_of(*stream).at(queue_.now()) : node::Backlog();
 }
 
@@ -118,18 +119,19 @@ void Network::arrive_datagram(size_t from, size_t to, std::string_view bytes) {
   (void)endpoints_[to].sink->on_bytes(node::Channel::kDatagram, bytes);
 }
 
-void Network::send_stream(size_t from, size_t to, std::string bytes) {
+void Network::send_stream(size_t from, size_t to, node::Channel channel, std::string bytes) {
   Link& way = link(from, to);
-  if (way.stream && random_.chance(config_.stream_break)) {
-    break_stream(from, to, way.stream, latency(way));
+  StreamPtr& present = way.stream(channel);
+  if (present && random_.chance(config_.stream_break)) {
+    break_stream(from, to, present, latency(way));
   }
-  if (!way.stream) {
-    way.stream = std::make_shared<Stream>();
-    way.stream->receiver_life = endpoints_[to].life;
-    way.stream->last_arrival =
-        queue_.now() + latency(way) + latency(link(to, from));  // the handshake
+  if (!present) {
+    present = std::make_shared<Stream>();
+    present->channel = channel;
+    present->receiver_life = endpoints_[to].life;
+    present->last_arrival = queue_.now() + latency(way) + latency(link(to, from));  // the handshake
   }
-  Stream& stream = *way.stream;
+  Stream& stream = *present;
   if (random_.chance(config_.stream_loss)) {
     ++figures_.lost;
     return;
@@ -138,7 +140,7 @@ void Network::send_stream(size_t from, size_t to, std::string bytes) {
     ++figures_.duplicated;
     // Within the same exchange, or long after it.
     const Duration late = random_.between(Duration(0), milliseconds(random_.coin() ? 10 : 3000));
-    schedule_stream(from, to, way.stream, stream.last_arrival + late, bytes);
+    schedule_stream(from, to, present, stream.last_arrival + late, bytes);
   }
   stream.last_departure = std::max(stream.last_departure, queue_.now());
   if (config_.stream_bytes_per_ms != 0) {
@@ -153,7 +155,7 @@ void Network::send_stream(size_t from, size_t to, std::string bytes) {
   } else {
     stream.last_arrival = at;
   }
-  schedule_stream(from, to, way.stream, at, std::move(bytes));
+  schedule_stream(from, to, present, at, std::move(bytes));
 }
 
 void Network::schedule_stream(size_t from, size_t to, StreamPtr stream, Instant at,
@@ -166,12 +168,12 @@ void Network::schedule_stream(size_t from, size_t to, StreamPtr stream, Instant 
 }
 
 void Network::arrive_stream(size_t from, size_t to, const StreamPtr& stream, std::string bytes) {
-  const Link& way = link(from, to);
+  Link& way = link(from, to);
   if (stream->broken) {
     ++figures_.lost;
   } else if (way.cuts == 0 && stream->held.empty()) {
     deliver_stream(from, to, stream, bytes);
-  } else if (stream != way.stream) {
+  } else if (stream != way.stream(stream->channel)) {
     // Its sender is dead and sends nothing twice.
     ++figures_.lost;
     drop(*stream);
@@ -219,15 +221,15 @@ void Network::release_held(size_t from, size_t to, const StreamPtr& stream) {
 void Network::break_stream(size_t from, size_t to, const StreamPtr& stream,
                            Duration until_noticed) {
   drop(*stream);
-  Link& way = link(from, to);
-  if (way.stream != stream) return;  // its sender is dead and cannot be told
+  StreamPtr& present = link(from, to).stream(stream->channel);
+  if (present != stream) return;  // its sender is dead and cannot be told
   ++figures_.streams_broken;
   queue_.after(until_noticed, [this, from, to, life = endpoints_[from].life] {
     if (endpoints_[from].up && endpoints_[from].life == life) {
       endpoints_[from].sink->on_stream_lost(endpoints_[to].address);
     }
   });
-  way.stream = nullptr;
+  present = nullptr;
 }
 
 void Network::refuse_stream(size_t from, const Address& to) {
@@ -246,9 +248,11 @@ void Network::mend(size_t from, size_t to) {
   Link& way = link(from, to);
   if (way.cuts == 0 || --way.cuts > 0) return;
   // The sender's kernel tries again some time after the way is free.
-  if (!way.stream || way.stream->held.empty()) return;
-  queue_.after(random_.between(Duration(0), milliseconds(900)),
-               [this, from, to, stream = way.stream] { release_held(from, to, stream); });
+  for (const StreamPtr& stream : way.streams) {
+    if (!stream || stream->held.empty()) continue;
+    queue_.after(random_.between(Duration(0), milliseconds(900)),
+                 [this, from, to, stream] { release_held(from, to, stream); });
+  }
 }
 
 void Network::clog(size_t from, size_t to, Duration delay) {

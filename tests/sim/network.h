@@ -4,10 +4,12 @@
 // interpret the bytes.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,9 +39,8 @@ struct NetworkConfig {
   uint32_t stream_reorder = 0;
   // What each stream carries in a millisecond; 0: any amount.
   size_t stream_bytes_per_ms = 0;
-  Duration stream_delay{};  // which datagrams do not have
-  // Of messages on the bulk channel alone, which otherwise share the stream.
-  uint32_t bulk_loss = 0;
+  Duration stream_delay{};                     // which datagrams do not have
+  std::optional<node::Channel> dead_stream{};  // it loses every message, as with a wrong MTU
 };
 
 struct NetworkFigures {
@@ -72,7 +73,7 @@ class Network {
   void set_down(size_t endpoint);
 
   void send(size_t from, const Address& to, node::Channel channel, std::string bytes);
-  node::Backlog backlog(size_t from, const Address& to);
+  node::Backlog backlog(size_t from, const Address& to, node::Channel channel);
 
   // Cuts one direction; cuts of several faults add up.
   void cut(size_t from, size_t to);
@@ -86,6 +87,7 @@ class Network {
 
  private:
   struct Stream {
+    node::Channel channel{};
     uint64_t receiver_life = 0;  // of the process it was made to
     bool broken = false;         // what still arrives on it is lost
     Instant last_arrival{};
@@ -99,13 +101,15 @@ class Network {
   struct Link {
     uint32_t cuts = 0;
     Duration clog{0};
-    StreamPtr stream;  // the sender's present one; null when it has none
+    std::array<StreamPtr, node::kStreams> streams;  // the sender's present ones, or null
+
+    StreamPtr& stream(node::Channel channel) { return streams.at(static_cast<size_t>(channel)); }
   };
 
   Link& link(size_t from, size_t to) { return links_[from * endpoints_.size() + to]; }
   Duration latency(const Link& link);
   void send_datagram(size_t from, size_t to, std::string bytes);
-  void send_stream(size_t from, size_t to, std::string bytes);
+  void send_stream(size_t from, size_t to, node::Channel channel, std::string bytes);
   void arrive_datagram(size_t from, size_t to, std::string_view bytes);
   void schedule_stream(size_t from, size_t to, StreamPtr stream, Instant at, std::string bytes);
   void arrive_stream(size_t from, size_t to, const StreamPtr& stream, std::string bytes);

@@ -345,8 +345,8 @@ bool SimNode::send(const Address& to, node::Channel channel, const pb::Envelope&
   return true;
 }
 
-node::Backlog SimNode::backlog(const Address& to, node::Channel /*channel*/) {
-  return world_.network.backlog(index_, to);
+node::Backlog SimNode::backlog(const Address& to, node::Channel channel) {
+  return world_.network.backlog(index_, to, channel);
 }
 
 void SimNode::submit(storage::StorageRequest request) {

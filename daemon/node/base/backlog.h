@@ -50,7 +50,7 @@ class BacklogMeter {
   uint64_t added_ = 0;
   uint64_t arrived_ = 0;
   Instant noted_at_{};
-  uint64_t bytes_per_ms_ = kBytesPerMsMin;  // when it was last behind, or the highest since
+  uint64_t bytes_per_ms_ = kBytesPerMsMin;  // when it was last behind
   Instant known_until_{};
   std::deque<Mark> marks_{};  // of the steps whose bytes have not all arrived
 };

@@ -11,7 +11,9 @@ namespace torc::node {
 size_t value_bytes(const pb::Envelope& message) {
   switch (message.message_case()) {
     case pb::Envelope::kMerge:
-      return message.merge().record().size();
+      return message.merge().key().size() + message.merge().record().size();
+    case pb::Envelope::kRead:
+      return message.read().key().size();
     case pb::Envelope::kReadReply:
       return message.read_reply().record().size();
     case pb::Envelope::kPageReply: {
@@ -21,7 +23,7 @@ size_t value_bytes(const pb::Envelope& message) {
       return bytes;
     }
     case pb::Envelope::kHandoff:
-      return message.handoff().record().size();
+      return message.handoff().key().size() + message.handoff().record().size();
     case pb::Envelope::kAtomicBundle:
     case pb::Envelope::kAtomicReply:
       return message.ByteSizeLong();
@@ -60,13 +62,13 @@ bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message
   message.set_hlc(clock());
   message.set_disk_mark(is_doubtful ? 0 : disk_mark.stored);
   message.set_disk_start(disk_mark.start);
-  const bool is_large = value_bytes(message) > config.summary_bytes_min;
-  return env.send(to, is_large ? Channel::kBulk : channel, message);
+  if (channel == Channel::kStream) channel = stream_for(value_bytes(message));
+  return env.send(to, channel, message);
 }
 
-Backlog NodeContext::backlog(const Address& to, size_t value_bytes) const {
-  return env.backlog(to,
-                     value_bytes > config.summary_bytes_min ? Channel::kBulk : Channel::kStream);
+Channel NodeContext::stream_for(size_t value_bytes) const {
+  if (value_bytes > config.summary_bytes_min) return Channel::kBulk;
+  return value_bytes > kTinyBytesMax ? Channel::kMedium : Channel::kStream;
 }
 
 int64_t NodeContext::expiry_lead_ms() const {

@@ -64,7 +64,7 @@ constexpr size_t kAlarmsMax = 32;
 // followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.
 constexpr int64_t kClockLeadMsMax = int64_t{100} * 365 * 24 * 3600 * 1000;
 
-// Of the records, pages of keys or atomic commands in a message.
+// Of the keys, records or atomic commands in a message.
 size_t value_bytes(const pb::Envelope& message);
 
 class NodeContext {
@@ -165,14 +165,16 @@ class NodeContext {
   uint64_t tick() { return hlc.tick(time_ms()); }
   // Another clock was seen. False: it is too far ahead to be one, and was not followed.
   bool observe(uint64_t seen);
-  // Fills in `from`, `sender` and `hlc`, and sends; false as in Env::send. Large values take the
-  // bulk stream, so they may be overtaken.
+  // Fills in `from`, `sender` and `hlc`, and sends; false as in Env::send. For kStream it takes
+  // the stream that fits the message's value_bytes().
   bool send(const Address& to, Channel channel, pb::Envelope& message);
-  // Of the stream that send() chooses for a message with so many bytes of values.
-  Backlog backlog(const Address& to, size_t value_bytes) const;
+  Channel stream_for(size_t value_bytes) const;
+  Backlog backlog(const Address& to, size_t value_bytes) const {
+    return env.backlog(to, stream_for(value_bytes));
+  }
   // A member's current address, from gossip; last_address_of() when gossip does not know it.
   Address address_of(NodeId id) const;
-  // From `last_met`, or else from the topology; the default address when unknown.
+  // From `last_met`, or else from the topology or the dismissal; the default address when unknown.
   Address last_address_of(NodeId id) const;
   // The address at which clients reach it.
   Address client_address_of(NodeId id) const;

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "daemon/node/base/backlog.h"
+#include "daemon/node/base/channel.h"
 #include "daemon/node/base/peer.pb.h"
 #include "daemon/node/base/request.h"
 #include "membership/address.h"
@@ -16,8 +17,6 @@
 
 namespace torc::node {
 
-// Bulk is a stream of its own, so that no request waits behind moving data or large values.
-enum class Channel { kStream, kDatagram, kBulk };
 enum class LogLevel { kDebug, kInfo, kWarning, kError };
 // The daemon's exit codes, as people see them.
 enum class ExitCode {

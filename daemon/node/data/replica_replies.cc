@@ -5,30 +5,17 @@
 #include "daemon/node/data/request_rules.h"
 
 namespace torc::node {
-namespace {
-
-// A scan asks for hundreds of pages at once, so all but the smallest keep off the stream of
-// requests.
-Channel channel_of_page(size_t bytes) {
-  return bytes > 1024 ? Channel::kBulk : Channel::kStream;
-}
-
-Backlog backlog_of(const NodeContext& context, const Address& to, bool is_page, size_t bytes) {
-  return is_page ? context.env.backlog(to, channel_of_page(bytes)) : context.backlog(to, bytes);
-}
-
-}  // namespace
 
 bool Replica::is_on_its_way(const Pending& request, size_t bytes) const {
   if (request.waited == Duration(0)) return false;
-  const Backlog backlog = backlog_of(context_, request.reply_to, request.is_page, bytes);
-  return request.waited < carrying_time(bytes) || may_be_queued(backlog, request.waited);
+  return request.waited < carrying_time(bytes) ||
+         may_be_queued(context_.backlog(request.reply_to, bytes), request.waited);
 }
 
 bool Replica::is_too_late(const Pending& request, size_t bytes) const {
   if (request.local || bytes == 0) return false;
-  const Backlog backlog = backlog_of(context_, request.reply_to, request.is_page, bytes);
-  return !comes_in_time(backlog, bytes, request_timeout(*context_.view) - request.age);
+  return !comes_in_time(context_.backlog(request.reply_to, bytes), bytes,
+                        request_timeout(*context_.view) - request.age);
 }
 
 void Replica::reply_merge(const Address& to, uint64_t operation, const MergeOutcome& outcome) {
@@ -82,7 +69,7 @@ void Replica::reply_page(const Address& to, uint64_t operation, PageOutcome outc
     added.set_key(std::move(key));
     added.set_record(std::move(record));
   }
-  context_.send(to, channel_of_page(value_bytes(reply_)), reply_);
+  context_.send(to, Channel::kStream, reply_);
   reply_.clear_message();
 }
 

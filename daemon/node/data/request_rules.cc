@@ -12,7 +12,7 @@ Duration request_timeout(const ClusterView& view) {
 }
 
 bool comes_in_time(const Backlog& backlog, size_t value_bytes, Duration time_left) {
-  return backlog.wait <= std::max(time_left, Duration(0)) / (value_bytes > 1024 ? 2 : 1);
+  return backlog.wait <= std::max(time_left, Duration(0)) / (value_bytes > kTinyBytesMax ? 2 : 1);
 }
 
 std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners) {

@@ -25,7 +25,7 @@ inline bool may_be_queued(const Backlog& backlog, Duration waited) {
 
 // Whether a message with so many bytes of values is worth sending behind this backlog, when its
 // request has so much time left. What comes too late would only delay others. Values above 1 KiB
-// get half of the time, so that small requests pass while those fill the link.
+// get half of the time: a request may have to wait twice, and other streams share the link.
 bool comes_in_time(const Backlog& backlog, size_t value_bytes, Duration time_left);
 
 // How many of so many owners a level needs; the error says why it cannot be.

@@ -29,23 +29,22 @@ void StreamWatch::on_probe(const pb::Envelope& message) {
   if (!probe.is_answer()) {
     pb::Envelope answer;
     answer.mutable_stream_probe()->set_is_answer(true);
-    answer.mutable_stream_probe()->set_is_large(probe.is_large());
+    answer.mutable_stream_probe()->set_stream(probe.stream());
     if (probe.has_sent_ms()) answer.mutable_stream_probe()->set_sent_ms(probe.sent_ms());
     context_.send(Address::from_bytes(message.sender()), Channel::kStream, answer);
     return;
   }
   const auto asked = unanswered_.find({message.from()});
-  if (asked == unanswered_.end()) return;
+  if (asked == unanswered_.end() || probe.stream() >= kStreams) return;
   Unanswered& unanswered = asked->second;
   const auto took_at_most = [&](Duration limit) {
     return probe.sent_ms() >= context_.monotonic_ms() - limit / std::chrono::milliseconds(1);
   };
   if (!probe.has_sent_ms()) {
     unanswered = {};
-  } else if (took_at_most(kUnansweredMax * kInterval / 2)) {
-    // A large one says nothing of the stream that requests take.
-    if (!probe.is_large()) unanswered.in_time = 0;
-    if (took_at_most(kInterval)) (probe.is_large() ? unanswered.large : unanswered.small) = 0;
+  } else if (took_at_most(kAnswerMax)) {
+    if (probe.stream() == 0) unanswered.in_time = 0;
+    if (took_at_most(kInterval)) unanswered.promptly[probe.stream()] = 0;
   }
 }
 
@@ -70,7 +69,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     if (unanswered.in_time >= limit_of(member)) {
       context_.without_streams.insert(member);
       names.push_back(context_.name_of(member));
-    } else if (std::max(unanswered.small, unanswered.large) >= kUnansweredMax) {
+    } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax) {
       slow.push_back(context_.name_of(member));
     }
     // Of a suspect, gossip will tell.
@@ -92,23 +91,23 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
 
 void StreamWatch::probe(NodeId member, Unanswered& unanswered) {
   const bool has_turn = member == last_;
-  const bool is_large = unanswered.large > 0 || (has_turn && round_ % kRoundsPerLarge == 0);
-  if (!has_turn && !is_large && unanswered.in_time == 0 && unanswered.small == 0) return;
-  if (unanswered.in_time++ == 0) {
-    ++unanswered.small;
-    if (is_large) ++unanswered.large;
+  if (!has_turn && unanswered.in_time == 0 && std::ranges::max(unanswered.promptly) == 0) return;
+  const bool counts = unanswered.in_time++ == 0;
+  const bool probes_all = has_turn && round_ % kRoundsPerLarge == 0;
+  for (uint32_t stream = 0; stream < kStreams; ++stream) {
+    if (stream != 0 && !probes_all && unanswered.promptly[stream] == 0) continue;
+    if (counts) ++unanswered.promptly[stream];
+    send(member, stream);
   }
-  send(member, false);
-  if (is_large) send(member, true);
 }
 
-void StreamWatch::send(NodeId member, bool is_large) {
+void StreamWatch::send(NodeId member, uint32_t stream) {
   pb::Envelope message;
   pb::StreamProbe& probe = *message.mutable_stream_probe();
   probe.set_sent_ms(context_.monotonic_ms());
-  probe.set_is_large(is_large);
-  if (is_large) probe.mutable_padding()->resize(kPaddingBytes);
-  context_.send(context_.address_of(member), is_large ? Channel::kBulk : Channel::kStream, message);
+  probe.set_stream(stream);
+  if (stream != 0) probe.mutable_padding()->resize(kPaddingBytes);
+  context_.send(context_.address_of(member), static_cast<Channel>(stream), message);
 }
 
 }  // namespace torc::node

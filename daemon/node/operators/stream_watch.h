@@ -4,6 +4,7 @@
 // Driven by its Node.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -15,10 +16,12 @@ namespace torc::node {
 class StreamWatch final : public Part {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(1);
-  // In a row: twice as long as a request may take.
+  // A later answer would be of no use to a request.
+  static constexpr Duration kAnswerMax = std::chrono::seconds(5);
+  // In a row: twice as long.
   static constexpr uint32_t kUnansweredMax = 10;
 
-  // In one round of so many the bulk stream is probed, too, with more than a jumbo frame holds.
+  // In one round of so many the other streams are probed, too, with more than a jumbo frame holds.
   static constexpr uint32_t kRoundsPerLarge = 5;
   static constexpr size_t kPaddingBytes = 10'000;
 
@@ -33,16 +36,15 @@ class StreamWatch final : public Part {
  private:
   // Probes in a row without an answer.
   struct Unanswered {
-    uint32_t in_time = 0;  // of a request
-    // Within an interval. These count only while answers come in time.
-    uint32_t small = 0;
-    uint32_t large = 0;
+    uint32_t in_time = 0;  // within kAnswerMax, on the first stream
+    // Within an interval, by stream. These count only while answers come in time.
+    std::array<uint32_t, kStreams> promptly{};
   };
 
   // How many probes in a row this member may leave unanswered; 0 when it is not to be probed.
   size_t limit_of(NodeId member) const;
   void probe(NodeId member, Unanswered& unanswered);
-  void send(NodeId member, bool is_large);
+  void send(NodeId member, uint32_t stream);
 
   NodeContext& context_;
   std::map<NodeId, bool> answers_probes_;    // as its last gossip said; older versions do not

@@ -102,5 +102,23 @@ TEST_CASE("peer transport: a peer that takes nothing leaves room for the others"
   CHECK(sender.run_until([&] { return healthy.numbers.size() == 1; }));
 }
 
+TEST_CASE("peer transport: each stream has its own connection, and room when the others are full") {
+  Loop loop;
+  PeerLimits limits = quick_limits();
+  limits.queued_bytes_max = 100'000;
+  Peer sender(loop, limits), receiver(loop);
+  const Address to = receiver.listen();
+  size_t sent = 0;
+  for (const auto stream : {node::Channel::kBulk, node::Channel::kMedium, node::Channel::kStream}) {
+    const size_t before = sent;
+    while (sender.transport.send(to, message(1, 10'000), stream)) ++sent;
+    CHECK(sent > before);
+  }
+  CHECK(sender.transport.stats().queued_bytes >= sent * 10'000);
+  REQUIRE(sender.run_until([&] { return receiver.numbers.size() == sent; }));
+  CHECK(sender.transport.stats().links_out == 3);
+  CHECK(receiver.transport.stats().links_in == 3);
+}
+
 }  // namespace
 }  // namespace torc::shell

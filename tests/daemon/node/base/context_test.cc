@@ -19,7 +19,8 @@ TEST_CASE("context: every message says who sends it, from where, and what time i
   CHECK(sent.hlc() >= storage::Hlc::from_ms(bench.context.now.wall_ms));
 }
 
-TEST_CASE("context: large values have a stream of their own, so that nothing waits behind them") {
+TEST_CASE(
+    "context: keys and values take a stream by their size, and none waits behind larger ones") {
   Bench bench(2);
   const std::string small(bench.config.summary_bytes_min, 'v');
   const std::string large = small + 'v';
@@ -27,9 +28,17 @@ TEST_CASE("context: large values have a stream of their own, so that nothing wai
     bench.context.send(peer_of(1), Channel::kStream, message);
     return bench.env.sent.back().channel;
   };
-  for (const std::string& value : {small, large}) {
-    const Channel wanted = value == large ? Channel::kBulk : Channel::kStream;
+  const std::string tiny(kTinyBytesMax, 'v');
+  const std::pair<std::string, Channel> cases[] = {{tiny, Channel::kStream},
+                                                   {tiny + 'v', Channel::kMedium},
+                                                   {small, Channel::kMedium},
+                                                   {large, Channel::kBulk}};
+  for (const auto& [value, wanted] : cases) {
     pb::Envelope message;
+    message.mutable_merge()->set_key(value);
+    CHECK(channel_of(message) == wanted);
+    message.mutable_read()->set_key(value);
+    CHECK(channel_of(message) == wanted);
     message.mutable_merge()->set_record(value);
     CHECK(channel_of(message) == wanted);
     message.mutable_handoff()->set_record(value);

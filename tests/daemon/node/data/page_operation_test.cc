@@ -154,7 +154,7 @@ TEST_CASE("page: a replica answers with its keys, and refuses nonsense") {
   const std::string long_key(2000, 'k');
   env.store(long_key, state_of(version));
   ask(env.context.view->partition_of(long_key));
-  CHECK(env.sent[0].channel == Channel::kBulk);
+  CHECK(env.sent[0].channel == Channel::kMedium);
   CHECK(ask(UINT32_MAX).status() == pb::STORAGE_ERROR);
 }
 

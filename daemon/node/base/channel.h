@@ -1,0 +1,21 @@
+// Channel: the ways from one daemon to another. Each stream is a connection of its own, so a
+// message waits only behind those of about its size, and may overtake larger ones.
+// NodeContext::send chooses.
+#pragma once
+
+#include <cstddef>
+
+namespace torc::node {
+
+enum class Channel {
+  kStream,  // the protocol itself, and keys and values up to kTinyBytesMax
+  kMedium,  // up to kSmallBytesMax; these take no turns, so a thousand can come at once
+  kBulk,    // larger ones, and moving data
+  kDatagram,
+};
+
+// The first so many channels are streams.
+constexpr size_t kStreams = static_cast<size_t>(Channel::kDatagram);
+constexpr size_t kTinyBytesMax = 1024;
+
+}  // namespace torc::node
