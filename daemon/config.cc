@@ -154,7 +154,7 @@ class Checker {
       size_t begin = 0;
       while (begin <= s->text.size()) {
         const size_t end = std::min(s->text.find(',', begin), s->text.size());
-        config.join.push_back(resolve({s->text.substr(begin, end - begin), s->where}));
+        read_seed({s->text.substr(begin, end - begin), s->where}, config);
         begin = end + 1;
       }
       if (config.bootstrap)
@@ -162,10 +162,16 @@ class Checker {
     }
     config.self_repair = !is_on("no-self-repair");
     config.replace = is_on("replace");
-    if (config.replace && config.join.empty()) {
+    if (config.replace && find("join") == nullptr) {
       fail(*find("replace"),
            "needs --join: the daemon takes over the name of a dead member of that cluster");
     }
+  }
+
+  void read_seed(const Setting& setting, Config& config) {
+    if (const auto literal = Address::parse(setting.text)) return config.join.push_back(*literal);
+    const HostName& name = config.join_names.emplace_back(look_up(setting));
+    if (name.address) config.join.push_back(*name.address);
   }
 
   Address read_listener(const char* name, uint16_t default_port) {
@@ -209,8 +215,14 @@ class Checker {
 
   // The default address after an error.
   Address resolve(const Setting& setting) {
+    if (const auto literal = Address::parse(setting.text)) return *literal;
+    const auto address = look_up(setting).address;
+    if (!address) fail(setting, address.error());
+    return address.value_or(Address());
+  }
+
+  HostName look_up(const Setting& setting) {
     const std::string& text = setting.text;
-    if (const auto literal = Address::parse(text)) return *literal;
     const size_t colon = text.rfind(':');
     uint16_t port = 0;
     if (colon != text.npos && colon > 0 && text[0] != '[') {
@@ -222,12 +234,8 @@ class Checker {
       fail(setting, "expected HOST:PORT with a port 1..65535");
       return {};
     }
-    auto resolved = machine_.resolve(text.substr(0, colon), port);
-    if (!resolved) {
-      fail(setting, resolved.error());
-      return {};
-    }
-    return *resolved;
+    const std::string host = text.substr(0, colon);
+    return {host, port, machine_.resolve(host, port)};
   }
 
   void read_founding(Config& config) {

@@ -14,11 +14,18 @@
 
 namespace torc {
 
+struct HostName {
+  std::string host;
+  uint16_t port = 0;
+  std::expected<Address, std::string> address;  // or why it has none
+};
+
 struct Config {
   std::string data_dir;
   bool bootstrap = false;
-  std::vector<Address> join;
-  std::vector<Address> left;  // no option: what main has taken out of `join` (pb::Place)
+  std::vector<Address> join;         // as far as they are resolved
+  std::vector<HostName> join_names;  // a member starts without their addresses, too
+  std::vector<Address> left;         // no option: what main has taken out of `join` (pb::Place)
   bool replace = false;
   bool self_repair = true;  // a store that is lost is replaced by a copy from the others
 

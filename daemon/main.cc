@@ -77,6 +77,12 @@ shell::EventLoopConfig loop_config(const Config& config, rlim_t files) {
   loop.node.rack = config.rack;
   loop.node.bootstrap = config.bootstrap;
   loop.node.join = config.join;
+  for (const HostName& name : config.join_names) {
+    const auto resolve = [name] {
+      return this_machine().resolve(name.host, name.port).value_or(Address());
+    };
+    loop.seed_names.push_back({name.address.value_or(Address()), resolve});
+  }
   loop.node.left = config.left;
   loop.node.replace = config.replace;
   loop.node.self_repair = config.self_repair;
@@ -151,11 +157,13 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
     value_bytes_max = shell::plan_memory(size_t{config.memory_mib} << 20, settings, memory);
   }
   if (config.cache_mib != 0) memory.cache_bytes = size_t{config.cache_mib} << 20;
+  const bool is_new = storage::RocksEngine::is_new(config.data_dir);
   const auto engine = open_store(config, past, memory);
   if (!engine) {
     const Status& error = engine.error();
     return {exit_code_of(error), error.message(), error.code() == StatusCode::kCorruption};
   }
+  if (is_new) shell::LostStore(config.data_dir).note_copy();
   storage::BatchExecutor executor(**engine, value_bytes_max);
 
   settings.node.repairs = past.repairs;
@@ -215,6 +223,7 @@ Config as_heir(Config config, const pb::Place& place) {
 Config as_member(Config config) {
   config.bootstrap = false;
   config.join.clear();
+  config.join_names.clear();
   return config;
 }
 
@@ -256,9 +265,15 @@ int run(const Config& config) {
                               " is a part of a backup, and no data directory: "
                               "start a new cluster, and give it the parts with torc restore");
   }
+  shell::LostStore lost(config.data_dir);
+  for (const HostName& name : config.join_names) {
+    if (name.address) continue;
+    const std::string words = "--join: " + name.address.error();
+    if (config.join.empty() && !lost.place()) return fail(kBadConfig, words);
+    spdlog::warn("{}; it is looked up again while members are missing", words);
+  }
   spdlog::info("torcd {} '{}' opens {}", TORC_VERSION, config.name, config.data_dir);
 
-  shell::LostStore lost(config.data_dir);
   for (int damaged = 0;;) {
     const auto place = place_to_take(lost);
     const auto reason = lost.reason();
@@ -276,7 +291,7 @@ int run(const Config& config) {
       ending = serve(place ? as_heir(config, *place) : as_member(config), secrets,
                      {.repairs = repairs, .place = place.value_or(pb::Place()), .has_copies = true},
                      crash_at);
-    } else if (!config.bootstrap && config.join.empty() && is_new) {
+    } else if (!config.bootstrap && config.join.empty() && config.join_names.empty() && is_new) {
       return fail(kRefused, std::string(node::kNoClusterWords));
     } else {
       const auto known = lost.place();
@@ -300,10 +315,11 @@ int run(const Config& config) {
     // This daemon does now what the advice says.
     const std::string facts = facts_of(ending.error);
     spdlog::error("{}: {}", facts,
-                  reason ? "the unfinished copy is deleted, and this daemon asks for another one"
-                         : "the store is set aside, and this daemon waits until the others give it "
-                           "a copy of its data. If too many of them are lost, docs/OPERATIONS.md "
-                           "says how to repair the store");
+                  lost.has_copy()
+                      ? "the unfinished copy is deleted, and this daemon asks for another one"
+                      : "the store is set aside, and this daemon waits until the others give it "
+                        "a copy of its data. If too many of them are lost, docs/OPERATIONS.md "
+                        "says how to repair the store");
     if (Status aside = lost.set_aside(facts); !aside.ok()) {
       return fail(exit_code_of(aside),
                   "data directory " + config.data_dir + ": " + aside.message());

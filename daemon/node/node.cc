@@ -1,5 +1,6 @@
 #include "daemon/node/node.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "daemon/node/node_impl.h"
@@ -124,6 +125,14 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   repairer_.on_view_changed();
 }
 
+void Node::Impl::on_seed_moved(const Address& former, const Address& present) {
+  if (std::ranges::count(config_.left, present) > 0) return;
+  // Only once: another name may have that address by now.
+  const auto at = std::ranges::find(config_.join, former);
+  (at != config_.join.end() ? *at : config_.join.emplace_back()) = present;
+  is_member() ? seeds_.call() : joiner_.learn(present);
+}
+
 void Node::Impl::on_time() {
   Deadlines::Due due;
   while (context_.deadlines.pop(context_.now.at, due)) due.fire();
@@ -181,6 +190,9 @@ void Node::on_time(Now now) {
 }
 void Node::on_peer_lost(const Address& peer, Now now) {
   impl_->input(now, [&] { impl_->on_peer_lost(peer); });
+}
+void Node::on_seed_moved(const Address& former, const Address& present, Now now) {
+  impl_->input(now, [&] { impl_->on_seed_moved(former, present); });
 }
 void Node::on_client_bytes(size_t bytes) {
   impl_->on_client_bytes(bytes);

@@ -40,6 +40,8 @@ class Node {
   void on_client_bytes(size_t bytes);
   // The stream to this address broke or cannot be made; what was sent on it may be lost.
   void on_peer_lost(const Address& peer, Now now);
+  // A host name in --join has another address now; `former` is none if it had no address.
+  void on_seed_moved(const Address& former, const Address& present, Now now);
   // A daemon of another cluster has called this one.
   void on_foreign_call(Now now);
   // Tells the other members that this daemon leaves; the last input before a clean stop.

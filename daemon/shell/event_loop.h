@@ -29,6 +29,7 @@
 #include "daemon/shell/peer_transport.h"
 #include "daemon/shell/read_buffer.h"
 #include "daemon/shell/report_queue.h"
+#include "daemon/shell/seed_names.h"
 #include "daemon/shell/status_board.h"
 #include "daemon/shell/storage_queue.h"
 #include "daemon/shell/uv_handle.h"
@@ -45,6 +46,7 @@ struct EventLoopConfig {
   Address client;  // the listeners
   Address peer;
   Address http;
+  std::vector<SeedName> seed_names;
   ClusterKeyFile cluster_key;
   bool durability_sync = true;
   PeerLimits peers;
@@ -134,6 +136,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   uint64_t placed_epoch_ = 0;  // of the file PLACE
   bool was_ready_ = false;     // since the start
   DiskWatch disk_watch_;
+  SeedNames seed_names_{config_.seed_names};
 
   UvHandle<uv_prepare_t> before_sleep_;
   std::unique_ptr<Wake> wake_;

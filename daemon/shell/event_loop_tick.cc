@@ -51,6 +51,9 @@ void EventLoop::on_tick() {
   const node::DiskPace pace = disk_watch_.pace();
   disk_watch_.on_tick(storage_->counters());
   if (running_ && disk_watch_.pace() != pace) node_->on_disk_pace(disk_watch_.pace(), now());
+  for (const auto& [former, present] : seed_names_.take_changes()) {
+    if (running_) node_->on_seed_moved(former, present, now());
+  }
   publish();
 }
 
@@ -63,6 +66,7 @@ void EventLoop::publish() {
   was_ready_ |= snapshot.node.ready;
   if (running_) lost_store_.set_place_soon(node_->place());
   if (running_ && snapshot.node.has_its_data) lost_store_.discard();
+  if (!snapshot.node.ready || snapshot.node.members_dead > 0) seed_names_.look_up(now().at);
   snapshot.peers = peers_->stats();
   snapshot.gossip = gossip_->stats();
   snapshot.clients = clients_->stats();

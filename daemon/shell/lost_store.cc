@@ -25,6 +25,8 @@ namespace fs = std::filesystem;
 constexpr const char* kAside = "lost-store";
 constexpr const char* kDraft = "lost-store.new";
 constexpr const char* kReason = "REASON";
+constexpr const char* kCopy = "COPY";          // the identity of the store that gets the copy
+constexpr const char* kIdentity = "IDENTITY";  // RocksDB's: random for each new store
 constexpr const char* kPlace = "PLACE";
 constexpr const char* kLock = "LOCK";  // RocksDB's, as long as a process has the store open
 
@@ -51,6 +53,14 @@ class StoreLock {
  private:
   const int fd_;
 };
+
+bool is_note(const fs::path& file) {
+  return file.filename() == kReason || file.filename() == kCopy;
+}
+
+bool has_records(const fs::path& dir) {
+  return storage::has_tables(dir) || storage::log_bytes(dir) > 0;
+}
 
 std::string encode(const pb::Place& place) {
   const std::string bytes = place.SerializeAsString();
@@ -88,11 +98,41 @@ bool LostStore::is_unfinished() const {
   return fs::is_directory(draft_, error);
 }
 
+void LostStore::note_copy() {
+  const auto identity = read_text(dir_ / kIdentity);
+  if (!identity || !reason()) return;
+  std::ofstream(aside_ / kCopy) << *identity;
+  // Without the note, the store that is set aside is only kept for too long.
+  if (storage::sync_path(aside_ / kCopy).ok()) static_cast<void>(storage::sync_path(aside_));
+}
+
+bool LostStore::has_copy() const {
+  if (!reason()) return false;
+  const auto noted = read_text(aside_ / kCopy);
+  return (noted && !noted->empty() && noted == read_text(dir_ / kIdentity)) || !has_records(dir_);
+}
+
+void LostStore::keep(std::error_code& error) {
+  if (fs::is_empty(aside_, error)) return static_cast<void>(fs::remove(aside_, error));
+  std::string kept;
+  for (int number = 1; kept.empty() || fs::exists(kept, error); ++number) {
+    kept = path() + "." + std::to_string(number);
+  }
+  fs::rename(aside_, kept, error);
+  if (error) return;
+  spdlog::warn(
+      "the store that was set aside is kept as {}: another one than its copy has taken its place. "
+      "Delete it when it is no longer needed",
+      kept);
+}
+
 Status LostStore::set_aside(const std::string& reason) {
   const StoreLock lock(dir_);
   if (Status locked = lock.take(); !locked.ok()) return locked;
-  const bool is_copy = this->reason().has_value();
+  const bool is_copy = has_copy();
   std::error_code error;
+  if (!is_copy && this->reason()) keep(error);
+  if (error) return {StatusCode::kIoError, path() + " cannot be renamed: " + error.message()};
   if (!is_copy && !is_unfinished()) {
     fs::create_directory(draft_, error);
     std::ofstream(draft_ / kReason) << reason;
@@ -101,11 +141,12 @@ Status LostStore::set_aside(const std::string& reason) {
   if (is_copy) fs::remove(dir_ / "CURRENT", error);
   for (fs::directory_iterator at(dir_, error), end; !error && at != end; at.increment(error)) {
     const fs::path name = at->path().filename();
-    if (!storage::is_store_file(name.native())) continue;
+    if (!storage::is_store_file(name.native()) || (is_copy && name == kIdentity)) continue;
     is_copy ? static_cast<void>(fs::remove_all(at->path(), error))
             : fs::rename(at->path(), draft_ / name, error);
     if (error) break;
   }
+  if (!error && is_copy) fs::remove(dir_ / kIdentity, error);  // last: it shows whose the rest is
   if (!error && !is_copy) {
     if (Status synced = storage::sync_path(draft_); !synced.ok()) return synced;
     fs::rename(draft_, aside_, error);
@@ -121,13 +162,13 @@ bool LostStore::is_in_the_way(uint64_t bytes, uint64_t free, uint64_t total) {
 }
 
 void LostStore::make_room(uint64_t free, uint64_t total) {
-  if (is_cleared_ || !is_in_the_way(total, free, total)) return;
+  if (is_cleared_ || !is_in_the_way(total, free, total) || !has_copy()) return;
   uint64_t bytes = 0;
   std::error_code error;
   for (fs::directory_iterator at(aside_, error), end; !error && at != end; at.increment(error)) {
     std::error_code no_file;
     const uintmax_t size = at->file_size(no_file);
-    if (!no_file && at->path().filename() != kReason) bytes += size;
+    if (!no_file && !is_note(at->path())) bytes += size;
   }
   if (bytes == 0 || !is_in_the_way(bytes, free, total)) return;
   spdlog::warn("the store in {} is deleted: the disk has no room for it beside the copy", path());
@@ -143,7 +184,9 @@ void LostStore::clear() {
 void LostStore::discard() {
   if (is_discarded_ || !reason()) return;
   is_cleared_ = is_discarded_ = true;
-  delete_files(true);
+  if (has_copy()) return delete_files(true);
+  std::error_code error;  // then the next start tries again
+  keep(error);
 }
 
 void LostStore::delete_files(bool has_reason) {
@@ -152,7 +195,7 @@ void LostStore::delete_files(bool has_reason) {
     for (fs::directory_iterator at(aside, error), end; !error && at != end; at.increment(error)) {
       if (stop.stop_requested()) return;  // the rest follows after the next start
       std::error_code kept;
-      if (at->path().filename() != kReason) fs::remove_all(at->path(), kept);
+      if (!is_note(at->path())) fs::remove_all(at->path(), kept);
     }
     if (has_reason) fs::remove_all(aside, error);
   });

@@ -1,7 +1,8 @@
 // LostStore: the store of a daemon that has lost data, set aside within the data directory while
 // the daemon gets a copy from the others. It is deleted when the daemon has all of it, or when the
-// copy needs its room. Beside the store lies PLACE, which tells an emptied daemon who it was
-// and who has its data. Used by main before a store is opened, and by the EventLoop while one is.
+// copy needs its room. If an operator puts another store in place of the copy, neither is deleted.
+// Beside the store lies PLACE, which tells an emptied daemon who it was and who has its data. Used
+// by main before a store is opened, and by the EventLoop while one is.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <future>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <thread>
 
 #include "daemon/node/epochs/identity.pb.h"
@@ -24,7 +26,11 @@ class LostStore {
   std::optional<std::string> reason() const;
   // Where it lies.
   std::string path() const { return aside_.string(); }
-  // Moves the store there, or deletes it if one lies there already: then it is an unfinished copy.
+  // The store in the data directory was just created, and is to get the copy.
+  void note_copy();
+  // Whether a store is set aside, and the data directory holds its copy, or no records at all.
+  bool has_copy() const;
+  // Moves the store there, or deletes it if it is such a copy, which is unfinished.
   // kInUse: a process has it open. It can be repeated after a crash.
   Status set_aside(const std::string& reason);
   // A crash has cut set_aside() short; it is to be called again.
@@ -36,7 +42,7 @@ class LostStore {
   void make_room(uint64_t free, uint64_t total);
   // Deletes its files, in a thread of its own. The reason stays: the copy is not whole yet.
   void clear();
-  // Deletes all of it, likewise.
+  // Deletes all of it, likewise. Beside another store than its copy it only gets another name.
   void discard();
 
   // Nothing when it was never written, or cannot be read.
@@ -48,6 +54,8 @@ class LostStore {
 
  private:
   void delete_files(bool has_reason);
+  // Gives the folder a name under which no daemon touches it.
+  void keep(std::error_code& error);
 
   std::filesystem::path dir_;
   std::filesystem::path aside_;

@@ -190,5 +190,21 @@ TEST_CASE("address: a copy from before its join, at a new address, repairs itsel
   story.check_all(3);
 }
 
+TEST_CASE("address: members that all moved meet as soon as a name in --join has the new address") {
+  Story story(3);
+  story.form();
+  const Address former = story.node(2).peer();
+  for (size_t i = 0; i < 3; ++i) story.crash(i);
+  story.move(0, {former});
+  for (const size_t i : {1, 2}) story.move(i, {});  // the name had no address
+  story.start_all();
+  story.run_for(seconds(40));
+  const std::string status = std::get<node::TextReply>(*story.call(0, node::StatusRequest{})).text;
+  CHECK(status.contains("they must reach it at " + Cluster::new_address(0).to_string()));
+  story.node(0).tell_seed_moved(former, Cluster::new_address(2));
+  story.node(1).tell_seed_moved({}, Cluster::new_address(2));
+  CHECK(story.run_until([&] { return story.settled(); }, seconds(10)));
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -137,19 +137,19 @@ TEST_CASE("twin: an old copy that knows what it lacks gives way to the original"
 }
 
 TEST_CASE("twin: two that reach others but not each other learn it from them, and one stops") {
-  for (uint64_t seed = 1; seed <= 10; ++seed) {
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
     CopyStory story(seed);
     story.network().cut(kOriginal, kCopy);
     story.network().cut(kCopy, kOriginal);
     story.copy_disk(kOriginal, kCopy);
+    if (seed % 2 == 0) REQUIRE(heard(story.put(kOriginal, "k", "the copy lacks it")) == "OK");
     story.start(kCopy);
     story.run_until([&] { return story.running() == 1; }, seconds(20));
     CHECK(story.node(kOriginal).running());
     CHECK_FALSE(story.node(kCopy).running());
     story.run_for(seconds(20));
-    CHECK(story.node(kOriginal).running());
-    // Where it has noticed what it lacks, it has started again, and asks in vain for the place.
+    REQUIRE(story.node(kOriginal).running());
     for (size_t i = 0; i < 3; ++i) {
       CHECK(story.node(i).metrics().ready);
       CHECK(story.node(i).metrics().members_alive == 3);

@@ -227,6 +227,11 @@ void SimNode::tell_disk_space(node::DiskSpace space) {
   after_input();
 }
 
+void SimNode::tell_seed_moved(const Address& former, const Address& present) {
+  node_->on_seed_moved(former, present, now());
+  after_input();
+}
+
 void SimNode::command(node::RequestId id, node::Request request) {
   assert(running());
   input([this, id, asked = std::move(request)]() mutable {

@@ -102,6 +102,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   // REQUIRES: running().
   void command(node::RequestId id, node::Request request);
   void tell_disk_space(node::DiskSpace space);
+  void tell_seed_moved(const Address& former, const Address& present);
   node::NodeMetrics metrics() const { return node_->metrics(); }
   pb::Place place() const { return node_->place(); }
 

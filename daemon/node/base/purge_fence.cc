@@ -13,23 +13,28 @@ void PurgeFence::start(uint64_t stored) {
 }
 
 std::pair<std::string, std::string> PurgeFence::refuse(uint64_t hlc) {
-  if (context_.observe(hlc)) refused_ = std::max(refused_, hlc);
+  close(hlc);
+  return durable();
+}
+
+std::pair<std::string, std::string> PurgeFence::durable() const {
   return {std::string(kName), encode_counter(refused_)};
 }
 
 bool PurgeFence::close(uint64_t hlc) {
   if (hlc <= closed_) return true;
-  auto durable = refuse(hlc);
+  if (context_.observe(hlc)) refused_ = std::max(refused_, hlc);
   if (storing_ != 0 || refused_ < hlc) return false;
   storing_ = refused_;
-  context_.submit(*this, 0, storage::WriteMeta{{std::move(durable)}});
+  context_.submit(*this, 0, storage::WriteMeta{{durable()}});
   return false;
 }
 
 void PurgeFence::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   const uint64_t stored = std::exchange(storing_, 0);
-  // After an error the next caller tries again.
-  if (result.status.ok()) closed_ = stored;
+  if (!result.status.ok()) return;  // the next caller tries again
+  closed_ = stored;
+  close(refused_);
 }
 
 }  // namespace torc::node

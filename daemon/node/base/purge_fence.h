@@ -40,8 +40,8 @@ class PurgeFence final : public Part {
   // Refused already, though it may not be durable yet.
   uint64_t refused() const { return refused_; }
 
-  // Refuses from now on what is at or below `hlc`, unless that is implausible. The returned name
-  // and value make that durable; to be stored together with what relies on it.
+  // Refuses from now on what is at or below `hlc`, unless that is implausible, and begins to close.
+  // The returned name and value are to be stored together with what relies on that.
   std::pair<std::string, std::string> refuse(uint64_t hlc);
 
   // Whether the daemon is closed up to `hlc`; else it begins to close, and the caller asks again.
@@ -50,6 +50,8 @@ class PurgeFence final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
+  std::pair<std::string, std::string> durable() const;
+
   NodeContext& context_;
   uint64_t closed_ = 0;  // durable
   uint64_t refused_ = 0;

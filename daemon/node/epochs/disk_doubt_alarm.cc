@@ -55,8 +55,10 @@ std::string DiskDoubt::alarm_words() const {
     words =
         "this daemon serves no reads or writes until a majority of the members "
         "has confirmed that its disk has not gone back in time";
-    if (context_.last_address_of(context_.self) != context_.config.peer) {
-      words += "; its address has changed: if theirs have, too, name all of them in its --join";
+    if (twin_.has_moved()) {
+      words += "; its address has changed, and they must reach it at " +
+               context_.config.peer.to_string() +
+               ". If theirs have, too, name all of them in its --join";
     }
   }
   if (!is_confirmed_ && context_.is_called_by_others) {

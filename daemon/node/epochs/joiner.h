@@ -28,6 +28,8 @@ class Joiner final : public Part {
   // The sender of a ping for this daemon's id holds an epoch that names it. Any gossip of its
   // former cluster tells where that is, if nobody answers where it was.
   void on_gossip(const pb::Envelope& message);
+  // One more address to ask.
+  void learn(const Address& member);
   void on_deadline(uint64_t cookie) override;
   // This daemon has become a member.
   void finish();
@@ -35,7 +37,6 @@ class Joiner final : public Part {
  private:
   void ask();
   void request(const Address& member);
-  void learn(const Address& member);
 
   NodeContext& context_;
   std::vector<Address> seeds_;

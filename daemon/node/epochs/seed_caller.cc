@@ -5,6 +5,12 @@
 namespace torc::node {
 
 void SeedCaller::on_deadline(uint64_t /*cookie*/) {
+  call();
+  context_.deadlines.set(context_.now.at + wait_, *this, 0);
+  wait_ = std::min(wait_ * 2, kLongestWait);
+}
+
+void SeedCaller::call() {
   const auto& members = context_.view->topology().body().members();
   const bool is_whole = std::ranges::all_of(members, [this](const pb::TopologyMember& member) {
     return context_.is_live({member.id()});
@@ -15,8 +21,6 @@ void SeedCaller::on_deadline(uint64_t /*cookie*/) {
     if ((!is_whole || may_be_old) && seed != context_.config.peer && !is_met(seed))
       context_.gossip->greet(seed);
   }
-  context_.deadlines.set(context_.now.at + wait_, *this, 0);
-  wait_ = std::min(wait_ * 2, kLongestWait);
 }
 
 bool SeedCaller::is_met(const Address& seed) const {

@@ -19,6 +19,8 @@ class SeedCaller final : public Part {
 
   // REQUIRES: the view and gossip are set.
   void start() { on_deadline(0); }
+  // Now, as when a seed is new.
+  void call();
   void on_deadline(uint64_t cookie) override;
 
  private:

@@ -16,8 +16,7 @@ constexpr uint64_t kFreshUs = 1'000'000;
 
 void Twin::start() {
   since_ = context_.now.at;
-  const Address last = context_.last_address_of(context_.self);
-  if (last && last != context_.config.peer) say(last, 0);
+  if (has_moved()) say(context_.last_address_of(context_.self), 0);
 }
 
 void Twin::heard_of(const membership::MemberInfo& other) {

@@ -39,6 +39,11 @@ class Twin final : public Part {
   // Another process may run under this id, and what others say of this daemon may be about that
   // one.
   bool is_contested() const { return context_.now.at < contested_until_; }
+  // This daemon last served at another address.
+  bool has_moved() const {
+    const Address last = context_.last_address_of(context_.self);
+    return last && last != context_.config.peer;
+  }
 
  private:
   void say(const Address& address, uint64_t to, uint64_t stops = 0, uint64_t heard_us = 0);

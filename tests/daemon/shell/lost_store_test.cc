@@ -36,13 +36,47 @@ TEST_CASE("lost store: it is set aside whole, and the next one, an unfinished co
   CHECK(at.has("lost-store/000007.sst"));
   CHECK(!at.has("CURRENT"));
 
-  at.write("CURRENT");
+  for (const char* name : {"CURRENT", "IDENTITY", "000009.sst"}) at.write(name);
+  lost.note_copy();
   REQUIRE(lost.set_aside("a table is damaged").ok());
   CHECK(lost.reason() == "the disk is old");
   CHECK(!at.has("CURRENT"));
+  CHECK(!at.has("IDENTITY"));
+  CHECK(!at.has("000009.sst"));
   CHECK(at.has("lost-store/CURRENT"));
   CHECK(at.has("lost+found"));
   for (const char* name : strangers) CHECK_MESSAGE(at.has(name), name);
+}
+
+TEST_CASE("lost store: if an operator puts another store in place of the copy, none is deleted") {
+  StoreDir at;
+  const fs::path dir = at.dir.path();
+  at.write("IDENTITY");
+  at.write("000007.sst");
+  LostStore lost(dir);
+  REQUIRE(lost.set_aside("CURRENT is missing").ok());
+  std::ofstream(dir / "IDENTITY") << "of the copy";
+  lost.note_copy();
+
+  SUBCASE("the lost one, which still does not open") {
+    for (const char* name : {"IDENTITY", "000007.sst"})
+      fs::rename(dir / "lost-store" / name, dir / name);
+    REQUIRE(lost.set_aside("again").ok());
+    CHECK(at.has("lost-store/000007.sst"));
+  }
+  SUBCASE("an older one") {
+    at.write("IDENTITY");
+    at.write("000003.sst");
+    SUBCASE("which serves") {
+      lost.discard();
+      CHECK(!lost.reason());
+    }
+    SUBCASE("which is lost as well") {
+      REQUIRE(lost.set_aside("the disk is old").ok());
+      CHECK(at.has("lost-store/000003.sst"));
+    }
+    CHECK(at.has("lost-store.1/000007.sst"));
+  }
 }
 
 TEST_CASE("lost store: it makes room before the copy reaches the reserve, and the reason stays") {

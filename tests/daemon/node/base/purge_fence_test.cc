@@ -60,5 +60,16 @@ TEST_CASE("purge fence: the clock follows, so new versions are above it") {
   CHECK(bench.context.hlc.tick(bench.context.now.wall_ms) > 2 * ahead);
 }
 
+// Else a new owner takes a kept write under its old version, though a newer one was purged.
+TEST_CASE("purge fence: it closes up to what the source of a copy has purged") {
+  Bench bench;
+  PurgeFence fence(bench.context);
+  fence.start(100);
+  fence.refuse(200);
+  CHECK(fence.refuse(300).second == encode_counter(300));
+  while (!bench.env.submitted.empty()) bench.write();
+  CHECK(fence.closed() == 300);
+}
+
 }  // namespace
 }  // namespace torc::node
