@@ -7,6 +7,16 @@
 
 namespace torc::node {
 
+void Node::Impl::wake(Duration slept) {
+  if (slept >= Twin::kPauseMin) twin_.on_pause();
+  if (slept > ClockWatch::kSleepMax && is_member()) {
+    const int64_t ms = slept / std::chrono::milliseconds(1);
+    expiry_clock_.on_long_sleep(ms);
+    clock_watch_.on_long_sleep(ms);
+  }
+  clock_watch_.notice_sleep();
+}
+
 void Node::Impl::follow_up() {
   if (disk_doubt_.take_ready()) state_.start();
   if (state_.take_ready()) on_state_ready();

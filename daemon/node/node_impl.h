@@ -108,8 +108,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   template <typename Handle>
   void input(Now now, Handle handle) {
     const Instant before = std::exchange(context_.now, now).at;
-    if (now.at - before >= Twin::kPauseMin) twin_.on_pause();
-    if (now.at - before >= ClockWatch::kOversleptMin) clock_watch_.notice_sleep();
+    if (now.at - before >= ClockWatch::kOversleptMin) wake(now.at - before);
     handle();
     follow_up();
     if (context_.dismissal != nullptr) {
@@ -133,6 +132,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
            changes_.running() + backups_.running() + time_.running();
   }
 
+  // Before an input that comes so long after the one before.
+  void wake(Duration slept);
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
   void follow_catch_up();

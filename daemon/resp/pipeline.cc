@@ -290,11 +290,11 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);
   reads_ -= done.reads ? 1 : 0;
   atomic_reads_ -= done.reads_atomically ? 1 : 0;
-  const bool failed = std::holds_alternative<node::ErrorReply>(reply);
-  if (shows_what_was_read && failed) {
+  const bool is_written = std::holds_alternative<node::PutReply>(reply);
+  if (shows_what_was_read && !is_written) {
     waiting_bytes_ -= bytes_of(std::get<node::Reply>(done.content));
   }
-  if (!shows_what_was_read || failed) {
+  if (!shows_what_was_read || !is_written) {
     waiting_bytes_ += bytes_of(reply);
     done.content = std::move(reply);
   }

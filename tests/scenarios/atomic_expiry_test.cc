@@ -1,7 +1,7 @@
-// What a read has found expired stays so, also for atomic commands that were under way.
+// Locks end when their time is over, whichever daemon leads them: not before, and then for good.
 #include <string>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/expiry_story.h"
 
 namespace torc::sim {
 namespace {
@@ -44,6 +44,52 @@ int locks_that_come_back(node::RuleSet rules) {
 TEST_CASE("rules: an atomic renewal that few have would bring back what a read found expired") {
   CHECK(locks_that_come_back({}) == 0);
   CHECK(locks_that_come_back(node::RuleSet::all_but(node::Rule::kEndByLeader)) > 0);
+}
+
+TEST_CASE("expiry: a daemon that wakes with a wrong time ends no key, and passes it to nobody") {
+  ExpiryStory story;
+  const auto locks_taken = [&] {
+    int taken = 0;
+    for (int k = 0; k < kLocks; ++k) {
+      const auto reply = story.call(0, take_lock(k, pb::AtomicStep::ABSENT, kHourMs / 2));
+      const auto* const done = std::get_if<node::AtomicReply>(&*reply);
+      taken += done != nullptr && done->outcome.steps(0).is_done();
+    }
+    return taken;
+  };
+  const auto restart = [&](size_t i) {
+    story.crash(i);
+    story.start(i);
+  };
+  // So that all have floors.
+  story.set_for(0, "short", 10);
+  story.run_for(seconds(1));
+  story.check_all("short", "(nothing)");
+  restart(1);
+  story.settle();
+  story.run_for(seconds(12));
+  story.set_for(0, "plain", kHourMs / 2);
+  REQUIRE(locks_taken() == kLocks);
+
+  story.node(1).pause();
+  story.run_for(seconds(1));
+  story.node(1).resume_late(std::chrono::hours(1));
+  SUBCASE("beside two others") {}
+  SUBCASE("without a network at first") {
+    story.isolate(1);
+    story.run_for(seconds(8));
+    story.heal_network();
+  }
+  SUBCASE("beside one that restarts, and one that is down") {
+    story.crash(2);
+    restart(0);
+  }
+  for (int i = 0; i < 80; ++i) {
+    story.run_for(std::chrono::milliseconds(500));
+    REQUIRE(locks_taken() == 0);
+  }
+  for (const size_t i : {0, 1}) CHECK(story.read(i, "plain") == "v");
+  CHECK(story.read(1, "lock0") == "mine");
 }
 
 }  // namespace

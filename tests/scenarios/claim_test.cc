@@ -323,5 +323,18 @@ TEST_CASE(
   CHECK(afterwards > 30);
 }
 
+TEST_CASE("claim: a new expiry that reaches the leader after the end of the value is no success") {
+  ClaimStory story;
+  REQUIRE(heard(story.call(0, put_request(story.key, "v", 500))) == "OK");
+  story.run_for(milliseconds(50));
+  story.read_linear();
+  node::Request renewal = put_request(story.key, "v", 100'000);
+  std::get<node::PutRequest>(renewal).expiry_of =
+      std::get<node::GetReply>(*story.get(0, story.key)).version;
+  story.run_for(seconds(1));
+  CHECK(heard(story.call(0, renewal)) == "(nothing)");
+  CHECK(story.read(1, story.key) == "(nothing)");
+}
+
 }  // namespace
 }  // namespace torc::sim

@@ -133,14 +133,15 @@ TEST_CASE("expiry: members that are sure of different times raise an alarm until
   };
   for (const size_t i : {0, 1, 2}) story.node(i).wall().jump(kHourMs);
   story.run_for(seconds(12));
-  story.node(2).pause();
+  story.isolate(2);
   for (const size_t i : {0, 1}) story.node(i).wall().correct();
   story.run_for(seconds(12));
   story.crash(0);
-  story.node(2).resume();
+  story.heal_network();
   CHECK_FALSE(is_told());
-  story.run_for(seconds(20));
+  story.run_for(seconds(50));
   CHECK(is_told());
+  CHECK(story.node(1).metrics().partitions_without_time > 0);
   story.start(0);
   story.run_for(seconds(20));
   CHECK_FALSE(is_told());

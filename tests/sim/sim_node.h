@@ -89,6 +89,12 @@ class SimNode : public node::Env, public NetworkEndpoint {
   // SIGSTOP and SIGCONT.
   void pause();
   void resume();
+  // The machine wakes from a suspension that it takes for so much longer than it was.
+  void resume_late(std::chrono::milliseconds error) {
+    boot_ += error;
+    wall_.jump(error.count());
+    resume();
+  }
 
   bool running() const { return node_ != nullptr; }
   bool paused() const { return paused_; }

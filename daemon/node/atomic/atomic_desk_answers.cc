@@ -33,6 +33,8 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, size_t record
       return reply;
     }
     default:
+      // Only a change of the expiry can be left undone: the value has ended since it was read.
+      if (!outcome.steps(0).is_done() && !outcome.steps(0).existed()) return GetReply{};
       return PutReply{.existed = outcome.steps(0).existed()};
   }
 }

@@ -175,13 +175,18 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
 
 void ClockWatch::compare_times() {
   std::optional<Instant> heard_at;  // last, of a member that is sure of another time
+  bool is_ahead = false;
   for (const auto& [id, sample] : samples_) {
     if (!context_.is_time_sure || !sample.cluster_ahead_ms || !context_.is_live(id)) continue;
-    if (std::abs(*sample.cluster_ahead_ms - *context_.cluster_ahead_ms) > kLeadMsMax)
+    const int64_t lead_ms = *context_.cluster_ahead_ms - *sample.cluster_ahead_ms;
+    if (std::abs(lead_ms) > kLeadMsMax)
       heard_at = std::max(heard_at, std::optional(sample.heard_at));
+    is_ahead |= lead_ms > kLeadMsMax;
   }
   if (!heard_at || !split_since_) split_since_ = heard_at;
-  context_.restate(split_alarm_, heard_at && *heard_at - *split_since_ >= kSilenceMax
+  const bool is_split = heard_at && *heard_at - *split_since_ >= kSilenceMax;
+  is_ahead_of_peer_ = is_split && is_ahead;
+  context_.restate(split_alarm_, is_split
                                      ? "this daemon and another go by times that differ by more "
                                        "than 10 s: lifetimes can be wrong by as much"
                                      : "");
@@ -353,7 +358,8 @@ void ClockWatch::move_time(int64_t step_ms) {
   context_.env.log(LogLevel::kWarning,
                    "the clocks of a majority have jumped " +
                        std::to_string(std::abs(step_ms) / 1000) +
-                       (step_ms < 0 ? " s back: keys can live longer by as much"
+                       (step_ms < 0 ? " s back: keys can live longer by as much, unless it is this "
+                                      "machine that has woken with a wrong time"
                                     : " s ahead: keys end earlier by as much, unless it is this "
                                       "machine that has stood still"));
 }

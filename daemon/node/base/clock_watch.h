@@ -47,6 +47,9 @@ class ClockWatch final : public Part {
   // unless it hears no clock of members that are alive.
   static constexpr Duration kOversleptMin = std::chrono::seconds(1);
   static constexpr Duration kDeafAfterSleep = std::chrono::seconds(2);
+  // A longer sleep counts as a restart. The others may have corrected their time meanwhile, and a
+  // machine measures a suspension by its hardware clock, which can be wrong by any amount.
+  static constexpr Duration kSleepMax = std::chrono::milliseconds(kLeadMsMax);
   // So long it takes to read what has waited in the sockets, and to hear the others again.
   static constexpr Duration kWaking = std::chrono::milliseconds(500);
   // In a larger cluster the clocks that are heard stand for all, as soon as they are a majority of
@@ -86,6 +89,8 @@ class ClockWatch final : public Part {
   void on_reached(int64_t ms);
   // Before an input that comes long after the one before.
   void notice_sleep();
+  // Before that, if it was more than kSleepMax: so long, by the monotonic clock.
+  void on_long_sleep(int64_t ms);
   // A message was ignored because its clock is implausibly far ahead.
   void on_absurd_clock(NodeId from);
   // Compares the clocks, once per interval.
@@ -96,6 +101,8 @@ class ClockWatch final : public Part {
   // enough: after a blackout the first daemons up may be those whose clocks are wrong.
   bool may_end_keys() const { return context_.cluster_ahead_ms && !context_.is_time_weak; }
   bool has_just_woken() const { return context_.now.at + kDeafAfterSleep < deaf_until_ + kWaking; }
+  // For kSilenceMax a living member has been sure of a much earlier time.
+  bool is_ahead_of_peer() const { return is_ahead_of_peer_; }
 
  private:
   enum Request : uint64_t { kRead, kKeep };
@@ -197,6 +204,7 @@ class ClockWatch final : public Part {
   std::string off_alarm_;         // likewise
   std::string split_alarm_;       // likewise
   std::optional<Instant> split_since_;
+  bool is_ahead_of_peer_ = false;
   uint64_t moved_clock_ = 0;  // the hybrid clock when it was last moved
   int64_t moved_at_ms_ = 0;   // and when that was, monotonic
   Instant doubted_at_;

@@ -105,7 +105,8 @@ class NodeContext {
   bool is_time_weak = false;
   // For ClockWatch::kSilenceMax it has heard too few clocks to end keys. Set by ClockWatch.
   bool has_no_time = false;
-  // Its floor is over kLoneMs ahead of the time and of most floors. Set by ExpiryClock.
+  // Its floor is over kLoneMs ahead of the time and of most floors, or its time is far ahead of
+  // another member's. Set by ExpiryClock.
   bool is_time_ahead = false;
   // How far the cluster's time had got, at least, ahead of the monotonic clock. Set by ClockWatch.
   std::optional<int64_t> reached_ahead_ms{};

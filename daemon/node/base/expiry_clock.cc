@@ -34,7 +34,8 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   const uint64_t ahead = ahead_ms();
   // All members rise to the floor of a majority, so up to that they agree.
   const uint64_t shared = std::max(*now, now_at(context_.majority_floor));
-  context_.is_time_ahead = may_end_keys() && ahead > shared + kLoneMs;
+  context_.is_time_ahead =
+      may_end_keys() && (ahead > shared + kLoneMs || watch_.is_ahead_of_peer());
   if (ahead > *now) judge(ahead);  // a restart must not lose it
   const bool is_far = may_end_keys() && ahead > *now + kAheadMsMax;
   const uint64_t minutes = is_far ? (ahead - *now) / 60'000 + 1 : 0;
@@ -58,6 +59,12 @@ void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majorit
 void ExpiryClock::on_peer_time(NodeId peer, int64_t ms) {
   if (!lone_since_ms_ || context_.named_in_topology(peer) == nullptr) return;
   if (ms <= 0 || ms - kLoneMs > context_.cluster_ms().value_or(0)) lone_since_ms_.reset();
+}
+
+void ExpiryClock::on_long_sleep(int64_t ms) {
+  context_.own_floor.seen_at_ms += ms;
+  context_.majority_floor.seen_at_ms += ms;
+  peer_floors_.clear();
 }
 
 std::optional<uint64_t> ExpiryClock::floor_at(NodeId member) const {

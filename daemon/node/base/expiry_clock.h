@@ -114,6 +114,8 @@ class ExpiryClock final : public Part {
 
   // The cluster's time as that member has it; 0: it is not sure.
   void on_peer_time(NodeId peer, int64_t ms);
+  // As ClockWatch::on_long_sleep(). Floors stand still meanwhile, as for a daemon that is down.
+  void on_long_sleep(int64_t ms);
   void on_view_changed(const ClusterView* before);
 
   // The floor that came last with a copy from this member, and when.

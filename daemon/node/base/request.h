@@ -66,7 +66,8 @@ struct PutRequest {
   // whatever is newer stays, and the answer is the same.
   std::optional<int64_t> written_at_ms{};
   // `value` was read with this version, and only gets another expiry, or none: whoever has missed
-  // it would else join the expiry to an older value.
+  // it would else join the expiry to an older value. If the key has become atomic and has no value
+  // any more, the answer is a GetReply that has found nothing.
   std::optional<storage::Version> expiry_of{};
   // Other members have acknowledged the write under this version, at level sloppy; now its owners
   // are to have it.

@@ -137,6 +137,21 @@ TEST_CASE("expiry commands: a value written meanwhile keeps its own expiry") {
   CHECK(talk.node.store["k"].expires_at_ms == 0);
 }
 
+TEST_CASE("expiry commands: a value that has ended before the write is answered as absent") {
+  const std::pair<std::string, std::string> rows[] = {
+      {command({"EXPIRE", "k", "10"}), kNo},
+      {command({"PERSIST", "k"}), kNo},
+      {command({"GETEX", "k", "EX", "10"}), "$-1\r\n"}};
+  for (const auto& [asked, wanted] : rows) {
+    Talk talk;
+    talk.say({"SET", "k", "v", "EX", "1"});
+    talk.session.on_bytes(asked);
+    talk.answer(0);  // the read
+    talk.session.on_reply(talk.node.running.at(0).id, node::GetReply{});
+    CHECK(talk.take() == wanted);
+  }
+}
+
 TEST_CASE("scan commands: SCAN and KEYS pass on what is wanted, and answer as Redis does") {
   Talk talk;
   CHECK(talk.say({"SCAN", "0"}) == "*2\r\n$2\r\n10\r\n*1\r\n$1\r\n*\r\n");
