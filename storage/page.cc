@@ -36,8 +36,10 @@ Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
         read_bytes += stored.encoded.size();
         page.keys.push_back({std::string(stored.key.key), encode_outline(stored.record)});
         bytes += page.keys.back().key.size() + page.keys.back().record.size();
-        return bytes < kPositionBytesMax;
-      });
+        page.is_cut = bytes >= kPositionBytesMax;
+        return !page.is_cut;
+      },
+      request.after);
   if (!next) return std::unexpected(next.error());
   page.next = *next;
   return page;

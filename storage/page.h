@@ -1,7 +1,7 @@
 // Page: reads some keys of a partition in their order, without the values' bytes. What one call
 // reads is bounded. Keys that share a position come together, up to kPositionBytesMax; the others
-// of them are in no page. By chance no position has so many, but somebody may choose keys for their
-// hashes. Used by BatchExecutor.
+// of them only in a page that begins behind a key. By chance no position has so many, but somebody
+// may choose keys for their hashes. Used by BatchExecutor.
 #pragma once
 
 #include "storage/engine.h"

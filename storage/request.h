@@ -85,6 +85,7 @@ struct ReadPage {
   uint32_t from;
   uint32_t keys_max;
   uint32_t bytes_max;
+  std::optional<std::string> after{};  // a key at `from`: the page begins behind it
 };
 struct ReadPageResult {
   struct Key {
@@ -92,7 +93,8 @@ struct ReadPageResult {
     std::string record;  // encoded, without the value's bytes
   };
   std::vector<Key> keys;
-  uint64_t next = 0;  // the position behind them; kPositionsEnd when the partition ends here
+  uint64_t next = 0;    // the position behind them; kPositionsEnd when the partition ends here
+  bool is_cut = false;  // the position of the last key may have more (page.h)
 };
 
 // Durable state of the daemon itself: named values, one atomic synced batch.

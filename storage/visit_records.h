@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "storage/engine.h"
@@ -22,10 +24,11 @@ struct StoredRecord {
 
 // Visits the records in [from, end), whole positions at a time, until is_full(). Returns the
 // position to go on at; `end` when nothing is left. A visit that answers false ends the call, and
-// the rest of its position is left out.
+// the rest of its position is left out. With `after`, a key at `from`, it begins behind that key.
 template <typename IsFull, typename Visit>
 Result<uint64_t> visit_records(Engine& engine, uint32_t partition, uint64_t from, uint64_t end,
-                               IsFull is_full, Visit visit) {
+                               IsFull is_full, Visit visit,
+                               const std::optional<std::string>& after = {}) {
   if (partition >= kPartitionsMax) {
     return std::unexpected(Status(StatusCode::kInvalidArgument, "no such partition"));
   }
@@ -33,7 +36,8 @@ Result<uint64_t> visit_records(Engine& engine, uint32_t partition, uint64_t from
   uint64_t next = end;
   uint64_t last = from;
   Status damage;
-  const KeyRange range = partition_range(partition, static_cast<uint32_t>(from));
+  const KeyRange range = after ? partition_range(partition, after, std::nullopt)
+                               : partition_range(partition, static_cast<uint32_t>(from));
   const Status scanned = engine.scan(
       range.begin, range.end, [&](std::string_view engine_key, std::string_view encoded) {
         const auto key = decode_data_key(engine_key);

@@ -7,6 +7,7 @@
 #include "tests/scenarios/move_story.h"
 #include "tests/scenarios/story.h"
 #include "tests/sim/copies.h"
+#include "tests/storage/same_position.h"
 
 namespace torc::sim {
 namespace {
@@ -270,6 +271,21 @@ TEST_CASE("rules: a failed write must not come back with a new owner after its k
 TEST_CASE("rules: what only a new owner has must not be read") {
   check_needed(node::Rule::kReadOldOwners,
                [](node::RuleSet rules) { return count_returned(rules, true); });
+}
+
+TEST_CASE("repair: keys of one position are compared, however many pages they fill") {
+  RepairStory story(1);
+  for (uint32_t k = 0; k < 60; ++k) {
+    REQUIRE(story.set(0, story.keys.emplace_back(storage::key_of_one_position(k)), "old") == "OK");
+  }
+  story.run_for(seconds(1));
+  // No hint tells of these writes: n1 takes n3 for alive, and then restarts.
+  story.isolate(2);
+  for (const size_t k : {25, 59}) REQUIRE(story.set(0, story.keys[k], "new") == "OK");
+  for (const size_t i : {0, 2}) story.crash(i);
+  story.heal_network();
+  for (const size_t i : {0, 2}) story.start(i);
+  CHECK(story.becomes_equal(seconds(30)));
 }
 
 }  // namespace

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <functional>
 #include <string>
+#include <vector>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/move_story.h"
+#include "tests/sim/copies.h"
 
 namespace torc::sim {
 namespace {
@@ -245,6 +247,52 @@ TEST_CASE("slow link: an alarm stands while only a stream for larger values fail
   story.network().config().dead_stream.reset();
   story.run_for(seconds(3));
   CHECK_FALSE(story.status_has(kSlowWords));
+}
+
+constexpr size_t kHugeBytes = 8000 * kBytesPerMs;  // more than a request has time for
+
+TEST_CASE("slow link: a member gets the values that it has missed, however long each one takes") {
+  SlowLink story;
+  const std::vector<std::string> keys{story.key_of("n1"), story.key_of("n2"), story.key_of("n3")};
+  story.crash(2);
+  story.run_for(seconds(20));
+  for (const std::string& key : keys)
+    REQUIRE(story.set(0, key, std::string(kHugeBytes, 'v')) == "OK");
+  SUBCASE("by hints") {}
+  SUBCASE("by comparison") {
+    story.crash(0);
+    story.start(0);
+  }
+  story.run_for(seconds(60));  // the values are older than the fences
+  story.slow_down();
+  story.start(2);
+  story.run_for(seconds(60));
+  CHECK(compare_copies(story, keys, false) == "");
+  for (const size_t i : {0, 1}) CHECK(story.lag(i, 2) < milliseconds(200));
+}
+
+TEST_CASE("slow link: an atomic value that would not cross it in time can be deleted") {
+  SlowLink story;
+  node::Request request = write_atomically("k");
+  std::get<node::AtomicRequest>(request).command.mutable_steps(0)->set_value(
+      std::string(kHugeBytes, 'v'));
+  REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
+  story.run_for(seconds(1));
+  for (size_t i = 0; i < story.size(); ++i) story.crash(i);  // so that the leader has to read
+  story.form();
+  story.slow_down();
+  CHECK(heard(story.del(0, "k")) == "OK");
+  CHECK(story.read(1, "k") == "(nothing)");
+}
+
+TEST_CASE("slow link: a block of moving data crosses it once") {
+  MoveStory story(2);
+  story.begin(1, 0);
+  REQUIRE(story.set(0, "k", std::string(kHugeBytes, 'v')) == "OK");
+  story.network().config().stream_bytes_per_ms = kBytesPerMs;
+  story.start(1);
+  REQUIRE(story.run_until([&] { return story.is_at_rest(0, 2); }, seconds(60)));
+  CHECK(story.node(0).metrics().served_bytes / kHugeBytes == 1);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "storage/key_codec.h"
 #include "storage/memory_engine.h"
 #include "storage/record.h"
+#include "tests/storage/same_position.h"
 
 namespace torc::storage {
 namespace {
@@ -63,18 +64,6 @@ TEST_CASE("page: it ends when it is large, or has read large values, but holds o
   CHECK(page(engine, {8, 0, 100, 1 << 20}).keys.size() == 4);
   CHECK(page(engine, {7, 0, 0, 0}).keys.size() == 1);
   CHECK(page(engine, {6, 0, 0, 0}).next == kPositionsEnd);
-}
-
-// Different keys with one hash: XXH3 adds up the two numbers if what stands before each is the same
-// as in its secret.
-std::string key_of_one_position(uint32_t number) {
-  const auto digits = [](uint32_t value) {
-    return std::string(reinterpret_cast<char*>(&value), 4);
-  };
-  std::string key(60'000, 'k');
-  key.replace(0, 8, "\xb8\xfe\x6c\x39" + digits(number));
-  key.replace(64, 8, "\x7c\x01\x81\x2c" + digits(-number));
-  return key;
 }
 
 TEST_CASE("page: keys that were chosen for their position fill no more than a message") {

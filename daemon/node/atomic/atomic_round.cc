@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "daemon/node/data/causal_context.h"
-#include "storage/reconcile.h"
 
 namespace torc::node {
 
@@ -38,6 +37,7 @@ void AtomicRound::advance() {
         break;
 
       case Stage::kPreparing:
+        use_summaries();
         if (replies_.state() == QuorumTally::State::kPending) return;
         if (replies_.state() == QuorumTally::State::kLost) {
           start_over();
@@ -88,69 +88,6 @@ bool AtomicRound::call() {
   work_.lead->epoch = epoch();
   prepare();
   return true;
-}
-
-void AtomicRound::prepare() {
-  work_.lead->record.clear();
-  work_.lead->purged = 0;
-  work_.lead->closed = UINT64_MAX;
-  work_.lead->claimed_until.reset();
-  work_.lead->known = 0;
-  expiry_floor_ = 0;
-  holders_ = 0;
-  replies_ = QuorumTally(majority());
-  ask_.mutable_read()->set_ballot(work_.lead->ballot.hlc);
-  // Else plain writes could keep the key from ever becoming atomic.
-  ask_.mutable_read()->set_yields(!has_proposed_);
-  stage_ = Stage::kPreparing;
-  for (uint32_t i = 0; i < owner_count(); ++i) {
-    if (reachable(i)) ask(i);
-  }
-}
-
-void AtomicRound::ask(uint32_t index) {
-  if (send_read(index, ask_) == pb::PROMISED) replies_.fail(index);
-}
-
-void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
-  const auto index = index_of(from);
-  if (!index) return;
-  if (stage_ == Stage::kAccepting && is_claiming_) note_late_promise(*index, outcome);
-  if (stage_ != Stage::kPreparing && !is_self(*index)) return;
-  heard_from(*index);
-  if (stage_ != Stage::kPreparing) {
-    // The others were quicker than this daemon's disk, and its write has waited for this read.
-    if (stage_ == Stage::kAccepting) write(*index);
-    return advance();
-  }
-  if (outcome.status == pb::OK && RecordView::parse(outcome.record)) {
-    join_in(*index, std::move(outcome.record));
-    work_.lead->known |= 1u << *index;
-    work_.lead->purged = std::max(work_.lead->purged, outcome.closed);
-    work_.lead->closed = std::min(work_.lead->closed, outcome.closed);
-    expiry_floor_ = std::max(expiry_floor_, outcome.expiry_floor);
-    replies_.agree(*index);
-  } else if (outcome.status == pb::OK || !note_refusal(*index, outcome.status, outcome.epoch)) {
-    replies_.fail(*index);
-    if (outcome.status == pb::PROMISED) context().observe(outcome.promised);
-  }
-  advance();
-}
-
-// While data moves, a new owner may have what the old ones never agreed on.
-void AtomicRound::join_in(uint32_t index, std::string record) {
-  if ((to_compare(majority()).members() >> index & 1) == 0) return;
-  std::string& base = work_.lead->record;
-  const uint32_t bit = 1u << index;
-  if (record == base) {
-    holders_ |= bit;
-    return;
-  }
-  std::string siblings;
-  std::string joined = storage::encode(
-      storage::join(*RecordView::parse(base), *RecordView::parse(record), siblings));
-  if (joined != base) holders_ = joined == record ? bit : 0;
-  base = std::move(joined);
 }
 
 bool AtomicRound::is_confirmed() const {

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -93,7 +94,15 @@ class AtomicRound final : public Operation {
   // Asks for promises, or whether they still stand.
   void prepare();
   void ask(uint32_t index);
+  // While data moves, a new owner may have what the old ones never agreed on.
+  bool is_compared(uint32_t index) const {
+    return (to_compare(majority()).members() >> index & 1) != 0;
+  }
   void join_in(uint32_t index, std::string record);
+  void count_promise(uint32_t index, const ReadOutcome& outcome);
+  // Once this daemon has read its own record, counts those that tell of the same. The other owners
+  // are asked for all of theirs.
+  void use_summaries();
   // Runs the commands. False while it cannot, or when it has ended.
   bool decide();
   // Fills in the bundle's reply; true: the record has to be written for it.
@@ -135,6 +144,8 @@ class AtomicRound final : public Operation {
   // Owners that answered too late, with a record that mattered. The next attempt waits for them:
   // the quicker ones may be unable to store a claim.
   ReplicaSet differing_ = 0;
+  ReplicaSet whole_ = 0;                       // are asked for the value, however large
+  std::map<uint32_t, ReadOutcome> summaries_;  // by owner; not counted yet
   pb::Envelope ask_;
   pb::Envelope merge_;
   QuorumTally replies_;

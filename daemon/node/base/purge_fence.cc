@@ -8,13 +8,20 @@ namespace torc::node {
 
 // The clock follows, so that the versions of this daemon's own writes are always above.
 void PurgeFence::start(uint64_t stored) {
-  closed_ = refused_ = stored;
+  closed_ = refused_ = all_purged_under_ = stored;
   context_.hlc.observe(stored);
 }
 
 std::pair<std::string, std::string> PurgeFence::refuse(uint64_t hlc) {
   close(hlc);
+  all_purged_under_ = refused_;
   return durable();
+}
+
+uint64_t PurgeFence::purged_under(uint32_t partition) const {
+  const auto purged = purged_under_.find(partition);
+  return std::max(std::min(all_purged_under_, closed_),
+                  purged != purged_under_.end() ? purged->second : 0);
 }
 
 std::pair<std::string, std::string> PurgeFence::durable() const {

@@ -14,9 +14,14 @@
 // refused since v is below the fence. A repair tells how far the replicas were closed when v was
 // read from them. That was before step 2, so it is below the fence, and v is refused unless it is
 // held here: whoever repairs has to read again.
+//
+// Comparisons raise the fence every second, and a large record can take longer to arrive. So what
+// was read from owners is refused only by the fence under which its partition was last purged here:
+// until then t is still there, and wins.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,6 +52,11 @@ class PurgeFence final : public Part {
   // Whether the daemon is closed up to `hlc`; else it begins to close, and the caller asks again.
   bool close(uint64_t hlc);
 
+  // Records of this partition are about to be dropped.
+  void note_purge(uint32_t partition) { purged_under_[partition] = closed_; }
+  // closed() at that time; it can be too high.
+  uint64_t purged_under(uint32_t partition) const;
+
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
@@ -56,6 +66,8 @@ class PurgeFence final : public Part {
   uint64_t closed_ = 0;  // durable
   uint64_t refused_ = 0;
   uint64_t storing_ = 0;  // 0: no write is in flight
+  std::map<uint32_t, uint64_t> purged_under_;
+  uint64_t all_purged_under_ = 0;  // before the start, or by copies
 };
 
 }  // namespace torc::node

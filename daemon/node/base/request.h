@@ -205,6 +205,7 @@ struct AtomicReply {
 struct ScanReply {
   uint64_t cursor = 0;  // 0: that was all
   std::vector<std::string> keys;
+  std::optional<std::string> after{};  // only for the Healer: go on behind this key
 };
 
 struct OwnersReply {

@@ -177,6 +177,7 @@ void Coordinator::on_page_reply(pb::Envelope& message) {
   pb::PageReply& reply = *message.mutable_page_reply();
   PageOutcome outcome{.status = reply.status(), .epoch = reply.epoch()};
   outcome.page.next = reply.next();
+  outcome.page.is_cut = reply.is_cut() && !reply.keys().empty();
   outcome.page.keys.reserve(static_cast<size_t>(reply.keys_size()));
   for (pb::PageReply::Key& key : *reply.mutable_keys()) {
     outcome.page.keys.push_back({std::move(*key.mutable_key()), std::move(*key.mutable_record())});

@@ -12,6 +12,10 @@ namespace torc::node {
 
 using storage::RecordView;
 
+// A heal has the time to carry its value at this rate, 1 Mbit/s. If it gave up sooner, each try
+// would fill a slow link in vain.
+constexpr size_t kBytesPerMsMin = 128;
+
 HealOperation::HealOperation(OperationServices& services, RequestId request_id, uint32_t partition,
                              HealRequest request)
     : Operation(services, request_id, partition), member_(request.member) {
@@ -121,9 +125,9 @@ uint32_t HealOperation::newest() const {
     if ((compared() >> i & 1) == 0) continue;
     const auto best = RecordView::parse(records_[newest].record);
     const auto other = RecordView::parse(records_[i].record);
-    if (std::tie(best->ballot, best->version) < std::tie(other->ballot, other->version)) {
-      newest = i;
-    }
+    const auto order =
+        std::tie(best->ballot, best->version) <=> std::tie(other->ballot, other->version);
+    if (order < 0 || (order == 0 && is_self(i))) newest = i;
   }
   return newest;
 }
@@ -143,6 +147,7 @@ void HealOperation::compare() {
   }
   if (is_equal) return end_equal();
   if (best.left_out == 0) return place();
+  extend(std::chrono::milliseconds(std::min(best.left_out, kRecordBytesMax) / kBytesPerMsMin));
   stage_ = Stage::kFetching;
   done_ &= ~(1u << source);
   asked_ = done_ | 1u << source;

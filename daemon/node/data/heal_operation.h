@@ -41,7 +41,8 @@ class HealOperation final : public Operation {
   void end_equal();
   // Decides what to do once all records are here.
   void compare();
-  // The owner of the newest value. REQUIRES: one of those that are compared has answered.
+  // An owner of the newest value, this daemon if it is one. REQUIRES: one of those that are
+  // compared has answered.
   uint32_t newest() const;
   void place();
   void write_to(uint32_t index);

@@ -230,7 +230,7 @@ void Operation::send(uint32_t index, pb::Envelope& message) {
       may_be_queued(backlog, now - sent_at_[index]))
     return;
   await(index);
-  if (comes_in_time(backlog, bytes, deadline_ - now) &&
+  if (comes_in_time(backlog, bytes, time_for_message()) &&
       context().send(to, Channel::kStream, message)) {
     stream_lost_ &= ~(1u << index);
     sent_at_[index] = now;
@@ -317,7 +317,8 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,
   add(answered, " answered");
   add(failed & ~full_, " failed");
   add(failed & full_, " had no room on the disk");
-  add(silent & refused_, " refused (busy, without the time, or a disk that is full or in doubt)");
+  add(silent & refused_,
+      " refused (busy, behind a slow link, without the time, or a disk that is full or in doubt)");
   add(silent & ~refused_, answered == 0 ? " did not answer" : " did not");
   return text;
 }

@@ -4,6 +4,7 @@
 // the Coordinator only.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <expected>
@@ -147,7 +148,8 @@ class Operation {
   void on_room();
   // How long it has run; 0 before start().
   Duration age() const {
-    return deadline_ == Instant{} ? Duration() : context().now.at + time_limit() - deadline_;
+    return deadline_ == Instant{} ? Duration()
+                                  : context().now.at + time_limit() + extension_ - deadline_;
   }
   // It has too little time left to begin with a large record.
   bool is_late() const { return context().now.at + time_limit() / 5 > deadline_; }
@@ -176,6 +178,8 @@ class Operation {
   virtual void resend() = 0;
   virtual void give_up() = 0;
   virtual Duration time_limit() const { return request_timeout(view()); }
+  // It may take so much longer than that. Not for the requests of clients.
+  void extend(Duration time) { deadline_ += time - std::exchange(extension_, time); }
 
   NodeContext& context() const { return services_.context; }
   OperationServices& services() const { return services_; }
@@ -257,7 +261,7 @@ class Operation {
     constexpr std::chrono::milliseconds kMs(1);
     const bool was_asked = (expected() >> index & 1) != 0;
     question.set_waited_ms(was_asked ? static_cast<uint32_t>(silence_of(index) / kMs) : 0);
-    question.set_age_ms(static_cast<uint32_t>(age() / kMs));
+    question.set_age_ms(static_cast<uint32_t>((time_limit() - time_for_message()) / kMs));
   }
 
   // "n2 n3 answered, n1 failed, n4 did not".
@@ -295,6 +299,8 @@ class Operation {
   // Than when this attempt began.
   bool has_other_owners() const;
   void arm(Instant at);
+  // The time left. An extension is for carrying a record, not for filling a stream further.
+  Duration time_for_message() const { return std::min(deadline_ - context().now.at, time_limit()); }
   void fail_unreachable();
   // Of one request in so many.
   static constexpr OperationId kTimedEvery = 8;
@@ -325,6 +331,7 @@ class Operation {
   std::array<Instant, kReplicasMax> awaited_since_{};  // the first that is unanswered
   Instant redialling_until_{};
   Instant deadline_{};
+  Duration extension_{};
   Instant retry_at_{};
   Duration retry_delay_ = kRetryDelayFirst;
   size_t kept_bytes_ = 0;  // of the repair budget

@@ -94,14 +94,14 @@ void PageOperation::ask(uint32_t index) {
   page.set_partition(partition());
   page.set_from(query_.from);
   page.set_count(query_.keys_max);
+  if (query_.after) page.set_after(*query_.after);
   tell_times(index, page);
   if (!is_self(index)) {
     send(index, ask_);
     return;
   }
   if (is_awaited(index)) return;  // storage always answers
-  const pb::ReplicaStatus status =
-      services().replica.read_page_local(id(), epoch(), partition(), query_.from, query_.keys_max);
+  const pb::ReplicaStatus status = services().replica.read_page_local(page);
   if (!note_refusal(index, status, view().epoch())) await(index);
 }
 
@@ -130,8 +130,18 @@ uint64_t PageOperation::end_of_pages() const {
   return end;
 }
 
+std::optional<std::string> PageOperation::cut_of_pages() const {
+  std::optional<std::string> cut;
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if (!replies_.agreed(i) || !pages_[i].is_cut || pages_[i].next != end_of_pages()) continue;
+    if (!cut || pages_[i].keys.back().key < *cut) cut = pages_[i].keys.back().key;
+  }
+  return cut;
+}
+
 ScanReply PageOperation::find_differences() const {
-  ScanReply reply{.cursor = end_of_pages(), .keys = {}};
+  // A key behind a cut may only seem to differ, which its heal finds out.
+  ScanReply reply{.cursor = end_of_pages(), .keys = {}, .after = cut_of_pages()};
   struct Copies {
     std::string_view record;
     uint32_t count = 0;
@@ -152,10 +162,16 @@ ScanReply PageOperation::find_differences() const {
   for (const auto& [key, copies] : keys) {
     if (copies.differ || copies.count < owners) reply.keys.emplace_back(key);
   }
+  if (reply.after) reply.cursor = storage::position_of(*reply.after);
   return reply;
 }
 
 ScanReply PageOperation::join_pages() const {
+  if (cut_of_pages()) {
+    context().env.log(LogLevel::kWarning,
+                      "a scan leaves out keys of partition " + std::to_string(partition()) +
+                          ": over 1 MiB of them have one hash, so a client has chosen them for it");
+  }
   ScanReply reply{.cursor = end_of_pages(), .keys = {}};
   struct Joined {
     RecordView record;

@@ -6,6 +6,8 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "daemon/node/data/operation.h"
@@ -20,7 +22,8 @@ struct PageQuery {
   // The keys whose records differ between the owners, deleted and expired ones too; for the Healer.
   bool wants_differences = false;
   ValueKind wanted = ValueKind::kAny;
-  std::vector<NodeId> left_out{};  // owners that are not asked
+  std::vector<NodeId> left_out{};      // owners that are not asked
+  std::optional<std::string> after{};  // as in storage::ReadPage
 };
 
 class PageOperation final : public Operation {
@@ -50,6 +53,8 @@ class PageOperation final : public Operation {
   bool lacks_time() const;
   // Up to where all of these owners have looked.
   uint64_t end_of_pages() const;
+  // If the position before that has too many keys for a page: the last one that all have reached.
+  std::optional<std::string> cut_of_pages() const;
   ScanReply join_pages() const;
   ScanReply find_differences() const;
 

@@ -130,7 +130,7 @@ void Replica::on_page(const pb::Envelope& message) {
                   .reply_to = sender};
   if (!asked_.insert(key_of(pending)).second) return;  // the first will be answered
   const uint64_t cookie = admit(std::move(pending));
-  submit_page(cookie, request.partition(), request.from(), request.count());
+  submit_page(cookie, request);
 }
 
 pb::ReplicaStatus Replica::merge_local(uint64_t operation, uint64_t epoch, uint32_t partition,
@@ -171,14 +171,15 @@ pb::ReplicaStatus Replica::read_local(uint64_t operation, uint64_t epoch, uint32
   return pb::OK;
 }
 
-pb::ReplicaStatus Replica::read_page_local(uint64_t operation, uint64_t epoch, uint32_t partition,
-                                           uint32_t from, uint32_t keys_max) {
-  pb::ReplicaStatus status = check_stamp(epoch, partition);
+pb::ReplicaStatus Replica::read_page_local(const pb::PageRequest& request) {
+  pb::ReplicaStatus status = check_stamp(request.epoch(), request.partition());
   if (status == pb::OK) status = check_room(false);
   if (status != pb::OK) return status;
-  const uint64_t cookie =
-      admit({.is_page = true, .local = true, .operation = operation, .partition = partition});
-  submit_page(cookie, partition, from, keys_max);
+  submit_page(admit({.is_page = true,
+                     .local = true,
+                     .operation = request.operation(),
+                     .partition = request.partition()}),
+              request);
   return pb::OK;
 }
 
@@ -207,7 +208,7 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
                       : command.kind == pb::MergeRequest::ATOMIC && !command.is_claim
                           ? storage::Origin::kAccept
                           : storage::Origin::kRepair;
-  const bool must_be_held = may_be_purged(command);
+  const bool must_be_held = may_be_purged(partition, command);
   take_disk_room(command.record.size());
   // A small one may lose to a large one; the result tells.
   const bool brings_large = command.record.size() >= storage::kLargeRecordBytes;
@@ -231,13 +232,12 @@ void Replica::submit_read(Pending request, storage::ReadRecord read) {
   context_.submit(*this, admit(std::move(request)), std::move(read));
 }
 
-void Replica::submit_page(uint64_t cookie, uint32_t partition, uint32_t from, uint32_t keys_max) {
+void Replica::submit_page(uint64_t cookie, const pb::PageRequest& request) {
   ++context_.metrics.replica_reads;
-  context_.submit(*this, cookie,
-                  storage::ReadPage{.partition = partition,
-                                    .from = from,
-                                    .keys_max = std::min(keys_max, kPageKeysMax),
-                                    .bytes_max = kPageBytesMax});
+  storage::ReadPage page{request.partition(), request.from(),
+                         std::min(request.count(), kPageKeysMax), kPageBytesMax};
+  if (request.has_after()) page.after = request.after().substr(0, kKeyBytesMax);
+  context_.submit(*this, cookie, std::move(page));
 }
 
 void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {

@@ -144,8 +144,7 @@ class Replica final : public Part {
                                ReadCommand command);
   // When a request for a promise was refused: as in pb::ReadReply.
   uint64_t promised() const { return std::max(promises_.newest(), fence_.refused()); }
-  pb::ReplicaStatus read_page_local(uint64_t operation, uint64_t epoch, uint32_t partition,
-                                    uint32_t from, uint32_t keys_max);
+  pb::ReplicaStatus read_page_local(const pb::PageRequest& request);
 
   // NodeContext::disk has changed. New values are refused while little of the disk is free; what is
   // left must do for RocksDB's own work, which a full disk can end.
@@ -216,10 +215,10 @@ class Replica final : public Part {
   void judge_disk_space();
   pb::ReplicaStatus check_promise(const std::string& key, const MergeCommand& command);
   // It may have been purged here since it was read elsewhere.
-  bool may_be_purged(const MergeCommand& command) const;
+  bool may_be_purged(uint32_t partition, const MergeCommand& command) const;
   void submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command);
   void submit_read(Pending request, storage::ReadRecord read);
-  void submit_page(uint64_t cookie, uint32_t partition, uint32_t from, uint32_t keys_max);
+  void submit_page(uint64_t cookie, const pb::PageRequest& request);
 
   void watch_disk(const Pending& request, const Status& status);
   void finish_merge(const Pending& request, const storage::StorageResult& result);

@@ -143,14 +143,18 @@ pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeComm
   return may_store ? pb::OK : pb::PROMISED;
 }
 
-bool Replica::may_be_purged(const MergeCommand& command) const {
+bool Replica::may_be_purged(uint32_t partition, const MergeCommand& command) const {
   // A causal write contains what it has read; an older version does not say how far that is closed.
   const bool builds_on_others = command.is_causal && command.closed != 0;
   if ((command.kind == pb::MergeRequest::WRITE && !builds_on_others) ||
       (command.kind == pb::MergeRequest::ATOMIC && !command.is_claim)) {
     return false;  // check_write() let it pass
   }
-  if (command.closed >= fence_.closed() || !context_.keeps(Rule::kFenceRepairs)) return false;
+  // Anything else could change the garbage after it was compared.
+  const bool is_of_owners =
+      command.kind == pb::MergeRequest::REPAIR && command.closed != 0 && !command.is_causal;
+  const uint64_t fence = is_of_owners ? fence_.purged_under(partition) : fence_.closed();
+  if (command.closed >= fence || !context_.keeps(Rule::kFenceRepairs)) return false;
   const auto record = storage::RecordView::parse(command.record);
   return record && storage::oldest_hlc(*record) <= fence_.closed();
 }

@@ -64,6 +64,7 @@ void Replica::reply_page(const Address& to, uint64_t operation, PageOutcome outc
   reply.set_status(outcome.status);
   reply.set_epoch(outcome.epoch);
   reply.set_next(outcome.page.next);
+  reply.set_is_cut(outcome.page.is_cut);
   for (auto& [key, record] : outcome.page.keys) {
     pb::PageReply::Key& added = *reply.add_keys();
     added.set_key(std::move(key));

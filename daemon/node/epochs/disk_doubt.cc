@@ -256,7 +256,7 @@ void DiskDoubt::repair() {
   // In a fork, those who would give the copy may have theirs from this old disk.
   if (lost_.empty() || context_.is_forked || history_.is_forked()) return;
   // A copy must not take the place of an original that can object only through others.
-  if (twin_.is_contested() || (twin_.has_moved() && context_.now.at - since_ < kFresh)) return;
+  if (twin_.is_contested() || (twin_.may_be_copy() && context_.now.at - since_ < kFresh)) return;
   const auto answers = [this](NodeId member) {
     const auto answer = answers_.find(member);
     // One from before the loss may be of a member that is about to do the same.

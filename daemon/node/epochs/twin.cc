@@ -92,6 +92,7 @@ void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t hea
 }
 
 void Twin::stay(const Address& other) {
+  has_won_ = true;
   contradictions_ = 0;
   contested_until_ = {};
   context_.deadlines.cancel(std::exchange(timer_, 0));

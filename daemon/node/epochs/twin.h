@@ -44,6 +44,8 @@ class Twin final : public Part {
     const Address last = context_.last_address_of(context_.self);
     return last && last != context_.config.peer;
   }
+  // Another process may run there, which this one cannot reach.
+  bool may_be_copy() const { return has_moved() && !has_won_; }
 
  private:
   void say(const Address& address, uint64_t to, uint64_t stops = 0, uint64_t heard_us = 0);
@@ -64,6 +66,7 @@ class Twin final : public Part {
   uint64_t silent_ = 0;          // the start of the one that was last taken for gone
   uint64_t beaten_ = 0;          // the start that was last told to stop
   int contradictions_ = 0;       // of that one, since
+  bool has_won_ = false;         // another process has answered, and stops
 };
 
 }  // namespace torc::node

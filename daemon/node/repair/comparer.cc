@@ -169,8 +169,8 @@ void Comparer::on_deadline(uint64_t /*cookie*/) {
     }
     return look_at(next);
   }
+  if (round_->stage == Stage::kHealing) return;  // the Healer always answers
   if (context_.now.at >= round_->ends_at) return finish(false);
-  if (round_->stage == Stage::kHealing) return look_at(round_->ends_at);
   ask();
 }
 
@@ -277,7 +277,6 @@ void Comparer::on_digests() {
   }
   round.stage = Stage::kHealing;
   round.position = storage::leaf_begin(round.differing.back(), round.leaves);
-  look_at(round.ends_at);
   heal_on();
 }
 
@@ -312,16 +311,19 @@ void Comparer::heal_on() {
                            {.from = static_cast<uint32_t>(round.position),
                             .keys_max = 2 * kRecordsPerLeaf,
                             .level = {Level::kCount, owners},
-                            .left_out = round.left_out});
+                            .left_out = round.left_out,
+                            .after = round.after});
 }
 
 void Comparer::take_differences(const ScanReply& found) {
   Round& round = *round_;
   round.keys = found.keys;
   round.position = found.cursor;
+  round.after = found.after;
   while (!round.differing.empty() &&
          round.position >= storage::leaf_begin(round.differing.back() + 1, round.leaves)) {
     round.differing.pop_back();
+    round.after.reset();
     if (round.differing.empty()) break;
     // From the last leaf to the first; what lies behind this one was compared.
     round.position = storage::leaf_begin(round.differing.back(), round.leaves);
@@ -334,6 +336,10 @@ void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
   if (std::holds_alternative<ErrorReply>(reply)) {
     return context_.unreadable.contains(round_->partition) ? finish_unequal() : finish(false);
   }
+  if (context_.now.at >= round_->ends_at) {
+    if (round_->running == 0) finish(false);  // else the next round would send their values again
+    return;
+  }
   if (const auto* found = std::get_if<ScanReply>(&reply)) take_differences(*found);
   heal_on();
 }
@@ -345,7 +351,11 @@ void Comparer::finish_unequal() {
 
 void Comparer::finish(bool is_equal) {
   const Round round = *std::exchange(round_, std::nullopt);
-  if (!is_equal) failed_.insert(round.partition);
+  if (!is_equal) {
+    failed_.insert(round.partition);
+    // By as long as it took: rounds that fail slowly must leave time for the other partitions.
+    retry_at_ += context_.now.at - (round.ends_at - kRoundMax);
+  }
   // When garbage goes, the digests may be old.
   if (is_equal && round.stage != Stage::kPurging) {
     found_equal_.insert(round.partition);

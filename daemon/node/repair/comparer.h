@@ -96,11 +96,12 @@ class Comparer final : public Part, public HealClient {
     uint32_t writes = 0;             // of the partition here, when it began
     uint32_t leaves = 1;
     Comparison comparison{};
-    uint64_t close = 0;                 // up to here before anything is purged
-    std::vector<uint32_t> differing{};  // leaves whose keys are still to be compared
-    uint64_t position = 0;              // in the last of them
-    std::vector<std::string> keys{};    // to be healed
-    size_t running = 0;                 // requests to the Healer
+    uint64_t close = 0;                  // up to here before anything is purged
+    std::vector<uint32_t> differing{};   // leaves whose keys are still to be compared
+    uint64_t position = 0;               // in the last of them
+    std::optional<std::string> after{};  // the last key there that was compared
+    std::vector<std::string> keys{};     // to be healed
+    size_t running = 0;                  // requests to the Healer
     Instant ends_at{};
   };
 

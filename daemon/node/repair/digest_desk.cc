@@ -95,6 +95,7 @@ void DigestDesk::purge_on(uint64_t from) {
   if (from >= storage::leaf_begin(task.leaf + 1, leaves)) ++task.leaf;
   while (task.leaf < leaves && task.digest.leaves[task.leaf].garbage == 0) ++task.leaf;
   if (task.leaf == leaves) return finish(pb::DigestReply::PURGED);
+  fence_.note_purge(task.partition);
   context_.submit(
       *this, 0,
       storage::PurgeRecords{.partition = task.partition,

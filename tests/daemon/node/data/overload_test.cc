@@ -324,7 +324,8 @@ TEST_CASE("refusals: an error tells owners that refuse from those that are silen
   const RequestId put = env.put("k", "v");
   env.wait_ms(5000);
   CHECK(env.error(get, ErrorReply::kTimeout).message ==
-        "n1 answered, n2 refused (busy, without the time, or a disk that is full or in doubt), n3 "
+        "n1 answered, n2 refused (busy, behind a slow link, without the time, or a disk that is "
+        "full or in doubt), n3 "
         "did not");
   CHECK(env.error(put, ErrorReply::kUnavailable).message == kDoubtWords);
 }

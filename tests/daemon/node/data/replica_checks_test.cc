@@ -158,6 +158,34 @@ TEST_CASE("replica: a causal write that builds on what may be purged is OUTDATED
   CHECK(status_of(0) == pb::OK);  // from a daemon of an older version
 }
 
+TEST_CASE("replica: a slow repair is OUTDATED only if its partition was purged meanwhile") {
+  DataEnv env;
+  while (!env.fence.close(200)) env.run_storage();
+  const uint32_t partition = env.context.view->partition_of("k");
+  const auto status_of = [&](uint64_t closed) {
+    pb::Envelope message = merge_from(env, 2, "k", record_of("v", version_at(5, 2)));
+    message.mutable_merge()->set_kind(pb::MergeRequest::REPAIR);
+    message.mutable_merge()->set_closed(closed);
+    return merge_reply(env, message).status();
+  };
+  CHECK(status_of(0) == pb::OUTDATED);  // a kept write, which no owner may have
+  pb::ReplicaStatus wanted = pb::OUTDATED;
+  SUBCASE("here") {
+    env.fence.note_purge(partition);
+  }
+  SUBCASE("by a copy") {
+    env.fence.refuse(100);
+  }
+  SUBCASE("before the start, perhaps") {
+    env.fence.start(200);
+  }
+  SUBCASE("only another one") {
+    env.fence.note_purge(partition + 1);
+    wanted = pb::OK;
+  }
+  CHECK(status_of(199) == wanted);
+}
+
 TEST_CASE("replica: while its disk may have gone back in time it takes repairs, but no writes") {
   DataEnv env;
   env.context.is_doubtful = true;

@@ -135,6 +135,8 @@ TEST_CASE("copy receiver: older writes than the source has purged are refused fr
   reply.mutable_copy_reply()->add_purged(70);
   reply.mutable_copy_reply()->add_purged(90);
   bench.reply(reply);
+  bench.write();
+  CHECK(bench.fence.closed() == 90);
   const StoreBlock block = bench.store();
   CHECK(block.purged.size() == 2);
   CHECK(bench.fence.refused() == 90);
