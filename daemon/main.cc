@@ -157,13 +157,14 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
     value_bytes_max = shell::plan_memory(size_t{config.memory_mib} << 20, settings, memory);
   }
   if (config.cache_mib != 0) memory.cache_bytes = size_t{config.cache_mib} << 20;
-  const bool is_new = storage::RocksEngine::is_new(config.data_dir);
+  shell::LostStore lost(config.data_dir);
+  const bool gets_copy = lost.has_copy();
   const auto engine = open_store(config, past, memory);
   if (!engine) {
     const Status& error = engine.error();
     return {exit_code_of(error), error.message(), error.code() == StatusCode::kCorruption};
   }
-  if (is_new) shell::LostStore(config.data_dir).note_copy();
+  if (gets_copy) lost.note_copy();
   storage::BatchExecutor executor(**engine, value_bytes_max);
 
   settings.node.repairs = past.repairs;

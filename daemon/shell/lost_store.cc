@@ -100,9 +100,9 @@ bool LostStore::is_unfinished() const {
 
 void LostStore::note_copy() {
   const auto identity = read_text(dir_ / kIdentity);
-  if (!identity || !reason()) return;
+  if (!identity || identity == read_text(aside_ / kCopy)) return;
   std::ofstream(aside_ / kCopy) << *identity;
-  // Without the note, the store that is set aside is only kept for too long.
+  // Without the note, it is left to an operator to delete the store that is set aside.
   if (storage::sync_path(aside_ / kCopy).ok()) static_cast<void>(storage::sync_path(aside_));
 }
 
@@ -162,7 +162,7 @@ bool LostStore::is_in_the_way(uint64_t bytes, uint64_t free, uint64_t total) {
 }
 
 void LostStore::make_room(uint64_t free, uint64_t total) {
-  if (is_cleared_ || !is_in_the_way(total, free, total) || !has_copy()) return;
+  if (is_cleared_ || !is_in_the_way(total, free, total)) return;
   uint64_t bytes = 0;
   std::error_code error;
   for (fs::directory_iterator at(aside_, error), end; !error && at != end; at.increment(error)) {
@@ -171,6 +171,11 @@ void LostStore::make_room(uint64_t free, uint64_t total) {
     if (!no_file && !is_note(at->path())) bytes += size;
   }
   if (bytes == 0 || !is_in_the_way(bytes, free, total)) return;
+  if (!has_copy()) {
+    is_cleared_ = true;
+    return spdlog::warn("the disk is nearly full: move {} away, or delete it if it is not needed",
+                        path());
+  }
   spdlog::warn("the store in {} is deleted: the disk has no room for it beside the copy", path());
   clear();
 }

@@ -26,7 +26,7 @@ class LostStore {
   std::optional<std::string> reason() const;
   // Where it lies.
   std::string path() const { return aside_.string(); }
-  // The store in the data directory was just created, and is to get the copy.
+  // The store in the data directory gets the copy: has_copy() was true before it was opened.
   void note_copy();
   // Whether a store is set aside, and the data directory holds its copy, or no records at all.
   bool has_copy() const;

@@ -228,7 +228,7 @@ void Faults::pause() {
     cluster_.note(i, "is paused");
     cluster_.node(i).pause();
     later(random_.coin() ? random_.between(milliseconds(5), seconds(1))
-                         : random_.between(seconds(1), seconds(13)),
+                         : random_.between(seconds(1), kPauseMax),
           [this, i] {
             if (cluster_.node(i).paused()) cluster_.note(i, "is resumed");
             cluster_.node(i).resume();

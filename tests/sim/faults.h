@@ -63,6 +63,8 @@ struct FaultFigures {
 
 class Faults {
  public:
+  static constexpr Duration kPauseMax = std::chrono::seconds(13);  // above ClockWatch::kSleepMax
+
   Faults(Cluster& cluster, FaultSet allowed, Random random);
 
   // Begins, or begins again, with a fresh mix; faults come `hurry` times as often.

@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "storage/record.h"
+#include "tests/sim/faults.h"
 
 namespace torc::sim {
 
-void Lifetimes::begin_put(std::string_view value, int64_t expires_in_ms) {
-  puts_.emplace(value, Put{ms(cluster_.now()), expires_in_ms});
+void Lifetimes::begin_put(size_t node, std::string_view value, int64_t expires_in_ms) {
+  puts_.emplace(value, Put{ms(cluster_.now()), expires_in_ms,
+                           cluster_.node(node).paused() ? Faults::kPauseMax : Duration()});
 }
 
 int64_t Lifetimes::slack_ms(Cluster& cluster) {
@@ -32,7 +34,7 @@ std::string Lifetimes::check(Instant began, const node::GetReply& reply) {
   const auto put = puts_.find(std::string(record->value));
   if (put == puts_.end() || record->expiry.version != record->version) return {};
   const int64_t due = put->second.began_ms + put->second.expires_in_ms;
-  const int64_t longest = Cluster::kRequestTimeout.count() / 1000;
+  const int64_t longest = (put->second.unread_max + Cluster::kRequestTimeout).count() / 1000;
   if (expiry < due - slack || expiry > due + longest + slack) {
     return name + " expires " + std::to_string(expiry - due) + " ms later than it was told";
   }

@@ -21,7 +21,8 @@ class Lifetimes {
 
   explicit Lifetimes(Cluster& cluster) : cluster_(cluster) {}
 
-  void begin_put(std::string_view value, int64_t expires_in_ms);
+  // Through this node.
+  void begin_put(size_t node, std::string_view value, int64_t expires_in_ms);
   // How much too early or too late a value may be found to expire.
   static int64_t slack_ms(Cluster& cluster);
   // A get that began then has ended with this. Returns what is wrong, or nothing.
@@ -31,6 +32,7 @@ class Lifetimes {
   struct Put {
     int64_t began_ms;
     int64_t expires_in_ms;
+    Duration unread_max;  // a paused daemon reads it later
   };
 
   // The true time, whatever the machines believe.

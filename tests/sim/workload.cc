@@ -77,7 +77,7 @@ void Workload::ask_put(size_t i, const std::string& key, size_t client) {
   if (random_.chance(config_.expiring)) {
     expires_in_ms = pick_lifetime_ms();
     watch_end(key, *expires_in_ms);
-    lifetimes_.begin_put(value, *expires_in_ms);
+    lifetimes_.begin_put(i, value, *expires_in_ms);
   }
   const History::OperationId id = history_.begin_put(key, value, expires_in_ms.has_value());
   maybe_abandon(ask(i, put_request(key, std::move(value), expires_in_ms), id, client), client);

@@ -44,6 +44,7 @@ void AtomicRound::advance() {
           break;
         }
         if ((differing_ & expected() & reachable()) != 0) return;
+        summaries_.clear();
         is_prepared_ = true;
         stage_ = Stage::kDeciding;
         break;
@@ -271,6 +272,7 @@ void AtomicRound::resend() {
     if (context().without_streams.contains(owner(i))) may_agree &= ~(1u << i);
   }
   may_agree |= replies_.agreed_set();
+  for (const auto& [index, summary] : summaries_) may_agree |= 1u << index;
   // The owners that count for a claim were heard in an earlier round, and may be silent by now.
   const bool is_outdated = stage_ == Stage::kAccepting && is_claiming_ && !is_prepared_;
   if (replies_.failed_set() != 0 && (is_outdated || !majority().is_met_by(may_agree))) {

@@ -113,7 +113,8 @@ void Coordinator::read_page(RequestId id, uint32_t partition, PageQuery query) {
 
 void Coordinator::heal(RequestId id, HealRequest request) {
   const uint32_t partition = services_.context.view->partition_of(request.key);
-  start({std::make_unique<HealOperation>(services_, id, partition, std::move(request))});
+  start({.operation = std::make_unique<HealOperation>(services_, id, partition, std::move(request)),
+         .is_heal = true});
 }
 
 void Coordinator::hand_off(RequestId id, PutRequest request) {
@@ -252,6 +253,10 @@ void Coordinator::on_liveness_changed() {
 
 void Coordinator::settle(size_t slot) {
   OperationEntry& entry = *table_.at(slot);
+  if (const size_t wanted = entry.is_heal ? entry.operation->take_wanted_bytes() : 0) {
+    if (entry.turn_bytes != 0 ? entry.place == 0 : take_turn(slot, wanted))
+      entry.operation->on_room();
+  }
   const bool finished = entry.operation->finished();
   if (entry.running && (finished || entry.operation->in_background())) {
     entry.running = false;

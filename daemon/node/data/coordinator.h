@@ -93,8 +93,8 @@ class Coordinator final : public ReplicaSink, public Part {
   };
 
   // Of operations that read large records. Rewrites have lines of their own, in which the write has
-  // a turn as well.
-  static constexpr size_t kLines = 2 * kSizeClasses;
+  // a turn as well. So have heals, which can take minutes on a slow link.
+  static constexpr size_t kLines = 3 * kSizeClasses;
   struct Line {
     size_t turn_bytes = 0;  // of the held bytes, those of operations whose turn has come
     std::map<uint64_t, size_t> slots{};  // of those that wait for it, by their place
@@ -129,7 +129,9 @@ class Coordinator final : public ReplicaSink, public Part {
   size_t room_awaited();
   bool reserve(OperationEntry& entry);
   Line& line_of(const OperationEntry& entry) {
-    return lines_[size_class(entry.turn_bytes) + (entry.is_rewrite ? kSizeClasses : 0)];
+    return lines_[size_class(entry.turn_bytes) + kSizeClasses * (entry.is_heal      ? 2
+                                                                 : entry.is_rewrite ? 1
+                                                                                    : 0)];
   }
   void move_lines();
   void move_line(Line& line);

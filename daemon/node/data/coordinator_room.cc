@@ -129,7 +129,8 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const size_t bytes_max = context.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
   Line& line = line_of(entry);
-  if (entry.is_rewrite && !fits_beside(line.turn_bytes, entry.turn_bytes)) return false;
+  if ((entry.is_rewrite || entry.is_heal) && !fits_beside(line.turn_bytes, entry.turn_bytes))
+    return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
   HeldBytes others = held_;

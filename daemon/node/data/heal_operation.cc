@@ -38,6 +38,7 @@ void HealOperation::advance() {
       // Without steps, the leader writes the record again.
       return go_on_as(AtomicTurn::As::kHeal, ask_.read().key(), {});
     }
+    if (full() != 0) return fail(ErrorReply::kDiskFull, "this daemon has no room on its disk");
     if (is_waiting()) return;
     if (stage_ == Stage::kPlacing) return end_equal();
     compare();
@@ -146,12 +147,15 @@ void HealOperation::compare() {
     is_equal = is_equal && is_same;
   }
   if (is_equal) return end_equal();
+  const size_t bytes = std::min(best.record.size() + best.left_out, kRecordBytesMax);
+  extend(std::chrono::milliseconds(bytes / kBytesPerMsMin));
   if (best.left_out == 0) return place();
-  extend(std::chrono::milliseconds(std::min(best.left_out, kRecordBytesMax) / kBytesPerMsMin));
   stage_ = Stage::kFetching;
   done_ &= ~(1u << source);
   asked_ = done_ | 1u << source;
-  ask(source, true);
+  if (bytes < LargeRecords::kNotedBytesMin) return ask(source, true);
+  wanted_bytes_ = bytes;
+  wait_for_room();
 }
 
 void HealOperation::place() {
@@ -180,7 +184,9 @@ void HealOperation::place() {
 
 void HealOperation::write_to(uint32_t index) {
   ++context().metrics.healed_records;
-  if (send_repair(index, merge_) == pb::PROMISED) note_promise();
+  const pb::ReplicaStatus status = send_repair(index, merge_);
+  if (status == pb::PROMISED) note_promise();
+  if (status == pb::DISK_FULL) note_full_disks(1u << index);
 }
 
 }  // namespace torc::node

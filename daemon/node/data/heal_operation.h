@@ -6,6 +6,7 @@
 
 #include <array>
 #include <string>
+#include <utility>
 
 #include "daemon/node/data/operation.h"
 
@@ -18,6 +19,7 @@ class HealOperation final : public Operation {
 
   void on_merge_outcome(NodeId from, const MergeOutcome& outcome) override;
   void on_read_outcome(NodeId from, ReadOutcome outcome) override;
+  size_t take_wanted_bytes() override { return std::exchange(wanted_bytes_, 0); }
 
  private:
   enum class Stage {
@@ -55,6 +57,7 @@ class HealOperation final : public Operation {
   ReplicaSet done_ = 0;      // of those, as the stage goes
   ReplicaSet compared_ = 0;  // whose records make up the join; the others only get it
   uint32_t written_ = 0;
+  size_t wanted_bytes_ = 0;
   uint64_t closed_ = UINT64_MAX;  // the lowest fence of the owners that replied (purge_fence.h)
   uint64_t fence_ = 0;            // the highest that has refused the join
   std::array<ReadOutcome, kReplicasMax> records_{};

@@ -93,6 +93,7 @@ struct OperationEntry {
   size_t value_bytes = 0;  // its turn among large writes: the size of its value or key
   size_t key_bytes = 0;
   bool is_rewrite = false;  // it reads a value to give it another expiry, or writes it back
+  bool is_heal = false;
   bool has_record = false;  // a whole one, that a replica has sent
   size_t turn_bytes = 0;    // the room for a large record, which it has or waits for
   uint64_t place = 0;       // in the line for that room; 0: it does not wait
@@ -159,6 +160,8 @@ class Operation {
   virtual size_t copies_of_record() const { return 1; }
   // While it reads: how large its record will be at least, whatever the owners hold.
   virtual size_t bytes_to_build() const { return 0; }
+  // Once, if it waits for room before it asks for a record: the size of that. Else 0.
+  virtual size_t take_wanted_bytes() { return 0; }
 
   OperationId id() const { return id_; }
   // The client has its answer, and the operation goes on within the repair budget.
@@ -179,7 +182,9 @@ class Operation {
   virtual void give_up() = 0;
   virtual Duration time_limit() const { return request_timeout(view()); }
   // It may take so much longer than that. Not for the requests of clients.
-  void extend(Duration time) { deadline_ += time - std::exchange(extension_, time); }
+  void extend(Duration time) {
+    if (time > extension_) deadline_ += time - std::exchange(extension_, time);
+  }
 
   NodeContext& context() const { return services_.context; }
   OperationServices& services() const { return services_; }

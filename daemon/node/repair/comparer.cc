@@ -333,12 +333,11 @@ void Comparer::take_differences(const ScanReply& found) {
 void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
   if (!round_ || cookie != round_->number || round_->stage != Stage::kHealing) return;
   --round_->running;
-  if (std::holds_alternative<ErrorReply>(reply)) {
-    return context_.unreadable.contains(round_->partition) ? finish_unequal() : finish(false);
-  }
-  if (context_.now.at >= round_->ends_at) {
-    if (round_->running == 0) finish(false);  // else the next round would send their values again
-    return;
+  round_->has_failed |= std::holds_alternative<ErrorReply>(reply);
+  if (round_->has_failed || context_.now.at >= round_->ends_at) {
+    if (round_->running > 0) return;  // else the next round would send their values again
+    const bool is_damaged = round_->has_failed && context_.unreadable.contains(round_->partition);
+    return is_damaged ? finish_unequal() : finish(false);
   }
   if (const auto* found = std::get_if<ScanReply>(&reply)) take_differences(*found);
   heal_on();

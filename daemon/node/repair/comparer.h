@@ -102,6 +102,7 @@ class Comparer final : public Part, public HealClient {
     std::optional<std::string> after{};  // the last key there that was compared
     std::vector<std::string> keys{};     // to be healed
     size_t running = 0;                  // requests to the Healer
+    bool has_failed = false;             // one of them
     Instant ends_at{};
   };
 

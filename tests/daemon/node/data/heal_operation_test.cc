@@ -37,5 +37,36 @@ TEST_CASE("heal: the newest record of an atomic key is known by its ballot") {
   CHECK(env.stored("k") == newest);
 }
 
+TEST_CASE("heal: it ends at once if this daemon has no room on its disk") {
+  DataEnv env;
+  env.context.disk = DiskSpace{0, uint64_t{100} << 30};
+  env.coordinator->heal(1, {.key = "k"});
+  env.run_storage();
+  for (const int member : {2, 3})
+    env.reply_read(member, env.take_read(member).operation(), record_of("v", version_at(5, 2)));
+  const auto healed = env.coordinator->take_healed();
+  REQUIRE(healed.size() == 1);
+  CHECK(std::get<ErrorReply>(healed[0].second).code == ErrorReply::kDiskFull);
+}
+
+TEST_CASE("heal: large values are fetched one after the other, and leave the memory to clients") {
+  DataEnv env;
+  for (const RequestId id : {1, 2, 3}) {
+    env.sent.clear();
+    env.coordinator->heal(id, {.key = std::to_string(id)});
+    env.run_storage();
+    for (const int member : {2, 3}) {
+      pb::Envelope summary = DataEnv::from(member);
+      pb::ReadReply& reply = *summary.mutable_read_reply();
+      reply.set_operation(env.take_read(member).operation());
+      reply.set_record(record_of("", version_at(5, 2)));
+      reply.set_left_out(10 << 20);
+      env.coordinator->on_read_reply(summary);
+    }
+    CHECK(env.sent.size() == (id == 1 ? 1 : 0));
+  }
+  CHECK(env.coordinator->held_bytes() < 11 << 20);
+}
+
 }  // namespace
 }  // namespace torc::node
