@@ -121,7 +121,7 @@ void Cluster::copy_disk(size_t from, size_t to) {
 
 void Cluster::put_back(size_t i, const Disk::Copy& copy) {
   note(i, "gets an old copy of its disk");
-  nodes_[i]->disk().restore(copy);
+  nodes_[i]->put_back(copy);
   aged_.insert(i);
   spoken_[i] = 0;
 }

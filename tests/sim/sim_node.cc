@@ -314,6 +314,7 @@ void SimNode::check_clock(const pb::Envelope& message) {
       world_.host.on_violation(index_, "the floor of the expiry clock fell");
     }
     expiry_floor_ = floor;
+    has_lost_floor_ = false;
   }
 }
 
@@ -356,7 +357,8 @@ node::Backlog SimNode::backlog(const Address& to, node::Channel channel) {
 
 void SimNode::submit(storage::StorageRequest request) {
   if (trap_ && stores_epoch(request)) std::exchange(trap_, {})();
-  if (const auto floor = stored_floor(request); floor && *floor < expiry_floor_) {
+  if (const auto floor = stored_floor(request);
+      floor && *floor < expiry_floor_ && !has_lost_floor_) {
     world_.host.on_floor_dropped(index_, *floor);
     expiry_floor_ = *floor;
   }
