@@ -106,10 +106,15 @@ std::vector<storage::Engine*> BackupReader::owners_of(uint32_t partition) const 
   return stores;
 }
 
-std::expected<void, std::string> BackupReader::visit(const Visitor& visitor) const {
+uint64_t BackupReader::lead_ms() const {
+  uint64_t ms = 0;
+  for (const Part& part : parts_) ms = std::max(ms, part.ring.expiry_lead_ms);
+  return ms;
+}
+
+std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
+                                                     const Visitor& visitor) const {
   std::expected<void, std::string> outcome;
-  uint64_t lead_ms = 0;
-  for (const Part& part : parts_) lead_ms = std::max(lead_ms, part.ring.expiry_lead_ms);
   const uint32_t partitions = parts_.front().ring.saved.table.partitions();
   for (uint32_t partition = 0; partition < partitions; ++partition) {
     const std::vector<storage::Engine*> stores = owners_of(partition);

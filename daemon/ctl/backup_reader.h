@@ -34,9 +34,13 @@ class BackupReader {
 
   const std::string& cluster_id() const { return parts_.front().ring.cluster_id; }
 
-  // Every key that has a value; stops at the first error, the visitor's or its own.
+  // By so much its expiries were ahead of the clocks (CONSISTENCY.md, Clocks).
+  uint64_t lead_ms() const;
+
+  // Every key that has a value, with `lead_ms` taken off its expiry; stops at the first error, the
+  // visitor's or its own.
   using Visitor = std::function<std::expected<void, std::string>(const BackupKey&)>;
-  std::expected<void, std::string> visit(const Visitor& visitor) const;
+  std::expected<void, std::string> visit(uint64_t lead_ms, const Visitor& visitor) const;
 
  private:
   struct Part {

@@ -57,6 +57,14 @@ std::expected<void, std::string> service_of(const Json& status) {
   return std::unexpected(words.is_string() ? words.get<std::string>() : "keys are unavailable");
 }
 
+std::string lead_warning(uint64_t lead_ms, const std::string& remedy) {
+  if (lead_ms == 0) return {};
+  return "warning: " + std::to_string(lead_ms / 1000) +
+         " s are taken off all expiries, since the clocks of the cluster had gone back. If they "
+         "were right before, keys end too early: " +
+         remedy + "\n";
+}
+
 std::expected<long long, std::string> ExpiryLead::added_to(long long at_ms) {
   const auto lead = lead_ms();
   return lead ? std::min(at_ms, LLONG_MAX - *lead) + *lead : lead;

@@ -27,6 +27,8 @@ class ExpiryLead {
 
   std::expected<long long, std::string> added_to(long long at_ms);
   std::expected<long long, std::string> taken_from(long long at_ms);
+  // 0 until a key has needed it.
+  uint64_t used_ms() const { return static_cast<uint64_t>(lead_ms_.value_or(0)); }
 
  private:
   std::expected<long long, std::string> lead_ms();
@@ -34,6 +36,10 @@ class ExpiryLead {
   Client& client_;
   std::optional<long long> lead_ms_;
 };
+
+// A line for the operator, who alone can tell whether it is right to take this lead off; empty for
+// 0.
+std::string lead_warning(uint64_t lead_ms, const std::string& remedy);
 
 // The cluster's time since the Unix epoch. Waits 5 s at each daemon that does not know it.
 std::expected<long long, std::string> fetch_time_ms(Client& client);

@@ -63,8 +63,9 @@ Outcome delete_backup(Client& client, const std::string& name);
 // size. Keys that the cluster has stay as they are.
 struct RestoreOptions {
   std::vector<std::string> dirs{};
-  bool merges = false;      // the cluster may hold data; keys deleted since the backup come back
-  bool is_partial = false;  // parts may be missing
+  bool merges = false;        // the cluster may hold data; keys deleted since the backup come back
+  bool is_partial = false;    // parts may be missing
+  bool ignores_lead = false;  // the clocks were behind at the time of the backup
 };
 Outcome restore(Client& client, const RestoreOptions& options);
 

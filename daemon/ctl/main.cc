@@ -310,6 +310,9 @@ int main(int argc, char** argv) {
                             "into a cluster with data: restore the keys that it does not have, "
                             "also those deleted since the backup");
   restore_command->add_flag("--partial", restored.is_partial, "though parts are missing");
+  restore_command->add_flag(
+      "--ignore-lead", restored.ignores_lead,
+      "keep the expiries as they are stored: the clocks were behind at the backup");
 
   ChangeArguments given;
   add_change_commands(command, given, json);

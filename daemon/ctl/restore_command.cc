@@ -291,8 +291,11 @@ Outcome restore(Client& client, const RestoreOptions& options) {
     if (!empty) return std::unexpected(empty.error());
     if (!*empty) return std::unexpected(std::string("the cluster holds data") + kAdvice);
   }
+  const uint64_t lead_ms = options.ignores_lead ? 0 : backup->lead_ms();
+  print(lead_warning(lead_ms, "restore into an empty cluster with --ignore-lead"), stderr);
   Restorer restorer(client);
-  const Outcome read = backup->visit([&](const BackupKey& key) { return restorer.add(key); });
+  const Outcome read =
+      backup->visit(lead_ms, [&](const BackupKey& key) { return restorer.add(key); });
   if (!read) return read;
   if (const Outcome written = restorer.flush(); !written) return written;
   print(restorer.summary());

@@ -42,6 +42,7 @@ struct Exported {
   size_t left_out = 0;  // of types that SET cannot store
   size_t unreadable_keys = 0;
   size_t unreadable_partitions = 0;  // from some key on
+  uint64_t lead_ms = 0;              // the most that was taken off an expiry
 };
 
 bool is_unreadable(std::string_view error) {
@@ -214,12 +215,13 @@ Outcome export_keys(Client& client) {
         return fail(outcome.error());
       group.clear();
     }
+    done.lead_ms = std::max(done.lead_ms, lead.used_ms());
   } while (cursor != "0");
   std::string words = "exported " + std::to_string(done.keys) + " keys\n";
   if (done.left_out > 0) {
     words += "left out " + std::to_string(done.left_out) + " keys that hold no plain value\n";
   }
-  print(words, stderr);
+  print(words + lead_warning(done.lead_ms, "correct them, and export again"), stderr);
   if (done.unreadable_keys + done.unreadable_partitions == 0) return {};
   return std::unexpected(
       "the export is not complete: " + std::to_string(done.unreadable_keys) + " keys, and " +

@@ -113,8 +113,7 @@ void SimNode::set_up_anew(std::vector<Address> join, bool replace, std::string r
 
 void SimNode::copy_disk_of(SimNode& other) {
   assert(!running());
-  disk_.restore(other.disk_.copy());
-  expiry_floor_ = 0;
+  put_back(other.disk_.copy());
   config_.name = other.config_.name;
   config_.bootstrap = false;
 }
@@ -314,7 +313,6 @@ void SimNode::check_clock(const pb::Envelope& message) {
       world_.host.on_violation(index_, "the floor of the expiry clock fell");
     }
     expiry_floor_ = floor;
-    has_lost_floor_ = false;
   }
 }
 
@@ -357,8 +355,7 @@ node::Backlog SimNode::backlog(const Address& to, node::Channel channel) {
 
 void SimNode::submit(storage::StorageRequest request) {
   if (trap_ && stores_epoch(request)) std::exchange(trap_, {})();
-  if (const auto floor = stored_floor(request);
-      floor && *floor < expiry_floor_ && !has_lost_floor_) {
+  if (const auto floor = stored_floor(request); floor && *floor < expiry_floor_) {
     world_.host.on_floor_dropped(index_, *floor);
     expiry_floor_ = *floor;
   }

@@ -86,7 +86,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   }
   void put_back(const Disk::Copy& copy) {
     disk_.restore(copy);
-    has_lost_floor_ = true;
+    expiry_floor_ = 0;
   }
   // SIGTERM. Harmless when it is not running.
   void stop();
@@ -166,12 +166,11 @@ class SimNode : public node::Env, public NetworkEndpoint {
   std::unique_ptr<node::Node> node_;
   uint64_t life_ = 0;
   uint64_t cluster_id_ = 0;
-  uint64_t placed_id_ = 0;       // as in the file PLACE
-  uint64_t self_ = 0;            // the node id it last signed with
-  uint64_t clock_floor_ = 0;     // over all lives
-  uint64_t expiry_floor_ = 0;    // over the lives of one disk
-  bool has_lost_floor_ = false;  // with its disk, and has told no reader since
-  Duration boot_{0};  // what the monotonic clock is ahead of the virtual one in this life
+  uint64_t placed_id_ = 0;     // as in the file PLACE
+  uint64_t self_ = 0;          // the node id it last signed with
+  uint64_t clock_floor_ = 0;   // over all lives
+  uint64_t expiry_floor_ = 0;  // over the lives of one disk
+  Duration boot_{0};           // what the monotonic clock is ahead of the virtual one in this life
   std::optional<Instant> timer_;
   std::optional<std::string> stop_reason_;
   bool data_lost_ = false;

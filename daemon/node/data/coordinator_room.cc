@@ -41,13 +41,17 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
   const size_t bytes_max = services_.context.config.operation_bytes_max * (was_read ? 2 : 1);
   // Else writes would take all the room that becomes free, and the line would stand still.
   size_t kept = 0;
+  size_t with_turns = 0;
   for (const Line& line : lines_) {
+    with_turns += line.turn_bytes;
     if (!is_large(bytes) || line.slots.empty()) continue;
     const size_t awaited = table_.at(line.slots.begin()->second)->turn_bytes;
     kept = std::max(kept, awaited + services_.context.client_bytes);
   }
   kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
-  if (!held_.has_room(bytes, bytes_max - kept)) {
+  // The first of each line may exceed the half that the lines have. Writes keep a quarter even so.
+  const bool has_reserve = held_bytes() + bytes <= with_turns + bytes_max / 4;
+  if (!has_reserve && !held_.has_room(bytes, bytes_max - kept)) {
     services_.context.env.answer(
         id, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
                                                      std::to_string(held_bytes()) +

@@ -25,7 +25,7 @@ bool PutOperation::has_existed() const {
 bool PutOperation::waits_for_time() const {
   return existed_ && !is_handoff_ && services().expiry.cannot_tell(before_expires_at_) &&
          !context().has_no_time && age() + kRetryDelayMax < time_limit() &&
-         level_.kind == Level::kQuorum;
+         level_.kind != Level::kSloppy && majority().is_met_by(tally_.agreed_set());
 }
 
 }  // namespace torc::node

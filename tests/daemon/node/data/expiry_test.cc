@@ -169,6 +169,22 @@ TEST_CASE("expiry: a deletion waits for the time to tell its count, but not unti
   }
 }
 
+TEST_CASE("expiry: a deletion waits for the time at every level that has a majority") {
+  for (const Level level : {Level{Level::kAll}, Level{Level::kCount, 2}, Level{Level::kOne}}) {
+    DataEnv env;
+    env.store("k", expiring_record(DataEnv::kStartWallMs - 1000));
+    env.context.is_time_weak = true;
+    PutRequest request;
+    request.key = "k";
+    request.tombstone = true;
+    request.level = level;
+    const RequestId put = env.put(request);
+    env.run_storage();
+    for (const int member : {2, 3}) env.reply_merge(member, env.take_merge(member).operation());
+    CHECK(env.answered(put) == (level.kind == Level::kOne));
+  }
+}
+
 TEST_CASE("expiry: at level one, a replica's guess of the time ends no key") {
   DataEnv env(4);
   const RequestId get = env.get(env.key_owned_by({2, 3, 4}), {Level::kOne});

@@ -205,6 +205,15 @@ TEST_CASE("line: large writes leave room for its first") {
   env.error(env.put("w", value), ErrorReply::kUnavailable);
 }
 
+TEST_CASE("line: writes keep a quarter of the room, however much the reads hold and wait for") {
+  LineEnv env;
+  for (const RequestId id : {100, 101}) env.coordinator->on_causal_put(id, {"k", {"v"}, ""});
+  REQUIRE(env.coordinator->held_bytes() > env.config.operation_bytes_max);
+  const std::string value(env.config.operation_bytes_max / 9, 'v');
+  for (int i = 0; i < 2; ++i) CHECK_FALSE(env.answered(env.put("w", value)));
+  env.error(env.put("w", value), ErrorReply::kUnavailable);
+}
+
 TEST_CASE("line: a value that was read for another expiry is not refused for lack of room") {
   LineEnv env;
   env.get("k");
