@@ -52,6 +52,17 @@ struct SlowLink : Story {
       if (now() < until) queue().after(milliseconds(10), [=, this] { ask(key, make, until); });
     });
   }
+  // A subcase for each. So many keys are there to be read.
+  MakeRequest writes_or_reads(int keys) {
+    MakeRequest make = write;
+    SUBCASE("writes") {}
+    SUBCASE("reads") {
+      start_clients(keys, write);
+      run_for(seconds(1));
+      make = get_request;
+    }
+    return make;
+  }
   void write_small_until(Instant end) {
     while (now() < end) {
       REQUIRE(set(0, "small", "v") == "OK");
@@ -77,13 +88,7 @@ constexpr std::string_view kSlowWords = "messages take over a second, or large o
 
 TEST_CASE("slow link: what still waits in a stream is not sent again") {
   SlowLink story;
-  MakeRequest make = write;
-  SUBCASE("writes") {}
-  SUBCASE("answers to reads") {
-    story.start_clients(30, write);
-    story.run_for(seconds(1));
-    make = get_request;
-  }
+  const MakeRequest make = story.writes_or_reads(30);
   story.slow_down();
   story.served = 0;
   story.start_clients(30, make);  // 1.8 s of the link
@@ -150,13 +155,7 @@ TEST_CASE(
 
 TEST_CASE("slow link: under overload the link stays of use, and small requests pass") {
   SlowLink story;
-  MakeRequest make = write;
-  SUBCASE("of writes") {}
-  SUBCASE("of reads") {
-    story.start_clients(150, write);
-    story.run_for(seconds(1));
-    make = get_request;
-  }
+  const MakeRequest make = story.writes_or_reads(150);
   story.slow_down();
   const Instant end = story.now() + seconds(50);
   story.start_clients(150, make, end);  // 9 s of the link
