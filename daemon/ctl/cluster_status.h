@@ -37,8 +37,7 @@ class ExpiryLead {
   std::optional<long long> lead_ms_;
 };
 
-// A line for the operator, who alone can tell whether it is right to take this lead off; empty for
-// 0.
+// A line that says that this lead is taken off, and what to do if that is wrong. Empty for no lead.
 std::string lead_warning(uint64_t lead_ms, const std::string& remedy);
 
 // The cluster's time since the Unix epoch. Waits 5 s at each daemon that does not know it.

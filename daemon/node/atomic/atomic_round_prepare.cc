@@ -53,7 +53,7 @@ void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
     if (outcome.left_out > 0 && is_compared(*index)) {
       summaries_[*index] = std::move(outcome);
     } else {
-      join_in(*index, std::move(outcome.record));
+      join_in(*index, outcome.record);
       count_promise(*index, outcome);
     }
   } else if (outcome.status == pb::OK || !note_refusal(*index, outcome.status, outcome.epoch)) {
@@ -91,7 +91,7 @@ void AtomicRound::use_summaries() {
   }
 }
 
-void AtomicRound::join_in(uint32_t index, std::string record) {
+void AtomicRound::join_in(uint32_t index, const std::string& record) {
   if (!is_compared(index)) return;
   std::string& base = work_.lead->record;
   const uint32_t bit = 1u << index;
