@@ -27,10 +27,9 @@ rocksdb::WalFilter::WalProcessingOption LogHoles::LogRecordFound(unsigned long l
                                                                  rocksdb::WriteBatch* /*new_batch*/,
                                                                  bool* /*batch_changed*/) {
   const uint64_t number = number_of(batch);
-  if (number < next_) return WalProcessingOption::kCorruptedRecord;  // RocksDB would abort
+  if (number < next_) return at_damage_;  // RocksDB would abort
   if (next_ != 0 && number > next_) {
-    return next_ <= synced_ ? WalProcessingOption::kCorruptedRecord
-                            : WalProcessingOption::kStopReplay;
+    return next_ <= synced_ ? at_damage_ : WalProcessingOption::kStopReplay;
   }
   next_ = number + batch.Count();
   return WalProcessingOption::kContinueProcessing;

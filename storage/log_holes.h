@@ -18,6 +18,9 @@ class LogHoles final : public rocksdb::WalFilter {
 
   const char* Name() const override { return "torc.LogHoles"; }
 
+  // For a store that opens without paranoid checks: RocksDB would replay a damaged record then.
+  void stop_at_damage() { at_damage_ = WalProcessingOption::kStopReplay; }
+
   // RocksDB begins to replay the logs.
   void ColumnFamilyLogNumberMap(const std::map<uint32_t, uint64_t>& log_numbers,
                                 const std::map<std::string, uint32_t>& names) override;
@@ -29,6 +32,7 @@ class LogHoles final : public rocksdb::WalFilter {
 
  private:
   const uint64_t synced_;
+  WalProcessingOption at_damage_ = WalProcessingOption::kCorruptedRecord;
   uint64_t next_ = 0;  // the number that the next record begins with; 0: any
 };
 

@@ -37,7 +37,7 @@ std::string_view view(const rocksdb::Slice& bytes) {
 constexpr const char* kTablesBeforeStall = "1000000";
 
 // With `damage` taking down what it finds. Opens with damaged tables, never with a damaged log.
-rocksdb::Status open_db(rocksdb::Options options, const std::string& dir,
+rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
                         const std::shared_ptr<TableDamage>& damage,
                         const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db) {
   options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
@@ -46,6 +46,7 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir,
   if (!opened.IsCorruption() || !are_logs_whole(dir, options)) return opened;
   damage->note(from_rocks(opened).message());
   options.paranoid_checks = false;  // damaged logs would not be noticed either
+  holes.stop_at_damage();
   return rocksdb::DB::Open(options, dir, &db);
 }
 
@@ -186,7 +187,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   rocksdb::DB* db = nullptr;
   const auto damage = std::make_shared<TableDamage>();
   const auto jobs = std::make_shared<BackgroundJobs>();
-  const rocksdb::Status opened = open_db(options, dir, damage, jobs, db);
+  const rocksdb::Status opened = open_db(options, dir, *holes, damage, jobs, db);
   if (is_lock_refused(opened)) {
     return std::unexpected(Status(
         StatusCode::kInUse, "data directory " + dir + " is in use (" + opened.ToString() + ")"));

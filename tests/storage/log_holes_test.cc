@@ -143,5 +143,15 @@ TEST_CASE(
   CHECK(store.count() == -1);
 }
 
+TEST_CASE("log holes: numbers that go back end the replay also beside a damaged table") {
+  const TwoLogs store(true);
+  fs::copy_file(store.first(), store.dir() / "000100.log");
+  for (const auto& file : fs::directory_iterator(store.dir())) {
+    if (file.path().extension() == ".sst") fs::resize_file(file, file.file_size() - 9);
+    if (file.path().extension() == ".log" && file.path() < store.first()) fs::remove(file);
+  }
+  CHECK(store.count(LogLoss::kAccept) == kKeys);
+}
+
 }  // namespace
 }  // namespace torc::storage

@@ -1,6 +1,8 @@
 #include <doctest/doctest.h>
 
+#include <chrono>
 #include <fstream>
+#include <thread>
 
 #include "storage/key_codec.h"
 #include "storage/rocks_engine.h"
@@ -31,7 +33,14 @@ TEST_CASE("rocks: long keys do not stay in memory with the index of their table"
   engine.reset();
   const size_t before = heap_bytes();
   engine = *RocksEngine::open(dir.data(), {.cache_bytes = 2 << 20});  // makes a table of the log
-  CHECK(heap_bytes() < before + (10 << 20));
+  const size_t limit = before + (10 << 20);
+  // A compaction may run just now, and gives its memory back.
+  size_t held = heap_bytes();
+  for (int i = 0; i < 100 && held >= limit; ++i) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    held = heap_bytes();
+  }
+  CHECK(held < limit);
 }
 
 // System calls that read, as proc(5) counts them.
