@@ -70,6 +70,7 @@ void EventLoop::publish() {
   snapshot.peers = peers_->stats();
   snapshot.gossip = gossip_->stats();
   snapshot.clients = clients_->stats();
+  snapshot.clients.wrong_passwords += http_->wrong_passwords();
   const bool is_full = snapshot.clients.connected >= config_.clients.clients_max;
   if (snapshot.node.ready && is_full) {
     snapshot.node.ready = false;

@@ -124,9 +124,18 @@ int HttpStatus::admit(const char* authorization, const std::string& host, bool s
     user = accounts_->check(name, password, host);
     lock.lock();
     logins_.erase(login);
+    if (!user) note_wrong_password(host);
   }
   if (!user) return 401;
   return user->may_read && (!shows_keys || user->may_use_all()) ? 200 : 403;
+}
+
+void HttpStatus::note_wrong_password(const std::string& host) {
+  ++wrong_passwords_;
+  const auto now = std::chrono::steady_clock::now();
+  if (now - warned_at_ < 1s) return;
+  warned_at_ = now;
+  spdlog::warn("refused HTTP client {}: wrong password", host);
 }
 
 int HttpStatus::answer(mg_connection* connection) {

@@ -5,6 +5,9 @@
 // loop's thread.
 #pragma once
 
+#include <atomic>
+#include <chrono>
+#include <cstdint>
 #include <expected>
 #include <memory>
 #include <mutex>
@@ -29,6 +32,8 @@ class HttpStatus {
   // Waits for requests that are being answered.
   ~HttpStatus();
 
+  uint64_t wrong_passwords() const { return wrong_passwords_; }
+
  private:
   HttpStatus(const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts)
       : address_(address), board_(board), accounts_(std::move(accounts)) {}
@@ -36,12 +41,16 @@ class HttpStatus {
   static int answer(mg_connection* connection);
   // Why this request is refused, as an HTTP code; 200 if it is not.
   int admit(const char* authorization, const std::string& host, bool shows_keys);
+  // Counts it, and logs one a second. REQUIRES: the mutex is held.
+  void note_wrong_password(const std::string& host);
 
   const Address address_;
   StatusBoard& board_;
   const std::shared_ptr<Accounts> accounts_;
   std::mutex mutex_;
   std::multiset<std::string> logins_;  // the hosts whose passwords are being checked
+  std::atomic<uint64_t> wrong_passwords_ = 0;
+  std::chrono::steady_clock::time_point warned_at_{};
   mg_context* server_ = nullptr;
 };
 
