@@ -139,7 +139,11 @@ void Node::Impl::on_seed_moved(const Address& former, const Address& present) {
   if (std::ranges::count(config_.left, present) > 0) return;
   // Only once: another name may have that address by now.
   const auto at = std::ranges::find(config_.join, former);
-  (at != config_.join.end() ? *at : config_.join.emplace_back()) = present;
+  if (at != config_.join.end()) {
+    *at = present;
+  } else {
+    config_.join.push_back(present);
+  }
   is_member() ? seeds_.call() : joiner_.learn(present);
 }
 

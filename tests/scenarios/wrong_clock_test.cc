@@ -139,7 +139,8 @@ TEST_CASE("expiry: members that are sure of different times raise an alarm until
   story.crash(0);
   story.heal_network();
   CHECK_FALSE(is_told());
-  story.run_for(seconds(50));
+  REQUIRE(story.run_until([&] { return story.set(1, "k", "v") == "OK"; }, seconds(10)));
+  story.run_for(seconds(20));
   CHECK(is_told());
   CHECK(story.node(1).metrics().partitions_without_time > 0);
   story.start(0);

@@ -254,8 +254,8 @@ void Coordinator::on_liveness_changed() {
 void Coordinator::settle(size_t slot) {
   OperationEntry& entry = *table_.at(slot);
   if (const size_t wanted = entry.is_heal ? entry.operation->take_wanted_bytes() : 0) {
-    if (entry.turn_bytes != 0 ? entry.place == 0 : take_turn(slot, wanted))
-      entry.operation->on_room();
+    if (entry.turn_bytes == 0) take_turn(slot, wanted);
+    if (entry.place == 0) entry.operation->on_room();
   }
   const bool finished = entry.operation->finished();
   if (entry.running && (finished || entry.operation->in_background())) {
