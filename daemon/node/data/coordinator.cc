@@ -26,9 +26,8 @@ Coordinator::~Coordinator() = default;
 
 void Coordinator::on_get(RequestId id, GetRequest request) {
   ++services_.context.metrics.gets;
-  const bool is_rewrite = request.is_rewrite;
-  if (takes_key(id, request.key))
-    run<GetOperation>(id, std::move(request), {.is_rewrite = is_rewrite});
+  const Purpose purpose = request.is_rewrite ? Purpose::kRewrite : Purpose::kOrdinary;
+  if (takes_key(id, request.key)) run<GetOperation>(id, std::move(request), {.purpose = purpose});
 }
 
 void Coordinator::on_put(RequestId id, PutRequest request) {
@@ -46,12 +45,13 @@ void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
 
 void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   const auto* const plain = std::get_if<PutRequest>(&request);
+  const bool is_rewrite = plain != nullptr && plain->expiry_of;
   OperationEntry entry{
       .bytes = bytes,
       .key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request),
-      .is_rewrite = plain != nullptr && plain->expiry_of};
-  if (!takes_value(id, bytes, entry.is_rewrite)) return;
-  if (entry.is_rewrite && is_large(bytes)) {
+      .purpose = is_rewrite ? Purpose::kRewrite : Purpose::kOrdinary};
+  if (!takes_value(id, bytes, is_rewrite)) return;
+  if (is_rewrite && is_large(bytes)) {
     // In the line of its read, which goes by the size of the whole record.
     entry.turn_bytes = std::max(bytes, services_.context.large_records.noted_bytes_of(plain->key));
     line_of(entry).turn_bytes += entry.turn_bytes;
@@ -114,7 +114,7 @@ void Coordinator::read_page(RequestId id, uint32_t partition, PageQuery query) {
 void Coordinator::heal(RequestId id, HealRequest request) {
   const uint32_t partition = services_.context.view->partition_of(request.key);
   start({.operation = std::make_unique<HealOperation>(services_, id, partition, std::move(request)),
-         .is_heal = true});
+         .purpose = Purpose::kHeal});
 }
 
 void Coordinator::hand_off(RequestId id, PutRequest request) {
@@ -253,7 +253,8 @@ void Coordinator::on_liveness_changed() {
 
 void Coordinator::settle(size_t slot) {
   OperationEntry& entry = *table_.at(slot);
-  if (const size_t wanted = entry.is_heal ? entry.operation->take_wanted_bytes() : 0) {
+  const bool is_heal = entry.purpose == Purpose::kHeal;
+  if (const size_t wanted = is_heal ? entry.operation->take_wanted_bytes() : 0) {
     if (entry.turn_bytes == 0) take_turn(slot, wanted);
     if (entry.place == 0) entry.operation->on_room();
   }
@@ -274,7 +275,7 @@ void Coordinator::settle(size_t slot) {
   }
   if (entry.value_bytes > 0 && (is_idle || entry.operation->is_on_majority())) {
     writes_.end(std::exchange(entry.value_bytes, 0));
-    if (entry.is_rewrite) end_turn(entry);
+    if (entry.purpose == Purpose::kRewrite) end_turn(entry);
   }
   if (!finished) return;
   key_bytes_ -= entry.key_bytes;

@@ -85,6 +85,7 @@ class Coordinator final : public ReplicaSink, public Part {
   void on_local_page(uint64_t operation, PageOutcome outcome) override;
 
  private:
+  using Purpose = OperationEntry::Purpose;
   using Write = std::variant<PutRequest, CausalPutRequest>;
   struct Waiting {
     RequestId id;
@@ -129,9 +130,7 @@ class Coordinator final : public ReplicaSink, public Part {
   size_t room_awaited();
   bool reserve(OperationEntry& entry);
   Line& line_of(const OperationEntry& entry) {
-    return lines_[size_class(entry.turn_bytes) + kSizeClasses * (entry.is_heal      ? 2
-                                                                 : entry.is_rewrite ? 1
-                                                                                    : 0)];
+    return lines_[size_class(entry.turn_bytes) + kSizeClasses * std::to_underlying(entry.purpose)];
   }
   void move_lines();
   void move_line(Line& line);

@@ -81,7 +81,7 @@ bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
   const bool is_first = !entry.has_record || bytes > outcome.record.size();
   const bool fits = has_room_for(entry, bytes);
   const bool needs_turn = bytes >= LargeRecords::kNotedBytesMin ||
-                          ((!fits || entry.is_rewrite) && bytes > kSmallBytesMax);
+                          ((!fits || entry.purpose == Purpose::kRewrite) && bytes > kSmallBytesMax);
   if (needs_turn && entry.place != 0) return false;
   if (needs_turn && is_first && bytes > 2 * entry.turn_bytes) {
     // It has had no turn, or one for a much smaller record.
@@ -133,7 +133,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const size_t bytes_max = context.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
   Line& line = line_of(entry);
-  if ((entry.is_rewrite || entry.is_heal) && !fits_beside(line.turn_bytes, entry.turn_bytes))
+  if (entry.purpose != Purpose::kOrdinary && !fits_beside(line.turn_bytes, entry.turn_bytes))
     return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;

@@ -87,13 +87,18 @@ constexpr const char* kNoRoomWords =
 class Operation;
 // An operation, and what the Coordinator counts for it.
 struct OperationEntry {
+  enum class Purpose : uint8_t {
+    kOrdinary,
+    kRewrite,  // it reads a value to give it another expiry, or writes it back
+    kHeal,
+  };
+
   std::unique_ptr<Operation> operation{};
   bool running = true;     // its client waits
   size_t bytes = 0;        // values and records held for it, while it is running
   size_t value_bytes = 0;  // its turn among large writes: the size of its value or key
   size_t key_bytes = 0;
-  bool is_rewrite = false;  // it reads a value to give it another expiry, or writes it back
-  bool is_heal = false;
+  Purpose purpose = Purpose::kOrdinary;
   bool has_record = false;  // a whole one, that a replica has sent
   size_t turn_bytes = 0;    // the room for a large record, which it has or waits for
   uint64_t place = 0;       // in the line for that room; 0: it does not wait
