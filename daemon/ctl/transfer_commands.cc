@@ -192,8 +192,16 @@ Outcome export_keys(Client& client) {
                            " keys, and is not complete: " + why);
   };
   std::string cursor = "0";
+  std::string_view scan = "TORC.SCAN";  // Redis and older versions have only SCAN
+  const auto next_page = [&] {
+    return only(ask_with_retries(client, {{scan, cursor, "COUNT", kScanCount}}));
+  };
   do {
-    const auto page = only(ask_with_retries(client, {{"SCAN", cursor, "COUNT", kScanCount}}));
+    auto page = next_page();
+    if (!page && page.error().starts_with("ERR unknown command")) {
+      scan = "SCAN";
+      page = next_page();
+    }
     if (!page && is_unreadable(page.error())) {
       // The high half of a cursor is the partition (node/data/scanner.h).
       cursor = std::to_string(((std::strtoull(cursor.c_str(), nullptr, 10) >> 32) + 1) << 32);

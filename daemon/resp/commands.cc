@@ -111,6 +111,8 @@ constexpr auto kCommands = std::to_array<Command>({
      "Has the copies of all partitions compared now, or of one"},
     {"TORC.RING", 1, "readonly", 0, 0, 0, handlers::ring,
      "The owners of all partitions as this daemon knows them, as JSON"},
+    {"TORC.SCAN", -2, "readonly", 0, 0, 0, handlers::scan_all,
+     "SCAN with a cursor of any bytes, which also lists all keys of one hash"},
     {"TORC.SET", -3, "write denyoom", 1, 1, 1, handlers::set_at, "Writes a value at a level"},
     {"TORC.SETV", -3, "write denyoom", 1, 1, 1, handlers::set_causal,
      "Replaces the values of a causal key that a read has seen"},
@@ -166,7 +168,8 @@ bool is_too_long(const Command& command, const Arguments& arguments) {
                           command.handler == handlers::ping;
   if (has_values) return false;
   size_t bytes = 0;
-  for (size_t i = 1; i < arguments.size(); ++i) bytes += arguments[i].size() + 1;
+  const size_t first = command.handler == handlers::scan_all ? 2 : 1;  // its cursor can hold a key
+  for (size_t i = first; i < arguments.size(); ++i) bytes += arguments[i].size() + 1;
   return bytes > kWordsBytesMax;
 }
 

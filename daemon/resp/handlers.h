@@ -61,6 +61,7 @@ TORC_HANDLER(ttl);
 // scan_commands.cc
 TORC_HANDLER(keys);
 TORC_HANDLER(scan);
+TORC_HANDLER(scan_all);
 // connection_commands.cc
 TORC_HANDLER(ping);
 TORC_HANDLER(echo);

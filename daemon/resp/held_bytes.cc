@@ -45,7 +45,7 @@ size_t held(const node::AtomicRequest& atomic) {
   return atomic.held_bytes();
 }
 size_t held(const node::ScanRequest& scan) {
-  return held(scan.pattern);
+  return held(scan.pattern) + (scan.after ? held(*scan.after) : 0);
 }
 size_t held(const node::KeysRequest& keys) {
   return held(keys.pattern);

@@ -147,7 +147,7 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
       const auto& scan = as<node::ScanReply>(reply);
       if (rendering == Rendering::kScan) {
         writer.array(2);
-        writer.bulk(std::to_string(scan.cursor));
+        writer.bulk(std::to_string(scan.cursor) + (scan.after ? ":" + *scan.after : ""));
       }
       writer.array(scan.keys.size());
       for (const std::string& key : scan.keys) writer.bulk(key);

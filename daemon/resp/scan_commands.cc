@@ -25,15 +25,20 @@ node::VisibleKeys keys_of(const UserPtr& user) {
   return user && !user->may_use_all() ? node::VisibleKeys(user, &user->keys) : nullptr;
 }
 
-}  // namespace
-
-namespace handlers {
-
-void scan(const Arguments& arguments, Connection& connection, Action& action) {
-  const std::optional<uint64_t> cursor = parse_cursor(arguments[1]);
+// The cursor of an exhaustive scan is a number, or a number, a colon and a key.
+void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& connection,
+                Action& action) {
+  const size_t colon = is_exhaustive ? arguments[1].find(':') : std::string_view::npos;
+  const std::optional<uint64_t> cursor = parse_cursor(arguments[1].substr(0, colon));
   if (!cursor) return answer_error("ERR invalid cursor", action);
-  node::ScanRequest request{
-      .cursor = *cursor, .level = connection.read_level, .visible = keys_of(connection.user)};
+  node::ScanRequest request{.cursor = *cursor,
+                            .level = connection.read_level,
+                            .visible = keys_of(connection.user),
+                            .is_exhaustive = is_exhaustive};
+  if (colon != std::string_view::npos) request.after = arguments[1].substr(colon + 1);
+  if (request.after && request.after->size() > node::kKeyBytesMax) {
+    return answer_error("ERR invalid cursor", action);
+  }
   bool has_type = true;
   for (size_t i = 2; i < arguments.size(); i += 2) {
     const bool has_value = i + 1 < arguments.size();
@@ -62,6 +67,18 @@ void scan(const Arguments& arguments, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kScan;
   action.request = std::move(request);
+}
+
+}  // namespace
+
+namespace handlers {
+
+void scan(const Arguments& arguments, Connection& connection, Action& action) {
+  begin_scan(arguments, false, connection, action);
+}
+
+void scan_all(const Arguments& arguments, Connection& connection, Action& action) {
+  begin_scan(arguments, true, connection, action);
 }
 
 void keys(const Arguments& arguments, Connection& connection, Action& action) {

@@ -108,6 +108,9 @@ struct ScanRequest {
   Level level;
   ValueKind wanted = ValueKind::kAny;
   VisibleKeys visible{};
+  // TORC.SCAN: the reply may end among keys of one hash. SCAN leaves out what no page has room for.
+  bool is_exhaustive = false;
+  std::optional<std::string> after{};  // as the last reply says
 };
 // KEYS: all keys of this pattern, or an error when there are too many to look at.
 struct KeysRequest {
@@ -203,9 +206,9 @@ struct AtomicReply {
 };
 
 struct ScanReply {
-  uint64_t cursor = 0;  // 0: that was all
+  uint64_t cursor = 0;  // 0 without `after`: that was all
   std::vector<std::string> keys;
-  std::optional<std::string> after{};  // only for the Healer: go on behind this key
+  std::optional<std::string> after{};  // a key at the cursor: the scan goes on behind it
 };
 
 struct OwnersReply {

@@ -13,6 +13,16 @@ namespace torc::node {
 
 using storage::RecordView;
 
+namespace {
+
+// Whether the key belongs to a later page.
+bool is_behind(const std::string& key, const ScanReply& page) {
+  const uint64_t position = storage::position_of(key);
+  return position == page.cursor ? !page.after || key > *page.after : position > page.cursor;
+}
+
+}  // namespace
+
 PageOperation::PageOperation(OperationServices& services, RequestId request_id, uint32_t partition,
                              PageQuery query)
     : Operation(services, request_id, partition), query_(std::move(query)) {
@@ -122,26 +132,24 @@ bool PageOperation::lacks_time() const {
   return false;
 }
 
-uint64_t PageOperation::end_of_pages() const {
-  uint64_t end = storage::kPositionsEnd;
+ScanReply PageOperation::empty_page() const {
+  ScanReply reply{.cursor = storage::kPositionsEnd, .keys = {}};
   for (uint32_t i = 0; i < owner_count(); ++i) {
-    if (replies_.agreed(i)) end = std::min(end, pages_[i].next);
+    if (!replies_.agreed(i)) continue;
+    const storage::ReadPageResult& page = pages_[i];
+    if (page.is_cut && !is_behind(page.keys.back().key, reply)) {
+      reply.after = page.keys.back().key;
+      reply.cursor = storage::position_of(*reply.after);
+    } else if (!page.is_cut && page.next <= reply.cursor) {
+      reply.after.reset();
+      reply.cursor = page.next;
+    }
   }
-  return end;
-}
-
-std::optional<std::string> PageOperation::cut_of_pages() const {
-  std::optional<std::string> cut;
-  for (uint32_t i = 0; i < owner_count(); ++i) {
-    if (!replies_.agreed(i) || !pages_[i].is_cut || pages_[i].next != end_of_pages()) continue;
-    if (!cut || pages_[i].keys.back().key < *cut) cut = pages_[i].keys.back().key;
-  }
-  return cut;
+  return reply;
 }
 
 ScanReply PageOperation::find_differences() const {
-  // A key behind a cut may only seem to differ, which its heal finds out.
-  ScanReply reply{.cursor = end_of_pages(), .keys = {}, .after = cut_of_pages()};
+  ScanReply reply = empty_page();
   struct Copies {
     std::string_view record;
     uint32_t count = 0;
@@ -153,7 +161,7 @@ ScanReply PageOperation::find_differences() const {
     if (!replies_.agreed(i)) continue;
     ++owners;
     for (const auto& [key, record] : pages_[i].keys) {
-      if (storage::position_of(key) >= reply.cursor) continue;
+      if (is_behind(key, reply)) continue;
       Copies& copies = keys[key];
       if (copies.count++ == 0) copies.record = record;
       copies.differ = copies.differ || copies.record != record;
@@ -162,17 +170,11 @@ ScanReply PageOperation::find_differences() const {
   for (const auto& [key, copies] : keys) {
     if (copies.differ || copies.count < owners) reply.keys.emplace_back(key);
   }
-  if (reply.after) reply.cursor = storage::position_of(*reply.after);
   return reply;
 }
 
 ScanReply PageOperation::join_pages() const {
-  if (cut_of_pages()) {
-    context().env.log(LogLevel::kWarning,
-                      "a scan leaves out keys of partition " + std::to_string(partition()) +
-                          ": over 1 MiB of them have one hash, so a client has chosen them for it");
-  }
-  ScanReply reply{.cursor = end_of_pages(), .keys = {}};
+  ScanReply reply = empty_page();
   struct Joined {
     RecordView record;
     std::string siblings;
@@ -182,7 +184,7 @@ ScanReply PageOperation::join_pages() const {
     if (!replies_.agreed(i)) continue;
     for (const auto& [key, encoded] : pages_[i].keys) {
       const auto record = RecordView::parse(encoded);
-      if (!record || storage::position_of(key) >= reply.cursor) continue;
+      if (!record || is_behind(key, reply)) continue;
       Joined& known = records[key];
       known.record = storage::join(known.record, *record, known.siblings);
     }

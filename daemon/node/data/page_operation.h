@@ -51,10 +51,8 @@ class PageOperation final : public Operation {
   void ask(uint32_t index);
   // Some of the keys have a lifetime, and this daemon cannot tell whether it is over.
   bool lacks_time() const;
-  // Up to where all of these owners have looked.
-  uint64_t end_of_pages() const;
-  // If the position before that has too many keys for a page: the last one that all have reached.
-  std::optional<std::string> cut_of_pages() const;
+  // It ends where the first of the owners' pages ends: behind that, a key may lack its deletion.
+  ScanReply empty_page() const;
   ScanReply join_pages() const;
   ScanReply find_differences() const;
 

@@ -45,8 +45,10 @@ void Scanner::on_scan(RequestId id, ScanRequest request) {
        .level = request.level,
        .wanted = request.wanted,
        .visible = std::move(request.visible),
+       .is_exhaustive = request.is_exhaustive,
        .begin = request.cursor,
        .cursor = request.cursor,
+       .after = std::move(request.after),
        .batch = static_cast<uint32_t>(std::clamp<uint64_t>(batch, 1, kPartitionsAtOnce))});
 }
 
@@ -64,6 +66,9 @@ void Scanner::add(Call call) {
   if (call.pattern.size() > kPatternBytesMax) {
     finish(call, ErrorReply{ErrorReply::kTooBig, "a pattern has at most " +
                                                      std::to_string(kPatternBytesMax) + " bytes"});
+  } else if (call.after &&
+             storage::position_of(*call.after) != static_cast<uint32_t>(call.cursor)) {
+    finish(call, ErrorReply{ErrorReply::kError, "invalid cursor"});
   } else if (call.cursor >> kPositionBits >= context_.view->partitions()) {
     finish(call, ScanReply{});  // as Redis, which takes any number for a cursor
   } else if (waiting_.size() >= (call.wants_all ? kWaitingMax / 2 : kWaitingMax)) {
@@ -113,9 +118,10 @@ void Scanner::read_on(uint32_t number, Call& call) {
   for (uint32_t i = 0; i < count; ++i) {
     coordinator_.read_page(RequestId{number} << kPlaceBits | i, first + i,
                            {.from = i == 0 ? static_cast<uint32_t>(call.cursor) : 0,
-                            .keys_max = call.count - call.looked_at,
+                            .keys_max = call.count - std::min(call.looked_at, call.count - 1),
                             .level = call.level,
-                            .wanted = call.wanted});
+                            .wanted = call.wanted,
+                            .after = i == 0 ? call.after : std::nullopt});
   }
 }
 
@@ -155,7 +161,7 @@ void Scanner::on_deadline(uint64_t cookie) {
   call.timer = 0;
   if (call.wants_all) {
     finish(call, ErrorReply{ErrorReply::kError, kTooSlowWords});
-  } else if (call.cursor == call.begin) {
+  } else if (!call.has_progress()) {
     finish(call, ErrorReply{ErrorReply::kTimeout, "too few replicas have sent their keys in time"});
   } else {
     finish(call, ScanReply{call.cursor, std::move(call.keys)});
@@ -183,7 +189,7 @@ Scanner::Next Scanner::take_pages(Call& call) {
     auto* page = std::get_if<ScanReply>(&*reply);
     if (page == nullptr) {
       // What was found before is worth an answer; the next call begins with the trouble.
-      if (call.wants_all || call.cursor == call.begin) return finish(call, *reply);
+      if (call.wants_all || !call.has_progress()) return finish(call, *reply);
       return finish(call, ScanReply{call.cursor, std::move(call.keys)});
     }
     const std::optional<uint64_t> page_steps = take_keys(call, page->keys);
@@ -192,6 +198,15 @@ Scanner::Next Scanner::take_pages(Call& call) {
     if (call.steps >= kStepsOfTurn) steps_.take(taken, kStepsPerSecond, context_.now.at);
     if (!page_steps) return finish(call, ErrorReply{ErrorReply::kTooBig, kTooManyStepsWords});
     const uint64_t partition = call.cursor >> kPositionBits;
+    if (page->after && call.is_exhaustive) return go_on_behind(call, *std::move(page->after));
+    if (page->after) {
+      context_.env.log(
+          LogLevel::kWarning,
+          "a scan leaves out keys of partition " + std::to_string(partition) +
+              ": over 1 MiB of them have one hash, so a client has chosen them for it");
+      ++page->cursor;
+    }
+    call.after.reset();
     const bool ends = page->cursor == storage::kPositionsEnd;
     call.cursor =
         ends ? (partition + 1) << kPositionBits : partition << kPositionBits | page->cursor;
@@ -219,6 +234,26 @@ std::optional<uint64_t> Scanner::take_keys(Call& call, std::vector<std::string>&
     call.keys.push_back(std::move(key));
   }
   return steps + user_steps;
+}
+
+Scanner::Next Scanner::go_on_behind(Call& call, std::string key) {
+  const uint64_t cursor = call.cursor >> kPositionBits << kPositionBits | storage::position_of(key);
+  if (cursor == call.cursor && key <= call.after) {
+    return finish(call, ErrorReply{ErrorReply::kError,
+                                   "an owner runs an older version, which cannot list all keys of "
+                                   "one hash"});
+  }
+  uint64_t steps = 0;
+  if (!call.visible || any_matches(*call.visible, key, steps)) {
+    return finish(call, ScanReply{cursor, std::move(call.keys), std::move(key)});
+  }
+  if (found_bytes_ >= kFoundBytesMax) {
+    return finish(call, ErrorReply{ErrorReply::kBusy, "scans hold too many keys"});
+  }
+  call.cursor = cursor;
+  call.after = std::move(key);
+  call.batch = 1;
+  return Next::kBatch;
 }
 
 Scanner::Next Scanner::end_batch(Call& call) {

@@ -1,7 +1,8 @@
 // Scanner: runs SCAN and KEYS: reads pages of some partitions at a time, in their order, until
 // enough keys were looked at. Nothing is kept between two calls: a cursor says all, the partition
 // in its high half and the position in it below. So a key that lives through a whole scan comes at
-// least once, whichever daemons the calls go to. Driven by its Node.
+// least once, whichever daemons the calls go to. Where the keys of one position fill several pages
+// (storage/page.h), that takes a key in the cursor, too. Driven by its Node.
 #pragma once
 
 #include <cstdint>
@@ -65,6 +66,7 @@ class Scanner final : public Part {
     Level level{};
     ValueKind wanted = ValueKind::kAny;
     VisibleKeys visible{};
+    bool is_exhaustive = false;
     Instant came_at{};
     Instant ends_at{};
     Deadlines::Handle timer = 0;  // for the request's time limit, which no batch may outlast
@@ -72,6 +74,9 @@ class Scanner final : public Part {
 
     uint64_t begin = 0;  // as cursors
     uint64_t cursor = 0;
+    // A key at the cursor, behind which the next page begins: that of the request, or one that the
+    // client may not see. No answer ends there.
+    std::optional<std::string> after{};
     uint32_t looked_at = 0;
     std::vector<std::string> keys{};
     size_t found_bytes = 0;  // of the keys
@@ -81,6 +86,8 @@ class Scanner final : public Part {
     size_t awaited = 0;
     size_t taken = 0;    // of the pages
     uint64_t steps = 0;  // that all of them take, at most
+
+    bool has_progress() const { return cursor != begin && !after; }
   };
 
   void add(Call call);
@@ -94,6 +101,8 @@ class Scanner final : public Part {
   Next take_pages(Call& call);
   // Keeps those that are wanted, and returns the steps; nullopt: they are too many.
   std::optional<uint64_t> take_keys(Call& call, std::vector<std::string>& keys);
+  // The page has ended behind this key, and more of its position may follow.
+  Next go_on_behind(Call& call, std::string key);
   Next end_batch(Call& call);
   Next finish(Call& call, Reply reply);
 

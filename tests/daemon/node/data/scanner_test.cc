@@ -2,10 +2,12 @@
 
 #include <doctest/doctest.h>
 
+#include <set>
 #include <string>
 #include <utility>
 
 #include "tests/daemon/node/data/data_env.h"
+#include "tests/storage/same_position.h"
 
 namespace torc::node {
 namespace {
@@ -138,6 +140,37 @@ TEST_CASE("scanner: the keys that all calls have found take a limited memory") {
   story.scanner.on_keys(++id, {"key7.*", {}});
   story.run();
   CHECK(story.reply<ScanReply>(id)->keys.size() == 1);
+}
+
+TEST_CASE("scanner: an exhaustive scan lists all keys of one hash, and names no hidden one") {
+  ScannerStory story;
+  std::set<std::string> all;
+  for (uint32_t k = 0; k < 60; ++k) {
+    story.store(*all.insert(storage::key_of_one_position(k)).first,
+                storage::encode({.version = {1, id_of(1)}, .value = {}, .expiry = {}}));
+  }
+  RequestId id = 0;
+  const auto scan = [&](ScanRequest request) {
+    std::set<std::string> named;
+    do {
+      story.scanner.on_scan(++id, request);
+      story.run();
+      const ScanReply& reply = *story.reply<ScanReply>(id);
+      named.insert(reply.keys.begin(), reply.keys.end());
+      if (reply.after) named.insert(*reply.after);
+      request.cursor = reply.cursor;
+      request.after = reply.after;
+    } while (request.cursor != 0 || request.after);
+    return named;
+  };
+  CHECK(scan({.level = {}}).size() == 18);  // 1 MiB
+  CHECK((scan({.level = {}, .is_exhaustive = true}) == all));
+  const std::string& last = *all.rbegin();
+  const auto own = visible(1, "????" + last.substr(4, 1) + "*");
+  CHECK((scan({.level = {}, .visible = own, .is_exhaustive = true}) == std::set{last}));
+
+  story.scanner.on_scan(++id, {.level = {}, .is_exhaustive = true, .after = "of another hash"});
+  CHECK(story.error(id, ErrorReply::kError).message == "invalid cursor");
 }
 
 TEST_CASE("scanner: no limit tells a user whether its pattern matches the keys of others") {
