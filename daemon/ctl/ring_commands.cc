@@ -114,6 +114,12 @@ Outcome all_copies_serve(const Json& status) {
   if (!status.value("waiting_for_disks", Json::array()).empty()) {
     return std::unexpected(field(status, "service"));
   }
+  // Such copies may serve until the next start.
+  std::string damaged;
+  for (const Json& name : status.value("damaged_stores", Json::array())) {
+    if (name.is_string()) damaged += (damaged.empty() ? "" : ", ") + name.get<std::string>();
+  }
+  if (!damaged.empty()) return std::unexpected("the store is damaged at " + damaged);
   return {};
 }
 

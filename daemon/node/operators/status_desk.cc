@@ -116,6 +116,7 @@ pb::StatusReply StatusDesk::own_reply() {
   reply.set_keys(context_.metrics.keys);
   reply.set_bytes(context_.metrics.bytes);
   reply.set_unreadable(refusals_of(context_).reads.bytes());
+  reply.set_is_damaged(!damage_.empty());
   tell_refusals(context_, reply);
   reply.set_is_clock_wrong(std::abs(context_.now.wall_ms - context_.best_time_ms()) >
                            ClockWatch::kLeadMsMax);

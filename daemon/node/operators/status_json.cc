@@ -105,6 +105,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
                                 " partitions is being moved");
   }
   ordered_json members = ordered_json::array();
+  ordered_json damaged = ordered_json::array();
   AlarmList alarms;
   for (const pb::TopologyMember& member : body.members()) {
     const NodeId id{member.id()};
@@ -141,6 +142,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       if (!why.empty()) unsettled_because.push_back(why);
     }
     if (!answered) continue;
+    if (reply->second.is_damaged()) damaged.push_back(member.name());
     for (const std::string& alarm : reply->second.alarms()) alarms.add(member.name(), alarm);
   }
   std::map<NodeId, Refusals> refusals = context.refusals;  // for those that are late to answer
@@ -210,6 +212,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"failures_survived", service.failures_survived},
       {"copies_missing", service.copies_missing},
       {"waiting_for_disks", service.stuck},
+      {"damaged_stores", std::move(damaged)},
       {"shortfall", view.shortfall()},
       {"hints", {{"count", hints}, {"bytes", hint_bytes}}},
       // Two members may have the same partition to compare.
