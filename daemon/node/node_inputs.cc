@@ -108,6 +108,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       return keeper_.on_record(message);
     case Message::kJoin:
       service_.on_heir({message.join().former_id()});
+      seeds_.on_join(message.join());
       return proposer_.on_join(message);
     case Message::kAgreement:
       return agreement_.on_message(message);

@@ -27,6 +27,21 @@ TEST_CASE("address: members that all moved find each other through the one they 
   }
 }
 
+TEST_CASE("address: members that all moved find each other through one that has lost its store") {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    OldDiskStory story(3, seed);
+    story.write_keys(0, 20, "v");
+    const std::vector<Address> homes{story.node(0).peer(), story.node(1).peer()};
+    for (size_t i = 0; i < 3; ++i) story.crash(i);
+    story.set_up_anew(2, true, "its store is lost");
+    story.move(2, homes);
+    for (const size_t i : {0, 1}) story.move(i, {Cluster::new_address(2)});
+    for (size_t i = 0; i < 3; ++i) story.start(i);
+    REQUIRE(story.run_until([&] { return story.node(2).metrics().has_its_data; }, seconds(90)));
+    story.check_all(2);
+  }
+}
+
 TEST_CASE("address: a cluster that has moved no longer calls where it was, and can move back") {
   Story story(3);
   story.form();

@@ -101,7 +101,8 @@ void SimNode::crash() {
 void SimNode::set_up_anew(std::vector<Address> join, bool replace, std::string repairs) {
   assert(!running());
   disk_.replace();
-  config_.former_id = {repairs.empty() ? 0 : placed_id_};
+  config_.former_id = {repairs.empty() ? 0 : place_.node_id()};
+  config_.former_cluster = repairs.empty() ? 0 : place_.cluster_id();
   self_ = 0;
   expiry_floor_ = 0;
   clock_floor_ = 0;  // another node id
@@ -133,7 +134,7 @@ void SimNode::stop() {
 
 void SimNode::end_life(EventKind kind, const std::string& reason) {
   record(kind);
-  if (const pb::Place place = node_->place(); !place.name().empty()) placed_id_ = place.node_id();
+  if (pb::Place place = node_->place(); !place.name().empty()) place_ = std::move(place);
   node_.reset();
   ++life_;
   paused_ = false;

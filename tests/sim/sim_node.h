@@ -166,7 +166,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   std::unique_ptr<node::Node> node_;
   uint64_t life_ = 0;
   uint64_t cluster_id_ = 0;
-  uint64_t placed_id_ = 0;     // as in the file PLACE
+  pb::Place place_;            // as in the file PLACE
   uint64_t self_ = 0;          // the node id it last signed with
   uint64_t clock_floor_ = 0;   // over all lives
   uint64_t expiry_floor_ = 0;  // over the lives of one disk

@@ -51,6 +51,10 @@ void Joiner::request(const Address& member) {
   if (listens && listens != context_.config.peer && !listens.is_unspecified()) {
     join.set_listens(listens.to_bytes());
   }
+  std::erase_if(callers_, [this](const auto& caller) {
+    return context_.now.at - caller.second > kCallerKeptMax;
+  });
+  for (const auto& [caller, at] : callers_) join.add_callers(caller.to_bytes());
   context_.send(member, Channel::kStream, message);
 }
 
@@ -95,8 +99,9 @@ void Joiner::on_gossip(const pb::Envelope& message) {
   if (timer_ == 0) return;
   const Address sender = Address::from_bytes(message.sender());
   const NodeConfig& config = context_.config;
-  const bool has_moved = config.former_cluster != 0 && cluster_id_ == 0 && asked_ > seeds_.size() &&
-                         std::ranges::count(config.left, sender) == 0;
+  const bool is_former = config.former_cluster != 0 && std::ranges::count(config.left, sender) == 0;
+  if (is_former && callers_.size() < kSeedsMax) callers_[sender] = context_.now.at;
+  const bool has_moved = is_former && cluster_id_ == 0 && asked_ > seeds_.size();
   if (has_moved || message.gossip().ping().target() == context_.self.value) learn(sender);
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -16,6 +17,8 @@ class Joiner final : public Part {
   static constexpr Duration kAskInterval = std::chrono::milliseconds(500);
   static constexpr uint32_t kAsksPerLogLine = 20;  // about ten seconds
   static constexpr size_t kSeedsMax = 64;          // more are not learnt
+  // Members call their seeds more often than this while they miss another one.
+  static constexpr Duration kCallerKeptMax = std::chrono::minutes(1);
   // An obstacle that does not pass within this time ends the attempt. It leaves time to find out
   // that a member whose name is to be taken over is dead.
   static constexpr Duration kRefusedMax = std::chrono::seconds(10);
@@ -40,7 +43,8 @@ class Joiner final : public Part {
 
   NodeContext& context_;
   std::vector<Address> seeds_;
-  uint64_t cluster_id_ = 0;  // as a member told; 0 until one has answered
+  std::map<Address, Instant> callers_;  // of its former cluster, with their last call
+  uint64_t cluster_id_ = 0;             // as a member told; 0 until one has answered
   uint32_t asked_ = 0;
   std::optional<Instant> refused_since_;
   Deadlines::Handle timer_ = 0;  // 0: not joining

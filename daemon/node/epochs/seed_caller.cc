@@ -1,6 +1,9 @@
 #include "daemon/node/epochs/seed_caller.h"
 
 #include <algorithm>
+#include <ranges>
+
+#include "daemon/node/epochs/joiner.h"
 
 namespace torc::node {
 
@@ -17,18 +20,25 @@ void SeedCaller::call() {
   });
   // Its disk may be from before the others joined, and they cannot call it at a new address.
   const bool may_be_old = members.size() == 1 && wait_ <= kAloneWaitMax;
-  for (const Address& seed : context_.config.join) {
-    if ((!is_whole || may_be_old) && seed != context_.config.peer && !is_met(seed))
-      context_.gossip->greet(seed);
+  if (is_whole && !may_be_old) return;
+  for (const Address& seed : context_.config.join) greet(seed);
+}
+
+void SeedCaller::on_join(const pb::JoinRequest& join) {
+  if (context_.named_in_topology({join.former_id()}) == nullptr) return;
+  for (const std::string& bytes : join.callers() | std::views::take(Joiner::kSeedsMax)) {
+    const Address caller = Address::from_bytes(bytes);
+    if (caller && std::ranges::count(context_.config.left, caller) == 0) greet(caller);
   }
 }
 
-bool SeedCaller::is_met(const Address& seed) const {
+void SeedCaller::greet(const Address& seed) {
   const auto& members = context_.view->topology().body().members();
-  return std::ranges::any_of(members, [&](const pb::TopologyMember& member) {
+  const bool is_met = std::ranges::any_of(members, [&](const pb::TopologyMember& member) {
     const NodeId id{member.id()};
     return context_.is_live(id) && context_.address_of(id) == seed;
   });
+  if (!is_met && seed != context_.config.peer) context_.gossip->greet(seed);
 }
 
 }  // namespace torc::node

@@ -21,11 +21,13 @@ class SeedCaller final : public Part {
   void start() { on_deadline(0); }
   // Now, as when a seed is new.
   void call();
+  // A seed that has lost its store cannot gossip. Its requests to join name those that call it.
+  void on_join(const pb::JoinRequest& join);
   void on_deadline(uint64_t cookie) override;
 
  private:
-  // Whether a living member is known there.
-  bool is_met(const Address& seed) const;
+  // Unless a living member is known there.
+  void greet(const Address& seed);
 
   NodeContext& context_;
   Duration wait_ = kFirstWait;
