@@ -148,6 +148,15 @@ bool has_tables(const fs::path& dir) {
   });
 }
 
+bool has_part_of_store(const fs::path& dir) {
+  std::error_code error;
+  const fs::directory_iterator files(dir, error);
+  return has_tables(dir) || log_bytes(dir) > 0 || std::ranges::any_of(files, [](const auto& file) {
+           const std::string name = file.path().filename();
+           return name.starts_with("MANIFEST-") && name != "MANIFEST-000001";
+         });
+}
+
 uint64_t log_bytes(const fs::path& dir) {
   uint64_t bytes = 0;
   std::error_code error;

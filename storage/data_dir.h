@@ -41,6 +41,10 @@ bool has_lost_synced_file(const std::filesystem::path& dir);
 // Whether there are tables of a store.
 bool has_tables(const std::filesystem::path& dir);
 
+// Whether there are files of a store that the creation of a new one would delete: tables, records
+// in a log, or a manifest other than the first, which a creation that was cut short leaves.
+bool has_part_of_store(const std::filesystem::path& dir);
+
 // The size of the store's logs. What they hold is written to tables before they are deleted, while
 // the store runs or when it is opened, and needs as much room again.
 uint64_t log_bytes(const std::filesystem::path& dir);

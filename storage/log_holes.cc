@@ -2,6 +2,8 @@
 
 #include <rocksdb/write_batch.h>
 
+#include <algorithm>
+
 namespace torc::storage {
 namespace {
 
@@ -33,6 +35,15 @@ rocksdb::WalFilter::WalProcessingOption LogHoles::LogRecordFound(unsigned long l
   }
   next_ = number + batch.Count();
   return WalProcessingOption::kContinueProcessing;
+}
+
+rocksdb::WalFilter::WalProcessingOption LogEnd::LogRecordFound(unsigned long long /*log*/,
+                                                               const std::string& /*file*/,
+                                                               const rocksdb::WriteBatch& batch,
+                                                               rocksdb::WriteBatch* /*new_batch*/,
+                                                               bool* /*batch_changed*/) {
+  next_ = std::max(next_, number_of(batch) + batch.Count());
+  return WalProcessingOption::kIgnoreCurrentRecord;
 }
 
 }  // namespace torc::storage

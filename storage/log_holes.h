@@ -36,4 +36,18 @@ class LogHoles final : public rocksdb::WalFilter {
   uint64_t next_ = 0;  // the number that the next record begins with; 0: any
 };
 
+// Finds the number at which the logs end, and has nothing replayed.
+class LogEnd final : public rocksdb::WalFilter {
+ public:
+  const char* Name() const override { return "torc.LogEnd"; }
+  WalProcessingOption LogRecordFound(unsigned long long log, const std::string& file,
+                                     const rocksdb::WriteBatch& batch,
+                                     rocksdb::WriteBatch* new_batch, bool* batch_changed) override;
+  // Of the last write; 0: the logs hold none.
+  uint64_t number() const { return next_ - 1; }
+
+ private:
+  uint64_t next_ = 1;
+};
+
 }  // namespace torc::storage

@@ -138,7 +138,7 @@ bool RocksEngine::is_new(const std::string& dir) {
   std::error_code error;
   const bool is_other_file = fs::exists(dir, error) && !fs::is_directory(dir, error);
   const auto format = read_format(dir);
-  const bool has_store = fs::exists(fs::path(dir) / "CURRENT", error) || has_tables(dir);
+  const bool has_store = fs::exists(fs::path(dir) / "CURRENT", error) || has_part_of_store(dir);
   return !is_other_file && format && !*format && !has_store;
 }
 
@@ -158,7 +158,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
 
   if (Status status = check_room_to_open(dir); !status.ok()) return std::unexpected(status);
   std::error_code error;
-  if (!*format && !fs::exists(fs::path(dir) / "CURRENT", error) && has_tables(dir)) {
+  if (!*format && !fs::exists(fs::path(dir) / "CURRENT", error) && has_part_of_store(dir)) {
     return std::unexpected(Status(StatusCode::kCorruption,
                                   "data directory " + dir +
                                       " holds a part of a store, as when it is still being copied: "
@@ -177,8 +177,9 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const uint64_t synced = accepts_loss ? 0 : SyncedMark::read(mark_path).value_or(0);
   auto holes = std::make_unique<LogHoles>(synced);
   options.wal_filter = holes.get();
-  const auto lost =
-      fs::exists(fs::path(dir) / "CURRENT", error) ? find_lost_writes(dir, options) : std::nullopt;
+  const auto lost = fs::exists(fs::path(dir) / "CURRENT", error)
+                        ? find_lost_writes(dir, options, synced)
+                        : std::nullopt;
   if (lost && (lost->are_in_tables || fs::exists(mark_path, error))) {
     const std::string way =
         lost->are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
@@ -206,11 +207,9 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   auto mark = SyncedMark::open(mark_path);
   if (!mark) return std::unexpected(mark.error());
   const uint64_t last = store->GetLatestSequenceNumber();
-  if (synced > last) {
+  if (synced > last) {  // the trial above needs hard links
     return std::unexpected(
-        Status(StatusCode::kCorruption,
-               "data directory " + dir + " has lost writes that were synced: its log ends at " +
-                   std::to_string(last) + " of " + std::to_string(synced) + ". " + advice));
+        Status(StatusCode::kCorruption, short_log_words(dir, last, synced) + ". " + advice));
   }
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::make_unique<Impl>(
       dir, std::move(holes), std::move(store), damage, jobs, *std::move(mark), memory)));

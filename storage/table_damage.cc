@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "storage/data_dir.h"
+#include "storage/log_holes.h"
 #include "storage/synced_mark.h"
 
 namespace torc::storage {
@@ -134,25 +135,21 @@ std::string link_manifest(const fs::path& dir, const fs::path& trial) {
   return error ? std::string() : name;
 }
 
-// `trial` has the manifest alone: it ends where the tables end that it lists.
-bool has_lost_writes(const fs::path& dir, const fs::path& trial, const rocksdb::Options& options,
-                     bool& has_unlisted) {
-  rocksdb::DB* opened = nullptr;
-  if (!rocksdb::DB::OpenForReadOnly(options, trial, &opened).ok()) return false;
-  const std::unique_ptr<rocksdb::DB> db(opened);
-  const std::set<fs::path> listed = tables_of(*db);
+// `db` has replayed no log: it ends where the tables end that its manifest lists.
+bool has_lost_writes(const fs::path& dir, rocksdb::DB& db, bool& has_unlisted) {
+  const std::set<fs::path> listed = tables_of(db);
   std::set<fs::path> present;
   for (const fs::path& table : files_of(dir, ".sst")) present.insert(table.filename());
   has_unlisted = !std::ranges::includes(listed, present);
   if (has_unlisted && !std::ranges::includes(present, listed)) return true;
   // A crash can leave tables that are not listed yet. Then the logs still have all that is in them.
   rocksdb::VectorLogPtr logs;
-  if (!link_logs(dir, trial) || !db->GetSortedWalFiles(logs).ok()) return false;
+  if (!db.GetSortedWalFiles(logs).ok()) return false;
   // An old log can be left over, as in a directory that was copied twice.
   uint64_t oldest_needed = 0;
-  db->GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest_needed);
+  db.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest_needed);
   std::erase_if(logs, [&](const auto& log) { return log->LogNumber() < oldest_needed; });
-  const uint64_t last = db->GetLatestSequenceNumber();
+  const uint64_t last = db.GetLatestSequenceNumber();
   if (!logs.empty()) return logs.front()->StartSequence() > last + 1;
   // Just after a flush they are empty.
   return has_unlisted && SyncedMark::read(dir / kSyncedFile).value_or(0) > last;
@@ -303,26 +300,44 @@ bool are_logs_whole(const std::string& dir, rocksdb::Options options) {
   return whole;
 }
 
-std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Options options) {
+std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Options options,
+                                           uint64_t synced) {
   // Another process that has the store open changes it meanwhile; then it will not open here.
   rocksdb::FileLock* lock = nullptr;
   if (!options.env->LockFile(fs::path(dir) / "LOCK", &lock).ok()) return {};
   const fs::path trial = fs::path(dir) / "manifest-trial";
   std::error_code error;
   fs::remove_all(trial, error);
-  options.create_if_missing = false;
-  options.paranoid_checks = false;  // whether the tables can be read is not the question
-  options.skip_checking_sst_file_sizes_on_db_open = true;
-  options.db_paths = {{dir, std::numeric_limits<uint64_t>::max()}};
+  LogEnd log_end;
+  rocksdb::Options reading = options;
+  reading.create_if_missing = false;
+  reading.paranoid_checks = false;  // whether the tables can be read is not the question
+  reading.skip_checking_sst_file_sizes_on_db_open = true;
+  reading.db_paths = {{dir, std::numeric_limits<uint64_t>::max()}};
+  reading.wal_filter = &log_end;
   const std::string manifest = link_manifest(dir, trial);
-  bool has_unlisted = false;
-  const bool has_lost = !manifest.empty() && has_lost_writes(dir, trial, options, has_unlisted);
+  std::optional<LostWrites> lost;
+  rocksdb::DB* opened = nullptr;
+  if (!manifest.empty() && link_logs(dir, trial) &&
+      rocksdb::DB::OpenForReadOnly(reading, trial, &opened).ok()) {
+    const std::unique_ptr<rocksdb::DB> db(opened);
+    const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
+    if (bool has_unlisted = false; has_lost_writes(dir, *db, has_unlisted)) {
+      lost = {(fs::path(dir) / manifest).string() +
+                  " has lost its end, or a log is gone: acknowledged writes are missing",
+              has_unlisted};
+    } else if (last < synced && are_logs_whole(dir, options)) {  // else opening names the damage
+      lost = {short_log_words(dir, last, synced)};
+    }
+  }
   fs::remove_all(trial, error);
   options.env->UnlockFile(lock);
-  if (!has_lost) return {};
-  return LostWrites{(fs::path(dir) / manifest).string() +
-                        " has lost its end, or a log is gone: acknowledged writes are missing",
-                    has_unlisted};
+  return lost;
+}
+
+std::string short_log_words(const std::string& dir, uint64_t last, uint64_t synced) {
+  return "data directory " + dir + " has lost writes that were synced: its log ends at " +
+         std::to_string(last) + " of " + std::to_string(synced);
 }
 
 }  // namespace torc::storage

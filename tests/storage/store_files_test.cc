@@ -3,8 +3,10 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <set>
 
 #include "storage/data_dir.h"
 #include "storage/rocks_engine.h"
@@ -186,6 +188,44 @@ TEST_CASE("rocks: files that cannot be opened for want of descriptors are no dam
   words += engine->damage();
   setrlimit(RLIMIT_NOFILE, &limit);
   CHECK(words.empty());
+}
+
+TEST_CASE("rocks: a store that is refused while it is copied opens once the copy is complete") {
+  const TempDir dir;
+  for (const char* key : {"in a table", "in the log"}) {
+    const auto engine = RocksEngine::open(dir.data());
+    REQUIRE((*engine)->write(std::vector<Mutation>{{key, "first"}}, true).ok());
+    REQUIRE((*engine)->write(std::vector<Mutation>{{key, "second"}}, true).ok());
+  }
+  const fs::path copy = dir.path() / "copy";
+  std::set<fs::path> copied;
+  const auto copy_files = [&](std::string_view part_of_name) {
+    fs::create_directory(copy);
+    for (const auto& file : fs::directory_iterator(dir.data())) {
+      const fs::path name = file.path().filename();
+      if (!name.string().contains(part_of_name) || !copied.insert(name).second) continue;
+      fs::copy_file(file, copy / name, fs::copy_options::overwrite_existing);
+    }
+  };
+  SUBCASE("it has only the log") {
+    copy_files(".log");
+  }
+  SUBCASE("it has only the manifest") {
+    copy_files("MANIFEST");
+  }
+  SUBCASE("it lacks the end of the log") {
+    copy_files("");
+    const auto log = std::ranges::find(copied, ".log", &fs::path::extension);
+    fs::resize_file(copy / *log, fs::file_size(copy / *log) - 5);
+    copied.erase(log);
+  }
+  REQUIRE_FALSE(RocksEngine::open(copy));
+  copy_files("");
+  const auto engine = RocksEngine::open(copy);
+  REQUIRE(engine);
+  for (const auto& value :
+       (*engine)->multi_get(std::vector<std::string>{"in a table", "in the log"}))
+    CHECK(value.value() == "second");
 }
 
 TEST_CASE("rocks: a table that an operator has renamed is no part of a store") {
