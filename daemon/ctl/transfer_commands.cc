@@ -192,13 +192,15 @@ Outcome export_keys(Client& client) {
                            " keys, and is not complete: " + why);
   };
   std::string cursor = "0";
-  std::string_view scan = "TORC.SCAN";  // Redis and older versions have only SCAN
+  // Redis, older versions and users with patterns of keys have only SCAN.
+  std::string_view scan = "TORC.SCAN";
   const auto next_page = [&] {
     return only(ask_with_retries(client, {{scan, cursor, "COUNT", kScanCount}}));
   };
   do {
     auto page = next_page();
-    if (!page && page.error().starts_with("ERR unknown command")) {
+    if (!page &&
+        (page.error().starts_with("ERR unknown command") || page.error().starts_with("NOPERM"))) {
       scan = "SCAN";
       page = next_page();
     }

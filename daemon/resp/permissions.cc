@@ -31,6 +31,11 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
   if (command.flags.starts_with("admin") && !user.is_admin) {
     return refuse(user, command, "admin", action);
   }
+  // Its cursor can be any key, and shows which keys follow.
+  if (command.handler == handlers::scan_all && !user.may_use_all()) {
+    answer_error("NOPERM 'torc.scan' is for users who may use all keys: use SCAN", action);
+    return false;
+  }
   if (command.first_key == 0) return true;
   const size_t end = command.last_key < 0
                          ? arguments.size() + 1 - static_cast<size_t>(-command.last_key)

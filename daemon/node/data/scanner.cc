@@ -102,6 +102,7 @@ void Scanner::admit() {
     call.timer = context_.deadlines.set(
         call.came_at + request_timeout(*context_.view) + kPagesFirst, *this, last_number_);
     call.glob.emplace(call.pattern);
+    call.batch_max = batch_max_;
     read_on(last_number_, call);
   }
 }
@@ -110,7 +111,8 @@ void Scanner::read_on(uint32_t number, Call& call) {
   const auto first = static_cast<uint32_t>(call.cursor >> kPositionBits);
   const uint32_t left = kPagesAtOnce - std::min(pages_awaited_, kPagesAtOnce - 1);
   const uint32_t share = std::min(left, static_cast<uint32_t>(kPagesAtOnce / calls_.size()));
-  const uint32_t count = std::min({call.batch, share, context_.view->partitions() - first});
+  const uint32_t count =
+      std::min({call.batch, call.batch_max, share, context_.view->partitions() - first});
   call.pages.assign(count, std::nullopt);
   call.awaited = count;
   call.taken = call.steps = 0;
@@ -118,7 +120,7 @@ void Scanner::read_on(uint32_t number, Call& call) {
   for (uint32_t i = 0; i < count; ++i) {
     coordinator_.read_page(RequestId{number} << kPlaceBits | i, first + i,
                            {.from = i == 0 ? static_cast<uint32_t>(call.cursor) : 0,
-                            .keys_max = call.count - std::min(call.looked_at, call.count - 1),
+                            .keys_max = call.count - call.looked_at,
                             .level = call.level,
                             .wanted = call.wanted,
                             .after = i == 0 ? call.after : std::nullopt});
@@ -161,7 +163,7 @@ void Scanner::on_deadline(uint64_t cookie) {
   call.timer = 0;
   if (call.wants_all) {
     finish(call, ErrorReply{ErrorReply::kError, kTooSlowWords});
-  } else if (!call.has_progress()) {
+  } else if (call.cursor == call.begin) {
     finish(call, ErrorReply{ErrorReply::kTimeout, "too few replicas have sent their keys in time"});
   } else {
     finish(call, ScanReply{call.cursor, std::move(call.keys)});
@@ -180,6 +182,7 @@ void Scanner::take_turn(uint32_t number) {
 }
 
 Scanner::Next Scanner::take_pages(Call& call) {
+  bool is_cut_short = false;
   for (uint64_t steps = 0; call.taken < call.pages.size();) {
     if (steps >= kStepsOfTurn) {
       if (context_.now.at < call.ends_at) return Next::kTurn;
@@ -189,7 +192,7 @@ Scanner::Next Scanner::take_pages(Call& call) {
     auto* page = std::get_if<ScanReply>(&*reply);
     if (page == nullptr) {
       // What was found before is worth an answer; the next call begins with the trouble.
-      if (call.wants_all || !call.has_progress()) return finish(call, *reply);
+      if (call.wants_all || call.cursor == call.begin) return finish(call, *reply);
       return finish(call, ScanReply{call.cursor, std::move(call.keys)});
     }
     const std::optional<uint64_t> page_steps = take_keys(call, page->keys);
@@ -198,7 +201,7 @@ Scanner::Next Scanner::take_pages(Call& call) {
     if (call.steps >= kStepsOfTurn) steps_.take(taken, kStepsPerSecond, context_.now.at);
     if (!page_steps) return finish(call, ErrorReply{ErrorReply::kTooBig, kTooManyStepsWords});
     const uint64_t partition = call.cursor >> kPositionBits;
-    if (page->after && call.is_exhaustive) return go_on_behind(call, *std::move(page->after));
+    if (page->after && call.is_exhaustive) return finish_behind(call, *std::move(page->after));
     if (page->after) {
       context_.env.log(
           LogLevel::kWarning,
@@ -214,9 +217,11 @@ Scanner::Next Scanner::take_pages(Call& call) {
       return finish(call, ScanReply{0, std::move(call.keys)});
     }
     // A page that does not end its partition would leave a gap before the next one.
-    if (!ends) call.batch = 0;
+    is_cut_short = !ends && call.looked_at < call.count;
     if (!ends || call.looked_at >= call.count || found_bytes_ >= kFoundBytesMax) break;
   }
+  const auto grown = std::min(kBatchGrowth * static_cast<uint32_t>(call.taken), kPartitionsAtOnce);
+  batch_max_ = call.batch_max = is_cut_short ? 1 : std::max(call.batch_max, grown);
   return end_batch(call);
 }
 
@@ -236,24 +241,15 @@ std::optional<uint64_t> Scanner::take_keys(Call& call, std::vector<std::string>&
   return steps + user_steps;
 }
 
-Scanner::Next Scanner::go_on_behind(Call& call, std::string key) {
+Scanner::Next Scanner::finish_behind(Call& call, std::string key) {
+  batch_max_ = 1;
   const uint64_t cursor = call.cursor >> kPositionBits << kPositionBits | storage::position_of(key);
   if (cursor == call.cursor && key <= call.after) {
     return finish(call, ErrorReply{ErrorReply::kError,
                                    "an owner runs an older version, which cannot list all keys of "
                                    "one hash"});
   }
-  uint64_t steps = 0;
-  if (!call.visible || any_matches(*call.visible, key, steps)) {
-    return finish(call, ScanReply{cursor, std::move(call.keys), std::move(key)});
-  }
-  if (found_bytes_ >= kFoundBytesMax) {
-    return finish(call, ErrorReply{ErrorReply::kBusy, "scans hold too many keys"});
-  }
-  call.cursor = cursor;
-  call.after = std::move(key);
-  call.batch = 1;
-  return Next::kBatch;
+  return finish(call, ScanReply{cursor, std::move(call.keys), std::move(key)});
 }
 
 Scanner::Next Scanner::end_batch(Call& call) {
@@ -263,9 +259,7 @@ Scanner::Next Scanner::end_batch(Call& call) {
     // As many partitions as should hold the rest, by those that this call has read.
     const uint64_t passed = 1 + ((call.cursor - call.begin) >> kPositionBits);
     const uint64_t rest = (call.count - call.looked_at) * passed / std::max(call.looked_at, 1u);
-    call.batch = call.batch == 0
-                     ? 1
-                     : static_cast<uint32_t>(std::clamp<uint64_t>(rest, 1, kPartitionsAtOnce));
+    call.batch = static_cast<uint32_t>(std::clamp<uint64_t>(rest, 1, kPartitionsAtOnce));
     return Next::kBatch;
   }
   if (!call.wants_all) return finish(call, ScanReply{call.cursor, std::move(call.keys)});

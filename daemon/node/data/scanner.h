@@ -31,6 +31,9 @@ class Scanner final : public Part {
   static constexpr Duration kWaitMax = std::chrono::seconds(2);
   // Few keys are in many partitions, and a busy machine makes each batch wait for its turn.
   static constexpr uint32_t kPartitionsAtOnce = 256;
+  // The pages behind one that is too small for its partition were read in vain. The next batch then
+  // has one page, also that of the next call, and each further one at most so many times more.
+  static constexpr uint32_t kBatchGrowth = 4;
   static constexpr uint32_t kPagesAtOnce = 512;  // of all calls, and one more for each
   // Of the keys that all calls have found.
   static constexpr size_t kFoundBytesMax = 48 << 20;
@@ -74,20 +77,17 @@ class Scanner final : public Part {
 
     uint64_t begin = 0;  // as cursors
     uint64_t cursor = 0;
-    // A key at the cursor, behind which the next page begins: that of the request, or one that the
-    // client may not see. No answer ends there.
-    std::optional<std::string> after{};
+    std::optional<std::string> after{};  // a key at `begin`, until the page behind it has come
     uint32_t looked_at = 0;
     std::vector<std::string> keys{};
     size_t found_bytes = 0;  // of the keys
 
     uint32_t batch = 1;                         // partitions to read at once
+    uint32_t batch_max = 1;                     // see kBatchGrowth
     std::vector<std::optional<Reply>> pages{};  // of this batch
     size_t awaited = 0;
     size_t taken = 0;    // of the pages
     uint64_t steps = 0;  // that all of them take, at most
-
-    bool has_progress() const { return cursor != begin && !after; }
   };
 
   void add(Call call);
@@ -102,7 +102,7 @@ class Scanner final : public Part {
   // Keeps those that are wanted, and returns the steps; nullopt: they are too many.
   std::optional<uint64_t> take_keys(Call& call, std::vector<std::string>& keys);
   // The page has ended behind this key, and more of its position may follow.
-  Next go_on_behind(Call& call, std::string key);
+  Next finish_behind(Call& call, std::string key);
   Next end_batch(Call& call);
   Next finish(Call& call, Reply reply);
 
@@ -111,6 +111,8 @@ class Scanner final : public Part {
   std::map<uint32_t, Call> calls_;  // by number
   std::deque<Call> waiting_;
   uint32_t last_number_ = 0;
+  uint32_t batch_max_ = kPartitionsAtOnce;  // of the call that took in the last batch
+
   size_t found_bytes_ = 0;      // of all calls
   uint32_t pages_awaited_ = 0;  // likewise, until their batch has been taken in
   std::deque<uint32_t> ready_;  // calls whose batch has come

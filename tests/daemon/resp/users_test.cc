@@ -138,6 +138,7 @@ TEST_CASE("users: each right is needed, and its error names it") {
             .starts_with("-NOPERM 'torc.plan' needs the right 'admin'"));
   CHECK(talk.say({"GET", "app:1"}) == "$-1\r\n");
   CHECK(talk.say({"INFO"}).starts_with("$"));
+  CHECK(talk.say({"TORC.SCAN", "0"}).starts_with("-NOPERM 'torc.scan' is for users who may use"));
 
   talk.log_in("writer");
   CHECK(talk.say({"SET", "app:1", "v"}) == "+OK\r\n");

@@ -14,7 +14,7 @@ namespace {
 
 // A daemon that has all keys, and the usual number of partitions.
 struct ScannerStory : DataEnv {
-  ScannerStory() : DataEnv(1, 1, 4096) {}
+  explicit ScannerStory(uint32_t partitions = 4096) : DataEnv(1, 1, partitions) {}
 
   void add_keys(size_t count, size_t bytes) {
     for (size_t i = 0; i < count; ++i) {
@@ -57,6 +57,27 @@ TEST_CASE("scanner: a few keys in many partitions are found in a few rounds") {
   story.scanner.on_scan(2, {.count = 10, .level = {}});
   CHECK(story.run() <= 3);
   CHECK(story.reply<ScanReply>(2)->keys.size() >= 10);
+}
+
+TEST_CASE("scanner: few pages are read in vain where a partition needs several") {
+  ScannerStory story(64);
+  const std::string value(600'000, 'v');  // two end a page
+  const std::string record =
+      storage::encode({.version = {1, id_of(1)}, .value = value, .expiry = {}});
+  for (size_t i = 0; i < 300; ++i) story.store("key" + std::to_string(i), record);
+  size_t keys = 0;
+  ScanRequest request{.count = 1000, .level = {}};
+  for (RequestId id = 1; id == 1 || request.cursor != 0; ++id) {
+    story.scanner.on_scan(id, request);
+    story.pages += story.submitted.size();
+    story.run_storage();
+    story.wait_ms(300);  // the call ends with its first batch
+    story.scanner.follow_up();
+    keys += story.reply<ScanReply>(id)->keys.size();
+    request.cursor = story.reply<ScanReply>(id)->cursor;
+  }
+  CHECK(keys == 300);
+  CHECK(story.pages < 600);
 }
 
 TEST_CASE("scanner: a slow batch does not keep a call beyond the time of a request") {
@@ -142,7 +163,7 @@ TEST_CASE("scanner: the keys that all calls have found take a limited memory") {
   CHECK(story.reply<ScanReply>(id)->keys.size() == 1);
 }
 
-TEST_CASE("scanner: an exhaustive scan lists all keys of one hash, and names no hidden one") {
+TEST_CASE("scanner: an exhaustive scan lists all keys of one hash") {
   ScannerStory story;
   std::set<std::string> all;
   for (uint32_t k = 0; k < 60; ++k) {
@@ -165,9 +186,6 @@ TEST_CASE("scanner: an exhaustive scan lists all keys of one hash, and names no 
   };
   CHECK(scan({.level = {}}).size() == 18);  // 1 MiB
   CHECK((scan({.level = {}, .is_exhaustive = true}) == all));
-  const std::string& last = *all.rbegin();
-  const auto own = visible(1, "????" + last.substr(4, 1) + "*");
-  CHECK((scan({.level = {}, .visible = own, .is_exhaustive = true}) == std::set{last}));
 
   story.scanner.on_scan(++id, {.level = {}, .is_exhaustive = true, .after = "of another hash"});
   CHECK(story.error(id, ErrorReply::kError).message == "invalid cursor");
