@@ -9,10 +9,10 @@ namespace torc::node {
 
 void Node::Impl::wake(Duration slept) {
   if (slept >= Twin::kPauseMin) twin_.on_pause();
-  if (slept > ClockWatch::kSleepMax && is_member()) {
-    const int64_t ms = slept / std::chrono::milliseconds(1);
-    expiry_clock_.on_long_sleep(ms);
-    clock_watch_.on_long_sleep(ms);
+  if (is_member()) {
+    expiry_clock_.on_sleep(slept);
+    if (slept > ClockWatch::kSleepMax)
+      clock_watch_.on_long_sleep(slept / std::chrono::milliseconds(1));
   }
   clock_watch_.notice_sleep();
 }

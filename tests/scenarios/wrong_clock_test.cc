@@ -71,6 +71,38 @@ TEST_CASE("expiry: a member that restarts still knows that a majority was ahead"
   story.check_all("new", "v");
 }
 
+TEST_CASE("expiry: short suspensions take nothing from a lifetime, also if measured too long") {
+  ExpiryStory story;
+  for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(8));
+  story.set_for(0, "old", 100);
+  story.run_for(seconds(1));
+  story.check_all("old", "(nothing)");
+  for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
+  story.run_for(seconds(15));
+  story.set_for(0, "k", 70'000);
+  for (const size_t i : {2, 2, 1, 2, 1, 0}) {
+    story.node(i).pause();
+    story.run_for(std::chrono::milliseconds(300));
+    story.node(i).resume_late(seconds(9));
+    story.node(i).wall().correct();
+    story.run_for(seconds(10));
+  }
+  story.check_all("k", "v");
+
+  // Nor from one that begins right after it, before the others are heard.
+  story.isolate(2);
+  story.run_for(std::chrono::milliseconds(100));
+  story.node(2).pause();
+  story.run_for(seconds(4));
+  story.node(2).resume();
+  story.submit(2, put_request("after", "v", 10'000), [](const node::Reply*) {});
+  story.run_for(seconds(1));
+  story.heal_network();
+  story.run_for(seconds(8));
+  story.check_all("after", "v");
+}
+
 TEST_CASE("expiry: a clock that jumps during a guess makes no majority with one that is gone") {
   GuessStory story(1);
   story.run_for(seconds(8));

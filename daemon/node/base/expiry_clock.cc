@@ -29,6 +29,7 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   context_.deadlines.set(context_.now.at + kLookInterval, *this, 0);
   const std::optional<uint64_t> now = cluster_ms();
   context_.is_time_ahead = false;
+  if (context_.now.at - woke_at_ >= ClockWatch::kDeafAfterSleep) unslept_floor_ = {};
   if (!now) return;
   drop_lone_floor();
   const uint64_t ahead = ahead_ms();
@@ -61,7 +62,11 @@ void ExpiryClock::on_peer_time(NodeId peer, int64_t ms) {
   if (ms <= 0 || ms - kLoneMs > context_.cluster_ms().value_or(0)) lone_since_ms_.reset();
 }
 
-void ExpiryClock::on_long_sleep(int64_t ms) {
+void ExpiryClock::on_sleep(Duration slept) {
+  woke_at_ = context_.now.at;
+  unslept_floor_.raise(now_at(context_.majority_floor), context_.monotonic_ms());
+  if (slept > ClockWatch::kSleepMax) unslept_floor_ = {};
+  const int64_t ms = slept / std::chrono::milliseconds(1);
   context_.own_floor.seen_at_ms += ms;
   context_.majority_floor.seen_at_ms += ms;
   peer_floors_.clear();
@@ -184,7 +189,7 @@ std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
   // A key that is past for the old owners or for the new ones cannot be read.
   floor = std::max(floor, floor_of_most(context_.view->next_owners(partition), 0));
   // Owners that are away rise to this when they return.
-  return std::max({*time, floor, now_at(context_.majority_floor)});
+  return std::max({*time, floor, now_at(context_.majority_floor), now_at(unslept_floor_)});
 }
 
 std::optional<uint64_t> ExpiryClock::cluster_ms() const {

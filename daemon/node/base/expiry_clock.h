@@ -114,8 +114,9 @@ class ExpiryClock final : public Part {
 
   // The cluster's time as that member has it; 0: it is not sure.
   void on_peer_time(NodeId peer, int64_t ms);
-  // As ClockWatch::on_long_sleep(). Floors stand still meanwhile, as for a daemon that is down.
-  void on_long_sleep(int64_t ms);
+  // Floors stand still meanwhile, as for a daemon that is down: a machine can measure a suspension
+  // too long, and would pass that on as the floor of a majority.
+  void on_sleep(Duration slept);
   void on_view_changed(const ClusterView* before);
 
   // The floor that came last with a copy from this member, and when.
@@ -168,7 +169,11 @@ class ExpiryClock final : public Part {
   std::optional<int64_t> lone_since_ms_;        // monotonic
   std::optional<int64_t> waits_since_ms_;       // likewise, of share_of()
   std::map<NodeId, RunningFloor> peer_floors_;  // of the topology's members, as they last told
-  std::string ahead_alarm_;                     // empty when there is none
+  // That of a majority if a short sleep was measured right: lifetimes count from it until the
+  // others are heard again.
+  RunningFloor unslept_floor_;
+  Instant woke_at_{};
+  std::string ahead_alarm_;  // empty when there is none
 };
 
 }  // namespace torc::node
