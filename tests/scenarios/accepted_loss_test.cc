@@ -120,6 +120,30 @@ TEST_CASE("accepted loss: the only member that knows of the deletions returns la
   }
 }
 
+TEST_CASE("accepted loss: another disk that is behind keeps what only it holds") {
+  LossStory story(1);
+  story.keep_copy(0);
+  story.crash(1);
+  story.write_keys(0, 20, "only at n1 and n3");
+  story.keep_copy(2);
+  REQUIRE(story.set(0, "lost", "v") == "OK");
+  story.run_for(seconds(3));
+  story.start(1);
+  story.run_for(milliseconds(200));  // n2 hears how far the disks are
+  story.go_back(0);
+  story.go_back(2);
+  story.run_for(seconds(3));
+  story.accept(0, 0);
+  story.run_for(seconds(10));
+  story.crash(0);
+  story.start(0);
+  story.run_for(seconds(10));
+  CHECK(story.repairs() == 0);
+  story.accept(2, 2);
+  story.run_for(seconds(60));
+  story.check_ending();
+}
+
 TEST_CASE("bad block: it is found though nobody reads or writes, and the daemon gets a copy") {
   LossStory story(1);
   story.spoil_key(1, "k7");

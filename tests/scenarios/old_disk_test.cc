@@ -288,7 +288,7 @@ TEST_CASE("old disk: a cluster of one has nobody to ask, and serves what it has"
   CHECK(story.repairs() == 0);
 }
 
-TEST_CASE("old disk: two of three give up nothing until an operator accepts the loss of one") {
+TEST_CASE("old disk: two of three give up nothing until an operator accepts their losses") {
   OldDiskStory story(3);
   story.write_keys(0, 20, "old");
   story.keep_copy(1);
@@ -304,14 +304,16 @@ TEST_CASE("old disk: two of three give up nothing until an operator accepts the 
   const auto accepted = story.call(0, node::AcceptLossRequest{"n2"});
   REQUIRE(accepted);
   CHECK(std::holds_alternative<node::TextReply>(*accepted));
-  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(20)));
+  story.run_for(seconds(20));
+  story.check_all(0);
+  story.call(0, node::AcceptLossRequest{"n3"});
   story.settle();
   for (size_t i = 0; i < 3; ++i) story.check_all(i);
   // It stays accepted.
   story.crash(1);
   story.start(1);
   story.settle();
-  CHECK(story.repairs() == 1);
+  CHECK(story.repairs() == 0);
 }
 
 TEST_CASE("old disk: who was told of a loss knows it when those who told are down") {

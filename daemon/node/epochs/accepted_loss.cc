@@ -75,6 +75,7 @@ void DiskDoubt::give_up_writes() {
     for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
       if (member.id() != context_.self.value) history_.add_to_catch_up(member.id());
     }
+    *history_.mutable_spared() = history_.to_catch_up();
   }
   store(kNote, held + kMarkLeap);
   for (const auto& [member, answer] : answers_) {
@@ -82,6 +83,14 @@ void DiskDoubt::give_up_writes() {
   }
   since_ = context_.now.at;
   set_confirmed(true);
+}
+
+void DiskDoubt::end_sparing(NodeId member) {
+  auto& members = *history_.mutable_spared();
+  const auto found = std::ranges::find(members, member.value);
+  if (found == members.end()) return;
+  members.erase(found);
+  store(kNote);
 }
 
 void DiskDoubt::catch_up_with(NodeId member) {

@@ -116,6 +116,7 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   const bool is_for_another = answer.asker() != context_.disk_mark.start;
   if (is_for_another || context_.named_in_topology(member) == nullptr) return;
   marks_.learn(answer.absent());
+  if (answer.is_sound()) end_sparing(member);
   const auto before = answers_.find(member);
   DiskMark seen{answer.seen(), answer.start()};
   // An older version does not tell starts apart, so only its first answer is about earlier ones.
@@ -342,6 +343,7 @@ void DiskDoubt::on_question(const pb::Envelope& message) {
   const pb::DiskQuestion& question = message.disk_question();
   if (!question.is_doubtful()) {
     marks_.follow(asker, question.judged_start(), {message.disk_mark(), message.disk_start()});
+    end_sparing(asker);
   }
   if (question.is_doubtful() || question.is_damaged()) {
     // What an operator has accepted covers no other loss.
@@ -365,7 +367,7 @@ void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unaske
   answer.set_asker(asker);
   answer.set_seen(seen.stored);
   answer.set_start(seen.start);
-  answer.set_is_sound(is_sound());
+  answer.set_is_sound(is_sound() && std::ranges::count(history_.spared(), member.value) == 0);
   answer.set_skips_damage(context_.skips_damage && !context_.is_doubtful);
   answer.set_serves_catch_up(true);
   answer.set_epoch(context_.view->epoch());

@@ -123,6 +123,8 @@ class DiskDoubt final : public Part {
   void judge();
   void set_confirmed(bool is_confirmed);
   void update_doubt();
+  // Its disk has lost no writes, or that was accepted (pb::DiskHistory).
+  void end_sparing(NodeId member);
   // The member was heard of.
   void catch_up_with(NodeId member);
   // Once nobody speaks of an earlier start.
