@@ -166,7 +166,7 @@ Outcome accept_loss(Client& client, const std::string& name, bool json) {
   print(json ? done->dump(2) + "\n"
              : name +
                    " goes on with what is left on its disk; "
-                   "an alarm records what it lost\n");
+                   "its log records the loss\n");
   return {};
 }
 

@@ -154,7 +154,7 @@ std::string Availability::to_string() const {
   if (unavailable > 0) {
     return std::string("some keys cannot be read at quorum, in ") +
            (unreadable.size() == 1 ? "partition " : "the partitions ") + numbers(unreadable) +
-           ": " + who;
+           ": " + who + (in_doubt.empty() ? "" : ". Writes can fail, too");
   }
   if (full > 0) {
     return std::to_string(full) + " of " + std::to_string(partitions) +

@@ -44,6 +44,7 @@ TEST_CASE("availability: a copy that cannot be read counts as one that is missin
   CHECK(availability_of(*view, all_but_n3, refusals)
             .to_string()
             .find("in the partitions 0, 1, 2, 3, 4 and 59 more: ") != std::string::npos);
+  CHECK(availability_of(*view, all_but_n3, refusals).to_string().ends_with("Writes can fail, too"));
   CHECK(availability_of(*view, all, refusals)
             .to_string()
             .starts_with("n2 serves no reads while its disk is in doubt or damaged, but"));
