@@ -148,10 +148,14 @@ bool has_tables(const fs::path& dir) {
   });
 }
 
+bool has_records(const fs::path& dir) {
+  return has_tables(dir) || log_bytes(dir) > 0;
+}
+
 bool has_part_of_store(const fs::path& dir) {
   std::error_code error;
   const fs::directory_iterator files(dir, error);
-  return has_tables(dir) || log_bytes(dir) > 0 || std::ranges::any_of(files, [](const auto& file) {
+  return has_records(dir) || std::ranges::any_of(files, [](const auto& file) {
            const std::string name = file.path().filename();
            return name.starts_with("MANIFEST-") && name != "MANIFEST-000001";
          });

@@ -41,8 +41,11 @@ bool has_lost_synced_file(const std::filesystem::path& dir);
 // Whether there are tables of a store.
 bool has_tables(const std::filesystem::path& dir);
 
-// Whether there are files of a store that the creation of a new one would delete: tables, records
-// in a log, or a manifest other than the first, which a creation that was cut short leaves.
+// Whether there are tables, or logs that are not empty.
+bool has_records(const std::filesystem::path& dir);
+
+// Whether there are files of a store that the creation of a new one would delete: records, or a
+// manifest. The first manifest does not count: a creation that was cut short leaves it.
 bool has_part_of_store(const std::filesystem::path& dir);
 
 // The size of the store's logs. What they hold is written to tables before they are deleted, while

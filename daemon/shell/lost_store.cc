@@ -58,10 +58,6 @@ bool is_note(const fs::path& file) {
   return file.filename() == kReason || file.filename() == kCopy;
 }
 
-bool has_records(const fs::path& dir) {
-  return storage::has_tables(dir) || storage::log_bytes(dir) > 0;
-}
-
 std::string encode(const pb::Place& place) {
   const std::string bytes = place.SerializeAsString();
   pb::Place end;
@@ -109,7 +105,8 @@ void LostStore::note_copy() {
 bool LostStore::has_copy() const {
   if (!reason()) return false;
   const auto noted = read_text(aside_ / kCopy);
-  return (noted && !noted->empty() && noted == read_text(dir_ / kIdentity)) || !has_records(dir_);
+  return (noted && !noted->empty() && noted == read_text(dir_ / kIdentity)) ||
+         !storage::has_records(dir_);
 }
 
 void LostStore::keep(std::error_code& error) {
