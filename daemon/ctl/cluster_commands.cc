@@ -84,14 +84,6 @@ const std::vector<Field> kHealth = {{"name", "NAME"},
                                     {"peer", "PEER"},
                                     {"id", "ID", kLeft, true}};
 
-std::string names(const Json& list) {
-  std::string text;
-  for (const Json& name : list) {
-    if (name.is_string()) text += (text.empty() ? "" : ", ") + name.get<std::string>();
-  }
-  return text;
-}
-
 // "no: n2 is dead; n3 is in epoch 4"
 std::string settled_text(const Json& status) {
   if (status.value("settled", Json()) == Json(true)) return "yes";
@@ -112,7 +104,7 @@ std::string repair_text(const Json& status) {
     text += ", " + hints + " writes kept for members that missed them";
   const Json waits = status.value("purge_waits_for", Json::array());
   if (!waits.empty())
-    text += "; deleted records are kept until " + names(waits) +
+    text += "; deleted records are kept until " + names_in(waits) +
             (waits.size() == 1 ? " is" : " are") + " back or removed";
   return text;
 }

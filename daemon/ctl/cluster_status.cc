@@ -98,4 +98,12 @@ std::expected<long long, std::string> fetch_time_ms(Client& client) {
          std::stoll(std::string(text_of(*(*time)->element[1]))) / 1000;
 }
 
+std::string names_in(const nlohmann::json& list) {
+  std::string text;
+  for (const auto& name : list) {
+    if (name.is_string()) text += (text.empty() ? "" : ", ") + name.get<std::string>();
+  }
+  return text;
+}
+
 }  // namespace torc::ctl

@@ -43,4 +43,7 @@ std::string lead_warning(uint64_t lead_ms, const std::string& remedy);
 // The cluster's time since the Unix epoch. Waits 5 s at each daemon that does not know it.
 std::expected<long long, std::string> fetch_time_ms(Client& client);
 
+// "n1, n2" for a list of names in a status.
+std::string names_in(const nlohmann::json& list);
+
 }  // namespace torc::ctl

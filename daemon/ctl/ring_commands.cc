@@ -115,10 +115,7 @@ Outcome all_copies_serve(const Json& status) {
     return std::unexpected(field(status, "service"));
   }
   // Such copies may serve until the next start.
-  std::string damaged;
-  for (const Json& name : status.value("damaged_stores", Json::array())) {
-    if (name.is_string()) damaged += (damaged.empty() ? "" : ", ") + name.get<std::string>();
-  }
+  const std::string damaged = names_in(status.value("damaged_stores", Json::array()));
   if (!damaged.empty()) return std::unexpected("the store is damaged at " + damaged);
   return {};
 }
