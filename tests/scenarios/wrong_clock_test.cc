@@ -71,15 +71,62 @@ TEST_CASE("expiry: a member that restarts still knows that a majority was ahead"
   story.check_all("new", "v");
 }
 
-TEST_CASE("expiry: short suspensions take nothing from a lifetime, also if measured too long") {
+TEST_CASE("expiry: one monotonic clock that runs fast takes nothing from a lifetime") {
   ExpiryStory story;
-  for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(kHourMs);
-  story.run_for(seconds(8));
   story.set_for(0, "old", 100);
   story.run_for(seconds(1));
   story.check_all("old", "(nothing)");
-  for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
-  story.run_for(seconds(15));
+  story.node(2).pause();
+  story.run_for(seconds(11));
+  story.node(2).resume();
+  story.run_for(seconds(5));
+  story.set_for(0, "k", 30'000);
+  for (int hop = 0; hop < 60; ++hop) {
+    story.node(2).pause();
+    story.node(2).resume_late(milliseconds(500));
+    story.node(2).wall().correct();
+    story.run_for(milliseconds(250));
+  }
+  story.run_for(seconds(13));
+  story.check_all("k", "v");
+  story.run_for(seconds(3));
+  story.check_all("k", "(nothing)");
+}
+
+// All clocks were an hour ahead, so keys expire by the floors.
+struct LeadStory : ExpiryStory {
+  LeadStory() {
+    for (size_t i = 0; i < 3; ++i) node(i).wall().jump(kHourMs);
+    run_for(seconds(8));
+    set_for(0, "old", 100);
+    run_for(seconds(1));
+    check_all("old", "(nothing)");
+    for (size_t i = 0; i < 3; ++i) node(i).wall().correct();
+    run_for(seconds(15));
+  }
+};
+
+TEST_CASE("expiry: after a pause of all members, a key that is found has time left") {
+  LeadStory story;
+  story.set_for(0, "k", 4000);
+  for (size_t i = 0; i < 3; ++i) story.node(i).pause();
+  story.run_for(seconds(6));
+  for (size_t i = 0; i < 3; ++i) story.node(i).resume();
+  int found = 0;
+  for (int tenths = 0; tenths < 80; ++tenths) {
+    story.run_for(milliseconds(100));
+    const auto reply = story.call(0, get_request("k"));
+    const auto& value = std::get<node::GetReply>(*reply);
+    if (!value.found) continue;
+    ++found;
+    CHECK(value.expires_at_ms + 100 > value.now_ms);
+  }
+  CHECK(found > 0);
+  story.check_all("k", "(nothing)");
+}
+
+TEST_CASE("expiry: short suspensions take nothing from a lifetime, also if measured too long") {
+  LeadStory story;
   story.set_for(0, "k", 70'000);
   for (const size_t i : {2, 2, 1, 2, 1, 0}) {
     story.node(i).pause();

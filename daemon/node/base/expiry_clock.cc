@@ -29,8 +29,10 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   context_.deadlines.set(context_.now.at + kLookInterval, *this, 0);
   const std::optional<uint64_t> now = cluster_ms();
   context_.is_time_ahead = false;
-  if (context_.now.at - woke_at_ >= ClockWatch::kDeafAfterSleep) unslept_floor_ = {};
   if (!now) return;
+  // It runs by the fastest monotonic clock of all members, so only while it is needed.
+  if (context_.is_time_sure && now_at(context_.majority_floor) <= *now)
+    context_.majority_floor = {};
   drop_lone_floor();
   const uint64_t ahead = ahead_ms();
   // All members rise to the floor of a majority, so up to that they agree.
@@ -50,9 +52,13 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
 void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority) {
   if (context_.named_in_topology(peer) == nullptr) return;
   peer_floors_[peer] = {floor, context_.monotonic_ms()};
-  if (floor <= cluster_ms().value_or(0)) return;  // as usual: the time decides
+  const std::optional<uint64_t> time = cluster_ms();
+  const uint64_t usual_max = time ? *time + ClockWatch::kClocksAgreeMs : 0;
+  if (floor <= usual_max) return;  // the time decides
   const size_t majority = membership::majority_of(context_.view->topology().body().members_size());
-  context_.majority_floor.raise(std::max(of_majority, floor_of(majority)), context_.monotonic_ms());
+  const uint64_t shared = std::max(of_majority, may_end_keys() ? floor_of(majority) : 0);
+  if (shared <= usual_max) return;
+  context_.majority_floor.raise(shared, context_.monotonic_ms());
   go_on_from(now_at(context_.majority_floor));
 }
 
@@ -63,9 +69,9 @@ void ExpiryClock::on_peer_time(NodeId peer, int64_t ms) {
 }
 
 void ExpiryClock::on_sleep(Duration slept) {
-  woke_at_ = context_.now.at;
-  unslept_floor_.raise(now_at(context_.majority_floor), context_.monotonic_ms());
-  if (slept > ClockWatch::kSleepMax) unslept_floor_ = {};
+  if (now_at(context_.majority_floor) > cluster_ms().value_or(0)) {
+    behind_until_ = context_.now.at + ClockWatch::kDeafAfterSleep;
+  }
   const int64_t ms = slept / std::chrono::milliseconds(1);
   context_.own_floor.seen_at_ms += ms;
   context_.majority_floor.seen_at_ms += ms;
@@ -189,7 +195,7 @@ std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
   // A key that is past for the old owners or for the new ones cannot be read.
   floor = std::max(floor, floor_of_most(context_.view->next_owners(partition), 0));
   // Owners that are away rise to this when they return.
-  return std::max({*time, floor, now_at(context_.majority_floor), now_at(unslept_floor_)});
+  return std::max({*time, floor, now_at(context_.majority_floor)});
 }
 
 std::optional<uint64_t> ExpiryClock::cluster_ms() const {

@@ -97,8 +97,8 @@ class ExpiryClock final : public Part {
   }
   // Only the time could tell whether this expiry is past, and it is unknown or a mere guess.
   bool cannot_tell(uint64_t expires_at) const { return expires_at > floor_ && !may_end_keys(); }
-  // After a sleep the floors of the others may have risen unheard.
-  bool has_just_woken() const { return watch_.has_just_woken(); }
+  // After a sleep the floors of the others may have risen unheard: no lifetime begins meanwhile.
+  bool has_just_woken() const { return watch_.has_just_woken() || context_.now.at < behind_until_; }
   // Durable.
   uint64_t floor() const { return floor_; }
 
@@ -169,10 +169,7 @@ class ExpiryClock final : public Part {
   std::optional<int64_t> lone_since_ms_;        // monotonic
   std::optional<int64_t> waits_since_ms_;       // likewise, of share_of()
   std::map<NodeId, RunningFloor> peer_floors_;  // of the topology's members, as they last told
-  // That of a majority if a short sleep was measured right: lifetimes count from it until the
-  // others are heard again.
-  RunningFloor unslept_floor_;
-  Instant woke_at_{};
+  Instant behind_until_{};   // floors ahead of the time have stood still, and are heard anew
   std::string ahead_alarm_;  // empty when there is none
 };
 
