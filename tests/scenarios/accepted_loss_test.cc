@@ -144,6 +144,30 @@ TEST_CASE("accepted loss: another disk that is behind keeps what only it holds")
   story.check_ending();
 }
 
+TEST_CASE("accepted loss: a disk that is behind takes no copy from one that gave up bad blocks") {
+  LossStory story(1);
+  story.crash(1);
+  story.write(0, "k7", "only at n1 and n3");
+  story.keep_copy(2);
+  REQUIRE(story.set(0, "lost", "v") == "OK");
+  story.run_for(seconds(3));
+  story.spoil_key(0, "k7");
+  story.go_back(2);
+  story.read(0, "k7");
+  story.crash(0);  // its hints for n2 end here
+  story.start(0);
+  story.start(1);
+  story.run_for(seconds(3));
+  story.read(0, "k7");
+  story.run_for(seconds(10));
+  story.accept(0, 0);
+  story.run_for(seconds(30));
+  CHECK(story.repairs() == 0);
+  story.accept(2, 2);
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(120)));
+  story.check_ending();
+}
+
 TEST_CASE("bad block: it is found though nobody reads or writes, and the daemon gets a copy") {
   LossStory story(1);
   story.spoil_key(1, "k7");

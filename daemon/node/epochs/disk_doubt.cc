@@ -269,9 +269,11 @@ void DiskDoubt::repair() {
   const auto votes = static_cast<size_t>(std::ranges::count_if(voters, answers));
   const auto can_give = [&](NodeId member) {
     if (!answers(member)) return false;
+    if (answers_.at(member).is_sound) return true;
+    // A disk that is behind hands nothing on, and may hold what that member cannot read.
+    if (!answers_.at(member).skips_damage || context_.has_lost_writes) return false;
     // Of two that would copy from each other, the one with the lower id goes first.
-    const bool stays = !context_.skips_damage || context_.self < member;
-    return answers_.at(member).is_sound || (answers_.at(member).skips_damage && stays);
+    return !context_.skips_damage || context_.self < member;
   };
   // If all sources lack some blocks, this store may have the last copy of what was in them.
   const auto is_whole = [&](NodeId member) {
