@@ -149,14 +149,15 @@ void Coordinator::on_merge_reply(pb::Envelope& message) {
   const pb::MergeReply& reply = message.merge_reply();
   OperationEntry* entry = table_.find(reply.operation());
   if (entry == nullptr) return;
-  entry->operation->on_merge_outcome(NodeId{message.from()},
-                                     {.status = reply.status(),
-                                      .epoch = reply.epoch(),
-                                      .stale = {reply.stale_hlc(), NodeId{reply.stale_node()}},
-                                      .existed = reply.existed(),
-                                      .before = {reply.before_hlc(), NodeId{reply.before_node()}},
-                                      .before_expiry = reply.before_expiry(),
-                                      .before_expires_at = reply.before_expires_at()});
+  entry->operation->on_merge_outcome(
+      NodeId{message.from()},
+      {.status = reply.status(),
+       .epoch = reply.epoch(),
+       .stale = {reply.stale_hlc(), NodeId{reply.stale_node()}},
+       .before = {.existed = reply.existed(),
+                  .version = {reply.before_hlc(), NodeId{reply.before_node()}},
+                  .expiry = reply.before_expiry(),
+                  .expires_at = reply.before_expires_at()}});
   settle(OperationTable::slot_of(reply.operation()));
 }
 

@@ -8,13 +8,14 @@ namespace torc::node {
 
 void PutOperation::note_before(const MergeOutcome& outcome) {
   // A record of an earlier attempt is this request's own.
-  const bool is_own = outcome.before.node == context().self && outcome.before >= first_version_;
-  const std::pair before{outcome.before, outcome.before_expiry};
-  if (is_own || !outcome.before || before < before_) return;
+  const Replaced& found = outcome.before;
+  const bool is_own = found.version.node == context().self && found.version >= first_version_;
+  const std::pair before{found.version, found.expiry};
+  if (is_own || !found.version || before < before_) return;
   // An owner that does not know the time takes every value for alive.
-  existed_ = outcome.existed && (existed_ || before > before_);
+  existed_ = found.existed && (existed_ || before > before_);
   before_ = before;
-  before_expires_at_ = outcome.before_expires_at;
+  before_expires_at_ = found.expires_at;
 }
 
 bool PutOperation::has_existed() const {

@@ -116,7 +116,7 @@ class PutOperation : public Operation {
   std::vector<uint64_t> sent_;                    // HLCs of the versions that some replica may have
   std::pair<storage::Version, uint64_t> before_;  // the newest value and expiry that a replica had
   bool existed_ = false;                          // `before_` was a live value, as its owners say
-  uint64_t before_expires_at_ = 0;                // as in MergeOutcome
+  uint64_t before_expires_at_ = 0;                // as in Replaced
   pb::Envelope merge_;                            // the key and the record live in it
   Quorum quorum_;
   QuorumTally tally_;

@@ -18,11 +18,6 @@ constexpr uint32_t kPageBytesMax = 64 * 1024;
 // The alarm about an error of the disk ends with the first success so long after the last one.
 constexpr Duration kErrorShown = std::chrono::minutes(10);
 
-// BUSY: the storage queue was full and has done nothing, so the request can be sent again.
-pb::ReplicaStatus refusal_of(const Status& status) {
-  return status.code() == StatusCode::kBusy ? pb::BUSY : pb::STORAGE_ERROR;
-}
-
 }  // namespace
 
 void Replica::on_merge(pb::Envelope& message) {
@@ -65,6 +60,7 @@ void Replica::on_merge(pb::Envelope& message) {
     return;
   }
   Pending pending{.is_merge = true,
+                  .is_of_client = command.kind == pb::MergeRequest::WRITE,
                   .operation = request.operation(),
                   .partition = request.partition(),
                   .bytes = request.key().size() + command.record.size(),
@@ -140,6 +136,7 @@ pb::ReplicaStatus Replica::merge_local(uint64_t operation, uint64_t epoch, uint3
   if (status == pb::OK) status = check_write(command.key, command);
   if (status != pb::OK) return status;
   const uint64_t cookie = admit({.is_merge = true,
+                                 .is_of_client = command.kind == pb::MergeRequest::WRITE,
                                  .local = true,
                                  .operation = operation,
                                  .partition = partition,
@@ -284,33 +281,6 @@ void Replica::watch_disk(const Pending& request, const Status& status) {
     default:
       failed_at_ = context_.now.at;
       if (failing_disk_.empty()) context_.restate(failing_disk_, text());
-  }
-}
-
-void Replica::finish_merge(const Pending& request, const storage::StorageResult& result) {
-  MergeOutcome outcome{.status = refusal_of(result.status), .epoch = own_epoch()};
-  if (result.status.ok()) {
-    const auto& merged = std::get<storage::MergeRecordResult>(result.value);
-    if (merged.key) context_.large_records.note(*merged.key, merged.record_bytes);
-    outcome.existed = merged.existed;
-    outcome.before = merged.before;
-    outcome.before_expiry = merged.before_expiry;
-    outcome.before_expires_at = merged.before_expires_at;
-    // A record with only an expiry has no value version, so it cannot be STALE.
-    const bool stale = request.version && merged.stored > request.version;
-    outcome.status = merged.wrong_type ? pb::WRONG_TYPE : stale ? pb::STALE : pb::OK;
-    if (stale) outcome.stale = merged.stored;
-    if (merged.refused) {
-      outcome = {.status = pb::OUTDATED, .epoch = own_epoch(), .stale = {fence_.closed(), {}}};
-    }
-    if (merged.outvoted) {
-      outcome = {.status = pb::PROMISED, .epoch = own_epoch(), .stale = {promised(), {}}};
-    }
-  }
-  if (request.local) {
-    sink_->on_local_merge(request.operation, outcome);
-  } else {
-    reply_merge(request.reply_to, request.operation, outcome);
   }
 }
 

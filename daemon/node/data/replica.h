@@ -20,6 +20,7 @@
 #include "daemon/node/base/purge_fence.h"
 #include "daemon/node/base/slot_table.h"
 #include "daemon/node/data/key_promises.h"
+#include "daemon/node/data/recent_deletions.h"
 #include "daemon/node/data/topology_hooks.h"
 
 namespace torc::node {
@@ -48,10 +49,7 @@ struct MergeOutcome {
   uint64_t epoch = 0;
   // STALE: the newer version; CLOSED, OUTDATED: the fence, as one; PROMISED: the newest ballot
   storage::Version stale{};
-  bool existed = false;            // the key had a live value before
-  storage::Version before{};       // the version stored before, live or not
-  uint64_t before_expiry = 0;      // when its expiry was set (HLC); 0: never
-  uint64_t before_expires_at = 0;  // ms since the Unix epoch; 0: never, or it was no value
+  Replaced before{};
 };
 struct ReadOutcome {
   pb::ReplicaStatus status = pb::OK;
@@ -167,6 +165,7 @@ class Replica final : public Part {
   // A request in the storage queue.
   struct Pending {
     bool is_merge = false;
+    bool is_of_client = false;  // a write, and no repair
     bool is_page = false;
     bool local = false;
     bool summary = false;   // may leave out the value
@@ -221,6 +220,8 @@ class Replica final : public Part {
   void submit_page(uint64_t cookie, const pb::PageRequest& request);
 
   void watch_disk(const Pending& request, const Status& status);
+  // BUSY: the storage queue was full and has done nothing, so the request can be sent again.
+  static pb::ReplicaStatus refusal_of(const Status& status);
   void finish_merge(const Pending& request, const storage::StorageResult& result);
   void finish_read(Pending request, storage::StorageResult& result);
   void finish_page(const Pending& request, storage::StorageResult& result);
@@ -242,6 +243,7 @@ class Replica final : public Part {
   TopologyHooks& hooks_;
   ClearedPartitions cleared_{context_};
   KeyPromises promises_;
+  RecentDeletions deletions_;
   ReplicaSink* sink_ = nullptr;
   SlotTable<Pending, 32, NodeContext::kCookieBits> pending_;  // by cookie
   size_t pending_bytes_ = 0;                                  // and those of expired_

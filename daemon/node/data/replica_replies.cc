@@ -18,6 +18,40 @@ bool Replica::is_too_late(const Pending& request, size_t bytes) const {
                         request_timeout(*context_.view) - request.age);
 }
 
+pb::ReplicaStatus Replica::refusal_of(const Status& status) {
+  return status.code() == StatusCode::kBusy ? pb::BUSY : pb::STORAGE_ERROR;
+}
+
+void Replica::finish_merge(const Pending& request, const storage::StorageResult& result) {
+  MergeOutcome outcome{.status = refusal_of(result.status), .epoch = own_epoch()};
+  if (result.status.ok()) {
+    const auto& merged = std::get<storage::MergeRecordResult>(result.value);
+    if (merged.key) context_.large_records.note(*merged.key, merged.record_bytes);
+    outcome.before = {merged.existed, merged.before, merged.before_expiry,
+                      merged.before_expires_at};
+    if (merged.before != request.version) {
+      if (merged.before) deletions_.add(request.version, outcome.before);
+    } else if (merged.before && request.is_of_client) {
+      outcome.before = deletions_.find(request.version);
+    }
+    // A record with only an expiry has no value version, so it cannot be STALE.
+    const bool stale = request.version && merged.stored > request.version;
+    outcome.status = merged.wrong_type ? pb::WRONG_TYPE : stale ? pb::STALE : pb::OK;
+    if (stale) outcome.stale = merged.stored;
+    if (merged.refused) {
+      outcome = {.status = pb::OUTDATED, .epoch = own_epoch(), .stale = {fence_.closed(), {}}};
+    }
+    if (merged.outvoted) {
+      outcome = {.status = pb::PROMISED, .epoch = own_epoch(), .stale = {promised(), {}}};
+    }
+  }
+  if (request.local) {
+    sink_->on_local_merge(request.operation, outcome);
+  } else {
+    reply_merge(request.reply_to, request.operation, outcome);
+  }
+}
+
 void Replica::reply_merge(const Address& to, uint64_t operation, const MergeOutcome& outcome) {
   if (!to) return;
   pb::MergeReply& reply = *reply_.mutable_merge_reply();
@@ -26,11 +60,11 @@ void Replica::reply_merge(const Address& to, uint64_t operation, const MergeOutc
   reply.set_epoch(outcome.epoch);
   reply.set_stale_hlc(outcome.stale.hlc);
   reply.set_stale_node(outcome.stale.node.value);
-  reply.set_existed(outcome.existed);
-  reply.set_before_expiry(outcome.before_expiry);
-  reply.set_before_expires_at(outcome.before_expires_at);
-  reply.set_before_hlc(outcome.before.hlc);
-  reply.set_before_node(outcome.before.node.value);
+  reply.set_existed(outcome.before.existed);
+  reply.set_before_expiry(outcome.before.expiry);
+  reply.set_before_expires_at(outcome.before.expires_at);
+  reply.set_before_hlc(outcome.before.version.hlc);
+  reply.set_before_node(outcome.before.version.node.value);
   context_.send(to, Channel::kStream, reply_);
 }
 

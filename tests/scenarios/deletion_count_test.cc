@@ -1,0 +1,48 @@
+// What DEL answers when the deletion has to be sent again.
+#include "tests/scenarios/move_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+TEST_CASE("deletion count: at level sloppy, owners that answer late still count the value") {
+  Story story;
+  story.form();
+  REQUIRE(story.set(0, "k", "v") == "OK");
+  story.run_for(seconds(1));
+  story.node(0).disk().config().slowdown = 500;
+  for (const size_t i : {1, 2}) story.network().clog(i, 0, milliseconds(400));
+  node::Request request = delete_request("k");
+  std::get<node::PutRequest>(request).level = {node::Level::kSloppy};
+  const auto reply = story.call(0, request);
+  REQUIRE(heard(reply) == "OK");
+  CHECK(std::get<node::PutReply>(*reply).existed);
+}
+
+TEST_CASE("deletion count: it is right while the owners change") {
+  MoveStory story(4);
+  story.form();
+  for (int k = 0; k < 400; ++k) REQUIRE(story.set(0, "k" + std::to_string(k), "v") == "OK");
+  for (size_t i = 1; i < 4; ++i) story.network().clog(i, 0, milliseconds(50));
+  story.node(0).disk().config().slowdown = 50;
+  int answered = 0;
+  int counted = 0;
+  const auto count = [&](const node::Reply* reply) {
+    ++answered;
+    counted += std::get<node::PutReply>(*reply).existed;
+  };
+  const auto planned = story.call(1, node::PlanRequest{{.weights = {{"n4", 0}}}});
+  const auto plan = nlohmann::json::parse(std::get<node::TextReply>(*planned).text);
+  story.submit(1, node::CommitRequest{plan["plan"]}, [](const node::Reply*) {});
+  for (int k = 0; k < 400; ++k) {
+    story.submit(0, delete_request("k" + std::to_string(k)), count);
+    story.run_for(milliseconds(5));
+  }
+  REQUIRE(story.run_until([&] { return answered == 400; }, seconds(10)));
+  CHECK(counted == 400);
+}
+
+}  // namespace
+}  // namespace torc::sim
