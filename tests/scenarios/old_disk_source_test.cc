@@ -43,5 +43,17 @@ TEST_CASE("bad block: a store that is set aside first hands on what another owne
   story.check_all(0);
 }
 
+TEST_CASE("bad block: when a compaction has met it, the status soon tells in which partition") {
+  OldDiskStory story(1);
+  story.write_keys(0, 20, "v");
+  story.run_for(seconds(60));
+  story.spoil(0, std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k7"})).partition,
+              "k7");
+  story.node(0).disk().compact();
+  CHECK(story.run_until(
+      [&] { return story.node(0).metrics().service.contains("some keys cannot be read"); },
+      seconds(30)));
+}
+
 }  // namespace
 }  // namespace torc::sim

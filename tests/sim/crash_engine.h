@@ -35,6 +35,10 @@ class CrashEngine : public storage::Engine {
   void lose_unsynced();
   // The key cannot be read any more, as if it lay in a bad block.
   void spoil(std::string key) { spoiled_.insert(std::move(key)); }
+  // Meets the bad blocks, though nobody reads.
+  void compact() {
+    if (!spoiled_.empty()) meets_damage(*spoiled_.begin());
+  }
   std::string damage() override { return damage_.message(); }
 
  private:

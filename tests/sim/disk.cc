@@ -67,6 +67,10 @@ void Disk::spoil(uint32_t partition, std::string_view key) {
   engine_->spoil(storage::data_key(partition, key));
 }
 
+void Disk::compact() {
+  engine_->compact();
+}
+
 void Disk::submit(storage::StorageRequest request) {
   assert(executor_);
   if (auto* merge = std::get_if<storage::MergeRecord>(&request.op);

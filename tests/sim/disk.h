@@ -66,6 +66,8 @@ class Disk {
   std::optional<std::string> read(const std::string& engine_key);
   // The record of this key of a client cannot be read any more, until the disk is replaced.
   void spoil(uint32_t partition, std::string_view key);
+  // The store finds that by itself.
+  void compact();
 
   DiskConfig& config() { return config_; }
   const DiskFigures& figures() const { return figures_; }

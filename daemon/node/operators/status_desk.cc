@@ -95,6 +95,7 @@ void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
   const std::vector<Question> asked = std::exchange(asked_, {});
   if (result.status.ok()) {
     const auto& usage = std::get<storage::ReadUsageResult>(result.value);
+    is_damage_new_ |= damage_.empty() && !usage.damage.empty();
     context_.restate(damage_, usage.damage.empty()
                                   ? std::string()
                                   : "a part of the data is damaged and refused: " + usage.damage);

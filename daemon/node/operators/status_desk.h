@@ -43,6 +43,8 @@ class StatusDesk final : public Part {
   size_t running() const { return operations_.size(); }
   // What cannot be read here, in words; empty when nothing is known.
   const std::string& damage() const { return damage_; }
+  // Whether the first was found since the last call.
+  bool take_new_damage() { return std::exchange(is_damage_new_, false); }
 
  private:
   static constexpr uint64_t kGaugeTimer = 0;  // other cookies are operation ids
@@ -65,6 +67,7 @@ class StatusDesk final : public Part {
   std::vector<Question> waiting_;  // answered by the next query
   bool disk_is_asked_ = false;
   std::string damage_;  // the alarm that stands
+  bool is_damage_new_ = false;
 };
 
 }  // namespace torc::node

@@ -19,7 +19,7 @@ void Repairer::on_liveness_changed() {
   hints_.on_liveness_changed();
 }
 
-void Repairer::on_caught_up() {
+void Repairer::read_all_again() {
   digests_.forget();
   comparer_.suspect_all();
 }

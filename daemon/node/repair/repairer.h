@@ -25,8 +25,8 @@ class Repairer {
   void start();
   void on_view_changed();
   void on_liveness_changed();
-  // Records have changed without the Replica.
-  void on_caught_up();
+  // Records have changed without the Replica, or some cannot be read any more.
+  void read_all_again();
   // As the Comparer tells.
   void compare_own() { comparer_.compare_own(); }
   bool take_compared_own() { return comparer_.take_compared_own(); }
