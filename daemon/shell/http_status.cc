@@ -30,8 +30,6 @@ constexpr auto kStopKnockEvery = 5ms;
 // health checks for long.
 constexpr const char* kThreads = "64";
 constexpr const char* kRequestTimeoutMs = "300";
-constexpr size_t kLoginsMax = 8;  // passwords being checked at once
-constexpr size_t kLoginsOfHostMax = 2;
 constexpr const char* kPlain = "text/plain; charset=utf-8";
 
 // The library's first error on this thread. It opens its listener on the caller's thread.
@@ -47,7 +45,7 @@ Page refusal_page(int code) {
   if (code == 401) return {code, kPlain, "needs a user and its password\n"};
   if (code == 403)
     return {code, kPlain, "this needs the right 'read', and for the log the keys '*'\n"};
-  return {code, kPlain, "too many are logging in, try again\n"};
+  return {code, kPlain, "too many requests at once, try again\n"};
 }
 
 Page page_of(StatusBoard& board, std::string_view method, std::string_view path) {
@@ -105,7 +103,31 @@ std::optional<std::string> credentials_of(std::string_view authorization) {
   return text;
 }
 
+// Returns the page's code.
+int send(mg_connection* connection, const Page& page) {
+  mg_printf(
+      connection,
+      "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n%s"
+      "Cache-Control: no-store\r\nConnection: close\r\n\r\n",
+      page.code, mg_get_response_code_text(connection, page.code), page.type, page.body.size(),
+      page.code == 401 ? "WWW-Authenticate: Basic realm=\"torc\", charset=\"UTF-8\"\r\n" : "");
+  if (std::string_view(mg_get_request_info(connection)->request_method) != "HEAD")
+    mg_write(connection, page.body.data(), page.body.size());
+  return page.code;
+}
+
 }  // namespace
+
+bool HttpStatus::Quota::run(const std::string& host, const std::function<void()>& work) {
+  std::unique_lock lock(mutex_);
+  if (hosts_.size() >= all_max_ || hosts_.count(host) >= host_max_) return false;
+  const auto entry = hosts_.insert(host);
+  lock.unlock();
+  work();
+  lock.lock();
+  hosts_.erase(entry);
+  return true;
+}
 
 int HttpStatus::admit(const char* authorization, const std::string& host, bool shows_keys) {
   const auto credentials = credentials_of(authorization == nullptr ? "" : authorization);
@@ -116,14 +138,7 @@ int HttpStatus::admit(const char* authorization, const std::string& host, bool s
   const std::string password = credentials->substr(colon + 1);
   resp::UserPtr user = accounts_->recall(name, password, host);
   if (!user) {
-    // Checks wait for each other, and must not take all threads from /healthz.
-    std::unique_lock lock(mutex_);
-    if (logins_.size() >= kLoginsMax || logins_.count(host) >= kLoginsOfHostMax) return 503;
-    const auto login = logins_.insert(host);
-    lock.unlock();
-    user = accounts_->check(name, password, host);
-    lock.lock();
-    logins_.erase(login);
+    if (!logins_.run(host, [&] { user = accounts_->check(name, password, host); })) return 503;
     if (!user) note_wrong_password(host);
   }
   if (!user) return 401;
@@ -133,8 +148,8 @@ int HttpStatus::admit(const char* authorization, const std::string& host, bool s
 void HttpStatus::note_wrong_password(const std::string& host) {
   ++wrong_passwords_;
   const auto now = std::chrono::steady_clock::now();
-  if (now - warned_at_ < 1s) return;
-  warned_at_ = now;
+  auto before = warned_at_.load();
+  if (now - before < 1s || !warned_at_.compare_exchange_strong(before, now)) return;
   spdlog::warn("refused HTTP client {}: wrong password", host);
 }
 
@@ -144,21 +159,21 @@ int HttpStatus::answer(mg_connection* connection) {
   mg_disable_connection_keep_alive(connection);
   const mg_request_info* request = mg_get_request_info(connection);
   const std::string_view path = request->local_uri == nullptr ? "" : request->local_uri;
-  const bool is_open = self.accounts_ == nullptr || path == "/healthz" || path == "/readyz";
-  const int verdict = is_open ? 200
-                              : self.admit(mg_get_header(connection, "Authorization"),
-                                           request->remote_addr, path == "/log");
-  const Page page =
-      verdict == 200 ? page_of(self.board_, request->request_method, path) : refusal_page(verdict);
-  mg_printf(connection,
-            "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n%s"
-            "Cache-Control: no-store\r\nConnection: close\r\n\r\n",
-            page.code, mg_get_response_code_text(connection, page.code), page.type,
-            page.body.size(),
-            verdict == 401 ? "WWW-Authenticate: Basic realm=\"torc\", charset=\"UTF-8\"\r\n" : "");
-  if (std::string_view(request->request_method) != "HEAD")
-    mg_write(connection, page.body.data(), page.body.size());
-  return page.code;
+  const bool is_probe = path == "/healthz" || path == "/readyz";
+  int code = is_probe || self.accounts_ == nullptr
+                 ? 200
+                 : self.admit(mg_get_header(connection, "Authorization"), request->remote_addr,
+                              path == "/log");
+  if (code != 200) return send(connection, refusal_page(code));
+  const auto serve = [&] {
+    code = send(connection, page_of(self.board_, request->request_method, path));
+  };
+  if (is_probe) {
+    serve();
+  } else if (!self.pages_.run(request->remote_addr, serve)) {
+    code = send(connection, refusal_page(503));
+  }
+  return code;
 }
 
 std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(

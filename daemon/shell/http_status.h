@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -35,22 +36,38 @@ class HttpStatus {
   uint64_t wrong_passwords() const { return wrong_passwords_; }
 
  private:
+  // Limits how many threads are busy with one kind of work, in all and for one host.
+  class Quota {
+   public:
+    Quota(size_t all_max, size_t host_max) : all_max_(all_max), host_max_(host_max) {}
+    // False: the quota is used up, and `work` was not run.
+    bool run(const std::string& host, const std::function<void()>& work);
+
+   private:
+    const size_t all_max_;
+    const size_t host_max_;
+    std::mutex mutex_;
+    std::multiset<std::string> hosts_;
+  };
+
   HttpStatus(const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts)
       : address_(address), board_(board), accounts_(std::move(accounts)) {}
 
   static int answer(mg_connection* connection);
   // Why this request is refused, as an HTTP code; 200 if it is not.
   int admit(const char* authorization, const std::string& host, bool shows_keys);
-  // Counts it, and logs one a second. REQUIRES: the mutex is held.
+  // Counts it, and logs one a second.
   void note_wrong_password(const std::string& host);
 
   const Address address_;
   StatusBoard& board_;
   const std::shared_ptr<Accounts> accounts_;
-  std::mutex mutex_;
-  std::multiset<std::string> logins_;  // the hosts whose passwords are being checked
+  // Neither may take all threads from /healthz. Checks of passwords wait for each other, and other
+  // pages for their readers.
+  Quota logins_{8, 2};
+  Quota pages_{40, 24};
   std::atomic<uint64_t> wrong_passwords_ = 0;
-  std::chrono::steady_clock::time_point warned_at_{};
+  std::atomic<std::chrono::steady_clock::time_point> warned_at_{};
   mg_context* server_ = nullptr;
 };
 
