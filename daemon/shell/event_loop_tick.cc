@@ -30,6 +30,7 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   const uint64_t free = available - for_tables;
   const bool lacks_inodes = disk.f_files != 0 && disk.f_favail < kInodesMin;
   if (running_) node_->on_disk_space({lacks_inodes ? 0 : free, total, lacks_inodes}, now());
+  lost_store_.expire_old(free, total, now().at);
   // As a member again it can get all its data from the others.
   if (running_ && node_->epoch() != 0) lost_store_.make_room(free, total);
 }
@@ -65,7 +66,7 @@ void EventLoop::publish() {
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
   if (running_) lost_store_.set_place_soon(node_->place());
-  if (running_ && snapshot.node.has_its_data) lost_store_.discard();
+  if (running_ && snapshot.node.has_its_data) lost_store_.retire();
   if (!snapshot.node.ready || snapshot.node.members_dead > 0) seed_names_.look_up(now().at);
   snapshot.peers = peers_->stats();
   snapshot.gossip = gossip_->stats();

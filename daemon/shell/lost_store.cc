@@ -24,6 +24,7 @@ namespace fs = std::filesystem;
 
 constexpr const char* kAside = "lost-store";
 constexpr const char* kDraft = "lost-store.new";
+constexpr const char* kOld = "lost-store.old";
 constexpr const char* kReason = "REASON";
 constexpr const char* kCopy = "COPY";          // the identity of the store that gets the copy
 constexpr const char* kIdentity = "IDENTITY";  // RocksDB's: random for each new store
@@ -58,6 +59,30 @@ bool is_note(const fs::path& file) {
   return file.filename() == kReason || file.filename() == kCopy;
 }
 
+uint64_t bytes_in(const fs::path& store) {
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (fs::directory_iterator at(store, error), end; !error && at != end; at.increment(error)) {
+    std::error_code no_file;
+    const uintmax_t size = at->file_size(no_file);
+    if (!no_file && !is_note(at->path())) bytes += size;
+  }
+  return bytes;
+}
+
+// Deletes the files of the store, and unless `keeps_notes` the folder.
+std::jthread delete_soon(const fs::path& store, bool keeps_notes) {
+  return std::jthread([store, keeps_notes](const std::stop_token& stop) {
+    std::error_code error;
+    for (fs::directory_iterator at(store, error), end; !error && at != end; at.increment(error)) {
+      if (stop.stop_requested()) return;  // the rest follows after the next start
+      std::error_code kept;
+      if (!is_note(at->path())) fs::remove_all(at->path(), kept);
+    }
+    if (!keeps_notes) fs::remove_all(store, error);
+  });
+}
+
 std::string encode(const pb::Place& place) {
   const std::string bytes = place.SerializeAsString();
   pb::Place end;
@@ -81,7 +106,7 @@ std::string write_place(const fs::path& dir, std::string bytes) {
 }  // namespace
 
 LostStore::LostStore(const std::string& data_dir)
-    : dir_(data_dir), aside_(dir_ / kAside), draft_(dir_ / kDraft) {}
+    : dir_(data_dir), aside_(dir_ / kAside), draft_(dir_ / kDraft), old_(dir_ / kOld) {}
 
 std::optional<std::string> LostStore::reason() const {
   std::error_code error;
@@ -160,13 +185,7 @@ bool LostStore::is_in_the_way(uint64_t bytes, uint64_t free, uint64_t total) {
 
 void LostStore::make_room(uint64_t free, uint64_t total) {
   if (is_cleared_ || !is_in_the_way(total, free, total)) return;
-  uint64_t bytes = 0;
-  std::error_code error;
-  for (fs::directory_iterator at(aside_, error), end; !error && at != end; at.increment(error)) {
-    std::error_code no_file;
-    const uintmax_t size = at->file_size(no_file);
-    if (!no_file && !is_note(at->path())) bytes += size;
-  }
+  const uint64_t bytes = bytes_in(aside_);
   if (bytes == 0 || !is_in_the_way(bytes, free, total)) return;
   if (!has_copy()) {
     is_cleared_ = true;
@@ -180,27 +199,45 @@ void LostStore::make_room(uint64_t free, uint64_t total) {
 void LostStore::clear() {
   if (is_cleared_ || !reason()) return;
   is_cleared_ = true;
-  delete_files(false);
+  deleting_ = delete_soon(aside_, true);
 }
 
-void LostStore::discard() {
-  if (is_discarded_ || !reason()) return;
-  is_cleared_ = is_discarded_ = true;
-  if (has_copy()) return delete_files(true);
+void LostStore::retire() {
+  if (is_retired_ || !reason()) return;
   std::error_code error;  // then the next start tries again
-  keep(error);
+  if (!has_copy()) {
+    keep(error);
+  } else if (is_cleared_ || !storage::has_records(aside_)) {
+    deleting_ = delete_soon(aside_, false);
+  } else if (old_since_ || fs::exists(old_, error)) {
+    return delete_old();
+  } else {
+    fs::rename(aside_, old_, error);
+    if (!error)
+      spdlog::info("the copy is whole; {} is kept for a day, if there is room", old_.string());
+  }
+  is_cleared_ = is_retired_ = true;
 }
 
-void LostStore::delete_files(bool has_reason) {
-  deleting_ = std::jthread([aside = aside_, has_reason](const std::stop_token& stop) {
-    std::error_code error;
-    for (fs::directory_iterator at(aside, error), end; !error && at != end; at.increment(error)) {
-      if (stop.stop_requested()) return;  // the rest follows after the next start
-      std::error_code kept;
-      if (!is_note(at->path())) fs::remove_all(at->path(), kept);
-    }
-    if (has_reason) fs::remove_all(aside, error);
-  });
+void LostStore::expire_old(uint64_t free, uint64_t total, Instant now) {
+  std::error_code error;
+  if (!fs::exists(old_, error)) {
+    old_since_.reset();
+    deleting_old_ = {};
+    return;
+  }
+  if (!old_since_) {
+    old_since_ = now;
+    old_bytes_ = bytes_in(old_);
+  }
+  const bool has_room = free >= old_bytes_ + 2 * node::CopyReceiver::disk_free_min(total);
+  if (!has_room || now - *old_since_ >= kKeepOld) delete_old();
+}
+
+void LostStore::delete_old() {
+  if (deleting_old_.joinable()) return;
+  spdlog::info("{} is deleted", old_.string());
+  deleting_old_ = delete_soon(old_, false);
 }
 
 std::optional<pb::Place> LostStore::place() const {

@@ -1,10 +1,12 @@
 // LostStore: the store of a daemon that has lost data, set aside within the data directory while
-// the daemon gets a copy from the others. It is deleted when the daemon has all of it, or when the
-// copy needs its room. If an operator puts another store in place of the copy, neither is deleted.
-// Beside the store lies PLACE, which tells an emptied daemon who it was and who has its data. Used
-// by main before a store is opened, and by the EventLoop while one is.
+// the daemon gets a copy from the others. It is deleted when the copy needs its room, or else a day
+// after the copy is whole: if other disks have lost data too, it may hold the last of that. If an
+// operator puts another store in place of the copy, neither is deleted. Beside the store lies
+// PLACE, which tells an emptied daemon who it was and who has its data. Used by main before a store
+// is opened, and by the EventLoop while one is.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <future>
@@ -14,12 +16,16 @@
 #include <thread>
 
 #include "daemon/node/epochs/identity.pb.h"
+#include "membership/instant.h"
 #include "storage/status.h"
 
 namespace torc::shell {
 
 class LostStore {
  public:
+  // So long a daemon that runs keeps it beside the whole copy.
+  static constexpr Duration kKeepOld = std::chrono::hours(24);
+
   explicit LostStore(const std::string& data_dir);
 
   // Why there is a store set aside, in words; nothing when there is none.
@@ -42,8 +48,13 @@ class LostStore {
   void make_room(uint64_t free, uint64_t total);
   // Deletes its files, in a thread of its own. The reason stays: the copy is not whole yet.
   void clear();
-  // Deletes all of it, likewise. Beside another store than its copy it only gets another name.
-  void discard();
+  // The copy is whole: the store becomes the old one. To be repeated until there is no reason(),
+  // since the old one before it is deleted first. Beside another store than its copy it gets a name
+  // for good.
+  void retire();
+  // Deletes the old one, in a thread of its own, after kKeepOld or if the disk has no room for as
+  // much again.
+  void expire_old(uint64_t free, uint64_t total, Instant now);
 
   // Nothing when it was never written, or cannot be read.
   std::optional<pb::Place> place() const;
@@ -53,18 +64,22 @@ class LostStore {
   void set_place_soon(const pb::Place& place);
 
  private:
-  void delete_files(bool has_reason);
+  void delete_old();
   // Gives the folder a name under which no daemon touches it.
   void keep(std::error_code& error);
 
   std::filesystem::path dir_;
   std::filesystem::path aside_;
   std::filesystem::path draft_;  // of aside_, while the store moves there
+  std::filesystem::path old_;
   bool is_cleared_ = false;
-  bool is_discarded_ = false;
+  bool is_retired_ = false;
+  std::optional<Instant> old_since_;  // as far as this process knows
+  uint64_t old_bytes_ = 0;
   std::string written_;               // the contents of PLACE
   std::future<std::string> writing_;  // gives the next of these
   std::jthread deleting_;
+  std::jthread deleting_old_;
 };
 
 }  // namespace torc::shell

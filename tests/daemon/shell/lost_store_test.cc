@@ -18,6 +18,12 @@ namespace fs = std::filesystem;
 struct StoreDir {
   void write(const std::string& name) const { std::ofstream(fs::path(dir.path()) / name) << name; }
   bool has(const std::string& name) const { return fs::exists(fs::path(dir.path()) / name); }
+  bool loses(const std::string& name) const {
+    for (int i = 0; i < 1000 && has(name); ++i) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+    return !has(name);
+  }
 
   storage::TempDir dir;
 };
@@ -68,7 +74,7 @@ TEST_CASE("lost store: if an operator puts another store in place of the copy, n
     at.write("IDENTITY");
     at.write("000003.sst");
     SUBCASE("which serves") {
-      lost.discard();
+      lost.retire();
       CHECK(!lost.reason());
     }
     SUBCASE("which is lost as well") {
@@ -91,18 +97,53 @@ TEST_CASE("lost store: it makes room before the copy reaches the reserve, and th
   StoreDir at;
   at.write("CURRENT");
   REQUIRE(LostStore(at.dir.path()).set_aside("the disk is old").ok());
-  const auto gone = [&](const char* name) {
-    for (int i = 0; i < 1000 && at.has(name); ++i) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    }
-    return !at.has(name);
-  };
   LostStore lost(at.dir.path());
   lost.clear();
-  CHECK(gone("lost-store/CURRENT"));
+  CHECK(at.loses("lost-store/CURRENT"));
   CHECK(lost.reason() == "the disk is old");
-  lost.discard();
-  CHECK(gone("lost-store"));
+  lost.retire();
+  CHECK(at.loses("lost-store"));
+}
+
+TEST_CASE("lost store: beside a whole copy the last one is kept for a day, if there is room") {
+  constexpr uint64_t kGiB = 1 << 30;
+  StoreDir at;
+  const auto lose = [&](LostStore& lost, const std::string& table) {
+    at.write(table);
+    REQUIRE(lost.set_aside("CURRENT is missing").ok());
+    lost.retire();
+  };
+  LostStore first(at.dir.path());
+  lose(first, "000007.sst");
+  CHECK(!first.reason());
+  CHECK(at.has("lost-store.old/000007.sst"));
+
+  LostStore lost(at.dir.path());
+  const Instant start{};
+  lost.expire_old(50 * kGiB, 100 * kGiB, start);
+  lost.expire_old(50 * kGiB, 100 * kGiB, start + LostStore::kKeepOld - std::chrono::seconds(1));
+  std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  REQUIRE(at.has("lost-store.old/000007.sst"));
+  SUBCASE("the day is over") {
+    lost.expire_old(50 * kGiB, 100 * kGiB, start + LostStore::kKeepOld);
+    CHECK(at.loses("lost-store.old"));
+  }
+  SUBCASE("the disk fills up") {
+    lost.expire_old(3 * kGiB, 100 * kGiB, start);
+    CHECK(at.loses("lost-store.old"));
+  }
+  SUBCASE("a store without records does not take its place") {
+    lose(lost, "CURRENT");
+    CHECK(at.loses("lost-store"));
+    CHECK(at.has("lost-store.old/000007.sst"));
+  }
+  SUBCASE("the next one does") {
+    lose(lost, "000009.sst");
+    REQUIRE(at.loses("lost-store.old"));
+    lost.expire_old(50 * kGiB, 100 * kGiB, start);
+    lost.retire();
+    CHECK(at.has("lost-store.old/000009.sst"));
+  }
 }
 
 TEST_CASE("lost store: a place with a flipped bit gives no other name") {
