@@ -2,6 +2,7 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
+#include <xxhash.h>
 
 #include <filesystem>
 #include <fstream>
@@ -171,7 +172,8 @@ bool CheckpointReader::is_backup(const std::string& dir) {
 
 bool CheckpointReader::is_whole(const std::string& dir) {
   const auto format = read_format(dir);
-  return format && *format && is_backup(dir) && check_sizes(dir, read_sizes(dir)).ok();
+  return format && *format && is_backup(dir) && about(dir) &&
+         check_sizes(dir, read_sizes(dir)).ok();
 }
 
 bool CheckpointReader::has_sizes(const std::string& dir) {
@@ -191,7 +193,17 @@ Result<std::string> CheckpointReader::about(const std::string& dir) {
         StatusCode::kInvalidArgument,
         "there is no backup in " + dir + ", as `torc backup` makes one: " + read.ToString()));
   }
+  std::string sum;
+  const fs::path sum_path = fs::path(dir) / Checkpoints::kAboutSumFile;
+  if (rocksdb::ReadFileToString(rocksdb::Env::Default(), sum_path, &sum).ok() &&
+      sum != checksum_of(about)) {
+    return std::unexpected(damaged(dir, "its file ABOUT does not have the checksum in ABOUT.sum"));
+  }
   return about;
+}
+
+std::string CheckpointReader::checksum_of(const std::string& about) {
+  return std::to_string(XXH3_64bits(about.data(), about.size())) + "\n";
 }
 
 }  // namespace torc::storage

@@ -20,8 +20,10 @@ class CheckpointReader {
   static bool is_whole(const std::string& dir);
   // Whether open() can tell that no file has lost its end. Not so in backups of older versions.
   static bool has_sizes(const std::string& dir);
-  // BackupStep::about.
+  // BackupStep::about. kCorruption: it has changed.
   static Result<std::string> about(const std::string& dir);
+  // XXH3_64, as a line with a decimal number.
+  static std::string checksum_of(const std::string& about);
 };
 
 }  // namespace torc::storage

@@ -127,6 +127,8 @@ Status Checkpoints::create(const BackupStep& step) {
   if (Status status = write_file(draft() / kSizesFile, sizes_in(draft())); !status.ok())
     return status;
   if (Status status = write_file(draft() / kAboutFile, step.about); !status.ok()) return status;
+  const std::string sum = CheckpointReader::checksum_of(step.about);
+  if (Status status = write_file(draft() / kAboutSumFile, sum); !status.ok()) return status;
   // It syncs the directory, too.
   if (Status status = write_format(draft(), RocksEngine::kFormatVersion); !status.ok()) {
     return status;

@@ -17,6 +17,8 @@ class Checkpoints {
  public:
   static constexpr const char* kFolder = "backups";
   static constexpr const char* kAboutFile = "ABOUT";  // BackupStep::about
+  static constexpr const char* kAboutSumFile =
+      "ABOUT.sum";                                    // its checksum_of(); older versions have none
   static constexpr const char* kSizesFile = "SIZES";  // a line "NAME BYTES" for each of RocksDB's
 
   // Deletes what a step left that was cut short.

@@ -79,6 +79,10 @@ TEST_CASE("checkpoints: the list tells which backups have lost a file, or the en
   SUBCASE("what tells its owners is gone") {
     fs::remove(path / Checkpoints::kAboutFile);
   }
+  SUBCASE("that has changed") {
+    std::ofstream(path / Checkpoints::kAboutFile) << "{}";
+    CHECK(CheckpointReader::about(path).error().message().contains("is damaged: its file ABOUT"));
+  }
   SUBCASE("it is empty") {
     fs::remove_all(path);
     fs::create_directory(path);
