@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 #include <span>
 #include <utility>
@@ -16,6 +17,8 @@
 
 namespace torc {
 namespace {
+
+namespace fs = std::filesystem;
 
 Result<std::optional<std::string>> read_meta(storage::Engine& engine, std::string_view name) {
   const std::vector<std::string> keys{storage::meta_key(name)};
@@ -56,6 +59,14 @@ Status note_repair_by_hand(storage::Engine& engine, const std::string& dir, bool
   return status.ok() ? storage::end_repair_by_hand(dir) : status;
 }
 
+// To open it would serve old values, and the rest of a copy would no longer fit.
+Status unmarked_store(const fs::path& dir) {
+  return {StatusCode::kCorruption,
+          "data directory " + dir.string() +
+              " has lost its file SYNCED, as when it is still being copied: it may lack writes. " +
+              std::string(storage::kDamageAdvice) + ". " + storage::accept_loss_advice(dir)};
+}
+
 // Opens a store whose log has lost acknowledged writes. Whether the others can make up for that is
 // known once this daemon has asked them: they may have lost theirs at the same time.
 Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
@@ -78,7 +89,15 @@ std::string facts_of(const std::string& error) {
 Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                                                          const StorePast& past,
                                                          const storage::StoreMemory& memory) {
-  const bool may_lack_writes = storage::has_lost_synced_file(config.data_dir);
+  const fs::path dir = config.data_dir;
+  std::error_code error;
+  // Before the store opens: a later loss needs a new file.
+  const bool is_accepted = fs::remove(dir / storage::kAcceptLossFile, error);
+  if (is_accepted) fs::remove(dir / storage::kSyncedFile, error);
+  const bool may_lack_writes = storage::has_lost_synced_file(dir);
+  if (may_lack_writes && !is_accepted && !past.has_copies) {
+    return std::unexpected(unmarked_store(dir));
+  }
   auto engine = storage::RocksEngine::open(config.data_dir, memory);
   const bool is_damaged = !engine && engine.error().code() == StatusCode::kCorruption;
   if (is_damaged && past.has_copies && config.self_repair) {

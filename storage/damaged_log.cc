@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "storage/data_dir.h"
 #include "storage/engine.h"
 
 namespace torc::storage {
@@ -30,7 +31,8 @@ Status explain_damage(const std::string& dir, Status error) {
   return {StatusCode::kCorruption,
           path + " is damaged (" + error.message() +
               "): the writes behind the damage are lost here, though they were acknowledged. " +
-              advice + ". Or give up all that is in this log: move it and SYNCED away"};
+              advice + ". Or give up all that is in this log, and move it away. " +
+              accept_loss_advice(dir)};
 }
 
 }  // namespace torc::storage

@@ -140,6 +140,10 @@ bool has_lost_synced_file(const fs::path& dir) {
   return fs::exists(dir / kFormatFile, error) && !SyncedMark::read(dir / kSyncedFile);
 }
 
+std::string accept_loss_advice(const fs::path& dir) {
+  return "To open it with what is left: touch " + (dir / kAcceptLossFile).string();
+}
+
 bool has_tables(const fs::path& dir) {
   std::error_code error;
   const fs::directory_iterator files(dir, error);

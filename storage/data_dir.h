@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "storage/status.h"
@@ -13,6 +14,8 @@
 namespace torc::storage {
 
 constexpr std::string_view kSyncedFile = "SYNCED";  // synced_mark.h
+// An operator creates this file to open a store once without that mark, whatever its logs lack.
+constexpr std::string_view kAcceptLossFile = "ACCEPT-LOSS";
 
 // The directory and its missing parents, each durably entered in its own.
 Status create_dir_durably(const std::filesystem::path& dir);
@@ -37,6 +40,8 @@ std::optional<uint64_t> lock_inode(const std::filesystem::path& dir);
 // It is missing, or holds no mark: then a store cannot tell whether its logs are whole. It gets a
 // new one with its next synced write.
 bool has_lost_synced_file(const std::filesystem::path& dir);
+// The sentence of an error that tells of kAcceptLossFile.
+std::string accept_loss_advice(const std::filesystem::path& dir);
 
 // Whether there are tables of a store.
 bool has_tables(const std::filesystem::path& dir);

@@ -32,10 +32,6 @@ std::string_view view(const rocksdb::Slice& bytes) {
   return {bytes.data(), bytes.size()};
 }
 
-// A table that cannot be read cannot be merged with the newer ones above it. These then pile up,
-// and must not hold up the writes.
-constexpr const char* kTablesBeforeStall = "1000000";
-
 // With `damage` taking down what it finds. Opens with damaged tables, never with a damaged log.
 rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
                         const std::shared_ptr<TableDamage>& damage,
@@ -88,7 +84,7 @@ struct RocksEngine::Impl {
   const std::optional<uint64_t> lock = lock_inode(db->GetName());
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
-  std::once_flag damage_noted;
+  std::once_flag first_write;
   SyncedMark mark;
   const size_t memtable_bytes;
   // RocksDB finds a record by twenty reads of memory, one after the other; this one by two.
@@ -115,6 +111,7 @@ struct RocksEngine::Impl {
   }
 
   Status write(rocksdb::WriteBatch& batch, bool sync) {
+    std::call_once(first_write, [this] { damage->wait_for_writes(*db); });
     if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables();
     rocksdb::WriteOptions options;
     options.sync = sync;
@@ -170,8 +167,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   // A directory that once held a store and holds none now is damaged, not new.
   options.create_if_missing = !*format;
   const fs::path mark_path = fs::path(dir) / kSyncedFile;
-  const std::string advice = std::string(kDamageAdvice) + ". Or without " + mark_path.string() +
-                             " it opens with what is left";
+  const std::string advice = std::string(kDamageAdvice) + ". " + accept_loss_advice(dir);
   const bool accepts_loss = loss == LogLoss::kAccept;
   if (accepts_loss) options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   const uint64_t synced = accepts_loss ? 0 : SyncedMark::read(mark_path).value_or(0);
@@ -225,7 +221,10 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
       status =
           Status(StatusCode::kCorruption, "data directory " + dir + " has lost its file FORMAT");
     }
-    if (status.ok()) status = write_format(dir, kFormatVersion);
+    if (status.ok()) {
+      engine->impl_->mark_synced();  // from now on a store without a mark has lost it
+      status = write_format(dir, kFormatVersion);
+    }
     if (!status.ok()) return std::unexpected(status);
   }
   return engine;
@@ -383,15 +382,8 @@ std::string RocksEngine::damage() {
   // What the log held is still in memory. A flush saves that, and begins a new log.
   if (impl_->damage->has_lost_log(*impl_->db)) impl_->flush(false);
   impl_->damage->look_for_deleted_files(*impl_->db);
-  std::string words = impl_->damage->words();
-  if (!words.empty()) {
-    std::call_once(impl_->damage_noted, [this] {
-      [[maybe_unused]] const auto set =
-          impl_->db->SetOptions({{"level0_slowdown_writes_trigger", kTablesBeforeStall},
-                                 {"level0_stop_writes_trigger", kTablesBeforeStall}});
-    });
-  }
-  return words;
+  impl_->damage->let_tables_pile_up(*impl_->db);
+  return impl_->damage->words();
 }
 
 }  // namespace torc::storage

@@ -15,6 +15,7 @@
 #include <limits>
 #include <memory>
 #include <set>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -171,6 +172,26 @@ void TableDamage::note(std::string words) {
 std::string TableDamage::words() const {
   const std::lock_guard lock(mutex_);
   return words_;
+}
+
+void TableDamage::let_tables_pile_up(rocksdb::DB& db) {
+  if (words().empty()) return;
+  std::call_once(lets_pile_up_, [&] {
+    constexpr const char* kTablesMax = "1000000";
+    [[maybe_unused]] const auto set = db.SetOptions({{"level0_slowdown_writes_trigger", kTablesMax},
+                                                     {"level0_stop_writes_trigger", kTablesMax},
+                                                     {"soft_pending_compaction_bytes_limit", "0"},
+                                                     {"hard_pending_compaction_bytes_limit", "0"}});
+  });
+}
+
+void TableDamage::wait_for_writes(rocksdb::DB& db) {
+  uint64_t is_stopped = 0;
+  while (db.GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &is_stopped) &&
+         is_stopped != 0) {
+    let_tables_pile_up(db);
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
 }
 
 void TableDamage::look_for_deleted_files(rocksdb::DB& db) {

@@ -28,6 +28,12 @@ class TableDamage : public rocksdb::EventListener {
   // What was found last, and in which file; empty when nothing was.
   std::string words() const;
 
+  // A table that cannot be read cannot be merged with the newer ones above it. Once there is
+  // damage, these no longer hold up the writes.
+  void let_tables_pile_up(rocksdb::DB& db);
+  // For a store that has opened with such a pile: waits until it is merged, or found to be stuck.
+  void wait_for_writes(rocksdb::DB& db);
+
   // Notes a table that was deleted or cut, or a manifest or format that was deleted or changed,
   // under the open store, which goes on without noticing until its next start. Looks at most once
   // in some seconds.
@@ -54,6 +60,7 @@ class TableDamage : public rocksdb::EventListener {
 
   mutable std::mutex mutex_;
   std::string words_;
+  std::once_flag lets_pile_up_;
   std::chrono::steady_clock::time_point look_at_;
   std::atomic<bool> had_other_manifest_ = false;
   std::atomic<bool> had_bad_format_ = false;

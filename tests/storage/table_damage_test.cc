@@ -124,6 +124,19 @@ TEST_CASE("rocks engine: a scan does not read a value outside its range") {
   CHECK((*engine)->scan("b", "y", go_on).code() == StatusCode::kCorruption);
 }
 
+TEST_CASE("rocks engine: it takes writes after a start, however many tables lie on a damaged one") {
+  const TempDir temp;
+  std::vector<Mutation> mutations;
+  for (int k = 0; k < 5000; ++k) mutations.push_back({"k" + std::to_string(k), "value"});
+  REQUIRE((*RocksEngine::open(temp.data()))->write(mutations, true).ok());
+  damage_middle(temp.data());
+  mutations = {{"k", "first"}, {"l", "last"}};
+  for (int start = 0; start < 40; ++start) {  // each makes a table; RocksDB stops writes at 36
+    REQUIRE((*RocksEngine::open(temp.data()))->write(mutations, true).ok());
+  }
+  CHECK(tables_in(temp.data()).size() > 36);
+}
+
 TEST_CASE("rocks engine: a sector of a table that the disk cannot read is damage, if that lasts") {
   const TempDir temp;
   write(**RocksEngine::open(temp.data()), "k");
