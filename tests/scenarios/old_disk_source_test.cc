@@ -46,7 +46,7 @@ TEST_CASE("bad block: a store that is set aside first hands on what another owne
 TEST_CASE("bad block: when a compaction has met it, the status soon tells in which partition") {
   OldDiskStory story(1);
   story.write_keys(0, 20, "v");
-  story.run_for(seconds(60));
+  story.run_for(seconds(200));  // all partitions have been read since their last write
   story.spoil(0, std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k7"})).partition,
               "k7");
   story.node(0).disk().compact();
