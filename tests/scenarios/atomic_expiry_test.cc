@@ -46,17 +46,42 @@ TEST_CASE("rules: an atomic renewal that few have would bring back what a read f
   CHECK(locks_that_come_back(node::RuleSet::all_but(node::Rule::kEndByLeader)) > 0);
 }
 
+// So many of the locks could be taken through this daemon.
+int locks_taken(Story& story, size_t i) {
+  int taken = 0;
+  for (int k = 0; k < kLocks; ++k) {
+    const auto reply = story.call(i, take_lock(k, pb::AtomicStep::ABSENT, kHourMs / 2));
+    const auto* const done = std::get_if<node::AtomicReply>(&*reply);
+    taken += done != nullptr && done->outcome.steps(0).is_done();
+  }
+  return taken;
+}
+
+TEST_CASE("expiry: a leader whose floor alone is ahead ends no lock while another owner is down") {
+  ExpiryStory story;
+  story.set_for(0, "old", 600'000);
+  story.run_for(seconds(10));
+  for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(4));
+  for (const size_t i : {1, 2}) story.crash(i);
+  story.call(0, node::GetRequest{"old", {node::Level::kOne}});
+  story.run_for(std::chrono::milliseconds(100));
+  story.crash(0);
+  for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
+  for (const size_t i : {1, 2}) story.start(i);
+  story.run_for(seconds(20));
+  REQUIRE(locks_taken(story, 1) == kLocks);
+  story.crash(2);
+  story.start(0);
+  story.run_for(seconds(20));
+  CHECK(locks_taken(story, 1) == 0);
+  story.start(2);
+  story.run_for(seconds(30));
+  for (int k = 0; k < kLocks; ++k) story.check_all("lock" + std::to_string(k), "mine");
+}
+
 TEST_CASE("expiry: a daemon that wakes with a wrong time ends no key, and passes it to nobody") {
   ExpiryStory story;
-  const auto locks_taken = [&] {
-    int taken = 0;
-    for (int k = 0; k < kLocks; ++k) {
-      const auto reply = story.call(0, take_lock(k, pb::AtomicStep::ABSENT, kHourMs / 2));
-      const auto* const done = std::get_if<node::AtomicReply>(&*reply);
-      taken += done != nullptr && done->outcome.steps(0).is_done();
-    }
-    return taken;
-  };
   const auto restart = [&](size_t i) {
     story.crash(i);
     story.start(i);
@@ -69,7 +94,7 @@ TEST_CASE("expiry: a daemon that wakes with a wrong time ends no key, and passes
   story.settle();
   story.run_for(seconds(12));
   story.set_for(0, "plain", kHourMs / 2);
-  REQUIRE(locks_taken() == kLocks);
+  REQUIRE(locks_taken(story, 0) == kLocks);
 
   story.node(1).pause();
   story.run_for(seconds(1));
@@ -86,7 +111,7 @@ TEST_CASE("expiry: a daemon that wakes with a wrong time ends no key, and passes
   }
   for (int i = 0; i < 80; ++i) {
     story.run_for(std::chrono::milliseconds(500));
-    REQUIRE(locks_taken() == 0);
+    REQUIRE(locks_taken(story, 0) == 0);
   }
   for (const size_t i : {0, 1}) CHECK(story.read(i, "plain") == "v");
   CHECK(story.read(1, "lock0") == "mine");

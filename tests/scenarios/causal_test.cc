@@ -72,6 +72,27 @@ TEST_CASE("causal: several values are written together, and replace what their w
   CHECK(story.getv(0, "cart").values == Values{"one"});
 }
 
+TEST_CASE("causal: a linear read that meets a deletion under way does not make the key atomic") {
+  CausalStory story;
+  story.run_for(seconds(10));
+  for (int k = 0; k < 60; ++k) {
+    CAPTURE(k);
+    const std::string key = "k" + std::to_string(k);
+    REQUIRE(story.setv(0, key, "a") == "OK");
+    story.run_for(seconds(1));
+    const std::string context = story.getv(0, key).context;
+    for (const size_t i : {1, 2}) story.network().clog(0, i, microseconds(20'000));
+    story.submit(0, CausalStory::putv(key, std::nullopt, context), [](const node::Reply*) {});
+    story.run_for(microseconds(1000 * k));
+    node::AtomicRequest read{.key = key, .command = {}};
+    read.command.add_steps()->set_kind(pb::AtomicStep::GET);
+    REQUIRE(story.call(k % 3, read));
+    story.heal_network();
+    story.run_for(seconds(1));
+    CHECK(story.setv(0, key, "b") == "OK");
+  }
+}
+
 TEST_CASE("causal: writes that run at once at one daemon all stay") {
   CausalStory story;
   size_t answered = 0;

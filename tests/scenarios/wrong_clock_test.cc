@@ -125,6 +125,21 @@ TEST_CASE("expiry: after a pause of all members, a key that is found has time le
   story.check_all("k", "(nothing)");
 }
 
+TEST_CASE("expiry: a daemon that stalls every three seconds still sets lifetimes") {
+  LeadStory story;
+  int done = 0;
+  for (int round = 0; round < 20; ++round) {
+    story.node(2).pause();
+    story.run_for(milliseconds(1100));
+    story.node(2).resume();
+    story.submit(2, put_request("k", "v", 10'000),
+                 [&](const node::Reply* reply) { done += heard(*reply) == "OK"; });
+    story.run_for(milliseconds(1800));
+  }
+  story.run_for(seconds(5));
+  CHECK(done >= 15);
+}
+
 TEST_CASE("expiry: short suspensions take nothing from a lifetime, also if measured too long") {
   LeadStory story;
   story.set_for(0, "k", 70'000);

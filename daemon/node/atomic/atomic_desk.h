@@ -54,6 +54,7 @@ class AtomicDesk final : public Part {
   struct Command {
     AtomicTurn::As as{};
     RequestId request = 0;
+    OperationId operation = 0;  // as in AtomicTurn
     Level level{};
     Instant deadline{};
     size_t bytes = 0;

@@ -10,6 +10,8 @@ namespace torc::node {
 
 using storage::RecordView;
 
+constexpr uint32_t kCausalWaitsMax = 16;  // about a second in all
+
 AtomicRound::AtomicRound(OperationServices& services, uint32_t partition, KeyWork work,
                          std::vector<KeyWork>& done)
     : Operation(services, 0, partition), work_(std::move(work)), done_(done) {
@@ -114,6 +116,8 @@ bool AtomicRound::decide() {
     deliver();
     return false;
   }
+  // No owner checks the deletion of a value that has expired, so this has to be sure.
+  if (services().expiry.may_be_alive(partition(), base->expires_at())) return false;
   AtomicLog log(*base, work_.lead->purged);
   AtomicState state;
   alive_until_ = 0;
@@ -141,6 +145,16 @@ bool AtomicRound::decide() {
   if (!is_changed && is_confirmed()) {
     deliver();
     return false;
+  }
+  // The deletion of causal values is mostly still under way. To write it again would make the key
+  // atomic, and keep causal writers out.
+  if (!is_changed && !base->ballot && !base->causal.empty() && refusals_ < kCausalWaitsMax) {
+    for (uint32_t i = 0; i < owner_count(); ++i) {
+      if (replies_.agreed(i) && (holders_ >> i & 1) == 0)
+        services().missed.missed(owner(i), work_.key);
+    }
+    start_over();
+    return true;
   }
 
   if (!context().observe(base->version.hlc)) {
@@ -292,6 +306,15 @@ void AtomicRound::give_up() {
   if (!services().expiry.may_end_keys()) {
     return fail(ErrorReply::kTimeout,
                 context().config.name + " leads the key, and says: " + kNoClocksWords);
+  }
+  if (stage_ == Stage::kDeciding) {
+    const auto base = RecordView::parse(work_.lead->record);
+    if (services().expiry.may_be_alive(partition(), base->expires_at())) {
+      return fail(
+          ErrorReply::kTimeout,
+          context().config.name +
+              " leads the key, expires keys ahead of the clocks, and has not heard all owners");
+    }
   }
   fail(ErrorReply::kTimeout, who_answered(replies_.agreed_set(), replies_.failed_set()));
 }

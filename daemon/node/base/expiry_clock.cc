@@ -51,10 +51,11 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
 
 void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority) {
   if (context_.named_in_topology(peer) == nullptr) return;
-  peer_floors_[peer] = {floor, context_.monotonic_ms()};
   const std::optional<uint64_t> time = cluster_ms();
   const uint64_t usual_max = time ? *time + ClockWatch::kClocksAgreeMs : 0;
-  if (floor <= usual_max) return;  // the time decides
+  peer_floors_[peer] = {{floor, context_.monotonic_ms()}, floor > usual_max};
+  if (!watch_.has_just_woken()) behind_until_ = {};  // this has not waited in a socket
+  if (floor <= usual_max) return;                    // the time decides
   const size_t majority = membership::majority_of(context_.view->topology().body().members_size());
   const uint64_t shared = std::max(of_majority, may_end_keys() ? floor_of(majority) : 0);
   if (shared <= usual_max) return;
@@ -81,7 +82,11 @@ void ExpiryClock::on_sleep(Duration slept) {
 std::optional<uint64_t> ExpiryClock::floor_at(NodeId member) const {
   if (member == context_.self) return ahead_ms();
   const auto told = peer_floors_.find(member);
-  return told == peer_floors_.end() ? std::nullopt : std::optional(now_at(told->second));
+  if (told == peer_floors_.end()) return std::nullopt;
+  const auto& [floor, is_ahead] = told->second;
+  // This daemon's monotonic clock may be fast: it does not take a floor past the time.
+  return is_ahead ? now_at(floor)
+                  : std::min(now_at(floor), std::max(floor.ms, cluster_ms().value_or(0)));
 }
 
 uint64_t ExpiryClock::floor_of(size_t members) const {
@@ -100,7 +105,7 @@ uint64_t ExpiryClock::shared_floor(size_t owners) const {
 
 bool ExpiryClock::has_told(NodeId member, int64_t since_ms) const {
   const auto told = peer_floors_.find(member);
-  return told != peer_floors_.end() && told->second.seen_at_ms >= since_ms + kLoneMs;
+  return told != peer_floors_.end() && told->second.floor.seen_at_ms >= since_ms + kLoneMs;
 }
 
 bool ExpiryClock::have_all_told(int64_t since_ms) const {
@@ -189,13 +194,15 @@ uint64_t ExpiryClock::past_for_all(std::span<const NodeId> owners) const {
 }
 
 std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
-  const std::optional<uint64_t> time = cluster_ms();
-  if (!time || !may_end_keys()) return std::nullopt;
-  uint64_t floor = floor_of_most(context_.view->owners(partition), ahead_ms());
+  return may_end_keys() ? std::optional(time_for(partition, ahead_ms())) : std::nullopt;
+}
+
+uint64_t ExpiryClock::time_for(uint32_t partition, uint64_t untold) const {
+  uint64_t floor = floor_of_most(context_.view->owners(partition), untold);
   // A key that is past for the old owners or for the new ones cannot be read.
   floor = std::max(floor, floor_of_most(context_.view->next_owners(partition), 0));
   // Owners that are away rise to this when they return.
-  return std::max({*time, floor, now_at(context_.majority_floor)});
+  return std::max({*cluster_ms(), floor, now_at(context_.majority_floor)});
 }
 
 std::optional<uint64_t> ExpiryClock::cluster_ms() const {

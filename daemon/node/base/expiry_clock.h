@@ -86,6 +86,11 @@ class ExpiryClock final : public Part {
   // The time that the keys of this partition live by, for those who answer clients; nullopt unless
   // may_end_keys().
   std::optional<uint64_t> now_for(uint32_t partition) const;
+  // Whether that has passed this expiry only if owners that have not told their floors have the one
+  // of this daemon. REQUIRES: may_end_keys().
+  bool may_be_alive(uint32_t partition, uint64_t expires_at) const {
+    return expires_at > time_for(partition, 0) && expires_at <= time_for(partition, ahead_ms());
+  }
   // What is past here, and what all of these owners will let their floors rise to: the cluster's
   // time, or the lowest of their floors if all are ahead of it. REQUIRES: the time is known.
   uint64_t past_for_all(std::span<const NodeId> owners) const;
@@ -139,6 +144,11 @@ class ExpiryClock final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
+  struct PeerFloor {
+    RunningFloor floor;
+    bool is_ahead = false;  // of the time, when it was told
+  };
+
   uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
   // The highest that so many members have, as far as they have told.
   uint64_t floor_of(size_t members) const;
@@ -152,6 +162,8 @@ class ExpiryClock final : public Part {
   bool seems_lone(uint64_t floor, size_t owners) const;
   // The highest that a majority of these members has, if those that have not told have `untold`.
   uint64_t floor_of_most(std::span<const NodeId> members, uint64_t untold) const;
+  // Likewise of the owners of a partition, or the time. REQUIRES: that is known.
+  uint64_t time_for(uint32_t partition, uint64_t untold) const;
   // Of any member; nullopt if it has not told.
   std::optional<uint64_t> floor_at(NodeId member) const;
 
@@ -166,9 +178,9 @@ class ExpiryClock final : public Part {
   uint64_t floor_ = 0;
   uint64_t proposed_ = 0;  // being stored; 0 when no write is in flight
   bool ended_ = false;
-  std::optional<int64_t> lone_since_ms_;        // monotonic
-  std::optional<int64_t> waits_since_ms_;       // likewise, of share_of()
-  std::map<NodeId, RunningFloor> peer_floors_;  // of the topology's members, as they last told
+  std::optional<int64_t> lone_since_ms_;     // monotonic
+  std::optional<int64_t> waits_since_ms_;    // likewise, of share_of()
+  std::map<NodeId, PeerFloor> peer_floors_;  // of the topology's members, as they last told
   Instant behind_until_{};   // floors ahead of the time have stood still, and are heard anew
   std::string ahead_alarm_;  // empty when there is none
 };

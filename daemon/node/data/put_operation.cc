@@ -343,6 +343,7 @@ void PutOperation::ask_leader() {
     step.set_value(merge.record().substr(value_offset_));
   }
   if (expires_at_ != 0) step.set_expires_at_ms(static_cast<int64_t>(expires_at_));
+  if (tombstone_ && has_existed()) services().removals.add(id());
   go_on_as(is_handoff_ ? AtomicTurn::As::kHandoff : AtomicTurn::As::kPut, merge.key(),
            std::move(command), level_);
 }

@@ -77,6 +77,16 @@ TEST_CASE("expiry clock: the lead is told without a sure time, and a slow clock 
   CHECK(context.expiry_lead_ms() == 0);
 }
 
+TEST_CASE("expiry clock: a floor that was behind the time does not run past it") {
+  DataEnv env;
+  ExpiryClock clock(env.context, env.time);
+  clock.start(0);
+  for (const int member : {2, 3}) clock.on_peer_floor(id_of(member), kStart - 100);
+  env.wait_ms(800);
+  *env.context.cluster_ahead_ms -= 700;  // the monotonic clock was fast
+  CHECK(clock.now_for(0) == kStart + 100);
+}
+
 TEST_CASE("expiry clock: ahead of the time it goes on, slower, until the time has caught up") {
   DataEnv env;
   ExpiryClock clock(env.context, env.time);
