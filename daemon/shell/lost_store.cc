@@ -25,6 +25,7 @@ namespace fs = std::filesystem;
 constexpr const char* kAside = "lost-store";
 constexpr const char* kDraft = "lost-store.new";
 constexpr const char* kOld = "lost-store.old";
+constexpr const char* kTrash = "lost-store.trash";
 constexpr const char* kReason = "REASON";
 constexpr const char* kCopy = "COPY";          // the identity of the store that gets the copy
 constexpr const char* kIdentity = "IDENTITY";  // RocksDB's: random for each new store
@@ -70,17 +71,24 @@ uint64_t bytes_in(const fs::path& store) {
   return bytes;
 }
 
-// Deletes the files of the store, and unless `keeps_notes` the folder.
-std::jthread delete_soon(const fs::path& store, bool keeps_notes) {
-  return std::jthread([store, keeps_notes](const std::stop_token& stop) {
-    std::error_code error;
-    for (fs::directory_iterator at(store, error), end; !error && at != end; at.increment(error)) {
-      if (stop.stop_requested()) return;  // the rest follows after the next start
-      std::error_code kept;
-      if (!is_note(at->path())) fs::remove_all(at->path(), kept);
-    }
-    if (!keeps_notes) fs::remove_all(store, error);
-  });
+// All but the notes. After a stop the rest follows at the next start.
+void delete_store_files(const fs::path& store, const std::stop_token& stop) {
+  std::error_code error;
+  for (fs::directory_iterator at(store, error), end; !error && at != end; at.increment(error)) {
+    if (stop.stop_requested()) return;
+    std::error_code kept;
+    if (!is_note(at->path())) fs::remove_all(at->path(), kept);
+  }
+}
+
+// The first of NAME.1, NAME.2 and so on that does not exist.
+std::string free_name(const std::string& name) {
+  std::error_code error;
+  std::string free;
+  for (int number = 1; free.empty() || fs::exists(free, error); ++number) {
+    free = name + "." + std::to_string(number);
+  }
+  return free;
 }
 
 std::string encode(const pb::Place& place) {
@@ -136,10 +144,7 @@ bool LostStore::has_copy() const {
 
 void LostStore::keep(std::error_code& error) {
   if (fs::is_empty(aside_, error)) return static_cast<void>(fs::remove(aside_, error));
-  std::string kept;
-  for (int number = 1; kept.empty() || fs::exists(kept, error); ++number) {
-    kept = path() + "." + std::to_string(number);
-  }
+  const std::string kept = free_name(path());
   fs::rename(aside_, kept, error);
   if (error) return;
   spdlog::warn(
@@ -199,45 +204,56 @@ void LostStore::make_room(uint64_t free, uint64_t total) {
 void LostStore::clear() {
   if (is_cleared_ || !reason()) return;
   is_cleared_ = true;
-  deleting_ = delete_soon(aside_, true);
+  clearing_ = std::jthread(
+      [aside = aside_](const std::stop_token& stop) { delete_store_files(aside, stop); });
 }
 
 void LostStore::retire() {
   if (is_retired_ || !reason()) return;
+  const bool is_empty = std::exchange(is_cleared_, true) || !storage::has_records(aside_);
+  is_retired_ = true;
   std::error_code error;  // then the next start tries again
-  if (!has_copy()) {
-    keep(error);
-  } else if (is_cleared_ || !storage::has_records(aside_)) {
-    deleting_ = delete_soon(aside_, false);
-  } else if (old_since_ || fs::exists(old_, error)) {
-    return delete_old();
-  } else {
-    fs::rename(aside_, old_, error);
-    if (!error)
-      spdlog::info("the copy is whole; {} is kept for a day, if there is room", old_.string());
-  }
-  is_cleared_ = is_retired_ = true;
+  if (!has_copy()) return keep(error);
+  if (is_empty) return throw_away(aside_, error);
+  if (fs::exists(old_, error)) throw_away(old_, error);
+  if (!error) fs::rename(aside_, old_, error);
+  if (error) return;
+  known_old_.reset();
+  spdlog::info("the copy is whole; {} is kept for a day, if there is room", old_.string());
 }
 
 void LostStore::expire_old(uint64_t free, uint64_t total, Instant now) {
+  if (!emptying_.joinable()) empty_trash();  // of an earlier run
   std::error_code error;
-  if (!fs::exists(old_, error)) {
-    old_since_.reset();
-    deleting_old_ = {};
-    return;
-  }
-  if (!old_since_) {
-    old_since_ = now;
-    old_bytes_ = bytes_in(old_);
-  }
-  const bool has_room = free >= old_bytes_ + 2 * node::CopyReceiver::disk_free_min(total);
-  if (!has_room || now - *old_since_ >= kKeepOld) delete_old();
+  if (!fs::exists(old_, error)) return known_old_.reset();
+  if (!known_old_) known_old_ = Old{bytes_in(old_), now};
+  auto& [bytes, seen_at, age] = *known_old_;
+  // A machine can measure a suspension wrong by any amount.
+  age += std::min<Duration>(now - std::exchange(seen_at, now), std::chrono::minutes(1));
+  const bool has_room = free >= bytes + 2 * node::CopyReceiver::disk_free_min(total);
+  if (!has_room || age >= kKeepOld) throw_away(old_, error);
 }
 
-void LostStore::delete_old() {
-  if (deleting_old_.joinable()) return;
-  spdlog::info("{} is deleted", old_.string());
-  deleting_old_ = delete_soon(old_, false);
+void LostStore::throw_away(const fs::path& folder, std::error_code& error) {
+  fs::rename(folder, free_name(dir_ / kTrash), error);
+  if (error) return;
+  spdlog::info("deletes {}", folder.string());
+  empty_trash();
+}
+
+void LostStore::empty_trash() {
+  emptying_ = {};  // ends the one before
+  emptying_ = std::jthread([dir = dir_](const std::stop_token& stop) {
+    std::error_code error;
+    for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
+      if (!at->path().filename().native().starts_with(kTrash)) continue;
+      delete_store_files(at->path(), stop);
+      if (stop.stop_requested()) return;
+      std::error_code kept;
+      fs::remove_all(at->path(), kept);
+      if (kept) spdlog::warn("cannot delete {}: {}", at->path().string(), kept.message());
+    }
+  });
 }
 
 std::optional<pb::Place> LostStore::place() const {

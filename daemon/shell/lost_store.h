@@ -48,12 +48,11 @@ class LostStore {
   void make_room(uint64_t free, uint64_t total);
   // Deletes its files, in a thread of its own. The reason stays: the copy is not whole yet.
   void clear();
-  // The copy is whole: the store becomes the old one. To be repeated until there is no reason(),
-  // since the old one before it is deleted first. Beside another store than its copy it gets a name
-  // for good.
+  // The copy is whole: the store takes the place of the old one. Beside another store than its copy
+  // it gets a name for good.
   void retire();
-  // Deletes the old one, in a thread of its own, after kKeepOld or if the disk has no room for as
-  // much again.
+  // Once a second. Deletes the old one after kKeepOld, or if the disk has no room for as much
+  // again.
   void expire_old(uint64_t free, uint64_t total, Instant now);
 
   // Nothing when it was never written, or cannot be read.
@@ -64,7 +63,10 @@ class LostStore {
   void set_place_soon(const pb::Place& place);
 
  private:
-  void delete_old();
+  // Renames the folder, so that nothing waits for its deletion.
+  void throw_away(const std::filesystem::path& folder, std::error_code& error);
+  // Deletes such folders, in a thread of its own.
+  void empty_trash();
   // Gives the folder a name under which no daemon touches it.
   void keep(std::error_code& error);
 
@@ -74,12 +76,16 @@ class LostStore {
   std::filesystem::path old_;
   bool is_cleared_ = false;
   bool is_retired_ = false;
-  std::optional<Instant> old_since_;  // as far as this process knows
-  uint64_t old_bytes_ = 0;
+  struct Old {
+    uint64_t bytes = 0;
+    Instant seen_at{};
+    Duration age{};  // while this process ran
+  };
+  std::optional<Old> known_old_;
   std::string written_;               // the contents of PLACE
   std::future<std::string> writing_;  // gives the next of these
-  std::jthread deleting_;
-  std::jthread deleting_old_;
+  std::jthread clearing_;
+  std::jthread emptying_;
 };
 
 }  // namespace torc::shell

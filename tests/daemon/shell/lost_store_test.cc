@@ -119,18 +119,22 @@ TEST_CASE("lost store: beside a whole copy the last one is kept for a day, if th
   CHECK(at.has("lost-store.old/000007.sst"));
 
   LostStore lost(at.dir.path());
-  const Instant start{};
-  lost.expire_old(50 * kGiB, 100 * kGiB, start);
-  lost.expire_old(50 * kGiB, 100 * kGiB, start + LostStore::kKeepOld - std::chrono::seconds(1));
-  std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  Instant now{};
+  const auto pass = [&](Duration time, uint64_t free_gib = 50) {
+    lost.expire_old(free_gib * kGiB, 100 * kGiB, now += time);
+  };
+  pass({});
+  pass(2 * LostStore::kKeepOld);  // a suspension
+  for (int minute = 2; minute < 24 * 60; ++minute) pass(std::chrono::minutes(1));
   REQUIRE(at.has("lost-store.old/000007.sst"));
   SUBCASE("the day is over") {
-    lost.expire_old(50 * kGiB, 100 * kGiB, start + LostStore::kKeepOld);
-    CHECK(at.loses("lost-store.old"));
+    pass(std::chrono::minutes(1));
+    CHECK(!at.has("lost-store.old"));
+    CHECK(at.loses("lost-store.trash.1"));
   }
   SUBCASE("the disk fills up") {
-    lost.expire_old(3 * kGiB, 100 * kGiB, start);
-    CHECK(at.loses("lost-store.old"));
+    pass({}, 3);
+    CHECK(!at.has("lost-store.old"));
   }
   SUBCASE("a store without records does not take its place") {
     lose(lost, "CURRENT");
@@ -139,10 +143,9 @@ TEST_CASE("lost store: beside a whole copy the last one is kept for a day, if th
   }
   SUBCASE("the next one does") {
     lose(lost, "000009.sst");
-    REQUIRE(at.loses("lost-store.old"));
-    lost.expire_old(50 * kGiB, 100 * kGiB, start);
-    lost.retire();
+    CHECK(!lost.reason());  // it does not wait for the deletion, which can fail
     CHECK(at.has("lost-store.old/000009.sst"));
+    CHECK(at.loses("lost-store.trash.1"));
   }
 }
 
