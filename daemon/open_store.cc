@@ -91,14 +91,11 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                                                          const storage::StoreMemory& memory) {
   const fs::path dir = config.data_dir;
   std::error_code error;
-  // Before the store opens: a later loss needs a new file.
-  const bool is_accepted = fs::remove(dir / storage::kAcceptLossFile, error);
-  if (is_accepted) fs::remove(dir / storage::kSyncedFile, error);
-  const bool may_lack_writes = storage::has_lost_synced_file(dir);
-  if (may_lack_writes && !is_accepted && !past.has_copies) {
-    return std::unexpected(unmarked_store(dir));
-  }
-  auto engine = storage::RocksEngine::open(config.data_dir, memory);
+  const bool is_accepted = fs::exists(dir / storage::kAcceptLossFile, error);
+  const bool is_unmarked = storage::has_lost_synced_file(dir);
+  if (is_unmarked && !is_accepted && !past.has_copies) return std::unexpected(unmarked_store(dir));
+  auto engine = storage::RocksEngine::open(
+      dir, memory, is_accepted ? storage::LogLoss::kGiveUp : storage::LogLoss::kRefuse);
   const bool is_damaged = !engine && engine.error().code() == StatusCode::kCorruption;
   if (is_damaged && past.has_copies && config.self_repair) {
     const std::string facts = facts_of(engine.error().message());
@@ -121,9 +118,14 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
   if (storage::is_repaired_by_hand(config.data_dir)) {
     noted = note_repair_by_hand(**engine, config.data_dir, has_copies);
   }
-  if (may_lack_writes && noted.ok()) {
-    spdlog::warn("the file SYNCED is missing or damaged: the store may lack records");
+  if ((is_unmarked || is_accepted) && noted.ok()) {
+    spdlog::warn("the file {}: the store may lack records",
+                 is_accepted ? "ACCEPT-LOSS is there" : "SYNCED is missing or damaged");
     if (has_copies) noted = note_loss(**engine);
+  }
+  // A later loss needs a new one.
+  if (is_accepted && noted.ok() && !fs::remove(dir / storage::kAcceptLossFile, error)) {
+    noted = Status(StatusCode::kIoError, "cannot delete the file ACCEPT-LOSS: " + error.message());
   }
   if (!noted.ok()) return std::unexpected(Status(StatusCode::kIoError, noted.message()));
   return engine;

@@ -31,8 +31,7 @@ Status explain_damage(const std::string& dir, Status error) {
   return {StatusCode::kCorruption,
           path + " is damaged (" + error.message() +
               "): the writes behind the damage are lost here, though they were acknowledged. " +
-              advice + ". Or give up all that is in this log, and move it away. " +
-              accept_loss_advice(dir)};
+              advice + ". " + accept_loss_advice(dir)};
 }
 
 }  // namespace torc::storage

@@ -137,7 +137,10 @@ Status end_repair_by_hand(const fs::path& dir) {
 
 bool has_lost_synced_file(const fs::path& dir) {
   std::error_code error;
-  return fs::exists(dir / kFormatFile, error) && !SyncedMark::read(dir / kSyncedFile);
+  if (!fs::exists(dir / kFormatFile, error)) return false;
+  if (!fs::exists(dir / kSyncedFile, error)) return !error;
+  const auto mark = SyncedMark::open(dir / kSyncedFile);
+  return mark && !mark->found();  // one that does not open is an error of its own
 }
 
 std::string accept_loss_advice(const fs::path& dir) {

@@ -14,7 +14,7 @@
 namespace torc::storage {
 
 constexpr std::string_view kSyncedFile = "SYNCED";  // synced_mark.h
-// An operator creates this file to open a store once without that mark, whatever its logs lack.
+// An operator creates this file to open a store once, whatever its logs lack.
 constexpr std::string_view kAcceptLossFile = "ACCEPT-LOSS";
 
 // The directory and its missing parents, each durably entered in its own.

@@ -168,7 +168,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   options.create_if_missing = !*format;
   const fs::path mark_path = fs::path(dir) / kSyncedFile;
   const std::string advice = std::string(kDamageAdvice) + ". " + accept_loss_advice(dir);
-  const bool accepts_loss = loss == LogLoss::kAccept;
+  const bool accepts_loss = loss != LogLoss::kRefuse;
   if (accepts_loss) options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   const uint64_t synced = accepts_loss ? 0 : SyncedMark::read(mark_path).value_or(0);
   auto holes = std::make_unique<LogHoles>(synced);
@@ -176,7 +176,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const auto lost = fs::exists(fs::path(dir) / "CURRENT", error)
                         ? find_lost_writes(dir, options, synced)
                         : std::nullopt;
-  if (lost && (lost->are_in_tables || fs::exists(mark_path, error))) {
+  if (lost && (lost->are_in_tables || (loss != LogLoss::kGiveUp && fs::exists(mark_path, error)))) {
     const std::string way =
         lost->are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
     return std::unexpected(Status(StatusCode::kCorruption, lost->words + ". " + way));

@@ -23,6 +23,7 @@ struct StoreMemory {
 enum class LogLoss {
   kRefuse,
   kAccept,  // it opens with what was written before them
+  kGiveUp,  // also if a whole log is gone
 };
 
 class RocksEngine : public Engine {

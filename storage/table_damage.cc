@@ -166,7 +166,8 @@ void TableDamage::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocks
 
 void TableDamage::note(std::string words) {
   const std::lock_guard lock(mutex_);
-  words_ = std::move(words);
+  // Else the alarm would change with each bad block that is read.
+  if (words_.empty() || words.ends_with(kLastChance)) words_ = std::move(words);
 }
 
 std::string TableDamage::words() const {

@@ -25,7 +25,7 @@ class TableDamage : public rocksdb::EventListener {
 
   void note(std::string words);
   void note_overwritten(const rocksdb::DB& db);
-  // What was found last, and in which file; empty when nothing was.
+  // What was found first, and in which file; empty when nothing was.
   std::string words() const;
 
   // A table that cannot be read cannot be merged with the newer ones above it. Once there is

@@ -11,10 +11,12 @@
 
 #include "storage/bulk.h"
 #include "storage/damaged_log.h"
+#include "storage/data_dir.h"
 #include "storage/key_codec.h"
 #include "storage/purge.h"
 #include "storage/rocks_engine.h"
 #include "storage/stored_number.h"
+#include "storage/table_damage.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage {
@@ -137,6 +139,12 @@ TEST_CASE("rocks engine: it takes writes after a start, however many tables lie 
   CHECK(tables_in(temp.data()).size() > 36);
 }
 
+TEST_CASE("rocks engine: further bad blocks do not change the words for its damage") {
+  TableDamage damage;
+  for (const char* words : {"a bad block", "another one"}) damage.note(words);
+  CHECK(damage.words() == "a bad block");
+}
+
 TEST_CASE("rocks engine: a sector of a table that the disk cannot read is damage, if that lasts") {
   const TempDir temp;
   write(**RocksEngine::open(temp.data()), "k");
@@ -174,11 +182,12 @@ TEST_CASE("rocks engine: a sector of a table that the disk cannot read is damage
 TEST_CASE("rocks engine: a file that cannot be read is not called damaged") {
   const TempDir temp;
   REQUIRE(RocksEngine::open(temp.data()));
-  for (const char* name : {"FORMAT", "CURRENT"}) {
+  for (const char* name : {"FORMAT", "CURRENT", "SYNCED"}) {
     const fs::path file = fs::path(temp.data()) / name;
     const fs::path away = temp.path() / name;
     fs::rename(file, away);
     fs::create_symlink(file, file);  // not even root can read it
+    CHECK_FALSE(has_lost_synced_file(temp.data()));
     const auto engine = RocksEngine::open(temp.data());
     REQUIRE_FALSE(engine);
     CHECK(engine.error().code() == StatusCode::kIoError);
