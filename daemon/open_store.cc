@@ -59,6 +59,16 @@ Status note_repair_by_hand(storage::Engine& engine, const std::string& dir, bool
   return status.ok() ? storage::end_repair_by_hand(dir) : status;
 }
 
+// A later loss needs a new file.
+Status use_up_accept_loss(storage::Engine& engine, const fs::path& dir) {
+  const fs::path path = dir / storage::kAcceptLossFile;
+  std::error_code error;
+  if (!fs::exists(path, error)) return {};
+  if (Status marked = engine.sync(); !marked.ok()) return marked;  // sets the file SYNCED anew
+  if (fs::remove(path, error)) return {};
+  return {StatusCode::kIoError, "cannot delete " + path.string() + ": " + error.message()};
+}
+
 // To open it would serve old values, and the rest of a copy would no longer fit.
 Status unmarked_store(const fs::path& dir) {
   return {StatusCode::kCorruption,
@@ -91,7 +101,8 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                                                          const storage::StoreMemory& memory) {
   const fs::path dir = config.data_dir;
   std::error_code error;
-  const bool is_accepted = fs::exists(dir / storage::kAcceptLossFile, error);
+  const bool is_accepted =
+      fs::exists(dir / storage::kAcceptLossFile, error) && !storage::RocksEngine::is_new(dir);
   const bool is_unmarked = storage::has_lost_synced_file(dir);
   if (is_unmarked && !is_accepted && !past.has_copies) return std::unexpected(unmarked_store(dir));
   auto engine = storage::RocksEngine::open(
@@ -123,10 +134,7 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                  is_accepted ? "ACCEPT-LOSS is there" : "SYNCED is missing or damaged");
     if (has_copies) noted = note_loss(**engine);
   }
-  // A later loss needs a new one.
-  if (is_accepted && noted.ok() && !fs::remove(dir / storage::kAcceptLossFile, error)) {
-    noted = Status(StatusCode::kIoError, "cannot delete the file ACCEPT-LOSS: " + error.message());
-  }
+  if (noted.ok()) noted = use_up_accept_loss(**engine, dir);
   if (!noted.ok()) return std::unexpected(Status(StatusCode::kIoError, noted.message()));
   return engine;
 }

@@ -200,7 +200,7 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
   const auto now = std::chrono::steady_clock::now();
   {
     const std::lock_guard lock(mutex_);
-    if (!words_.empty() || now < look_at_) return;
+    if (words_.ends_with(kLastChance) || now < look_at_) return;
     look_at_ = now + kInterval;
   }
   const fs::path dir = db.GetName();

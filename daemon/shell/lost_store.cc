@@ -74,6 +74,7 @@ uint64_t bytes_in(const fs::path& store) {
 // All but the notes. After a stop the rest follows at the next start.
 void delete_store_files(const fs::path& store, const std::stop_token& stop) {
   std::error_code error;
+  if (fs::is_symlink(store, error)) return;  // an operator has moved it
   for (fs::directory_iterator at(store, error), end; !error && at != end; at.increment(error)) {
     if (stop.stop_requested()) return;
     std::error_code kept;
@@ -81,11 +82,16 @@ void delete_store_files(const fs::path& store, const std::stop_token& stop) {
   }
 }
 
+// Also by a link that leads nowhere.
+bool is_taken(const fs::path& name) {
+  std::error_code error;
+  return fs::exists(fs::symlink_status(name, error));
+}
+
 // The first of NAME.1, NAME.2 and so on that does not exist.
 std::string free_name(const std::string& name) {
-  std::error_code error;
   std::string free;
-  for (int number = 1; free.empty() || fs::exists(free, error); ++number) {
+  for (int number = 1; free.empty() || is_taken(free); ++number) {
     free = name + "." + std::to_string(number);
   }
   return free;
@@ -148,7 +154,7 @@ void LostStore::keep(std::error_code& error) {
   fs::rename(aside_, kept, error);
   if (error) return;
   spdlog::warn(
-      "the store that was set aside is kept as {}: another one than its copy has taken its place. "
+      "the store that was set aside is kept as {}. "
       "Delete it when it is no longer needed",
       kept);
 }
@@ -212,14 +218,22 @@ void LostStore::retire() {
   if (is_retired_ || !reason()) return;
   const bool is_empty = std::exchange(is_cleared_, true) || !storage::has_records(aside_);
   is_retired_ = true;
-  std::error_code error;  // then the next start tries again
-  if (!has_copy()) return keep(error);
-  if (is_empty) return throw_away(aside_, error);
-  if (fs::exists(old_, error)) throw_away(old_, error);
-  if (!error) fs::rename(aside_, old_, error);
-  if (error) return;
-  known_old_.reset();
-  spdlog::info("the copy is whole; {} is kept for a day, if there is room", old_.string());
+  std::error_code error;
+  if (has_copy() && is_empty) {
+    throw_away(aside_, error);
+  } else if (has_copy()) {
+    if (is_taken(old_)) throw_away(old_, error);
+    if (!error) fs::rename(aside_, old_, error);
+    if (!error) {
+      known_old_.reset();
+      spdlog::info("the copy is whole; {} is kept for a day, if there is room", old_.string());
+    }
+  }
+  if (!reason()) return;
+  keep(error);
+  if (!error) return;
+  spdlog::warn("{} cannot be renamed: {}. Move it away", path(), error.message());
+  fs::remove(aside_ / kCopy, error);  // or the whole copy would count as unfinished
 }
 
 void LostStore::expire_old(uint64_t free, uint64_t total, Instant now) {

@@ -139,7 +139,19 @@ TEST_CASE("rocks engine: it takes writes after a start, however many tables lie 
   CHECK(tables_in(temp.data()).size() > 36);
 }
 
-TEST_CASE("rocks engine: further bad blocks do not change the words for its damage") {
+TEST_CASE("rocks engine: it tells of the first bad block, or else of a file that is gone") {
+  const TempDir temp;
+  std::vector<std::string> keys;
+  std::vector<Mutation> mutations;
+  for (int k = 0; k < 5000; ++k)
+    mutations.push_back({keys.emplace_back(std::to_string(k)), "value"});
+  REQUIRE((*RocksEngine::open(temp.data()))->write(mutations, true).ok());
+  damage_middle(temp.data());
+  const auto engine = RocksEngine::open(temp.data()).value();
+  engine->multi_get(keys);
+  fs::remove(fs::path(temp.data()) / "CURRENT");
+  CHECK(engine->damage().contains("may not open again"));
+
   TableDamage damage;
   for (const char* words : {"a bad block", "another one"}) damage.note(words);
   CHECK(damage.words() == "a bad block");

@@ -136,6 +136,21 @@ TEST_CASE("lost store: beside a whole copy the last one is kept for a day, if th
     pass({}, 3);
     CHECK(!at.has("lost-store.old"));
   }
+  SUBCASE("an operator has moved it, and left a link") {
+    const fs::path dir = at.dir.path();
+    fs::rename(dir / "lost-store.old", dir / "saved");
+    fs::create_symlink(dir / "saved", dir / "lost-store.old");
+    pass(std::chrono::minutes(1));
+    CHECK(at.loses("lost-store.trash.1"));
+    CHECK(at.has("saved/000007.sst"));
+  }
+  SUBCASE("a link that leads nowhere does not hold up the next one") {
+    const fs::path dir = at.dir.path();
+    fs::remove_all(dir / "lost-store.old");
+    fs::create_symlink(dir / "gone", dir / "lost-store.old");
+    lose(lost, "000009.sst");
+    CHECK(at.has("lost-store.old/000009.sst"));
+  }
   SUBCASE("a store without records does not take its place") {
     lose(lost, "CURRENT");
     CHECK(at.loses("lost-store"));
