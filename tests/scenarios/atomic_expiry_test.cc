@@ -75,6 +75,11 @@ TEST_CASE("expiry: a leader whose floor alone is ahead ends no lock while anothe
   story.start(0);
   story.run_for(seconds(20));
   CHECK(locks_taken(story, 1) == 0);
+  // Nor does it take a plain key, or the lifetime of a new atomic value, for past.
+  story.set_for(1, "plain", 600'000);
+  CHECK(std::get<node::PutReply>(*story.del(0, "plain")).existed);
+  for (int k = 0; k < kLocks; ++k)
+    story.call(1, put_request("lock" + std::to_string(k), "mine", 600'000));
   story.start(2);
   story.run_for(seconds(30));
   for (int k = 0; k < kLocks; ++k) story.check_all("lock" + std::to_string(k), "mine");

@@ -93,6 +93,23 @@ TEST_CASE("causal: a linear read that meets a deletion under way does not make t
   }
 }
 
+TEST_CASE("causal: nor does one whose owners differ while a third has just crashed") {
+  CausalStory story;
+  const std::string key = story.key_of("n2");
+  REQUIRE(story.setv(0, key, "a") == "OK");
+  story.run_for(seconds(10));
+  story.isolate(2);
+  REQUIRE(story.delv(0, key, story.getv(0, key).context) == "OK");
+  story.crash(0);
+  story.heal_network();
+  node::AtomicRequest read{.key = key, .command = {}};
+  read.command.add_steps()->set_kind(pb::AtomicStep::GET);
+  REQUIRE(story.call(1, read));
+  story.run_for(seconds(20));
+  CHECK(std::holds_alternative<node::AtomicReply>(*story.call(1, read)));
+  CHECK(story.setv(1, key, "b") == "OK");
+}
+
 TEST_CASE("causal: writes that run at once at one daemon all stay") {
   CausalStory story;
   size_t answered = 0;

@@ -45,25 +45,35 @@ TEST_CASE("deletion count: it is right while the owners change") {
 }
 
 TEST_CASE("deletion count: it is right while a linear read makes the key atomic") {
-  Story story;
-  story.form();
-  story.run_for(seconds(10));
-  for (int k = 0; k < 300; ++k) {
-    CAPTURE(k);
-    const std::string key = "k" + std::to_string(k);
-    REQUIRE(story.set(0, key, "v") == "OK");
-    story.run_for(milliseconds(20));
-    // The deletion reaches n1 first, and the others when they have promised the key.
-    for (const size_t i : {1, 2}) story.network().clog(0, i, milliseconds(k % 30));
-    std::optional<node::Reply> deleted;
-    story.submit(0, delete_request(key), [&](const node::Reply* reply) { deleted = *reply; });
-    node::AtomicRequest read{.key = key, .command = {}};
-    read.command.add_steps()->set_kind(pb::AtomicStep::GET);
-    story.run_for(milliseconds(k % 7));
-    REQUIRE(story.call(k % 3, read));
-    REQUIRE(story.run_until([&] { return deleted.has_value(); }, seconds(10)));
-    CHECK(std::get<node::PutReply>(*deleted).existed);
-    story.heal_network();
+  enum class Missed { kNothing, kValue, kDeletion };  // by n1
+  for (const Missed missed : {Missed::kNothing, Missed::kValue, Missed::kDeletion}) {
+    for (int k = 0; k < 63; ++k) {
+      CAPTURE(missed);
+      CAPTURE(k);
+      Story story;
+      story.form();
+      story.run_for(seconds(5));
+      const std::string key = story.key_of(k % 2 == 0 ? "n2" : "n3");
+      if (missed == Missed::kValue) story.isolate(0);
+      REQUIRE(story.set(1, key, "v") == "OK");
+      story.run_for(milliseconds(20));
+      if (missed == Missed::kDeletion) {
+        story.isolate(0);
+        REQUIRE(heard(story.del(1, key)) == "OK");
+      }
+      // The deletion reaches n1 first, and the others when they have promised the key.
+      std::optional<node::Reply> deleted;
+      story.submit(0, delete_request(key), [&](const node::Reply* reply) { deleted = *reply; });
+      story.run_for(milliseconds(k % 7));
+      story.heal_network();
+      story.node(k % 2 == 0 ? 2 : 1).disk().config().slowdown = 100;  // so the leader hears n1
+      for (const size_t i : {1, 2}) story.network().clog(0, i, milliseconds(k % 9 * 3));
+      node::AtomicRequest read{.key = key, .command = {}};
+      read.command.add_steps()->set_kind(pb::AtomicStep::GET);
+      REQUIRE(story.call(1, read));
+      REQUIRE(story.run_until([&] { return deleted.has_value(); }, seconds(10)));
+      CHECK(std::get<node::PutReply>(*deleted).existed == (missed != Missed::kDeletion));
+    }
   }
 }
 

@@ -31,7 +31,6 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   const size_t bytes = turn.command.held_bytes();
   Command command{.as = turn.as,
                   .request = turn.request,
-                  .operation = turn.operation,
                   .level = turn.command.level,
                   .deadline = turn.deadline,
                   .may_be_done = turn.command.command.sent_as_size() > 0};

@@ -54,7 +54,6 @@ class AtomicDesk final : public Part {
   struct Command {
     AtomicTurn::As as{};
     RequestId request = 0;
-    OperationId operation = 0;  // as in AtomicTurn
     Level level{};
     Instant deadline{};
     size_t bytes = 0;

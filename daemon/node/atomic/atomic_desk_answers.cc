@@ -35,8 +35,6 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, size_t record
     default:
       // Only a change of the expiry can be left undone: the value has ended since it was read.
       if (!outcome.steps(0).is_done() && !outcome.steps(0).existed()) return GetReply{};
-      if (outcome.hlc() != 0)
-        return PutReply{.existed = coordinator_.has_removed(command.operation)};
       return PutReply{.existed = outcome.steps(0).existed()};
   }
 }

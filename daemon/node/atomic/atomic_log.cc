@@ -8,11 +8,12 @@ namespace torc::node {
 
 using google::protobuf::RepeatedPtrField;
 
-AtomicLog::AtomicLog(const storage::RecordView& record, uint64_t purged) {
+AtomicLog::AtomicLog(const storage::RecordView& record, uint64_t purged, bool has_removed) {
   const std::string_view encoded = record.log;
   if (encoded.empty()) {
     log_.set_forgotten(purged);
     log_.set_plain_hlc(record.version.hlc);
+    log_.set_plain_has_removed(has_removed);
     log_.set_plain_node(record.version.node.value);
     if (record.expiry.of == record.version) log_.set_plain_expiry_hlc(record.expiry.version.hlc);
   } else if (!log_.ParseFromArray(encoded.data(), static_cast<int>(encoded.size()))) {

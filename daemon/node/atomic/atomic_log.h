@@ -18,8 +18,8 @@ namespace torc::node {
 class AtomicLog {
  public:
   // The log of this record. If it holds none, the key had no older bundle than `purged` that can
-  // still be known.
-  AtomicLog(const storage::RecordView& record, uint64_t purged);
+  // still be known, and `has_removed` tells whether it is the deletion of a value.
+  AtomicLog(const storage::RecordView& record, uint64_t purged, bool has_removed = false);
 
   enum class Found {
     kNothing,   // it has not been carried out
@@ -32,6 +32,8 @@ class AtomicLog {
   bool is_cut_from(NodeId node, uint64_t id, uint64_t attempt) const;
   // Whether the command, which this daemon has sent as a plain write before, has happened as such.
   bool has_plain(NodeId node, const pb::AtomicCommand& command) const;
+  // Whether that write has deleted a value.
+  bool has_plain_removed() const { return log_.plain_has_removed(); }
 
   // The last write of a client to the key. It can be older than the record: a leader also writes a
   // record again, under a new version, for an owner that lacks it or to note an outcome.

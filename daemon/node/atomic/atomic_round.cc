@@ -10,7 +10,29 @@ namespace torc::node {
 
 using storage::RecordView;
 
-constexpr uint32_t kCausalWaitsMax = 16;  // about a second in all
+namespace {
+
+// Whether the record is a deletion, and the newest of `plain` before it was a value.
+bool has_removed(const RecordView& record, const std::vector<Replaced>& plain) {
+  Replaced newest;
+  for (const Replaced& found : plain) {
+    const bool is_newer =
+        std::pair(found.version, found.expiry) > std::pair(newest.version, newest.expiry);
+    if (found.version < record.version && is_newer) newest = found;
+  }
+  return record.tombstone && newest.existed;
+}
+
+bool begins_lifetime(const KeyWork& work) {
+  for (const Bundle& bundle : work.bundles) {
+    for (const pb::AtomicCommand& command : bundle.commands.commands()) {
+      if (std::ranges::any_of(command.steps(), &pb::AtomicStep::has_expires_in_ms)) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
 
 AtomicRound::AtomicRound(OperationServices& services, uint32_t partition, KeyWork work,
                          std::vector<KeyWork>& done)
@@ -116,9 +138,8 @@ bool AtomicRound::decide() {
     deliver();
     return false;
   }
-  // No owner checks the deletion of a value that has expired, so this has to be sure.
-  if (services().expiry.may_be_alive(partition(), base->expires_at())) return false;
-  AtomicLog log(*base, work_.lead->purged);
+  if (services().expiry.may_be_behind(partition()) && begins_lifetime(work_)) return false;
+  AtomicLog log(*base, work_.lead->purged, has_removed(*base, work_.lead->plain));
   AtomicState state;
   alive_until_ = 0;
   if (base->is_live(*now_ms)) {
@@ -146,9 +167,9 @@ bool AtomicRound::decide() {
     deliver();
     return false;
   }
-  // The deletion of causal values is mostly still under way. To write it again would make the key
-  // atomic, and keep causal writers out.
-  if (!is_changed && !base->ballot && !base->causal.empty() && refusals_ < kCausalWaitsMax) {
+  // A deletion of causal values is left to its writer, or to repair. To write it again would make
+  // the key atomic, and keep causal writers out.
+  if (!is_changed && !state.value && !base->ballot && !base->causal.empty()) {
     for (uint32_t i = 0; i < owner_count(); ++i) {
       if (replies_.agreed(i) && (holders_ >> i & 1) == 0)
         services().missed.missed(owner(i), work_.key);
@@ -303,20 +324,16 @@ void AtomicRound::resend() {
 }
 
 void AtomicRound::give_up() {
+  if (stage_ == Stage::kDeciding && services().expiry.may_be_behind(partition())) {
+    return fail(ErrorReply::kTimeout, kUntoldFloorWords);
+  }
   if (!services().expiry.may_end_keys()) {
     return fail(ErrorReply::kTimeout,
                 context().config.name + " leads the key, and says: " + kNoClocksWords);
   }
-  if (stage_ == Stage::kDeciding) {
-    const auto base = RecordView::parse(work_.lead->record);
-    if (services().expiry.may_be_alive(partition(), base->expires_at())) {
-      return fail(
-          ErrorReply::kTimeout,
-          context().config.name +
-              " leads the key, expires keys ahead of the clocks, and has not heard all owners");
-    }
-  }
-  fail(ErrorReply::kTimeout, who_answered(replies_.agreed_set(), replies_.failed_set()));
+  const char* const why =
+      refusals_ > 0 ? "; the owners have differed, or promised the key to another leader" : "";
+  fail(ErrorReply::kTimeout, who_answered(replies_.agreed_set(), replies_.failed_set()) + why);
 }
 
 // All bundles get the error.

@@ -36,6 +36,8 @@ struct Lead {
   // A quorum holds the plain record as claimed, and took it with this
   // pb::MergeRequest::alive_until.
   std::optional<uint64_t> claimed_until{};
+  // What these owners have, or had before a deletion, as long as it is plain.
+  std::vector<Replaced> plain{};
 };
 
 // Commands of one daemon, and what came of them.

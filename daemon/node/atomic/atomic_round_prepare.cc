@@ -16,6 +16,7 @@ void AtomicRound::prepare() {
   work_.lead->closed = UINT64_MAX;
   work_.lead->claimed_until.reset();
   work_.lead->known = 0;
+  work_.lead->plain.clear();
   expiry_floor_ = 0;
   holders_ = 0;
   summaries_.clear();
@@ -49,7 +50,14 @@ void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
     if (stage_ == Stage::kAccepting) write(*index);
     return advance();
   }
-  if (outcome.status == pb::OK && RecordView::parse(outcome.record)) {
+  const auto record = RecordView::parse(outcome.record);
+  if (outcome.status == pb::OK && record) {
+    if (record->version && !record->ballot) {
+      const ExpiryClock& expiry = services().expiry;
+      work_.lead->plain.push_back({record->is_live(expiry.past_at(expiry.now_for(partition()))),
+                                   record->version, record->expiry.version.hlc});
+      if (outcome.replaced.version) work_.lead->plain.push_back(outcome.replaced);
+    }
     if (outcome.left_out > 0 && is_compared(*index)) {
       summaries_[*index] = std::move(outcome);
     } else {

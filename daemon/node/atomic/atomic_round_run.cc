@@ -20,10 +20,6 @@ bool only_reads(const pb::AtomicCommand& command) {
          });
 }
 
-bool is_deletion(const pb::AtomicCommand& command) {
-  return !command.steps().empty() && command.steps(0).kind() == pb::AtomicStep::DELETE;
-}
-
 // Whether it has written to the key, be it the value that was there.
 bool has_written(const pb::AtomicCommand& command, const pb::AtomicOutcome& outcome) {
   for (int i = 0; i < outcome.steps_size(); ++i) {
@@ -88,7 +84,8 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
       outcome.set_is_changed(true);
     } else if (is_late || log.has_plain(bundle.from, command)) {
       outcome.add_steps()->set_is_done(true);
-      if (!is_late && is_deletion(command)) outcome.set_hlc(command.sent_as(0));
+      const bool has_removed = !is_late && command.expiry_of() == 0 && log.has_plain_removed();
+      outcome.mutable_steps(0)->set_existed(has_removed);
     } else {
       outcome = apply(command, state, now_ms);
       if (only_reads(command) && last.stored != kThisRound && version != storage::kNeverWritten) {

@@ -194,7 +194,17 @@ uint64_t ExpiryClock::past_for_all(std::span<const NodeId> owners) const {
 }
 
 std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
-  return may_end_keys() ? std::optional(time_for(partition, ahead_ms())) : std::nullopt;
+  return may_end_keys() ? std::optional(time_for(partition, 0)) : std::nullopt;
+}
+
+bool ExpiryClock::may_be_behind(uint32_t partition) const {
+  if (!may_end_keys()) return false;
+  uint64_t highest = ahead_ms();
+  for (const NodeId owner : context_.view->owners(partition)) {
+    highest = std::max(highest, floor_at(owner).value_or(0));
+  }
+  return highest > *cluster_ms() + kLoneMs &&
+         time_for(partition, highest) > time_for(partition, 0) + kLoneMs;
 }
 
 uint64_t ExpiryClock::time_for(uint32_t partition, uint64_t untold) const {

@@ -27,7 +27,7 @@
 // stood still, no key that gets an expiry now would end before. Gossip carries the floors, and they
 // rise all the while. The lifetime of a key is counted from the floor that a majority of its owners
 // has reached, since they decide when it ends; a single owner may have been wrong. A daemon that
-// has just started, and does not know the owners' floors, counts from its own. Therefore each
+// has just started does not know the owners' floors. Therefore each
 // daemon raises its own to what a majority of the members has, as it or any other member knows; and
 // no lifetime counts from less than that, since owners that are away will rise to it.
 //
@@ -55,6 +55,11 @@ uint64_t expiry_at(int64_t ms);
 // The same for a time from now. Unless it is in the future, it is long past: no owner whose time is
 // slightly behind still finds the key.
 uint64_t expiry_in(int64_t in_ms, uint64_t now_ms);
+
+// Why no lifetime begins while ExpiryClock::may_be_behind().
+inline constexpr const char* kUntoldFloorWords =
+    "a member expires keys ahead of the clocks, and no lifetime can begin until all owners of the "
+    "key are up (see torc status)";
 
 // All times are milliseconds since the Unix epoch, as in the records.
 class ExpiryClock final : public Part {
@@ -86,11 +91,9 @@ class ExpiryClock final : public Part {
   // The time that the keys of this partition live by, for those who answer clients; nullopt unless
   // may_end_keys().
   std::optional<uint64_t> now_for(uint32_t partition) const;
-  // Whether that has passed this expiry only if owners that have not told their floors have the one
-  // of this daemon. REQUIRES: may_end_keys().
-  bool may_be_alive(uint32_t partition, uint64_t expires_at) const {
-    return expires_at > time_for(partition, 0) && expires_at <= time_for(partition, ahead_ms());
-  }
+  // Whether that may be far too early for a lifetime to count from: owners that have not told their
+  // floors may have the highest of the others, or that of this daemon. False unless may_end_keys().
+  bool may_be_behind(uint32_t partition) const;
   // What is past here, and what all of these owners will let their floors rise to: the cluster's
   // time, or the lowest of their floors if all are ahead of it. REQUIRES: the time is known.
   uint64_t past_for_all(std::span<const NodeId> owners) const;

@@ -147,14 +147,18 @@ void Coordinator::start(OperationEntry entry) {
 
 void Coordinator::on_merge_reply(pb::Envelope& message) {
   const pb::MergeReply& reply = message.merge_reply();
-  on_merge_outcome(NodeId{message.from()}, reply.operation(),
-                   {.status = reply.status(),
-                    .epoch = reply.epoch(),
-                    .stale = {reply.stale_hlc(), NodeId{reply.stale_node()}},
-                    .before = {.existed = reply.existed(),
-                               .version = {reply.before_hlc(), NodeId{reply.before_node()}},
-                               .expiry = reply.before_expiry(),
-                               .expires_at = reply.before_expires_at()}});
+  OperationEntry* entry = table_.find(reply.operation());
+  if (entry == nullptr) return;
+  entry->operation->on_merge_outcome(
+      NodeId{message.from()},
+      {.status = reply.status(),
+       .epoch = reply.epoch(),
+       .stale = {reply.stale_hlc(), NodeId{reply.stale_node()}},
+       .before = {.existed = reply.existed(),
+                  .version = {reply.before_hlc(), NodeId{reply.before_node()}},
+                  .expiry = reply.before_expiry(),
+                  .expires_at = reply.before_expires_at()}});
+  settle(OperationTable::slot_of(reply.operation()));
 }
 
 void Coordinator::on_read_reply(pb::Envelope& message) {
@@ -168,7 +172,9 @@ void Coordinator::on_read_reply(pb::Envelope& message) {
                    .expiry_time = reply.expiry_time(),
                    .is_atomic = reply.is_atomic(),
                    .closed = reply.closed(),
-                   .promised = reply.promised()});
+                   .promised = reply.promised(),
+                   .replaced = {reply.replaced_value(),
+                                {reply.replaced_hlc(), NodeId{reply.replaced_node()}}}});
 }
 
 void Coordinator::on_page_reply(pb::Envelope& message) {
@@ -195,17 +201,10 @@ void Coordinator::on_page_outcome(NodeId from, OperationId id, PageOutcome outco
 }
 
 void Coordinator::on_local_merge(uint64_t operation_id, const MergeOutcome& outcome) {
-  on_merge_outcome(services_.context.self, operation_id, outcome);
-}
-
-void Coordinator::on_merge_outcome(NodeId from, OperationId id, const MergeOutcome& outcome) {
-  OperationEntry* entry = table_.find(id);
-  if (entry == nullptr) {
-    if (outcome.before.existed && outcome.before.version) services_.removals.add(id);
-    return;
-  }
-  entry->operation->on_merge_outcome(from, outcome);
-  settle(OperationTable::slot_of(id));
+  OperationEntry* entry = table_.find(operation_id);
+  if (entry == nullptr) return;
+  entry->operation->on_merge_outcome(services_.context.self, outcome);
+  settle(OperationTable::slot_of(operation_id));
 }
 
 void Coordinator::on_local_read(uint64_t operation_id, ReadOutcome outcome) {

@@ -53,8 +53,6 @@ class Coordinator final : public ReplicaSink, public Part {
   }
   // Requests that go on as atomic commands.
   std::vector<AtomicTurn> take_atomic() { return std::exchange(services_.atomic, {}); }
-  // Whether the plain deletion that such a turn was before has removed a value at some owner.
-  bool has_removed(OperationId id) const { return services_.removals.contains(id); }
   // Runs an operation of another room that holds so many bytes; `make` gets the services.
   template <typename Make>
   void run(Make make, size_t bytes) {
@@ -139,7 +137,6 @@ class Coordinator final : public ReplicaSink, public Part {
   void end_turn(OperationEntry& entry);
   // Passes a replica's reply to its operation; when too many bytes are held already, drops the
   // record and passes BUSY.
-  void on_merge_outcome(NodeId from, OperationId id, const MergeOutcome& outcome);
   void on_read_outcome(NodeId from, OperationId id, ReadOutcome outcome);
   // Updates the counts after an operation has handled an event, and erases a finished one.
   void settle(size_t slot);

@@ -326,7 +326,7 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,
 void Operation::go_on_as(AtomicTurn::As as, std::string key, pb::AtomicCommand command,
                          Level level) {
   services_.atomic.push_back(
-      {as, request_, {std::move(key), std::move(command), level}, deadline_, id_});
+      {as, request_, {std::move(key), std::move(command), level}, deadline_});
   finish();
 }
 

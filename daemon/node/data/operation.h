@@ -21,7 +21,6 @@
 #include "daemon/node/base/slot_table.h"
 #include "daemon/node/data/missed_writes.h"
 #include "daemon/node/data/quorum_tally.h"
-#include "daemon/node/data/recent_deletions.h"
 #include "daemon/node/data/redialer.h"
 #include "daemon/node/data/replica.h"
 #include "daemon/node/data/request_rules.h"
@@ -78,8 +77,7 @@ struct AtomicTurn {
   As as = As::kAtomic;
   RequestId request = 0;
   AtomicRequest command{};
-  Instant deadline{};         // for the answer; the default: as long from now as any request has
-  OperationId operation = 0;  // that it was before
+  Instant deadline{};  // for the answer; the default: as long from now as any request has
 };
 
 constexpr const char* kNoRoomWords =
@@ -123,7 +121,6 @@ struct OperationServices {
   std::vector<std::pair<RequestId, Reply>> pages{};     // for the Scanner
   std::vector<std::pair<RequestId, Reply>> healed{};    // for the Healer
   std::vector<AtomicTurn> atomic{};                     // for the AtomicDesk
-  LateRemovals removals{};                              // likewise
 };
 
 class Operation {

@@ -145,6 +145,9 @@ void PutOperation::give_up() {
   }
   if (sent_.empty()) {
     if (context().is_doubtful) return fail(ErrorReply::kUnavailable, kDoubtWords);
+    if (expires_in_ms_ && services().expiry.may_be_behind(partition())) {
+      return fail(ErrorReply::kUnavailable, kUntoldFloorWords);
+    }
     return fail(ErrorReply::kUnavailable,
                 expires_in_ms_ ? kNoClocksWords
                                : "this daemon's disk is too slow or too full (see torc status)");
@@ -224,8 +227,9 @@ bool PutOperation::may_be_newer() const {
 // Counts from now until it expires.
 bool PutOperation::prepare() {
   if (!expires_in_ms_) return true;
-  const auto now = services().expiry.now_for(partition());
-  if (!now || services().expiry.has_just_woken()) return false;
+  const ExpiryClock& expiry = services().expiry;
+  const auto now = expiry.now_for(partition());
+  if (!now || expiry.has_just_woken() || expiry.may_be_behind(partition())) return false;
   expires_at_ = expiry_in(*expires_in_ms_, *now);
   expires_in_ms_.reset();
   return true;
@@ -343,7 +347,6 @@ void PutOperation::ask_leader() {
     step.set_value(merge.record().substr(value_offset_));
   }
   if (expires_at_ != 0) step.set_expires_at_ms(static_cast<int64_t>(expires_at_));
-  if (tombstone_ && has_existed()) services().removals.add(id());
   go_on_as(is_handoff_ ? AtomicTurn::As::kHandoff : AtomicTurn::As::kPut, merge.key(),
            std::move(command), level_);
 }

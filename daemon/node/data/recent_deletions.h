@@ -1,5 +1,6 @@
-// What the last deletions have replaced, by which DEL counts when its first attempt does not end
-// it. Plain values of the Replica and the Coordinator.
+// RecentDeletions: what the last deletions have replaced on this replica, by which DEL counts. A
+// deletion that is sent again finds its own tombstone, and so does the leader of a key that becomes
+// atomic meanwhile. A plain value of the Replica.
 #pragma once
 
 #include <algorithm>
@@ -20,13 +21,12 @@ struct Replaced {
   uint64_t expires_at = 0;     // ms since the Unix epoch; 0: never, or it was no value
 };
 
-constexpr size_t kRecentDeletionsMax = 32'768;  // 2 MiB
-
-// A deletion that is sent again finds its own tombstone; this lets it have the first answer.
 class RecentDeletions {
  public:
+  static constexpr size_t kCountMax = 32'768;  // 2 MiB
+
   void add(const storage::Version& deletion, const Replaced& replaced) {
-    if (entries_.size() == kRecentDeletionsMax) entries_.pop_front();
+    if (entries_.size() == kCountMax) entries_.pop_front();
     entries_.push_back({deletion, replaced});
   }
   // Nothing if that is no longer known. Looks at one after the other, the newest first.
@@ -43,23 +43,6 @@ class RecentDeletions {
   };
 
   std::deque<Entry> entries_;
-};
-
-// Operations that have ended, of whose deletion an owner has said that it removed a value. One that
-// goes on as an atomic command may hear from the leader that it has happened already.
-class LateRemovals {
- public:
-  void add(uint64_t operation) {
-    if (operations_.size() == kRecentDeletionsMax) operations_.pop_front();
-    operations_.push_back(operation);
-  }
-  bool contains(uint64_t operation) const {
-    return std::ranges::find(operations_.rbegin(), operations_.rend(), operation) !=
-           operations_.rend();
-  }
-
- private:
-  std::deque<uint64_t> operations_;
 };
 
 }  // namespace torc::node

@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "daemon/node/data/request_rules.h"
 #include "storage/reconcile.h"
 #include "storage/record.h"
 
@@ -301,6 +302,13 @@ void Replica::finish_read(Pending request, storage::StorageResult& result) {
                       .record = std::move(read.record),
                       .left_out = read.left_out,
                       .is_atomic = is_atomic};
+  if (request.ballot != 0 && record.tombstone && !record.ballot) {
+    // The search takes time, and the client of an older deletion has its answer.
+    const int64_t age_ms =
+        storage::Hlc::to_ms(context_.clock()) - storage::Hlc::to_ms(record.version.hlc);
+    if (std::chrono::milliseconds(age_ms) < request_timeout(*context_.view))
+      outcome.replaced = deletions_.find(record.version);
+  }
   switch (judge(request, expires_at)) {
     case ExpiryClock::Verdict::kSettled:
       return tell_read(request, read.key, std::move(outcome));

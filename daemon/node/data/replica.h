@@ -61,6 +61,7 @@ struct ReadOutcome {
   bool is_atomic = false;     // OK: as in pb::ReadReply
   uint64_t closed = 0;        // OK: of its PurgeFence, before it read
   uint64_t promised = 0;      // PROMISED: as in pb::ReadReply
+  Replaced replaced{};        // OK: likewise
   bool no_room = false;  // BUSY: the record came, and the coordinator had no memory left for it
 
   // Whether `whole` is the record that this is a summary of: a version has one value.

@@ -29,9 +29,9 @@ void Replica::finish_merge(const Pending& request, const storage::StorageResult&
     if (merged.key) context_.large_records.note(*merged.key, merged.record_bytes);
     outcome.before = {merged.existed, merged.before, merged.before_expiry,
                       merged.before_expires_at};
-    if (merged.before != request.version) {
-      if (merged.before) deletions_.add(request.version, outcome.before);
-    } else if (merged.before && request.is_of_client) {
+    if (merged.before && merged.before != merged.stored) {
+      deletions_.add(merged.stored, outcome.before);
+    } else if (merged.before && merged.before == request.version && request.is_of_client) {
       outcome.before = deletions_.find(request.version);
     }
     // A record with only an expiry has no value version, so it cannot be STALE.
@@ -81,6 +81,9 @@ void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outc
   reply.set_is_atomic(outcome.is_atomic);
   reply.set_closed(outcome.closed);
   reply.set_promised(outcome.promised);
+  reply.set_replaced_hlc(outcome.replaced.version.hlc);
+  reply.set_replaced_node(outcome.replaced.version.node.value);
+  reply.set_replaced_value(outcome.replaced.existed);
   const bool is_large = reply.record().size() > context_.config.summary_bytes_min;
   if (!context_.send(to, Channel::kStream, reply_)) {
     reply.set_status(pb::BUSY);  // else the reader would wait for it

@@ -135,17 +135,20 @@ TEST_CASE(
   const auto now = [&] { return clock.now_for(0).value(); };
   SUBCASE("this one was wrong alone") {
     clock.start(kStart + kHour);
-    CHECK(now() == kStart + kHour);  // it knows no other's yet
+    CHECK(now() == kStart);
     clock.on_peer_floor(id_of(2), kStart - 5000);
-    CHECK(now() == kStart + kHour);
+    CHECK(now() == kStart);
+    CHECK(clock.may_be_behind(0));  // the third may have been wrong, too
     clock.on_peer_floor(id_of(3), 0);
     CHECK(now() == kStart);
+    CHECK_FALSE(clock.may_be_behind(0));
     CHECK(clock.now_ms() == kStart + kHour);  // as an owner it is one of three
   }
   SUBCASE("two of three owners were wrong") {
     clock.start(0);
     clock.on_peer_floor(id_of(2), kStart + kHour);
     CHECK(now() == kStart);
+    CHECK(clock.may_be_behind(0));
     clock.on_peer_floor(id_of(3), kStart + 2 * kHour);
     CHECK(now() == kStart + kHour);
     env.wait_ms(8000);
