@@ -31,17 +31,6 @@ bool is_name(std::string_view name) {
          std::ranges::all_of(name, is_letter);
 }
 
-uint64_t bytes_in(const fs::path& dir) {
-  uint64_t bytes = 0;
-  std::error_code error;
-  for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
-    std::error_code gone;
-    const uintmax_t size = at->file_size(gone);
-    if (!gone) bytes += size;
-  }
-  return bytes;
-}
-
 std::string sizes_in(const fs::path& dir) {
   std::string lines;
   std::error_code error;

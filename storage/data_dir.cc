@@ -168,17 +168,23 @@ bool has_part_of_store(const fs::path& dir) {
          });
 }
 
-uint64_t log_bytes(const fs::path& dir) {
+uint64_t bytes_in(const fs::path& dir, bool (*counts)(const fs::path& file)) {
   uint64_t bytes = 0;
   std::error_code error;
   for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
-    const std::string name = at->path().filename();
-    if (!name.ends_with(".log") || !is_store_file(name)) continue;
+    if (counts != nullptr && !counts(at->path())) continue;
     std::error_code gone;
     const uintmax_t size = at->file_size(gone);
     if (!gone) bytes += size;
   }
   return bytes;
+}
+
+uint64_t log_bytes(const fs::path& dir) {
+  return bytes_in(dir, [](const fs::path& file) {
+    const std::string name = file.filename();
+    return name.ends_with(".log") && is_store_file(name);
+  });
 }
 
 bool has_room_to_rewrite(const fs::path& dir) {

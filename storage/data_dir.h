@@ -53,6 +53,11 @@ bool has_records(const std::filesystem::path& dir);
 // manifest. The first manifest does not count: a creation that was cut short leaves it.
 bool has_part_of_store(const std::filesystem::path& dir);
 
+// The size of the files in `dir` that count; by default all. Without folders, and files that go
+// meanwhile.
+uint64_t bytes_in(const std::filesystem::path& dir,
+                  bool (*counts)(const std::filesystem::path& file) = nullptr);
+
 // The size of the store's logs. What they hold is written to tables before they are deleted, while
 // the store runs or when it is opened, and needs as much room again.
 uint64_t log_bytes(const std::filesystem::path& dir);

@@ -60,15 +60,8 @@ bool is_note(const fs::path& file) {
   return file.filename() == kReason || file.filename() == kCopy;
 }
 
-uint64_t bytes_in(const fs::path& store) {
-  uint64_t bytes = 0;
-  std::error_code error;
-  for (fs::directory_iterator at(store, error), end; !error && at != end; at.increment(error)) {
-    std::error_code no_file;
-    const uintmax_t size = at->file_size(no_file);
-    if (!no_file && !is_note(at->path())) bytes += size;
-  }
-  return bytes;
+uint64_t store_bytes(const fs::path& store) {
+  return storage::bytes_in(store, [](const fs::path& file) { return !is_note(file); });
 }
 
 // All but the notes. After a stop the rest follows at the next start.
@@ -196,7 +189,7 @@ bool LostStore::is_in_the_way(uint64_t bytes, uint64_t free, uint64_t total) {
 
 void LostStore::make_room(uint64_t free, uint64_t total) {
   if (is_cleared_ || !is_in_the_way(total, free, total)) return;
-  const uint64_t bytes = bytes_in(aside_);
+  const uint64_t bytes = store_bytes(aside_);
   if (bytes == 0 || !is_in_the_way(bytes, free, total)) return;
   if (!has_copy()) {
     is_cleared_ = true;
@@ -240,7 +233,7 @@ void LostStore::expire_old(uint64_t free, uint64_t total, Instant now) {
   if (!emptying_.joinable()) empty_trash();  // of an earlier run
   std::error_code error;
   if (!fs::exists(old_, error)) return known_old_.reset();
-  if (!known_old_) known_old_ = Old{bytes_in(old_), now};
+  if (!known_old_) known_old_ = Old{store_bytes(old_), now};
   auto& [bytes, seen_at, age] = *known_old_;
   // A machine can measure a suspension wrong by any amount.
   age += std::min<Duration>(now - std::exchange(seen_at, now), std::chrono::minutes(1));
