@@ -39,6 +39,28 @@ TEST_CASE("backdated: a value that is older than the stored one changes nothing,
   CHECK(story.read(2, "absent") == "later");
 }
 
+TEST_CASE("backdated: a write just after a pause of all members is newer than the pause") {
+  Story story;
+  story.form();
+  story.run_for(seconds(5));
+  const int64_t paused_ms = wall_ms(story);
+  for (size_t i = 0; i < 3; ++i) story.node(i).pause();
+  story.run_for(seconds(20));
+  SUBCASE("all clocks are right") {}
+  SUBCASE("the clock of the writer's daemon has stood still") {
+    story.node(0).wall().jump(-20'000);
+  }
+  for (size_t i = 0; i < 3; ++i) story.node(i).resume();
+  CHECK(story.set(0, "k", "client's") == "OK");
+  story.run_for(seconds(4));
+  node::PutRequest put;
+  put.key = "k";
+  put.value = "restored";
+  put.written_at_ms = paused_ms + 15'000;
+  CHECK(heard(story.call(1, put)) == "OK");
+  CHECK(story.read(2, "k") == "client's");
+}
+
 // What was written and deleted at first has been purged, or is about to be.
 struct PurgedStory : Story {
   PurgedStory()

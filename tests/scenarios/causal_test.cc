@@ -4,48 +4,14 @@
 
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/causal_story.h"
 
 namespace torc::sim {
 namespace {
 
 using std::chrono::microseconds;
 using std::chrono::seconds;
-using Values = std::vector<std::string>;
-
-struct CausalStory : Story {
-  CausalStory() { form(); }
-  explicit CausalStory(ClusterOptions options) : Story(std::move(options)) { form(); }
-
-  static node::CausalPutRequest putv(std::string key, std::optional<std::string> value,
-                                     std::string context) {
-    node::CausalPutRequest put{.key = std::move(key), .values = {}, .context = std::move(context)};
-    if (value) put.values.push_back(*std::move(value));
-    return put;
-  }
-  std::string setv(size_t i, const std::string& key, const std::string& value,
-                   const std::string& context = "") {
-    return heard(call(i, putv(key, value, context)));
-  }
-  std::string delv(size_t i, const std::string& key, const std::string& context) {
-    return heard(call(i, putv(key, std::nullopt, context)));
-  }
-  node::CausalReply getv(size_t i, const std::string& key) {
-    const auto reply = call(i, node::GetRequest{key, {}, node::ValueKind::kCausal});
-    REQUIRE(reply);
-    const auto* causal = std::get_if<node::CausalReply>(&*reply);
-    REQUIRE_MESSAGE(causal != nullptr, heard(reply));
-    return *causal;
-  }
-};
-
-bool is_wrong_type(const std::optional<node::Reply>& reply) {
-  const auto* error = reply ? std::get_if<node::ErrorReply>(&*reply) : nullptr;
-  return error != nullptr && error->code == node::ErrorReply::kWrongType;
-}
 
 TEST_CASE("causal: two writers that saw the same both stay, and who has read both replaces them") {
   CausalStory story;
@@ -70,44 +36,6 @@ TEST_CASE("causal: several values are written together, and replace what their w
   CHECK(all.values == Values{"eggs", "a", "b", "c"});
   CHECK(story.setv(1, "cart", "one", all.context) == "OK");
   CHECK(story.getv(0, "cart").values == Values{"one"});
-}
-
-TEST_CASE("causal: a linear read that meets a deletion under way does not make the key atomic") {
-  CausalStory story;
-  story.run_for(seconds(10));
-  for (int k = 0; k < 60; ++k) {
-    CAPTURE(k);
-    const std::string key = "k" + std::to_string(k);
-    REQUIRE(story.setv(0, key, "a") == "OK");
-    story.run_for(seconds(1));
-    const std::string context = story.getv(0, key).context;
-    for (const size_t i : {1, 2}) story.network().clog(0, i, microseconds(20'000));
-    story.submit(0, CausalStory::putv(key, std::nullopt, context), [](const node::Reply*) {});
-    story.run_for(microseconds(1000 * k));
-    node::AtomicRequest read{.key = key, .command = {}};
-    read.command.add_steps()->set_kind(pb::AtomicStep::GET);
-    REQUIRE(story.call(k % 3, read));
-    story.heal_network();
-    story.run_for(seconds(1));
-    CHECK(story.setv(0, key, "b") == "OK");
-  }
-}
-
-TEST_CASE("causal: nor does one whose owners differ while a third has just crashed") {
-  CausalStory story;
-  const std::string key = story.key_of("n2");
-  REQUIRE(story.setv(0, key, "a") == "OK");
-  story.run_for(seconds(10));
-  story.isolate(2);
-  REQUIRE(story.delv(0, key, story.getv(0, key).context) == "OK");
-  story.crash(0);
-  story.heal_network();
-  node::AtomicRequest read{.key = key, .command = {}};
-  read.command.add_steps()->set_kind(pb::AtomicStep::GET);
-  REQUIRE(story.call(1, read));
-  story.run_for(seconds(20));
-  CHECK(std::holds_alternative<node::AtomicReply>(*story.call(1, read)));
-  CHECK(story.setv(1, key, "b") == "OK");
 }
 
 TEST_CASE("causal: writes that run at once at one daemon all stay") {
@@ -202,42 +130,6 @@ TEST_CASE("causal: a value that one owner has beside a plain one can be read and
     CHECK(story.delv(1, key, found.context) == "OK");
     CHECK(story.read(1, key) == "(nothing)");
     CHECK(story.set(1, key, "more") == "OK");
-  }
-}
-
-TEST_CASE("causal: a key whose values are deleted takes atomic commands") {
-  CausalStory story;
-  node::AtomicRequest count{.key = "k", .command = {}};
-  pb::AtomicStep& step = *count.command.add_steps();
-  step.set_kind(pb::AtomicStep::ADD);
-  step.set_number(1);
-  CHECK(story.setv(0, "k", "v") == "OK");
-  story.call(0, count);  // after a start it may take long until a leader has its promises
-  CHECK(is_wrong_type(story.call(0, count)));
-  CHECK(story.delv(0, "k", story.getv(0, "k").context) == "OK");
-  CHECK(story.set(0, "k", "1") == "OK");
-  const auto reply = story.call(0, count);
-  REQUIRE(reply);
-  REQUIRE(std::holds_alternative<node::AtomicReply>(*reply));
-  CHECK(std::get<node::AtomicReply>(*reply).outcome.steps(0).number() == 2);
-}
-
-TEST_CASE("causal: an atomic command that was refused does not keep a key from being repaired") {
-  for (size_t reader = 0; reader < 3; ++reader) {
-    CausalStory story;
-    story.run_for(seconds(10));
-    CHECK(story.setv(0, "k", "v") == "OK");
-    node::AtomicRequest count{.key = "k", .command = {}};
-    count.command.add_steps()->set_kind(pb::AtomicStep::ADD);
-    story.isolate(2);
-    story.run_for(seconds(30));
-    CHECK(story.setv(0, "k", "w") == "OK");
-    story.node(2).disk().config().sync_slowdown = 100;  // the promise comes before the hint
-    story.heal_network();
-    CHECK(is_wrong_type(story.call(2, count)));
-    story.run_for(seconds(10));
-    story.crash(reader == 0 ? 1 : 0);
-    CHECK(story.getv(reader, "k").values == Values{"v", "w"});
   }
 }
 

@@ -77,5 +77,37 @@ TEST_CASE("deletion count: it is right while a linear read makes the key atomic"
   }
 }
 
+TEST_CASE("deletion count: it goes by the newest expiry, which the key's leader has missed") {
+  for (int k = 0; k < 63; ++k) {
+    CAPTURE(k);
+    Story story;
+    story.form();
+    story.run_for(seconds(5));
+    const std::string key = story.key_of("n2");
+    node::PutRequest put;
+    put.key = key;
+    put.value = "v";
+    put.expires_in_ms = 100'000;
+    put.expiry_of = std::get<node::PutReply>(*story.call(0, put)).version;
+    story.run_for(milliseconds(20));
+    story.network().clog(2, 1, milliseconds(500));
+    put.expires_in_ms = 1;
+    REQUIRE(heard(story.call(2, put)) == "OK");
+    story.run_for(milliseconds(100));
+    REQUIRE(story.read(2, key) == "(nothing)");
+
+    story.network().clog(0, 2, milliseconds(200));
+    story.network().clog(0, 1, milliseconds(1 + k % 9 * 3));
+    std::optional<node::Reply> deleted;
+    story.submit(0, delete_request(key), [&](const node::Reply* reply) { deleted = *reply; });
+    story.run_for(milliseconds(k % 7));
+    node::AtomicRequest read{.key = key, .command = {}};
+    read.command.add_steps()->set_kind(pb::AtomicStep::GET);
+    REQUIRE(story.call(1, read));
+    REQUIRE(story.run_until([&] { return deleted.has_value(); }, seconds(10)));
+    CHECK_FALSE(std::get<node::PutReply>(*deleted).existed);
+  }
+}
+
 }  // namespace
 }  // namespace torc::sim

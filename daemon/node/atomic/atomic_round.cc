@@ -16,9 +16,7 @@ namespace {
 bool has_removed(const RecordView& record, const std::vector<Replaced>& plain) {
   Replaced newest;
   for (const Replaced& found : plain) {
-    const bool is_newer =
-        std::pair(found.version, found.expiry) > std::pair(newest.version, newest.expiry);
-    if (found.version < record.version && is_newer) newest = found;
+    if (found.version < record.version) newest.join(found);
   }
   return record.tombstone && newest.existed;
 }
@@ -167,14 +165,10 @@ bool AtomicRound::decide() {
     deliver();
     return false;
   }
-  // A deletion of causal values is left to its writer, or to repair. To write it again would make
-  // the key atomic, and keep causal writers out.
+  // Under a ballot, a deletion of causal values would make the key atomic, and keep causal writers
+  // out.
   if (!is_changed && !state.value && !base->ballot && !base->causal.empty()) {
-    for (uint32_t i = 0; i < owner_count(); ++i) {
-      if (replies_.agreed(i) && (holders_ >> i & 1) == 0)
-        services().missed.missed(owner(i), work_.key);
-    }
-    start_over();
+    repair_and_start_over();
     return true;
   }
 
@@ -204,6 +198,14 @@ bool AtomicRound::decide() {
   is_claiming_ = false;
   propose(record);
   return true;
+}
+
+void AtomicRound::repair_and_start_over() {
+  pb::Envelope repair = repair_of(work_.key, std::move(work_.lead->record), work_.lead->closed);
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if (replies_.agreed(i) && (holders_ >> i & 1) == 0) send_repair(i, repair);
+  }
+  start_over();
 }
 
 void AtomicRound::propose(const RecordView& record) {

@@ -121,6 +121,9 @@ class AtomicRound final : public Operation {
   void note_late_promise(uint32_t index, const ReadOutcome& outcome);
   // Whether it counts that this owner has taken what was proposed.
   bool counts(uint32_t index) const;
+  // Sends the base as it is to the owners that lack it. The next attempt shows whether they have
+  // it.
+  void repair_and_start_over();
   // Has the record written under the ballot.
   void propose(const storage::RecordView& record);
   void write(uint32_t index);

@@ -34,6 +34,11 @@ class ClockKeeper final : public Part {
   // doubt. REQUIRES: started.
   std::optional<uint64_t> mint();
 
+  // The cluster's time is being found, as after a start or a long pause, and the hybrid clock may
+  // be far behind it: a version made now could lose to an older write. It lasts some seconds at
+  // most.
+  bool may_lag() const { return !context_.cluster_ahead_ms && !context_.has_no_time; }
+
   // Whether this daemon would start above this time (HLC) if it was restarted now. If not, the
   // ceiling begins to rise.
   bool covers(uint64_t hlc);

@@ -173,8 +173,9 @@ void Coordinator::on_read_reply(pb::Envelope& message) {
                    .is_atomic = reply.is_atomic(),
                    .closed = reply.closed(),
                    .promised = reply.promised(),
-                   .replaced = {reply.replaced_value(),
-                                {reply.replaced_hlc(), NodeId{reply.replaced_node()}}}});
+                   .replaced = {.existed = reply.replaced_value(),
+                                .version = {reply.replaced_hlc(), NodeId{reply.replaced_node()}},
+                                .expiry = reply.replaced_expiry()}});
 }
 
 void Coordinator::on_page_reply(pb::Envelope& message) {

@@ -30,9 +30,9 @@ bool KeyPromises::accept(const std::string& key, const Version& ballot, const Ve
   return true;
 }
 
-bool KeyPromises::give_way(const std::string& key, bool is_repair, Instant now) {
+bool KeyPromises::give_way(const std::string& key, bool is_repair, Instant now, uint64_t closed) {
   Entry* const entry = find(key);
-  if (entry == nullptr) return true;
+  if (entry == nullptr || entry->has_ended(closed)) return true;
   if (entry->version || now < entry->round_ends) return false;
   if (entry->is_claimed && !entry->gave_way && !is_repair) return false;
   entry->gave_way = true;

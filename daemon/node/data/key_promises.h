@@ -36,16 +36,17 @@ class KeyPromises {
   // Whether a plain write of this version may be stored. A promise that yields gives way to it.
   bool let_pass(const std::string& key, const storage::Version& version);
   // Whether a leader's write or claim was let in, which may not be stored yet. To ask does not keep
-  // a promise from being forgotten.
-  bool has_accepted(const std::string& key) const {
+  // a promise from being forgotten. `closed` as in give_way().
+  bool has_accepted(const std::string& key, uint64_t closed) const {
     const Entry* const entry = entries_.empty() ? nullptr : entries_.peek(key);
-    return entry != nullptr && entry->has_accepted;
+    return entry != nullptr && entry->has_accepted && !entry->has_ended(closed);
   }
   // Whether a causal write or repair may be stored: the key is not atomic as long as its leader has
   // written no value, and the promise gives way. Else neither kind of write might get through.
   // But no write may be acknowledged once its leader has claimed the key, and may go on to write.
   // A repair would open the way for writes, so it waits for the end of that round.
-  bool give_way(const std::string& key, bool is_repair, Instant now);
+  // A promise with nothing above `closed` (HLC, purge_fence.h) has ended: its key may be purged.
+  bool give_way(const std::string& key, bool is_repair, Instant now, uint64_t closed);
   // A ballot that is above this (HLC) will not be refused, unless there is a newer one by then.
   uint64_t newest() const { return newest_; }
 
@@ -59,6 +60,8 @@ class KeyPromises {
     bool is_claimed = false;    // under this ballot
     bool gave_way = false;      // it does not stand any more
     bool has_accepted = false;  // under this ballot or an older one
+
+    bool has_ended(uint64_t closed) const { return ballot.hlc <= closed && version.hlc <= closed; }
   };
   // Both may forget other entries, and then raise the floor.
   Entry* find(const std::string& key);

@@ -148,9 +148,10 @@ void PutOperation::give_up() {
     if (expires_in_ms_ && services().expiry.may_be_behind(partition())) {
       return fail(ErrorReply::kUnavailable, kUntoldFloorWords);
     }
+    if (expires_in_ms_ || services().clock.may_lag())
+      return fail(ErrorReply::kUnavailable, kNoClocksWords);
     return fail(ErrorReply::kUnavailable,
-                expires_in_ms_ ? kNoClocksWords
-                               : "this daemon's disk is too slow or too full (see torc status)");
+                "this daemon's disk is too slow or too full (see torc status)");
   }
   note_missed();
   const std::string who = who_answered(tally_.agreed_set() | stale_, tally_.failed_set() & ~stale_);
@@ -186,7 +187,7 @@ bool PutOperation::mint() {
              " s ahead of its peers': it coordinates no plain writes until it is right");
     return false;
   }
-  if (!prepare()) return false;
+  if (services().clock.may_lag() || !prepare()) return false;
   if (!is_kept_version_) {
     const auto hlc = services().clock.mint();
     if (!hlc) return false;
@@ -256,7 +257,7 @@ std::string PutOperation::make_record(const storage::Version& version) {
 }
 
 void PutOperation::note_causal(bool replaces) {
-  existed_ |= replaces;
+  before_.existed |= replaces;
   stale_is_stored_ = true;
   note_sent();
 }

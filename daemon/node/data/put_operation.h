@@ -112,12 +112,10 @@ class PutOperation : public Operation {
   ReplicaSet silent_ = 0;        // at level sloppy: owners that did not answer the last attempt
   ReplicaSet without_room_ = 0;  // likewise: those with full disks
   storage::Version version_;
-  storage::Version first_version_;                // of the first attempt
-  std::vector<uint64_t> sent_;                    // HLCs of the versions that some replica may have
-  std::pair<storage::Version, uint64_t> before_;  // the newest value and expiry that a replica had
-  bool existed_ = false;                          // `before_` was a live value, as its owners say
-  uint64_t before_expires_at_ = 0;                // as in Replaced
-  pb::Envelope merge_;                            // the key and the record live in it
+  storage::Version first_version_;  // of the first attempt
+  std::vector<uint64_t> sent_;      // HLCs of the versions that some replica may have
+  Replaced before_;                 // the newest that a replica had
+  pb::Envelope merge_;              // the key and the record live in it
   Quorum quorum_;
   QuorumTally tally_;
   ReplicaSet stale_ = 0;  // owners that hold a newer version

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <ranges>
+#include <tuple>
 
 #include "storage/record.h"
 
@@ -19,6 +20,14 @@ struct Replaced {
   storage::Version version{};  // live or not; zero: nothing
   uint64_t expiry = 0;         // when its expiry was set (HLC); 0: never
   uint64_t expires_at = 0;     // ms since the Unix epoch; 0: never, or it was no value
+
+  // Adds what another owner had: the newer value counts, and of the same one the newer expiry.
+  void join(const Replaced& other) {
+    const auto order = std::tie(other.version, other.expiry) <=> std::tie(version, expiry);
+    if (order > 0) *this = other;
+    // An owner that does not know the time takes every value for alive.
+    if (order == 0) existed = existed && other.existed;
+  }
 };
 
 class RecentDeletions {

@@ -136,7 +136,7 @@ pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeComm
     const auto version =
         command.version ? command.version : storage::Version{command.newest_hlc, {}};
     may_store = command.is_causal && !command.ballot
-                    ? promises_.give_way(key, is_repair, context_.now.at)
+                    ? promises_.give_way(key, is_repair, context_.now.at, fence_.refused())
                 : is_repair ? promises_.pass_on(key, command.ballot, version)
                             : promises_.let_pass(key, version);
   }

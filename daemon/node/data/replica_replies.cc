@@ -84,6 +84,7 @@ void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outc
   reply.set_replaced_hlc(outcome.replaced.version.hlc);
   reply.set_replaced_node(outcome.replaced.version.node.value);
   reply.set_replaced_value(outcome.replaced.existed);
+  reply.set_replaced_expiry(outcome.replaced.expiry);
   const bool is_large = reply.record().size() > context_.config.summary_bytes_min;
   if (!context_.send(to, Channel::kStream, reply_)) {
     reply.set_status(pb::BUSY);  // else the reader would wait for it

@@ -31,10 +31,10 @@ TEST_CASE("key promises: the newest ballot has the key, and plain writes do not"
 TEST_CASE("key promises: a claim is remembered under newer ballots, and a mere promise is none") {
   KeyPromises promises;
   REQUIRE(promises.promise("k", at(10)));
-  CHECK_FALSE(promises.has_accepted("k"));
+  CHECK_FALSE(promises.has_accepted("k", 0));
   REQUIRE(promises.accept("k", at(10), {}));
   REQUIRE(promises.promise("k", at(20)));
-  CHECK(promises.has_accepted("k"));
+  CHECK(promises.has_accepted("k", 0));
 }
 
 TEST_CASE("key promises: one that yields lets newer plain writes pass, until the key is claimed") {
@@ -56,16 +56,18 @@ TEST_CASE(
   REQUIRE(promises.promise("k", at(10)));
   constexpr Instant kRoundEnds{std::chrono::seconds(5)};
   CHECK(promises.accept("k", at(10), {}, kRoundEnds));  // it only claims the key
-  CHECK_FALSE(promises.give_way("k", true, kRoundEnds - std::chrono::seconds(1)));
-  CHECK_FALSE(promises.give_way("k", false, kRoundEnds));
-  CHECK(promises.give_way("k", true, kRoundEnds));
-  CHECK(promises.give_way("k", false, kRoundEnds));
+  CHECK_FALSE(promises.give_way("k", true, kRoundEnds - std::chrono::seconds(1), 0));
+  CHECK_FALSE(promises.give_way("k", false, kRoundEnds, 0));
+  CHECK(promises.give_way("k", true, kRoundEnds, 0));
+  CHECK(promises.give_way("k", false, kRoundEnds, 0));
   CHECK_FALSE(promises.accept("k", at(10), at(11)));
   CHECK_FALSE(promises.promise("k", at(10)));
   REQUIRE(promises.promise("k", at(20)));
   CHECK(promises.accept("k", at(20), at(21)));
-  CHECK_FALSE(promises.give_way("k", true, kRoundEnds));
+  CHECK_FALSE(promises.give_way("k", true, kRoundEnds, 0));
   CHECK_FALSE(promises.let_pass("k", at(1000)));
+  CHECK_FALSE(promises.give_way("k", false, kRoundEnds, 20));
+  CHECK(promises.give_way("k", false, kRoundEnds, 21));
 }
 
 TEST_CASE("key promises: a leader's late message does not replace its newer one") {
@@ -116,9 +118,9 @@ TEST_CASE(
   REQUIRE(promises.promise("k", at(20)));
   REQUIRE(promises.accept("k", at(20), {}));
   for (int i = 0; i < 2 * kGeneration - 1; ++i) promises.promise(std::to_string(i), at(20));
-  REQUIRE(promises.has_accepted("k"));
+  REQUIRE(promises.has_accepted("k", 0));
   CHECK_FALSE(promises.let_pass("0", at(1000)));
-  REQUIRE_FALSE(promises.has_accepted("k"));
+  REQUIRE_FALSE(promises.has_accepted("k", 0));
   CHECK_FALSE(promises.promise("k", at(10)));
 }
 
