@@ -107,9 +107,10 @@ std::vector<storage::Engine*> BackupReader::owners_of(uint32_t partition) const 
 }
 
 uint64_t BackupReader::lead_ms() const {
-  uint64_t ms = 0;
-  for (const Part& part : parts_) ms = std::max(ms, part.ring.expiry_lead_ms);
-  return ms;
+  std::pair<bool, uint64_t> best;  // an estimate counts only if all are estimates
+  for (const Part& part : parts_)
+    best = std::max(best, {part.ring.knows_time, part.ring.expiry_lead_ms});
+  return best.second;
 }
 
 std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,

@@ -75,6 +75,7 @@ std::expected<LiveRing, std::string> read_live_ring(std::string_view json) {
                   .backup = text("backup"),
                   .backup_id = text("backup_id"),
                   .expiry_lead_ms = number("expiry_lead_ms"),
+                  .knows_time = number("knows_time") != 0,
                   .saved = *std::move(saved)};
 }
 

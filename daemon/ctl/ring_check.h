@@ -24,6 +24,7 @@ struct LiveRing {
   std::string backup{};         // of which this is a part, where one tells it; else empty
   std::string backup_id{};      // tells backups of one name apart; empty in those of older versions
   uint64_t expiry_lead_ms = 0;  // of a backup: by so much its expiries are ahead of the clocks
+  bool knows_time = false;      // else that is an estimate
   SavedTable saved;
 };
 

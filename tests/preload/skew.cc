@@ -7,6 +7,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <charconv>
 #include <cstdint>
@@ -45,7 +46,7 @@ int64_t wall_ns(clockid_t clock) {
   int64_t last_ns = read_at_ns;
   const bool is_due = last_ns == 0 || now_ns - last_ns >= kReadEveryNs;
   if (is_due && read_at_ns.compare_exchange_strong(last_ns, now_ns)) skew_ns = read_skew();
-  return ask_kernel(clock) + skew_ns;
+  return std::max<int64_t>(ask_kernel(clock) + skew_ns, 0);  // Linux has no time before 1970
 }
 
 }  // namespace

@@ -23,6 +23,22 @@ struct GuessStory : ExpiryStory {
   }
 };
 
+TEST_CASE("clocks: jumps that add up to centuries do not lock out a member with a right clock") {
+  Story story;
+  story.form();
+  story.crash(2);
+  for (int jumps = 0; jumps < 6; ++jumps) {
+    for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs * 24 * 365 * 60);
+    story.run_for(seconds(20));
+  }
+  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.run_for(seconds(20));
+  CHECK(story.set(0, "k", "v") == "OK");
+  story.start(2);
+  story.run_for(seconds(20));
+  CHECK(story.read(2, "k") == "v");
+}
+
 TEST_CASE("expiry: two of five clocks that are ahead end no key, although a third member was up") {
   ExpiryStory story(5);
   for (int k = 0; k < 20; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);

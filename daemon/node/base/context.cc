@@ -45,12 +45,12 @@ int64_t NodeContext::time_ms() const {
   const uint64_t last = hlc.read(0);
   const std::optional<int64_t> ms = cluster_ms();
   if (!ms || is_time_weak) return last == 0 ? now.wall_ms : 0;
-  const bool is_absurd = last != 0 && *ms - storage::Hlc::to_ms(last) > kClockLeadMsMax;
-  return is_absurd ? 0 : *ms;
+  if (last == 0) return *ms;
+  return *ms > std::min(storage::Hlc::to_ms(last) + kClockLeadMsMax, kClockMsMax) ? 0 : *ms;
 }
 
 bool NodeContext::observe(uint64_t seen) {
-  const uint64_t own = clock();
+  const uint64_t own = std::max(clock(), storage::Hlc::from_ms(kClockMsMax));
   if (seen > own && seen - own > storage::Hlc::from_ms(kClockLeadMsMax)) return false;
   hlc.observe(seen);
   return true;

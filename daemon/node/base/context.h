@@ -63,6 +63,9 @@ constexpr size_t kAlarmsMax = 32;
 // How far ahead another member's clock may be. Clocks that are wrong by decades exist and are
 // followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.
 constexpr int64_t kClockLeadMsMax = int64_t{100} * 365 * 24 * 3600 * 1000;
+// 2200-01-01. The hybrid clock follows no later time, and other members' clocks up to it are always
+// plausible. Else several jumps could take the cluster out of reach of a daemon with a right clock.
+constexpr int64_t kClockMsMax = int64_t{7'258'118'400} * 1000;
 
 // Of the keys, records or atomic commands in a message.
 size_t value_bytes(const pb::Envelope& message);

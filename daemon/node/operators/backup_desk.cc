@@ -24,7 +24,8 @@ void BackupDesk::on_request(RequestId id, BackupRequest request) {
                                  .dump(-1, ' ', false, ordered_json::error_handler_t::replace);
     request.step.about = "{\"backup\":" + name + ",\"backup_id\":\"" + std::to_string(request.id) +
                          "\",\"expiry_lead_ms\":" + std::to_string(context_.expiry_lead_ms()) +
-                         "," + ring_.text().substr(1);
+                         ",\"knows_time\":" + (context_.is_time_sure ? "1," : "0,") +
+                         ring_.text().substr(1);
   }
   running_.emplace(++last_cookie_, id);
   context_.submit(*this, last_cookie_, std::move(request.step));

@@ -69,7 +69,7 @@ TEST_CASE(
 
 TEST_CASE("context: other clocks are followed, except those that are too far ahead to be one") {
   Bench bench;
-  const uint64_t own = bench.context.hlc.read(bench.context.now.wall_ms);
+  const uint64_t own = storage::Hlc::from_ms(kClockMsMax);  // the latest that it could have
   const uint64_t lead_max = storage::Hlc::from_ms(kClockLeadMsMax);
   CHECK(bench.context.observe(0));
   CHECK(bench.context.observe(own + lead_max));
