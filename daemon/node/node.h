@@ -30,8 +30,8 @@ class Node {
 
   // May move the contents out of `message`.
   void on_peer_message(pb::Envelope& message, Now now);
-  // Answered exactly once, within the request timeout. A request cannot be cancelled: when its
-  // client has disconnected, the caller drops the answer.
+  // Answered exactly once, within the request timeout, unless it is a HangUp. A request cannot be
+  // cancelled: when its client has disconnected, the caller drops the answer.
   void on_command(RequestId id, Request request, Now now);
   void on_storage_done(storage::StorageResult result, Now now);
   void on_time(Now now);

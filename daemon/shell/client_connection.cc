@@ -85,6 +85,7 @@ void ClientConnection::break_off(int error) {
 
 void ClientConnection::submit(node::RequestId id, node::Request request) {
   ++running_;
+  is_hang_up_told_ = false;
   owner_.on_client_command(id, std::move(request));
 }
 
@@ -161,6 +162,7 @@ bool ClientConnection::sends_before_it_reads() const {
 
 void ClientConnection::on_time() {
   trim();
+  if (running_ > 0 && !is_hang_up_told_ && has_hung_up()) tell_hang_up();  // it may not be read
   if (paused_ && !reading_ && sends_before_it_reads()) mark_dirty();
 }
 
@@ -215,6 +217,7 @@ bool ClientConnection::flush(size_t commands_max) {
     if (!start_reading()) return false;
   }
   note_unfinished();
+  if (state_ == State::kHalfClosed) tell_hang_up();
   const bool all_said = running_ == 0 && session_.output().empty() && !writer_.busy();
   if (!all_said) return true;
   if (session_.closing()) {
@@ -253,6 +256,10 @@ bool ClientConnection::has_backlog() const {
 bool ClientConnection::has_hung_up() {
   if (state_ != State::kOpen) return state_ == State::kHalfClosed;
   return !reading_ && shell::has_hung_up(socket_.get());
+}
+
+void ClientConnection::tell_hang_up() {
+  if (running_ > 0 && !std::exchange(is_hang_up_told_, true)) owner_.on_client_hang_up(id_);
 }
 
 void ClientConnection::trim() {

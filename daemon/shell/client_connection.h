@@ -27,6 +27,7 @@ class ClientConnection : private resp::SessionEnv {
    public:
     virtual ~Owner() = default;
     virtual void on_client_command(node::RequestId id, node::Request request) = 0;
+    virtual void on_client_hang_up(uint32_t id) = 0;
     // Whether a client with so many requests running has to wait, since all together have many.
     virtual bool is_crowded(size_t running) const = 0;
     // As in resp::SessionEnv.
@@ -97,6 +98,8 @@ class ClientConnection : private resp::SessionEnv {
   // It has closed its side, and still has commands or answers here. It may wait for these, or be
   // gone. May cost a system call.
   bool has_hung_up();
+  // Tells the owner that it has, if requests run that began after it last did so.
+  void tell_hang_up();
 
   // All output has been sent; waits for the client to close.
   bool is_draining() const { return state_ == State::kDraining; }
@@ -141,6 +144,7 @@ class ClientConnection : private resp::SessionEnv {
   bool has_time_ = false;  // the last read may be parsed at once
   bool paused_ = false;    // the session did not want bytes, or others had to have their turn
   bool has_one_command_ = false;  // a long one, that was kept for lack of time
+  bool is_hang_up_told_ = true;   // no request was sent since
   uint32_t running_ = 0;          // requests and logins without a reply
   size_t thrown_away_ = 0;        // bytes, while draining
   uint64_t draining_since_ms_ = 0;

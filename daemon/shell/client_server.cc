@@ -263,6 +263,7 @@ void ClientServer::count_held(ClientConnection& connection, bool is_open) {
 }
 
 ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) {
+  at->second->tell_hang_up();
   count_held(*at->second, false);
   count_stranger(at->first, *at->second, false);
   if (logins_) logins_->drop(at->first);

@@ -84,7 +84,7 @@ struct ClientTotals {
 class CommandSink {
  public:
   virtual ~CommandSink() = default;
-  // Answered by on_reply() of the server, never before it returns.
+  // Answered by on_reply() of the server, never before it returns; a HangUp is not.
   virtual void on_command(node::RequestId id, node::Request request) = 0;
 };
 
@@ -117,6 +117,9 @@ class ClientServer : private ClientConnection::Owner {
 
  private:
   void on_client_command(node::RequestId id, node::Request request) override;
+  void on_client_hang_up(uint32_t id) override {
+    sink_.on_command(node::RequestId{id} << 32, node::HangUp{});
+  }
   bool is_crowded(size_t running) const override;
   bool has_room_to_hold(size_t bytes) const override;
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }

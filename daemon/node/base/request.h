@@ -168,10 +168,15 @@ struct BackupRequest {
   int64_t id = 0;  // to create: the same in all parts of one backup; 0: none
 };
 
-using Request = std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, ScanRequest,
-                             KeysRequest, OwnersRequest, RingRequest, SizeRequest, StatusRequest,
-                             InfoRequest, TimeRequest, PlanRequest, CommitRequest, AbortRequest,
-                             MigrationRequest, RepairRequest, AcceptLossRequest, BackupRequest>;
+// The client of all requests whose ids have the same high half as this one has closed its
+// connection, or its side of it. It gets no answer.
+struct HangUp {};
+
+using Request =
+    std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, ScanRequest, KeysRequest,
+                 OwnersRequest, RingRequest, SizeRequest, StatusRequest, InfoRequest, TimeRequest,
+                 PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
+                 AcceptLossRequest, BackupRequest, HangUp>;
 
 struct GetReply {
   bool found = false;

@@ -14,6 +14,8 @@ constexpr size_t kShortKeyBytesMax = 256;
 constexpr Duration kClientPatience = std::chrono::seconds(1);
 // One read of so many bytes runs beyond the limit, so that larger ones cannot stop its line.
 constexpr size_t kOverdraftBytes = 128 << 10;
+// Added to the place in a line when the client has hung up.
+constexpr uint64_t kHungUp = uint64_t{1} << 63;
 
 }  // namespace
 
@@ -45,7 +47,7 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
   for (const Line& line : lines_) {
     with_turns += line.turn_bytes;
     if (!is_large(bytes) || line.slots.empty()) continue;
-    const size_t awaited = table_.at(line.slots.begin()->second)->turn_bytes;
+    const size_t awaited = table_.at(line.next())->turn_bytes;
     kept = std::max(kept, awaited + services_.context.client_bytes);
   }
   kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
@@ -115,15 +117,37 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   if (line.slots.empty() && reserve(entry)) return true;
   entry.place = ++last_place_;
   line.slots.emplace(entry.place, slot);
+  if (entry.purpose == Purpose::kOrdinary) in_line_.emplace(entry.operation->request(), slot);
   entry.operation->wait_for_room();
   return false;
+}
+
+void Coordinator::on_hang_up(RequestId id) {
+  auto at = in_line_.lower_bound({id >> 32 << 32, 0});
+  for (; at != in_line_.end() && at->first >> 32 == id >> 32; at = in_line_.erase(at)) {
+    OperationEntry& entry = *table_.at(at->second);
+    Line& line = line_of(entry);
+    line.slots.erase(entry.place);
+    entry.place += kHungUp;
+    line.slots.emplace(entry.place, at->second);
+  }
+}
+
+size_t Coordinator::Line::next() const {
+  const auto hung_up = was_hung_up ? slots.end() : slots.lower_bound(kHungUp);
+  return (hung_up != slots.end() ? hung_up : slots.begin())->second;
+}
+
+void Coordinator::leave_line(OperationEntry& entry) {
+  const auto left = line_of(entry).slots.extract(entry.place);
+  if (left) in_line_.erase({entry.operation->request(), left.mapped()});
 }
 
 size_t Coordinator::room_awaited() {
   size_t bytes = 0;
   for (const Line& line : lines_) {
     if (line.turn_bytes != 0 || line.slots.empty()) continue;
-    bytes += table_.at(line.slots.begin()->second)->turn_bytes;
+    bytes += table_.at(line.next())->turn_bytes;
   }
   return bytes;
 }
@@ -140,7 +164,10 @@ bool Coordinator::reserve(OperationEntry& entry) {
   HeldBytes others = held_;
   others.remove(entry.bytes);
   const bool fits_without_clients = others.large() == 0 || held_bytes() + more <= bytes_max;
-  const bool has_waited = context.client_bytes == 0 || entry.operation->age() >= kClientPatience;
+  // One whose client has hung up can be next although others have waited longer.
+  const OperationEntry& first = line.slots.empty() ? entry : *table_.at(line.slots.begin()->second);
+  const Duration waited = std::max(entry.operation->age(), first.operation->age());
+  const bool has_waited = context.client_bytes == 0 || waited >= kClientPatience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
   size_t with_turns = entry.turn_bytes;
@@ -166,27 +193,26 @@ void Coordinator::move_lines() {
 
 void Coordinator::move_line(Line& line) {
   while (!line.slots.empty()) {
-    const size_t slot = line.slots.begin()->second;
+    const size_t slot = line.next();
     OperationEntry& entry = *table_.at(slot);
     // Else in a long line each would begin at its deadline, and none would end.
     const bool is_late = entry.operation->is_late();
     if (!is_late && !reserve(entry)) return;
-    line.slots.erase(line.slots.begin());
+    leave_line(entry);
     if (is_late) continue;
-    entry.place = 0;
+    line.was_hung_up = std::exchange(entry.place, 0) >= kHungUp;
     entry.operation->on_room();
     settle(slot);
   }
 }
 
 void Coordinator::end_turn(OperationEntry& entry) {
-  Line& line = line_of(entry);
-  const size_t bytes = std::exchange(entry.turn_bytes, 0);
   if (entry.place == 0) {
-    line.turn_bytes -= bytes;
+    line_of(entry).turn_bytes -= entry.turn_bytes;
   } else {
-    line.slots.erase(std::exchange(entry.place, 0));
+    leave_line(entry);
   }
+  entry.turn_bytes = entry.place = 0;
 }
 
 }  // namespace torc::node

@@ -169,6 +169,7 @@ class Operation {
   virtual size_t take_wanted_bytes() { return 0; }
 
   OperationId id() const { return id_; }
+  RequestId request() const { return request_; }
   // The client has its answer, and the operation goes on within the repair budget.
   bool in_background() const { return kept_bytes_ != 0; }
   // A majority has stored what it writes. It may wait for more, but no longer keeps them busy.
@@ -195,7 +196,6 @@ class Operation {
   OperationServices& services() const { return services_; }
   const ClusterView& view() const { return *services_.context.view; }
   bool waits_for_room() const { return waits_for_room_; }
-  RequestId request() const { return request_; }
   uint32_t partition() const { return partition_; }
   // The epoch that this attempt's requests are stamped with.
   uint64_t epoch() const { return epoch_; }

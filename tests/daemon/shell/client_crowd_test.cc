@@ -17,6 +17,30 @@ std::string times(int count, const std::string& text) {
   return all;
 }
 
+TEST_CASE("client crowd: the node hears of a client that hangs up before it has its answers") {
+  Daemon daemon;
+  Client served(daemon);
+  served.write("GET k\r\n");
+  REQUIRE(daemon.run_until([&] { return served.received == "$-1\r\n"; }));
+  served.half_close();
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 0; }));
+  CHECK(daemon.hang_ups.empty());
+
+  daemon.answering = false;
+  Client waiting(daemon);
+  int gets = 1;
+  SUBCASE("its end is read") {}
+  SUBCASE("its pipeline is so long that it is not read from") {
+    gets = 5000;
+  }
+  waiting.write(times(gets, "GET k\r\n"));
+  waiting.half_close();
+  REQUIRE(daemon.run_until([&] { return !daemon.hang_ups.empty(); }));
+  CHECK(daemon.hang_ups == std::vector{node::RequestId{2} << 32});
+  daemon.answering = true;
+  CHECK(daemon.run_until([&] { return waiting.received == times(gets, "$-1\r\n"); }));
+}
+
 TEST_CASE("client crowd: commands that arrive together do not all run in one turn of the loop") {
   Daemon daemon;
   std::deque<Client> clients;

@@ -48,6 +48,7 @@ class Daemon : public CommandSink {
   }
 
   void on_command(node::RequestId id, node::Request request) override {
+    if (std::holds_alternative<node::HangUp>(request)) return hang_ups.push_back(id);
     if (on_each_command) on_each_command();
     if (auto* put = std::get_if<node::PutRequest>(&request)) {
       values_[put->key] = put->value;
@@ -83,6 +84,7 @@ class Daemon : public CommandSink {
   size_t waiting() const { return answers_.size(); }
 
   bool answering = true;
+  std::vector<node::RequestId> hang_ups;
   std::function<void()> on_each_command;
   std::unique_ptr<ClientPool> server;
   Address address;

@@ -44,6 +44,21 @@ TEST_CASE("line: large reads begin one after the other, and a later one does not
   CHECK(env.coordinator->held_bytes() == 0);
 }
 
+TEST_CASE("line: the reads of clients that have hung up get every other turn") {
+  LineEnv env;
+  constexpr RequestId kGone = RequestId{7} << 32;
+  const RequestId first = env.get("k");
+  for (RequestId i = 1; i <= 3; ++i) env.coordinator->on_get(kGone + i, {.key = "k", .level = {}});
+  const RequestId before = env.get("k");
+  env.coordinator->on_hang_up(kGone);
+  const RequestId after = env.get("k");
+  for (const RequestId next : {first, kGone + 1, before, kGone + 2, after, kGone + 3}) {
+    CHECK(env.answer_reads() == 1);
+    CHECK(env.answered(next));
+  }
+  CHECK(env.coordinator->held_bytes() == 0);
+}
+
 TEST_CASE("line: what waits for a dead owner at level all keeps no turn from others") {
   LineEnv env;
   env.set_liveness(3, pb::DEAD);
@@ -177,6 +192,15 @@ TEST_CASE("line: it waits for answers that clients are taking, but for one secon
   }
   SUBCASE("they are not") {
     env.wait_ms(1000);
+  }
+  SUBCASE("they are not, and a later client that has hung up is next") {
+    env.wait_ms(900);
+    constexpr RequestId kGone = RequestId{7} << 32;
+    env.coordinator->on_get(kGone, {.key = "k", .level = {}});
+    env.coordinator->on_hang_up(kGone);
+    env.wait_ms(100);
+    env.coordinator->follow_up();
+    CHECK(env.answer_reads() == 1);
   }
   env.coordinator->follow_up();
   CHECK(env.answer_reads() == 1);
