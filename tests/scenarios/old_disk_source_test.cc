@@ -43,6 +43,36 @@ TEST_CASE("bad block: a store that is set aside first hands on what another owne
   story.check_all(0);
 }
 
+TEST_CASE("bad block: with one on two disks in the same partition, what either can read is kept") {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    CAPTURE(seed);
+    OldDiskStory story(ClusterOptions{.seed = seed, .spares = 3, .partitions = 4});
+    story.write_keys(0, 20, "old");
+    const auto partition_of = [&](const std::string& key) {
+      return std::get<node::OwnersReply>(*story.call(1, node::OwnersRequest{key})).partition;
+    };
+    const uint32_t partition = partition_of("k7");
+    std::vector<std::string> keys;  // more than are salvaged at once, with the last seed
+    for (int k = 0; keys.size() < (seed == 8 ? 1500 : 6); ++k) {
+      if (const std::string key = "s" + std::to_string(k); partition_of(key) == partition)
+        keys.push_back(key);
+    }
+    story.crash(0);
+    for (const std::string& key : keys) story.write(1, key, "new");
+    for (size_t k = 0; k < keys.size(); k += keys.size() / 6) {
+      story.spoil(1 + k / (keys.size() / 6) % 2, partition, keys[k]);
+    }
+    story.start(0);
+    story.run_for(seconds(60));
+    for (const char* member : {seed % 2 == 0 ? "n2" : "n3", seed % 2 == 0 ? "n3" : "n2"}) {
+      if (story.repairs() < 2) story.call(0, node::AcceptLossRequest{member});
+      story.run_for(seconds(60));
+    }
+    CHECK(story.repairs() == 2);
+    story.check_all(0);
+  }
+}
+
 TEST_CASE("bad block: when a compaction has met it, the status soon tells in which partition") {
   OldDiskStory story(1);
   story.write_keys(0, 20, "v");

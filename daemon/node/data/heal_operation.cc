@@ -55,7 +55,7 @@ void HealOperation::on_read_outcome(NodeId from, ReadOutcome outcome) {
     records_[*index] = std::move(outcome);
     done_ |= 1u << *index;
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
-    return fail(ErrorReply::kError, "storage failed: " + context().name_of(from));
+    go_on_without(*index);
   }
   advance();
 }
@@ -73,14 +73,21 @@ void HealOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
     fence_ = std::max(fence_, outcome.stale.hlc);
     restart();
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
-    return fail(ErrorReply::kError, "storage failed: " + context().name_of(from));
+    go_on_without(*index);
   }
   advance();
+}
+
+void HealOperation::go_on_without(uint32_t index) {
+  failed_ = owner(index);
+  asked_ &= ~(1u << index);
+  done_ &= ~(1u << index);
 }
 
 void HealOperation::restart() {
   stage_ = Stage::kAsking;
   done_ = 0;
+  failed_ = {};
   closed_ = UINT64_MAX;
   records_ = {};
 }
@@ -112,6 +119,7 @@ void HealOperation::ask(uint32_t index, bool whole) {
 }
 
 void HealOperation::end_equal() {
+  if (failed_) return fail(ErrorReply::kError, "storage failed: " + context().name_of(failed_));
   const auto index = index_of(member_);
   if (index && (done_ >> *index & 1) == 0) {
     return fail(ErrorReply::kUnavailable, context().name_of(member_) + " does not answer");
@@ -134,6 +142,7 @@ uint32_t HealOperation::newest() const {
 }
 
 void HealOperation::compare() {
+  if (compared() == 0 && failed_) return end_equal();
   if (compared() == 0) return fail(ErrorReply::kUnavailable, "no owner answers");
   const uint32_t source = newest();
   const ReadOutcome& best = records_[source];

@@ -39,6 +39,8 @@ class HealOperation final : public Operation {
   ReplicaSet compared() const { return done_ & compared_; }
   bool is_waiting() const { return (asked_ & ~done_ & reachable()) != 0; }
   void ask(uint32_t index, bool whole);
+  // Its storage has failed. The others are healed, and then this is the error.
+  void go_on_without(uint32_t index);
   // All that took part hold the same.
   void end_equal();
   // Decides what to do once all records are here.
@@ -50,6 +52,7 @@ class HealOperation final : public Operation {
   void write_to(uint32_t index);
 
   const NodeId member_;  // that must take part
+  NodeId failed_{};
   Stage stage_ = Stage::kAsking;
   pb::Envelope ask_;  // the key lives in it
   pb::Envelope merge_;

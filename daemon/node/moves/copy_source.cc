@@ -113,10 +113,11 @@ void CopySource::on_storage_done(uint64_t cookie, storage::StorageResult& result
 bool CopySource::on_read(Session& session, storage::StorageResult& result) {
   session.reading = false;
   const pb::CopyRequest request = *std::exchange(session.request, std::nullopt);
+  const bool is_known = context_.unreadable.contains(request.partitions(0));
   context_.note_read(request.partitions(0), result.status, false);
   pb::Envelope message;
   pb::CopyReply& reply = *message.mutable_copy_reply() = reply_to(request, result);
-  if (reply.status() == pb::CopyReply::FAILED) {
+  if (reply.status() == pb::CopyReply::FAILED && !is_known) {
     context_.env.log(LogLevel::kError,
                      "data that moves away cannot be read: " + result.status.message());
   }

@@ -122,12 +122,10 @@ std::optional<uint32_t> Comparer::next_partition() {
     retry_at_ = context_.now.at + context_.config.repair.settle_time;
   }
   // Those of compare_own() go first: under load others are suspected again and again.
-  const auto own = std::ranges::find_if(own_, [this](uint32_t partition) {
-    return suspects_.contains(partition) && context_.view->is_settled(partition);
-  });
-  if (own != own_.end()) {
-    suspects_.erase(*own);
-    return *own;
+  for (const auto& [partition, after] : own_) {
+    if (!suspects_.contains(partition) || !context_.view->is_settled(partition)) continue;
+    suspects_.erase(partition);
+    return partition;
   }
   for (const uint32_t partition : suspects_.partitions()) {
     suspects_.erase(partition);
@@ -169,7 +167,8 @@ void Comparer::on_deadline(uint64_t /*cookie*/) {
     }
     return look_at(next);
   }
-  if (round_->stage == Stage::kHealing) return;  // the Healer always answers
+  // The Healer and the disk always answer.
+  if (round_->stage == Stage::kHealing || round_->stage == Stage::kSalvaging) return;
   if (context_.now.at >= round_->ends_at) return finish(false);
   ask();
 }
@@ -238,11 +237,14 @@ void Comparer::on_reply(const pb::Envelope& message) {
   const pb::DigestReply& reply = message.digest_reply();
   const NodeId from{message.from()};
   if (!round_ || reply.round() != round_->number || !contains(round_->owners, from)) return;
-  if (round_->stage == Stage::kHealing) return;  // to a question that was sent twice
+  // To a question that was sent twice.
+  if (round_->stage == Stage::kHealing || round_->stage == Stage::kSalvaging) return;
   const bool purges = round_->stage == Stage::kPurging;
   if (reply.status() == pb::DigestReply::REFUSED) {
     // This store is about to be set aside, and may have the last copy of what that owner has lost.
-    const bool hands_over = own_.contains(round_->partition) && from != context_.self && !purges;
+    const bool hands_over =
+        own_.contains(round_->partition) && !purges &&
+        (from != context_.self || context_.unreadable.contains(round_->partition));
     return hands_over ? go_on_without(from) : finish_unequal();
   }
   if (reply.status() != (purges ? pb::DigestReply::PURGED : pb::DigestReply::OK)) return;
@@ -256,6 +258,7 @@ void Comparer::on_reply(const pb::Envelope& message) {
 void Comparer::on_digests() {
   Round& round = *round_;
   throttle_.take(bucket_, round.comparison.bytes_max());
+  if (round.is_damaged) return round.left_out.empty() ? finish_unequal() : salvage();
   round.differing = round.comparison.differing_leaves();
   const bool is_equal = round.differing.empty() || !context_.keeps(Rule::kEqualGarbage);
   if (is_equal && round.mark.hlc != 0 && round.comparison.garbage_records() > 0) {
@@ -290,7 +293,7 @@ void Comparer::purge(Round round) {
   ask();
 }
 
-void Comparer::heal_on() {
+void Comparer::heal_keys() {
   Round& round = *round_;
   while (!round.keys.empty() && round.running < kHealingMax) {
     ++round.running;
@@ -298,6 +301,11 @@ void Comparer::heal_on() {
                  {.key = std::move(round.keys.back()), .left_out = round.left_out});
     round.keys.pop_back();
   }
+}
+
+void Comparer::heal_on() {
+  Round& round = *round_;
+  heal_keys();
   if (round.running > 0) return;
   if (round.differing.empty()) {
     // The next round sees whether they are equal; once, or a busy partition would never end.
@@ -331,12 +339,15 @@ void Comparer::take_differences(const ScanReply& found) {
 }
 
 void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
-  if (!round_ || cookie != round_->number || round_->stage != Stage::kHealing) return;
+  if (!round_ || cookie != round_->number) return;
+  if (round_->stage == Stage::kSalvaging) return on_salvaged(reply);
+  if (round_->stage != Stage::kHealing) return;
   --round_->running;
   round_->has_failed |= std::holds_alternative<ErrorReply>(reply);
   if (round_->has_failed || context_.now.at >= round_->ends_at) {
     if (round_->running > 0) return;  // else the next round would send their values again
     const bool is_damaged = round_->has_failed && context_.unreadable.contains(round_->partition);
+    if (is_damaged && own_.contains(round_->partition)) return salvage();
     return is_damaged ? finish_unequal() : finish(false);
   }
   if (const auto* found = std::get_if<ScanReply>(&reply)) take_differences(*found);

@@ -12,8 +12,8 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -68,6 +68,8 @@ class Comparer final : public Part, public HealClient {
   // Gives each partition that this daemon owns a round, whoever is its first owner. Then
   // take_compared_own() is true once, also if some could not be read. Where an operator has
   // accepted the damage, it gives up when no round has succeeded for kOwnPatience.
+  // A partition with a bad block here has no digest. If another owner cannot read it either, a copy
+  // from the others may lack keys, so each key that can be read here is healed.
   void compare_own();
   bool take_compared_own() {
     return compares_own_ && own_.empty() && std::exchange(compares_own_, false);
@@ -79,12 +81,13 @@ class Comparer final : public Part, public HealClient {
   void on_reply(const pb::Envelope& message);
   void on_healed(uint64_t cookie, const Reply& reply) override;
   void on_deadline(uint64_t cookie) override;
+  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
   // Partitions that this daemon has not found equal since they were suspected.
   uint32_t waiting() const;
 
  private:
-  enum class Stage { kDigests, kLeaves, kHealing, kPurging };
+  enum class Stage { kDigests, kLeaves, kHealing, kPurging, kSalvaging };
   struct Round {
     uint64_t number = 0;
     uint32_t partition = 0;
@@ -103,6 +106,8 @@ class Comparer final : public Part, public HealClient {
     std::vector<std::string> keys{};     // to be healed
     size_t running = 0;                  // requests to the Healer
     bool has_failed = false;             // one of them
+    bool is_damaged = false;             // here; then this daemon is not among `owners`
+    bool is_salvaged = false;            // but for `keys`
     Instant ends_at{};
   };
 
@@ -115,7 +120,12 @@ class Comparer final : public Part, public HealClient {
   void ask();
   // Begins the round again.
   void go_on_without(NodeId owner);
+  // Reads the next keys that are left of the partition here.
+  void salvage();
+  void salvage_on();
+  void on_salvaged(const Reply& reply);
   void on_digests();
+  void heal_keys();
   // Heals the next keys; or looks for more.
   void heal_on();
   void take_differences(const ScanReply& found);
@@ -155,7 +165,8 @@ class Comparer final : public Part, public HealClient {
   PartitionSet unproven_;           // suspected one by one, here, and not found equal since
   std::optional<uint32_t> healed_;  // compared again at once, to see that it is equal
   bool compares_own_ = false;
-  std::set<uint32_t> own_;  // what is left of that
+  // What is left of that: partitions, and the last key of each that was salvaged.
+  std::map<uint32_t, std::optional<std::string>> own_;
   Instant own_advanced_at_{};
   std::vector<NodeId> living_;
   TokenBucket bucket_{};
