@@ -119,6 +119,14 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                                   "the store in " + config.data_dir + " has lost its newest data"));
   }
   if (!past.repairs.empty() && past.place.name().empty() && !has_other_owners(**engine)) {
+    if (const auto stored = read_meta(**engine, node::DurableState::kTopologyName);
+        stored && *stored) {
+      return std::unexpected(Status(
+          StatusCode::kInvalidArgument,
+          "data directory " + config.data_dir +
+              " holds lost-store, beside a store that cannot be its copy, since it has no other "
+              "owners. If that store is the right one, move lost-store out of the directory"));
+    }
     return std::unexpected(
         Status(StatusCode::kCorruption,
                "data directory " + config.data_dir +

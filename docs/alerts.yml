@@ -37,7 +37,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The next failure may make keys unavailable
-          action: Bring the member that is down back, or replace it.
+          action: Bring back the member that `torc status` names, or replace it.
       - alert: TorcDaemonDown
         expr: up{job="torc"} == 0
         for: 1m

@@ -43,7 +43,8 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.gauge("torc_partitions_without_time",
                  "Partitions whose owners cannot decide which keys have expired.",
                  node.partitions_without_time);
-  families.gauge("torc_copies_missing", "Copies of partitions on members that are down.",
+  families.gauge("torc_copies_missing",
+                 "Copies of partitions on members that are down, or whose disks are in doubt.",
                  node.copies_missing);
   families.gauge(
       "torc_failures_survived",

@@ -207,7 +207,11 @@ TEST_CASE("bad block: with some in one partition of all disks, one after the oth
     story.heal_network();
     story.run_for(seconds(40));
     REQUIRE(story.repairs() == 0);
-    for (size_t i = 0; i < 3; ++i) story.accept(i, i);
+    for (size_t i = 0; i < 3; ++i) {
+      const auto status = story.call(i, node::StatusRequest{});
+      CHECK(std::get<node::TextReply>(*status).text.contains("left in its lost-store.old"));
+      story.accept(i, i);
+    }
     CHECK(story.run_until([&] { return story.repairs() == 3; }, seconds(120)));
     story.check_ending();
   }

@@ -62,7 +62,7 @@ struct NodeMetrics {
   uint64_t partitions_unavailable = 0;   // at quorum
   uint64_t partitions_full = 0;          // that take no new values at quorum
   uint64_t partitions_without_time = 0;  // whose owners cannot decide which keys have expired
-  uint64_t copies_missing = 0;           // of partitions, on members that are down
+  uint64_t copies_missing = 0;           // as in Availability
   uint64_t failures_survived = 0;        // of any more members
   std::string service;                   // the same in a sentence
   std::vector<MemberMetrics> members{};

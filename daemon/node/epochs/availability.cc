@@ -38,6 +38,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
                              const std::map<NodeId, Refusals>& refusals) {
   Availability result;
   std::map<NodeId, const Refusals*> running;
+  std::set<NodeId> in_doubt;
   const Refusals none;
   for (const pb::TopologyMember& member : view.topology().body().members()) {
     const NodeId id{member.id()};
@@ -48,8 +49,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     const auto refused = refusals.find(id);
     running[id] = refused == refusals.end() ? &none : &refused->second;
     if (const uint32_t refused_reads = running[id]->reads.size(); refused_reads > 0) {
-      auto& names = refused_reads == view.partitions() ? result.in_doubt : result.unable_to_read;
-      names.push_back(member.name());
+      if (refused_reads == view.partitions()) in_doubt.insert(id);
+      (in_doubt.contains(id) ? result.in_doubt : result.unable_to_read).push_back(member.name());
     }
     if (running[id]->pace == DiskPace::kStuck) result.stuck.push_back(member.name());
     if (running[id]->values) result.without_room.push_back(member.name());
@@ -75,10 +76,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       size_t ahead = 0;
       for (const NodeId owner : owners) {
         const auto member = running.find(owner);
-        if (member == running.end()) {
-          missing.insert(owner);
-          continue;
-        }
+        if (member == running.end() || in_doubt.contains(owner)) missing.insert(owner);
+        if (member == running.end()) continue;
         ++up;
         read += !member->second->reads.contains(partition);
         roomy += !member->second->values && member->second->pace != DiskPace::kStuck;

@@ -1,4 +1,6 @@
 // What DiskDoubt tells operators while the disk is not sound.
+#include <functional>
+
 #include "daemon/node/epochs/disk_doubt.h"
 #include "daemon/node/epochs/spare_copies.h"
 
@@ -65,7 +67,20 @@ std::string DiskDoubt::alarm_words() const {
     return words + "; another cluster calls it: is this the right data directory?";
   }
   const bool waits = is_damaged() && comparison_ == Comparison::kNone && !is_pair;
-  return !is_confirmed_ || waits ? words + ", or: torc accept-loss " + name : words;
+  if (is_confirmed_ && !waits) return words;
+  words += ", or: torc accept-loss " + name;
+  const auto is_damaged_too = [this](NodeId member) {
+    const auto asker = askers_.find(member);
+    return (asker != askers_.end() && context_.now.at - asker->second.at < kFresh) ||
+           (answers_.contains(member) && answers_.at(member).skips_damage);
+  };
+  if (waits && has_spare_copies(*context_.view, context_.self) &&
+      !has_spare_copy(*context_.view, context_.self, std::not_fn(is_damaged_too))) {
+    words +=
+        " (all other owners have lost data, too: keys that only this store can read may then be "
+        "left in its lost-store.old, for a day)";
+  }
+  return words;
 }
 
 }  // namespace torc::node

@@ -143,7 +143,10 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
     }
     if (!answered) continue;
     if (reply->second.is_damaged()) damaged.push_back(member.name());
-    for (const std::string& alarm : reply->second.alarms()) alarms.add(member.name(), alarm);
+    for (const std::string& alarm : reply->second.alarms()) {
+      const auto says_more = [&](const auto& other) { return other.starts_with(alarm + "; "); };
+      if (std::ranges::none_of(reply->second.alarms(), says_more)) alarms.add(member.name(), alarm);
+    }
   }
   std::map<NodeId, Refusals> refusals = context.refusals;  // for those that are late to answer
   for (const auto& [id, reply] : replies) {
@@ -204,7 +207,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"dismissed", context.dismissal != nullptr},
       {"settled", unsettled_because.empty()},
       {"unsettled_because", std::move(unsettled_because)},
-      {"service", service.to_string()},
+      {"service", context.is_stray() ? "this daemon serves no keys" : service.to_string()},
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},

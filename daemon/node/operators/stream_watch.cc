@@ -86,7 +86,8 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
       slow.empty()
           ? ""
           : "messages take over a second, or large ones are lost, between this daemon and " +
-                list_of(std::move(slow)) + ": is the link overloaded, or its MTU wrong?");
+                list_of(std::move(slow)) +
+                ": is the link or a daemon overloaded, or the MTU wrong?");
 }
 
 void StreamWatch::probe(NodeId member, Unanswered& unanswered) {

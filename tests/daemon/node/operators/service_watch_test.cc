@@ -141,6 +141,15 @@ TEST_CASE("service watch: what other members cannot read counts, until they say 
   CHECK(env.context.metrics.failures_survived == 0);
 }
 
+TEST_CASE("service watch: the copies on a disk that is in doubt are missing") {
+  DataEnv env;
+  ServiceWatch watch(env.context);
+  watch.on_doubt(id_of(3), true);
+  CHECK(env.context.metrics.copies_missing == env.context.metrics.partitions);
+  watch.on_doubt(id_of(3), false);
+  CHECK(env.context.metrics.copies_missing == 0);
+}
+
 TEST_CASE("service watch: suspects count as down when they and the dead are most members") {
   DataEnv env;
   ServiceWatch watch(env.context);

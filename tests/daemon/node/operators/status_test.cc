@@ -365,10 +365,11 @@ TEST_CASE("status: the same alarm of several members is told once") {
   const uint64_t operation = bench.env.take_sent().at(0).message.status().operation();
   pb::Envelope message = Bench::message(2);
   message.mutable_status_reply()->set_operation(operation);
-  message.mutable_status_reply()->add_alarms("smoke");
+  for (const char* alarm : {"smoke", "fire", "fire; run"})
+    message.mutable_status_reply()->add_alarms(alarm);
   bench.desk.on_reply(message);
   bench.answer_disk({});
-  CHECK(bench.status()["alarms"] == json({"n1, n2: smoke"}));
+  CHECK(bench.status()["alarms"] == json::array({"n1, n2: smoke", "n2: fire; run"}));
 }
 
 TEST_CASE("status: INFO tells the sections that are wanted, and what the clients' server knows") {
