@@ -274,6 +274,7 @@ int run(const Config& config) {
     spdlog::warn("{}; it is looked up again while members are missing", words);
   }
   spdlog::info("torcd {} '{}' opens {}", TORC_VERSION, config.name, config.data_dir);
+  lost.drop_void_draft();
 
   for (int damaged = 0;;) {
     const auto place = place_to_take(lost);

@@ -29,6 +29,7 @@ constexpr const char* kTrash = "lost-store.trash";
 constexpr const char* kReason = "REASON";
 constexpr const char* kCopy = "COPY";          // the identity of the store that gets the copy
 constexpr const char* kIdentity = "IDENTITY";  // RocksDB's: random for each new store
+constexpr const char* kCurrent = "CURRENT";    // RocksDB's: without it a store does not open
 constexpr const char* kPlace = "PLACE";
 constexpr const char* kLock = "LOCK";  // RocksDB's, as long as a process has the store open
 
@@ -141,10 +142,20 @@ bool LostStore::has_copy() const {
          !storage::has_records(dir_);
 }
 
-void LostStore::keep(std::error_code& error) {
-  if (fs::is_empty(aside_, error)) return static_cast<void>(fs::remove(aside_, error));
+void LostStore::drop_void_draft() {
+  if (!is_unfinished() || !is_taken(dir_ / kCurrent)) return;
+  const StoreLock lock(dir_);
+  if (!lock.take().ok()) return;
+  std::error_code error;
+  if (is_taken(draft_ / kCurrent)) return keep(draft_, error);
+  // An older version may have moved other files first.
+  if (store_bytes(draft_) == 0) throw_away(draft_, error);
+}
+
+void LostStore::keep(const fs::path& folder, std::error_code& error) {
+  if (fs::is_empty(folder, error)) return static_cast<void>(fs::remove(folder, error));
   const std::string kept = free_name(path());
-  fs::rename(aside_, kept, error);
+  fs::rename(folder, kept, error);
   if (error) return;
   spdlog::warn(
       "the store that was set aside is kept as {}. "
@@ -157,14 +168,18 @@ Status LostStore::set_aside(const std::string& reason) {
   if (Status locked = lock.take(); !locked.ok()) return locked;
   const bool is_copy = has_copy();
   std::error_code error;
-  if (!is_copy && this->reason()) keep(error);
+  if (!is_copy && is_taken(aside_)) keep(aside_, error);
   if (error) return {StatusCode::kIoError, path() + " cannot be renamed: " + error.message()};
   if (!is_copy && !is_unfinished()) {
     fs::create_directory(draft_, error);
     std::ofstream(draft_ / kReason) << reason;
   }
   // Without this file it is no store any more, whatever a crash leaves of it.
-  if (is_copy) fs::remove(dir_ / "CURRENT", error);
+  if (is_copy) {
+    fs::remove(dir_ / kCurrent, error);
+  } else if (!error && is_taken(dir_ / kCurrent)) {
+    fs::rename(dir_ / kCurrent, draft_ / kCurrent, error);
+  }
   for (fs::directory_iterator at(dir_, error), end; !error && at != end; at.increment(error)) {
     const fs::path name = at->path().filename();
     if (!storage::is_store_file(name.native()) || (is_copy && name == kIdentity)) continue;
@@ -223,7 +238,7 @@ void LostStore::retire() {
     }
   }
   if (!reason()) return;
-  keep(error);
+  keep(aside_, error);
   if (!error) return;
   spdlog::warn("{} cannot be renamed: {}. Move it away", path(), error.message());
   fs::remove(aside_ / kCopy, error);  // or the whole copy would count as unfinished

@@ -41,6 +41,9 @@ class LostStore {
   Status set_aside(const std::string& reason);
   // A crash has cut set_aside() short; it is to be called again.
   bool is_unfinished() const;
+  // Before that is asked. It is not to be finished if it had moved nothing, or if an operator has
+  // put another store in place since; then what it had moved gets a name for good.
+  void drop_void_draft();
   // Whether a disk with so many free bytes has no room for a store of `bytes` beside its copy: the
   // copy would soon have to wait for room.
   static bool is_in_the_way(uint64_t bytes, uint64_t free, uint64_t total);
@@ -68,7 +71,7 @@ class LostStore {
   // Deletes such folders, in a thread of its own.
   void empty_trash();
   // Gives the folder a name under which no daemon touches it.
-  void keep(std::error_code& error);
+  void keep(const std::filesystem::path& folder, std::error_code& error);
 
   std::filesystem::path dir_;
   std::filesystem::path aside_;

@@ -198,12 +198,37 @@ TEST_CASE("lost store: after a crash half-way the rest follows") {
   at.write("lost-store.new/CURRENT");
   at.write("000007.sst");
   LostStore lost(at.dir.path());
+  lost.drop_void_draft();
   CHECK(lost.is_unfinished());
   REQUIRE(lost.set_aside("again").ok());
   CHECK(!lost.is_unfinished());
   CHECK(lost.reason() == "lost-store.new/REASON");
   CHECK(at.has("lost-store/CURRENT"));
   CHECK(at.has("lost-store/000007.sst"));
+}
+
+TEST_CASE("lost store: after such a crash, a whole store in the data directory stays there") {
+  for (const bool has_moved : {false, true}) {
+    StoreDir at;
+    fs::create_directory(fs::path(at.dir.path()) / "lost-store.new");
+    at.write("lost-store.new/REASON");
+    if (has_moved) at.write("lost-store.new/CURRENT");
+    at.write("CURRENT");
+    LostStore lost(at.dir.path());
+    lost.drop_void_draft();
+    CHECK(!lost.is_unfinished());
+    CHECK(at.has("CURRENT"));
+    CHECK(at.has("lost-store.1/CURRENT") == has_moved);
+  }
+}
+
+TEST_CASE("lost store: a link that leads nowhere is not in its way") {
+  StoreDir at;
+  at.write("CURRENT");
+  fs::create_symlink("nowhere", fs::path(at.dir.path()) / "lost-store");
+  REQUIRE(LostStore(at.dir.path()).set_aside("why").ok());
+  CHECK(at.has("lost-store/CURRENT"));
+  CHECK(fs::is_symlink(fs::path(at.dir.path()) / "lost-store.1"));
 }
 
 TEST_CASE("lost store: the place is remembered while the daemon is a member") {
