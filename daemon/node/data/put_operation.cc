@@ -151,7 +151,7 @@ void PutOperation::give_up() {
     if (expires_in_ms_ || services().clock.may_lag())
       return fail(ErrorReply::kUnavailable, kNoClocksWords);
     return fail(ErrorReply::kUnavailable,
-                "this daemon's disk is too slow or too full (see torc status)");
+                "this daemon's disk is too slow or too full, or it found the time too late");
   }
   note_missed();
   const std::string who = who_answered(tally_.agreed_set() | stale_, tally_.failed_set() & ~stale_);
