@@ -147,9 +147,7 @@ void LostStore::drop_void_draft() {
   const StoreLock lock(dir_);
   if (!lock.take().ok()) return;
   std::error_code error;
-  if (is_taken(draft_ / kCurrent)) return keep(draft_, error);
-  // An older version may have moved other files first.
-  if (store_bytes(draft_) == 0) throw_away(draft_, error);
+  store_bytes(draft_) == 0 ? throw_away(draft_, error) : keep(draft_, error);
 }
 
 void LostStore::keep(const fs::path& folder, std::error_code& error) {

@@ -212,13 +212,13 @@ TEST_CASE("lost store: after such a crash, a whole store in the data directory s
     StoreDir at;
     fs::create_directory(fs::path(at.dir.path()) / "lost-store.new");
     at.write("lost-store.new/REASON");
-    if (has_moved) at.write("lost-store.new/CURRENT");
+    if (has_moved) at.write("lost-store.new/000007.sst");
     at.write("CURRENT");
     LostStore lost(at.dir.path());
     lost.drop_void_draft();
     CHECK(!lost.is_unfinished());
     CHECK(at.has("CURRENT"));
-    CHECK(at.has("lost-store.1/CURRENT") == has_moved);
+    CHECK(at.has("lost-store.1/000007.sst") == has_moved);
   }
 }
 
