@@ -84,6 +84,22 @@ TEST_CASE("causal: an atomic command that was refused does not keep a key from b
   }
 }
 
+TEST_CASE("causal: after an atomic command that was refused, a plain write is refused, too") {
+  CausalStory story;
+  story.run_for(seconds(10));
+  node::AtomicRequest request{.key = "k", .command = {}};
+  pb::AtomicStep& step = *request.command.add_steps();
+  step.set_kind(pb::AtomicStep::GET);
+  REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
+  story.run_for(microseconds(50'000));
+  REQUIRE(story.setv(0, "k", "v") == "OK");
+  story.run_for(microseconds(50'000));
+  step.set_kind(pb::AtomicStep::ADD);  // its leader still takes the key for absent
+  REQUIRE(is_wrong_type(story.call(0, request)));
+  story.run_for(microseconds(50'000));
+  for (size_t i = 0; i < 3; ++i) CHECK(is_wrong_type(story.put(i, "k", "plain")));
+}
+
 TEST_CASE("causal: an atomic key takes causal values once its deletion is purged") {
   CausalStory story;
   story.run_for(seconds(10));

@@ -131,6 +131,10 @@ bool AtomicRound::decide() {
       prepare();  // they may have been deleted since
       return true;
     }
+    if (std::exchange(has_proposed_, false)) {
+      start_over();  // for promises that yield; the present ones would hold plain writes up
+      return true;
+    }
     reply_all(may_be_done_ ? pb::AtomicReply::UNKNOWN : pb::AtomicReply::WRONG_TYPE,
               std::string(wrong_type_text(true)));
     deliver();
