@@ -23,6 +23,25 @@ struct GuessStory : ExpiryStory {
   }
 };
 
+TEST_CASE("clocks: two that start with right clocks do not take an outdated time from the third") {
+  ExpiryStory story;
+  story.run_for(seconds(20));
+  for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(8));
+  story.node(2).pause();
+  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.run_for(seconds(6));
+  for (const size_t i : {0, 1}) story.crash(i);
+  story.node(2).resume();
+  story.run_for(seconds(3));
+  story.start(0);
+  story.run_for(milliseconds(1500));
+  story.start(1);
+  const auto time_ms = std::get<node::IntegerReply>(*story.call(0, node::TimeRequest{})).value;
+  story.run_for(seconds(20));
+  CHECK(time_ms < std::get<node::IntegerReply>(*story.call(0, node::TimeRequest{})).value);
+}
+
 TEST_CASE("clocks: jumps that add up to centuries do not lock out a member with a right clock") {
   Story story;
   story.form();
