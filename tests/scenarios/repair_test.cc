@@ -109,6 +109,18 @@ TEST_CASE("repair: copies that differ for no known reason are found") {
   CHECK(story.becomes_equal(seconds(60)));
 }
 
+TEST_CASE("repair: the only member finds a bad block soon after its start") {
+  Story story(ClusterOptions{.nodes = 1});
+  story.form();
+  REQUIRE(story.set(0, "k", "v") == "OK");
+  const auto owners = std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k"}));
+  story.crash(0);
+  story.spoil(0, owners.partition, "k");
+  story.start(0);
+  story.run_for(seconds(15));
+  CHECK(story.node(0).metrics().alarms > 0);
+}
+
 TEST_CASE("purge: deleted and expired keys leave nothing on any disk, and stay away") {
   RepairStory story;
   story.write_all(0, "value");

@@ -11,7 +11,7 @@ namespace torc::node {
 void Comparer::start() {
   // Numbers of an earlier life match no round of this one.
   last_number_ = context_.env.random();
-  pass_at_ = context_.now.at + context_.config.repair.pass_interval;
+  pass_at_ = context_.now.at + context_.config.repair.settle_time;
   look_at(pass_at_);
 }
 
