@@ -111,7 +111,8 @@ int send(mg_connection* connection, const Page& page) {
       "Cache-Control: no-store\r\nConnection: close\r\n\r\n",
       page.code, mg_get_response_code_text(connection, page.code), page.type, page.body.size(),
       page.code == 401 ? "WWW-Authenticate: Basic realm=\"torc\", charset=\"UTF-8\"\r\n" : "");
-  if (std::string_view(mg_get_request_info(connection)->request_method) != "HEAD")
+  const char* const method = mg_get_request_info(connection)->request_method;  // null if malformed
+  if (method == nullptr || std::string_view(method) != "HEAD")
     mg_write(connection, page.body.data(), page.body.size());
   return page.code;
 }
@@ -180,8 +181,10 @@ std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
     const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts) {
   std::unique_ptr<HttpStatus> http(new HttpStatus(address, board, std::move(accounts)));
   const std::string listen = address.to_string();
-  const char* options[] = {"listening_ports",    listen.c_str(),    "num_threads", kThreads,
-                           "request_timeout_ms", kRequestTimeoutMs, nullptr};
+  const char* options[] = {"listening_ports", listen.c_str(), "num_threads", kThreads,
+                           "request_timeout_ms", kRequestTimeoutMs,
+                           // Else a request for "http://host:port/path" gets no answer.
+                           "enable_auth_domain_check", "no", nullptr};
   mg_callbacks callbacks{};
   callbacks.log_message = [](const mg_connection*, const char* message) {
     spdlog::debug("http: {}", message);
@@ -190,6 +193,12 @@ std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
   };
   // A handler of paths would not see every request: none that asks for a WebSocket.
   callbacks.begin_request = answer;
+  // The library's own error page repeats bytes of the request in its status line.
+  callbacks.http_error = [](mg_connection* connection, int code, const char* /*message*/) {
+    mg_disable_connection_keep_alive(connection);
+    send(connection, {code, kPlain, "this request cannot be read\n"});
+    return 0;
+  };
   first_message.clear();
   http->server_ = mg_start(&callbacks, http.get(), options);
   if (http->server_ == nullptr) {
