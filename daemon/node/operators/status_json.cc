@@ -13,6 +13,10 @@ namespace {
 
 using nlohmann::ordered_json;
 
+// Only in its first start does a stray daemon refuse clients.
+constexpr const char* kStrayService =
+    "this daemon lacks the keys of the cluster that calls it, and may have taken writes of its own";
+
 std::string hex(uint64_t value) {
   return NodeId{value}.to_string();
 }
@@ -207,7 +211,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"dismissed", context.dismissal != nullptr},
       {"settled", unsettled_because.empty()},
       {"unsettled_because", std::move(unsettled_because)},
-      {"service", context.is_stray() ? "this daemon serves no keys" : service.to_string()},
+      {"service", context.is_stray() ? kStrayService : service.to_string()},
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},

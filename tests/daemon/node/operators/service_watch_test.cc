@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "daemon/node/epochs/spare_copies.h"
+#include "daemon/node/operators/status_json.h"
 #include "tests/daemon/node/data/data_env.h"
 
 namespace torc::node {
@@ -93,6 +94,7 @@ TEST_CASE(
     watch.on_foreign_call();
     watch.start();
     CHECK(env.context.is_stray() == (members == 1));
+    CHECK(status_json(env.context, {}).contains("may have taken writes") == (members == 1));
     env.wait_ms(2 * ServiceWatch::kForeignMax / std::chrono::milliseconds(1));
     CHECK_FALSE(env.context.is_stray());
   }
