@@ -3,6 +3,7 @@
 #include <civetweb.h>
 #include <openssl/evp.h>
 #include <spdlog/spdlog.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -90,7 +91,8 @@ Page page_of(StatusBoard& board, std::string_view method, std::string_view path)
 std::optional<std::string> credentials_of(std::string_view authorization) {
   constexpr std::string_view kBasic = "Basic ";
   constexpr size_t kBytesMax = 8 * 1024;
-  if (!authorization.starts_with(kBasic) || authorization.size() > kBytesMax) return std::nullopt;
+  if (authorization.size() < kBasic.size() || authorization.size() > kBytesMax) return std::nullopt;
+  if (strncasecmp(authorization.data(), kBasic.data(), kBasic.size()) != 0) return std::nullopt;
   authorization.remove_prefix(kBasic.size());
   std::string text(authorization.size() / 4 * 3 + 3, '\0');
   const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(text.data()),
