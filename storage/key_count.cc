@@ -35,9 +35,9 @@ void KeyCount::remove(uint64_t hash) {
   --followed_;
 }
 
-void KeyCount::remove_share(uint64_t bytes, uint64_t all_bytes, uint64_t seed) {
-  if (bytes == 0) return;
-  const double share = static_cast<double>(bytes) / static_cast<double>(std::max(all_bytes, bytes));
+void KeyCount::remove_unseen(uint64_t keys, uint64_t seed) {
+  if (keys == 0) return;
+  const double share = static_cast<double>(keys) / static_cast<double>(std::max(estimate(), keys));
   for (uint64_t& count : by_rank_) {
     // Rounded up as often as the fraction is large, or small parts would never be removed.
     seed = XXH3_64bits(&seed, sizeof seed);

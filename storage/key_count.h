@@ -28,9 +28,8 @@ class KeyCount {
   void add(uint64_t hash);
   void remove(uint64_t hash);
 
-  // Keys that measure `bytes` of `all_bytes` are gone, unseen. `seed` decides how fractions of a
-  // key are rounded.
-  void remove_share(uint64_t bytes, uint64_t all_bytes, uint64_t seed);
+  // So many keys are gone, unseen. `seed` decides how fractions of a followed key are rounded.
+  void remove_unseen(uint64_t keys, uint64_t seed);
 
   uint64_t estimate() const { return followed_ << level_; }
 

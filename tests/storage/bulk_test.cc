@@ -276,6 +276,22 @@ TEST_CASE("bulk: dropped partitions are empty and count for nothing; their neigh
   CHECK(disk.count_keys() == 3);
 }
 
+TEST_CASE("bulk: a large partition that is dropped counts by its keys, not by its bytes") {
+  Disk disk;
+  for (int i = 0; i < 5000; ++i) disk.put(1, std::to_string(i), value_record(1, "x"));
+  int small = 0;
+  SUBCASE("few, which are all read") {
+    small = 3;
+  }
+  SUBCASE("many, of which some are read") {
+    small = 3000;
+  }
+  for (int i = 0; i < small; ++i) disk.put(2, std::to_string(i), value_record(1, "x"));
+  disk.put(2, "large", value_record(1, std::string(5 << 20, 'x')));
+  REQUIRE(disk.ask(DropPartitions{{2}}).status.ok());
+  CHECK(static_cast<double>(disk.count_keys()) == doctest::Approx(5000).epsilon(0.1));
+}
+
 // A block goes into one frame, and a client chooses how large the records are.
 TEST_CASE("bulk: a block of several records keeps its limit, a large record has one of its own") {
   constexpr uint32_t kPartition = 1;

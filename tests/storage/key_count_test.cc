@@ -42,11 +42,11 @@ TEST_CASE("key count: shares that are removed unseen add up") {
   KeyCount count;
   for (uint64_t i = 0; i < 1'000'000; ++i) count.add(hash_of(i));
   const auto before = static_cast<double>(count.estimate());
-  for (uint64_t left = 4096; left > 1024; --left) count.remove_share(1, left, left);
+  for (uint64_t i = 0; i < 3000; ++i) count.remove_unseen(250, i);
   CHECK(std::abs(static_cast<double>(count.estimate()) / before - 0.25) < 0.03);
-  count.remove_share(1, 1, 0);
+  count.remove_unseen(1'000'000, 0);
   CHECK(count.estimate() == 0);
-  count.remove_share(0, 0, 0);
+  count.remove_unseen(0, 0);
 }
 
 TEST_CASE("key count: is found again as it was saved") {
