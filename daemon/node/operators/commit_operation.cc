@@ -124,7 +124,8 @@ void CommitOperation::on_outcome(const ProposalOutcome& outcome) {
     case Kind::kPlanChanged:
       return fail(ErrorReply::kPlanChanged, "plan changed: " + outcome.words);
     case Kind::kRefused:
-      return fail(ErrorReply::kError, outcome.words);
+      return fail(outcome.words == kBusyWords ? ErrorReply::kBusy : ErrorReply::kError,
+                  outcome.words);
     case Kind::kNotHere:
     case Kind::kNoMajority:
       return fail(ErrorReply::kUnavailable, outcome.words);

@@ -147,15 +147,16 @@ TEST_CASE("change desk: what makes no sense is refused, what cannot be committed
 }
 
 TEST_CASE("change desk: every outcome has its own word") {
-  const auto said = [](Kind kind, ErrorReply::Code code) {
+  const auto said = [](Kind kind, ErrorReply::Code code, const char* words = "why") {
     DeskBench bench;
     bench.commit(bench.make_plan({.weights = {{"n2", 5}}}));
-    bench.desk.on_outcome({.id = bench.proposals.at(0).id, .kind = kind, .words = "why"});
+    bench.desk.on_outcome({.id = bench.proposals.at(0).id, .kind = kind, .words = words});
     CHECK(bench.last_code() == code);
     return bench.last_error();
   };
   CHECK(said(Kind::kPlanChanged, ErrorReply::kPlanChanged) == "plan changed: why");
   CHECK(said(Kind::kRefused, ErrorReply::kError) == "why");
+  CHECK(said(Kind::kRefused, ErrorReply::kBusy, kBusyWords) == kBusyWords);
   CHECK(said(Kind::kNotHere, ErrorReply::kUnavailable) == "why");
   CHECK(said(Kind::kNoMajority, ErrorReply::kUnavailable) == "why");
   CHECK(said(Kind::kUnknown, ErrorReply::kTimeout) == "outcome unknown: why");
