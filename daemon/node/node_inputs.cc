@@ -89,8 +89,11 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kGossip:
       service_.on_gossip(message);
       streams_.on_gossip(message);
-      // By a stream, only to see whether the sender lives.
-      if (message.wall_ms() == 0) return gossip_.on_packet(message);
+      // By a stream it may be late, so it tells no clock.
+      if (message.wall_ms() == 0) {
+        expiry_clock_.on_majority_floor(from, message.majority_floor());
+        return gossip_.on_packet(message);
+      }
       if (context_.named_in_topology(from) != nullptr)
         clock_watch_.on_reached(message.reached_ms());
       clock_watch_.on_sample(from, message.wall_ms(), message.cluster_ms(),

@@ -160,6 +160,20 @@ TEST_CASE("expiry: after a pause of all members, a key that is found has time le
   story.check_all("k", "(nothing)");
 }
 
+TEST_CASE("expiry: pauses take nothing from a lifetime, also where no datagrams pass") {
+  LeadStory story;
+  story.network().config().datagram_loss = 1'000'000;
+  for (int pauses = 0; pauses < 3; ++pauses) {
+    story.node(0).pause();
+    story.run_for(seconds(8));
+    story.node(0).resume();
+    story.run_for(seconds(6));
+  }
+  story.set_for(0, "k", 20'000);
+  story.run_for(seconds(18));
+  story.check_all("k", "v");
+}
+
 TEST_CASE("expiry: a daemon that stalls every three seconds still sets lifetimes") {
   LeadStory story;
   int done = 0;

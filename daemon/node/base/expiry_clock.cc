@@ -51,16 +51,22 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
 
 void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority) {
   if (context_.named_in_topology(peer) == nullptr) return;
-  const std::optional<uint64_t> time = cluster_ms();
-  const uint64_t usual_max = time ? *time + ClockWatch::kClocksAgreeMs : 0;
-  peer_floors_[peer] = {{floor, context_.monotonic_ms()}, floor > usual_max};
+  peer_floors_[peer] = {{floor, context_.monotonic_ms()}, is_ahead(floor)};
   if (!watch_.has_just_woken()) behind_until_ = {};  // this has not waited in a socket
-  if (floor <= usual_max) return;                    // the time decides
+  if (!is_ahead(floor)) return;                      // the time decides
   const size_t majority = membership::majority_of(context_.view->topology().body().members_size());
-  const uint64_t shared = std::max(of_majority, may_end_keys() ? floor_of(majority) : 0);
-  if (shared <= usual_max) return;
-  context_.majority_floor.raise(shared, context_.monotonic_ms());
+  on_majority_floor(peer, std::max(of_majority, may_end_keys() ? floor_of(majority) : 0));
+}
+
+void ExpiryClock::on_majority_floor(NodeId peer, uint64_t floor) {
+  if (!is_ahead(floor) || context_.named_in_topology(peer) == nullptr) return;
+  context_.majority_floor.raise(floor, context_.monotonic_ms());
   go_on_from(now_at(context_.majority_floor));
+}
+
+bool ExpiryClock::is_ahead(uint64_t floor) const {
+  const std::optional<uint64_t> time = cluster_ms();
+  return floor > (time ? *time + ClockWatch::kClocksAgreeMs : 0);
 }
 
 // One whose time is unknown, or still ahead, as after a pause, may yet raise its floor.
@@ -83,10 +89,10 @@ std::optional<uint64_t> ExpiryClock::floor_at(NodeId member) const {
   if (member == context_.self) return ahead_ms();
   const auto told = peer_floors_.find(member);
   if (told == peer_floors_.end()) return std::nullopt;
-  const auto& [floor, is_ahead] = told->second;
+  const auto& [floor, was_ahead] = told->second;
   // This daemon's monotonic clock may be fast: it does not take a floor past the time.
-  return is_ahead ? now_at(floor)
-                  : std::min(now_at(floor), std::max(floor.ms, cluster_ms().value_or(0)));
+  return was_ahead ? now_at(floor)
+                   : std::min(now_at(floor), std::max(floor.ms, cluster_ms().value_or(0)));
 }
 
 uint64_t ExpiryClock::floor_of(size_t members) const {

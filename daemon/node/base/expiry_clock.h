@@ -119,6 +119,8 @@ class ExpiryClock final : public Part {
 
   // Another member has this floor now, and knows that a majority has `of_majority`.
   void on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority = 0);
+  // Only the latter, which never falls, and so may have been under way for any time.
+  void on_majority_floor(NodeId peer, uint64_t floor);
 
   // The cluster's time as that member has it; 0: it is not sure.
   void on_peer_time(NodeId peer, int64_t ms);
@@ -153,6 +155,8 @@ class ExpiryClock final : public Part {
   };
 
   uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
+  // Of the time, by more than clocks differ; any floor while that is unknown.
+  bool is_ahead(uint64_t floor) const;
   // The highest that so many members have, as far as they have told.
   uint64_t floor_of(size_t members) const;
   // The time, or the highest floor that a majority of so many owners may have.

@@ -181,6 +181,7 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
 void GossipLink::send_packet_by_stream(const Address& to, const pb::GossipPacket& packet) {
   pb::Envelope message;
   *message.mutable_gossip() = packet;
+  message.set_majority_floor(context_.majority_floor.at(context_.monotonic_ms()));
   tell_refusals(context_, message);
   message.set_answers_stream_probes(true);
   context_.send(to, Channel::kStream, message);
