@@ -118,18 +118,18 @@ Outcome status(Client& client, const Display& display) {
     print_json(*status);
     return service_of(*status);
   }
+  const bool is_moving = status->value("transition", Json()).is_object();
+  const char* const unplaced = is_moving ? " without a place yet; " : " without a place; ";
   print("cluster    " + cell(*status, "cluster_id") + "\n" +  //
         "epoch      " + cell(*status, "epoch") + " (digest " + cell(*status, "digest") + ")\n" +
         "placement  " + cell(*status, "policy") + ", " + cell(*status, "partitions") +
         " partitions, replication " + cell(*status, "replication") + "\n" +  //
         "service    " + cell(*status, "service") + "\n" +                    //
         "copies     " + cell(*status, "copies_missing") + " missing now, " +
-        cell(*status, "shortfall") + " without a place; " + repair_text(*status) + "\n" +  //
-        "settled    " + settled_text(*status) + "\n" +                                     //
+        cell(*status, "shortfall") + unplaced + repair_text(*status) + "\n" +  //
+        "settled    " + settled_text(*status) + "\n" +                         //
         "answered   by " + cell(*status, "me") + "\n");
-  if (status->value("transition", Json()).is_object()) {
-    print("moving     " + migration_line(*status) + "\n");
-  }
+  if (is_moving) print("moving     " + migration_line(*status) + "\n");
   for (const Json& alarm : status->value("alarms", Json::array())) {
     print("ALARM      " + (alarm.is_string() ? alarm.get<std::string>() : alarm.dump()) + "\n");
   }

@@ -176,7 +176,7 @@ Outcome check(Client& client, bool json) {
     for (const Json& member : (*status)["members"]) {
       if (field(member, "liveness") == "alive" && member.value("keys", Json()).is_null())
         alarms += "ALARM " + field(member, "name") +
-                  ": its alarms are unknown, since it was late to answer\n";
+                  ": its alarms are unknown, since it has not answered\n";
     }
     // A member that misses copies raises an alarm. It may be about to hear of a restart.
     const bool asks_others = found.violations.empty() && !alarms.empty();
