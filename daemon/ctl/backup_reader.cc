@@ -7,6 +7,7 @@
 #include "daemon/node/base/peer.pb.h"
 #include "storage/causal.h"
 #include "storage/checkpoint_reader.h"
+#include "storage/data_dir.h"
 #include "storage/key_codec.h"
 
 namespace torc::ctl {
@@ -135,6 +136,31 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
     if (!outcome) return outcome;
   }
   return {};
+}
+
+std::expected<void, std::string> visit_store(const std::string& dir,
+                                             const BackupReader::Visitor& visitor) {
+  const auto fail = [&dir](const std::string& why) {
+    return std::unexpected(why + " (first stop its daemon, and run: ldb repair --db=" + dir + ")");
+  };
+  if (!storage::has_records(dir)) return std::unexpected("there is no store with keys in " + dir);
+  if (storage::log_bytes(dir) > 0) return fail("the store has writes in its logs");
+  const auto store = storage::CheckpointReader::open(dir);
+  if (!store) return fail("the store does not open, or its file FORMAT is wrong");
+  std::expected<void, std::string> outcome;
+  const storage::KeyRange range = storage::data_range();
+  const Status read = (*store)->scan(range.begin, range.end, [&](auto stored_key, auto encoded) {
+    const auto key = storage::decode_data_key(stored_key);
+    const auto record = storage::RecordView::parse(encoded);
+    if (!key || !record) {
+      outcome = std::unexpected("a stored record is malformed");
+    } else if (storage::is_key(*record)) {
+      const auto found = key_of(key->key, *record, 0);
+      outcome = found ? visitor(*found) : std::unexpected(found.error());
+    }
+    return outcome.has_value();
+  });
+  return read.ok() ? outcome : fail(read.message());
 }
 
 }  // namespace torc::ctl

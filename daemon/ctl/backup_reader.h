@@ -58,4 +58,9 @@ class BackupReader {
   storage::LooseRecords kept_;
 };
 
+// Every key that has a value in the store of one daemon, with its expiry as it is stored. Needs no
+// topology, and reads only tables: a store whose logs are not empty is refused.
+std::expected<void, std::string> visit_store(const std::string& dir,
+                                             const BackupReader::Visitor& visitor);
+
 }  // namespace torc::ctl

@@ -49,6 +49,8 @@ Outcome del(Client& client, const std::string& key, bool json);
 // transfer_commands.cc: all plain keys as SET commands on standard output, which `import` and
 // `redis-cli --pipe` read. Works at a Redis as well.
 Outcome export_keys(Client& client);
+// Likewise those of one store, as visit_store() finds them.
+Outcome salvage_keys(const std::string& dir);
 // Runs the commands on standard input. Stops at the first that is refused.
 Outcome import_keys(Client& client);
 

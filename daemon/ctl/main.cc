@@ -16,9 +16,8 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/migration_text.h"
-#include "daemon/ctl/placement_commands.h"
+#include "daemon/ctl/offline_commands.h"
 #include "daemon/ctl/plan_words.h"
-#include "daemon/ctl/user_command.h"
 
 namespace {
 
@@ -49,30 +48,6 @@ auto at_least(uint32_t least) {
                 : "a number " + (least == 0 ? "" : "above " + std::to_string(least - 1) + " and ") +
                       "below 2^32 is needed";
   };
-}
-
-void add_compare_options(CLI::App& compare, PlacementFlags& flags, ComparisonOutput& output) {
-  const auto option = [&](const char* name, std::string& text, const char* help) {
-    compare.add_option(name, text, help);
-  };
-  option("--policies", flags.policies,
-         "all, or some of modulo,jump,maglev,token-ring,rendezvous,balanced,bounded-token-ring,"
-         "bounded-rendezvous");
-  option("--nodes", flags.nodes, "number of members, named n1, n2, ... (10)");
-  option("--names", flags.names, "names of the members: a,b,c");
-  option("--weights", flags.weights, "weights of the members in order, added ones last: 1,2,...");
-  option("--racks", flags.racks, "racks in the same order: r1,r1,r2,...; a short list is repeated");
-  option("--replication", flags.replication, "copies (3; with --keys 1)");
-  option("--partitions", flags.partitions, "a power of two (4096)");
-  option("--vnodes", flags.vnodes, "tokens per unit of weight (128)");
-  option("--hash", flags.hash, "hash of keys and tokens: xxh3, md5, fnv1a32, crc32");
-  option("--keys", flags.keys, "place this many keys, key0, key1, ..., instead of partitions");
-  option("--add", flags.add, "names, or a number of members");
-  option("--remove", flags.remove, "names, or a number of members, the last ones first");
-  option("--reweight", flags.reweight, "NAME=WEIGHT");
-  option("--replace", flags.replace, "OLD=NEW");
-  option("--svg", output.svg_file, "draw the circles to this file");
-  option("--save", output.table_file, "save the table after the change, of one policy");
 }
 
 // The arguments of the commands that change the topology.
@@ -238,7 +213,6 @@ int main(int argc, char** argv) {
   std::string value;
   std::string svg_file;
   std::function<Outcome(Client&)> run;
-  std::function<PlacementResult()> run_offline;
 
   const AddCommand command = [&](const char* name, const char* help, const auto& action) {
     CLI::App* sub = app.add_subcommand(name, help);
@@ -317,43 +291,7 @@ int main(int argc, char** argv) {
   ChangeArguments given;
   add_change_commands(command, given, json);
 
-  PlacementFlags flags;
-  ComparisonOutput output;
-  std::string table_file;
-  CLI::App* placement = app.add_subcommand("placement", "placement without a cluster");
-  placement->require_subcommand(1);
-  CLI::App* compare =
-      placement->add_subcommand("compare", "compare policies on a set of members and a change");
-  add_compare_options(*compare, flags, output);
-  compare->callback([&] {
-    output.json = json;
-    run_offline = [&] { return compare_placement(flags, output); };
-  });
-  CLI::App* check = placement->add_subcommand("check", "check a saved table");
-  check->add_option("--file", table_file, "the table as JSON; - reads standard input")->required();
-  check->callback([&] { run_offline = [&] { return check_placement(table_file, json); }; });
-
-  UserFlags user{.name = {}, .rights = {"read", "write"}, .keys = {"*"}};
-  CLI::App* user_command = app.add_subcommand(
-      "user",
-      "print a line for the file of `torcd --users`; the password is read from standard input");
-  user_command->add_option("NAME", user.name)->required();
-  user_command->add_option("--rights", user.rights, "some of read,write,admin")
-      ->delimiter(',')
-      ->allow_extra_args(false)
-      ->check(CLI::IsMember({"read", "write", "admin"}))
-      ->capture_default_str();
-  user_command->add_option("--keys", user.keys, "patterns of the keys, like app:*")
-      ->allow_extra_args(false)
-      ->capture_default_str();
-  user_command->callback([&] {
-    run_offline = [&]() -> PlacementResult {
-      if (auto made = make_user(user); !made) {
-        return std::unexpected(PlacementFailure{std::move(made.error()), false});
-      }
-      return {};
-    };
-  });
+  OfflineCommands offline(app, json);
 
   try {
     app.parse(argc, argv);
@@ -367,8 +305,8 @@ int main(int argc, char** argv) {
     }
     return fail(std::string(error.what()) + " (torc --help)", kUsage);
   }
-  if (run_offline) {
-    const PlacementResult result = run_offline();
+  if (offline.is_chosen()) {
+    const PlacementResult result = offline.run();
     if (const int code = succeed(); code != 0 || result) return code;
     return fail(result.error().words, result.error().is_usage ? kUsage : kRefused);
   }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/ctl/backup_reader.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
@@ -44,6 +45,12 @@ struct Exported {
   size_t unreadable_partitions = 0;  // from some key on
   uint64_t lead_ms = 0;              // the most that was taken off an expiry
 };
+
+std::string summary_of(const Exported& done) {
+  const std::string words = "exported " + std::to_string(done.keys) + " keys\n";
+  if (done.left_out == 0) return words;
+  return words + "left out " + std::to_string(done.left_out) + " keys that hold no plain value\n";
+}
 
 bool is_unreadable(std::string_view error) {
   return error.starts_with("ERR storage failed");
@@ -227,17 +234,25 @@ Outcome export_keys(Client& client) {
     }
     done.lead_ms = std::max(done.lead_ms, lead.used_ms());
   } while (cursor != "0");
-  std::string words = "exported " + std::to_string(done.keys) + " keys\n";
-  if (done.left_out > 0) {
-    words += "left out " + std::to_string(done.left_out) + " keys that hold no plain value\n";
-  }
-  print(words + lead_warning(done.lead_ms, "correct them, and export again"), stderr);
+  print(summary_of(done) + lead_warning(done.lead_ms, "correct them, and export again"), stderr);
   if (done.unreadable_keys + done.unreadable_partitions == 0) return {};
   return std::unexpected(
       "the export is not complete: " + std::to_string(done.unreadable_keys) + " keys, and " +
       std::to_string(done.unreadable_partitions) +
       " partitions in whole or in part, cannot be read. To save more: free space where disks are "
       "full; after damage, torc accept-loss, and let another daemon join");
+}
+
+Outcome salvage_keys(const std::string& dir) {
+  Exported done;
+  const Outcome read = visit_store(dir, [&done](const BackupKey& key) -> Outcome {
+    ++(key.is_causal ? done.left_out : done.keys);
+    const auto at_ms = key.expires_at_ms == 0 ? -1 : static_cast<long long>(key.expires_at_ms);
+    if (!key.is_causal) print(set_command(key.key, key.values.front(), at_ms));
+    return {};
+  });
+  if (read) print(summary_of(done), stderr);
+  return read;
 }
 
 Outcome import_keys(Client& client) {
