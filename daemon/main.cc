@@ -312,6 +312,8 @@ int run(const Config& config) {
         ending.error += ". " + std::string(storage::kDamageAdvice);
       }
       if (!config.self_repair && place_to_take(lost)) ending.error += node::kSelfRepairAdvice;
+      if (!place_to_take(lost))
+        spdlog::error("if no other member has the data, docs/OPERATIONS.md says how to repair it");
       return fail(ending.exit_code, ending.error);
     }
     // This daemon does now what the advice says.

@@ -31,16 +31,25 @@ bool has_identity(storage::Engine& engine) {
   return !stored || *stored;
 }
 
-// Whether others have its data, by the stored topology.
-bool has_other_owners(storage::Engine& engine) {
+// What the stored topology tells; all false if it cannot be read.
+struct StoredCluster {
+  bool is_there = false;
+  bool is_alone = false;          // it names one member
+  bool has_other_owners = false;  // others have its data
+};
+
+StoredCluster stored_cluster(storage::Engine& engine) {
   const auto stored = read_meta(engine, node::DurableState::kTopologyName);
+  if (!stored || !*stored) return {};
   pb::TopologyRecord record;
-  if (!stored || !*stored || !record.ParseFromString(**stored)) return false;
+  if (!record.ParseFromString(**stored)) return {.is_there = true};
   const auto topology = membership::Topology::decode(record);
-  return topology &&
-         std::ranges::count((*topology)->body().members(), pb::ACTIVE, &pb::TopologyMember::role) >
-             1 &&
-         (*topology)->body().parameters().replication() > 1;
+  if (!topology) return {.is_there = true};
+  const pb::TopologyBody& body = (*topology)->body();
+  const auto active = std::ranges::count(body.members(), pb::ACTIVE, &pb::TopologyMember::role);
+  return {.is_there = true,
+          .is_alone = body.members_size() == 1,
+          .has_other_owners = active > 1 && body.parameters().replication() > 1};
 }
 
 Status note_loss(storage::Engine& engine) {
@@ -49,6 +58,12 @@ Status note_loss(storage::Engine& engine) {
   const storage::Mutation noted{storage::meta_key(node::DiskDoubt::kName),
                                 node::DiskDoubt::note_loss(stored->value_or(""))};
   return engine.write(std::span(&noted, 1), true);
+}
+
+bool has_noted_loss(storage::Engine& engine) {
+  const auto stored = read_meta(engine, node::DiskDoubt::kName);
+  pb::DiskHistory history;
+  return stored && history.ParseFromString(stored->value_or("")) && history.seen() != 0;
 }
 
 // Such a store may lack records of any age, which no disk mark shows.
@@ -118,9 +133,9 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
     return std::unexpected(Status(StatusCode::kCorruption,
                                   "the store in " + config.data_dir + " has lost its newest data"));
   }
-  if (!past.repairs.empty() && past.place.name().empty() && !has_other_owners(**engine)) {
-    if (const auto stored = read_meta(**engine, node::DurableState::kTopologyName);
-        stored && *stored) {
+  const StoredCluster cluster = stored_cluster(**engine);
+  if (!past.repairs.empty() && past.place.name().empty() && !cluster.has_other_owners) {
+    if (cluster.is_there) {
       return std::unexpected(Status(
           StatusCode::kInvalidArgument,
           "data directory " + config.data_dir +
@@ -132,7 +147,7 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                "data directory " + config.data_dir +
                    " has lost its store, and the file PLACE, which says whose it was"));
   }
-  const bool has_copies = past.has_copies || has_other_owners(**engine);  // PLACE may be older
+  const bool has_copies = past.has_copies || cluster.has_other_owners;  // PLACE may be older
   Status noted;
   if (storage::is_repaired_by_hand(config.data_dir)) {
     noted = note_repair_by_hand(**engine, config.data_dir, has_copies);
@@ -144,6 +159,12 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
   }
   if (noted.ok()) noted = use_up_accept_loss(**engine, dir);
   if (!noted.ok()) return std::unexpected(Status(StatusCode::kIoError, noted.message()));
+  // Such a daemon would ask nobody, and lose the writes that it takes when it meets the others.
+  if (past.is_known && past.has_copies && cluster.is_alone && has_noted_loss(**engine)) {
+    return std::unexpected(Status(StatusCode::kCorruption,
+                                  "the store in " + config.data_dir +
+                                      " has lost all epochs in which there were other members"));
+  }
   return engine;
 }
 
