@@ -174,6 +174,20 @@ TEST_CASE("expiry: pauses take nothing from a lifetime, also where no datagrams 
   story.check_all("k", "v");
 }
 
+TEST_CASE("expiry: nor does a pause after which the network returns late") {
+  LeadStory story;
+  story.isolate(2);
+  story.node(2).pause();
+  story.run_for(seconds(8));
+  story.node(2).resume();
+  story.run_for(milliseconds(2500));
+  story.submit(2, put_request("k", "v", 10'000), [](const node::Reply*) {});
+  story.run_for(milliseconds(500));
+  story.heal_network();
+  story.run_for(seconds(8));
+  story.check_all("k", "v");
+}
+
 TEST_CASE("expiry: a daemon that stalls every three seconds still sets lifetimes") {
   LeadStory story;
   int done = 0;

@@ -61,7 +61,10 @@ void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majorit
 void ExpiryClock::on_majority_floor(NodeId peer, uint64_t floor) {
   if (!is_ahead(floor) || context_.named_in_topology(peer) == nullptr) return;
   context_.majority_floor.raise(floor, context_.monotonic_ms());
-  go_on_from(now_at(context_.majority_floor));
+  const uint64_t shared = now_at(context_.majority_floor);
+  go_on_from(shared);
+  // What was sent before the sleep is lower by now.
+  if (!has_just_woken() && floor + ClockWatch::kClocksAgreeMs >= shared) behind_until_ = {};
 }
 
 bool ExpiryClock::is_ahead(uint64_t floor) const {
@@ -205,6 +208,9 @@ std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
 
 bool ExpiryClock::may_be_behind(uint32_t partition) const {
   if (!may_end_keys()) return false;
+  const bool has_stood_still =
+      behind_until_ != Instant{} && is_ahead(now_at(context_.majority_floor));
+  if (has_stood_still && context_.view->owners(partition).size() > 1) return true;
   uint64_t highest = ahead_ms();
   for (const NodeId owner : context_.view->owners(partition)) {
     highest = std::max(highest, floor_at(owner).value_or(0));

@@ -92,7 +92,8 @@ class ExpiryClock final : public Part {
   // may_end_keys().
   std::optional<uint64_t> now_for(uint32_t partition) const;
   // Whether that may be far too early for a lifetime to count from: owners that have not told their
-  // floors may have the highest of the others, or that of this daemon. False unless may_end_keys().
+  // floors may have the highest of the others, or that of this daemon; or none was heard since a
+  // sleep. False unless may_end_keys().
   bool may_be_behind(uint32_t partition) const;
   // What is past here, and what all of these owners will let their floors rise to: the cluster's
   // time, or the lowest of their floors if all are ahead of it. REQUIRES: the time is known.
@@ -188,7 +189,9 @@ class ExpiryClock final : public Part {
   std::optional<int64_t> lone_since_ms_;     // monotonic
   std::optional<int64_t> waits_since_ms_;    // likewise, of share_of()
   std::map<NodeId, PeerFloor> peer_floors_;  // of the topology's members, as they last told
-  Instant behind_until_{};   // floors ahead of the time have stood still, and are heard anew
+  // Set while floors ahead of the time have stood still, and none was heard since. Until then even
+  // keys without other owners wait.
+  Instant behind_until_{};
   std::string ahead_alarm_;  // empty when there is none
 };
 
