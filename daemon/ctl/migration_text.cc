@@ -79,7 +79,8 @@ std::string throttle(const Json& migration) {
 
 std::expected<uint64_t, std::string> parse_rate(std::string_view text) {
   const std::string wrong =
-      "'" + std::string(text) + "' is no rate; one is written like 50MB/s, or in bytes per second";
+      "'" + std::string(text) +
+      "' is no rate; one is written like 500kB/s, 50MB/s or 1GiB/s, or in bytes per second";
   std::string_view rest = text;
   if (rest.ends_with("/s")) rest.remove_suffix(2);
   double value = 0;
