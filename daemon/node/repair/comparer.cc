@@ -11,7 +11,10 @@ namespace torc::node {
 void Comparer::start() {
   // Numbers of an earlier life match no round of this one.
   last_number_ = context_.env.random();
-  pass_at_ = context_.now.at + context_.config.repair.settle_time;
+  // Among others, the first pass follows when they are heard.
+  const RepairConfig& repair = context_.config.repair;
+  const bool is_alone = context_.view->topology().body().members_size() == 1;
+  pass_at_ = context_.now.at + (is_alone ? repair.settle_time : repair.pass_interval);
   look_at(pass_at_);
 }
 
