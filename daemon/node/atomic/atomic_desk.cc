@@ -28,7 +28,10 @@ bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& co
 
 void AtomicDesk::on_request(AtomicTurn turn) {
   const std::string& key = turn.command.key;
+  // Its queue, the index of the queues, the bundle and the round each have the key again.
+  constexpr size_t kKeyCopies = 4;
   const size_t bytes = turn.command.held_bytes();
+  const size_t held_bytes = bytes + kKeyCopies * key.size();
   Command command{.as = turn.as,
                   .request = turn.request,
                   .level = turn.command.level,
@@ -41,7 +44,7 @@ void AtomicDesk::on_request(AtomicTurn turn) {
     if (refusal) return answer(command, *std::move(refusal));
   }
   const HeldBytes held = held_ + coordinator_.held();
-  if (!held.has_room(bytes, context_.config.operation_bytes_max)) {
+  if (!held.has_room(held_bytes, context_.config.operation_bytes_max)) {
     return answer(command, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
                                                                     std::to_string(held.all()) +
                                                                     " bytes of running requests"});
@@ -52,8 +55,9 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   command.command = std::move(turn.command.command);
   command.returned_bytes_max = command.command.returned_bytes_max();
   command.bytes = bytes;
+  command.held_bytes = held_bytes;
   command.work_bytes = work_bytes_of(command);
-  held_.add(bytes);
+  held_.add(held_bytes);
   auto [at, is_new] = by_key_.try_emplace(key);
   if (is_new) at->second = queues_.insert({.key = key});
   Queue& queue = *queues_.find(at->second);

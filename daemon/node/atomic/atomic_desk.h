@@ -57,6 +57,7 @@ class AtomicDesk final : public Part {
     Level level{};
     Instant deadline{};
     size_t bytes = 0;
+    size_t held_bytes = 0;          // with the copies of its key
     size_t returned_bytes_max = 0;  // as its client wants it
     size_t work_bytes = 0;          // that it needs a turn for, beside its record; 0: none
     bool is_answered = false;

@@ -67,7 +67,7 @@ void AtomicDesk::await_level(const Queue& queue, Decided decided) {
 
 void AtomicDesk::release(Command& command) {
   command.is_answered = true;
-  held_.remove(command.bytes);
+  held_.remove(command.held_bytes);
   --running_;
 }
 

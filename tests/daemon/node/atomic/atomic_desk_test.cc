@@ -254,6 +254,20 @@ TEST_CASE(
   CHECK_FALSE(env.reply<AtomicReply>(1)->outcome.steps(0).is_done());
 }
 
+TEST_CASE("atomic desk: the copies of a long key count as memory") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  env.config.operation_bytes_max = 1 << 20;
+  for (RequestId request = 1; request <= 10; ++request) {
+    pb::AtomicCommand command;
+    command.add_steps()->set_kind(pb::AtomicStep::DELETE);
+    const std::string key = std::string(30'000, 'k') + std::to_string(request);
+    desk.on_request({AtomicTurn::As::kAtomic, request, {key, std::move(command)}, {}});
+  }
+  CHECK_FALSE(env.answered(1));
+  CHECK(env.answered(10));
+}
+
 TEST_CASE("atomic desk: large writes that hold all the room keep no small command out") {
   DataEnv env;
   AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
