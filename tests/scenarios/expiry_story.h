@@ -11,6 +11,7 @@ constexpr int64_t kHourMs = 3'600'000;
 
 struct ExpiryStory : Story {
   explicit ExpiryStory(size_t nodes = 3) : Story(nodes) { form(); }
+  explicit ExpiryStory(const ClusterOptions& options) : Story(options) { form(); }
   void set_for(size_t i, const std::string& key, int64_t ms) {
     CHECK(heard(call(i, put_request(key, "v", ms))) == "OK");
   }

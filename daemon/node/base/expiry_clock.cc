@@ -52,19 +52,28 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
 void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority) {
   if (context_.named_in_topology(peer) == nullptr) return;
   peer_floors_[peer] = {{floor, context_.monotonic_ms()}, is_ahead(floor)};
-  if (!watch_.has_just_woken()) behind_until_ = {};  // this has not waited in a socket
-  if (!is_ahead(floor)) return;                      // the time decides
+  if (!watch_.has_just_woken()) note_heard(peer);  // this has not waited in a socket
+  if (!is_ahead(floor)) return;                    // the time decides
   const size_t majority = membership::majority_of(context_.view->topology().body().members_size());
   on_majority_floor(peer, std::max(of_majority, may_end_keys() ? floor_of(majority) : 0));
 }
 
 void ExpiryClock::on_majority_floor(NodeId peer, uint64_t floor) {
-  if (!is_ahead(floor) || context_.named_in_topology(peer) == nullptr) return;
+  if (context_.named_in_topology(peer) == nullptr) return;
+  const uint64_t known = now_at(context_.majority_floor);
+  // What was sent before a sleep is lower by now.
+  const bool is_late = is_ahead(known) && floor + ClockWatch::kClocksAgreeMs < known;
+  if (!has_just_woken() && !is_late) note_heard(peer);
+  if (!is_ahead(floor)) return;
   context_.majority_floor.raise(floor, context_.monotonic_ms());
-  const uint64_t shared = now_at(context_.majority_floor);
-  go_on_from(shared);
-  // What was sent before the sleep is lower by now.
-  if (!has_just_woken() && floor + ClockWatch::kClocksAgreeMs >= shared) behind_until_ = {};
+  go_on_from(now_at(context_.majority_floor));
+}
+
+void ExpiryClock::note_heard(NodeId peer) {
+  if (!lag_) return;
+  lag_->heard.insert(peer);
+  const auto members = static_cast<size_t>(context_.view->topology().body().members_size());
+  if (lag_->heard.size() >= std::min(members / 2, kHeardEnough)) lag_.reset();
 }
 
 bool ExpiryClock::is_ahead(uint64_t floor) const {
@@ -79,8 +88,8 @@ void ExpiryClock::on_peer_time(NodeId peer, int64_t ms) {
 }
 
 void ExpiryClock::on_sleep(Duration slept) {
-  if (now_at(context_.majority_floor) > cluster_ms().value_or(0)) {
-    behind_until_ = context_.now.at + ClockWatch::kDeafAfterSleep;
+  if (lag_ || now_at(context_.majority_floor) > cluster_ms().value_or(0)) {
+    lag_ = {.all_wait_until = context_.now.at + ClockWatch::kDeafAfterSleep};
   }
   const int64_t ms = slept / std::chrono::milliseconds(1);
   context_.own_floor.seen_at_ms += ms;
@@ -208,11 +217,9 @@ std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
 
 bool ExpiryClock::may_be_behind(uint32_t partition) const {
   if (!may_end_keys()) return false;
-  const bool has_stood_still =
-      behind_until_ != Instant{} && is_ahead(now_at(context_.majority_floor));
-  if (has_stood_still && context_.view->owners(partition).size() > 1) return true;
   uint64_t highest = ahead_ms();
   for (const NodeId owner : context_.view->owners(partition)) {
+    if (lag_ && owner != context_.self) return true;
     highest = std::max(highest, floor_at(owner).value_or(0));
   }
   return highest > *cluster_ms() + kLoneMs &&

@@ -40,6 +40,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -59,7 +60,7 @@ uint64_t expiry_in(int64_t in_ms, uint64_t now_ms);
 // Why no lifetime begins while ExpiryClock::may_be_behind().
 inline constexpr const char* kUntoldFloorWords =
     "a member expires keys ahead of the clocks, and no lifetime can begin until all owners of the "
-    "key are up (see torc status)";
+    "key are up, and most members (see torc status)";
 
 // All times are milliseconds since the Unix epoch, as in the records.
 class ExpiryClock final : public Part {
@@ -92,8 +93,8 @@ class ExpiryClock final : public Part {
   // may_end_keys().
   std::optional<uint64_t> now_for(uint32_t partition) const;
   // Whether that may be far too early for a lifetime to count from: owners that have not told their
-  // floors may have the highest of the others, or that of this daemon; or none was heard since a
-  // sleep. False unless may_end_keys().
+  // floors may have the highest of the others, or that of this daemon; or too few were heard
+  // since a sleep. False unless may_end_keys().
   bool may_be_behind(uint32_t partition) const;
   // What is past here, and what all of these owners will let their floors rise to: the cluster's
   // time, or the lowest of their floors if all are ahead of it. REQUIRES: the time is known.
@@ -107,7 +108,9 @@ class ExpiryClock final : public Part {
   // Only the time could tell whether this expiry is past, and it is unknown or a mere guess.
   bool cannot_tell(uint64_t expires_at) const { return expires_at > floor_ && !may_end_keys(); }
   // After a sleep the floors of the others may have risen unheard: no lifetime begins meanwhile.
-  bool has_just_woken() const { return watch_.has_just_woken() || context_.now.at < behind_until_; }
+  bool has_just_woken() const {
+    return watch_.has_just_woken() || (lag_ && context_.now.at < lag_->all_wait_until);
+  }
   // Durable.
   uint64_t floor() const { return floor_; }
 
@@ -155,6 +158,15 @@ class ExpiryClock final : public Part {
     bool is_ahead = false;  // of the time, when it was told
   };
 
+  // Floors ahead of the time have stood still in a sleep. It lasts until a majority was heard, as
+  // some may have slept too; in a large cluster, until kHeardEnough others were.
+  struct Lag {
+    Instant all_wait_until;  // also keys without other owners
+    std::set<NodeId> heard{};
+  };
+  static constexpr size_t kHeardEnough = 3;
+
+  void note_heard(NodeId peer);
   uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
   // Of the time, by more than clocks differ; any floor while that is unknown.
   bool is_ahead(uint64_t floor) const;
@@ -189,9 +201,7 @@ class ExpiryClock final : public Part {
   std::optional<int64_t> lone_since_ms_;     // monotonic
   std::optional<int64_t> waits_since_ms_;    // likewise, of share_of()
   std::map<NodeId, PeerFloor> peer_floors_;  // of the topology's members, as they last told
-  // Set while floors ahead of the time have stood still, and none was heard since. Until then even
-  // keys without other owners wait.
-  Instant behind_until_{};
+  std::optional<Lag> lag_;
   std::string ahead_alarm_;  // empty when there is none
 };
 

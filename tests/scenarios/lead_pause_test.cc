@@ -1,0 +1,126 @@
+// Pauses while keys expire ahead of the clocks.
+#include <string>
+#include <vector>
+
+#include "tests/scenarios/expiry_story.h"
+
+namespace torc::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// All clocks were an hour ahead, so keys expire by the floors.
+struct LeadStory : ExpiryStory {
+  explicit LeadStory(const ClusterOptions& options = {.nodes = 3}, int64_t lead_ms = kHourMs)
+      : ExpiryStory(options) {
+    for (size_t i = 0; i < size(); ++i) node(i).wall().jump(lead_ms);
+    run_for(seconds(8));
+    set_for(0, "old", 100);
+    run_for(seconds(1));
+    check_all("old", "(nothing)");
+    for (size_t i = 0; i < size(); ++i) node(i).wall().correct();
+    run_for(seconds(15));
+  }
+};
+
+TEST_CASE("expiry: after a pause of all members, a key that is found has time left") {
+  LeadStory story;
+  story.set_for(0, "k", 4000);
+  for (size_t i = 0; i < 3; ++i) story.node(i).pause();
+  story.run_for(seconds(6));
+  for (size_t i = 0; i < 3; ++i) story.node(i).resume();
+  int found = 0;
+  for (int tenths = 0; tenths < 80; ++tenths) {
+    story.run_for(milliseconds(100));
+    const auto reply = story.call(0, get_request("k"));
+    const auto& value = std::get<node::GetReply>(*reply);
+    if (!value.found) continue;
+    ++found;
+    CHECK(value.expires_at_ms + 100 > value.now_ms);
+  }
+  CHECK(found > 0);
+  story.check_all("k", "(nothing)");
+}
+
+TEST_CASE("expiry: pauses take nothing from a lifetime, also where no datagrams pass") {
+  LeadStory story;
+  story.network().config().datagram_loss = 1'000'000;
+  for (int pauses = 0; pauses < 3; ++pauses) {
+    story.node(0).pause();
+    story.run_for(seconds(8));
+    story.node(0).resume();
+    story.run_for(seconds(6));
+  }
+  story.set_for(0, "k", 20'000);
+  story.run_for(seconds(18));
+  story.check_all("k", "v");
+}
+
+TEST_CASE("expiry: nor does a pause after which the network returns late") {
+  ClusterOptions options{.nodes = 3};
+  int64_t lead_ms = kHourMs;
+  std::vector<size_t> paused{2};
+  SUBCASE("of one member") {}
+  SUBCASE("that is longer than the lead") { lead_ms = 10'000; }
+  SUBCASE("of a member that does not own the key") { options.replication = 1; }
+  SUBCASE("of two members of five, which hear each other") {
+    options.nodes = 5;
+    paused.push_back(3);
+  }
+  LeadStory story(options, lead_ms);
+  const std::string key = story.key_of("n1");
+  story.partition(paused);
+  for (const size_t i : paused) story.node(i).pause();
+  story.run_for(milliseconds(8500));
+  for (const size_t i : paused) story.node(i).resume();
+  story.run_for(milliseconds(2500));
+  story.submit(2, put_request(key, "v", 10'000), [](const node::Reply*) {});
+  story.run_for(milliseconds(500));
+  story.heal_network();
+  story.run_for(seconds(8));
+  story.check_all(key, "v");
+}
+
+TEST_CASE("expiry: a daemon that stalls every three seconds still sets lifetimes") {
+  LeadStory story;
+  int done = 0;
+  for (int round = 0; round < 20; ++round) {
+    story.node(2).pause();
+    story.run_for(milliseconds(1100));
+    story.node(2).resume();
+    story.submit(2, put_request("k", "v", 10'000),
+                 [&](const node::Reply* reply) { done += heard(*reply) == "OK"; });
+    story.run_for(milliseconds(1800));
+  }
+  story.run_for(seconds(5));
+  CHECK(done >= 15);
+}
+
+TEST_CASE("expiry: short suspensions take nothing from a lifetime, also if measured too long") {
+  LeadStory story;
+  story.set_for(0, "k", 70'000);
+  for (const size_t i : {2, 2, 1, 2, 1, 0}) {
+    story.node(i).pause();
+    story.run_for(std::chrono::milliseconds(300));
+    story.node(i).resume_late(seconds(9));
+    story.node(i).wall().correct();
+    story.run_for(seconds(10));
+  }
+  story.check_all("k", "v");
+
+  // Nor from one that begins right after it, before the others are heard.
+  story.isolate(2);
+  story.run_for(std::chrono::milliseconds(100));
+  story.node(2).pause();
+  story.run_for(seconds(4));
+  story.node(2).resume();
+  story.submit(2, put_request("after", "v", 10'000), [](const node::Reply*) {});
+  story.run_for(seconds(1));
+  story.heal_network();
+  story.run_for(seconds(8));
+  story.check_all("after", "v");
+}
+
+}  // namespace
+}  // namespace torc::sim
