@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "daemon/node/base/key_copies.h"
 #include "daemon/node/base/large_records.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/resp/atomic_form.h"
@@ -153,12 +154,13 @@ Pipeline::Entry& Pipeline::push(Rendering rendering, Protocol protocol) {
 void Pipeline::enqueue(Entry& added, node::Request request) {
   const uint32_t sequence = head_ + count_ - 1;
   added.request_bytes = bytes_of(request);
-  running_bytes_ += added.request_bytes;
+  const auto* const atomic = std::get_if<node::AtomicRequest>(&request);
   if (is_small(added.request_bytes)) {
-    const bool is_atomic = std::holds_alternative<node::AtomicRequest>(request);
-    added.small_bytes = added.request_bytes + (is_atomic ? record_bytes_expected_ : 0);
+    added.small_bytes = added.request_bytes + (atomic != nullptr ? record_bytes_expected_ : 0);
     small_bytes_ += added.small_bytes;
   }
+  if (atomic != nullptr) added.request_bytes += node::kKeyCopies * atomic->key.size();
+  running_bytes_ += added.request_bytes;
   reads_ += added.reads ? 1 : 0;
   added.state = State::kParked;
   const std::string* key = key_of(request);

@@ -62,8 +62,12 @@ TEST_CASE("expiry: nor does a pause after which the network returns late") {
   int64_t lead_ms = kHourMs;
   std::vector<size_t> paused{2};
   SUBCASE("of one member") {}
-  SUBCASE("that is longer than the lead") { lead_ms = 10'000; }
-  SUBCASE("of a member that does not own the key") { options.replication = 1; }
+  SUBCASE("that is longer than the lead") {
+    lead_ms = 10'000;
+  }
+  SUBCASE("of a member that does not own the key") {
+    options.replication = 1;
+  }
   SUBCASE("of two members of five, which hear each other") {
     options.nodes = 5;
     paused.push_back(3);

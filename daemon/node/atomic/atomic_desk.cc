@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/base/key_copies.h"
+
 namespace torc::node {
 namespace {
 
@@ -28,8 +30,6 @@ bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& co
 
 void AtomicDesk::on_request(AtomicTurn turn) {
   const std::string& key = turn.command.key;
-  // Its queue, the index of the queues, the bundle and the round each have the key again.
-  constexpr size_t kKeyCopies = 4;
   const size_t bytes = turn.command.held_bytes();
   const size_t held_bytes = bytes + kKeyCopies * key.size();
   Command command{.as = turn.as,

@@ -149,6 +149,12 @@ TEST_CASE("pipeline: requests that hold many bytes pause reading before their nu
   CHECK(talk.take() == "+OK\r\n+OK\r\n+OK\r\n");
 }
 
+TEST_CASE("pipeline: the copies of an atomic command's key count for its client") {
+  Talk talk({.running_bytes_pause = 100'000});
+  talk.session.on_bytes(command({"INCR", std::string(30'000, 'k')}));
+  CHECK_FALSE(talk.session.wants_bytes());
+}
+
 TEST_CASE("pipeline: one client runs a MiB of small writes at once, and more of large ones") {
   const auto running_of = [](size_t value_bytes) {
     Talk talk;
