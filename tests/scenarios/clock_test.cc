@@ -20,14 +20,8 @@ struct ClockStory : ExpiryStory {
     }
     run_for(seconds(1));
   }
-  // All clocks are an hour ahead while a key expires, and then right again.
   void gain_an_hour() {
-    for (size_t i = 0; i < size(); ++i) node(i).wall().jump(kHourMs);
-    run_for(seconds(4));
-    set_for(0, "old", 100);
-    run_for(seconds(1));
-    check_all("old", "(nothing)");
-    for (size_t i = 0; i < size(); ++i) node(i).wall().correct();
+    gain_lead(kHourMs, seconds(4));
     run_for(seconds(4));
   }
   // Of a key that is written through daemon i, as n1 reads it.

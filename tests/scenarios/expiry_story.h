@@ -15,6 +15,15 @@ struct ExpiryStory : Story {
   void set_for(size_t i, const std::string& key, int64_t ms) {
     CHECK(heard(call(i, put_request(key, "v", ms))) == "OK");
   }
+  // All clocks are so far ahead while a key expires, and then right again.
+  void gain_lead(int64_t ms, Duration before_key) {
+    for (size_t i = 0; i < size(); ++i) node(i).wall().jump(ms);
+    run_for(before_key);
+    set_for(0, "old", 100);
+    run_for(std::chrono::seconds(1));
+    check_all("old", "(nothing)");
+    for (size_t i = 0; i < size(); ++i) node(i).wall().correct();
+  }
   // What every daemon says.
   void check_all(const std::string& key, const std::string& what) {
     for (size_t i = 0; i < size(); ++i) CHECK(read(i, key) == what);

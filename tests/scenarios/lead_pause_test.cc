@@ -14,12 +14,7 @@ using std::chrono::seconds;
 struct LeadStory : ExpiryStory {
   explicit LeadStory(const ClusterOptions& options = {.nodes = 3}, int64_t lead_ms = kHourMs)
       : ExpiryStory(options) {
-    for (size_t i = 0; i < size(); ++i) node(i).wall().jump(lead_ms);
-    run_for(seconds(8));
-    set_for(0, "old", 100);
-    run_for(seconds(1));
-    check_all("old", "(nothing)");
-    for (size_t i = 0; i < size(); ++i) node(i).wall().correct();
+    gain_lead(lead_ms, seconds(8));
     run_for(seconds(15));
   }
 };
