@@ -81,6 +81,22 @@ TEST_CASE("expiry: nor does a pause after which the network returns late") {
   story.check_all(key, "v");
 }
 
+TEST_CASE("expiry: nor does a start beside a member that was paused and is cut off") {
+  LeadStory story({.nodes = 5});
+  story.partition({2, 3});
+  story.crash(2);
+  story.node(3).pause();
+  story.run_for(milliseconds(8500));
+  story.node(3).resume();
+  story.start(2);
+  story.run_for(seconds(3));
+  story.submit(2, put_request("k", "v", 10'000), [](const node::Reply*) {});
+  story.run_for(milliseconds(500));
+  story.heal_network();
+  story.run_for(seconds(8));
+  story.check_all("k", "v");
+}
+
 TEST_CASE("expiry: a daemon that stalls every three seconds still sets lifetimes") {
   LeadStory story;
   int done = 0;

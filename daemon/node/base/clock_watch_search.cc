@@ -54,9 +54,14 @@ void ClockWatch::find_time() {
   const std::optional<MedianBounds> median = median_for_all(clocks);
   const bool is_close = may_move && median && median->high - median->low <= kClocksAgreeMs;
   std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
-  // Who tells a much later time may have been paused while most clocks were corrected.
-  const bool may_hear_more = !is_close && context_.now.at - doubted_at_ < kPatience;
-  if (may_hear_more && known > own_ahead_ms() + kLeadMsMax) known.reset();
+  if (known && !is_close && context_.now.at - doubted_at_ < kPatience) {
+    // Who tells a much later time may have been paused while most clocks were corrected, and who
+    // tells an earlier one than before may have been frozen. More clocks will tell.
+    const bool is_later = *known > own_ahead_ms() + kLeadMsMax;
+    const bool is_earlier =
+        before_doubt_ms_ && *known < std::min(*before_doubt_ms_, own_ahead_ms()) - kClocksAgreeMs;
+    if (is_later || is_earlier) known.reset();
+  }
   if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
   if (known) {
     before_sleep_ms_.reset();

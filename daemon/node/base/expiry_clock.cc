@@ -22,6 +22,8 @@ void ExpiryClock::start(uint64_t stored_floor, uint64_t of_majority) {
   floor_ = stored_floor;
   go_on_from(stored_floor);
   context_.majority_floor.raise(of_majority, context_.monotonic_ms());
+  // One that is far below its own is left from a lead that has ended.
+  if (of_majority != 0 && of_majority + kLoneMs >= stored_floor) lag_ = {context_.now.at};
   on_deadline(0);
 }
 

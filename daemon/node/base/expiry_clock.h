@@ -60,7 +60,7 @@ uint64_t expiry_in(int64_t in_ms, uint64_t now_ms);
 // Why no lifetime begins while ExpiryClock::may_be_behind().
 inline constexpr const char* kUntoldFloorWords =
     "a member expires keys ahead of the clocks, and no lifetime can begin until all owners of the "
-    "key are up, and most members (see torc status)";
+    "key, and most members, are heard: are they down, or has this daemon stalled? See torc status";
 
 // All times are milliseconds since the Unix epoch, as in the records.
 class ExpiryClock final : public Part {
@@ -94,7 +94,7 @@ class ExpiryClock final : public Part {
   std::optional<uint64_t> now_for(uint32_t partition) const;
   // Whether that may be far too early for a lifetime to count from: owners that have not told their
   // floors may have the highest of the others, or that of this daemon; or too few were heard
-  // since a sleep. False unless may_end_keys().
+  // since a sleep or start. False unless may_end_keys().
   bool may_be_behind(uint32_t partition) const;
   // What is past here, and what all of these owners will let their floors rise to: the cluster's
   // time, or the lowest of their floors if all are ahead of it. REQUIRES: the time is known.
@@ -158,8 +158,9 @@ class ExpiryClock final : public Part {
     bool is_ahead = false;  // of the time, when it was told
   };
 
-  // Floors ahead of the time have stood still in a sleep. It lasts until a majority was heard, as
-  // some may have slept too; in a large cluster, until kHeardEnough others were.
+  // Floors ahead of the time have stood still in a sleep, or while the daemon was down. It lasts
+  // until a majority was heard, as some may have slept too; in a large cluster, until kHeardEnough
+  // others were.
   struct Lag {
     Instant all_wait_until;  // also keys without other owners
     std::set<NodeId> heard{};

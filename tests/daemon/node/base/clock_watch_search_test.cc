@@ -142,6 +142,25 @@ TEST_CASE("clock watch: a clock that is corrected while the daemon stalls is no 
   CHECK_FALSE(bench.context.clock_lead_ms);
 }
 
+TEST_CASE("clock watch: after a long pause, the time of a member that was frozen is not taken") {
+  WatchBench bench;
+  const auto hear_time = [&](uint32_t peer, int64_t ahead_ms) {
+    const int64_t ms = bench.context.now.wall_ms + ahead_ms;
+    bench.watch.on_sample(id_of(peer), ms, ms, bench.context.view->epoch());
+  };
+  hear_time(2, 0);
+  for (int second = 0; second < 15; ++second) pass_a_second(bench);
+  bench.watch.on_long_sleep(15'000);
+  for (int second = 0; second < 3; ++second) {
+    if (second > 0) pass_a_second(bench);
+    bench.watch.on_deadline(0);
+  }
+  hear_time(2, -8000);
+  CHECK_FALSE(bench.watch.may_end_keys());
+  hear_time(3, 0);
+  CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
+}
+
 TEST_CASE("clock watch: a daemon that stalls again and again says that it lacks the time") {
   WatchBench bench;
   bench.watch.on_sample(id_of(2), bench.context.now.wall_ms, bench.context.now.wall_ms,
