@@ -305,9 +305,10 @@ Duration Operation::silence_of(uint32_t index) const {
   return is_awaited(index) ? context().now.at - awaited_since_[index] : Duration(0);
 }
 
-std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,
-                                    ReplicaSet named) const {
-  const ReplicaSet silent = (from_ | to_) & named & ~answered & ~failed;
+std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed) const {
+  // Before the deadline, the answers of others may be on their way.
+  const ReplicaSet coming = context().now.at < deadline_ ? expected() & reachable() : 0;
+  const ReplicaSet silent = (from_ | to_) & ~coming & ~answered & ~failed;
   std::string text;
   const auto add = [&](ReplicaSet owners, const char* did) {
     if (owners == 0) return;
@@ -342,10 +343,8 @@ void Operation::fail(ErrorReply error) {
 }
 
 void Operation::fail_for_room(const QuorumTally& replies) {
-  // Before the deadline, the answers of others may be on their way.
-  const ReplicaSet named = ~(context().now.at < deadline_ ? expected() & reachable() : 0);
   fail(ErrorReply::kDiskFull, "too few replicas have room on their disks: " +
-                                  who_answered(replies.agreed_set(), replies.failed_set(), named));
+                                  who_answered(replies.agreed_set(), replies.failed_set()));
 }
 
 bool Operation::go_on_in_background(size_t bytes) {

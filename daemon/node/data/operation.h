@@ -275,8 +275,7 @@ class Operation {
   }
 
   // "n2 n3 answered, n1 failed, n4 did not".
-  std::string who_answered(ReplicaSet answered, ReplicaSet failed,
-                           ReplicaSet named = ~ReplicaSet{0}) const;
+  std::string who_answered(ReplicaSet answered, ReplicaSet failed) const;
   std::string names(ReplicaSet owners) const;
 
   // These have no room on their disks for the record of this attempt.

@@ -155,6 +155,7 @@ TEST_CASE("get: storage that fails is an error and never \"not found\"") {
   }
   const ErrorReply& error = env.error(get, ErrorReply::kError);
   CHECK(error.message.starts_with("storage failed: "));
+  CHECK_FALSE(error.message.contains("did not"));  // the third may yet answer
 }
 
 TEST_CASE("get: a replica that cannot read is outvoted by the others") {
