@@ -305,15 +305,19 @@ int run(const Config& config) {
     }
 
     damaged += !ending.is_replaced;
-    if (!config.self_repair || !place_to_take(lost) || damaged == kDamagedMax) {
+    const bool has_copies = place_to_take(lost).has_value();
+    if (!config.self_repair || !has_copies || damaged == kDamagedMax) {
       // To open what is left would hide writes that others have.
-      if (place_to_take(lost)) ending.error = facts_of(ending.error);
+      if (has_copies) ending.error = facts_of(ending.error);
       if (ending.error.find(storage::kDamageAdvice) == std::string::npos) {
         ending.error += ". " + std::string(storage::kDamageAdvice);
       }
-      if (!config.self_repair && place_to_take(lost)) ending.error += node::kSelfRepairAdvice;
-      if (!place_to_take(lost))
-        spdlog::error("if no other member has the data, docs/OPERATIONS.md says how to repair it");
+      if (!has_copies) {
+        ending.error +=
+            ". If no other member has the data, docs/OPERATIONS.md says how to repair it";
+      } else if (!config.self_repair) {
+        ending.error += node::kSelfRepairAdvice;
+      }
       return fail(ending.exit_code, ending.error);
     }
     // This daemon does now what the advice says.

@@ -71,7 +71,9 @@ std::set<fs::path> tables_of(rocksdb::DB& db) {
 
 std::set<fs::path> needed_files(rocksdb::DB& db) {
   std::set<fs::path> names = tables_of(db);
-  names.insert({"CURRENT", manifest_of(db.GetName())});
+  names.insert("CURRENT");
+  // Other bytes are no name; has_other_manifest() finds them.
+  if (const std::string name = manifest_of(db.GetName()); is_store_file(name)) names.insert(name);
   return names;
 }
 

@@ -157,6 +157,13 @@ TEST_CASE("rocks engine: it tells of the first bad block, or else of a file that
   CHECK(damage.words() == "a bad block");
 }
 
+TEST_CASE("rocks engine: what was written over CURRENT is not taken for the name of a file") {
+  const TempDir temp;
+  const auto engine = RocksEngine::open(temp.data()).value();
+  std::ofstream(fs::path(temp.data()) / "CURRENT") << "rubbish\n";
+  CHECK_FALSE(engine->damage().contains("rubbish"));
+}
+
 TEST_CASE("rocks engine: a sector of a table that the disk cannot read is damage, if that lasts") {
   const TempDir temp;
   write(**RocksEngine::open(temp.data()), "k");
