@@ -21,7 +21,9 @@ struct ExpiryStory : Story {
     run_for(before_key);
     set_for(0, "old", 100);
     run_for(std::chrono::seconds(1));
-    check_all("old", "(nothing)");
+    for (size_t i = 0; i < size(); ++i) {
+      if (node(i).running()) CHECK(read(i, "old") == "(nothing)");
+    }
     for (size_t i = 0; i < size(); ++i) node(i).wall().correct();
   }
   // What every daemon says.

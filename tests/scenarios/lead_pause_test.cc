@@ -82,9 +82,15 @@ TEST_CASE("expiry: nor does a pause after which the network returns late") {
 }
 
 TEST_CASE("expiry: nor does a start beside a member that was paused and is cut off") {
-  LeadStory story({.nodes = 5});
+  ExpiryStory story(5);
+  SUBCASE("of a daemon that knew the lead") {}
+  SUBCASE("of one that was down while it arose") {
+    story.crash(2);
+  }
+  story.gain_lead(kHourMs, seconds(8));
+  story.run_for(seconds(15));
   story.partition({2, 3});
-  story.crash(2);
+  if (story.node(2).running()) story.crash(2);
   story.node(3).pause();
   story.run_for(milliseconds(8500));
   story.node(3).resume();
@@ -95,6 +101,17 @@ TEST_CASE("expiry: nor does a start beside a member that was paused and is cut o
   story.heal_network();
   story.run_for(seconds(8));
   story.check_all("k", "v");
+}
+
+TEST_CASE("expiry: once the lead has ended, lifetimes begin without a majority") {
+  LeadStory story({.nodes = 5, .replication = 1}, 10'000);
+  const std::string key = story.key_of("n1");
+  for (const size_t i : {2, 3, 4}) story.crash(i);
+  story.node(1).pause();
+  story.run_for(seconds(3));
+  story.node(1).resume();
+  story.run_for(seconds(90));
+  story.set_for(1, key, 10'000);
 }
 
 TEST_CASE("expiry: a daemon that stalls every three seconds still sets lifetimes") {

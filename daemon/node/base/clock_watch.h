@@ -187,6 +187,7 @@ class ClockWatch final : public Part {
   bool are_most_voters(const std::vector<NodeId>& peers) const;
   // The cluster's time as those tell it who are sure.
   std::vector<int64_t> told_times() const;
+  // Their median; of two middle ones the earlier, unless this daemon's clock confirms the later.
   std::optional<int64_t> told_ahead_ms() const;
   // A hybrid clock that is ahead of the time, since some clock was wrong, goes on at a part of its
   // speed until the time has caught up. If it stood still, nothing would grow old enough to be

@@ -54,14 +54,13 @@ void ClockWatch::find_time() {
   const std::optional<MedianBounds> median = median_for_all(clocks);
   const bool is_close = may_move && median && median->high - median->low <= kClocksAgreeMs;
   std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
-  if (known && !is_close && context_.now.at - doubted_at_ < kPatience) {
-    // Who tells a much later time may have been paused while most clocks were corrected, and who
-    // tells an earlier one than before may have been frozen. More clocks will tell.
-    const bool is_later = *known > own_ahead_ms() + kLeadMsMax;
-    const bool is_earlier =
-        before_doubt_ms_ && *known < std::min(*before_doubt_ms_, own_ahead_ms()) - kClocksAgreeMs;
-    if (is_later || is_earlier) known.reset();
-  }
+  // Who tells a much later time may have been paused while most clocks were corrected.
+  const bool may_hear_more = !is_close && context_.now.at - doubted_at_ < kPatience;
+  if (may_hear_more && known > own_ahead_ms() + kLeadMsMax) known.reset();
+  // Who tells an earlier one than this daemon knew before its sleep may have been frozen.
+  const bool is_earlier = known && before_doubt_ms_ &&
+                          *known < std::min(*before_doubt_ms_, own_ahead_ms()) - kClocksAgreeMs;
+  if (is_earlier && !is_close && context_.now.at < deaf_until_ + kDeafAfterSleep) return;
   if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
   if (known) {
     before_sleep_ms_.reset();
@@ -126,7 +125,8 @@ std::optional<int64_t> ClockWatch::told_ahead_ms() const {
   std::vector<int64_t> told = told_times();
   if (told.empty()) return std::nullopt;
   const size_t count = told.size();
-  return median_of(std::move(told), count)->low;
+  const auto [low, high] = *median_of(std::move(told), count);
+  return std::abs(high - own_ahead_ms()) <= kClocksAgreeMs ? high : low;
 }
 
 }  // namespace torc::node

@@ -22,8 +22,7 @@ void ExpiryClock::start(uint64_t stored_floor, uint64_t of_majority) {
   floor_ = stored_floor;
   go_on_from(stored_floor);
   context_.majority_floor.raise(of_majority, context_.monotonic_ms());
-  // One that is far below its own is left from a lead that has ended.
-  if (of_majority != 0 && of_majority + kLoneMs >= stored_floor) lag_ = {context_.now.at};
+  lag_ = Lag{};
   on_deadline(0);
 }
 
@@ -78,6 +77,10 @@ void ExpiryClock::note_heard(NodeId peer) {
   if (lag_->heard.size() >= std::min(members / 2, kHeardEnough)) lag_.reset();
 }
 
+bool ExpiryClock::lags() const {
+  return lag_ && (*cluster_ms() < lag_->lead_ends_ms || is_ahead(now_at(context_.majority_floor)));
+}
+
 bool ExpiryClock::is_ahead(uint64_t floor) const {
   const std::optional<uint64_t> time = cluster_ms();
   return floor > (time ? *time + ClockWatch::kClocksAgreeMs : 0);
@@ -90,9 +93,11 @@ void ExpiryClock::on_peer_time(NodeId peer, int64_t ms) {
 }
 
 void ExpiryClock::on_sleep(Duration slept) {
-  if (lag_ || now_at(context_.majority_floor) > cluster_ms().value_or(0)) {
-    lag_ = {.all_wait_until = context_.now.at + ClockWatch::kDeafAfterSleep};
-  }
+  const uint64_t time = cluster_ms().value_or(0);
+  const uint64_t lead = std::max(now_at(context_.majority_floor), time) - time;
+  const uint64_t ends =
+      std::max(time + lead * RunningFloor::kSlowDown, lag_ ? lag_->lead_ends_ms : 0);
+  lag_ = ends > time ? Lag{context_.now.at + ClockWatch::kDeafAfterSleep, ends} : Lag{};
   const int64_t ms = slept / std::chrono::milliseconds(1);
   context_.own_floor.seen_at_ms += ms;
   context_.majority_floor.seen_at_ms += ms;
@@ -221,7 +226,7 @@ bool ExpiryClock::may_be_behind(uint32_t partition) const {
   if (!may_end_keys()) return false;
   uint64_t highest = ahead_ms();
   for (const NodeId owner : context_.view->owners(partition)) {
-    if (lag_ && owner != context_.self) return true;
+    if (owner != context_.self && lags()) return true;
     highest = std::max(highest, floor_at(owner).value_or(0));
   }
   return highest > *cluster_ms() + kLoneMs &&

@@ -158,16 +158,19 @@ class ExpiryClock final : public Part {
     bool is_ahead = false;  // of the time, when it was told
   };
 
-  // Floors ahead of the time have stood still in a sleep, or while the daemon was down. It lasts
-  // until a majority was heard, as some may have slept too; in a large cluster, until kHeardEnough
-  // others were.
+  // Floors have stood still in a sleep, or while the daemon was down. It lasts until a majority was
+  // heard, as some may have slept too; in a large cluster, until kHeardEnough others were. It
+  // matters only while floors may be ahead of the time.
   struct Lag {
-    Instant all_wait_until;  // also keys without other owners
+    Instant all_wait_until{};   // also keys without other owners
+    uint64_t lead_ends_ms = 0;  // the time by which the floors from before the sleep are caught up
     std::set<NodeId> heard{};
   };
   static constexpr size_t kHeardEnough = 3;
 
   void note_heard(NodeId peer);
+  // REQUIRES: the time is known.
+  bool lags() const;
   uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
   // Of the time, by more than clocks differ; any floor while that is unknown.
   bool is_ahead(uint64_t floor) const;

@@ -143,7 +143,13 @@ TEST_CASE("clock watch: a clock that is corrected while the daemon stalls is no 
 }
 
 TEST_CASE("clock watch: after a long pause, the time of a member that was frozen is not taken") {
-  WatchBench bench;
+  auto view = joined(*founded(), {2, 3});
+  SUBCASE("when the clocks tell the median") {}
+  SUBCASE("when too many members are down for that") {
+    view = joined(*founded(), {2, 3, 4, 5});
+  }
+  MovesBench bench(view, 1);
+  bench.watch.start();
   const auto hear_time = [&](uint32_t peer, int64_t ahead_ms) {
     const int64_t ms = bench.context.now.wall_ms + ahead_ms;
     bench.watch.on_sample(id_of(peer), ms, ms, bench.context.view->epoch());
@@ -155,8 +161,12 @@ TEST_CASE("clock watch: after a long pause, the time of a member that was frozen
     if (second > 0) pass_a_second(bench);
     bench.watch.on_deadline(0);
   }
-  hear_time(2, -8000);
-  CHECK_FALSE(bench.watch.may_end_keys());
+  for (int second = 0; second < 2; ++second) {
+    if (second > 0) pass_a_second(bench);
+    hear_time(2, -8000);
+    bench.watch.on_deadline(0);
+    CHECK_FALSE(bench.watch.may_end_keys());
+  }
   hear_time(3, 0);
   CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
 }
