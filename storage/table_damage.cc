@@ -239,14 +239,17 @@ bool TableDamage::has_changed(const fs::path& manifest) {
   constexpr uint64_t kBytesMax = 8 << 20;
   const std::lock_guard lock(logs_mutex_);
   const bool is_known = manifest == manifest_.path;
+  const std::optional<uint64_t> inode = inode_of(manifest);
   if (is_known &&
-      hash_of_first(manifest, manifest_.bytes).value_or(manifest_.hash) != manifest_.hash) {
+      (inode.value_or(manifest_.inode) != manifest_.inode ||
+       hash_of_first(manifest, manifest_.bytes).value_or(manifest_.hash) != manifest_.hash)) {
     return true;
   }
   std::error_code error;
   const uint64_t bytes = std::min<uint64_t>(fs::file_size(manifest, error), kBytesMax);
-  if (error || (is_known && bytes <= manifest_.bytes)) return false;
-  if (const auto hash = hash_of_first(manifest, bytes)) manifest_ = {manifest, bytes, *hash};
+  if (error || !inode || (is_known && bytes <= manifest_.bytes)) return false;
+  if (const auto hash = hash_of_first(manifest, bytes))
+    manifest_ = {manifest, bytes, *hash, *inode};
   return false;
 }
 

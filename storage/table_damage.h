@@ -53,9 +53,11 @@ class TableDamage : public rocksdb::EventListener {
     std::filesystem::path path;
     uint64_t bytes = 0;
     uint64_t hash = 0;  // of these
+    uint64_t inode = 0;
   };
 
-  // Whether bytes that it had at the last call are others now. RocksDB only appends to it.
+  // Whether bytes that it had at the last call are others now, or the whole file is. RocksDB only
+  // appends to it.
   bool has_changed(const std::filesystem::path& manifest);
 
   mutable std::mutex mutex_;

@@ -158,14 +158,19 @@ TEST_CASE("rocks: there is no room to rewrite tables that a backup keeps, if the
 }
 
 TEST_CASE("rocks: a small file that is changed under the open store is damage") {
-  const std::array<const char*, 3> names{"FORMAT", "CURRENT", "MANIFEST"};
-  const std::array<TempDir, 3> dirs;
+  const std::array<const char*, 4> names{"FORMAT", "CURRENT", "MANIFEST", "MANIFEST"};
+  const std::array<TempDir, 4> dirs;
   std::vector<std::unique_ptr<Engine>> engines;
   for (size_t i = 0; i < names.size(); ++i) {
     engines.push_back(*RocksEngine::open(dirs[i].data()));
     REQUIRE(engines[i]->damage().empty());
     for (const auto& file : fs::directory_iterator(dirs[i].data())) {
       if (!file.path().filename().string().starts_with(names[i])) continue;
+      if (i == 3) {  // RocksDB would write on to a file without a name
+        fs::copy_file(file, dirs[i].path() / "copy");
+        fs::rename(dirs[i].path() / "copy", file);
+        break;
+      }
       std::fstream(file.path(), std::ios::in | std::ios::out | std::ios::binary) << "damage";
       if (i < 2) fs::resize_file(file, 0);
     }
