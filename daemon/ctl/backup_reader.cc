@@ -141,7 +141,9 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
 std::expected<void, std::string> visit_store(const std::string& dir,
                                              const BackupReader::Visitor& visitor) {
   const auto fail = [&dir](const std::string& why) {
-    return std::unexpected(why + " (first stop its daemon, and run: ldb repair --db=" + dir + ")");
+    return std::unexpected(why + ". If no daemon starts on it, copy " + dir +
+                           ", run `ldb repair --db=COPY`, and salvage the copy. That drops each "
+                           "table with a bad block: docs/OPERATIONS.md has ways that save more");
   };
   if (!storage::has_records(dir)) return std::unexpected("there is no store with keys in " + dir);
   if (storage::log_bytes(dir) > 0) return fail("the store has writes in its logs");
@@ -161,6 +163,12 @@ std::expected<void, std::string> visit_store(const std::string& dir,
     return outcome.has_value();
   });
   return read.ok() ? outcome : fail(read.message());
+}
+
+std::string dropped_tables_warning(const std::string& dir) {
+  const std::string lost = dir + "/lost";
+  if (!storage::has_tables(lost)) return {};
+  return "ldb has moved tables to " + lost + ": their keys are missing, or have older values\n";
 }
 
 }  // namespace torc::ctl

@@ -62,5 +62,7 @@ class BackupReader {
 // topology, and reads only tables: a store whose logs are not empty is refused.
 std::expected<void, std::string> visit_store(const std::string& dir,
                                              const BackupReader::Visitor& visitor);
+// A line about the tables that `ldb repair` has taken out of it; empty if there are none.
+std::string dropped_tables_warning(const std::string& dir);
 
 }  // namespace torc::ctl

@@ -76,7 +76,8 @@ void OfflineCommands::add_user(CLI::App& app) {
 void OfflineCommands::add_salvage(CLI::App& app) {
   CLI::App* salvage =
       app.add_subcommand("salvage", "like `export`, from a store on which no daemon starts");
-  salvage->add_option("DIRECTORY", path_, "the store, right after `ldb repair`")->required();
+  salvage->add_option("DIRECTORY", path_, "a copy of the store, right after `ldb repair`")
+      ->required();
   salvage->callback([this] { run_ = [this] { return result_of(salvage_keys(path_)); }; });
 }
 

@@ -236,11 +236,15 @@ Outcome export_keys(Client& client) {
   } while (cursor != "0");
   print(summary_of(done) + lead_warning(done.lead_ms, "correct them, and export again"), stderr);
   if (done.unreadable_keys + done.unreadable_partitions == 0) return {};
-  return std::unexpected(
-      "the export is not complete: " + std::to_string(done.unreadable_keys) + " keys, and " +
-      std::to_string(done.unreadable_partitions) +
-      " partitions in whole or in part, cannot be read. To save more: free space where disks are "
-      "full; after damage, torc accept-loss, and let another daemon join");
+  std::string what =
+      done.unreadable_keys == 0 ? "" : std::to_string(done.unreadable_keys) + " keys";
+  if (done.unreadable_partitions > 0) {
+    what += (what.empty() ? "" : " and ") + std::string("some or all keys of ") +
+            std::to_string(done.unreadable_partitions) + " partitions";
+  }
+  return std::unexpected("the export is not complete: " + what +
+                         " cannot be read. To save more: free space where disks are full; after "
+                         "damage, torc accept-loss, and let another daemon join");
 }
 
 Outcome salvage_keys(const std::string& dir) {
@@ -251,7 +255,7 @@ Outcome salvage_keys(const std::string& dir) {
     if (!key.is_causal) print(set_command(key.key, key.values.front(), at_ms));
     return {};
   });
-  if (read) print(summary_of(done), stderr);
+  if (read) print(summary_of(done) + dropped_tables_warning(dir), stderr);
   return read;
 }
 
