@@ -5,8 +5,6 @@
 #include <functional>
 #include <utility>
 
-#include "daemon/node/base/key_copies.h"
-#include "daemon/node/base/large_records.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/resp/atomic_form.h"
 #include "daemon/resp/held_bytes.h"
@@ -20,22 +18,12 @@ constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
 // An atomic command cannot run again, so its value must be kept. So many share half of the output;
 // one whose value is above its share does not happen until its answer is the next one.
 constexpr size_t kAtomicReadsMax = 32;
-// An atomic command sends the whole record to the owners, however short it is itself. Its size is
-// guessed from the last ones. After a timeout it is taken to be the largest that takes no turn.
-constexpr size_t kRecordBytesExpectedFirst = node::kSmallBytesMax;
-constexpr size_t kRecordBytesExpectedMax = node::LargeRecords::kNotedBytesMin;
 // So many commands may run however little memory the clients have left.
 constexpr size_t kEntriesMin = 16;
 
 // Its value and its key may each be small.
 constexpr bool is_small(size_t request_bytes) {
   return request_bytes <= 2 * node::kSmallBytesMax;
-}
-
-bool is_overload(const node::Reply& reply) {
-  const auto* const error = std::get_if<node::ErrorReply>(&reply);
-  return error != nullptr && (error->code == node::ErrorReply::kTimeout ||
-                              error->code == node::ErrorReply::kUnavailable);
 }
 
 const std::string* key_of(const node::Request& request) {
@@ -72,8 +60,7 @@ Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv&
       limits_(limits),
       env_(env),
       counts_(counts),
-      read_bytes_expected_(kReadBytesExpectedFirst),
-      record_bytes_expected_(kRecordBytesExpectedFirst) {}
+      read_bytes_expected_(kReadBytesExpectedFirst) {}
 
 bool Pipeline::has_room_for_part() const {
   if (overflowed_ || count_ >= limits_.pipeline_max) return false;
@@ -154,12 +141,12 @@ Pipeline::Entry& Pipeline::push(Rendering rendering, Protocol protocol) {
 void Pipeline::enqueue(Entry& added, node::Request request) {
   const uint32_t sequence = head_ + count_ - 1;
   added.request_bytes = bytes_of(request);
-  const auto* const atomic = std::get_if<node::AtomicRequest>(&request);
   if (is_small(added.request_bytes)) {
-    added.small_bytes = added.request_bytes + (atomic != nullptr ? record_bytes_expected_ : 0);
+    added.small_bytes = added.request_bytes + record_guess_.bytes_for(request);
     small_bytes_ += added.small_bytes;
   }
-  if (atomic != nullptr) added.request_bytes += node::kKeyCopies * atomic->key.size();
+  if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request))
+    added.request_bytes += atomic->key_copy_bytes();
   running_bytes_ += added.request_bytes;
   reads_ += added.reads ? 1 : 0;
   added.state = State::kParked;
@@ -281,13 +268,7 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   done.state = State::kDone;
   running_bytes_ -= done.request_bytes;
   small_bytes_ -= done.small_bytes;
-  if (const auto* const atomic = std::get_if<node::AtomicReply>(&reply)) {
-    record_bytes_expected_ =
-        std::clamp(atomic->record_bytes, record_bytes_expected_ - record_bytes_expected_ / 4,
-                   kRecordBytesExpectedMax);
-  } else if (is_overload(reply)) {
-    record_bytes_expected_ = kRecordBytesExpectedMax;
-  }
+  record_guess_.on_reply(reply);
   value_bytes_ -= done.value_bytes;
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);
   reads_ -= done.reads ? 1 : 0;

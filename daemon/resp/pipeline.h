@@ -16,6 +16,7 @@
 #include "daemon/node/base/request.h"
 #include "daemon/resp/expiry_rule.h"
 #include "daemon/resp/key_order.h"
+#include "daemon/resp/record_guess.h"
 #include "daemon/resp/rendering.h"
 #include "daemon/resp/reply.h"
 #include "daemon/resp/session.h"
@@ -150,13 +151,13 @@ class Pipeline {
   std::string output_;
   size_t ends_ = 0;           // ends of commands among the entries
   size_t running_bytes_ = 0;  // keys and values of requests without a reply
-  size_t small_bytes_ = 0;    // of small requests, and the records of atomic ones
+  size_t small_bytes_ = 0;    // of small requests, and the records of atomic and causal ones
   size_t value_bytes_ = 0;    // values that were read and go on in requests; the Node holds them
   size_t waiting_bytes_ = 0;  // answers that wait for their turn
   size_t reads_ = 0;          // requests under way that return a value
   size_t atomic_reads_ = 0;   // of them
   size_t read_bytes_expected_;
-  size_t record_bytes_expected_;  // of the next atomic key
+  RecordGuess record_guess_;
   bool overflowed_ = false;
 };
 

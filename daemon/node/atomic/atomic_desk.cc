@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/key_copies.h"
-
 namespace torc::node {
 namespace {
 
@@ -31,7 +29,7 @@ bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& co
 void AtomicDesk::on_request(AtomicTurn turn) {
   const std::string& key = turn.command.key;
   const size_t bytes = turn.command.held_bytes();
-  const size_t held_bytes = bytes + kKeyCopies * key.size();
+  const size_t held_bytes = bytes + turn.command.key_copy_bytes();
   Command command{.as = turn.as,
                   .request = turn.request,
                   .level = turn.command.level,
@@ -185,9 +183,9 @@ void AtomicDesk::expire(Queue& queue) {
   const Instant now = context_.now.at;
   for (Command& command : queue.sent) {
     if (command.is_answered || now < command.deadline) continue;
-    answer(command,
-           ErrorReply{ErrorReply::kTimeout, "outcome unknown: " + context_.name_of(queue.leader) +
-                                                " leads the key and did not answer"});
+    answer(command, ErrorReply{ErrorReply::kTimeout,
+                               "outcome unknown: " + context_.name_of(queue.leader) +
+                                   " leads the key, and it or other owners did not answer"});
   }
   refuse_waiting(queue, {});
 }

@@ -95,6 +95,8 @@ struct AtomicRequest {
   size_t held_bytes() const {
     return key.size() + command.ByteSizeLong() + command.steps_size() * kStepBytes;
   }
+  // What it costs in memory besides: the key in its queue, their index, the bundle and the round.
+  size_t key_copy_bytes() const { return 4 * key.size(); }
 };
 
 // The patterns of the keys that a client may see; null: all.
@@ -202,6 +204,7 @@ struct PutReply {
   bool existed = false;
   storage::Version version{};  // of the acknowledged write
   std::string kept_by{};       // at level sloppy: the members that keep it for owners, by name
+  size_t record_bytes = 0;     // of a causal key, which the write has sent to its owners anew
 };
 
 struct AtomicReply {

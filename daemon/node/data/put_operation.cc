@@ -132,7 +132,8 @@ void PutOperation::resend() {
 void PutOperation::succeed() {
   answer(PutReply{.existed = has_existed(),
                   .version = version_,
-                  .kept_by = names(tally_.agreed_set() & stand_ins())});
+                  .kept_by = names(tally_.agreed_set() & stand_ins()),
+                  .record_bytes = is_causal_ ? merge_.merge().record().size() : 0});
   finish();
 }
 

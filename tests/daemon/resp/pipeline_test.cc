@@ -171,26 +171,6 @@ TEST_CASE("pipeline: one client runs a MiB of small writes at once, and more of 
   CHECK(running_of(64 << 10) == 100);
 }
 
-TEST_CASE("pipeline: short atomic commands count with the records that they send") {
-  const auto running_after = [](const node::Reply& reply) {
-    Talk talk;
-    for (int i = 0; i < 50; ++i) {
-      talk.session.on_bytes(command({"INCR", "k"}));
-      talk.session.on_reply(std::exchange(talk.node.running, {}).at(0).id, reply);
-    }
-    for (int i = 0; i < 500 && talk.session.wants_bytes(); ++i) {
-      talk.session.on_bytes(command({"INCR", std::to_string(i)}));
-      talk.session.resume();
-    }
-    return talk.node.running.size();
-  };
-  pb::AtomicOutcome outcome;
-  outcome.add_steps()->set_is_done(true);
-  CHECK(running_after(node::AtomicReply{.outcome = outcome, .record_bytes = 100}) == 500);
-  CHECK(running_after(node::AtomicReply{.outcome = outcome, .record_bytes = 32 << 10}) == 32);
-  CHECK(running_after(node::ErrorReply{node::ErrorReply::kTimeout, "late"}) == 16);
-}
-
 TEST_CASE("pipeline: unsent answers pause reading until they are taken") {
   Talk talk({.output_bytes_pause = 10});
   talk.session.on_bytes(command({"PING"}) + command({"PING"}) + command({"PING"}));

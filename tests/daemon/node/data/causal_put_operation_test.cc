@@ -57,7 +57,8 @@ TEST_CASE("causal put: what was deleted and purged since the key was read is not
   CHECK(second.closed() >= purged.hlc);
   env.reply_merge(2, second.operation());
   env.run_storage();
-  CHECK(env.reply<PutReply>(kPut) != nullptr);
+  REQUIRE(env.reply<PutReply>(kPut) != nullptr);
+  CHECK(env.reply<PutReply>(kPut)->record_bytes > 0);
 }
 
 TEST_CASE("causal put: a plain value is refused by its summary") {

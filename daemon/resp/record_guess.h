@@ -1,0 +1,49 @@
+// RecordGuess: what a short command costs its connection beside its own bytes. An atomic command or
+// causal write sends the whole record of its key to the owners. The size of the next record is
+// guessed from the last ones. Owned by a Pipeline.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <variant>
+
+#include "daemon/node/base/large_records.h"
+#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/request.h"
+
+namespace torc::resp {
+
+class RecordGuess {
+ public:
+  size_t bytes_for(const node::Request& request) const {
+    const bool sends_record = std::holds_alternative<node::AtomicRequest>(request) ||
+                              std::holds_alternative<node::CausalPutRequest>(request);
+    return sends_record ? bytes_ : 0;
+  }
+
+  void on_reply(const node::Reply& reply) {
+    if (const auto* const atomic = std::get_if<node::AtomicReply>(&reply)) {
+      note(atomic->record_bytes);
+    } else if (const auto* const put = std::get_if<node::PutReply>(&reply)) {
+      if (put->record_bytes != 0) note(put->record_bytes);
+    } else if (const auto* const error = std::get_if<node::ErrorReply>(&reply)) {
+      if (error->code == node::ErrorReply::kTimeout || error->code == node::ErrorReply::kUnavailable)
+        bytes_ = std::max(bytes_, kWithoutTurnMax);
+    }
+  }
+
+ private:
+  static constexpr size_t kWithoutTurnMax = node::LargeRecords::kNotedBytesMin;
+  // Larger records take turns. They count so many times less, and no less than the above: a
+  // connection then has about as many under way as their line runs at once.
+  static constexpr size_t kTurnDiscount = 16;
+
+  void note(size_t record_bytes) {
+    bytes_ = std::max({std::min(record_bytes, kWithoutTurnMax), record_bytes / kTurnDiscount,
+                       bytes_ - bytes_ / 4});
+  }
+
+  size_t bytes_ = node::kSmallBytesMax;
+};
+
+}  // namespace torc::resp
