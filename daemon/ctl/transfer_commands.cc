@@ -237,10 +237,11 @@ Outcome export_keys(Client& client) {
   print(summary_of(done) + lead_warning(done.lead_ms, "correct them, and export again"), stderr);
   if (done.unreadable_keys + done.unreadable_partitions == 0) return {};
   std::string what =
-      done.unreadable_keys == 0 ? "" : std::to_string(done.unreadable_keys) + " keys";
+      done.unreadable_keys == 0 ? "" : std::to_string(done.unreadable_keys) + " of the keys";
   if (done.unreadable_partitions > 0) {
     what += (what.empty() ? "" : " and ") + std::string("some or all keys of ") +
-            std::to_string(done.unreadable_partitions) + " partitions";
+            std::to_string(done.unreadable_partitions) +
+            (done.unreadable_partitions == 1 ? " partition" : " partitions");
   }
   return std::unexpected("the export is not complete: " + what +
                          " cannot be read. To save more: free space where disks are full; after "

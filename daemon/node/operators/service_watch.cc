@@ -169,11 +169,16 @@ void ServiceWatch::show_heirs() {
   for (const auto& [member, heir] : heirs_) {
     if (heir.last_at - heir.first_at > 2 * kPatience) names.push_back(context_.name_of(member));
   }
+  const bool is_pair = context_.view->topology().body().members_size() == 2;
+  const char* const advice =
+      is_pair ? ". One member cannot admit it: stop it, torc remove --force it, and let it join "
+                "with an empty directory"
+              : ". See torc status there";
   context_.restate(waiting_heirs_,
                    names.empty()
                        ? ""
                        : "the daemon runs, has set its store aside, and waits for a copy: " +
-                             list_of(std::move(names)) + ". See torc status there");
+                             list_of(std::move(names)) + advice);
 }
 
 void ServiceWatch::on_foreign_call() {
