@@ -216,7 +216,7 @@ void Pipeline::read_again() {
 
 void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   if (overflowed_) return;  // the connection is closed; running requests may still end
-  assert(id >> 32 == session_id_);
+  assert(node::connection_of(id) == session_id_);
   const auto sequence = static_cast<uint32_t>(id);
   assert(sequence - head_ < count_);
   Entry& running = entry(sequence);

@@ -27,7 +27,8 @@ class RecordGuess {
     } else if (const auto* const put = std::get_if<node::PutReply>(&reply)) {
       if (put->record_bytes != 0) note(put->record_bytes);
     } else if (const auto* const error = std::get_if<node::ErrorReply>(&reply)) {
-      if (error->code == node::ErrorReply::kTimeout || error->code == node::ErrorReply::kUnavailable)
+      if (error->code == node::ErrorReply::kTimeout ||
+          error->code == node::ErrorReply::kUnavailable)
         bytes_ = std::max(bytes_, kWithoutTurnMax);
     }
   }

@@ -161,7 +161,7 @@ void ClientServer::on_client_command(node::RequestId id, node::Request request) 
     const bool is_read = std::holds_alternative<node::GetRequest>(request);
     const bool is_write = std::holds_alternative<node::PutRequest>(request);
     if (is_read || is_write) {
-      const auto& connection = *connections_.at(static_cast<uint32_t>(id >> 32));
+      const auto& connection = *connections_.at(node::connection_of(id));
       timed_.emplace(id, Timed{is_read ? &stats_.reads : &stats_.writes, connection.command_of(id),
                                uv_hrtime()});
     }
@@ -194,7 +194,7 @@ void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
       stats_.latencies.at(timed.mapped().command).add(us, kTimedEvery);
     }
   }
-  const auto at = connections_.find(static_cast<uint32_t>(id >> 32));
+  const auto at = connections_.find(node::connection_of(id));
   if (at == connections_.end()) return;
   const auto* read = std::get_if<node::GetReply>(&reply);
   const size_t bytes = read != nullptr ? read->record.size() : 0;

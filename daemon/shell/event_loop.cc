@@ -305,7 +305,7 @@ void EventLoop::deliver_answers() {
   for (auto& [id, reply] : batch) {
     if (reports_.is_planning(id))
       reports_.end_plan(monotonic_now());  // the turn may have been long
-    if (id >> 32 != ClientServer::kNoClient) {
+    if (node::connection_of(id) != ClientServer::kNoClient) {
       clients_->on_reply(id, std::move(reply));
       continue;
     }

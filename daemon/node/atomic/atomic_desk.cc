@@ -61,6 +61,8 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   Queue& queue = *queues_.find(at->second);
   const Instant deadline = command.deadline;
   queue.waiting.push_back(std::move(command));
+  if (queue.line_bytes != 0)
+    turns_.share(queue.line_bytes, at->second, connection_of(turn.request));
   if (queue.sent.empty() && queue.line_bytes == 0) {
     go_on(at->second);
   } else if (deadline < queue.wakes_at) {

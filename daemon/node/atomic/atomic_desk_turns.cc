@@ -33,7 +33,7 @@ bool AtomicDesk::take_turn(Queues::Id id, bool is_called) {
   if (size_class(bytes) != size_class(queue.line_bytes)) leave_line(id);
   if (queue.line_bytes != 0) return false;
   if (!(is_called ? turns_.has_room(bytes) : turns_.is_free(bytes))) {
-    turns_.wait(queue.line_bytes = bytes, id);
+    turns_.wait(queue.line_bytes = bytes, id, connection_of(queue.waiting.front().request));
     return false;
   }
   turns_.begin(queue.large_bytes = bytes);

@@ -21,6 +21,10 @@ namespace torc::node {
 
 // Chosen by the caller; unique among the requests that are running.
 using RequestId = uint64_t;
+// Its high half is the same for all requests of one connection.
+constexpr uint32_t connection_of(RequestId id) {
+  return static_cast<uint32_t>(id >> 32);
+}
 
 constexpr size_t kKeyBytesMax = 64 * 1024;
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;

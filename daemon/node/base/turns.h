@@ -6,7 +6,9 @@
 #include <array>
 #include <cassert>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -24,6 +26,29 @@ constexpr bool fits_beside(size_t running_bytes, size_t bytes) {
   return running_bytes == 0 || running_bytes + bytes <= kRunningBytesMax[size_class(bytes)];
 }
 
+// Round robin for a line that is sorted by round: each connection has one piece in a round, so a
+// burst of one delays others by one piece only. The pieces of a connection keep their order.
+class Rounds {
+ public:
+  uint64_t next_of(uint32_t connection) const {
+    const auto last = last_.find(connection);
+    return std::max(present_, last == last_.end() ? 0 : last->second) + 1;
+  }
+  // The round of a new piece.
+  uint64_t enter(uint32_t connection) { return last_[connection] = next_of(connection); }
+  // For each piece, with or without its turn.
+  void leave(uint32_t connection, uint64_t round) {
+    const auto last = last_.find(connection);
+    if (last != last_.end() && last->second == round) last_.erase(last);
+  }
+  // A piece of this round has its turn.
+  void reach(uint64_t round) { present_ = std::max(present_, round); }
+
+ private:
+  uint64_t present_ = 0;
+  std::map<uint32_t, uint64_t> last_;  // of the connections that wait
+};
+
 // `Waiter` stands for a piece while it is in a line. Work of 0 bytes needs no turn.
 template <typename Waiter>
 class Turns {
@@ -40,20 +65,35 @@ class Turns {
   }
 
   // REQUIRES: not is_free(bytes).
-  void wait(size_t bytes, Waiter waiter) {
-    line_of(bytes).waiting.push_back({bytes, std::move(waiter)});
+  void wait(size_t bytes, Waiter waiter, uint32_t connection = 0) {
+    Line& line = line_of(bytes);
+    const uint64_t round = line.rounds.enter(connection);
+    line.waiting.insert(std::ranges::upper_bound(line.waiting, round, {}, &Piece::round),
+                        {bytes, std::move(waiter), connection, round});
   }
   void leave(size_t bytes, const Waiter& waiter) {
-    auto& waiting = line_of(bytes).waiting;
-    waiting.erase(std::ranges::find(waiting, waiter, &Piece::waiter));
+    Line& line = line_of(bytes);
+    const auto piece = std::ranges::find(line.waiting, waiter, &Piece::waiter);
+    line.rounds.leave(piece->connection, piece->round);
+    line.waiting.erase(piece);
+  }
+  // Another connection waits for this piece too. It moves up, if that one has an earlier round.
+  void share(size_t bytes, const Waiter& waiter, uint32_t connection) {
+    const Line& line = line_of(bytes);
+    const auto piece = std::ranges::find(line.waiting, waiter, &Piece::waiter);
+    if (piece->round <= line.rounds.next_of(connection)) return;
+    leave(bytes, waiter);
+    wait(bytes, waiter, connection);
   }
   // Takes the first of the line for this size, whether there is room for it or not.
   std::optional<Waiter> take_first(size_t bytes) {
-    auto& waiting = line_of(bytes).waiting;
-    if (waiting.empty()) return std::nullopt;
-    Waiter first = std::move(waiting.front().waiter);
-    waiting.pop_front();
-    return first;
+    Line& line = line_of(bytes);
+    if (line.waiting.empty()) return std::nullopt;
+    Piece first = std::move(line.waiting.front());
+    line.waiting.pop_front();
+    line.rounds.leave(first.connection, first.round);
+    line.rounds.reach(first.round);
+    return std::move(first.waiter);
   }
   // Takes one whose turn has come. It has not begun yet.
   std::optional<Waiter> take_next() {
@@ -75,10 +115,13 @@ class Turns {
   struct Piece {
     size_t bytes;
     Waiter waiter;
+    uint32_t connection;
+    uint64_t round;
   };
   struct Line {
     size_t running_bytes = 0;
-    std::deque<Piece> waiting{};
+    Rounds rounds{};
+    std::deque<Piece> waiting{};  // by round
   };
   Line& line_of(size_t bytes) { return lines_[size_class(bytes)]; }
   const Line& line_of(size_t bytes) const { return lines_[size_class(bytes)]; }

@@ -101,8 +101,10 @@ class Coordinator final : public ReplicaSink, public Part {
   static constexpr size_t kLines = 3 * kSizeClasses;
   struct Line {
     size_t turn_bytes = 0;  // of the held bytes, those of operations whose turn has come
-    std::map<uint64_t, size_t> slots{};  // of those that wait for it, by their place
-    bool was_hung_up = false;            // the client of the last one that got its turn
+    // Of those that wait for it, by their round and place.
+    std::map<std::pair<uint64_t, uint64_t>, size_t> slots{};
+    Rounds rounds{};
+    bool was_hung_up = false;  // the client of the last one that got its turn
 
     // The slot that is next. Clients that have hung up get every other turn, since they may be
     // gone. REQUIRES: one waits.
@@ -131,7 +133,7 @@ class Coordinator final : public ReplicaSink, public Part {
   bool takes_record(size_t slot, const ReadOutcome& outcome);
   // Whether this operation may keep a record of `bytes`, in place of what it holds.
   bool has_room_for(const OperationEntry& entry, size_t bytes) const;
-  // Operations that read large records get their room in the order in which they came, and before
+  // Operations that read large records get their room in turn for each connection, and before
   // they read, if the size is known. False: this one waits in the line.
   bool take_turn(size_t slot, size_t record_bytes);
   // What the first of a line waits for, where nobody has a turn. Others leave that much free.

@@ -14,7 +14,7 @@ constexpr size_t kShortKeyBytesMax = 256;
 constexpr Duration kClientPatience = std::chrono::seconds(1);
 // One read of so many bytes runs beyond the limit, so that larger ones cannot stop its line.
 constexpr size_t kOverdraftBytes = 128 << 10;
-// Added to the place in a line when the client has hung up.
+// The round in a line for all whose clients have hung up.
 constexpr uint64_t kHungUp = uint64_t{1} << 63;
 
 }  // namespace
@@ -116,7 +116,8 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   Line& line = line_of(entry);
   if (line.slots.empty() && reserve(entry)) return true;
   entry.place = ++last_place_;
-  line.slots.emplace(entry.place, slot);
+  entry.round = line.rounds.enter(connection_of(entry.operation->request()));
+  line.slots.emplace(std::pair(entry.round, entry.place), slot);
   if (entry.purpose == Purpose::kOrdinary) in_line_.emplace(entry.operation->request(), slot);
   entry.operation->wait_for_room();
   return false;
@@ -124,23 +125,27 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
 
 void Coordinator::on_hang_up(RequestId id) {
   auto at = in_line_.lower_bound({id >> 32 << 32, 0});
-  for (; at != in_line_.end() && at->first >> 32 == id >> 32; at = in_line_.erase(at)) {
+  for (; at != in_line_.end() && connection_of(at->first) == connection_of(id);
+       at = in_line_.erase(at)) {
     OperationEntry& entry = *table_.at(at->second);
     Line& line = line_of(entry);
-    line.slots.erase(entry.place);
-    entry.place += kHungUp;
-    line.slots.emplace(entry.place, at->second);
+    line.slots.erase({entry.round, entry.place});
+    line.rounds.leave(connection_of(id), std::exchange(entry.round, kHungUp));
+    line.slots.emplace(std::pair(entry.round, entry.place), at->second);
   }
 }
 
 size_t Coordinator::Line::next() const {
-  const auto hung_up = was_hung_up ? slots.end() : slots.lower_bound(kHungUp);
+  const auto hung_up = was_hung_up ? slots.end() : slots.lower_bound({kHungUp, 0});
   return (hung_up != slots.end() ? hung_up : slots.begin())->second;
 }
 
 void Coordinator::leave_line(OperationEntry& entry) {
-  const auto left = line_of(entry).slots.extract(entry.place);
-  if (left) in_line_.erase({entry.operation->request(), left.mapped()});
+  Line& line = line_of(entry);
+  const auto left = line.slots.extract({entry.round, entry.place});
+  if (!left) return;
+  in_line_.erase({entry.operation->request(), left.mapped()});
+  line.rounds.leave(connection_of(entry.operation->request()), entry.round);
 }
 
 size_t Coordinator::room_awaited() {
@@ -186,7 +191,7 @@ void Coordinator::move_lines() {
   std::array<Line*, kLines> order{};
   std::ranges::transform(lines_, order.begin(), [](Line& line) { return &line; });
   std::ranges::sort(order, {}, [](const Line* line) {
-    return line->slots.empty() ? UINT64_MAX : line->slots.begin()->first;
+    return line->slots.empty() ? UINT64_MAX : line->slots.begin()->first.second;
   });
   for (Line* const line : order) move_line(*line);
 }
@@ -200,7 +205,9 @@ void Coordinator::move_line(Line& line) {
     if (!is_late && !reserve(entry)) return;
     leave_line(entry);
     if (is_late) continue;
-    line.was_hung_up = std::exchange(entry.place, 0) >= kHungUp;
+    entry.place = 0;
+    line.was_hung_up = entry.round == kHungUp;
+    if (!line.was_hung_up) line.rounds.reach(entry.round);
     entry.operation->on_room();
     settle(slot);
   }

@@ -72,6 +72,30 @@ TEST_CASE("atomic desk: transactions with large answers take turns, though their
   CHECK(env.reply<AtomicReply>(4)->outcome.refused_bytes() == kBytes);
 }
 
+TEST_CASE("atomic desk: a large command does not wait for the whole burst of another client") {
+  constexpr RequestId kOther = RequestId{1} << 32;
+  DeskEnv env;
+  env.record_bytes = 15 << 20;
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::GET);
+  for (RequestId request = 1; request <= 10; ++request) env.ask(request, command);
+  for (RequestId request = 1; request <= 2; ++request) env.ask(kOther + request, command);
+  for (const RequestId next :
+       std::initializer_list<RequestId>{1, 2, kOther + 1, 3, kOther + 2, 4, 5}) {
+    env.lead();
+    CHECK(env.answered(next));
+  }
+}
+
+TEST_CASE("atomic desk: nor does it wait for that burst when its key is the last of it") {
+  DeskEnv env;
+  env.record_bytes = 15 << 20;
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::GET);
+  for (RequestId request = 1; request <= 10; ++request) env.ask(request, command);
+  env.desk.on_request({.request = RequestId{1} << 32, .command = {env.key, command}});
+  for (int i = 0; i < 2; ++i) env.lead();
+  CHECK(env.sent.at(0).message.atomic_bundle().key() == env.key);
+}
+
 TEST_CASE("atomic desk: a large command whose turn comes too late is refused, and not begun") {
   DeskEnv env;
   env.record_bytes = 15 << 20;

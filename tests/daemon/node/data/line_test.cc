@@ -59,6 +59,17 @@ TEST_CASE("line: the reads of clients that have hung up get every other turn") {
   CHECK(env.coordinator->held_bytes() == 0);
 }
 
+TEST_CASE("line: a read does not wait for the whole burst of another connection") {
+  LineEnv env;
+  constexpr RequestId kBurst = RequestId{7} << 32;
+  for (RequestId i = 1; i <= 4; ++i) env.coordinator->on_get(kBurst + i, {.key = "k", .level = {}});
+  const RequestId other = env.get("k");
+  for (const RequestId next : {kBurst + 1, kBurst + 2, other, kBurst + 3, kBurst + 4}) {
+    CHECK(env.answer_reads() == 1);
+    CHECK(env.answered(next));
+  }
+}
+
 TEST_CASE("line: what waits for a dead owner at level all keeps no turn from others") {
   LineEnv env;
   env.set_liveness(3, pb::DEAD);
