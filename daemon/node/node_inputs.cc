@@ -69,6 +69,9 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     // It is sent again. But no member asks a daemon that has left to judge its disk.
     if (context_.dismissal == nullptr || !answers_handoff(message)) return;
   }
+  // Before a reply counts: this daemon may have been cut off while the floors rose.
+  if (!is_gossip && message.majority_floor() != 0)
+    expiry_clock_.on_majority_floor(from, message.majority_floor());
   switch (message.message_case()) {
     case Message::kMerge:
       return replica_.on_merge(message);
@@ -91,7 +94,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       streams_.on_gossip(message);
       // By a stream it may be late, so it tells no clock.
       if (message.wall_ms() == 0) {
-        expiry_clock_.on_majority_floor(from, message.majority_floor());
+        expiry_clock_.on_stream_probe(from, message.majority_floor());
         return gossip_.on_packet(message);
       }
       if (context_.named_in_topology(from) != nullptr)

@@ -103,6 +103,42 @@ TEST_CASE("expiry: nor does a start beside a member that was paused and is cut o
   story.check_all("k", "v");
 }
 
+TEST_CASE(
+    "expiry: a daemon that was cut off while the lead arose grants no lifetime that is over") {
+  ExpiryStory story;
+  node::AtomicRequest lock{.key = "lock", .command = {}};
+  pb::AtomicStep& step = *lock.command.add_steps();
+  step.set_kind(pb::AtomicStep::SET);
+  step.set_value("v");
+  step.set_expires_in_ms(100'000);
+  std::vector<node::Request> requests;
+  for (int k = 0; k < 60; ++k) {
+    lock.key = std::to_string(k);
+    if (k % 3 == 0) REQUIRE(story.call(2, lock));  // its leader keeps the lead
+    requests.push_back(k % 3 == 2 ? node::Request(put_request(lock.key, "v", 100'000)) : lock);
+  }
+  story.isolate(2);
+  for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
+  story.run_for(seconds(8));
+  story.set_for(0, "old", 100);
+  story.run_for(seconds(1));
+  REQUIRE(story.read(0, "old") == "(nothing)");
+  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.run_for(seconds(40));
+
+  std::vector<std::string> granted;
+  for (size_t k = 0; k < requests.size(); ++k) {
+    if (k == 30) story.heal_network();
+    story.submit(2, requests[k], [&granted, k](const node::Reply* reply) {
+      if (!std::holds_alternative<node::ErrorReply>(*reply)) granted.push_back(std::to_string(k));
+    });
+    story.run_for(milliseconds(20));
+  }
+  story.run_for(seconds(10));
+  CHECK(granted.size() >= 20);
+  for (const std::string& key : granted) CHECK(story.read(0, key) == "v");
+}
+
 TEST_CASE("expiry: once the lead has ended, lifetimes begin without a majority") {
   LeadStory story({.nodes = 5, .replication = 1}, 10'000);
   const std::string key = story.key_of("n1");

@@ -94,6 +94,9 @@ void AtomicRound::advance() {
         work_.lead->record = std::move(*merge_.mutable_merge()->mutable_record());
         // Those that gave no promise, or have forgotten it, take part when they are asked again.
         if (replies_.failed_set() != 0) work_.lead.reset();
+        if (services().expiry.was_behind(decided_at_ms_, age()) && begins_lifetime(work_)) {
+          return fail(ErrorReply::kTimeout, "the lifetime has begun by a time that was behind");
+        }
         deliver();
         return;
 
@@ -141,6 +144,7 @@ bool AtomicRound::decide() {
     return false;
   }
   if (services().expiry.may_be_behind(partition()) && begins_lifetime(work_)) return false;
+  if (!may_be_done_) decided_at_ms_ = *now_ms;
   AtomicLog log(*base, work_.lead->purged, has_removed(*base, work_.lead->plain));
   AtomicState state;
   alive_until_ = 0;

@@ -60,6 +60,7 @@ bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message
   message.set_from(self.value);
   message.set_sender(config.peer.to_bytes());
   message.set_hlc(clock());
+  message.set_majority_floor(majority_floor.at(monotonic_ms()));
   message.set_disk_mark(is_doubtful ? 0 : disk_mark.stored);
   message.set_disk_start(disk_mark.start);
   if (channel == Channel::kStream) channel = stream_for(value_bytes(message));

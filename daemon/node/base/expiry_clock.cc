@@ -59,13 +59,17 @@ void ExpiryClock::on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majorit
   on_majority_floor(peer, std::max(of_majority, may_end_keys() ? floor_of(majority) : 0));
 }
 
-void ExpiryClock::on_majority_floor(NodeId peer, uint64_t floor) {
+void ExpiryClock::on_stream_probe(NodeId peer, uint64_t floor) {
   if (context_.named_in_topology(peer) == nullptr) return;
   const uint64_t known = now_at(context_.majority_floor);
   // What was sent before a sleep is lower by now.
   const bool is_late = is_ahead(known) && floor + ClockWatch::kClocksAgreeMs < known;
   if (!has_just_woken() && !is_late) note_heard(peer);
-  if (!is_ahead(floor)) return;
+  on_majority_floor(peer, floor);
+}
+
+void ExpiryClock::on_majority_floor(NodeId peer, uint64_t floor) {
+  if (context_.named_in_topology(peer) == nullptr || !is_ahead(floor)) return;
   context_.majority_floor.raise(floor, context_.monotonic_ms());
   go_on_from(now_at(context_.majority_floor));
 }
@@ -231,6 +235,11 @@ bool ExpiryClock::may_be_behind(uint32_t partition) const {
   }
   return highest > *cluster_ms() + kLoneMs &&
          time_for(partition, highest) > time_for(partition, 0) + kLoneMs;
+}
+
+bool ExpiryClock::was_behind(uint64_t time, Duration ago) const {
+  const auto passed_ms = static_cast<uint64_t>(ago / std::chrono::milliseconds(1));
+  return now_at(context_.majority_floor) > time + passed_ms + ClockWatch::kClocksAgreeMs;
 }
 
 uint64_t ExpiryClock::time_for(uint32_t partition, uint64_t untold) const {

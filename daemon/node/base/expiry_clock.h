@@ -96,6 +96,9 @@ class ExpiryClock final : public Part {
   // floors may have the highest of the others, or that of this daemon; or too few were heard
   // since a sleep or start. False unless may_end_keys().
   bool may_be_behind(uint32_t partition) const;
+  // Whether a time that now_for() gave, at most so long ago, has turned out to be too early. A
+  // daemon that was cut off learns that from the first reply.
+  bool was_behind(uint64_t time, Duration ago) const;
   // What is past here, and what all of these owners will let their floors rise to: the cluster's
   // time, or the lowest of their floors if all are ahead of it. REQUIRES: the time is known.
   uint64_t past_for_all(std::span<const NodeId> owners) const;
@@ -125,6 +128,8 @@ class ExpiryClock final : public Part {
   void on_peer_floor(NodeId peer, uint64_t floor, uint64_t of_majority = 0);
   // Only the latter, which never falls, and so may have been under way for any time.
   void on_majority_floor(NodeId peer, uint64_t floor);
+  // Likewise, and that member counts as heard.
+  void on_stream_probe(NodeId peer, uint64_t floor);
 
   // The cluster's time as that member has it; 0: it is not sure.
   void on_peer_time(NodeId peer, int64_t ms);

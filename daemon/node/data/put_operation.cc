@@ -43,6 +43,7 @@ void PutOperation::advance() {
         break;
 
       case Stage::kPlacing:
+        if (begins_lifetime_anew()) break;
         if (tally_.state() != QuorumTally::State::kMet && !may_go_on() && replace_full_owners()) {
           break;
         }
@@ -146,10 +147,11 @@ void PutOperation::give_up() {
   }
   if (sent_.empty()) {
     if (context().is_doubtful) return fail(ErrorReply::kUnavailable, kDoubtWords);
-    if (expires_in_ms_ && services().expiry.may_be_behind(partition())) {
+    const bool lacks_time = expires_in_ms_ && counted_from_ == 0;
+    if (lacks_time && services().expiry.may_be_behind(partition())) {
       return fail(ErrorReply::kUnavailable, kUntoldFloorWords);
     }
-    if (expires_in_ms_ || services().clock.may_lag())
+    if (lacks_time || services().clock.may_lag())
       return fail(ErrorReply::kUnavailable, kNoClocksWords);
     return fail(ErrorReply::kUnavailable,
                 "this daemon's disk is too slow or too full, or it found the time too late");
@@ -224,17 +226,6 @@ bool PutOperation::replace_full_owners() {
 bool PutOperation::may_be_newer() const {
   if (!written_at_ms_ || purged_hlc_ == 0) return true;
   return !met_newer_ && majority().is_met_by(stale_ | tally_.agreed_set());
-}
-
-// Counts from now until it expires.
-bool PutOperation::prepare() {
-  if (!expires_in_ms_) return true;
-  const ExpiryClock& expiry = services().expiry;
-  const auto now = expiry.now_for(partition());
-  if (!now || expiry.has_just_woken() || expiry.may_be_behind(partition())) return false;
-  expires_at_ = expiry_in(*expires_in_ms_, *now);
-  expires_in_ms_.reset();
-  return true;
 }
 
 std::string PutOperation::make_record(const storage::Version& version) {

@@ -67,6 +67,8 @@ class PutOperation : public Operation {
   // Makes the record under a new version. False when it ended in an error, or the clock has no
   // version or time yet.
   bool mint();
+  // Has the record made anew if its lifetime began too early. False when it did not.
+  bool begins_lifetime_anew();
   // Begins a new attempt: sends the record to all owners.
   void place();
   void send_to(uint32_t index);
@@ -100,10 +102,11 @@ class PutOperation : public Operation {
   Level level_;
   bool tombstone_;
   std::optional<storage::Version> expiry_of_;
-  std::string value_;                     // until the record is encoded; then the record holds it
-  size_t value_offset_ = 0;               // of the value in the record
-  std::optional<int64_t> expires_in_ms_;  // until the first version is minted
-  uint64_t expires_at_ = 0;               // ms since the Unix epoch; 0 = never
+  std::string value_;        // until the record is encoded; then the record holds it
+  size_t value_offset_ = 0;  // of the value in the record
+  std::optional<int64_t> expires_in_ms_;
+  uint64_t counted_from_ = 0;  // when that lifetime begins; 0 until a version is minted
+  uint64_t expires_at_ = 0;    // ms since the Unix epoch; 0 = never
 
   Stage stage_ = Stage::kAddressing;
   bool needs_version_ = true;    // the record is not made, or is to be made anew

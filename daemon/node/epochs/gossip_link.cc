@@ -170,7 +170,6 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
   const bool tells_reached = !context_.is_time_sure && context_.reached_ahead_ms;
   packet_.set_reached_ms(tells_reached ? monotonic_ms + *context_.reached_ahead_ms : 0);
   packet_.set_expiry_floor(context_.own_floor.at(monotonic_ms));
-  packet_.set_majority_floor(context_.majority_floor.at(monotonic_ms));
   tell_refusals(context_, packet_);
   packet_.set_answers_stream_probes(true);
   // No two datagrams have the same clock, so that one which is sent again can be told.
@@ -181,7 +180,6 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
 void GossipLink::send_packet_by_stream(const Address& to, const pb::GossipPacket& packet) {
   pb::Envelope message;
   *message.mutable_gossip() = packet;
-  message.set_majority_floor(context_.majority_floor.at(context_.monotonic_ms()));
   tell_refusals(context_, message);
   message.set_answers_stream_probes(true);
   context_.send(to, Channel::kStream, message);

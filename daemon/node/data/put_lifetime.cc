@@ -1,0 +1,23 @@
+// From when a PutOperation counts the lifetime of its value.
+#include "daemon/node/data/put_operation.h"
+
+namespace torc::node {
+
+bool PutOperation::prepare() {
+  if (!expires_in_ms_ || counted_from_ != 0) return true;
+  const ExpiryClock& expiry = services().expiry;
+  const auto now = expiry.now_for(partition());
+  if (!now || expiry.has_just_woken() || expiry.may_be_behind(partition())) return false;
+  counted_from_ = *now;
+  expires_at_ = expiry_in(*expires_in_ms_, *now);
+  return true;
+}
+
+bool PutOperation::begins_lifetime_anew() {
+  if (counted_from_ == 0 || !services().expiry.was_behind(counted_from_, age())) return false;
+  counted_from_ = 0;
+  make_anew();
+  return true;
+}
+
+}  // namespace torc::node
