@@ -339,7 +339,12 @@ void PutOperation::ask_leader() {
     step.set_kind(pb::AtomicStep::SET);
     step.set_value(merge.record().substr(value_offset_));
   }
-  if (expires_at_ != 0) step.set_expires_at_ms(static_cast<int64_t>(expires_at_));
+  // The leader counts a lifetime itself: this daemon may not have heard any owner yet.
+  if (expires_in_ms_) {
+    step.set_expires_in_ms(*expires_in_ms_);
+  } else if (expires_at_ != 0) {
+    step.set_expires_at_ms(static_cast<int64_t>(expires_at_));
+  }
   go_on_as(is_handoff_ ? AtomicTurn::As::kHandoff : AtomicTurn::As::kPut, merge.key(),
            std::move(command), level_);
 }
