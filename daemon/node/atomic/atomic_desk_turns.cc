@@ -33,7 +33,11 @@ bool AtomicDesk::take_turn(Queues::Id id, bool is_called) {
   if (size_class(bytes) != size_class(queue.line_bytes)) leave_line(id);
   if (queue.line_bytes != 0) return false;
   if (!(is_called ? turns_.has_room(bytes) : turns_.is_free(bytes))) {
-    turns_.wait(queue.line_bytes = bytes, id, connection_of(queue.waiting.front().request));
+    // Its commands run together, so in the earliest round that one of them has.
+    const auto first = std::ranges::min_element(queue.waiting, {}, [&](const Command& command) {
+      return turns_.round_for(bytes, connection_of(command.request));
+    });
+    turns_.wait(queue.line_bytes = bytes, id, connection_of(first->request));
     return false;
   }
   turns_.begin(queue.large_bytes = bytes);

@@ -64,6 +64,10 @@ class Turns {
     line_of(bytes).running_bytes -= bytes;
   }
 
+  // In which round a piece of this connection would have its turn.
+  uint64_t round_for(size_t bytes, uint32_t connection) const {
+    return line_of(bytes).rounds.next_of(connection);
+  }
   // REQUIRES: not is_free(bytes).
   void wait(size_t bytes, Waiter waiter, uint32_t connection = 0) {
     Line& line = line_of(bytes);
@@ -81,7 +85,7 @@ class Turns {
   void share(size_t bytes, const Waiter& waiter, uint32_t connection) {
     const Line& line = line_of(bytes);
     const auto piece = std::ranges::find(line.waiting, waiter, &Piece::waiter);
-    if (piece->round <= line.rounds.next_of(connection)) return;
+    if (piece->round <= round_for(bytes, connection)) return;
     leave(bytes, waiter);
     wait(bytes, waiter, connection);
   }

@@ -103,6 +103,7 @@ class Coordinator final : public ReplicaSink, public Part {
     size_t turn_bytes = 0;  // of the held bytes, those of operations whose turn has come
     // Of those that wait for it, by their round and place.
     std::map<std::pair<uint64_t, uint64_t>, size_t> slots{};
+    std::map<uint64_t, size_t> by_place{};  // the same; the first has waited longest
     Rounds rounds{};
     bool was_hung_up = false;  // the client of the last one that got its turn
 

@@ -118,6 +118,7 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   entry.place = ++last_place_;
   entry.round = line.rounds.enter(connection_of(entry.operation->request()));
   line.slots.emplace(std::pair(entry.round, entry.place), slot);
+  line.by_place.emplace(entry.place, slot);
   if (entry.purpose == Purpose::kOrdinary) in_line_.emplace(entry.operation->request(), slot);
   entry.operation->wait_for_room();
   return false;
@@ -144,6 +145,7 @@ void Coordinator::leave_line(OperationEntry& entry) {
   Line& line = line_of(entry);
   const auto left = line.slots.extract({entry.round, entry.place});
   if (!left) return;
+  line.by_place.erase(entry.place);
   in_line_.erase({entry.operation->request(), left.mapped()});
   line.rounds.leave(connection_of(entry.operation->request()), entry.round);
 }
@@ -169,8 +171,9 @@ bool Coordinator::reserve(OperationEntry& entry) {
   HeldBytes others = held_;
   others.remove(entry.bytes);
   const bool fits_without_clients = others.large() == 0 || held_bytes() + more <= bytes_max;
-  // One whose client has hung up can be next although others have waited longer.
-  const OperationEntry& first = line.slots.empty() ? entry : *table_.at(line.slots.begin()->second);
+  // It can be next although others have waited longer.
+  const OperationEntry& first =
+      line.slots.empty() ? entry : *table_.at(line.by_place.begin()->second);
   const Duration waited = std::max(entry.operation->age(), first.operation->age());
   const bool has_waited = context.client_bytes == 0 || waited >= kClientPatience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
@@ -191,7 +194,7 @@ void Coordinator::move_lines() {
   std::array<Line*, kLines> order{};
   std::ranges::transform(lines_, order.begin(), [](Line& line) { return &line; });
   std::ranges::sort(order, {}, [](const Line* line) {
-    return line->slots.empty() ? UINT64_MAX : line->slots.begin()->first.second;
+    return line->slots.empty() ? UINT64_MAX : line->by_place.begin()->first;
   });
   for (Line* const line : order) move_line(*line);
 }

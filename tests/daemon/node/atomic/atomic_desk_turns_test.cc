@@ -96,6 +96,19 @@ TEST_CASE("atomic desk: nor does it wait for that burst when its key is the last
   CHECK(env.sent.at(0).message.atomic_bundle().key() == env.key);
 }
 
+TEST_CASE("atomic desk: nor when that key was busy as both came") {
+  DeskEnv env;
+  env.record_bytes = 15 << 20;
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::GET);
+  env.ask(RequestId{2} << 32, command);
+  const std::string key = env.key;
+  for (RequestId request = 1; request <= 10; ++request) env.ask(request, command);
+  for (const RequestId request : {RequestId{11}, RequestId{1} << 32})
+    env.desk.on_request({.request = request, .command = {key, command}});
+  for (int i = 0; i < 2; ++i) env.lead();
+  CHECK(env.sent.at(0).message.atomic_bundle().key() == key);
+}
+
 TEST_CASE("atomic desk: a large command whose turn comes too late is refused, and not begun") {
   DeskEnv env;
   env.record_bytes = 15 << 20;

@@ -218,6 +218,20 @@ TEST_CASE("line: it waits for answers that clients are taking, but for one secon
   CHECK(env.told(get).size() == kLarge);
 }
 
+TEST_CASE("line: that second does not begin again for a newcomer with an earlier round") {
+  LineEnv env;
+  env.context.client_bytes = env.config.operation_bytes_max;
+  RequestId last = 0;
+  for (int i = 0; i < 3; ++i) last = env.get("k");
+  env.wait_ms(1000);
+  env.coordinator->on_get(RequestId{7} << 32, {.key = "k", .level = {}});
+  for (int i = 0; i < 4; ++i) {
+    env.coordinator->follow_up();
+    CHECK(env.answer_reads() == 1);
+  }
+  CHECK(env.answered(last));
+}
+
 TEST_CASE("line: a read of some hundred KiB does not wait for those of many MiB") {
   LineEnv env;
   env.config.operation_bytes_max = 20 << 20;
