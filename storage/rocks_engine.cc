@@ -38,12 +38,12 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHol
                         const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db) {
   options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
   options.listeners.push_back(jobs);
-  rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
+  rocksdb::Status opened = open_or_clean_up(options, dir, db);
   if (!opened.IsCorruption() || !are_logs_whole(dir, options)) return opened;
   damage->note(from_rocks(opened).message());
   options.paranoid_checks = false;  // damaged logs would not be noticed either
   holes.stop_at_damage();
-  return rocksdb::DB::Open(options, dir, &db);
+  return open_or_clean_up(options, dir, db);
 }
 
 class RocksSnapshot : public Snapshot {

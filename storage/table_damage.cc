@@ -158,7 +158,28 @@ bool has_lost_writes(const fs::path& dir, rocksdb::DB& db, bool& has_unlisted) {
   return has_unlisted && SyncedMark::read(dir / kSyncedFile).value_or(0) > last;
 }
 
+struct ReplayedTables : rocksdb::EventListener {
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& table) override {
+    if (table.reason == rocksdb::TableFileCreationReason::kRecovery && table.status.ok())
+      paths.push_back(table.file_path);
+  }
+  std::vector<std::string> paths;
+};
+
 }  // namespace
+
+rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& dir,
+                                 rocksdb::DB*& db) {
+  const auto tables = std::make_shared<ReplayedTables>();
+  options.listeners.push_back(tables);
+  const auto manifest = read_current(dir);
+  const rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
+  // A new manifest lists them, and then the logs may be gone.
+  if (opened.ok() || !manifest || read_current(dir) != manifest) return opened;
+  std::error_code error;
+  for (const std::string& path : tables->paths) fs::remove(path, error);
+  return opened;
+}
 
 void TableDamage::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) {
   if (reason != rocksdb::BackgroundErrorReason::kCompaction || !error->IsCorruption()) return;

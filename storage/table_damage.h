@@ -71,6 +71,11 @@ class TableDamage : public rocksdb::EventListener {
   SeenManifest manifest_;                // under the same mutex
 };
 
+// As rocksdb::DB::Open. If that fails, it deletes the tables that it has made of the logs so far:
+// each attempt would leave more of them, and `ldb repair` fails on two with the same writes.
+rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& dir,
+                                 rocksdb::DB*& db);
+
 // As Engine::keys_in_gap: reads the memtables and each table by itself, as far as that goes.
 std::vector<std::string> keys_table_by_table(rocksdb::DB& db, std::string_view begin,
                                              std::string_view end, size_t count);

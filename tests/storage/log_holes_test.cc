@@ -6,6 +6,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "storage/data_dir.h"
 #include "storage/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
@@ -117,6 +118,30 @@ TEST_CASE("log holes: a store whose loss is accepted opens with all that was wri
     REQUIRE((*engine)->write(std::span(&mutation, 1), true).ok());
   }
   CHECK(store.count() == kept);
+}
+
+TEST_CASE("log holes: a refused start leaves no tables behind") {
+  const TempDir temp;
+  const fs::path killed = temp.path() / "killed";
+  {
+    const auto engine = RocksEngine::open(temp.data()).value();
+    for (const char* key : {"a", "b", "c", "d"}) {
+      const Mutation mutation{key, std::string(1 << 20, 'v')};
+      REQUIRE(engine->write(std::span(&mutation, 1), true).ok());
+    }
+    fs::copy(temp.data(), killed);
+  }
+  for (const auto& file : fs::directory_iterator(killed)) {
+    if (file.path().extension() != ".log") continue;
+    const auto late = static_cast<std::streamoff>(file.file_size() * 7 / 8);
+    std::fstream(file.path(), std::ios::in | std::ios::out).seekp(late) << "damage";
+  }
+  REQUIRE_FALSE(has_tables(killed));
+  // With so little memory the replay makes tables before it reaches the damage.
+  CHECK_FALSE(RocksEngine::open(killed, {.memtable_bytes = 2 << 20}));
+  CHECK_FALSE(has_tables(killed));
+  const auto rest = RocksEngine::open(killed, {}, LogLoss::kAccept).value();
+  CHECK(rest->multi_get(std::vector<std::string>{"c"}).front().value());
 }
 
 TEST_CASE("log holes: an older log that is gone is refused") {
