@@ -149,6 +149,10 @@ std::expected<void, std::string> visit_store(const std::string& dir,
   if (storage::log_bytes(dir) > 0) return fail("the store has writes in its logs");
   const auto store = storage::CheckpointReader::open(dir);
   if (!store) return fail("the store does not open, or its file FORMAT is wrong");
+  bool is_empty = true;
+  const Status first = (*store)->scan({}, {}, [&](auto, auto) { return is_empty = false; });
+  if (first.ok() && is_empty)
+    return fail("its manifest lists none of its tables, as after a failed repair");
   std::expected<void, std::string> outcome;
   const storage::KeyRange range = storage::data_range();
   const Status read = (*store)->scan(range.begin, range.end, [&](auto stored_key, auto encoded) {
