@@ -16,6 +16,7 @@ bool PutOperation::prepare() {
 bool PutOperation::begins_lifetime_anew() {
   if (counted_from_ == 0 || !services().expiry.was_behind(counted_from_, age())) return false;
   counted_from_ = 0;
+  may_have_ended_ |= may_be_taken();
   make_anew();
   return true;
 }

@@ -322,6 +322,9 @@ void PutOperation::note_sent() {
 }
 
 void PutOperation::ask_leader() {
+  // The leader would take that record for this write, and leave it expired.
+  if (may_have_ended_)
+    return fail(ErrorReply::kTimeout, "outcome unknown: the lifetime may have begun too early");
   const pb::MergeRequest& merge = merge_.merge();
   pb::AtomicCommand command;
   for (const uint64_t hlc : sent_) command.add_sent_as(hlc);

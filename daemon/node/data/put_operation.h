@@ -128,7 +128,8 @@ class PutOperation : public Operation {
   uint64_t purged_hlc_ = 0;               // a replica has purged the key up to here
   bool met_newer_ = false;                // a replica has a newer version
   bool met_causal_ = false;               // an owner refuses it, since the key is causal there
-  bool was_taken_ = false;                // as may_be_taken(), when this attempt began
+  bool may_have_ended_ = false;  // an owner may have it with a lifetime that began too early
+  bool was_taken_ = false;       // as may_be_taken(), when this attempt began
 };
 
 }  // namespace torc::node
