@@ -15,7 +15,8 @@ struct LifetimeEnv : DataEnv {
     run_storage();
   }
   void refuse_as_atomic() {
-    for (const int member : {2, 3}) reply_merge(member, take_merge(member).operation(), pb::PROMISED);
+    for (const int member : {2, 3})
+      reply_merge(member, take_merge(member).operation(), pb::PROMISED);
     run_storage();
   }
 
