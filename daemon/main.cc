@@ -312,11 +312,10 @@ int run(const Config& config) {
       if (ending.error.find(storage::kDamageAdvice) == std::string::npos) {
         ending.error += ". " + std::string(storage::kDamageAdvice);
       }
-      if (!has_copies) {
+      if (has_copies && !config.self_repair) ending.error += node::kSelfRepairAdvice;
+      if (!has_copies && ending.error.ends_with(storage::kDamageAdvice)) {  // it names no other way
         ending.error +=
             ". If no other member has the data, docs/OPERATIONS.md says how to repair it";
-      } else if (!config.self_repair) {
-        ending.error += node::kSelfRepairAdvice;
       }
       return fail(ending.exit_code, ending.error);
     }
