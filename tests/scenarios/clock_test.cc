@@ -340,12 +340,7 @@ TEST_CASE(
   ClockStory story;
   story.node(2).pause();
   story.partition({2});  // or gossip would wait in front of the write
-  for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
-  story.run_for(seconds(40));
-  story.set_for(0, "old", 100);
-  story.run_for(seconds(1));
-  CHECK(story.read(0, "old") == "(nothing)");
-  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.gain_an_hour_without_n3(seconds(40));
   story.run_for(seconds(10));
   story.heal_network();
   story.node(2).resume();

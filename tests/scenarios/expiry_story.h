@@ -26,6 +26,15 @@ struct ExpiryStory : Story {
     }
     for (size_t i = 0; i < size(); ++i) node(i).wall().correct();
   }
+  // Likewise only those of n1 and n2, while n3 is away.
+  void gain_an_hour_without_n3(Duration before_key) {
+    for (const size_t i : {0, 1}) node(i).wall().jump(kHourMs);
+    run_for(before_key);
+    set_for(0, "old", 100);
+    run_for(std::chrono::seconds(1));
+    REQUIRE(read(0, "old") == "(nothing)");
+    for (const size_t i : {0, 1}) node(i).wall().correct();
+  }
   // What every daemon says.
   void check_all(const std::string& key, const std::string& what) {
     for (size_t i = 0; i < size(); ++i) CHECK(read(i, key) == what);

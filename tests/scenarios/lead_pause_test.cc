@@ -118,12 +118,7 @@ TEST_CASE(
     requests.push_back(k % 2 == 0 ? node::Request(put_request(lock.key, "v", 100'000)) : lock);
   }
   story.isolate(2);
-  for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
-  story.run_for(seconds(8));
-  story.set_for(0, "old", 100);
-  story.run_for(seconds(1));
-  REQUIRE(story.read(0, "old") == "(nothing)");
-  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.gain_an_hour_without_n3(seconds(8));
   story.run_for(seconds(40));
 
   std::vector<std::string> granted;

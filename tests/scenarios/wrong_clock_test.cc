@@ -90,12 +90,7 @@ TEST_CASE("expiry: beside one clock that is ahead, the gauges of the others show
 TEST_CASE("expiry: a member that restarts still knows that a majority was ahead") {
   ExpiryStory story;
   story.crash(2);
-  for (const size_t i : {0, 1}) story.node(i).wall().jump(kHourMs);
-  story.run_for(seconds(4));
-  story.set_for(0, "old", 100);
-  story.run_for(seconds(1));
-  CHECK(story.read(0, "old") == "(nothing)");
-  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.gain_an_hour_without_n3(seconds(4));
   story.run_for(seconds(8));
   for (const size_t i : {0, 1}) story.crash(i);
   for (const size_t i : {1, 2}) story.start(i);

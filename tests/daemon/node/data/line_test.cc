@@ -225,6 +225,7 @@ TEST_CASE("line: that second does not begin again for a newcomer with an earlier
     env.coordinator->follow_up();
     CHECK(env.answer_reads() == 1);
   }
+  CHECK(env.coordinator->running() == 0);
 }
 
 TEST_CASE("line: a read of some hundred KiB does not wait for those of many MiB") {
