@@ -14,6 +14,7 @@
 #include "daemon/ctl/backup_parts.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/ring_check.h"
 #include "daemon/ctl/table.h"
@@ -375,7 +376,7 @@ Outcome delete_backup(Client& client, const std::string& name) {
   if (held == 0) return std::unexpected("no member has a backup '" + name + "'");
   const std::string failures = delete_everywhere(client, *holders, name) + untold(*holders);
   if (!failures.empty()) return std::unexpected("not deleted everywhere" + failures);
-  print("deleted " + std::to_string(held) + (held == 1 ? " part\n" : " parts\n"));
+  print("deleted " + counted(held, "part") + "\n");
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/placement_comparison.h"
 #include "daemon/ctl/placement_report.h"
@@ -87,9 +88,7 @@ PlacementResult check_placement(const std::string& file, bool json) {
     for (const std::string& violation : violations) print(violation + "\n");
   }
   if (violations.empty()) return {};
-  const size_t count = violations.size();
-  return std::unexpected(
-      PlacementFailure{std::to_string(count) + (count == 1 ? " violation" : " violations"), false});
+  return std::unexpected(PlacementFailure{counted(violations.size(), "violation"), false});
 }
 
 }  // namespace torc::ctl

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/table.h"
 
 namespace torc::ctl {
@@ -27,8 +28,7 @@ std::string heading(const PlacementScenario& scenario) {
   text += scenario.keys ? std::to_string(*scenario.keys) + " keys by " +
                               std::string(placement::name_of(scenario.hash))
                         : std::to_string(scenario.partitions) + " partitions";
-  text += " x " + std::to_string(scenario.replication) +
-          (scenario.replication == 1 ? " copy" : " copies");
+  text += " x " + counted(scenario.replication, "copy", "copies");
   if (!scenario.change.empty()) {
     text += "; what must move: " + decimals(minimum_moved_pct(scenario), 2) + " %";
   }

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "daemon/ctl/counted.h"
 #include "placement/claim.h"
 
 namespace torc::ctl {
@@ -147,8 +148,7 @@ class Picture {
     text(kMargin, 30, 18, "start", "#222", words, true);
     std::string placed = scenario_.keys ? std::to_string(*scenario_.keys) + " keys"
                                         : std::to_string(scenario_.partitions) + " partitions";
-    placed += " x " + std::to_string(scenario_.replication) +
-              (scenario_.replication == 1 ? " copy" : " copies");
+    placed += " x " + counted(scenario_.replication, "copy", "copies");
     if (!scenario_.change.empty()) {
       placed += "; what must move: " + number(minimum_moved_pct(scenario_)) + " %";
     }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/ctl/counted.h"
+
 namespace torc::ctl {
 namespace {
 
@@ -33,9 +35,9 @@ std::string to_text(const Finding& finding, size_t tables) {
 
 std::string summary_of(const LiveRing& ring, size_t daemons) {
   const placement::RingSnapshot& table = ring.saved.table;
-  return std::to_string(daemons) + (daemons == 1 ? " daemon" : " daemons") + " in epoch " +
-         std::to_string(ring.epoch) + " (digest " + ring.digest + "), " +
-         ring.saved.expected.policy + ", " + std::to_string(table.partitions()) + " partitions x " +
+  return counted(daemons, "daemon") + " in epoch " + std::to_string(ring.epoch) + " (digest " +
+         ring.digest + "), " + ring.saved.expected.policy + ", " +
+         std::to_string(table.partitions()) + " partitions x " +
          std::to_string(table.replication()) + ", " + std::to_string(table.shortfall()) +
          " copies without a place" +
          (ring.moving > 0 ? ", the data of " + std::to_string(ring.moving) + " partitions is moving"

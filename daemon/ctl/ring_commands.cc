@@ -8,6 +8,7 @@
 
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/placement_svg.h"
 #include "daemon/ctl/ring_check.h"
@@ -198,8 +199,7 @@ Outcome check(Client& client, bool json) {
   const size_t count = found.violations.size();
   const bool is_cut = std::ranges::any_of(
       found.violations, [](const std::string& line) { return line.contains(" more violations"); });
-  return std::unexpected((is_cut ? "at least " : "") + std::to_string(count) +
-                         (count == 1 ? " violation" : " violations"));
+  return std::unexpected((is_cut ? "at least " : "") + counted(count, "violation"));
 }
 
 }  // namespace torc::ctl

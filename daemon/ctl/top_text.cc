@@ -6,6 +6,7 @@
 #include <limits>
 #include <nlohmann/json.hpp>
 
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/table.h"
 
@@ -146,7 +147,7 @@ TrafficByMember since(const TrafficByMember& now, const TrafficByMember& earlier
 std::string top_line(const Json& status, const TrafficByMember& traffic, double seconds) {
   std::string line = rates_text(sum(traffic), seconds) + "; " + text_in(status, "service");
   const size_t alarms = status.value("alarms", Json::array()).size();
-  if (alarms > 0) line += "; " + std::to_string(alarms) + (alarms == 1 ? " alarm" : " alarms");
+  if (alarms > 0) line += "; " + counted(alarms, "alarm");
   if (status.value("transition", Json()).is_object()) line += "; " + migration_line(status);
   return line + "\n";
 }

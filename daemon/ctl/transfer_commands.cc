@@ -14,6 +14,7 @@
 #include "daemon/ctl/backup_reader.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
 
 namespace torc::ctl {
@@ -240,8 +241,7 @@ Outcome export_keys(Client& client) {
       done.unreadable_keys == 0 ? "" : std::to_string(done.unreadable_keys) + " of the keys";
   if (done.unreadable_partitions > 0) {
     what += (what.empty() ? "" : " and ") + std::string("some or all keys of ") +
-            std::to_string(done.unreadable_partitions) +
-            (done.unreadable_partitions == 1 ? " partition" : " partitions");
+            counted(done.unreadable_partitions, "partition");
   }
   return std::unexpected("the export is not complete: " + what +
                          " cannot be read. To save more: free space where disks are full; after "
