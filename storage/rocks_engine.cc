@@ -16,6 +16,7 @@
 #include "storage/rocks_options.h"
 #include "storage/rocks_status.h"
 #include "storage/space_reclaimer.h"
+#include "storage/store_opening.h"
 #include "storage/synced_mark.h"
 #include "storage/table_damage.h"
 #include "storage/value_cache.h"
@@ -381,7 +382,7 @@ EngineFigures RocksEngine::figures() {
 std::string RocksEngine::damage() {
   // What the log held is still in memory. A flush saves that, and begins a new log.
   if (impl_->damage->has_lost_log(*impl_->db)) impl_->flush(false);
-  impl_->damage->look_for_deleted_files(*impl_->db);
+  impl_->damage->look_at_files(*impl_->db);
   impl_->damage->let_tables_pile_up(*impl_->db);
   return impl_->damage->words();
 }

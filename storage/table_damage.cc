@@ -1,7 +1,6 @@
 #include "storage/table_damage.h"
 
 #include <rocksdb/db.h>
-#include <rocksdb/env.h>
 #include <rocksdb/metadata.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/transaction_log.h>
@@ -12,7 +11,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <limits>
 #include <memory>
 #include <set>
 #include <thread>
@@ -20,8 +18,7 @@
 #include <vector>
 
 #include "storage/data_dir.h"
-#include "storage/log_holes.h"
-#include "storage/synced_mark.h"
+#include "storage/store_files.h"
 
 namespace torc::storage {
 namespace {
@@ -30,44 +27,6 @@ namespace fs = std::filesystem;
 
 // The open store reads on from files that are gone.
 constexpr const char* kLastChance = ", so the store may not open again";
-
-rocksdb::Status open_and_close(const rocksdb::Options& options, const std::string& dir) {
-  rocksdb::DB* db = nullptr;
-  const rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
-  delete db;
-  return opened;
-}
-
-std::vector<fs::path> files_of(const fs::path& dir, const char* extension) {
-  std::vector<fs::path> files;
-  std::error_code error;
-  for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
-    const fs::path name = at->path().filename();
-    if (name.extension() == extension && is_store_file(name.native())) files.push_back(at->path());
-  }
-  return files;
-}
-
-// Nullopt: CURRENT does not open, as when the process has no descriptor left.
-std::optional<std::string> read_current(const fs::path& dir) {
-  std::ifstream current(dir / "CURRENT");
-  if (!current) return std::nullopt;
-  std::string name;
-  std::getline(current, name);
-  return name;
-}
-
-std::string manifest_of(const fs::path& dir) {
-  return read_current(dir).value_or("");
-}
-
-std::set<fs::path> tables_of(rocksdb::DB& db) {
-  std::vector<rocksdb::LiveFileMetaData> files;
-  db.GetLiveFilesMetaData(&files);
-  std::set<fs::path> names;
-  for (const auto& file : files) names.insert(fs::path(file.name).filename());
-  return names;
-}
 
 std::set<fs::path> needed_files(rocksdb::DB& db) {
   std::set<fs::path> names = tables_of(db);
@@ -113,73 +72,7 @@ uint64_t number_of(const fs::path& log) {
   return std::strtoull(log.stem().c_str(), nullptr, 10);
 }
 
-bool link_logs(const fs::path& dir, const fs::path& trial) {
-  std::error_code error;
-  for (const fs::path& log : files_of(dir, ".log")) {
-    fs::create_hard_link(log, trial / log.filename(), error);
-    if (error) return false;
-  }
-  return true;
-}
-
-// Links to the logs in the new store `trial`, which replays them when it is opened again.
-bool replay(const fs::path& dir, const fs::path& trial, const rocksdb::Options& options) {
-  return open_and_close(options, trial).ok() && link_logs(dir, trial) &&
-         open_and_close(options, trial).ok();
-}
-
-// The manifest of `dir` in the new directory `trial`. Empty when it cannot be read.
-std::string link_manifest(const fs::path& dir, const fs::path& trial) {
-  const std::string name = manifest_of(dir);
-  std::error_code error;
-  fs::create_directory(trial, error);
-  if (!error) fs::copy_file(dir / "CURRENT", trial / "CURRENT", error);
-  if (!error) fs::create_hard_link(dir / name, trial / name, error);
-  return error ? std::string() : name;
-}
-
-// `db` has replayed no log: it ends where the tables end that its manifest lists.
-bool has_lost_writes(const fs::path& dir, rocksdb::DB& db, bool& has_unlisted) {
-  const std::set<fs::path> listed = tables_of(db);
-  std::set<fs::path> present;
-  for (const fs::path& table : files_of(dir, ".sst")) present.insert(table.filename());
-  has_unlisted = !std::ranges::includes(listed, present);
-  if (has_unlisted && !std::ranges::includes(present, listed)) return true;
-  // A crash can leave tables that are not listed yet. Then the logs still have all that is in them.
-  rocksdb::VectorLogPtr logs;
-  if (!db.GetSortedWalFiles(logs).ok()) return false;
-  // An old log can be left over, as in a directory that was copied twice.
-  uint64_t oldest_needed = 0;
-  db.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest_needed);
-  std::erase_if(logs, [&](const auto& log) { return log->LogNumber() < oldest_needed; });
-  const uint64_t last = db.GetLatestSequenceNumber();
-  if (!logs.empty()) return logs.front()->StartSequence() > last + 1;
-  // Just after a flush they are empty.
-  return has_unlisted && SyncedMark::read(dir / kSyncedFile).value_or(0) > last;
-}
-
-struct ReplayedTables : rocksdb::EventListener {
-  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& table) override {
-    if (table.reason == rocksdb::TableFileCreationReason::kRecovery && table.status.ok())
-      paths.push_back(table.file_path);
-  }
-  std::vector<std::string> paths;
-};
-
 }  // namespace
-
-rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& dir,
-                                 rocksdb::DB*& db) {
-  const auto tables = std::make_shared<ReplayedTables>();
-  options.listeners.push_back(tables);
-  const auto manifest = read_current(dir);
-  const rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
-  // A new manifest lists them, and then the logs may be gone.
-  if (opened.ok() || !manifest || read_current(dir) != manifest) return opened;
-  std::error_code error;
-  for (const std::string& path : tables->paths) fs::remove(path, error);
-  return opened;
-}
 
 void TableDamage::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) {
   if (reason != rocksdb::BackgroundErrorReason::kCompaction || !error->IsCorruption()) return;
@@ -218,7 +111,7 @@ void TableDamage::wait_for_writes(rocksdb::DB& db) {
   }
 }
 
-void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
+void TableDamage::look_at_files(rocksdb::DB& db) {
   constexpr auto kInterval = std::chrono::seconds(5);
   const auto now = std::chrono::steady_clock::now();
   {
@@ -249,11 +142,32 @@ void TableDamage::look_for_deleted_files(rocksdb::DB& db) {
     if (fs::file_size(path, error) < table.size && !error)
       return note(path.string() + " was cut" + kLastChance);
   }
+  open_next_tables(db, std::move(tables));
   if (const fs::path manifest = dir / manifest_of(dir); has_changed(manifest))
     return note(manifest.string() + " was changed" + kLastChance);
   // Twice in a row: RocksDB itself begins a new manifest now and then.
   const bool is_other = has_other_manifest(db);
   if (had_other_manifest_.exchange(is_other) && is_other) note_overwritten(db);
+}
+
+void TableDamage::open_next_tables(rocksdb::DB& db, std::vector<rocksdb::LiveFileMetaData> tables) {
+  // The time goes with the size of the index, and so of the table.
+  constexpr uint64_t kBytesPerLook = 64 << 20;
+  constexpr uint64_t kTableBytesMin = 4 << 20;
+  // From the newest down, so that a round ends although new ones come all the time.
+  std::ranges::sort(tables, {}, [below = last_opened_.load()](const auto& table) {
+    return std::pair(table.file_number >= below, ~table.file_number);
+  });
+  rocksdb::Options options;
+  options.env = db.GetEnv();
+  uint64_t bytes = 0;
+  for (auto table = tables.begin(); table != tables.end() && bytes < kBytesPerLook; ++table) {
+    bytes += std::max<uint64_t>(table->size, kTableBytesMin);
+    last_opened_ = table->file_number;
+    const std::string path = table->db_path + table->name;
+    if (rocksdb::SstFileReader(options).Open(path).IsCorruption())
+      return note(path + " was changed" + kLastChance);
+  }
 }
 
 bool TableDamage::has_changed(const fs::path& manifest) {
@@ -331,61 +245,6 @@ std::vector<std::string> keys_table_by_table(rocksdb::DB& db, std::string_view b
   }
   db.EnableFileDeletions(false);
   return {keys.begin(), keys.end()};
-}
-
-bool are_logs_whole(const std::string& dir, rocksdb::Options options) {
-  const fs::path trial = fs::path(dir) / "log-trial";
-  std::error_code error;
-  fs::remove_all(trial, error);
-  options.create_if_missing = true;
-  options.listeners.clear();
-  // What is replayed stays in memory, and is then forgotten.
-  options.write_buffer_size = size_t{1} << 30;
-  options.avoid_flush_during_recovery = true;
-  options.avoid_flush_during_shutdown = true;
-  const bool whole = replay(dir, trial, options);
-  fs::remove_all(trial, error);
-  return whole;
-}
-
-std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Options options,
-                                           uint64_t synced) {
-  // Another process that has the store open changes it meanwhile; then it will not open here.
-  rocksdb::FileLock* lock = nullptr;
-  if (!options.env->LockFile(fs::path(dir) / "LOCK", &lock).ok()) return {};
-  const fs::path trial = fs::path(dir) / "manifest-trial";
-  std::error_code error;
-  fs::remove_all(trial, error);
-  LogEnd log_end;
-  rocksdb::Options reading = options;
-  reading.create_if_missing = false;
-  reading.paranoid_checks = false;  // whether the tables can be read is not the question
-  reading.skip_checking_sst_file_sizes_on_db_open = true;
-  reading.db_paths = {{dir, std::numeric_limits<uint64_t>::max()}};
-  reading.wal_filter = &log_end;
-  const std::string manifest = link_manifest(dir, trial);
-  std::optional<LostWrites> lost;
-  rocksdb::DB* opened = nullptr;
-  if (!manifest.empty() && link_logs(dir, trial) &&
-      rocksdb::DB::OpenForReadOnly(reading, trial, &opened).ok()) {
-    const std::unique_ptr<rocksdb::DB> db(opened);
-    const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
-    if (bool has_unlisted = false; has_lost_writes(dir, *db, has_unlisted)) {
-      lost = {(fs::path(dir) / manifest).string() +
-                  " has lost its end, or a log is gone: acknowledged writes are missing",
-              has_unlisted};
-    } else if (last < synced && are_logs_whole(dir, options)) {  // else opening names the damage
-      lost = {short_log_words(dir, last, synced)};
-    }
-  }
-  fs::remove_all(trial, error);
-  options.env->UnlockFile(lock);
-  return lost;
-}
-
-std::string short_log_words(const std::string& dir, uint64_t last, uint64_t synced) {
-  return "data directory " + dir + " has lost writes that were synced: its log ends at " +
-         std::to_string(last) + " of " + std::to_string(synced);
 }
 
 }  // namespace torc::storage

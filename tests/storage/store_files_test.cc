@@ -10,6 +10,7 @@
 
 #include "storage/data_dir.h"
 #include "storage/rocks_engine.h"
+#include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage {
@@ -179,6 +180,40 @@ TEST_CASE("rocks: a small file that is changed under the open store is damage") 
     for (int tries = 0; tries < 1000 && engine->damage().empty(); ++tries) usleep(100'000);
     CHECK(engine->damage().ends_with("the store may not open again"));
   }
+}
+
+TEST_CASE("rocks: a CURRENT that loses its newline under the open store is damage") {
+  const TempDir dir;
+  const auto engine = *RocksEngine::open(dir.data());
+  const fs::path current = fs::path(dir.data()) / "CURRENT";
+  fs::resize_file(current, fs::file_size(current) - 1);
+  for (int tries = 0; tries < 1000 && engine->damage().empty(); ++tries) usleep(100'000);
+  CHECK(engine->damage().ends_with("the store may not open again"));
+}
+
+TEST_CASE("rocks: a changed byte that the next start would find in a table is found before") {
+  const TempDir whole;
+  REQUIRE((*RocksEngine::open(whole.data()))->write(std::vector<Mutation>{{"k", "v"}}, true).ok());
+  REQUIRE(RocksEngine::open(whole.data()));  // makes a table of the log
+  const fs::path name = files_of(whole.data(), ".sst").at(0).filename();
+  const auto bytes = static_cast<std::streamoff>(fs::file_size(whole.data() / name));
+  int found = 0;
+  for (std::streamoff at = bytes - 1; at >= 0; at -= at > bytes - 60 || at < 200 ? 4 : 100) {
+    CAPTURE(at);
+    const TempDir dir;
+    fs::copy(whole.data(), dir.data());
+    auto engine = *RocksEngine::open(dir.data());
+    std::fstream table(dir.data() / name, std::ios::in | std::ios::out | std::ios::binary);
+    const int byte = table.seekg(at).get();
+    table.seekp(at).put(static_cast<char>(byte ^ 0x10)).flush();
+    const std::string words = engine->damage();
+    engine.reset();
+    const auto again = RocksEngine::open(dir.data());
+    const bool is_damaged = !again || !(*again)->damage().empty();
+    CHECK(words.contains(name.string()) == is_damaged);
+    found += is_damaged;
+  }
+  CHECK(found > 10);
 }
 
 TEST_CASE("rocks: files that cannot be opened for want of descriptors are no damage") {

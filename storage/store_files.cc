@@ -1,0 +1,44 @@
+#include "storage/store_files.h"
+
+#include <rocksdb/metadata.h>
+
+#include <fstream>
+
+#include "storage/data_dir.h"
+
+namespace torc::storage {
+
+namespace fs = std::filesystem;
+
+std::vector<fs::path> files_of(const fs::path& dir, const char* extension) {
+  std::vector<fs::path> files;
+  std::error_code error;
+  for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
+    const fs::path name = at->path().filename();
+    if (name.extension() == extension && is_store_file(name.native())) files.push_back(at->path());
+  }
+  return files;
+}
+
+std::optional<std::string> read_current(const fs::path& dir) {
+  std::ifstream current(dir / "CURRENT");
+  if (!current) return std::nullopt;
+  std::string name;
+  std::getline(current, name);
+  const bool is_one_line = current.good() && current.peek() == EOF;
+  return is_one_line ? name : "";
+}
+
+std::string manifest_of(const fs::path& dir) {
+  return read_current(dir).value_or("");
+}
+
+std::set<fs::path> tables_of(rocksdb::DB& db) {
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db.GetLiveFilesMetaData(&files);
+  std::set<fs::path> names;
+  for (const auto& file : files) names.insert(fs::path(file.name).filename());
+  return names;
+}
+
+}  // namespace torc::storage
