@@ -5,6 +5,7 @@
 
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/joiner.h"
+#include "daemon/node/epochs/spare_copies.h"
 #include "daemon/node/epochs/table_change.h"
 
 namespace torc::node {
@@ -169,7 +170,8 @@ void ServiceWatch::show_heirs() {
   for (const auto& [member, heir] : heirs_) {
     if (heir.last_at - heir.first_at > 2 * kPatience) names.push_back(context_.name_of(member));
   }
-  const bool is_pair = context_.view->topology().body().members_size() == 2;
+  const bool is_pair = context_.view->topology().body().members_size() == 2 && !heirs_.empty() &&
+                       has_spare_copies(*context_.view, heirs_.begin()->first);
   const char* const advice =
       is_pair ? ". One member cannot admit it: stop it, torc remove --force it, and let it join "
                 "with an empty directory"

@@ -129,6 +129,21 @@ TEST_CASE("service watch: an alarm names members that ask in vain for a copy") {
   CHECK(env.context.alarms.empty());
 }
 
+TEST_CASE("service watch: in a cluster of two it advises force only if this one has all data") {
+  for (const uint32_t replication : {1u, 2u}) {
+    DataEnv env(2);
+    env.set_view(2, {.replication = replication});
+    ServiceWatch watch(env.context);
+    watch.start();
+    for (int second = 0; second < 12; ++second) {
+      watch.on_heir(id_of(2));
+      env.wait_ms(1000);
+    }
+    REQUIRE(env.context.alarms.size() == 1);
+    CHECK(env.context.alarms.front().contains("remove --force") == (replication == 2));
+  }
+}
+
 TEST_CASE("service watch: what other members cannot read counts, until they say otherwise") {
   DataEnv env;
   ServiceWatch watch(env.context);
