@@ -155,7 +155,10 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
 }
 
 void Node::Impl::on_command(RequestId id, Request request) {
-  if (std::holds_alternative<HangUp>(request)) return coordinator_.on_hang_up(id);
+  if (std::holds_alternative<HangUp>(request)) {
+    coordinator_.on_hang_up(connection_of(id));
+    return atomic_.on_hang_up(connection_of(id));
+  }
   if (const auto* info = std::get_if<InfoRequest>(&request)) {
     return context_.env.answer(id, TextReply{info_text(context_, metrics(), started_, *info)});
   }

@@ -168,7 +168,7 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
 void Pipeline::submit(uint32_t sequence) {
   Entry& parked = entry(sequence);
   parked.state = State::kRunning;
-  const node::RequestId id = (static_cast<uint64_t>(session_id_) << 32) | sequence;
+  const node::RequestId id = node::first_request_of(session_id_) | sequence;
   auto& request = std::get<node::Request>(parked.content);
   if (parked.read_first) {
     const auto& put = std::get<node::PutRequest>(request);

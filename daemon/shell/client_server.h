@@ -118,7 +118,7 @@ class ClientServer : private ClientConnection::Owner {
  private:
   void on_client_command(node::RequestId id, node::Request request) override;
   void on_client_hang_up(uint32_t id) override {
-    sink_.on_command(node::RequestId{id} << 32, node::HangUp{});
+    sink_.on_command(node::first_request_of(id), node::HangUp{});
   }
   bool is_crowded(size_t running) const override;
   bool has_room_to_hold(size_t bytes) const override;

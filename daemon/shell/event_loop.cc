@@ -225,7 +225,7 @@ void EventLoop::on_wake() {
   deliver_results();
 
   for (StatusBoard::Question& question : board_.take_questions()) {
-    const node::RequestId id = uint64_t{ClientServer::kNoClient} << 32 | ++last_question_;
+    const node::RequestId id = node::first_request_of(ClientServer::kNoClient) | ++last_question_;
     questions_.insert_or_assign(id, std::move(question));
     reports_.add_urgent(id);
   }

@@ -62,7 +62,7 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   const Instant deadline = command.deadline;
   queue.waiting.push_back(std::move(command));
   if (queue.line_bytes != 0)
-    turns_.share(queue.line_bytes, at->second, connection_of(turn.request));
+    turns_.share(queue.line_bytes, queue.place, client_of(queue.waiting.back()));
   if (queue.sent.empty() && queue.line_bytes == 0) {
     go_on(at->second);
   } else if (deadline < queue.wakes_at) {
@@ -76,7 +76,7 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
   if (!queue.waiting.empty() && large_bytes_of(queue, queue.waiting.front()) > 0)
     refuse_waiting(queue, kLargeRoundTime);
   if (queue.waiting.empty()) {
-    leave_line(id);
+    leave_line(queue);
     context_.deadlines.cancel(queue.timer);
     by_key_.erase(queue.key);
     queues_.erase(id);

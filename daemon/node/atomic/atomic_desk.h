@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -34,6 +35,8 @@ class AtomicDesk final : public Part {
 
   // REQUIRES: the view is set.
   void on_request(AtomicTurn turn);
+  // Those of its commands that need a turn wait apart from the others.
+  void on_hang_up(uint32_t connection);
   // From a daemon that sends commands here, or the answer of one that leads.
   void on_bundle(pb::Envelope& message);
   void on_reply(pb::Envelope& message) { on_reply(*message.mutable_atomic_reply()); }
@@ -75,6 +78,7 @@ class AtomicDesk final : public Part {
     // Of the next bundle. Fewer after a leader has left some for later: they would be sent in vain.
     size_t commands_max = kBundleCommandsMax;
     size_t line_bytes = 0;  // of the turn that it waits for; 0: it is in no line
+    Place place = 0;        // in that line
     NodeId leader{};
     uint32_t tries = 0;
     uint32_t times_sent = 0;  // a try sends nothing while the bundle waits in the stream
@@ -94,7 +98,10 @@ class AtomicDesk final : public Part {
   size_t large_bytes_of(const Queue& queue, const Command& command) const;
   // False: it is in a line now. REQUIRES: a command waits.
   bool take_turn(Queues::Id id, bool is_called);
-  void leave_line(Queues::Id id);
+  void leave_line(Queue& queue);
+  Client client_of(const Command& command) const;
+  // Its commands run together, so in the earliest round that one of them has.
+  Client first_client_of(const Queue& queue) const;
   static void limit_answer(const Queue& queue, Command& command);
   // Whether it was refused for that limit alone; notes what it needs.
   static bool needs_turn(Command& command, const pb::AtomicOutcome& outcome);
@@ -133,6 +140,7 @@ class AtomicDesk final : public Part {
   size_t running_ = 0;
   HeldBytes held_;
   Turns<Queues::Id> turns_;
+  std::set<uint32_t> hung_up_;  // recent connections, whose commands may yet need a turn
 };
 
 }  // namespace torc::node

@@ -14,6 +14,7 @@ constexpr size_t kBundleBytesMax = kValueBytesMax;
 constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
 // What a step counts for. The slowest one is INCRBYFLOAT near 1e308, with its 309 digits.
 constexpr size_t kStepBytes = 4 << 10;
+constexpr size_t kHungUpMax = 4096;
 
 }  // namespace
 
@@ -30,23 +31,39 @@ size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) co
 bool AtomicDesk::take_turn(Queues::Id id, bool is_called) {
   Queue& queue = *queues_.find(id);
   const size_t bytes = large_bytes_of(queue, queue.waiting.front());
-  if (size_class(bytes) != size_class(queue.line_bytes)) leave_line(id);
+  if (size_class(bytes) != size_class(queue.line_bytes)) leave_line(queue);
   if (queue.line_bytes != 0) return false;
   if (!(is_called ? turns_.has_room(bytes) : turns_.is_free(bytes))) {
-    // Its commands run together, so in the earliest round that one of them has.
-    const auto first = std::ranges::min_element(queue.waiting, {}, [&](const Command& command) {
-      return turns_.round_for(bytes, connection_of(command.request));
-    });
-    turns_.wait(queue.line_bytes = bytes, id, connection_of(first->request));
+    queue.line_bytes = bytes;
+    queue.place = turns_.wait(bytes, id, first_client_of(queue));
     return false;
   }
   turns_.begin(queue.large_bytes = bytes);
   return true;
 }
 
-void AtomicDesk::leave_line(Queues::Id id) {
-  const size_t bytes = std::exchange(queues_.find(id)->line_bytes, 0);
-  if (bytes != 0) turns_.leave(bytes, id);
+void AtomicDesk::leave_line(Queue& queue) {
+  if (queue.line_bytes != 0) turns_.leave(std::exchange(queue.line_bytes, 0), queue.place);
+}
+
+Client AtomicDesk::client_of(const Command& command) const {
+  const uint32_t connection = connection_of(command.request);
+  return hung_up_.contains(connection) ? Client() : connection;
+}
+
+Client AtomicDesk::first_client_of(const Queue& queue) const {
+  return client_of(*std::ranges::min_element(queue.waiting, {}, [&](const Command& command) {
+    return turns_.round_for(queue.line_bytes, client_of(command));
+  }));
+}
+
+void AtomicDesk::on_hang_up(uint32_t connection) {
+  if (running_ == 0 || hung_up_.size() >= kHungUpMax) hung_up_.clear();
+  hung_up_.insert(connection);
+  for (const Queues::Id id : turns_.hang_up(connection)) {
+    const Queue& queue = *queues_.find(id);
+    turns_.share(queue.line_bytes, queue.place, first_client_of(queue));
+  }
 }
 
 void AtomicDesk::fill_bundle(Queue& queue) {

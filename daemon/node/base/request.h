@@ -25,6 +25,9 @@ using RequestId = uint64_t;
 constexpr uint32_t connection_of(RequestId id) {
   return static_cast<uint32_t>(id >> 32);
 }
+constexpr RequestId first_request_of(uint32_t connection) {
+  return RequestId{connection} << 32;
+}
 
 constexpr size_t kKeyBytesMax = 64 * 1024;
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;

@@ -6,9 +6,7 @@
 
 #include <array>
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -32,8 +30,8 @@ class Coordinator final : public ReplicaSink, public Part {
   void on_get(RequestId id, GetRequest request);
   void on_put(RequestId id, PutRequest request);
   void on_causal_put(RequestId id, CausalPutRequest request);
-  // As in HangUp. Those of its reads that wait for room go on waiting apart from the others.
-  void on_hang_up(RequestId id);
+  // Those of its reads that wait for room go on waiting apart from the others.
+  void on_hang_up(uint32_t connection);
 
   // Reads a page of a partition's keys; what comes of it is among the next take_pages().
   void read_page(RequestId id, uint32_t partition, PageQuery query);
@@ -100,16 +98,8 @@ class Coordinator final : public ReplicaSink, public Part {
   // a turn as well. So have heals, which can take minutes on a slow link.
   static constexpr size_t kLines = 3 * kSizeClasses;
   struct Line {
-    size_t turn_bytes = 0;  // of the held bytes, those of operations whose turn has come
-    // Of those that wait for it, by their round and place.
-    std::map<std::pair<uint64_t, uint64_t>, size_t> slots{};
-    std::map<uint64_t, size_t> by_place{};  // the same; the first has waited longest
-    Rounds rounds{};
-    bool was_hung_up = false;  // the client of the last one that got its turn
-
-    // The slot that is next. Clients that have hung up get every other turn, since they may be
-    // gone. REQUIRES: one waits.
-    size_t next() const;
+    size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
+    FairQueue<size_t> slots{};  // of those that wait for it
   };
 
   void on_write(RequestId id, Write request, size_t bytes);
@@ -143,7 +133,7 @@ class Coordinator final : public ReplicaSink, public Part {
   Line& line_of(const OperationEntry& entry) {
     return lines_[size_class(entry.turn_bytes) + kSizeClasses * std::to_underlying(entry.purpose)];
   }
-  void leave_line(OperationEntry& entry);
+  OperationEntry& next_in(const Line& line) { return *table_.at(line.slots.at(line.slots.next())); }
   void move_lines();
   void move_line(Line& line);
   void end_turn(OperationEntry& entry);
@@ -163,9 +153,7 @@ class Coordinator final : public ReplicaSink, public Part {
   HeldBytes held_;
   Turns<Waiting> writes_;  // of large values; the bytes of those that wait are held, too
   std::array<Line, kLines> lines_{};
-  // The slots of those in the ordinary lines, by request, until its client hangs up.
-  std::set<std::pair<RequestId, size_t>> in_line_;
-  uint64_t last_place_ = 0;
+  Place last_place_ = 0;
 };
 
 }  // namespace torc::node

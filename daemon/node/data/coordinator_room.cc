@@ -1,5 +1,6 @@
 // How a Coordinator shares its memory: what it refuses, and the lines for large records.
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "daemon/node/data/coordinator.h"
@@ -14,8 +15,6 @@ constexpr size_t kShortKeyBytesMax = 256;
 constexpr Duration kClientPatience = std::chrono::seconds(1);
 // One read of so many bytes runs beyond the limit, so that larger ones cannot stop its line.
 constexpr size_t kOverdraftBytes = 128 << 10;
-// The round in a line for all whose clients have hung up.
-constexpr uint64_t kHungUp = uint64_t{1} << 63;
 
 }  // namespace
 
@@ -47,7 +46,7 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
   for (const Line& line : lines_) {
     with_turns += line.turn_bytes;
     if (!is_large(bytes) || line.slots.empty()) continue;
-    const size_t awaited = table_.at(line.next())->turn_bytes;
+    const size_t awaited = next_in(line).turn_bytes;
     kept = std::max(kept, awaited + services_.context.client_bytes);
   }
   kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
@@ -116,45 +115,22 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   Line& line = line_of(entry);
   if (line.slots.empty() && reserve(entry)) return true;
   entry.place = ++last_place_;
-  entry.round = line.rounds.enter(connection_of(entry.operation->request()));
-  line.slots.emplace(std::pair(entry.round, entry.place), slot);
-  line.by_place.emplace(entry.place, slot);
-  if (entry.purpose == Purpose::kOrdinary) in_line_.emplace(entry.operation->request(), slot);
+  line.slots.push(entry.place, slot, connection_of(entry.operation->request()));
   entry.operation->wait_for_room();
   return false;
 }
 
-void Coordinator::on_hang_up(RequestId id) {
-  auto at = in_line_.lower_bound({id >> 32 << 32, 0});
-  for (; at != in_line_.end() && connection_of(at->first) == connection_of(id);
-       at = in_line_.erase(at)) {
-    OperationEntry& entry = *table_.at(at->second);
-    Line& line = line_of(entry);
-    line.slots.erase({entry.round, entry.place});
-    line.rounds.leave(connection_of(id), std::exchange(entry.round, kHungUp));
-    line.slots.emplace(std::pair(entry.round, entry.place), at->second);
-  }
-}
-
-size_t Coordinator::Line::next() const {
-  const auto hung_up = was_hung_up ? slots.end() : slots.lower_bound({kHungUp, 0});
-  return (hung_up != slots.end() ? hung_up : slots.begin())->second;
-}
-
-void Coordinator::leave_line(OperationEntry& entry) {
-  Line& line = line_of(entry);
-  const auto left = line.slots.extract({entry.round, entry.place});
-  if (!left) return;
-  line.by_place.erase(entry.place);
-  in_line_.erase({entry.operation->request(), left.mapped()});
-  line.rounds.leave(connection_of(entry.operation->request()), entry.round);
+void Coordinator::on_hang_up(uint32_t connection) {
+  // No client waits for a heal.
+  constexpr size_t kClientLines = kSizeClasses * std::to_underlying(Purpose::kHeal);
+  for (Line& line : std::span(lines_).first<kClientLines>()) line.slots.hang_up(connection);
 }
 
 size_t Coordinator::room_awaited() {
   size_t bytes = 0;
   for (const Line& line : lines_) {
     if (line.turn_bytes != 0 || line.slots.empty()) continue;
-    bytes += table_.at(line.next())->turn_bytes;
+    bytes += next_in(line).turn_bytes;
   }
   return bytes;
 }
@@ -173,7 +149,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const bool fits_without_clients = others.large() == 0 || held_bytes() + more <= bytes_max;
   // It can be next although others have waited longer.
   const OperationEntry& first =
-      line.slots.empty() ? entry : *table_.at(line.by_place.begin()->second);
+      line.slots.empty() ? entry : *table_.at(line.slots.at(line.slots.oldest()));
   const Duration waited = std::max(entry.operation->age(), first.operation->age());
   const bool has_waited = context.client_bytes == 0 || waited >= kClientPatience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
@@ -194,23 +170,22 @@ void Coordinator::move_lines() {
   std::array<Line*, kLines> order{};
   std::ranges::transform(lines_, order.begin(), [](Line& line) { return &line; });
   std::ranges::sort(order, {}, [](const Line* line) {
-    return line->slots.empty() ? UINT64_MAX : line->by_place.begin()->first;
+    return line->slots.empty() ? UINT64_MAX : line->slots.oldest();
   });
   for (Line* const line : order) move_line(*line);
 }
 
 void Coordinator::move_line(Line& line) {
   while (!line.slots.empty()) {
-    const size_t slot = line.next();
-    OperationEntry& entry = *table_.at(slot);
+    OperationEntry& entry = next_in(line);
     // Else in a long line each would begin at its deadline, and none would end.
-    const bool is_late = entry.operation->is_late();
-    if (!is_late && !reserve(entry)) return;
-    leave_line(entry);
-    if (is_late) continue;
+    if (entry.operation->is_late()) {
+      line.slots.remove(entry.place);
+      continue;
+    }
+    if (!reserve(entry)) return;
+    const size_t slot = line.slots.pop();
     entry.place = 0;
-    line.was_hung_up = entry.round == kHungUp;
-    if (!line.was_hung_up) line.rounds.reach(entry.round);
     entry.operation->on_room();
     settle(slot);
   }
@@ -220,7 +195,7 @@ void Coordinator::end_turn(OperationEntry& entry) {
   if (entry.place == 0) {
     line_of(entry).turn_bytes -= entry.turn_bytes;
   } else {
-    leave_line(entry);
+    line_of(entry).slots.remove(entry.place);
   }
   entry.turn_bytes = entry.place = 0;
 }

@@ -102,7 +102,6 @@ struct OperationEntry {
   bool has_record = false;  // a whole one, that a replica has sent
   size_t turn_bytes = 0;    // the room for a large record, which it has or waits for
   uint64_t place = 0;       // in the line for that room; 0: it does not wait
-  uint64_t round = 0;       // likewise; it counts before the place
 };
 using OperationTable = SlotTable<OperationEntry, 20>;
 

@@ -109,6 +109,48 @@ TEST_CASE("atomic desk: nor when that key was busy as both came") {
   CHECK(env.sent.at(0).message.atomic_bundle().key() == key);
 }
 
+TEST_CASE("atomic desk: a client that connects anew for each command counts as one") {
+  DeskEnv env;
+  env.record_bytes = 15 << 20;
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::GET);
+  for (uint32_t connection = 1; connection <= 10; ++connection) {
+    env.ask(first_request_of(connection), command);
+    env.desk.on_hang_up(connection);
+  }
+  for (RequestId request = 1; request <= 2; ++request) env.ask(request, command);
+  for (const RequestId next : std::initializer_list<RequestId>{
+           first_request_of(1), first_request_of(2), 1, first_request_of(3), 2}) {
+    env.lead();
+    CHECK(env.answered(next));
+  }
+}
+
+TEST_CASE("atomic desk: a key keeps its turn when only one of its clients hangs up") {
+  DeskEnv env;
+  env.record_bytes = 15 << 20;
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::GET);
+  for (uint32_t connection = 1; connection <= 10; ++connection)
+    env.ask(first_request_of(connection), command);
+  env.desk.on_request({.request = 1, .command = {env.key, command}});
+  for (uint32_t connection = 1; connection <= 10; ++connection) env.desk.on_hang_up(connection);
+  for (int i = 0; i < 2; ++i) env.lead();
+  CHECK(env.sent.at(0).message.atomic_bundle().key() == env.key);
+}
+
+TEST_CASE("atomic desk: a command that waits behind its key has no round after a hang-up") {
+  DeskEnv env;
+  env.record_bytes = 15 << 20;
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::GET);
+  env.ask(first_request_of(1), command);
+  env.desk.on_request({.request = first_request_of(2), .command = {env.key, command}});
+  env.ask(first_request_of(3), command);
+  for (const uint32_t connection : {2, 3}) env.desk.on_hang_up(connection);
+  env.lead();
+  env.ask(1, command);
+  for (int i = 0; i < 2; ++i) env.lead();
+  CHECK(env.answered(1));
+}
+
 TEST_CASE("atomic desk: a large command whose turn comes too late is refused, and not begun") {
   DeskEnv env;
   env.record_bytes = 15 << 20;

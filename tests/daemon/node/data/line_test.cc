@@ -49,7 +49,7 @@ TEST_CASE("line: the reads of clients that have hung up get every other turn") {
   const RequestId first = env.get("k");
   for (RequestId i = 1; i <= 3; ++i) env.coordinator->on_get(kOther + i, {.key = "k", .level = {}});
   const RequestId before = env.get("k");
-  env.coordinator->on_hang_up(kOther);
+  env.coordinator->on_hang_up(connection_of(kOther));
   const RequestId after = env.get("k");
   for (const RequestId next : {first, kOther + 1, before, kOther + 2, after, kOther + 3}) {
     CHECK(env.answer_reads() == 1);
@@ -205,7 +205,7 @@ TEST_CASE("line: it waits for answers that clients are taking, but for one secon
   SUBCASE("they are not, and a later client that has hung up is next") {
     env.wait_ms(900);
     env.coordinator->on_get(kOther, {.key = "k", .level = {}});
-    env.coordinator->on_hang_up(kOther);
+    env.coordinator->on_hang_up(connection_of(kOther));
     env.wait_ms(100);
     env.coordinator->follow_up();
     CHECK(env.answer_reads() == 1);
