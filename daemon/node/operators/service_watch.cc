@@ -50,6 +50,7 @@ void ServiceWatch::on_doubt(NodeId member, bool is_doubtful) {
     doubtful_.erase(member);
   } else if (context_.named_in_topology(member) != nullptr) {
     doubtful_.insert(member);
+    doubted_at_ = context_.now.at;
   } else {
     return;
   }
@@ -95,6 +96,8 @@ void ServiceWatch::look() {
   }
   context_.restate(pace_, alarm_of(context_.disk_pace));
   const bool is_lasting = missing_since_ && context_.now.at - *missing_since_ >= kPatience;
+  // Each start is in doubt for a moment. That must not look like a damaged disk.
+  if (is_lasting && !raised_.empty() && context_.now.at - doubted_at_ < kInterval) return;
   context_.restate(raised_, is_lasting ? context_.metrics.service : std::string());
 }
 

@@ -59,6 +59,7 @@ class ServiceWatch final : public Part {
   NodeContext& context_;
   std::map<NodeId, Refusals> refusals_;  // of the others
   std::set<NodeId> doubtful_;
+  Instant doubted_at_;  // when the last of them became so
   std::optional<Instant> missing_since_;
   std::string raised_;
   std::string pace_;     // likewise an alarm; empty: none

@@ -167,6 +167,22 @@ TEST_CASE("service watch: the copies on a disk that is in doubt are missing") {
   CHECK(env.context.metrics.copies_missing == 0);
 }
 
+TEST_CASE("service watch: the alarm tells of a returned member's doubt only if that lasts") {
+  DataEnv env;
+  ServiceWatch watch(env.context);
+  env.set_liveness(3, pb::DEAD);
+  watch.start();
+  env.wait_ms(6000);
+  REQUIRE(env.context.alarms.size() == 1);
+  env.set_liveness(3, pb::ALIVE);
+  watch.on_doubt(id_of(3), true);
+  CHECK(env.context.alarms.at(0).starts_with("n3 is down"));
+  env.wait_ms(2000);
+  CHECK(env.context.alarms.at(0).starts_with("n3 serves no reads"));
+  watch.on_doubt(id_of(3), false);
+  CHECK(env.context.alarms.empty());
+}
+
 TEST_CASE("service watch: suspects count as down when they and the dead are most members") {
   DataEnv env;
   ServiceWatch watch(env.context);
