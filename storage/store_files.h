@@ -12,9 +12,10 @@
 namespace torc::storage {
 
 // With such an extension, as ".sst".
-std::vector<std::filesystem::path> files_of(const std::filesystem::path& dir, const char* extension);
-// The name in the file CURRENT; empty unless that is one whole line, as RocksDB demands. Nullopt: it
-// does not open, as when the process has no descriptor left.
+std::vector<std::filesystem::path> files_of(const std::filesystem::path& dir,
+                                            const char* extension);
+// The name in the file CURRENT; empty unless that is one whole line, as RocksDB demands. Nullopt:
+// it does not open, as when the process has no descriptor left.
 std::optional<std::string> read_current(const std::filesystem::path& dir);
 // Likewise, but empty then.
 std::string manifest_of(const std::filesystem::path& dir);

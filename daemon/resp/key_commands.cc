@@ -110,6 +110,16 @@ void request_set_expiring(const Arguments& arguments, int64_t unit_ms, std::stri
               Rendering::kOk, action);
 }
 
+// Of a read that decides what is written. One owner with a wrong time must not make a majority
+// store a key that has expired.
+node::Level read_level_before(node::Level write, node::Level read) {
+  using node::Level;
+  const bool may_be_few = read.kind == Level::kOne || read.kind == Level::kCount;
+  if (!may_be_few || write.kind == Level::kOne || write.kind == Level::kSloppy) return read;
+  if (write.kind != Level::kCount) return {Level::kQuorum};
+  return read.count > write.count ? read : write;
+}
+
 }  // namespace
 
 bool check_key(std::string_view key, Action& action) {
@@ -151,6 +161,7 @@ void request_read_then_write(Pipeline::ReadThenWrite command, Rendering renderin
     action.request = atomic_form(std::move(command), rendering);
   } else {
     action.kind = Action::Kind::kReadThenWrite;
+    command.read_level = read_level_before(command.put.level, command.read_level);
     action.read_then_write = std::move(command);
   }
 }

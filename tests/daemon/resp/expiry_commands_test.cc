@@ -172,6 +172,29 @@ TEST_CASE("scan commands: bad arguments get Redis's words") {
   CHECK(talk.say({"SCAN", "0", "FOO", "1"}) == "-ERR syntax error\r\n");
 }
 
+TEST_CASE("expiry commands: the read that decides a write is no weaker than that write") {
+  using node::Level;
+  struct Row {
+    const char* read;
+    const char* write;
+    Level level;
+  };
+  for (const Row& row : {Row{"one", "quorum", {Level::kQuorum}}, Row{"1", "all", {Level::kQuorum}},
+                         Row{"one", "2", {Level::kCount, 2}}, Row{"3", "2", {Level::kCount, 3}},
+                         Row{"one", "one", {Level::kOne}}, Row{"one", "sloppy", {Level::kOne}},
+                         Row{"all", "quorum", {Level::kAll}}}) {
+    for (const std::string& bytes :
+         {command({"PERSIST", "k"}), command({"SET", "k", "v", "KEEPTTL"})}) {
+      Talk talk;
+      talk.say({"TORC.CONSISTENCY", "READ", row.read, "WRITE", row.write});
+      talk.session.on_bytes(bytes);
+      const Level level = std::get<node::GetRequest>(talk.node.running.at(0).request).level;
+      CHECK(level.kind == row.level.kind);
+      CHECK(level.count == row.level.count);
+    }
+  }
+}
+
 TEST_CASE("expiry commands: on an atomic key, or at level linear, nothing comes in between") {
   Talk talk;
   SUBCASE("an atomic key") {
