@@ -162,7 +162,10 @@ bool ClientConnection::sends_before_it_reads() const {
 
 void ClientConnection::on_time() {
   trim();
-  if (running_ > 0 && !is_hang_up_told_ && has_hung_up()) tell_hang_up();  // it may not be read
+  if (running_ > 0 && has_hung_up()) {  // it may not be read
+    tell_hang_up();
+    if (unanswered_since_ms_ == 0) unanswered_since_ms_ = uv_now(socket_->loop);
+  }
   if (paused_ && !reading_ && sends_before_it_reads()) mark_dirty();
 }
 
@@ -179,6 +182,7 @@ std::string_view ClientConnection::decrypt(std::string_view bytes) {
 }
 
 bool ClientConnection::write_output() {
+  if (!session_.output().empty()) unanswered_since_ms_ = 0;
   if (writer_.busy()) return true;
   if (tls_ && !tls_failed_ && !session_.output().empty()) tls_->send(session_.output());
   if (!writer_.write(tls_ ? tls_->output() : session_.output())) return false;

@@ -100,6 +100,8 @@ class ClientConnection : private resp::SessionEnv {
   bool has_hung_up();
   // Tells the owner that it has, if requests run that began after it last did so.
   void tell_hang_up();
+  // Since when it has hung up and got no answer; 0: it has not. Only a write would show it gone.
+  uint64_t unanswered_since_ms() const { return unanswered_since_ms_; }
 
   // All output has been sent; waits for the client to close.
   bool is_draining() const { return state_ == State::kDraining; }
@@ -149,6 +151,7 @@ class ClientConnection : private resp::SessionEnv {
   size_t thrown_away_ = 0;        // bytes, while draining
   uint64_t draining_since_ms_ = 0;
   uint64_t unfinished_since_ms_ = 0;
+  uint64_t unanswered_since_ms_ = 0;
   size_t received_since_ = 0;  // bytes, since then
   bool tls_begun_ = false;
   bool tls_failed_ = false;

@@ -336,7 +336,11 @@ void ClientServer::sweep() {
     count_held(connection);
     const bool over =
         connection.is_draining() && now_ms - connection.draining_since_ms() > limits_.drain_ms_max;
-    at = over ? end(at) : std::next(at);
+    const uint64_t since_ms = connection.unanswered_since_ms();
+    const bool may_be_gone = since_ms != 0 && now_ms - since_ms > limits_.stalled_ms_max;
+    if (may_be_gone)
+      on_client_refused(connection.remote(), "it has hung up, and its command takes too long");
+    at = over || may_be_gone ? end(at) : std::next(at);
   }
   cut_off_slowest(now_ms);
   end_hung_up();

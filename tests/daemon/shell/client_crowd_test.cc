@@ -41,6 +41,20 @@ TEST_CASE("client crowd: the node hears of a client that hangs up before it has 
   CHECK(daemon.run_until([&] { return waiting.received == times(gets, "$-1\r\n"); }));
 }
 
+TEST_CASE("client crowd: a long command of a client that has hung up ends, that of another not") {
+  Daemon daemon({.stalled_ms_max = 300});
+  daemon.answering = false;
+  Client gone(daemon);
+  Client waiting(daemon);
+  for (Client* client : {&gone, &waiting}) client->write("EXISTS" + times(5000, " k") + "\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 2; }));
+  gone.half_close();
+  CHECK(daemon.run_until([&] { return daemon.server->stats().connected == 1; }));
+  daemon.answering = true;
+  CHECK(daemon.run_until([&] { return waiting.received == ":0\r\n"; }));
+  CHECK(gone.received.empty());
+}
+
 TEST_CASE("client crowd: commands that arrive together do not all run in one turn of the loop") {
   Daemon daemon;
   std::deque<Client> clients;
