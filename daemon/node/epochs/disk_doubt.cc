@@ -64,7 +64,7 @@ bool DiskDoubt::has_its_data() const {
   for (uint32_t p = 0; p < view.partitions() && view.transition_id() != 0; ++p) {
     if (view.is_new_owner(p, context_.self)) return false;
   }
-  return !has_renamed_double(view.topology().body(), self->name());
+  return find_renamed(view.topology().body(), self->name()) == nullptr;
 }
 
 // ---- Asking

@@ -7,6 +7,7 @@
 #include "daemon/node/epochs/join_check.h"
 #include "daemon/node/epochs/next_epoch.h"
 #include "daemon/node/epochs/spare_copies.h"
+#include "daemon/node/epochs/table_change.h"
 
 namespace torc::node {
 namespace {
@@ -72,9 +73,12 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   }
   // It has left or was removed; what its daemon had to repair is with others.
   if (message.join().replace() && topology.find(newcomer.name()) == nullptr) {
+    const pb::TopologyMember* const renamed = find_renamed(topology.body(), newcomer.name());
     return refuse(to, newcomer,
                   "no member is called '" + newcomer.name() +
-                      "': start with an empty data directory and without --replace to join",
+                      "': start with an empty data directory and " +
+                      (renamed != nullptr ? "--name " + renamed->name() + " to replace that member"
+                                          : "without --replace to join"),
                   JoinRefused::FOR_GOOD);
   }
 

@@ -131,10 +131,11 @@ bool has_made_up_name(const pb::TopologyMember& member) {
   return member.name().ends_with(suffix_of({member.id()}));
 }
 
-bool has_renamed_double(const pb::TopologyBody& body, const std::string& name) {
-  return std::ranges::any_of(body.members(), [&](const pb::TopologyMember& member) {
-    return member.name() == made_up_name(name, {member.id()});
-  });
+const pb::TopologyMember* find_renamed(const pb::TopologyBody& body, const std::string& name) {
+  for (const pb::TopologyMember& member : body.members()) {
+    if (member.name() == made_up_name(name, {member.id()})) return &member;
+  }
+  return nullptr;
 }
 
 bool are_doubles(const pb::TopologyMember& one, const pb::TopologyMember& other) {

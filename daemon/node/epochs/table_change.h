@@ -44,8 +44,8 @@ placement::RingSnapshot stamped(const placement::RingSnapshot& ring,
 // else that was there first.
 void rename_doubles(pb::TopologyBody& body, const std::set<NodeId>& down = {});
 bool has_made_up_name(const pb::TopologyMember& member);
-// Whether a member that lost this name is still there, with a part of its data.
-bool has_renamed_double(const pb::TopologyBody& body, const std::string& name);
+// A member that has lost this name and is still there; null if there is none.
+const pb::TopologyMember* find_renamed(const pb::TopologyBody& body, const std::string& name);
 // Whether one of the two has come to take the other's place, also if one was renamed since.
 bool are_doubles(const pb::TopologyMember& one, const pb::TopologyMember& other);
 

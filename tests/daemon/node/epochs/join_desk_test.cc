@@ -101,6 +101,16 @@ TEST_CASE("joins: a member that has just joined is not replaced before it can ha
   CHECK(bench.context.view->topology().find(id_of(14)) != nullptr);
 }
 
+TEST_CASE("joins: who wants to replace a member by the name it has lost is told the present one") {
+  pb::TopologyMember renamed = member(2);
+  renamed.set_name("n3-00000000");
+  ProposerBench bench(settled(view_of(next_epoch(*founded(), {.joins = {renamed}}))));
+  bench.ask_to_join(member(3), true);
+  CHECK(bench.refusal().ends_with("--name n3-00000000 to replace that member"));
+  bench.ask_to_join(member(4), true);
+  CHECK(bench.refusal().ends_with("without --replace to join"));
+}
+
 TEST_CASE("joins: of two that ask for one place, the second does not replace the first") {
   const auto three = joined(*founded(), {2, 3});
   ProposerBench bench(three);
