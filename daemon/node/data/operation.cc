@@ -116,7 +116,7 @@ void Operation::address_owners(Rule joint) {
 // From a member on that depends on the partition, so that all get their share.
 void Operation::address_stand_ins(ReplicaSet away) {
   const auto& members = view().topology().body().members();
-  const int wanted = std::popcount(away & (from_ | to_));
+  int wanted = std::popcount(away & (from_ | to_));
   for (int i = 0; i < members.size() && owner_count_ < owners_.size(); ++i) {
     if (std::popcount(stand_ins_) == wanted) return;
     const auto at = (partition_ + static_cast<uint32_t>(i)) % static_cast<uint32_t>(members.size());
@@ -124,6 +124,7 @@ void Operation::address_stand_ins(ReplicaSet away) {
     const bool leaves = members[static_cast<int>(at)].role() == pb::LEAVING;
     if (leaves || index_of(id) || !context().is_live(id)) continue;
     stand_ins_ |= 1u << owner_count_;
+    wanted += away >> owner_count_ & 1;
     owners_[owner_count_++] = id;
   }
 }

@@ -203,8 +203,8 @@ class Operation {
   // Begins an attempt at the owners as the view has them now; while the partition's data moves, at
   // those it moves from and those it moves to, by the rule `joint`.
   void address_owners(Rule joint);
-  // To be called after that: other living members take part, one for each owner in `away`. They
-  // count like owners; nobody reads what they keep.
+  // To be called after that: other living members take part, one for each owner in `away`, and for
+  // each of themselves that is in it. They count like owners; nobody reads what they keep.
   void address_stand_ins(ReplicaSet away);
   ReplicaSet stand_ins() const { return stand_ins_; }
   bool is_stand_in(uint32_t index) const { return (stand_ins_ >> index & 1) != 0; }

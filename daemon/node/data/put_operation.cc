@@ -44,7 +44,7 @@ void PutOperation::advance() {
 
       case Stage::kPlacing:
         if (begins_lifetime_anew()) break;
-        if (tally_.state() != QuorumTally::State::kMet && !may_go_on() && replace_full_owners()) {
+        if (tally_.state() != QuorumTally::State::kMet && !may_go_on() && replace_full()) {
           break;
         }
         switch (tally_.state()) {
@@ -116,12 +116,7 @@ void PutOperation::resend() {
     try_a_newer_version();
     return;
   }
-  if (level_.kind == Level::kSloppy && (awaited() & ~silent_) != 0) {
-    // Others take their part.
-    silent_ |= awaited();
-    stage_ = Stage::kAddressing;
-    return;
-  }
+  if (replace_silent()) return;
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (!tally_.agreed(i) && !tally_.failed(i) && reachable(i) &&
         may_resend(i, merge_.merge().record().size())) {
@@ -133,7 +128,7 @@ void PutOperation::resend() {
 void PutOperation::succeed() {
   answer(PutReply{.existed = has_existed(),
                   .version = version_,
-                  .kept_by = names(tally_.agreed_set() & stand_ins()),
+                  .kept_by = kept_by(),
                   .record_bytes = is_causal_ ? merge_.merge().record().size() : 0});
   finish();
 }
@@ -165,7 +160,7 @@ void PutOperation::give_up() {
 bool PutOperation::choose_owners() {
   was_taken_ = may_be_taken();
   address_owners(Rule::kJointWrites);
-  if (level_.kind == Level::kSloppy) address_stand_ins(~reachable() | silent_ | without_room_);
+  if (level_.kind == Level::kSloppy) choose_stand_ins();
   note_full_disks(without_room_);
   const auto quorum = quorum_of(level_);
   if (!quorum) {
@@ -215,16 +210,8 @@ bool PutOperation::may_go_on() const {
   return (stale_ != 0 && may_be_newer()) || met_causal_ || is_promised();
 }
 
-bool PutOperation::replace_full_owners() {
-  const ReplicaSet owners = full() & ~stand_ins() & ~without_room_;
-  if (level_.kind != Level::kSloppy || owners == 0 || !lacks_room(quorum_)) return false;
-  without_room_ |= owners;
-  stage_ = Stage::kAddressing;
-  return true;
-}
-
 bool PutOperation::may_be_newer() const {
-  if (!written_at_ms_ || purged_hlc_ == 0) return true;
+  if (purged_hlc_ == 0 || !(written_at_ms_ || is_handoff_)) return true;
   return !met_newer_ && majority().is_met_by(stale_ | tally_.agreed_set());
 }
 
@@ -350,21 +337,6 @@ void PutOperation::ask_leader() {
   }
   go_on_as(is_handoff_ ? AtomicTurn::As::kHandoff : AtomicTurn::As::kPut, merge.key(),
            std::move(command), level_);
-}
-
-void PutOperation::send_to_stand_in(uint32_t index) {
-  note_sent();
-  if (!is_self(index)) {
-    pb::Envelope message;
-    *message.mutable_handoff() = merge_.merge();
-    return send(index, message);
-  }
-  if (is_awaited(index)) return;  // storage always answers
-  const pb::ReplicaStatus status = services().missed.keep(merge_.merge());
-  if (status == pb::OK) return await(index);
-  if (note_refusal(index, status, view().epoch())) return;
-  tally_.fail(index);
-  if (status == pb::DISK_FULL) note_full_disks(1u << index);
 }
 
 void PutOperation::answer(Reply reply) {

@@ -88,11 +88,15 @@ class PutOperation : public Operation {
   // There is something to do other than to wait: write a newer version, or what the key's type asks
   // for.
   bool may_go_on() const;
-  // At level sloppy: begins an attempt in which others stand in for owners with full disks. False
-  // when that was tried before.
-  bool replace_full_owners();
-  // A write that counts as made earlier may get a version above the last purge only when no owner
-  // has anything newer than it says, as far as a majority of them knows.
+  // At level sloppy: these begin an attempt in which others stand in for members that have not
+  // taken the write in time, or have full disks. False when that was tried before.
+  bool replace_silent();
+  bool replace_full();
+  void choose_stand_ins();
+  // The stand-ins that have it; else those that may, since the owners have answered after all.
+  std::string kept_by() const;
+  // A write that was kept, or counts as made earlier, may get a version above the last purge only
+  // when no owner has anything newer than it says, as far as a majority of them knows.
   bool may_be_newer() const;
   // Tells of the owners that have not acknowledged it: they may miss it.
   void note_missed();
@@ -112,8 +116,9 @@ class PutOperation : public Operation {
   bool needs_version_ = true;    // the record is not made, or is to be made anew
   const bool is_handoff_;        // other members have kept the write, and one has asked for this
   bool is_kept_version_;         // sent as a repair, so that it replaces only what is older
-  ReplicaSet silent_ = 0;        // at level sloppy: owners that did not answer the last attempt
+  ReplicaSet silent_ = 0;        // at level sloppy: members that did not take an attempt in time
   ReplicaSet without_room_ = 0;  // likewise: those with full disks
+  std::string asked_to_keep_;    // likewise: the names of the last stand-ins
   storage::Version version_;
   storage::Version first_version_;  // of the first attempt
   std::vector<uint64_t> sent_;      // HLCs of the versions that some replica may have
