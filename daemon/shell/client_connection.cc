@@ -243,6 +243,11 @@ bool ClientConnection::flush(size_t commands_max) {
 
 void ClientConnection::note_unfinished() {
   const bool waits_for_client = running_ == 0 && !paused_;
+  if (session_.input_bytes() < kUnfinishedBytesMin) {
+    input_since_ms_ = 0;
+  } else if (input_since_ms_ == 0) {
+    input_since_ms_ = uv_now(socket_->loop);
+  }
   if (!waits_for_client ||
       session_.input_bytes() + session_.waiting_bytes() < kUnfinishedBytesMin) {
     unfinished_since_ms_ = 0;

@@ -95,6 +95,9 @@ class ClientConnection : private resp::SessionEnv {
     return paused_ ? 0 : unfinished_since_ms_;
   }
 
+  // Since when it holds much input, whoever is slow. 0: it does not.
+  uint64_t input_since_ms() const { return input_since_ms_; }
+
   // It has closed its side, and still has commands or answers here. It may wait for these, or be
   // gone. May cost a system call.
   bool has_hung_up();
@@ -151,6 +154,7 @@ class ClientConnection : private resp::SessionEnv {
   size_t thrown_away_ = 0;        // bytes, while draining
   uint64_t draining_since_ms_ = 0;
   uint64_t unfinished_since_ms_ = 0;
+  uint64_t input_since_ms_ = 0;
   uint64_t unanswered_since_ms_ = 0;
   size_t received_since_ = 0;  // bytes, since then
   bool tls_begun_ = false;

@@ -25,8 +25,9 @@ constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging i
 constexpr uint64_t kTurnNsMax = 10'000'000;
 // A client with more commands than these goes on in the line of the busy ones.
 constexpr size_t kQuickCommandsMax = 4;
-constexpr uint64_t kAheadWeightMs = 1000;  // see cut_off_heaviest()
-constexpr uint64_t kRefusalsLogged = 10;   // a second; strangers must not fill the log
+constexpr uint64_t kAheadWeightMs = 1000;       // see cut_off_heaviest()
+constexpr uint64_t kInputWeightMsMax = 10'000;  // a steady pipeline always holds some
+constexpr uint64_t kRefusalsLogged = 10;        // a second; strangers must not fill the log
 
 }  // namespace
 
@@ -280,15 +281,18 @@ void ClientServer::cut_off(Connections::iterator at, std::string_view why) {
 
 // Each client is within its own limits, but many together may hold too much. Bytes count for as
 // long as their client has stalled, or one that reads a large answer would go before many that read
-// none. Likewise those go first who ask for more before they have their answers.
+// none. Likewise those go first who ask for more before they have their answers. Input counts
+// for as long as it is held, or each new upload would go before many old and smaller ones.
 void ClientServer::cut_off_heaviest() {
   const auto weight = [now_ms = uv_now(loop_)](const auto& entry) {
-    const uint64_t since_ms = entry.second->stalled_since_ms();
-    const uint64_t at_least_ms = entry.second->asks_ahead() ? kAheadWeightMs : 1;
-    const size_t bytes = entry.second->counted_bytes + entry.second->announced_bytes();
-    return entry.second->counted_bytes == 0
+    const ClientConnection& connection = *entry.second;
+    const auto age = [now_ms](uint64_t since_ms) { return since_ms != 0 ? now_ms - since_ms : 0; };
+    const uint64_t ms = std::max(age(connection.stalled_since_ms()),
+                                 std::min(age(connection.input_since_ms()), kInputWeightMsMax));
+    const size_t bytes = connection.counted_bytes + connection.announced_bytes();
+    return connection.counted_bytes == 0
                ? 0
-               : bytes * (at_least_ms + (since_ms != 0 ? now_ms - since_ms : 0));
+               : bytes * (ms + (connection.asks_ahead() ? kAheadWeightMs : 1));
   };
   cut_off(std::ranges::max_element(connections_, {}, weight), "it holds most for longest");
 }

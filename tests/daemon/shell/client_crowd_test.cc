@@ -277,6 +277,27 @@ TEST_CASE("client crowd: uploads count with what they announce when one has to b
   CHECK_FALSE(writer.closed);
 }
 
+TEST_CASE("client crowd: old uploads are cut off before a new and larger one") {
+  ClientLimits limits;
+  limits.held_bytes_max = 10 << 20;
+  Daemon daemon(limits);
+  daemon.answering = false;
+  Client writer(daemon);
+  std::deque<Client> others;
+  for (int i = 0; i < 18; ++i) others.emplace_back(daemon);
+  const std::string command = set_command("k", std::string(500'000, 'v'));
+  // While a request of theirs runs, they do not count as stalled.
+  for (Client& other : others) other.write("GET a\r\n" + command.substr(0, 490'000));
+  const auto later = std::chrono::steady_clock::now() + std::chrono::seconds(3);
+  REQUIRE(daemon.run_until([&] { return std::chrono::steady_clock::now() > later; }));
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().held_bytes > 18 * 490'000; }));
+  REQUIRE(daemon.server->stats().cut_off == 0);
+  writer.write(set_command("k", std::string(3 << 20, 'v')));
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() == 19 || writer.closed; }));
+  CHECK(daemon.server->stats().cut_off > 0);
+  CHECK_FALSE(writer.closed);
+}
+
 TEST_CASE("client crowd: clients that have hung up do not keep the places of new ones") {
   Daemon daemon({.clients_max = 16});
   daemon.answering = false;
