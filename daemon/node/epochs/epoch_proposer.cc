@@ -25,9 +25,10 @@ void EpochProposer::propose(Proposal proposal) {
     wrong = kForkedWords;
     kind = Kind::kRefused;  // the others should not change the topology, either
   } else if (!membership::is_voter(*self)) {
-    wrong = "this daemon has no vote yet; ask another member";
-    if (!context_.config.repairs.empty())
-      wrong += ". If all are lost, its folder lost-store may hold the keys (docs/OPERATIONS.md)";
+    wrong = std::string("this daemon has no vote yet; ask another member. If all are lost, ") +
+            (context_.config.repairs.empty() ? "torc salvage reads the keys that it has got"
+                                             : "its folder lost-store may hold the keys") +
+            " (docs/OPERATIONS.md)";
   } else if (proposals_.size() == kProposalsMax) {
     wrong = "too many changes wait on this daemon";
   }
