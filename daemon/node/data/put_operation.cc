@@ -24,6 +24,7 @@ PutOperation::PutOperation(OperationServices& services, RequestId request_id, ui
       written_at_ms_(request.written_at_ms) {
   // The value that it is about is with the owners.
   if (expiry_of_ && level_.kind == Level::kSloppy) level_ = {};
+  if (is_handoff_) written_at_ms_ = storage::Hlc::to_ms(version_.hlc);
   if (request.expires_at_ms) expires_at_ = expiry_at(*request.expires_at_ms);
   merge_.mutable_merge()->set_key(std::move(request.key));
 }
@@ -211,7 +212,7 @@ bool PutOperation::may_go_on() const {
 }
 
 bool PutOperation::may_be_newer() const {
-  if (purged_hlc_ == 0 || !(written_at_ms_ || is_handoff_)) return true;
+  if (!written_at_ms_ || purged_hlc_ == 0) return true;
   return !met_newer_ && majority().is_met_by(stale_ | tally_.agreed_set());
 }
 
@@ -315,7 +316,7 @@ void PutOperation::ask_leader() {
   const pb::MergeRequest& merge = merge_.merge();
   pb::AtomicCommand command;
   for (const uint64_t hlc : sent_) command.add_sent_as(hlc);
-  if (written_at_ms_ || (is_handoff_ && is_kept_version_)) {
+  if (written_at_ms_) {
     command.set_kept_hlc(first_version_.hlc);
     command.set_kept_node(first_version_.node.value);
   }

@@ -129,7 +129,7 @@ class PutOperation : public Operation {
   ReplicaSet stale_ = 0;  // owners that hold a newer version
   // A replica that stores a newer version has joined this write to it, or has no more use for it.
   bool stale_is_stored_;
-  std::optional<int64_t> written_at_ms_;  // as in PutRequest
+  std::optional<int64_t> written_at_ms_;  // as in PutRequest; of a handoff, too
   uint64_t purged_hlc_ = 0;               // a replica has purged the key up to here
   bool met_newer_ = false;                // a replica has a newer version
   bool met_causal_ = false;               // an owner refuses it, since the key is causal there

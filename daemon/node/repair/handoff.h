@@ -3,8 +3,8 @@
 // it is durable. Until it is handed over nobody can read it.
 //
 // It keeps its version, so a newer value of its key wins. When the owners have purged deletions
-// that are newer than it (purge_fence.h), nobody knows whether it was deleted; it then becomes a
-// new write.
+// that are newer than it (purge_fence.h), nobody knows whether it was deleted; it then gets the
+// lowest version that they still take, unless they hold a newer value.
 //
 // A daemon that leaves the cluster does not wait for the owners: other members take over what it
 // keeps. Driven by its Node.

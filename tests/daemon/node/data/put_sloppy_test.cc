@@ -100,7 +100,12 @@ TEST_CASE("sloppy: after a purge a kept write is made anew, unless an owner has 
     env.reply_merge(3, env.take_merge(3).operation(), pb::OUTDATED, version_at(200, 3));
     env.run_storage();
     env.wait_ms(1000);
-    CHECK((env.sent_to(3) == 0) == has_newer);
+    REQUIRE((env.sent_to(3) == 0) == has_newer);
+    if (has_newer) continue;
+    // Whatever is written from now on is newer, however long this takes to arrive.
+    const pb::MergeRequest again = env.take_merge(3);
+    CHECK(again.kind() == pb::MergeRequest::REPAIR);
+    CHECK(storage::Hlc::to_ms(storage::RecordView::parse(again.record())->version.hlc) == 1);
   }
 }
 
