@@ -290,6 +290,10 @@ void DiskDoubt::repair() {
     if (!context_.is_doubtful && comparison_ == Comparison::kNone) comparison_ = Comparison::kDue;
     return;
   }
+  // The comparison has made the others read their copies, which may have turned out damaged.
+  for (const auto& [member, answer] : answers_) {
+    if (answers(member) && answer.at <= compared_at_) return;
+  }
   if (lacks_epoch()) return;  // in that one it may be the only owner
   // Nobody can take the place of one that leaves; the others have its data. But if its place was
   // being taken at its own address, that daemon has ended, and the copy begins again.
@@ -322,7 +326,9 @@ bool DiskDoubt::take_wants_comparison() {
 }
 
 void DiskDoubt::on_compared() {
-  if (comparison_ == Comparison::kRuns) comparison_ = Comparison::kDone;
+  if (comparison_ != Comparison::kRuns) return;
+  comparison_ = Comparison::kDone;
+  compared_at_ = context_.now.at;
 }
 
 // ---- What others and operators ask
@@ -369,7 +375,10 @@ void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unaske
   answer.set_asker(asker);
   answer.set_seen(seen.stored);
   answer.set_start(seen.start);
-  answer.set_is_sound(is_sound() && std::ranges::count(history_.spared(), member.value) == 0);
+  // A read has met damage, and on_damage() is yet to come.
+  const bool has_met_damage = !context_.unreadable.empty() && context_.config.self_repair;
+  answer.set_is_sound(is_sound() && !has_met_damage &&
+                      std::ranges::count(history_.spared(), member.value) == 0);
   answer.set_skips_damage(context_.skips_damage && !context_.is_doubtful);
   answer.set_serves_catch_up(true);
   answer.set_epoch(context_.view->epoch());

@@ -163,6 +163,7 @@ class DiskDoubt final : public Part {
   std::set<NodeId> sources_;      // to catch up with now
   std::set<NodeId> silent_;       // that did not answer then, or are of a version that cannot
   Comparison comparison_ = Comparison::kNone;
+  Instant compared_at_{};
   std::string alarm_;    // the one that stands
   std::string repairs_;  // likewise
   std::string behind_;   // likewise
