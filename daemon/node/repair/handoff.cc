@@ -1,6 +1,5 @@
 #include "daemon/node/repair/handoff.h"
 
-#include <functional>
 #include <utility>
 
 #include "storage/record.h"
@@ -45,6 +44,8 @@ pb::ReplicaStatus Handoff::keep(const pb::MergeRequest& write, Address asker) {
   log_.set_next(number + 1);
   log_.set_bytes(log_.bytes() + entry.size());
   storing_.emplace(number, Asker{write.operation(), std::move(asker)});
+  if (const auto record = storage::RecordView::parse(write.record()))
+    note_write(write.key(), record->version, number);
   context_.submit(*this, kNumbers + number,
                   storage::WriteMeta{{{name_of(number), std::move(entry)}, encode_log()}});
   return pb::OK;
@@ -65,6 +66,8 @@ void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     const auto stored = storing_.extract(number);
     // A write that failed may be there all the same; then it is handed over like the others.
     kept_.insert(number);
+    if (!result.status.ok())
+      std::erase_if(newest_, [&](const auto& of) { return of.second.number == number; });
     look_at(context_.now.at + kRetry);
     return tell(stored.mapped(), result.status.ok() ? pb::OK : pb::STORAGE_ERROR);
   }
@@ -83,6 +86,7 @@ void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (read->values[0]) log_.ParseFromString(*read->values[0]);
   for (uint64_t number = log_.first(); number < log_.next(); ++number) kept_.insert(number);
   loaded_ = true;
+  is_surveyed_ = kept_.empty();
   if (!kept_.empty()) look_at(context_.now.at + kRetry);
 }
 
@@ -125,6 +129,13 @@ void Handoff::read_batch() {
   context_.submit(*this, kBatch, std::move(read));
 }
 
+const Handoff::Newest& Handoff::note_write(const std::string& key, const storage::Version& version,
+                                           uint64_t number) {
+  Newest& newest = newest_[key];
+  if (version >= newest.version) newest = {version, number};
+  return newest;
+}
+
 void Handoff::hand_over(const storage::ReadMetaResult& read) {
   for (size_t i = 0; i < reading_.size(); ++i) {
     pb::MergeRequest write;
@@ -135,8 +146,13 @@ void Handoff::hand_over(const storage::ReadMetaResult& read) {
       remove(reading_[i], entry.size());
       continue;
     }
-    // Those before the newest one of a key have to wait: they could become new writes above it.
-    if (!tried_.insert(std::hash<std::string>()(write.key())).second) continue;
+    // An older one could get a version above the newest one, also where it is passed on to.
+    const Newest& newest = note_write(write.key(), record->version, reading_[i]);
+    if (record->version < newest.version) {
+      if (!storing_.contains(newest.number)) remove(reading_[i], entry.size());
+      continue;
+    }
+    if (!is_surveyed_) continue;
     running_.emplace(reading_[i], entry.size());
     if (is_leaving()) {
       healer_.relay(*this, reading_[i], std::move(write));
@@ -167,9 +183,12 @@ void Handoff::go_on() {
   if (!running_.empty()) return;
   if (!kept_.empty() && *kept_.begin() < position_) return read_batch();
   // The pass is over.
-  tried_.clear();
   position_ = 0;
-  const bool has_helped = std::exchange(has_removed_, false);
+  std::erase_if(newest_, [this](const auto& of) {
+    return !kept_.contains(of.second.number) && !storing_.contains(of.second.number);
+  });
+  const bool has_helped = std::exchange(has_removed_, false) || !is_surveyed_;
+  is_surveyed_ = true;
   if (!kept_.empty()) look_at(context_.now.at + (has_helped ? Duration(0) : kRetry));
 }
 

@@ -58,6 +58,11 @@ class Handoff final : public Part, public HealClient {
     Address address;  // none: this daemon
   };
 
+  struct Newest {
+    storage::Version version{};
+    uint64_t number = 0;
+  };
+
   // Cookies of the disk; anything above is the number of a write, plus this.
   enum Task : uint64_t { kLog, kBatch, kRemoved, kNumbers };
 
@@ -67,8 +72,12 @@ class Handoff final : public Part, public HealClient {
   std::pair<std::string, std::string> encode_log() const;
   void look_at(Instant time);
   bool is_leaving() const;
-  // Reads the next writes of a pass through all of them, from the newest to the oldest.
+  // Reads the next writes of a pass through all of them, from the last to the first.
   void read_batch();
+  // Returns the newest write of its key that is known here. Those that a leaving member has passed
+  // on come in any order, so the numbers do not tell.
+  const Newest& note_write(const std::string& key, const storage::Version& version,
+                           uint64_t number);
   void hand_over(const storage::ReadMetaResult& read);
   // With the pass, or the next one, unless something is under way.
   void go_on();
@@ -83,10 +92,11 @@ class Handoff final : public Part, public HealClient {
   std::map<uint64_t, Asker> storing_;  // by number
   std::set<uint64_t> kept_;            // numbers of durable writes; some may turn out to be missing
   uint64_t position_ = 0;              // of the pass, which goes on below it
-  std::set<size_t> tried_;             // hashes of the keys that this pass has met
-  bool has_removed_ = false;           // some write, in this pass
-  std::vector<uint64_t> reading_;      // numbers
-  std::map<uint64_t, size_t> running_;  // that are being handed over, and their bytes
+  std::map<std::string, Newest> newest_;  // by key; also those that this pass has handed over
+  bool is_surveyed_ = false;              // `newest_` covers the writes from before the start
+  bool has_removed_ = false;              // some write, in this pass
+  std::vector<uint64_t> reading_;         // numbers
+  std::map<uint64_t, size_t> running_;    // that are being handed over, and their bytes
   std::optional<Instant> dismissed_at_{};
   std::string stuck_;  // the current alarm; empty: none
   Deadlines::Handle timer_ = 0;

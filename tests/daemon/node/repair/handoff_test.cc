@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "storage/key_codec.h"
 #include "tests/daemon/node/data/data_env.h"
 
 namespace torc::node {
@@ -28,6 +29,36 @@ TEST_CASE("handoff: while the disk is nearly full, no writes are kept for others
   CHECK(handoff.writes() == 1);
   CHECK(keep(Replica::kDiskReserveMax * 2) == pb::OK);
   CHECK(handoff.writes() == 2);
+}
+
+TEST_CASE("handoff: only the newest write of a key goes on, in whichever order they were kept") {
+  for (const bool is_from_before_start : {false, true}) {
+    DataEnv env;
+    Healer healer(*env.coordinator);
+    Handoff handoff(env.context, env.replica, healer, *env.coordinator);
+    std::vector<pb::MergeRequest> writes(3);
+    pb::HandoffLog log;
+    for (const uint64_t hlc : {6, 7, 5}) {
+      pb::MergeRequest& write = writes[log.next()];
+      write.set_key("k");
+      write.set_record(record_of("v", version_at(hlc, 2)));
+      const std::string name = "handoff/" + std::to_string(log.next());
+      log.set_next(log.next() + 1);
+      const std::vector<storage::Mutation> stored{
+          {storage::meta_key(name), write.SerializeAsString()},
+          {storage::meta_key(Handoff::kLogName), log.SerializeAsString()}};
+      if (is_from_before_start) REQUIRE(env.engine.write(stored, true).ok());
+    }
+    handoff.start();
+    env.run_storage();
+    for (size_t i = 0; i < writes.size() && !is_from_before_start; ++i) handoff.keep(writes[i]);
+    for (int ms = 0; ms < 3000 && env.sent.empty(); ms += 10) {
+      env.wait_ms(10);
+      env.run_storage();
+    }
+    CHECK(env.take_merge(2).record() == writes[1].record());
+    CHECK(handoff.writes() == 1);
+  }
 }
 
 // n1 is the only member that could stand in for two dead owners.
