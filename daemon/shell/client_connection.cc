@@ -182,7 +182,7 @@ std::string_view ClientConnection::decrypt(std::string_view bytes) {
 }
 
 bool ClientConnection::write_output() {
-  if (!session_.output().empty()) unanswered_since_ms_ = 0;
+  if (!session_.output().empty()) unanswered_since_ms_ = input_since_ms_ = 0;
   if (writer_.busy()) return true;
   if (tls_ && !tls_failed_ && !session_.output().empty()) tls_->send(session_.output());
   if (!writer_.write(tls_ ? tls_->output() : session_.output())) return false;

@@ -95,7 +95,7 @@ class ClientConnection : private resp::SessionEnv {
     return paused_ ? 0 : unfinished_since_ms_;
   }
 
-  // Since when it holds much input, whoever is slow. 0: it does not.
+  // Since when it holds much input and has got no answer, whoever is slow. 0: it does not.
   uint64_t input_since_ms() const { return input_since_ms_; }
 
   // It has closed its side, and still has commands or answers here. It may wait for these, or be

@@ -298,6 +298,27 @@ TEST_CASE("client crowd: old uploads are cut off before a new and larger one") {
   CHECK_FALSE(writer.closed);
 }
 
+TEST_CASE("client crowd: the input of a pipeline that gets its answers does not grow old") {
+  Daemon daemon({.held_bytes_max = 10 << 20});
+  const auto wait_ms = [&](int ms) {
+    const auto later = std::chrono::steady_clock::now() + std::chrono::milliseconds(ms);
+    REQUIRE(daemon.run_until([&] { return std::chrono::steady_clock::now() > later; }));
+  };
+  const std::string small = set_command("k", std::string(500'000, 'v'));
+  const std::string large = set_command("k", std::string(3 << 20, 'v'));
+  Client steady(daemon);
+  steady.write(small.substr(0, 499'000));
+  std::deque<Client> others;
+  for (int i = 0; i < 18; ++i) others.emplace_back(daemon).write(small.substr(0, 490'000));
+  wait_ms(3000);
+  steady.write(small.substr(499'000) + large.substr(0, 8000));
+  REQUIRE(daemon.run_until([&] { return steady.received == "+OK\r\n"; }));
+  steady.write(large.substr(8000));
+  REQUIRE(daemon.run_until([&] { return steady.received.size() > 5 || steady.closed; }));
+  CHECK(daemon.server->stats().cut_off > 0);
+  CHECK_FALSE(steady.closed);
+}
+
 TEST_CASE("client crowd: clients that have hung up do not keep the places of new ones") {
   Daemon daemon({.clients_max = 16});
   daemon.answering = false;
