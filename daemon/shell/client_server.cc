@@ -26,7 +26,7 @@ constexpr uint64_t kTurnNsMax = 10'000'000;
 // A client with more commands than these goes on in the line of the busy ones.
 constexpr size_t kQuickCommandsMax = 4;
 constexpr uint64_t kAheadWeightMs = 1000;       // see cut_off_heaviest()
-constexpr uint64_t kInputWeightMsMax = 10'000;
+constexpr uint64_t kInputWeightMsMax = 10'000;  // likewise
 constexpr uint64_t kRefusalsLogged = 10;        // a second; strangers must not fill the log
 
 }  // namespace
