@@ -17,6 +17,11 @@ std::string times(int count, const std::string& text) {
   return all;
 }
 
+void run_for(Daemon& daemon, std::chrono::milliseconds time) {
+  const auto later = std::chrono::steady_clock::now() + time;
+  REQUIRE(daemon.run_until([&] { return std::chrono::steady_clock::now() > later; }));
+}
+
 TEST_CASE("client crowd: the node hears of a client that hangs up before it has its answers") {
   Daemon daemon;
   Client served(daemon);
@@ -288,8 +293,7 @@ TEST_CASE("client crowd: old uploads are cut off before a new and larger one") {
   const std::string command = set_command("k", std::string(500'000, 'v'));
   // While a request of theirs runs, they do not count as stalled.
   for (Client& other : others) other.write("GET a\r\n" + command.substr(0, 490'000));
-  const auto later = std::chrono::steady_clock::now() + std::chrono::seconds(3);
-  REQUIRE(daemon.run_until([&] { return std::chrono::steady_clock::now() > later; }));
+  run_for(daemon, std::chrono::seconds(3));
   REQUIRE(daemon.run_until([&] { return daemon.server->stats().held_bytes > 18 * 490'000; }));
   REQUIRE(daemon.server->stats().cut_off == 0);
   writer.write(set_command("k", std::string(3 << 20, 'v')));
@@ -300,17 +304,13 @@ TEST_CASE("client crowd: old uploads are cut off before a new and larger one") {
 
 TEST_CASE("client crowd: the input of a pipeline that gets its answers does not grow old") {
   Daemon daemon({.held_bytes_max = 10 << 20});
-  const auto wait_ms = [&](int ms) {
-    const auto later = std::chrono::steady_clock::now() + std::chrono::milliseconds(ms);
-    REQUIRE(daemon.run_until([&] { return std::chrono::steady_clock::now() > later; }));
-  };
   const std::string small = set_command("k", std::string(500'000, 'v'));
   const std::string large = set_command("k", std::string(3 << 20, 'v'));
   Client steady(daemon);
   steady.write(small.substr(0, 499'000));
   std::deque<Client> others;
   for (int i = 0; i < 18; ++i) others.emplace_back(daemon).write(small.substr(0, 490'000));
-  wait_ms(3000);
+  run_for(daemon, std::chrono::seconds(3));
   steady.write(small.substr(499'000) + large.substr(0, 8000));
   REQUIRE(daemon.run_until([&] { return steady.received == "+OK\r\n"; }));
   steady.write(large.substr(8000));

@@ -16,6 +16,14 @@ pb::Envelope gossip_of(uint32_t member) {
   return message;
 }
 
+// The heir of this member asks for a copy, long enough for an alarm.
+void ask_in_vain(DataEnv& env, ServiceWatch& watch, int member) {
+  for (int second = 0; second < 12; ++second) {
+    watch.on_heir(id_of(member));
+    env.wait_ms(1000);
+  }
+}
+
 TEST_CASE("service watch: members that do not know the time count, as their gossip tells") {
   DataEnv env;
   ServiceWatch watch(env.context);
@@ -135,10 +143,7 @@ TEST_CASE("service watch: in a cluster of two it advises force only if this one 
     env.set_view(2, {.replication = replication});
     ServiceWatch watch(env.context);
     watch.start();
-    for (int second = 0; second < 12; ++second) {
-      watch.on_heir(id_of(2));
-      env.wait_ms(1000);
-    }
+    ask_in_vain(env, watch, 2);
     REQUIRE(env.context.alarms.size() == 1);
     CHECK(env.context.alarms.front().contains("remove --force") == (replication == 2));
   }
@@ -232,10 +237,7 @@ TEST_CASE("service watch: no alarm tells of the wait of a member that is one no 
   DataEnv env(4);
   ServiceWatch watch(env.context);
   watch.start();
-  for (int second = 0; second < 12; ++second) {
-    watch.on_heir(id_of(4));
-    env.wait_ms(1000);
-  }
+  ask_in_vain(env, watch, 4);
   REQUIRE(env.context.alarms.size() == 1);
   env.context.view = DataEnv(3).context.view;
   env.wait_ms(1000);
