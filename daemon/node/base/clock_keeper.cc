@@ -13,6 +13,7 @@ void ClockKeeper::start(uint64_t stored_ceiling) {
   // This daemon may have used every time up to the ceiling before its restart.
   context_.hlc.observe(stored_ceiling);
   ceiling_ = stored_ceiling;
+  started_at_ms_ = context_.monotonic_ms();
   if (stored_ceiling != 0 || context_.config.join.empty()) raise_ceiling();
 }
 
@@ -36,9 +37,14 @@ bool ClockKeeper::covers(uint64_t hlc) {
 
 void ClockKeeper::keep_ahead() {
   const uint64_t latest = context_.clock();
-  const bool enough =
-      ceiling_ > latest && ceiling_ - latest >= storage::Hlc::from_ms(kCeilingLeftMsMin);
-  if (!enough) raise_ceiling();
+  if (ceiling_ <= latest || ceiling_ - latest < room() / 2) raise_ceiling();
+}
+
+uint64_t ClockKeeper::room() const {
+  const int64_t lead_ms = storage::Hlc::to_ms(context_.clock()) - context_.time_ms();
+  const int64_t uptime_ms = context_.monotonic_ms() - started_at_ms_;
+  return storage::Hlc::from_ms(
+      std::max(kCeilingAheadMs - lead_ms, std::clamp(uptime_ms / 4, kRoomMsMin, kRoomMsMax)));
 }
 
 void ClockKeeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
@@ -52,7 +58,7 @@ void ClockKeeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& r
 void ClockKeeper::raise_ceiling() {
   if (proposed_ != 0) return;
   const uint64_t latest = context_.clock();
-  const uint64_t ahead = storage::Hlc::from_ms(kCeilingAheadMs);
+  const uint64_t ahead = room();
   constexpr uint64_t kEndOfTime = std::numeric_limits<uint64_t>::max();
   proposed_ = latest > kEndOfTime - ahead ? kEndOfTime : latest + ahead;
   context_.submit(*this, 0,

@@ -16,10 +16,13 @@ class ClockKeeper final : public Part {
  public:
   // The durable name under which the ceiling is kept, as a durable_counter.
   static constexpr std::string_view kCeilingName = "hlc_ceiling";
-  // How far ahead of the clock the ceiling is stored, and how much must be left before it is
-  // raised. A restart moves the clock of the whole cluster up to the ceiling.
+  // How far ahead of the cluster's time the ceiling is stored; it is raised when half is left.
+  // A restart moves the clock of the whole cluster up to the ceiling.
   static constexpr int64_t kCeilingAheadMs = 4'000;
-  static constexpr int64_t kCeilingLeftMsMin = 2'000;
+  // A clock that is ahead of the time gets less room, and a daemon that has just started less
+  // again: a quarter of its uptime. So the leads of many restarts do not add up.
+  static constexpr int64_t kRoomMsMin = 10;
+  static constexpr int64_t kRoomMsMax = 1'000;
 
   explicit ClockKeeper(NodeContext& context) : context_(context) {}
 
@@ -50,10 +53,13 @@ class ClockKeeper final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
+  // How far above the clock a new ceiling is, as a difference of HLCs.
+  uint64_t room() const;
   void raise_ceiling();
 
   NodeContext& context_;
-  uint64_t ceiling_ = 0;  // durable
+  int64_t started_at_ms_ = 0;  // monotonic
+  uint64_t ceiling_ = 0;       // durable
   bool raised_ = false;
   uint64_t proposed_ = 0;  // being stored; 0: no write is in flight
 };

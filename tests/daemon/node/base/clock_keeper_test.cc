@@ -52,6 +52,19 @@ TEST_CASE(
   CHECK(clock.mint().value() > stored);
 }
 
+TEST_CASE("clock keeper: the leads of quick restarts do not add up") {
+  DataEnv env;
+  uint64_t stored = 0;
+  for (int start = 0; start < 20; ++start) {
+    ClockKeeper clock(env.context);
+    clock.start(stored);
+    stored = proposed_ceiling(env);
+    env.submitted.clear();
+    env.wait_ms(100);
+  }
+  CHECK(Hlc::to_ms(stored) - env.context.time_ms() <= ClockKeeper::kCeilingAheadMs);
+}
+
 TEST_CASE("clock keeper: a member that names an implausible time does not move it") {
   DataEnv env;
   const uint64_t before = env.context.clock();
@@ -82,9 +95,10 @@ TEST_CASE(
     "clock keeper: when another clock pushed it past the ceiling, it waits for a higher one") {
   DataEnv env;
   const uint64_t far = Hlc::from_ms(DataEnv::kStartWallMs) + Hlc::from_ms(3'600'000);
+  env.wait_ms(10'000);
   env.context.hlc.observe(far);
   CHECK_FALSE(env.clock.mint().has_value());
-  CHECK(proposed_ceiling(env) == far + Hlc::from_ms(ClockKeeper::kCeilingAheadMs));
+  CHECK(proposed_ceiling(env) == far + Hlc::from_ms(ClockKeeper::kRoomMsMax));
   env.run_storage();
   CHECK(env.clock.mint().value() > far);
 }
