@@ -47,8 +47,9 @@ void AtomicRound::advance() {
         address_owners(Rule::kJointWrites);
         if (!check_reachable(majority())) return;
         is_prepared_ = false;
-        // Promises count only among the owners that gave them.
-        if (work_.lead && work_.lead->epoch < view().changed_at(partition())) {
+        // Promises count only among the owners that gave them, and until these close.
+        if (work_.lead && (work_.lead->epoch < view().changed_at(partition()) ||
+                           services().replica.is_closed_to(work_.lead->ballot))) {
           work_.lead.reset();
         }
         stage_ = work_.lead ? Stage::kDeciding : Stage::kCalling;

@@ -143,6 +143,8 @@ class Replica final : public Part {
                                ReadCommand command);
   // When a request for a promise was refused: as in pb::ReadReply.
   uint64_t promised() const { return std::max(promises_.newest(), fence_.refused()); }
+  // Nothing is promised or written under such a ballot any more.
+  bool is_closed_to(const storage::Version& ballot) const { return ballot.hlc <= fence_.refused(); }
   pb::ReplicaStatus read_page_local(const pb::PageRequest& request);
 
   // NodeContext::disk has changed. New values are refused while little of the disk is free; what is

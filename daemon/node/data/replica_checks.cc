@@ -89,7 +89,7 @@ pb::ReplicaStatus Replica::prepare_read(const std::string& key, uint64_t closed,
                                         const storage::Version& ballot, bool yields) {
   if (!fence_.close(closed)) return pb::BUSY;
   if (!ballot) return pb::OK;
-  if (ballot.hlc <= fence_.refused()) return pb::PROMISED;
+  if (is_closed_to(ballot)) return pb::PROMISED;
   if (!clock_.covers(ballot.hlc)) return pb::BUSY;
   return promises_.promise(key, ballot, yields) ? pb::OK : pb::PROMISED;
 }
@@ -124,7 +124,7 @@ pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeComm
   bool may_store = false;
   if (command.kind == pb::MergeRequest::ATOMIC) {
     // What has purged the key since may have let plain writes in.
-    if (command.ballot.hlc <= fence_.refused()) return pb::CLOSED;
+    if (is_closed_to(command.ballot)) return pb::CLOSED;
     const bool is_alive = command.alive_until == 0 || command.alive_until > expiry_.floor();
     const Instant round_ends = context_.now.at + request_timeout(*context_.view);
     may_store = (is_alive && promises_.accept(key, command.ballot, command.version, round_ends)) ||
