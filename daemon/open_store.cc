@@ -120,6 +120,8 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
       fs::exists(dir / storage::kAcceptLossFile, error) && !storage::RocksEngine::is_new(dir);
   const bool is_unmarked = storage::has_lost_synced_file(dir);
   if (is_unmarked && !is_accepted && !past.has_copies) return std::unexpected(unmarked_store(dir));
+  if (Status kept = storage::keep_sign_of_repair(dir); !kept.ok())
+    return std::unexpected(std::move(kept));
   auto engine = storage::RocksEngine::open(
       dir, memory, is_accepted ? storage::LogLoss::kGiveUp : storage::LogLoss::kRefuse);
   const bool is_damaged = !engine && engine.error().code() == StatusCode::kCorruption;
@@ -147,7 +149,9 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                "data directory " + config.data_dir +
                    " has lost its store, and the file PLACE, which says whose it was"));
   }
-  const bool has_copies = past.has_copies || cluster.has_other_owners;  // PLACE may be older
+  // PLACE may be older than the topology. Without both, the others may still know this daemon.
+  const bool may_be_member = !cluster.is_there && !config.bootstrap && has_identity(**engine);
+  const bool has_copies = past.has_copies || cluster.has_other_owners || may_be_member;
   Status noted;
   if (storage::is_repaired_by_hand(config.data_dir)) {
     noted = note_repair_by_hand(**engine, config.data_dir, has_copies);

@@ -24,6 +24,8 @@ namespace fs = std::filesystem;
 // after the store, so a directory that has it but no store has lost it.
 constexpr std::string_view kFormatFile = "FORMAT";
 constexpr std::string_view kFormatPrefix = "torc data format ";
+// RocksDB begins a store with it, and a repair, and goes on with another one at once.
+constexpr std::string_view kFirstManifest = "MANIFEST-000001";
 constexpr uint64_t kOpenBytes = 4 << 20;  // what opening takes beside the logs
 
 Status errno_status(const std::string& what) {
@@ -118,6 +120,19 @@ std::optional<uint64_t> lock_inode(const fs::path& dir) {
   return inode || errno != ENOENT ? inode : 0;
 }
 
+Status keep_sign_of_repair(const fs::path& dir) {
+  std::error_code error;
+  if (!fs::exists(dir / kFirstManifest, error) || !has_tables(dir)) return {};
+  std::string current;
+  std::ifstream(dir / "CURRENT") >> current;
+  if (current.empty() || current == kFirstManifest) return {};
+  const fs::path lost = dir / "lost";
+  if (Status made = create_dir_durably(lost); !made.ok()) return made;
+  fs::rename(dir / kFirstManifest, lost / kFirstManifest, error);
+  if (!error) return sync_path(lost);
+  return {StatusCode::kIoError, "cannot write to " + lost.string() + ": " + error.message()};
+}
+
 bool is_repaired_by_hand(const fs::path& dir) {
   std::error_code error;
   const fs::directory_iterator files(dir / "lost", error);
@@ -164,7 +179,7 @@ bool has_part_of_store(const fs::path& dir) {
   const fs::directory_iterator files(dir, error);
   return has_records(dir) || std::ranges::any_of(files, [](const auto& file) {
            const std::string name = file.path().filename();
-           return name.starts_with("MANIFEST-") && name != "MANIFEST-000001";
+           return name.starts_with("MANIFEST-") && name != kFirstManifest;
          });
 }
 

@@ -70,8 +70,11 @@ bool has_room_to_rewrite(const std::filesystem::path& dir);
 // hold to tables, and a new log and manifest.
 Status check_room_to_open(const std::filesystem::path& dir);
 
-// `ldb repair` drops what it cannot read, and leaves the folder `lost`. The second function gives
-// that another name, once the store has noted its loss.
+// `ldb repair` drops what it cannot read. It leaves the folder `lost` if it had files to put there,
+// and always a spare manifest, which RocksDB deletes as it opens: so before that, the first
+// function moves it to `lost`. The last one gives that folder another name, once the store has
+// noted its loss.
+Status keep_sign_of_repair(const std::filesystem::path& dir);
 bool is_repaired_by_hand(const std::filesystem::path& dir);
 Status end_repair_by_hand(const std::filesystem::path& dir);
 
