@@ -159,6 +159,11 @@ std::string JoinDesk::copy_objection(const std::string& name) const {
     return heard == nullptr || membership::is_live(heard->liveness);
   };
   if (has_spare_copies(*context_.view, NodeId{old->id()}, is_not_down)) return {};
+  if (!has_spare_copies(*context_.view, NodeId{old->id()})) {
+    return "no other members have all the data of '" + name +
+           "': start it with its own directory, or give up that data with torc remove " + name +
+           " --force";
+  }
   return "too few of the members that store the data of '" + name +
          "' are up to give a copy of all of it";
 }

@@ -85,6 +85,15 @@ TEST_CASE("joins: a dead member is replaced while data moves, even one that join
   CHECK(topology.find(id_of(4)) == nullptr);  // it owned nothing
 }
 
+TEST_CASE("joins: who wants to replace the only owner of some data is told how to give that up") {
+  ProposerBench bench(joined(*founded(77, 1), {2, 3}));
+  bench.wait(JoinDesk::kUnheardMax);
+  pb::TopologyMember heir = member(3);
+  heir.set_id(id_of(13).value);
+  bench.ask_to_join(heir, true);
+  CHECK(bench.refusal().ends_with("give up that data with torc remove n3 --force"));
+}
+
 TEST_CASE("joins: a member that has just joined is not replaced before it can have been heard") {
   const auto three = joined(*founded(), {2, 3});
   ProposerBench bench(three);
