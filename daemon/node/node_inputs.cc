@@ -92,6 +92,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kGossip:
       service_.on_gossip(message);
       streams_.on_gossip(message);
+      repairer_.on_gossip(message);
       // By a stream it may be late, so it tells no clock.
       if (message.wall_ms() == 0) {
         expiry_clock_.on_stream_probe(from, message.majority_floor());

@@ -14,11 +14,12 @@ using std::chrono::seconds;
 
 // Five daemons, and a key with three owners, of which the last two go away.
 struct HandoffStory : Story {
-  HandoffStory()
-      : Story(ClusterOptions{
-            .nodes = 5,
-            .repair = {
-                .pass_interval = seconds(5), .settle_time = seconds(1), .purge_age = seconds(1)}}) {
+  explicit HandoffStory(Duration purge_hold = node::RepairConfig().purge_hold)
+      : Story(ClusterOptions{.nodes = 5,
+                             .repair = {.pass_interval = seconds(5),
+                                        .settle_time = seconds(1),
+                                        .purge_age = seconds(1),
+                                        .purge_hold = purge_hold}}) {
     form();
     const auto reply = call(0, node::OwnersRequest{"k"});
     for (const auto& owner : std::get<node::OwnersReply>(*reply).owners) {
@@ -51,15 +52,21 @@ struct HandoffStory : Story {
   bool becomes(const std::string& value) {
     return run_until([&] { return read(owners[0], "k") == value; }, seconds(30));
   }
-  // A keeper is cut off; all others are well again, and purge what was deleted after the write.
-  void purge_behind_keeper() {
+  // A keeper is cut off; the owners are well again, and the key is deleted after the write.
+  void delete_behind_keeper() {
     crash(others[1]);
     isolate(others[0]);
     start_two();
     CHECK(run_until([&] { return set(owners[0], "k", "deleted") == "OK"; }, seconds(30)));
     CHECK(heard(del(owners[0], "k")) == "OK");
+  }
+  bool owners_purge() {
     const auto has_purged = [&](size_t i) { return node(i).metrics().purged_records > 0; };
-    CHECK(run_until([&] { return std::ranges::all_of(owners, has_purged); }, seconds(60)));
+    return run_until([&] { return std::ranges::all_of(owners, has_purged); }, seconds(60));
+  }
+  void purge_behind_keeper() {
+    delete_behind_keeper();
+    CHECK(owners_purge());
     CHECK(read(owners[0], "k") == "(nothing)");
   }
   uint64_t kept() { return node(others[0]).metrics().hints + node(others[1]).metrics().hints; }
@@ -98,8 +105,21 @@ TEST_CASE("handoff: what was kept outlives its keepers, and does not replace a n
   CHECK(story.read(story.owners[0], "k") == "newer");
 }
 
-TEST_CASE("handoff: a write that comes after the owners have purged is not lost") {
+TEST_CASE("handoff: purges wait for a write that is kept, so a later deletion stays") {
   HandoffStory story;
+  story.crash_two();
+  CHECK_FALSE(story.put_sloppy(story.others[0], "kept").empty());
+  story.delete_behind_keeper();
+  CHECK_FALSE(story.owners_purge());
+  story.heal_network();
+  story.start(story.others[1]);
+  CHECK(story.owners_purge());
+  CHECK(story.kept() == 0);
+  CHECK(story.read(story.owners[0], "k") == "(nothing)");
+}
+
+TEST_CASE("handoff: a write that comes after the owners have purged is not lost") {
+  HandoffStory story(seconds(5));
   story.crash_two();
   CHECK_FALSE(story.put_sloppy(story.others[0], "kept").empty());
   story.purge_behind_keeper();
@@ -132,7 +152,7 @@ TEST_CASE("handoff: a second keeper does not undo what the owners have counted s
 }
 
 TEST_CASE("handoff: of two writes that were kept the later one stays, though the owners purged") {
-  HandoffStory story;
+  HandoffStory story(seconds(5));
   story.crash_two();
   CHECK_FALSE(story.put_sloppy(story.others[0], "first").empty());
   CHECK_FALSE(story.put_sloppy(story.others[0], "second").empty());

@@ -194,8 +194,10 @@ void check_needed(node::Rule rule, size_t (*story)(node::RuleSet)) {
   CHECK(story(node::RuleSet::all_but(rule)) > 0);
 }
 
-constexpr node::RepairConfig kQuick{
-    .pass_interval = seconds(5), .settle_time = seconds(1), .purge_age = seconds(1)};
+constexpr node::RepairConfig kQuick{.pass_interval = seconds(5),
+                                    .settle_time = seconds(1),
+                                    .purge_age = seconds(1),
+                                    .purge_hold = seconds(1)};
 
 TEST_CASE("rules: a deletion that an owner has missed must not be purged") {
   check_needed(node::Rule::kEqualGarbage, [](node::RuleSet rules) {

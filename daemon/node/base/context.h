@@ -134,6 +134,9 @@ class NodeContext {
   // An operator has given up what cannot be read: copies from here leave it out. Set by DiskDoubt.
   bool skips_damage = false;
   LargeRecords large_records{};
+  // No write that this daemon keeps for other owners is older (HLC); 0: it keeps none. Set by
+  // Handoff.
+  uint64_t kept_hlc = 0;
   // It refuses new values. Set by the Replica.
   bool is_disk_low = false;
   DiskPace disk_pace = DiskPace::kSound;

@@ -22,6 +22,9 @@ struct RepairConfig {
   // Deleted and expired records are kept so long at least: a write that is on its way when its time
   // is closed has to begin anew.
   Duration purge_age = std::chrono::seconds(30);
+  // And at most so much longer, for members that keep older writes at level sloppy, or are not
+  // heard.
+  Duration purge_hold = std::chrono::hours(3);
   // A partition that nobody writes is read again after so long, so that damage is found.
   Duration scrub_interval = std::chrono::days(7);
 };

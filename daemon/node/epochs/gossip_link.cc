@@ -160,18 +160,23 @@ void GossipLink::count_members(NodeMetrics& metrics) const {
   }
 }
 
+void GossipLink::wrap(const pb::GossipPacket& packet, pb::Envelope& message) const {
+  *message.mutable_gossip() = packet;
+  tell_refusals(context_, message);
+  message.set_answers_stream_probes(true);
+  message.set_kept_hlc(context_.kept_hlc);
+}
+
 void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) {
   while (!pings_.empty() && context_.now.at - pings_.front().second > kFresh) pings_.pop_front();
   if (packet.has_ping()) pings_.emplace_back(packet.ping().sequence(), context_.now.at);
-  *packet_.mutable_gossip() = packet;
+  wrap(packet, packet_);
   packet_.set_wall_ms(context_.now.wall_ms);
   packet_.set_cluster_ms(context_.is_time_sure ? context_.cluster_ms().value_or(0) : 0);
   const int64_t monotonic_ms = context_.monotonic_ms();
   const bool tells_reached = !context_.is_time_sure && context_.reached_ahead_ms;
   packet_.set_reached_ms(tells_reached ? monotonic_ms + *context_.reached_ahead_ms : 0);
   packet_.set_expiry_floor(context_.own_floor.at(monotonic_ms));
-  tell_refusals(context_, packet_);
-  packet_.set_answers_stream_probes(true);
   // No two datagrams have the same clock, so that one which is sent again can be told.
   context_.tick();
   context_.send(to, Channel::kDatagram, packet_);
@@ -179,9 +184,7 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
 
 void GossipLink::send_packet_by_stream(const Address& to, const pb::GossipPacket& packet) {
   pb::Envelope message;
-  *message.mutable_gossip() = packet;
-  tell_refusals(context_, message);
-  message.set_answers_stream_probes(true);
+  wrap(packet, message);
   context_.send(to, Channel::kStream, message);
 }
 

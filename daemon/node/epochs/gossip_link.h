@@ -47,6 +47,8 @@ class GossipLink final : public membership::GossipEnv {
   void on_twin(const membership::MemberInfo& other) override { twin_.heard_of(other); }
 
  private:
+  // With all that this daemon tells of itself, by datagram and by stream alike.
+  void wrap(const pb::GossipPacket& packet, pb::Envelope& message) const;
   static constexpr Duration kFresh = std::chrono::seconds(1);
 
   void start(uint64_t restarts);

@@ -24,6 +24,7 @@ void Comparer::look_at(Instant time) {
 }
 
 void Comparer::on_view_changed() {
+  hold_.on_view_changed();
   const uint32_t partitions = context_.view->partitions();
   if (equal_at_.size() != partitions) {
     suspects_ = failed_ = found_equal_ = unproven_ = PartitionSet(partitions);
@@ -180,7 +181,7 @@ uint64_t Comparer::purge_hlc() const {
   const auto age =
       std::chrono::duration_cast<std::chrono::milliseconds>(context_.config.repair.purge_age);
   constexpr auto kStep = static_cast<int64_t>(kFenceStepMs);
-  const int64_t ms = storage::Hlc::to_ms(context_.clock()) - age.count();
+  const int64_t ms = std::max<int64_t>(storage::Hlc::to_ms(hold_.limit()) - age.count(), 0);
   return storage::Hlc::from_ms(ms / kStep * kStep);
 }
 

@@ -25,6 +25,7 @@
 #include "daemon/node/repair/comparison.h"
 #include "daemon/node/repair/digest_desk.h"
 #include "daemon/node/repair/healer.h"
+#include "daemon/node/repair/purge_hold.h"
 
 namespace torc::node {
 
@@ -55,7 +56,8 @@ class Comparer final : public Part, public HealClient {
         replica_(replica),
         desk_(desk),
         healer_(healer),
-        throttle_(throttle) {}
+        throttle_(throttle),
+        hold_(context) {}
 
   void start();
   void on_view_changed();
@@ -78,6 +80,7 @@ class Comparer final : public Part, public HealClient {
   void on_request(RequestId id, const RepairRequest& request);
   void on_order(const pb::RepairOrder& order);
 
+  void on_gossip(const pb::Envelope& message) { hold_.on_gossip(message); }
   void on_reply(const pb::Envelope& message);
   void on_healed(uint64_t cookie, const Reply& reply) override;
   void on_deadline(uint64_t cookie) override;
@@ -145,6 +148,7 @@ class Comparer final : public Part, public HealClient {
   DigestDesk& desk_;
   Healer& healer_;
   Throttle& throttle_;
+  PurgeHold hold_;
 
   std::optional<Round> round_;
   std::deque<Round> to_purge_;  // until the fences can rise above those that were compared

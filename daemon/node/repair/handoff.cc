@@ -15,11 +15,17 @@ std::pair<std::string, std::string> Handoff::encode_log() const {
 }
 
 void Handoff::start() {
+  context_.kept_hlc = kAnyAge;
   context_.submit(*this, kLog, storage::ReadMeta{{std::string(kLogName)}});
 }
 
 void Handoff::look_at(Instant time) {
   if (timer_ == 0) timer_ = context_.deadlines.set(time, *this, 0);
+}
+
+void Handoff::set_kept_hlc(uint64_t hlc) {
+  log_.set_kept_hlc(hlc);
+  context_.kept_hlc = hlc;
 }
 
 // ---- keeping ----
@@ -31,11 +37,18 @@ void Handoff::on_message(const pb::Envelope& message) {
   const bool is_sound = record && record->version && write.key().size() <= kKeyBytesMax &&
                         write.record().size() <= kRecordBytesMax;
   if (is_sound) context_.observe(record->version.hlc);
-  const pb::ReplicaStatus status = is_sound ? keep(write, asker) : pb::STORAGE_ERROR;
+  const pb::ReplicaStatus status =
+      is_sound ? keep(write, record->version, asker) : pb::STORAGE_ERROR;
   if (status != pb::OK) tell({write.operation(), asker}, status);
 }
 
-pb::ReplicaStatus Handoff::keep(const pb::MergeRequest& write, Address asker) {
+pb::ReplicaStatus Handoff::keep(const pb::MergeRequest& write) {
+  const auto record = storage::RecordView::parse(write.record());
+  return record ? keep(write, record->version, {}) : pb::STORAGE_ERROR;
+}
+
+pb::ReplicaStatus Handoff::keep(const pb::MergeRequest& write, const storage::Version& version,
+                                Address asker) {
   if (replica_.is_disk_low()) return pb::DISK_FULL;
   if (!loaded_ || dismissed_at_) return pb::BUSY;
   std::string entry = write.SerializeAsString();
@@ -44,8 +57,8 @@ pb::ReplicaStatus Handoff::keep(const pb::MergeRequest& write, Address asker) {
   log_.set_next(number + 1);
   log_.set_bytes(log_.bytes() + entry.size());
   storing_.emplace(number, Asker{write.operation(), std::move(asker)});
-  if (const auto record = storage::RecordView::parse(write.record()))
-    note_write(write.key(), record->version, number);
+  note_write(write.key(), version, number);
+  if (context_.kept_hlc == 0 || version.hlc < context_.kept_hlc) set_kept_hlc(version.hlc);
   context_.submit(*this, kNumbers + number,
                   storage::WriteMeta{{{name_of(number), std::move(entry)}, encode_log()}});
   return pb::OK;
@@ -87,6 +100,7 @@ void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   for (uint64_t number = log_.first(); number < log_.next(); ++number) kept_.insert(number);
   loaded_ = true;
   is_surveyed_ = kept_.empty();
+  set_kept_hlc(kept_.empty() ? 0 : std::max(log_.kept_hlc(), kAnyAge));
   if (!kept_.empty()) look_at(context_.now.at + kRetry);
 }
 
@@ -196,7 +210,10 @@ void Handoff::remove(uint64_t number, size_t bytes) {
   kept_.erase(number);
   has_removed_ = true;
   log_.set_bytes(log_.bytes() - std::min<uint64_t>(log_.bytes(), bytes));
-  if (kept_.empty() && storing_.empty()) log_.set_bytes(0);
+  if (kept_.empty() && storing_.empty()) {
+    log_.set_bytes(0);
+    set_kept_hlc(0);
+  }
   log_.set_first(kept_.empty() ? log_.next() - storing_.size() : *kept_.begin());
   context_.submit(*this, kRemoved,
                   storage::WriteMeta{.values = {encode_log()}, .removed = {name_of(number)}});

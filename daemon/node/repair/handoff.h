@@ -2,9 +2,9 @@
 // handoff), and gives them to the owners as soon as a quorum takes them. A write counts here when
 // it is durable. Until it is handed over nobody can read it.
 //
-// It keeps its version, so a newer value of its key wins. When the owners have purged deletions
-// that are newer than it (purge_fence.h), nobody knows whether it was deleted; it then gets the
-// lowest version that they still take, unless they hold a newer value.
+// It keeps its version, so a newer value or deletion of its key wins, and purges wait for it
+// (purge_hold.h). When they could not wait any longer, nobody knows whether it was deleted; it then
+// gets the lowest version that the owners still take, unless they hold a newer value.
 //
 // A daemon that leaves the cluster does not wait for the owners: other members take over what it
 // keeps. Driven by its Node.
@@ -39,7 +39,7 @@ class Handoff final : public Part, public HealClient {
   // Another coordinator's write.
   void on_message(const pb::Envelope& message);
   // As MissedWrites tells.
-  pb::ReplicaStatus keep(const pb::MergeRequest& write) { return keep(write, {}); }
+  pb::ReplicaStatus keep(const pb::MergeRequest& write);
 
   // This daemon is no longer a member: it keeps no more writes. True once others have taken over
   // all that it kept; to be called until then, after every input.
@@ -66,11 +66,15 @@ class Handoff final : public Part, public HealClient {
   // Cookies of the disk; anything above is the number of a write, plus this.
   enum Task : uint64_t { kLog, kBatch, kRemoved, kNumbers };
 
+  static constexpr uint64_t kAnyAge = 1;  // as NodeContext::kept_hlc, while that is not known
+
   static std::string name_of(uint64_t number);
-  pb::ReplicaStatus keep(const pb::MergeRequest& write, Address asker);
+  pb::ReplicaStatus keep(const pb::MergeRequest& write, const storage::Version& version,
+                         Address asker);
   void tell(const Asker& asker, pb::ReplicaStatus status);
   std::pair<std::string, std::string> encode_log() const;
   void look_at(Instant time);
+  void set_kept_hlc(uint64_t hlc);
   bool is_leaving() const;
   // Reads the next writes of a pass through all of them, from the last to the first.
   void read_batch();

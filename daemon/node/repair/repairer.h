@@ -31,6 +31,7 @@ class Repairer {
   void compare_own() { comparer_.compare_own(); }
   bool take_compared_own() { return comparer_.take_compared_own(); }
   void on_peer_lost(const Address& peer) { hints_.on_peer_lost(peer); }
+  void on_gossip(const pb::Envelope& message) { comparer_.on_gossip(message); }
   void on_message(const pb::Envelope& message);
   void on_request(RequestId id, const RepairRequest& request) { comparer_.on_request(id, request); }
   // To be called after every input.

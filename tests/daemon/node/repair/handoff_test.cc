@@ -61,6 +61,28 @@ TEST_CASE("handoff: only the newest write of a key goes on, in whichever order t
   }
 }
 
+TEST_CASE("handoff: it tells how old its oldest write is, also after a restart") {
+  DataEnv env;
+  Healer healer(*env.coordinator);
+  Handoff handoff(env.context, env.replica, healer, *env.coordinator);
+  handoff.start();
+  CHECK(env.context.kept_hlc == 1);
+  env.run_storage();
+  CHECK(env.context.kept_hlc == 0);
+  pb::MergeRequest write;
+  write.set_key("k");
+  for (const uint64_t hlc : {6, 5, 7}) {
+    write.set_record(record_of("v", version_at(hlc, 2)));
+    handoff.keep(write);
+  }
+  env.run_storage();
+  CHECK(env.context.kept_hlc == version_at(5, 2).hlc);
+  Handoff restarted(env.context, env.replica, healer, *env.coordinator);
+  restarted.start();
+  env.run_storage();
+  CHECK(env.context.kept_hlc == version_at(5, 2).hlc);
+}
+
 // n1 is the only member that could stand in for two dead owners.
 TEST_CASE("handoff: a sloppy write that finds no room is answered DISKFULL") {
   struct FullEnv : DataEnv {

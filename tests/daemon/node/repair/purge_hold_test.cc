@@ -1,0 +1,63 @@
+#include "daemon/node/repair/purge_hold.h"
+
+#include <doctest/doctest.h>
+
+#include "tests/daemon/node/data/data_env.h"
+
+namespace torc::node {
+namespace {
+
+using storage::Hlc;
+
+// Of n1, in a cluster of three.
+struct HoldBench : DataEnv {
+  uint64_t ago(int64_t ms) const { return context.clock() - Hlc::from_ms(ms); }
+  uint64_t longest() const {
+    const Duration limit = context.config.repair.purge_hold;
+    return ago(std::chrono::duration_cast<std::chrono::milliseconds>(limit).count());
+  }
+  void hear(int member, uint64_t kept_hlc = 0) {
+    pb::Envelope message = from(member);
+    message.set_hlc(context.clock());
+    message.set_kept_hlc(kept_hlc);
+    hold.on_gossip(message);
+  }
+
+  PurgeHold hold{context};
+};
+
+TEST_CASE("purge hold: it stays at the oldest write that any member keeps") {
+  HoldBench bench;
+  bench.hear(2);
+  bench.hear(3);
+  CHECK(bench.hold.limit() == bench.ago(0));
+  bench.hear(2, bench.ago(5000));
+  CHECK(bench.hold.limit() == bench.ago(5000));
+  bench.context.kept_hlc = bench.ago(9000);
+  CHECK(bench.hold.limit() == bench.ago(9000));
+  bench.hear(3, 1);
+  CHECK(bench.hold.limit() == bench.longest());
+}
+
+TEST_CASE("purge hold: a member may keep any write from after it was last heard") {
+  HoldBench bench;
+  bench.hear(2);
+  CHECK(bench.hold.limit() == bench.longest());
+  bench.hear(3);
+  bench.wait_ms(2000);
+  bench.hear(2);
+  CHECK(bench.hold.limit() == bench.ago(2000));
+}
+
+TEST_CASE("purge hold: it ends while a living member lacks room") {
+  HoldBench bench;
+  bench.context.refusals[id_of(2)].values = true;
+  CHECK(bench.hold.limit() == bench.ago(0));
+  bench.context.refusals.clear();
+  CHECK(bench.hold.limit() == bench.longest());
+  bench.context.is_disk_low = true;
+  CHECK(bench.hold.limit() == bench.ago(0));
+}
+
+}  // namespace
+}  // namespace torc::node
