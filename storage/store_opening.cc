@@ -66,8 +66,8 @@ bool has_lost_writes(const fs::path& dir, rocksdb::DB& db, bool& has_unlisted) {
   std::erase_if(logs, [&](const auto& log) { return log->LogNumber() < oldest_needed; });
   const uint64_t last = db.GetLatestSequenceNumber();
   if (!logs.empty()) return logs.front()->StartSequence() > last + 1;
-  // Just after a flush they are empty.
-  return has_unlisted && SyncedMark::read(dir / kSyncedFile).value_or(0) > last;
+  // Just after a flush they are empty. Without a mark nothing says that these tables may go.
+  return has_unlisted && SyncedMark::read(dir / kSyncedFile).value_or(UINT64_MAX) > last;
 }
 
 struct ReplayedTables : rocksdb::EventListener {

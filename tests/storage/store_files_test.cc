@@ -69,6 +69,10 @@ TEST_CASE("rocks: a manifest that was cut beside an empty log costs no table") {
   for (const auto& file : fs::directory_iterator(dir.data())) {
     if (file.path().filename().string().starts_with("MANIFEST")) fs::resize_file(file, 70);
   }
+  SUBCASE("with its file SYNCED") {}
+  SUBCASE("without it") {
+    fs::remove(fs::path(dir.data()) / kSyncedFile);
+  }
   const auto engine = RocksEngine::open(dir.data());
   REQUIRE_FALSE(engine);
   CHECK(engine.error().message().contains("ldb"));
