@@ -24,7 +24,6 @@ PutOperation::PutOperation(OperationServices& services, RequestId request_id, ui
       written_at_ms_(request.written_at_ms) {
   // The value that it is about is with the owners.
   if (expiry_of_ && level_.kind == Level::kSloppy) level_ = {};
-  if (is_handoff_) written_at_ms_ = storage::Hlc::to_ms(version_.hlc);
   if (request.expires_at_ms) expires_at_ = expiry_at(*request.expires_at_ms);
   merge_.mutable_merge()->set_key(std::move(request.key));
 }
@@ -85,7 +84,8 @@ void PutOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
   if (stage_ != Stage::kPlacing || !index) return;
   heard_from(*index);
   note_before(outcome);
-  if (outcome.status == pb::OK || (stale_is_stored_ && outcome.status == pb::STALE)) {
+  const bool is_void = outcome.status == pb::OUTDATED && is_handoff_ && !written_at_ms_;
+  if (outcome.status == pb::OK || (stale_is_stored_ && outcome.status == pb::STALE) || is_void) {
     met_newer_ |= outcome.status == pb::STALE;
     tally_.agree(*index);
   } else if (outcome.status == pb::STALE || (outcome.status == pb::CLOSED && may_get_newer()) ||
@@ -179,8 +179,8 @@ bool PutOperation::choose_owners() {
 }
 
 bool PutOperation::mint() {
-  // Once a replica may have the record, its outcome matters more.
-  if (context().clock_lead_ms && sent_.empty()) {
+  // Once a replica may have the record, its outcome matters more. A kept write has its time.
+  if (context().clock_lead_ms && sent_.empty() && !is_handoff_) {
     fail(ErrorReply::kUnavailable,
          "this daemon's clock runs " + std::to_string(*context().clock_lead_ms / 1000) +
              " s ahead of its peers': it coordinates no plain writes until it is right");
@@ -316,7 +316,7 @@ void PutOperation::ask_leader() {
   const pb::MergeRequest& merge = merge_.merge();
   pb::AtomicCommand command;
   for (const uint64_t hlc : sent_) command.add_sent_as(hlc);
-  if (written_at_ms_) {
+  if (written_at_ms_ || is_handoff_) {
     command.set_kept_hlc(first_version_.hlc);
     command.set_kept_node(first_version_.node.value);
   }

@@ -28,6 +28,12 @@ void Handoff::set_kept_hlc(uint64_t hlc) {
   context_.kept_hlc = hlc;
 }
 
+void Handoff::follow_up() {
+  if (!context_.has_lost_writes || kept_.empty() || log_.old_until() == log_.next()) return;
+  log_.set_old_until(log_.next());
+  context_.submit(*this, kNoted, storage::WriteMeta{.values = {encode_log()}});
+}
+
 // ---- keeping ----
 
 void Handoff::on_message(const pb::Envelope& message) {
@@ -84,7 +90,7 @@ void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     look_at(context_.now.at + kRetry);
     return tell(stored.mapped(), result.status.ok() ? pb::OK : pb::STORAGE_ERROR);
   }
-  if (cookie == kRemoved) return;  // whatever is left is handed over again
+  if (cookie == kNoted) return;  // whatever is left is handed over again
   const auto* read = std::get_if<storage::ReadMetaResult>(&result.value);
   if (cookie == kBatch) {
     if (!result.status.ok()) {
@@ -177,6 +183,8 @@ void Handoff::hand_over(const storage::ReadMetaResult& read) {
     request.value = record->value;
     request.tombstone = record->tombstone;
     request.kept_under = record->version;
+    if (reading_[i] >= log_.old_until())
+      request.written_at_ms = storage::Hlc::to_ms(record->version.hlc);
     if (const uint64_t at = record->expires_at(); at != 0) {
       request.expires_at_ms = static_cast<int64_t>(at);
     }
@@ -215,7 +223,7 @@ void Handoff::remove(uint64_t number, size_t bytes) {
     set_kept_hlc(0);
   }
   log_.set_first(kept_.empty() ? log_.next() - storing_.size() : *kept_.begin());
-  context_.submit(*this, kRemoved,
+  context_.submit(*this, kNoted,
                   storage::WriteMeta{.values = {encode_log()}, .removed = {name_of(number)}});
 }
 

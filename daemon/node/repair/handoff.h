@@ -4,7 +4,9 @@
 //
 // It keeps its version, so a newer value or deletion of its key wins, and purges wait for it
 // (purge_hold.h). When they could not wait any longer, nobody knows whether it was deleted; it then
-// gets the lowest version that the owners still take, unless they hold a newer value.
+// gets the lowest version that the owners still take, unless they hold a newer value. Not so if
+// this disk went back in time: the write has then most likely been handed over before, and is
+// dropped.
 //
 // A daemon that leaves the cluster does not wait for the owners: other members take over what it
 // keeps. Driven by its Node.
@@ -41,6 +43,9 @@ class Handoff final : public Part, public HealClient {
   // As MissedWrites tells.
   pb::ReplicaStatus keep(const pb::MergeRequest& write);
 
+  // To be called after every input.
+  void follow_up();
+
   // This daemon is no longer a member: it keeps no more writes. True once others have taken over
   // all that it kept; to be called until then, after every input.
   bool finish();
@@ -64,7 +69,7 @@ class Handoff final : public Part, public HealClient {
   };
 
   // Cookies of the disk; anything above is the number of a write, plus this.
-  enum Task : uint64_t { kLog, kBatch, kRemoved, kNumbers };
+  enum Task : uint64_t { kLog, kBatch, kNoted, kNumbers };
 
   static constexpr uint64_t kAnyAge = 1;  // as NodeContext::kept_hlc, while that is not known
 

@@ -12,8 +12,8 @@ void PurgeHold::on_gossip(const pb::Envelope& message) {
 }
 
 void PurgeHold::on_view_changed() {
-  std::erase_if(
-      told_, [this](const auto& of) { return context_.named_in_topology(of.first) == nullptr; });
+  std::erase_if(told_,
+                [this](const auto& of) { return context_.named_in_topology(of.first) == nullptr; });
 }
 
 bool PurgeHold::lacks_room(NodeId member) const {

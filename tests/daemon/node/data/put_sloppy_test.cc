@@ -96,6 +96,7 @@ TEST_CASE("sloppy: after a purge a kept write is made anew, unless an owner has 
     PutRequest kept;
     kept.key = "k";
     kept.kept_under = version_at(100, 3);
+    kept.written_at_ms = 0;
     env.coordinator->hand_off(1, kept);
     env.reply_merge(3, env.take_merge(3).operation(), pb::OUTDATED, version_at(200, 3));
     env.run_storage();

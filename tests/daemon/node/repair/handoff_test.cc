@@ -83,6 +83,53 @@ TEST_CASE("handoff: it tells how old its oldest write is, also after a restart")
   CHECK(env.context.kept_hlc == version_at(5, 2).hlc);
 }
 
+// It keeps one write, and has just sent it to the owners.
+struct HandingEnv : DataEnv {
+  void keep_and_send() {
+    handoff.start();
+    run_storage();
+    pb::MergeRequest write;
+    write.set_key("k");
+    write.set_record(record_of("v", version_at(5, 2)));
+    handoff.keep(write);
+    run_storage();
+    handoff.follow_up();
+    context.has_lost_writes = false;
+    for (int ms = 0; ms < 3000 && sent.empty(); ms += 10) {
+      wait_ms(10);
+      run_storage();
+    }
+  }
+  void answer_all(pb::ReplicaStatus status) {
+    for (const int owner : {2, 3})
+      reply_merge(owner, take_merge(owner).operation(), status, version_at(200, 3));
+    run_storage();
+    healer.follow_up();
+  }
+
+  Healer healer{*coordinator};
+  Handoff handoff{context, replica, healer, *coordinator};
+};
+
+TEST_CASE("handoff: a daemon whose clock is ahead hands its writes over all the same") {
+  HandingEnv env;
+  env.context.clock_lead_ms = 20'000;
+  env.keep_and_send();
+  env.answer_all(pb::OK);
+  CHECK(env.handoff.writes() == 0);
+}
+
+TEST_CASE("handoff: a write from a disk that went back in time is not made anew after a purge") {
+  for (const bool is_old : {false, true}) {
+    HandingEnv env;
+    env.context.has_lost_writes = is_old;
+    env.keep_and_send();
+    env.answer_all(pb::OUTDATED);
+    CHECK((env.handoff.writes() == 0) == is_old);
+    CHECK((env.sent_to(3) == 0) == is_old);
+  }
+}
+
 // n1 is the only member that could stand in for two dead owners.
 TEST_CASE("handoff: a sloppy write that finds no room is answered DISKFULL") {
   struct FullEnv : DataEnv {
