@@ -251,13 +251,6 @@ void ClockWatch::keep_reached() {
                       {{std::string(kReachedName), encode_counter(static_cast<uint64_t>(*ms))}}});
 }
 
-void ClockWatch::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (cookie != kRead || !result.status.ok()) return;
-  const auto& kept = std::get<storage::ReadMetaResult>(result.value).values[0];
-  const auto ms = kept ? decode_counter(*kept) : std::nullopt;
-  on_reached(static_cast<int64_t>(ms.value_or(0)));
-}
-
 void ClockWatch::on_reached(int64_t ms) {
   if (!is_time(ms)) return;
   context_.reached_ahead_ms =
@@ -354,6 +347,10 @@ std::optional<int64_t> ClockWatch::next_step() {
 void ClockWatch::move_time(int64_t step_ms) {
   disagrees_since_.reset();
   *context_.cluster_ahead_ms += step_ms;
+  tell_of_jump(step_ms);
+}
+
+void ClockWatch::tell_of_jump(int64_t step_ms) {
   if (std::abs(step_ms) <= kLeadMsMax) return;
   context_.env.log(LogLevel::kWarning,
                    "the clocks of a majority have jumped " +

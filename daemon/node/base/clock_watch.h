@@ -161,6 +161,8 @@ class ClockWatch final : public Part {
   // How far the time is to move; nullopt while a larger step is not confirmed.
   std::optional<int64_t> next_step();
   void move_time(int64_t step_ms);
+  // Logs it, unless it is small.
+  void tell_of_jump(int64_t step_ms);
   // How far the time is from the median of these clocks; 0 while that is not known.
   int64_t step_to(std::vector<int64_t> clocks) const;
   int64_t confirmed_step() const;

@@ -4,8 +4,19 @@
 #include <utility>
 
 #include "daemon/node/base/clock_watch.h"
+#include "daemon/node/base/durable_counter.h"
 
 namespace torc::node {
+
+void ClockWatch::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+  if (cookie != kRead || !result.status.ok()) return;
+  const auto& kept = std::get<storage::ReadMetaResult>(result.value).values[0];
+  const auto ms = static_cast<int64_t>(decode_counter(kept.value_or("")).value_or(0));
+  on_reached(ms);
+  // As in a cluster of one, which has found its time at once.
+  if (context_.is_time_sure && *context_.cluster_ms() < ms)
+    tell_of_jump(*context_.cluster_ms() - ms);
+}
 
 void ClockWatch::on_long_sleep(int64_t ms) {
   moved_at_ms_ += ms;
@@ -64,8 +75,11 @@ void ClockWatch::find_time() {
   if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
   if (known) {
     before_sleep_ms_.reset();
-    context_.cluster_ahead_ms = std::exchange(before_doubt_ms_, std::nullopt).value_or(*known);
-    move_time(*known - *context_.cluster_ahead_ms);
+    // Nobody knows how long a daemon was down, so only a jump back shows at its start.
+    const int64_t reached = had_guess ? *known : context_.reached_ahead_ms.value_or(*known);
+    tell_of_jump(*known - std::exchange(before_doubt_ms_, {}).value_or(std::max(*known, reached)));
+    disagrees_since_.reset();
+    context_.cluster_ahead_ms = known;
     context_.is_time_sure = true;
     context_.is_time_weak = false;
   } else if (may_move && !before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "daemon/node/base/clock_watch.h"
+#include "daemon/node/base/durable_counter.h"
 #include "tests/daemon/node/moves/moves_bench.h"
 
 namespace torc::node {
@@ -52,6 +53,20 @@ TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
   REQUIRE(bench.env.logged.size() == 1);
   CHECK(
       bench.env.logged[0].second.starts_with("the clocks of a majority have jumped 3600 s ahead"));
+}
+
+TEST_CASE("clock watch: clocks that went back while all members were down are logged") {
+  for (const int64_t back_ms : {-kHourMs, kHourMs}) {
+    for (const bool is_read_first : {false, true}) {
+      WatchBench bench(kRightMs - back_ms);
+      storage::StorageResult stored{0, {}, storage::ReadMetaResult{{encode_counter(kRightMs)}}};
+      if (is_read_first) bench.watch.on_storage_done(0, stored);
+      for (const uint32_t peer : {2, 3}) hear_clock(bench, peer, 0);
+      if (!is_read_first) bench.watch.on_storage_done(0, stored);
+      REQUIRE(bench.env.logged.size() == (back_ms > 0 ? 1 : 0));
+      for (const auto& line : bench.env.logged) CHECK(line.second.contains("jumped 3600 s back"));
+    }
+  }
 }
 
 TEST_CASE("clock watch: a guess follows only clocks that have agreed at one instant") {
