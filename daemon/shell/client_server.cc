@@ -48,8 +48,8 @@ ClientServer::ClientServer(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimi
       busy_(make_handle(uv_idle_init, loop, this)),
       sweeper_(make_handle(uv_timer_init, loop, this)) {
   if (access_.accounts) {
-    logins_ = std::make_unique<LoginQueue>(
-        loop, access_.accounts,
+    logins_ = std::make_unique<LoginQueue::Desk>(
+        totals.logins, loop, access_.accounts,
         [this](uint32_t id, resp::UserPtr user) { on_login(id, std::move(user)); });
   }
   uv_timer_start(

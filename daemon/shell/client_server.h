@@ -79,6 +79,7 @@ struct ClientTotals {
   std::atomic<size_t> held_bytes = 0;     // as last counted
   std::atomic<size_t> answer_bytes = 0;   // of these
   std::atomic<size_t> passing_bytes = 0;  // of replies on their way to a thread
+  LoginQueue logins;
 };
 
 class CommandSink {
@@ -183,7 +184,7 @@ class ClientServer : private ClientConnection::Owner {
   uint64_t users_read_ = 0;  // the state of the users' file that the clients' users are of
   std::unordered_map<node::RequestId, Timed> timed_;   // running
   std::set<std::pair<uint64_t, uint32_t>> strangers_;  // since when, and their ids
-  std::unique_ptr<LoginQueue> logins_;
+  std::unique_ptr<LoginQueue::Desk> logins_;
   uint64_t refusals_second_ = 0;  // of the loop's time
   uint64_t refusals_ = 0;         // in it
   // Clients to flush. Those with many commands left have a line of their own, so that thousands of

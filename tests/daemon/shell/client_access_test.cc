@@ -150,16 +150,21 @@ TEST_CASE("client access: who guesses passwords keeps no client of another host 
   const UserFile file;
   Daemon daemon({}, file.access());
   std::vector<uint32_t> checked;
-  LoginQueue logins(daemon.loop(), file.access().accounts,
-                    [&](uint32_t client, const resp::UserPtr&) { checked.push_back(client); });
+  LoginQueue queue;
+  std::deque<LoginQueue::Desk> desks;  // as of several threads
+  for (int i = 0; i < 8; ++i) {
+    desks.emplace_back(queue, daemon.loop(), file.access().accounts,
+                       [&](uint32_t client, const resp::UserPtr&) { checked.push_back(client); });
+  }
   uint32_t guesses = 0;
-  while (logins.add(guesses + 1, "10.0.0.1", "alice", "guess")) ++guesses;
+  while (desks[guesses % 8].add(guesses + 1, "10.0.0.1", "alice", "guess")) ++guesses;
   CHECK(guesses < LoginQueue::kLoginsMax);
-  CHECK(logins.add(1000, "10.0.0.2", "alice", "pleaseletmein"));
-  CHECK(logins.add(1001, "10.0.0.2", "bob", "pleaseletmein"));
+  CHECK(desks[0].add(1000, "10.0.0.2", "alice", "pleaseletmein"));
+  CHECK(desks[0].add(1001, "10.0.0.2", "bob", "pleaseletmein"));
   REQUIRE(daemon.run_until([&] { return checked.size() >= 4; }));
   checked.resize(4);
-  CHECK(checked == std::vector<uint32_t>{1, 1000, 2, 1001});
+  std::ranges::sort(checked);
+  CHECK(checked == std::vector<uint32_t>{1, 2, 1000, 1001});
 }
 
 TEST_CASE("client access: who has not logged in cannot send much before it reads the answers") {
