@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "storage/data_dir.h"
+#include "storage/rocks_engine.h"
 #include "storage/store_files.h"
 
 namespace torc::storage {
@@ -121,10 +122,11 @@ void TableDamage::look_at_files(rocksdb::DB& db) {
   }
   const fs::path dir = db.GetName();
   const auto format = read_format(dir);
-  const bool is_bad = !format && format.error().code() == StatusCode::kCorruption;
+  const bool is_bad = format ? *format && **format != RocksEngine::kFormatVersion
+                             : format.error().code() == StatusCode::kCorruption;
   // Twice in a row: somebody may be writing the same bytes to it.
   if (had_bad_format_.exchange(is_bad) && is_bad)
-    return note(format.error().message() + kLastChance);
+    return note((dir / "FORMAT").string() + " was changed" + kLastChance);
   for (const fs::path& name : needed_files(db)) {
     std::error_code error;
     // A compaction may have replaced it meanwhile.

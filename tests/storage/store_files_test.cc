@@ -163,8 +163,8 @@ TEST_CASE("rocks: there is no room to rewrite tables that a backup keeps, if the
 }
 
 TEST_CASE("rocks: a small file that is changed under the open store is damage") {
-  const std::array<const char*, 4> names{"FORMAT", "CURRENT", "MANIFEST", "MANIFEST"};
-  const std::array<TempDir, 4> dirs;
+  const std::array<const char*, 5> names{"FORMAT", "CURRENT", "MANIFEST", "MANIFEST", "FORMAT"};
+  const std::array<TempDir, 5> dirs;
   std::vector<std::unique_ptr<Engine>> engines;
   for (size_t i = 0; i < names.size(); ++i) {
     engines.push_back(*RocksEngine::open(dirs[i].data()));
@@ -176,7 +176,8 @@ TEST_CASE("rocks: a small file that is changed under the open store is damage") 
         fs::rename(dirs[i].path() / "copy", file);
         break;
       }
-      std::fstream(file.path(), std::ios::in | std::ios::out | std::ios::binary) << "damage";
+      std::fstream(file.path(), std::ios::in | std::ios::out | std::ios::binary)
+          << (i == 4 ? "torc data format 3" : "damage");
       if (i < 2) fs::resize_file(file, 0);
     }
   }
