@@ -54,6 +54,9 @@ Outcome repair(Client& client, std::optional<uint32_t> partition, bool json) {
         wait_words(left.get<uint64_t>(), status->value("purge_waits_for", Json::array()));
     std::string now = waits.empty() ? "all copies are equal" : waits;
     same = std::exchange(waited, waits) == waits ? same + 1 : 0;
+    if (!waits.empty() && status->value("transition", Json()).is_object()) {
+      now += "; data moves, see torc migration";
+    }
     if (same >= kStalledPolls && !status->value("alarms", Json::array()).empty()) {
       now += "; no progress, see the alarms of torc status";
     }

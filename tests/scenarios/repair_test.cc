@@ -44,6 +44,18 @@ struct RepairStory : Story {
   std::vector<std::string> keys;
 };
 
+TEST_CASE("repair: partitions that wait to move do not count as compared") {
+  MoveStory story(2);
+  story.begin(1);
+  CHECK(story.run_until([&] { return story.status(0)["to_compare"] == 0; }, seconds(60)));
+  story.pause_moves(0, true);
+  story.start(1);
+  story.run_for(seconds(60));
+  CHECK(story.status(0)["to_compare"] > 0);
+  story.pause_moves(0, false);
+  CHECK(story.run_until([&] { return story.status(0)["to_compare"] == 0; }, seconds(120)));
+}
+
 TEST_CASE("repair: a daemon that was down gets what it missed, though no key is read") {
   RepairStory story;
   story.write_all(0, "first");

@@ -183,7 +183,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
 
   uint64_t hints = 0;
   uint64_t hint_bytes = 0;
-  uint64_t to_compare = 0;
+  uint64_t to_compare = view.unsettled_count();  // once their data has moved
   for (const pb::TopologyMember& member : body.members()) {
     // Who has not answered may have something to compare.
     const NodeId id{member.id()};
