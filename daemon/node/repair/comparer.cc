@@ -177,7 +177,7 @@ void Comparer::on_deadline(uint64_t /*cookie*/) {
   ask();
 }
 
-uint64_t Comparer::purge_hlc() const {
+uint64_t Comparer::purge_hlc() {
   const auto age =
       std::chrono::duration_cast<std::chrono::milliseconds>(context_.config.repair.purge_age);
   constexpr auto kStep = static_cast<int64_t>(kFenceStepMs);

@@ -133,7 +133,7 @@ class Comparer final : public Part, public HealClient {
   void heal_on();
   void take_differences(const ScanReply& found);
   // The time up to which garbage may go, and owners close.
-  uint64_t purge_hlc() const;
+  uint64_t purge_hlc();
   void purge(Round round);
   void note_compared(uint32_t partition);
   // It counts for compare_own() if enough other owners took part.

@@ -1,19 +1,23 @@
 #include "daemon/node/repair/purge_hold.h"
 
 #include <algorithm>
-#include <chrono>
 
 namespace torc::node {
 
 void PurgeHold::on_gossip(const pb::Envelope& message) {
-  const NodeId from{message.from()};
-  if (context_.named_in_topology(from) == nullptr) return;
-  told_[from] = message.kept_hlc() != 0 ? message.kept_hlc() : message.hlc();
+  note({message.from()}, message.kept_hlc() != 0 ? message.kept_hlc() : message.hlc());
+}
+
+void PurgeHold::note(NodeId member, uint64_t hlc) {
+  const auto known = holds_.find(member);
+  if (known != holds_.end() && known->second.hlc != hlc) known->second = {hlc, context_.now.at};
 }
 
 void PurgeHold::on_view_changed() {
-  std::erase_if(told_,
+  std::erase_if(holds_,
                 [this](const auto& of) { return context_.named_in_topology(of.first) == nullptr; });
+  for (const pb::TopologyMember& member : context_.view->topology().body().members())
+    holds_.try_emplace({member.id()}, Hold{.since = context_.now.at});
 }
 
 bool PurgeHold::lacks_room(NodeId member) const {
@@ -22,19 +26,16 @@ bool PurgeHold::lacks_room(NodeId member) const {
   return told != context_.refusals.end() && told->second.values && context_.is_live(member);
 }
 
-uint64_t PurgeHold::limit() const {
+uint64_t PurgeHold::limit() {
   const uint64_t clock = context_.clock();
-  uint64_t oldest = context_.kept_hlc != 0 ? std::min(context_.kept_hlc, clock) : clock;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    const NodeId id{member.id()};
-    if (lacks_room(id)) return clock;
-    if (id == context_.self) continue;
-    const auto told = told_.find(id);
-    oldest = std::min(oldest, told != told_.end() ? told->second : 0);
+  note(context_.self, context_.kept_hlc != 0 ? context_.kept_hlc : clock);
+  uint64_t oldest = clock;
+  for (const auto& [member, hold] : holds_) {
+    if (lacks_room(member)) return clock;
+    if (context_.now.at - hold.since < context_.config.repair.purge_hold)
+      oldest = std::min(oldest, hold.hlc);
   }
-  const auto hold =
-      std::chrono::duration_cast<std::chrono::milliseconds>(context_.config.repair.purge_hold);
-  return clock - std::min(clock - oldest, storage::Hlc::from_ms(hold.count()));
+  return oldest;
 }
 
 }  // namespace torc::node

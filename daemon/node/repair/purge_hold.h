@@ -18,15 +18,22 @@ class PurgeHold {
   void on_gossip(const pb::Envelope& message);
   void on_view_changed();
 
-  // The time (HLC) before which no member keeps a write. It is behind the clock by at most
-  // RepairConfig::purge_hold, and not at all while a member needs the room that purges make.
-  uint64_t limit() const;
+  // The time (HLC) before which no member keeps a write. A member does not count once it has held
+  // that back for RepairConfig::purge_hold, by the monotonic clock, since the others can jump. None
+  // does while a member needs the room that purges make.
+  uint64_t limit();
 
  private:
+  struct Hold {
+    uint64_t hlc = 0;  // 0: the member was not heard yet
+    Instant since{};
+  };
+
+  void note(NodeId member, uint64_t hlc);
   bool lacks_room(NodeId member) const;
 
   const NodeContext& context_;
-  std::map<NodeId, uint64_t> told_;  // by the topology's members, each for itself
+  std::map<NodeId, Hold> holds_;  // of the topology's members
 };
 
 }  // namespace torc::node

@@ -11,11 +11,9 @@ using storage::Hlc;
 
 // Of n1, in a cluster of three.
 struct HoldBench : DataEnv {
+  HoldBench() { hold.on_view_changed(); }
+
   uint64_t ago(int64_t ms) const { return context.clock() - Hlc::from_ms(ms); }
-  uint64_t longest() const {
-    const Duration limit = context.config.repair.purge_hold;
-    return ago(std::chrono::duration_cast<std::chrono::milliseconds>(limit).count());
-  }
   void hear(int member, uint64_t kept_hlc = 0) {
     pb::Envelope message = from(member);
     message.set_hlc(context.clock());
@@ -35,18 +33,32 @@ TEST_CASE("purge hold: it stays at the oldest write that any member keeps") {
   CHECK(bench.hold.limit() == bench.ago(5000));
   bench.context.kept_hlc = bench.ago(9000);
   CHECK(bench.hold.limit() == bench.ago(9000));
-  bench.hear(3, 1);
-  CHECK(bench.hold.limit() == bench.longest());
 }
 
 TEST_CASE("purge hold: a member may keep any write from after it was last heard") {
   HoldBench bench;
   bench.hear(2);
-  CHECK(bench.hold.limit() == bench.longest());
+  CHECK(bench.hold.limit() == 0);
   bench.hear(3);
   bench.wait_ms(2000);
   bench.hear(2);
   CHECK(bench.hold.limit() == bench.ago(2000));
+}
+
+TEST_CASE("purge hold: it ends after its time, which a jump of the clocks does not shorten") {
+  HoldBench bench;
+  const uint64_t kept = bench.ago(5000);
+  const auto hear_all = [&] {
+    bench.hear(2, kept);
+    bench.hear(3);
+  };
+  hear_all();
+  bench.context.hlc.observe(bench.ago(0) + Hlc::from_ms(24 * 3'600'000));
+  hear_all();
+  CHECK(bench.hold.limit() == kept);
+  bench.context.now.at += bench.context.config.repair.purge_hold;
+  hear_all();
+  CHECK(bench.hold.limit() == bench.ago(0));
 }
 
 TEST_CASE("purge hold: it ends while a living member lacks room") {
@@ -54,7 +66,7 @@ TEST_CASE("purge hold: it ends while a living member lacks room") {
   bench.context.refusals[id_of(2)].values = true;
   CHECK(bench.hold.limit() == bench.ago(0));
   bench.context.refusals.clear();
-  CHECK(bench.hold.limit() == bench.longest());
+  CHECK(bench.hold.limit() == 0);
   bench.context.is_disk_low = true;
   CHECK(bench.hold.limit() == bench.ago(0));
 }
