@@ -10,6 +10,7 @@ namespace {
 // n1 hands its partitions over. The test answers for all owners, n1 included.
 struct HandoverEnv : DataEnv {
   explicit HandoverEnv(uint32_t partitions) : DataEnv(3, 1, partitions) {
+    desk.on_view_changed();
     comparer.on_view_changed();
     comparer.start();
     comparer.compare_own();
