@@ -47,15 +47,24 @@ Result<SyncedMark> SyncedMark::open(const std::string& path) {
   return mark;
 }
 
+SyncedMark::SyncedMark(std::string path, int fd)
+    : path_(std::move(path)), fd_(fd), lock_(present_lock()) {}
+
+uint64_t SyncedMark::present_lock() const {
+  return lock_inode(std::filesystem::path(path_).parent_path()).value_or(0);
+}
+
 SyncedMark::SyncedMark(SyncedMark&& other) noexcept
     : path_(std::move(other.path_)),
       fd_(std::exchange(other.fd_, -1)),
+      lock_(other.lock_),
       found_(other.found_),
       written_(other.written_) {}
 
 SyncedMark& SyncedMark::operator=(SyncedMark&& other) noexcept {
   std::swap(path_, other.path_);
   std::swap(fd_, other.fd_);
+  std::swap(lock_, other.lock_);
   std::swap(found_, other.found_);
   std::swap(written_, other.written_);
   return *this;
@@ -71,11 +80,12 @@ void SyncedMark::keep_file() {
   look_at_ = now + std::chrono::seconds(1);
   struct stat file{};
   if (::fstat(fd_, &file) != 0 || file.st_nlink > 0) return;
-  // The whole directory is being deleted, or a file that is there belongs to another store.
-  if (lock_inode(std::filesystem::path(path_).parent_path()).value_or(0) == 0) return;
-  const int fd = ::open(path_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+  // The whole directory is being deleted, or belongs to another store by now.
+  if (lock_ == 0 || present_lock() != lock_) return;
+  const int fd = ::open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   if (fd < 0) return;
   ::close(std::exchange(fd_, fd));
+  if (::lseek(fd_, 0, SEEK_END) > 0) return;  // set() tells whether it is an old copy
   found_.reset();
   written_.reset();
 }

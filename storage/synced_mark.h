@@ -32,12 +32,15 @@ class SyncedMark {
   bool set(uint64_t sequence);
 
  private:
-  SyncedMark(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
-  // Creates the file again if it was deleted; looks once a second.
+  SyncedMark(std::string path, int fd);
+  uint64_t present_lock() const;
+  // Creates the file again if it was deleted, or goes on with one that was put in its place; looks
+  // once a second.
   void keep_file();
 
   std::string path_;
   int fd_ = -1;
+  uint64_t lock_ = 0;  // as lock_inode() was when the file was opened
   std::chrono::steady_clock::time_point look_at_;
   std::optional<uint64_t> found_;
   std::optional<uint64_t> written_;

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <thread>
 
 #include "tests/storage/temp_dir.h"
 
@@ -22,7 +23,9 @@ TEST_CASE("synced mark: a file that was deleted is written again, but only in it
   SUBCASE("deleted") {
     expected = 7;
   }
-  SUBCASE("replaced") {
+  SUBCASE("replaced with its store") {
+    std::filesystem::rename(lock, path.parent_path() / "former");
+    std::ofstream{lock};
     expected = 3;
     SyncedMark::open(path)->set(3);
   }
@@ -31,6 +34,21 @@ TEST_CASE("synced mark: a file that was deleted is written again, but only in it
   }
   CHECK(mark->set(7));
   CHECK(SyncedMark::read(path) == expected);
+}
+
+TEST_CASE("synced mark: it goes on in a file that was put in its place, and tells of an old one") {
+  for (const uint64_t copied : {3, 7}) {
+    const TempDir dir;
+    const std::filesystem::path path = dir.path() / "SYNCED";
+    std::ofstream{dir.path() / "LOCK"};
+    auto mark = SyncedMark::open(path);
+    REQUIRE(mark->set(7));
+    SyncedMark::open(dir.path() / "copy")->set(copied);
+    std::filesystem::rename(dir.path() / "copy", path);
+    std::this_thread::sleep_for(std::chrono::seconds(1));  // until it looks again
+    CHECK(mark->set(9) == (copied == 7));
+    CHECK(SyncedMark::read(path) == 9);
+  }
 }
 
 }  // namespace
