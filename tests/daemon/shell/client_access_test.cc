@@ -157,14 +157,14 @@ TEST_CASE("client access: who guesses passwords keeps no client of another host 
                        [&](uint32_t client, const resp::UserPtr&) { checked.push_back(client); });
   }
   uint32_t guesses = 0;
-  while (desks[guesses % 8].add(guesses + 1, "10.0.0.1", "alice", "guess")) ++guesses;
+  // The checks have begun meanwhile; that of an unknown user is slow.
+  while (desks[guesses % 8].add(guesses + 1, "10.0.0.1", "nobody", "guess")) ++guesses;
   CHECK(guesses < LoginQueue::kLoginsMax);
   CHECK(desks[0].add(1000, "10.0.0.2", "alice", "pleaseletmein"));
-  CHECK(desks[0].add(1001, "10.0.0.2", "bob", "pleaseletmein"));
+  CHECK(desks[1].add(1001, "10.0.0.2", "bob", "pleaseletmein"));
   REQUIRE(daemon.run_until([&] { return checked.size() >= 4; }));
   checked.resize(4);
-  std::ranges::sort(checked);
-  CHECK(checked == std::vector<uint32_t>{1, 2, 1000, 1001});
+  CHECK(checked == std::vector<uint32_t>{1, 1000, 2, 1001});
 }
 
 TEST_CASE("client access: who has not logged in cannot send much before it reads the answers") {
