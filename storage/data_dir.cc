@@ -13,6 +13,7 @@
 #include <fstream>
 #include <string_view>
 
+#include "storage/store_files.h"
 #include "storage/synced_mark.h"
 
 namespace torc::storage {
@@ -123,8 +124,7 @@ std::optional<uint64_t> lock_inode(const fs::path& dir) {
 Status keep_sign_of_repair(const fs::path& dir) {
   std::error_code error;
   if (!fs::exists(dir / kFirstManifest, error) || !has_tables(dir)) return {};
-  std::string current;
-  std::ifstream(dir / "CURRENT") >> current;
+  const std::string current = manifest_of(dir);
   if (current.empty() || current == kFirstManifest) return {};
   const fs::path lost = dir / "lost";
   if (Status made = create_dir_durably(lost); !made.ok()) return made;
