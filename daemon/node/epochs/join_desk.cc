@@ -74,11 +74,14 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   // It has left or was removed; what its daemon had to repair is with others.
   if (message.join().replace() && topology.find(newcomer.name()) == nullptr) {
     const pb::TopologyMember* const renamed = find_renamed(topology.body(), newcomer.name());
+    // A daemon that has lost its store asks to replace itself, without the option.
+    const std::string how = renamed != nullptr
+                                ? "--name " + renamed->name() + " to replace that member"
+                            : message.join().former_id() != 0 ? "--join to be a member again"
+                                                              : "without --replace to join";
     return refuse(to, newcomer,
                   "no member is called '" + newcomer.name() +
-                      "': start with an empty data directory and " +
-                      (renamed != nullptr ? "--name " + renamed->name() + " to replace that member"
-                                          : "without --replace to join"),
+                      "': start with an empty data directory and " + how,
                   JoinRefused::FOR_GOOD);
   }
 
