@@ -9,12 +9,9 @@ namespace torc::node {
 
 void Node::Impl::wake(Duration slept) {
   if (slept >= Twin::kPauseMin) twin_.on_pause();
-  if (is_member()) {
-    expiry_clock_.on_sleep(slept);
-    if (slept > ClockWatch::kSleepMax)
-      clock_watch_.on_long_sleep(slept / std::chrono::milliseconds(1));
-  }
-  clock_watch_.notice_sleep();
+  if (!is_member()) return;
+  expiry_clock_.on_sleep(slept);
+  clock_watch_.on_sleep(slept);
 }
 
 void Node::Impl::follow_up() {

@@ -1,5 +1,6 @@
 // Locks end when their time is over, whichever daemon leads them: not before, and then for good.
 #include <string>
+#include <vector>
 
 #include "tests/scenarios/expiry_story.h"
 
@@ -120,6 +121,60 @@ TEST_CASE("expiry: a daemon that wakes with a wrong time ends no key, and passes
   }
   for (const size_t i : {0, 1}) CHECK(story.read(i, "plain") == "v");
   CHECK(story.read(1, "lock0") == "mine");
+}
+
+// The machine takes a suspension of 0.1 s for one of 8 s.
+void suspend_too_long(Story& story, size_t i) {
+  story.node(i).pause();
+  story.run_for(std::chrono::milliseconds(100));
+  story.node(i).resume_late(seconds(8));
+}
+
+TEST_CASE("expiry: a short suspension that is measured too long ends no lock early") {
+  for (const std::vector<size_t>& sleepers : {std::vector<size_t>{2}, {3, 4}}) {
+    ExpiryStory story(sleepers.back() + 1);
+    story.run_for(seconds(5));
+    for (int k = 0; k < kLocks; ++k) story.call(0, take_lock(k, pb::AtomicStep::ABSENT, 7000));
+    for (const size_t i : sleepers) suspend_too_long(story, i);
+    int taken = 0;
+    for (int k = 0; k < kLocks; ++k) {
+      story.submit(0, take_lock(k, pb::AtomicStep::ABSENT, 1000), [&](const node::Reply* reply) {
+        const auto* const done = std::get_if<node::AtomicReply>(reply);
+        taken += done != nullptr && done->outcome.steps(0).is_done();
+      });
+    }
+    story.run_for(seconds(8));
+    CHECK(taken == 0);
+    CHECK(locks_taken(story, 0) == kLocks);
+  }
+}
+
+TEST_CASE("expiry: the errors of suspensions that follow each other do not add up") {
+  for (const int gap_s : {1, 3, 4, 5}) {
+    ExpiryStory story;
+    story.run_for(seconds(5));
+    for (int k = 0; k < kLocks; ++k) story.call(0, take_lock(k, pb::AtomicStep::ABSENT, 60'000));
+    for (int times = 0; times < 7; ++times) {
+      suspend_too_long(story, 2);
+      story.run_for(seconds(gap_s));
+    }
+    CHECK(locks_taken(story, 0) == 0);
+  }
+}
+
+TEST_CASE("expiry: nor do they pass to the other members during a guess") {
+  ExpiryStory story;
+  story.run_for(seconds(12));
+  for (size_t i = 0; i < 3; ++i) story.crash(i);
+  story.node(1).wall().jump(kHourMs);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(10));
+  story.set_for(0, "k", 60'000);
+  for (int times = 0; times < 5; ++times) {
+    suspend_too_long(story, 1);
+    story.run_for(seconds(8));
+  }
+  CHECK(story.read(0, "k") == "v");
 }
 
 }  // namespace

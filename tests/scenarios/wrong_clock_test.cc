@@ -181,7 +181,7 @@ TEST_CASE("expiry: members that are sure of different times raise an alarm until
   ExpiryStory story(3);
   const auto is_told = [&] {
     return std::get<node::TextReply>(*story.call(1, node::StatusRequest{}))
-        .text.contains("go by times that differ");
+        .text.contains("n2: this daemon and n3 go by times that differ");
   };
   for (const size_t i : {0, 1, 2}) story.node(i).wall().jump(kHourMs);
   story.run_for(seconds(12));

@@ -56,6 +56,8 @@ void ClockWatch::on_view_changed(const ClusterView& before) {
 void ClockWatch::doubt_time() {
   // A weak guess has ended no key, and may be one wrong clock.
   if (may_end_keys()) context_.reached_ahead_ms = context_.cluster_ahead_ms;
+  if (context_.reached_ahead_ms) *context_.reached_ahead_ms -= unconfirmed_ms_;
+  end_unconfirmed();
   if (context_.is_time_sure) before_doubt_ms_ = context_.cluster_ahead_ms;
   context_.cluster_ahead_ms.reset();
   context_.is_time_sure = false;
@@ -175,21 +177,23 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
 
 void ClockWatch::compare_times() {
   std::optional<Instant> heard_at;  // last, of a member that is sure of another time
+  NodeId other;                     // the first of them
   bool is_ahead = false;
   for (const auto& [id, sample] : samples_) {
     if (!context_.is_time_sure || !sample.cluster_ahead_ms || !context_.is_live(id)) continue;
     const int64_t lead_ms = *context_.cluster_ahead_ms - *sample.cluster_ahead_ms;
-    if (std::abs(lead_ms) > kLeadMsMax)
-      heard_at = std::max(heard_at, std::optional(sample.heard_at));
+    if (std::abs(lead_ms) <= kLeadMsMax) continue;
+    if (!heard_at) other = id;
+    heard_at = std::max(heard_at, std::optional(sample.heard_at));
     is_ahead |= lead_ms > kLeadMsMax;
   }
   if (!heard_at || !split_since_) split_since_ = heard_at;
   const bool is_split = heard_at && *heard_at - *split_since_ >= kSilenceMax;
   is_ahead_of_peer_ = is_split && is_ahead;
-  context_.restate(split_alarm_, is_split
-                                     ? "this daemon and another go by times that differ by more "
-                                       "than 10 s: lifetimes can be wrong by as much"
-                                     : "");
+  context_.restate(split_alarm_, is_split ? "this daemon and " + context_.name_of(other) +
+                                                " go by times that differ by more "
+                                                "than 10 s: lifetimes can be wrong by as much"
+                                          : "");
 }
 
 void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
@@ -255,15 +259,6 @@ void ClockWatch::on_reached(int64_t ms) {
   if (!is_time(ms)) return;
   context_.reached_ahead_ms =
       std::max(context_.reached_ahead_ms, std::optional(ms - context_.monotonic_ms()));
-}
-
-void ClockWatch::notice_sleep() {
-  if (judge_at_ == kNever || context_.now.at - judge_at_ < kOversleptMin) return;
-  samples_.clear();
-  deaf_until_ = context_.now.at + kDeafAfterSleep;
-  if (!context_.is_time_sure || !has_own_jumped()) return;
-  before_sleep_ms_ = context_.cluster_ahead_ms;
-  doubt_time();
 }
 
 void ClockWatch::forget_old_samples() {

@@ -48,7 +48,9 @@ class ClockWatch final : public Part {
   static constexpr Duration kOversleptMin = std::chrono::seconds(1);
   static constexpr Duration kDeafAfterSleep = std::chrono::seconds(2);
   // A longer sleep counts as a restart. The others may have corrected their time meanwhile, and a
-  // machine measures a suspension by its hardware clock, which can be wrong by any amount.
+  // machine measures a suspension by its hardware clock, which can be wrong by any amount. After a
+  // shorter one the daemon waits, up to kDeafAfterSleep, for a member that tells the same time. If
+  // one tells an earlier time first, this sleep counts as a restart, too.
   static constexpr Duration kSleepMax = std::chrono::milliseconds(kLeadMsMax);
   // So long it takes to read what has waited in the sockets, and to hear the others again.
   static constexpr Duration kWaking = std::chrono::milliseconds(500);
@@ -87,10 +89,10 @@ class ClockWatch final : public Part {
   // The cluster's time had got so far (0: unknown). Members that guess tell this to each other, so
   // that all guess the same.
   void on_reached(int64_t ms);
-  // Before an input that comes long after the one before.
-  void notice_sleep();
-  // Before that, if it was more than kSleepMax: so long, by the monotonic clock.
-  void on_long_sleep(int64_t ms);
+  // What a member's datagram tells, before on_reached() and on_sample() get it.
+  void check_sleep(int64_t cluster_ms, int64_t reached_ms, bool is_fresh);
+  // Before an input that comes so long after the one before, by the monotonic clock.
+  void on_sleep(Duration slept);
   // A message was ignored because its clock is implausibly far ahead.
   void on_absurd_clock(NodeId from);
   // Compares the clocks, once per interval.
@@ -118,6 +120,9 @@ class ClockWatch final : public Part {
   };
 
   void arm();
+  // Drops the samples if the last comparison is long ago.
+  void notice_sleep();
+  void end_unconfirmed();
   void keep_reached();
   // Whether other members are alive, and none has told its clock for kSilenceMax.
   bool notice_silence();
@@ -126,7 +131,8 @@ class ClockWatch final : public Part {
   void judge_own_clock(std::optional<int64_t> ahead);
   // Raises an alarm while members stay sure of different times, as too few clocks are heard.
   void compare_times();
-  // Forgets the cluster's time, and begins to look for it.
+  // Forgets the cluster's time, and begins to look for it. Sleeps that nobody has confirmed do not
+  // count for the time that it had reached.
   void doubt_time();
   size_t members() const;
   void forget_absurd_clocks();
@@ -217,6 +223,7 @@ class ClockWatch final : public Part {
   std::optional<Instant> disagrees_since_;  // the median with the time
   Instant judge_at_ = kNever;
   Instant deaf_until_;
+  int64_t unconfirmed_ms_ = 0;              // slept since a member last told the same time
   bool had_woken_ = false;                  // just before the last comparison
   Instant silent_since_;                    // when it last heard a clock, or there was none to hear
   Duration silent_for_{};                   // since then, in whole intervals

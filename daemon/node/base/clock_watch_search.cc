@@ -18,13 +18,6 @@ void ClockWatch::on_storage_done(uint64_t cookie, storage::StorageResult& result
     tell_of_jump(*context_.cluster_ms() - ms);
 }
 
-void ClockWatch::on_long_sleep(int64_t ms) {
-  moved_at_ms_ += ms;
-  before_sleep_ms_.reset();
-  doubt_time();
-  if (context_.reached_ahead_ms) *context_.reached_ahead_ms -= ms;
-}
-
 void ClockWatch::forget_before_jump(const Sample& sample) {
   const bool has_jumped = sample.steady_since == context_.now.at;
   if (!has_jumped || context_.is_time_sure || members() > kMembersEnough) return;

@@ -110,15 +110,17 @@ class ExpiryClock final : public Part {
   }
   // Only the time could tell whether this expiry is past, and it is unknown or a mere guess.
   bool cannot_tell(uint64_t expires_at) const { return expires_at > floor_ && !may_end_keys(); }
-  // After a sleep the floors of the others may have risen unheard: no lifetime begins meanwhile.
+  // After a sleep the floors of the others may have risen unheard, and the time may be ahead: no
+  // lifetime begins meanwhile, and no leader ends one.
   bool has_just_woken() const {
-    return watch_.has_just_woken() || (lag_ && context_.now.at < lag_->all_wait_until);
+    return watch_.has_just_woken() || context_.is_time_unconfirmed() ||
+           (lag_ && context_.now.at < lag_->all_wait_until);
   }
   // Durable.
   uint64_t floor() const { return floor_; }
 
   enum class Verdict {
-    kSettled,  // it is past and at or below the floor, or it is not past, or that is a mere guess
+    kSettled,  // it is past and at or below the floor, or it is not past, or the time is in doubt
     kRising,   // it is past, and the floor is being raised; take_ended() tells when to look again
     kUnknown,  // the time is not known yet
   };

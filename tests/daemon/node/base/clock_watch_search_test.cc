@@ -171,7 +171,7 @@ TEST_CASE("clock watch: after a long pause, the time of a member that was frozen
   };
   hear_time(2, 0);
   for (int second = 0; second < 15; ++second) pass_a_second(bench);
-  bench.watch.on_long_sleep(15'000);
+  bench.watch.on_sleep(std::chrono::seconds(15));
   for (int second = 0; second < 3; ++second) {
     if (second > 0) pass_a_second(bench);
     bench.watch.on_deadline(0);
