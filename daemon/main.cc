@@ -20,6 +20,7 @@
 #include "daemon/shell/cluster_key_file.h"
 #include "daemon/shell/datagram_seal.h"
 #include "daemon/shell/event_loop.h"
+#include "daemon/shell/file_plan.h"
 #include "daemon/shell/limited_sink.h"
 #include "daemon/shell/lost_store.h"
 #include "daemon/shell/memory_plan.h"
@@ -36,8 +37,6 @@ namespace {
 constexpr int kBadConfig = 2;
 constexpr int kFailed = static_cast<int>(node::ExitCode::kFailed);
 constexpr int kRefused = static_cast<int>(node::ExitCode::kRefused);
-// File descriptors reserved for storage, peers and HTTP.
-constexpr rlim_t kOtherFiles = 2048;
 
 void start_log(const std::string& level) {
   const auto to_stderr =
@@ -60,7 +59,7 @@ rlim_t raise_file_limit() {
   return limit.rlim_cur;
 }
 
-shell::EventLoopConfig loop_config(const Config& config, rlim_t files) {
+shell::EventLoopConfig loop_config(const Config& config) {
   shell::EventLoopConfig loop;
   loop.data_dir = config.data_dir;
   loop.node.version = TORC_VERSION;
@@ -96,17 +95,6 @@ shell::EventLoopConfig loop_config(const Config& config, rlim_t files) {
   loop.peers.clients = config.advertise_client;
   loop.durability_sync = config.durability_sync;
   loop.clients.threads = config.client_threads;
-
-  // Without a free file descriptor the daemon can neither accept nor refuse a connection, so
-  // clients must not use them all.
-  const auto for_links = static_cast<size_t>(files / 16);
-  loop.peers.links_in_max = std::min(loop.peers.links_in_max, for_links);
-  loop.peers.links_out_max = std::min(loop.peers.links_out_max, for_links);
-  const rlim_t for_clients = files > 2 * kOtherFiles ? files - kOtherFiles : files / 2;
-  if (for_clients < loop.clients.clients_max) {
-    spdlog::warn("only {} open files are allowed: at most {} clients", files, for_clients);
-    loop.clients.clients_max = static_cast<size_t>(for_clients);
-  }
   return loop;
 }
 
@@ -150,13 +138,26 @@ struct Secrets {
 // Runs the daemon on the store as it is.
 Ending serve(const Config& config, const Secrets& secrets, const StorePast& past,
              shell::CrashPoint crash_at) {
-  shell::EventLoopConfig settings = loop_config(config, raise_file_limit());
+  shell::EventLoopConfig settings = loop_config(config);
   storage::StoreMemory memory;
   size_t value_bytes_max = storage::BatchExecutor::kValueBytesMax;
   if (config.memory_mib != 0) {
     value_bytes_max = shell::plan_memory(size_t{config.memory_mib} << 20, settings, memory);
   }
   if (config.cache_mib != 0) memory.cache_bytes = size_t{config.cache_mib} << 20;
+  const rlim_t files = raise_file_limit();
+  if (const size_t needed = shell::files_min(config.client_threads); files < needed) {
+    return {kBadConfig,
+            fmt::format(
+                "only {} open files are allowed, and it needs {}: raise the limit (ulimit -n){}",
+                files, needed, config.client_threads > 0 ? ", or lower --client-threads" : "")};
+  }
+  const size_t clients_max = settings.clients.clients_max;
+  shell::plan_files(files, settings, memory);
+  if (settings.clients.clients_max < clients_max) {
+    spdlog::warn("only {} open files are allowed: at most {} clients", files,
+                 settings.clients.clients_max);
+  }
   shell::LostStore lost(config.data_dir);
   const bool gets_copy = lost.has_copy();
   const auto engine = open_store(config, past, memory);

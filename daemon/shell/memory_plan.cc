@@ -10,7 +10,6 @@ namespace {
 
 constexpr size_t kMib = 1 << 20;
 constexpr size_t kTableBytes = kMib * 4 / 3;  // assumed for the filter and index of an open table
-constexpr size_t kTablesMax = 1536;           // main.cc leaves room for them among the open files
 // What one client or peer may need for one command: a buffer that grows takes twice its contents.
 constexpr size_t kCommandBytes = 128 * kMib;
 constexpr size_t kFrameBytes = 48 * kMib;
@@ -24,7 +23,7 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   const auto share = [&](size_t hundredths) { return bytes / 100 * hundredths; };
   store.cache_bytes = share(24);
   store.memtable_bytes = share(10);
-  store.tables_max = std::min(share(12) / kTableBytes, kTablesMax);
+  store.tables_max = std::min(share(12) / kTableBytes, store.tables_max);
 
   loop.clients.held_bytes_max = std::max(share(10), kCommandBytes);
   loop.clients.held_bytes_tight = share(4);
