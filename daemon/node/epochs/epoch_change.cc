@@ -213,7 +213,7 @@ std::string force_objection(const membership::Topology& before,
     if (const Liveness now = liveness_of(NodeId{member.id()}); now != Liveness::kAlive) {
       const bool is_former = before.find(member.name()) != &member;
       return (is_former ? "the former " : "") + called(member.name()) + " is " +
-             membership::to_string(now) +
+             (now == Liveness::kLeft ? "stopped" : membership::to_string(now)) +
              ", and all remaining members have to agree; name every lost member" +
              (is_former ? " (the daemon that takes its place stays)" : "");
     }

@@ -214,15 +214,17 @@ TEST_CASE("epoch change: the living are not removed nor replaced, and the dead d
 TEST_CASE("epoch change: force is for the loss of a majority, and all who are left must live") {
   const auto view = joined(*founded(), {2, 3, 4, 5});
   std::set<uint32_t> dead = {3, 4, 5};
-  const auto objection = [&](const std::vector<std::string>& removes) {
+  const auto objection = [&](const std::vector<std::string>& removes,
+                             Liveness down = Liveness::kDead) {
     return liveness_objection(
         view->topology(), steps({.removes = removes, .force = true}), [&](NodeId id) {
           return std::ranges::any_of(dead, [id](uint32_t i) { return id == id_of(i); })
-                     ? Liveness::kDead
+                     ? down
                      : Liveness::kAlive;
         });
   };
   CHECK(objection({"n3", "n4", "n5"}).empty());
+  CHECK(objection({"n3", "n4"}, Liveness::kLeft).starts_with("'n5' is stopped, and"));
   CHECK(objection({"n3", "n4"}) ==
         "'n5' is dead, and all remaining members have to agree; name every lost member");
   CHECK(objection({"n2", "n3", "n4", "n5"}) ==
