@@ -98,11 +98,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
         expiry_clock_.on_stream_probe(from, message.majority_floor());
         return gossip_.on_packet(message);
       }
-      if (context_.named_in_topology(from) != nullptr) {
-        clock_watch_.check_sleep(message.cluster_ms(), message.reached_ms(),
-                                 gossip_.is_fresh(message.gossip()));
-        clock_watch_.on_reached(message.reached_ms());
-      }
+      clock_watch_.on_told_time(message, gossip_.is_fresh(message.gossip()));
       clock_watch_.on_sample(from, message.wall_ms(), message.cluster_ms(),
                              message.gossip().topology_epoch(), gossip_.is_fresh(message.gossip()));
       expiry_clock_.on_peer_floor(from, message.expiry_floor(), message.majority_floor());

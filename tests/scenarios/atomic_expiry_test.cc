@@ -177,5 +177,39 @@ TEST_CASE("expiry: nor do they pass to the other members during a guess") {
   CHECK(story.read(0, "k") == "v");
 }
 
+TEST_CASE("expiry: a member that starts gets the time from one that has just been paused") {
+  ExpiryStory story;
+  story.run_for(seconds(12));
+  for (const size_t i : {1, 2}) story.crash(i);
+  story.node(2).wall().jump(-9000);
+  story.run_for(seconds(12));
+  story.node(0).pause();
+  story.start(2);
+  story.run_for(seconds(4));
+  story.node(0).resume();
+  story.run_for(seconds(1));
+  story.set_for(2, "k", 10'000);
+  story.run_for(seconds(5));
+  CHECK(story.read(0, "k") == "v");
+}
+
+TEST_CASE("expiry: members that keep stalling together go on with locks") {
+  for (const size_t members : {3, 5}) {
+    ExpiryStory story(members);
+    story.run_for(seconds(5));
+    int answered = 0;
+    for (int k = 0; k < 12; ++k) {
+      for (size_t i = 0; i < members; ++i) story.node(i).pause();
+      story.run_for(std::chrono::milliseconds(1200));
+      for (size_t i = 0; i < members; ++i) story.node(i).resume();
+      story.submit(0, take_lock(k, pb::AtomicStep::ABSENT, 1000), [&](const node::Reply* reply) {
+        answered += std::get_if<node::AtomicReply>(reply) != nullptr;
+      });
+      story.run_for(std::chrono::milliseconds(1800));
+    }
+    CHECK(answered == 12);
+  }
+}
+
 }  // namespace
 }  // namespace torc::sim

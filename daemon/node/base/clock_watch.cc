@@ -56,7 +56,7 @@ void ClockWatch::on_view_changed(const ClusterView& before) {
 void ClockWatch::doubt_time() {
   // A weak guess has ended no key, and may be one wrong clock.
   if (may_end_keys()) context_.reached_ahead_ms = context_.cluster_ahead_ms;
-  if (context_.reached_ahead_ms) *context_.reached_ahead_ms -= unconfirmed_ms_;
+  if (context_.reached_ahead_ms) *context_.reached_ahead_ms -= context_.unconfirmed_ms;
   end_unconfirmed();
   if (context_.is_time_sure) before_doubt_ms_ = context_.cluster_ahead_ms;
   context_.cluster_ahead_ms.reset();

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,8 +50,9 @@ class ClockWatch final : public Part {
   static constexpr Duration kDeafAfterSleep = std::chrono::seconds(2);
   // A longer sleep counts as a restart. The others may have corrected their time meanwhile, and a
   // machine measures a suspension by its hardware clock, which can be wrong by any amount. After a
-  // shorter one the daemon waits, up to kDeafAfterSleep, for a member that tells the same time. If
-  // one tells an earlier time first, this sleep counts as a restart, too.
+  // shorter one the daemon waits, up to kDeafAfterSleep, for a member that tells the same time and
+  // has not slept, or for a majority. If one tells an earlier time first, this sleep counts as a
+  // restart, too.
   static constexpr Duration kSleepMax = std::chrono::milliseconds(kLeadMsMax);
   // So long it takes to read what has waited in the sockets, and to hear the others again.
   static constexpr Duration kWaking = std::chrono::milliseconds(500);
@@ -89,8 +91,8 @@ class ClockWatch final : public Part {
   // The cluster's time had got so far (0: unknown). Members that guess tell this to each other, so
   // that all guess the same.
   void on_reached(int64_t ms);
-  // What a member's datagram tells, before on_reached() and on_sample() get it.
-  void check_sleep(int64_t cluster_ms, int64_t reached_ms, bool is_fresh);
+  // The time in a datagram, before on_sample() gets its clock.
+  void on_told_time(const pb::Envelope& datagram, bool is_fresh);
   // Before an input that comes so long after the one before, by the monotonic clock.
   void on_sleep(Duration slept);
   // A message was ignored because its clock is implausibly far ahead.
@@ -103,6 +105,7 @@ class ClockWatch final : public Part {
   // enough: after a blackout the first daemons up may be those whose clocks are wrong.
   bool may_end_keys() const { return context_.cluster_ahead_ms && !context_.is_time_weak; }
   bool has_just_woken() const { return context_.now.at + kDeafAfterSleep < deaf_until_ + kWaking; }
+  bool awaits_confirmation() const { return context_.now.at < awaits_until_; }  // of a sleep
   // For kSilenceMax a living member has been sure of a much earlier time.
   bool is_ahead_of_peer() const { return is_ahead_of_peer_; }
 
@@ -122,6 +125,8 @@ class ClockWatch final : public Part {
   void arm();
   // Drops the samples if the last comparison is long ago.
   void notice_sleep();
+  // Whether the time that another member tells confirms the sleeps, or shows them to be too long.
+  void check_sleep(const pb::Envelope& datagram, bool is_fresh);
   void end_unconfirmed();
   void keep_reached();
   // Whether other members are alive, and none has told its clock for kSilenceMax.
@@ -223,7 +228,8 @@ class ClockWatch final : public Part {
   std::optional<Instant> disagrees_since_;  // the median with the time
   Instant judge_at_ = kNever;
   Instant deaf_until_;
-  int64_t unconfirmed_ms_ = 0;              // slept since a member last told the same time
+  Instant awaits_until_;
+  std::set<NodeId> slept_alike_;            // members that tell the same time, unconfirmed as well
   bool had_woken_ = false;                  // just before the last comparison
   Instant silent_since_;                    // when it last heard a clock, or there was none to hear
   Duration silent_for_{};                   // since then, in whole intervals

@@ -9,14 +9,16 @@ void ClockWatch::on_sleep(Duration slept) {
   const int64_t ms = slept / std::chrono::milliseconds(1);
   if (slept > kSleepMax) {
     moved_at_ms_ += ms;
-    unconfirmed_ms_ += ms;
+    context_.unconfirmed_ms += ms;
     before_sleep_ms_.reset();
     doubt_time();
   } else if (!may_end_keys()) {
     if (context_.reached_ahead_ms) *context_.reached_ahead_ms -= ms;
   } else if (members() > 1) {
-    unconfirmed_ms_ += ms;
-    context_.time_unconfirmed_until = context_.now.at + kDeafAfterSleep;
+    // Only once: a machine that keeps stalling while no answer comes would else never go on.
+    if (context_.unconfirmed_ms == 0) awaits_until_ = context_.now.at + kDeafAfterSleep;
+    context_.unconfirmed_ms += ms;
+    slept_alike_.clear();
   }
   notice_sleep();
 }
@@ -30,19 +32,33 @@ void ClockWatch::notice_sleep() {
   doubt_time();
 }
 
-void ClockWatch::check_sleep(int64_t cluster_ms, int64_t reached_ms, bool is_fresh) {
-  const int64_t told_ms = context_.is_time_sure ? cluster_ms : std::max(cluster_ms, reached_ms);
-  if (unconfirmed_ms_ == 0 || told_ms <= 0) return;
+void ClockWatch::on_told_time(const pb::Envelope& datagram, bool is_fresh) {
+  if (context_.named_in_topology({datagram.from()}) == nullptr) return;
+  check_sleep(datagram, is_fresh);
+  const int64_t unconfirmed_ms = std::max<int64_t>(datagram.unconfirmed_ms(), 0);
+  if (datagram.reached_ms() > 0) on_reached(datagram.reached_ms() - unconfirmed_ms);
+}
+
+void ClockWatch::check_sleep(const pb::Envelope& datagram, bool is_fresh) {
+  const int64_t told_ms = context_.is_time_sure
+                              ? datagram.cluster_ms()
+                              : std::max(datagram.cluster_ms(), datagram.reached_ms());
+  if (context_.unconfirmed_ms == 0 || told_ms <= 0) return;
   const int64_t lead_ms = *context_.cluster_ms() - told_ms;
-  // A datagram that is late tells an earlier time, so it can only confirm.
-  if (lead_ms <= kClocksAgreeMs) return end_unconfirmed();
-  // A larger difference has another cause, which the median deals with.
-  if (is_fresh && lead_ms <= unconfirmed_ms_ + kClocksAgreeMs) doubt_time();
+  if (lead_ms > kClocksAgreeMs) {
+    // A late datagram tells an earlier time, too. A larger difference has another cause, which the
+    // median deals with.
+    if (is_fresh && lead_ms <= context_.unconfirmed_ms + kClocksAgreeMs) doubt_time();
+    return;
+  }
+  // Machines on one host can make the same error.
+  if (datagram.unconfirmed_ms() > 0) slept_alike_.insert({datagram.from()});
+  if (datagram.unconfirmed_ms() <= 0 || slept_alike_.size() >= members() / 2) end_unconfirmed();
 }
 
 void ClockWatch::end_unconfirmed() {
-  unconfirmed_ms_ = 0;
-  context_.time_unconfirmed_until = {};
+  context_.unconfirmed_ms = 0;
+  awaits_until_ = {};
 }
 
 }  // namespace torc::node

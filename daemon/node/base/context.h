@@ -106,9 +106,8 @@ class NodeContext {
   bool is_time_sure = false;
   // It is a guess from the clocks of a minority of the members. Set by ClockWatch.
   bool is_time_weak = false;
-  // Until then it waits for another member to confirm the time after a sleep, and tells it to none.
-  // Set by ClockWatch.
-  Instant time_unconfirmed_until{};
+  // So much of it has passed in sleeps since other members last told the same. Set by ClockWatch.
+  int64_t unconfirmed_ms = 0;
   // For ClockWatch::kSilenceMax it has heard too few clocks to end keys. Set by ClockWatch.
   bool has_no_time = false;
   // Its floor is over kLoneMs ahead of the time and of most floors, or its time is far ahead of
@@ -148,7 +147,6 @@ class NodeContext {
 
   bool keeps(Rule rule) const { return config.rules.keeps(rule); }
   bool is_disk_stuck() const { return disk_pace == DiskPace::kStuck; }
-  bool is_time_unconfirmed() const { return now.at < time_unconfirmed_until; }
   // It is the only member, and another cluster calls it: it may run on the wrong directory.
   bool is_stray() const {
     return is_called_by_others && view->topology().body().members_size() == 1;

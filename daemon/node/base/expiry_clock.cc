@@ -266,7 +266,7 @@ ExpiryClock::Verdict ExpiryClock::judge(uint64_t expires_at) {
   if (expires_at <= floor_) return Verdict::kSettled;
   const std::optional<uint64_t> time = now_ms();
   if (!time) return Verdict::kUnknown;
-  if (expires_at > *time || !may_end_keys() || context_.is_time_unconfirmed())
+  if (expires_at > *time || !may_end_keys() || watch_.awaits_confirmation())
     return Verdict::kSettled;
   // Up to now, so that what expired meanwhile needs no write of its own.
   if (proposed_ == 0) store(*time);

@@ -113,7 +113,7 @@ class ExpiryClock final : public Part {
   // After a sleep the floors of the others may have risen unheard, and the time may be ahead: no
   // lifetime begins meanwhile, and no leader ends one.
   bool has_just_woken() const {
-    return watch_.has_just_woken() || context_.is_time_unconfirmed() ||
+    return watch_.has_just_woken() || watch_.awaits_confirmation() ||
            (lag_ && context_.now.at < lag_->all_wait_until);
   }
   // Durable.

@@ -172,11 +172,14 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
   if (packet.has_ping()) pings_.emplace_back(packet.ping().sequence(), context_.now.at);
   wrap(packet, packet_);
   packet_.set_wall_ms(context_.now.wall_ms);
-  const bool tells_time = !context_.is_time_unconfirmed();
-  packet_.set_cluster_ms(tells_time && context_.is_time_sure ? *context_.cluster_ms() : 0);
   const int64_t monotonic_ms = context_.monotonic_ms();
-  const bool tells_reached = tells_time && !context_.is_time_sure && context_.reached_ahead_ms;
-  packet_.set_reached_ms(tells_reached ? monotonic_ms + *context_.reached_ahead_ms : 0);
+  packet_.clear_time();
+  if (context_.is_time_sure) {
+    packet_.set_cluster_ms(*context_.cluster_ms());
+  } else if (context_.reached_ahead_ms) {
+    packet_.set_reached_ms(monotonic_ms + *context_.reached_ahead_ms);
+  }
+  packet_.set_unconfirmed_ms(context_.unconfirmed_ms);
   packet_.set_expiry_floor(context_.own_floor.at(monotonic_ms));
   // No two datagrams have the same clock, so that one which is sent again can be told.
   context_.tick();
