@@ -25,8 +25,6 @@ namespace fs = std::filesystem;
 // after the store, so a directory that has it but no store has lost it.
 constexpr std::string_view kFormatFile = "FORMAT";
 constexpr std::string_view kFormatPrefix = "torc data format ";
-// RocksDB begins a store with it, and a repair, and goes on with another one at once.
-constexpr std::string_view kFirstManifest = "MANIFEST-000001";
 constexpr uint64_t kOpenBytes = 4 << 20;  // what opening takes beside the logs
 
 Status errno_status(const std::string& what) {

@@ -16,6 +16,8 @@ namespace torc::storage {
 constexpr std::string_view kSyncedFile = "SYNCED";  // synced_mark.h
 // An operator creates this file to open a store once, whatever its logs lack.
 constexpr std::string_view kAcceptLossFile = "ACCEPT-LOSS";
+// RocksDB begins a store with it, and a repair, and goes on with another one at once.
+constexpr std::string_view kFirstManifest = "MANIFEST-000001";
 
 // The directory and its missing parents, each durably entered in its own.
 Status create_dir_durably(const std::filesystem::path& dir);

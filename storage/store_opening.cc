@@ -131,9 +131,11 @@ std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Opti
     const std::unique_ptr<rocksdb::DB> db(opened);
     const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
     if (bool has_unlisted = false; has_lost_writes(dir, *db, has_unlisted)) {
-      lost = {(fs::path(dir) / manifest).string() +
-                  " has lost its end, or a log is gone: acknowledged writes are missing",
-              has_unlisted};
+      const char* const why =
+          manifest == kFirstManifest
+              ? " does not list all tables: ldb repair has failed, or was cut off"
+              : " has lost its end, or a log is gone: acknowledged writes are missing";
+      lost = {(fs::path(dir) / manifest).string() + why, has_unlisted};
     } else if (last < synced && are_logs_whole(dir, options)) {  // else opening names the damage
       lost = {short_log_words(dir, last, synced)};
     }
