@@ -56,6 +56,17 @@ TEST_CASE("repair: partitions that wait to move do not count as compared") {
   CHECK(story.run_until([&] { return story.status(0)["to_compare"] == 0; }, seconds(120)));
 }
 
+TEST_CASE("repair: what a pass has left out as moving is compared soon after the move") {
+  MoveStory story(2);
+  story.begin(1);
+  story.pause_moves(0, true);
+  story.start(1);
+  story.run_for(seconds(20));
+  story.pause_moves(0, false);
+  REQUIRE(story.status(0)["to_compare"] > 0);
+  CHECK(story.run_until([&] { return story.status(0)["to_compare"] == 0; }, seconds(20)));
+}
+
 TEST_CASE("repair: a daemon that was down gets what it missed, though no key is read") {
   RepairStory story;
   story.write_all(0, "first");

@@ -28,6 +28,8 @@ void Comparer::on_view_changed() {
   const uint32_t partitions = context_.view->partitions();
   if (equal_at_.size() != partitions) {
     suspects_ = failed_ = found_equal_ = unproven_ = PartitionSet(partitions);
+  } else if (context_.view->transition_id() == 0 && waiting() > 0) {
+    pass_soon();  // passes have left out what was moving
   }
   // What moved may have lost a late write.
   equal_at_.assign(partitions, 0);
@@ -61,6 +63,10 @@ void Comparer::suspect(uint32_t partition) {
 void Comparer::suspect_all() {
   std::ranges::fill(equal_at_, 0);
   found_equal_ = PartitionSet(context_.view->partitions());
+  pass_soon();
+}
+
+void Comparer::pass_soon() {
   pass_at_ = std::min(pass_at_, context_.now.at + context_.config.repair.settle_time);
   is_next_due_ = next_ != 0;
   if (!round_ && next_ == 0) look_at(std::max(pass_at_, bucket_.free_at()));

@@ -115,6 +115,8 @@ class Comparer final : public Part, public HealClient {
   };
 
   void look_at(Instant time);
+  // After settle_time, or after the pass that runs.
+  void pass_soon();
   // The next partition that this daemon has to compare; none: the pass is over.
   std::optional<uint32_t> next_partition();
   bool is_mine(uint32_t partition) const;
