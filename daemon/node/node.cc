@@ -163,7 +163,7 @@ std::string_view Node::Impl::unready() const {
   if (context_.is_doubtful) return "others have yet to confirm that the disk is not an old one";
   if (context_.is_disk_stuck()) return "the disk takes no writes or reads, or only after seconds";
   if (context_.clock_lead_ms) return "the clock is too far ahead to coordinate writes";
-  if (context_.has_no_time) return kNoClocksWords;
+  if (context_.reports_no_time()) return kNoClocksWords;
   if (!clock_ready_) return "the daemon is starting";
   return {};
 }

@@ -158,17 +158,18 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   keep_moving();
   // One sleep, however long, is no lack of the time; to wake again and again is.
   const bool stalls = std::exchange(had_woken_, has_just_woken()) && had_woken_;
-  if (stalls) stalls_until_ = context_.now.at + kSilenceMax;
-  // Not every stall is noticed: a second without one does not end the alarm.
-  const bool is_awake = context_.has_no_time ? context_.now.at >= stalls_until_ : !stalls;
-  if ((may_end_keys() && is_awake) || context_.is_doubtful) waits_since_ = context_.now.at;
+  if ((may_end_keys() && !stalls) || context_.is_doubtful) waits_since_ = context_.now.at;
   // Clocks come by datagrams. Streams alone keep members alive, and plain requests going.
   context_.has_no_time = context_.now.at - waits_since_ >= kSilenceMax;
+  // Not every stall is noticed: a second without one does not end the alarm.
+  if (stalls && (context_.has_no_time || context_.is_stalling))
+    stalls_until_ = context_.now.at + kSilenceMax;
+  context_.is_stalling = context_.now.at < stalls_until_;
   const bool is_guess = !context_.is_time_sure && may_end_keys();
   context_.restate(guess_alarm_,
                    is_guess
                        ? "the time by which keys expire is a guess: too few clocks of members agree"
-                   : context_.has_no_time ? kNoClocksWords
+                   : context_.reports_no_time() ? kNoClocksWords
                    : is_deaf && may_end_keys()
                        ? "this daemon hears no other clock, and goes on with the time that it "
                          "knew: are the others down, is UDP blocked on the peer port, or does this "

@@ -228,7 +228,7 @@ class ClockWatch final : public Part {
   std::optional<Instant> disagrees_since_;  // the median with the time
   Instant judge_at_ = kNever;
   Instant deaf_until_;
-  Instant stalls_until_;  // so long it counts as stalling, once that has raised an alarm
+  Instant stalls_until_;  // the end of NodeContext::is_stalling
   Instant awaits_until_;
   std::set<NodeId> slept_alike_;            // members that tell the same time, unconfirmed as well
   bool had_woken_ = false;                  // just before the last comparison

@@ -110,6 +110,8 @@ class NodeContext {
   int64_t unconfirmed_ms = 0;
   // For ClockWatch::kSilenceMax it has heard too few clocks to end keys. Set by ClockWatch.
   bool has_no_time = false;
+  // Stalls have caused that, and the last one is less than kSilenceMax ago. Set by ClockWatch.
+  bool is_stalling = false;
   // Its floor is over kLoneMs ahead of the time and of most floors, or its time is far ahead of
   // another member's. Set by ExpiryClock.
   bool is_time_ahead = false;
@@ -147,6 +149,8 @@ class NodeContext {
 
   bool keeps(Rule rule) const { return config.rules.keeps(rule); }
   bool is_disk_stuck() const { return disk_pace == DiskPace::kStuck; }
+  // For the alarm, readiness and the other members. Requests go by `has_no_time`.
+  bool reports_no_time() const { return has_no_time || is_stalling; }
   // It is the only member, and another cluster calls it: it may run on the wrong directory.
   bool is_stray() const {
     return is_called_by_others && view->topology().body().members_size() == 1;

@@ -24,7 +24,7 @@ void tell_refusals(const NodeContext& context, Message& message) {
   message.set_is_disk_low(context.is_disk_low);
   message.set_is_disk_stuck(context.is_disk_stuck());
   message.set_is_disk_slow(context.disk_pace == DiskPace::kSlow);
-  message.set_has_no_time(context.has_no_time);
+  message.set_has_no_time(context.reports_no_time());
   message.set_is_time_ahead(context.is_time_ahead);
 }
 template <typename Message>
