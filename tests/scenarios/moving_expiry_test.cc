@@ -149,5 +149,22 @@ TEST_CASE("expiry: while old and new owners differ on the time, new keys live, a
   story.check_all(0);
 }
 
+TEST_CASE("expiry: a floor that a copy has passed on is not dropped as lone when the move ends") {
+  for (const uint64_t seed : {47, 52, 68, 72}) {  // n1 looks before it hears the new floor of n2
+    CAPTURE(seed);
+    MoveStory story(ClusterOptions{.seed = seed, .nodes = 3});
+    story.begin(3);
+    REQUIRE(heard(story.call(0, put_request("lease", "v", kHourMs / 6))) == "OK");
+    story.run_for(seconds(1));
+    story.crash(1);
+    leave_ahead(story, {0}, 2);
+    story.run_for(seconds(12));
+    story.set_up_anew(1, true);
+    story.start(1);
+    story.run_for(seconds(60));
+    for (size_t i = 0; i < 3; ++i) CHECK(story.read(i, "lease") == "(nothing)");
+  }
+}
+
 }  // namespace
 }  // namespace torc::sim

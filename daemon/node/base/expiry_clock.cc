@@ -192,9 +192,11 @@ void ExpiryClock::go_on_from(uint64_t floor) {
   context_.own_floor.raise(floor, context_.monotonic_ms());
 }
 
-// The only member was a majority, and those that it lets in rise to its floor. An old copy from its
-// time alone skips epochs, and has no such say.
 void ExpiryClock::on_view_changed(const ClusterView* before) {
+  // A copy may have passed the floor on since the others told theirs.
+  lone_since_ms_.reset();
+  // The only member was a majority, and those that it lets in rise to its floor. An old copy from
+  // its time alone skips epochs, and has no such say.
   const auto is_alone = [](const ClusterView& view) {
     return view.topology().body().members_size() == 1;
   };
