@@ -103,6 +103,7 @@ void ClientConnection::on_reply(node::RequestId id, node::Reply reply) {
 std::optional<resp::LoginResult> ClientConnection::log_in(const std::string& user,
                                                           const std::string& password) {
   auto result = owner_.on_client_login(id_, user, password);
+  is_logging_in_ = !result;
   if (!result) ++running_;
   return result;
 }
@@ -110,6 +111,7 @@ std::optional<resp::LoginResult> ClientConnection::log_in(const std::string& use
 void ClientConnection::on_login(resp::LoginResult result) {
   assert(running_ > 0);
   --running_;
+  is_logging_in_ = false;
   session_.on_login(std::move(result));
   mark_dirty();
 }

@@ -54,6 +54,7 @@ class ClientConnection : private resp::SessionEnv {
   bool start_reading();
   void on_reply(node::RequestId id, node::Reply reply);
   void on_login(resp::LoginResult result);
+  bool is_logging_in() const { return is_logging_in_; }  // it waits for that
   // Gives back memory that is not in use.
   void trim();
   // To be called some times a second.
@@ -150,8 +151,9 @@ class ClientConnection : private resp::SessionEnv {
   bool paused_ = false;    // the session did not want bytes, or others had to have their turn
   bool has_one_command_ = false;  // a long one, that was kept for lack of time
   bool is_hang_up_told_ = true;   // no request was sent since
-  uint32_t running_ = 0;          // requests and logins without a reply
-  size_t thrown_away_ = 0;        // bytes, while draining
+  bool is_logging_in_ = false;
+  uint32_t running_ = 0;    // requests and logins without a reply
+  size_t thrown_away_ = 0;  // bytes, while draining
   uint64_t draining_since_ms_ = 0;
   uint64_t unfinished_since_ms_ = 0;
   uint64_t input_since_ms_ = 0;

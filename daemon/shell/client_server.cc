@@ -95,7 +95,7 @@ std::optional<resp::LoginResult> ClientServer::on_client_login(uint32_t id, cons
   const std::string host = remote.substr(0, remote.rfind(':'));
   if (resp::UserPtr known = access_.accounts->recall(user, password, host)) return known;
   if (logins_->add(id, host, user, password)) return std::nullopt;
-  on_client_refused(remote, "too many are logging in");
+  note_failed_login(remote, "too many are logging in");
   return std::unexpected(kTooManyLogins);
 }
 
@@ -104,9 +104,14 @@ void ClientServer::on_login(uint32_t id, resp::UserPtr user) {
   if (at == connections_.end()) return;
   if (user) user = access_.accounts->renewed(*user);
   if (user) return at->second->on_login(std::move(user));
-  ++stats_.wrong_passwords;
-  on_client_refused(at->second->remote(), "wrong password");
+  note_failed_login(at->second->remote(), "wrong password");
   at->second->on_login(std::unexpected(kWrongPassword));
+}
+
+// A password that was right before passes at once, so any other outcome answers a guess.
+void ClientServer::note_failed_login(const std::string& remote, std::string_view why) {
+  ++stats_.wrong_passwords;
+  on_client_refused(remote, why);
 }
 
 void ClientServer::on_client_refused(const std::string& remote, std::string_view why) {
@@ -267,7 +272,10 @@ ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) 
   at->second->tell_hang_up();
   count_held(*at->second, false);
   count_stranger(at->first, *at->second, false);
-  if (logins_) logins_->drop(at->first);
+  if (at->second->is_logging_in()) {
+    logins_->drop(at->first);
+    note_failed_login(at->second->remote(), "its connection ended before the password was checked");
+  }
   --totals_.connected;
   return connections_.erase(at);
 }

@@ -140,6 +140,7 @@ class ClientServer : private ClientConnection::Owner {
   void count_stranger(uint32_t id, ClientConnection& connection, bool is_stranger);
   void end_strangers();
   void on_login(uint32_t id, resp::UserPtr user);
+  void note_failed_login(const std::string& remote, std::string_view why);
   void renew_users();
   Connections::iterator end(Connections::iterator at);
   void cut_off(Connections::iterator at, std::string_view why);

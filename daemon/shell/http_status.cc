@@ -141,19 +141,22 @@ int HttpStatus::admit(const char* authorization, const std::string& host, bool s
   const std::string password = credentials->substr(colon + 1);
   resp::UserPtr user = accounts_->recall(name, password, host);
   if (!user) {
-    if (!logins_.run(host, [&] { user = accounts_->check(name, password, host); })) return 503;
-    if (!user) note_wrong_password(host);
+    if (!logins_.run(host, [&] { user = accounts_->check(name, password, host); })) {
+      note_failed_login(host, "too many are logging in");
+      return 503;
+    }
+    if (!user) note_failed_login(host, "wrong password");
   }
   if (!user) return 401;
   return user->may_read && (!shows_keys || user->may_use_all()) ? 200 : 403;
 }
 
-void HttpStatus::note_wrong_password(const std::string& host) {
+void HttpStatus::note_failed_login(const std::string& host, std::string_view why) {
   ++wrong_passwords_;
   const auto now = std::chrono::steady_clock::now();
   auto before = warned_at_.load();
   if (now - before < 1s || !warned_at_.compare_exchange_strong(before, now)) return;
-  spdlog::warn("refused HTTP client {}: wrong password", host);
+  spdlog::warn("refused HTTP client {}: {}", host, why);
 }
 
 int HttpStatus::answer(mg_connection* connection) {

@@ -57,7 +57,7 @@ class HttpStatus {
   // Why this request is refused, as an HTTP code; 200 if it is not.
   int admit(const char* authorization, const std::string& host, bool shows_keys);
   // Counts it, and logs one a second.
-  void note_wrong_password(const std::string& host);
+  void note_failed_login(const std::string& host, std::string_view why);
 
   const Address address_;
   StatusBoard& board_;

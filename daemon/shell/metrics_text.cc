@@ -190,7 +190,8 @@ void add_clients(const MetricsSnapshot& snapshot, MetricFamilies& families) {
                    clients.cut_off);
   families.counter("torc_clients_not_logged_in_total",
                    "Client connections closed because they did not log in.", clients.strangers);
-  families.counter("torc_wrong_passwords_total", "Logins of clients refused.",
+  families.counter("torc_wrong_passwords_total",
+                   "Logins that were refused, or ended before the password was checked.",
                    clients.wrong_passwords);
   families.gauge("torc_client_held_bytes", "Bytes of running requests and unsent answers.",
                  clients.held_bytes);

@@ -219,6 +219,19 @@ TEST_CASE("client access: who does not log in for long leaves, also one byte aft
   CHECK_FALSE(alice.closed);
 }
 
+TEST_CASE("client access: a guess counts although its connection ends before it is checked") {
+  const UserFile file;
+  ClientLimits limits;
+  limits.stranger_ms_max = 1000;
+  Daemon daemon(limits, file.access());
+  std::vector<std::unique_ptr<Client>> clients;
+  for (size_t i = 0; i < 100; ++i) clients.push_back(std::make_unique<Client>(daemon));
+  for (const auto& client : clients) client->write("AUTH nobody x\r\n");  // slow
+  const auto is_closed = [](const auto& client) { return client->closed; };
+  REQUIRE(daemon.run_until([&] { return std::ranges::all_of(clients, is_closed); }));
+  CHECK(daemon.server->stats().wrong_passwords == clients.size());
+}
+
 TEST_CASE("client access: the connections of a user that is taken out of the file end") {
   const UserFile file;
   Daemon daemon({}, file.access());
