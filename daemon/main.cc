@@ -313,6 +313,11 @@ int run(const Config& config) {
       if (ending.error.find(storage::kDamageAdvice) == std::string::npos) {
         ending.error += ". " + std::string(storage::kDamageAdvice);
       }
+      if (has_copies && damaged == kDamagedMax) {
+        ending.error +=
+            ". This is the third damaged store since the start, so it does not repair itself "
+            "again: check the disk";
+      }
       if (has_copies && !config.self_repair) ending.error += node::kSelfRepairAdvice;
       if (!has_copies && ending.error.ends_with(storage::kDamageAdvice)) {  // it names no other way
         ending.error +=

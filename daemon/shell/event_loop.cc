@@ -268,6 +268,8 @@ void EventLoop::flush() {
   if (running_ && !was_ready_ && node_->is_ready()) publish();  // /readyz need not wait for a tick
   if (running_ && std::exchange(placed_epoch_, node_->epoch()) != node_->epoch()) {
     lost_store_.set_place_soon(node_->place());
+    // Before anybody is told: until then a damaged store is deleted as an unfinished copy.
+    if (node_->metrics().has_its_data) lost_store_.retire();
   }
   peers_->flush();
   if (!storage_requests_.empty()) storage_->submit(storage_requests_);
