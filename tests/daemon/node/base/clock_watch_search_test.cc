@@ -198,6 +198,7 @@ TEST_CASE("clock watch: a daemon that stalls again and again says that it lacks 
   wake_after(60'000);
   CHECK_FALSE(bench.context.has_no_time);
   for (int stalls = 0; stalls < 4; ++stalls) wake_after(2500);
+  CHECK(bench.context.has_no_time);
   // The alarm does not come and go with single stalls, but requests wait for the time again.
   for (int second = 0; second < 10; ++second) {
     CHECK(bench.context.reports_no_time());
