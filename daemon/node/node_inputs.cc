@@ -89,7 +89,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       return replica_.on_page(message);
     case Message::kPageReply:
       return coordinator_.on_page_reply(message);
-    case Message::kGossip:
+    case Message::kGossip: {
       service_.on_gossip(message);
       streams_.on_gossip(message);
       repairer_.on_gossip(message);
@@ -98,12 +98,14 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
         expiry_clock_.on_stream_probe(from, message.majority_floor());
         return gossip_.on_packet(message);
       }
-      clock_watch_.on_told_time(message, gossip_.is_fresh(message.gossip()));
+      const bool is_fresh = gossip_.is_fresh(message.gossip());
+      clock_watch_.on_told_time(message, is_fresh);
       clock_watch_.on_sample(from, message.wall_ms(), message.cluster_ms(),
-                             message.gossip().topology_epoch(), gossip_.is_fresh(message.gossip()));
+                             message.gossip().topology_epoch(), is_fresh);
       expiry_clock_.on_peer_floor(from, message.expiry_floor(), message.majority_floor());
       expiry_clock_.on_peer_time(from, message.cluster_ms());
       return gossip_.on_packet(message);
+    }
     case Message::kPushPull:
       return gossip_.on_push_pull(message);
     case Message::kStreamProbe:
