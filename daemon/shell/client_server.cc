@@ -352,7 +352,9 @@ void ClientServer::sweep() {
     const bool may_be_gone = since_ms != 0 && now_ms - since_ms > limits_.stalled_ms_max;
     if (may_be_gone)
       on_client_refused(connection.remote(), "it has hung up, and its command takes too long");
-    at = over || may_be_gone ? end(at) : std::next(at);
+    const bool yields_login =
+        connection.is_logging_in() && connection.has_hung_up() && !logins_->hang_up(at->first);
+    at = over || may_be_gone || yields_login ? end(at) : std::next(at);
   }
   cut_off_slowest(now_ms);
   end_hung_up();

@@ -34,6 +34,18 @@ bool LoginQueue::Desk::add(uint32_t client, std::string host, std::string user,
   return true;
 }
 
+bool LoginQueue::Desk::hang_up(uint32_t client) {
+  const std::lock_guard lock(queue_.mutex_);
+  const auto own = std::ranges::find_if(queue_.waiting_, [&](const Login& login) {
+    return login.desk == this && login.client == client;
+  });
+  if (own == queue_.waiting_.end() || own->has_hung_up) return true;
+  const auto others = std::ranges::count_if(queue_.waiting_, [&](const Login& login) {
+    return login.has_hung_up && login.host == own->host;
+  });
+  return own->has_hung_up = std::cmp_less(others, kHungUpOfHostMax);
+}
+
 void LoginQueue::Desk::drop(uint32_t client) {
   const std::lock_guard lock(queue_.mutex_);
   std::erase_if(queue_.waiting_,

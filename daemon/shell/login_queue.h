@@ -28,6 +28,8 @@ class LoginQueue {
  public:
   static constexpr size_t kLoginsMax = 256;
   static constexpr size_t kLoginsOfHostMax = kLoginsMax / 2;
+  // Of these, from clients that have hung up: they may be gone, and cost their sender no socket.
+  static constexpr size_t kHungUpOfHostMax = 8;
 
   // Used only on its loop's thread, and ends before the queue.
   class Desk {
@@ -40,6 +42,8 @@ class LoginQueue {
 
     // False: too many wait.
     bool add(uint32_t client, std::string host, std::string user, std::string password);
+    // The client sends no more, but may still read. False: too many such wait. Harmless to repeat.
+    bool hang_up(uint32_t client);
     // The client has gone; its password need not be checked.
     void drop(uint32_t client);
 
@@ -61,6 +65,7 @@ class LoginQueue {
     std::string host;
     std::string user;
     std::string password;
+    bool has_hung_up = false;
   };
 
   void run(const std::stop_token& stop);

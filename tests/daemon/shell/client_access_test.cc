@@ -146,6 +146,23 @@ TEST_CASE(
   clients.clear();
 }
 
+TEST_CASE("client access: only a few guesses of clients that have hung up keep their places") {
+  const UserFile file;
+  Daemon daemon({}, file.access());
+  std::deque<Client> guessers;
+  while (guessers.size() < LoginQueue::kLoginsOfHostMax) guessers.emplace_back(daemon);
+  for (Client& guesser : guessers) {
+    guesser.write("AUTH nobody x\r\n");  // slow
+    guesser.half_close();
+  }
+  REQUIRE(daemon.run_until([&] { return std::ranges::all_of(guessers, &Client::closed); }));
+  const auto is_answered = [](const Client& guesser) { return !guesser.received.empty(); };
+  const size_t checked = std::ranges::count_if(guessers, is_answered);
+  CHECK(checked >= LoginQueue::kHungUpOfHostMax);
+  CHECK(checked < guessers.size() / 2);
+  CHECK(daemon.server->stats().wrong_passwords == guessers.size());
+}
+
 TEST_CASE("client access: who guesses passwords keeps no client of another host waiting") {
   const UserFile file;
   Daemon daemon({}, file.access());
