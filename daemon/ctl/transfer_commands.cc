@@ -256,7 +256,9 @@ Outcome salvage_keys(const std::string& dir) {
     if (!key.is_causal) print(set_command(key.key, key.values.front(), at_ms));
     return {};
   });
-  if (read) print(summary_of(done) + dropped_tables_warning(dir), stderr);
+  constexpr const char* kCaveat =
+      "a damaged store may lack writes: keys can be missing, old, or deleted since\n";
+  if (read) print(summary_of(done) + kCaveat + dropped_tables_warning(dir), stderr);
   return read;
 }
 
