@@ -34,6 +34,7 @@ void Node::Impl::follow_up() {
     proposer_.on_doubt_changed();
     service_.look();
     coordinator_.on_doubt_changed();
+    repairer_.on_doubt_changed();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
   if (gossip_.take_liveness_changed()) {

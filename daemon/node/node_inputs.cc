@@ -61,7 +61,8 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   if (is_elsewhere && !is_gossip && !message.has_join()) return;
   if (!is_elsewhere) {
     disk_doubt_.note_mark(message);
-    service_.on_doubt(from, message.disk_start() != 0 && message.disk_mark() == 0);
+    const bool is_doubtful = message.disk_start() != 0 && message.disk_mark() == 0;
+    if (service_.on_doubt(from, is_doubtful)) repairer_.on_doubt_changed();
   }
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
   if (context_.liveness_of(from) == membership::Liveness::kDead) redialer_.redial(from);
@@ -159,6 +160,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
 void Node::Impl::on_command(RequestId id, Request request) {
   if (std::holds_alternative<HangUp>(request)) {
     coordinator_.on_hang_up(connection_of(id));
+    scanner_.on_hang_up(connection_of(id));
     return atomic_.on_hang_up(connection_of(id));
   }
   if (const auto* info = std::get_if<InfoRequest>(&request)) {

@@ -283,6 +283,46 @@ TEST_CASE("bad block: one of two is advised to join anew only if the other has a
   }
 }
 
+TEST_CASE("bad block: it is found while the other of two members has an old disk") {
+  for (const size_t old : {0, 1}) {
+    const size_t damaged = 1 - old;
+    OldDiskStory story(ClusterOptions{.seed = 1, .nodes = 2, .spares = 2, .partitions = 64});
+    story.keep_copy(old);
+    story.write_keys(0, 60, "v");
+    const auto owners = std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k7"}));
+    story.go_back(old);
+    story.run_for(seconds(1));
+    story.crash(damaged);
+    story.start(damaged);
+    story.spoil(damaged, owners.partition, "k7");
+    story.run_for(seconds(20));
+    const auto status = std::get<node::TextReply>(*story.call(old, node::StatusRequest{})).text;
+    CHECK(status.contains("a part of the data is damaged"));
+    CHECK_FALSE(status.contains("let it join with an empty directory"));
+    CHECK_FALSE(status.contains("\"to_compare\":0"));
+  }
+}
+
+TEST_CASE("bad block: two members that both have one are told to let a third join") {
+  Story story(2, 1, 2);
+  story.form();
+  for (const size_t i : {0, 1}) {
+    const std::string key = "k" + std::to_string(i);
+    REQUIRE(story.set(0, key, "v") == "OK");
+  }
+  for (const size_t i : {0, 1}) {
+    const std::string key = "k" + std::to_string(i);
+    story.spoil(i, std::get<node::OwnersReply>(*story.call(i, node::OwnersRequest{key})).partition,
+                key);
+  }
+  for (const size_t i : {0, 1}) story.read(i, "k" + std::to_string(i));
+  story.run_for(seconds(15));
+  for (const size_t i : {0, 1}) story.call(i, node::AcceptLossRequest{"n" + std::to_string(i + 1)});
+  story.run_for(seconds(15));
+  const auto status = std::get<node::TextReply>(*story.call(0, node::StatusRequest{})).text;
+  CHECK(status.contains("that takes a third member: let a daemon join"));
+}
+
 TEST_CASE("accepted loss: the disk that was given up is behind when it is found again") {
   LossStory story(1);
   story.keep_copy(1);

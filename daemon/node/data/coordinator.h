@@ -54,10 +54,10 @@ class Coordinator final : public ReplicaSink, public Part {
   }
   // Requests that go on as atomic commands.
   std::vector<AtomicTurn> take_atomic() { return std::exchange(services_.atomic, {}); }
-  // Runs an operation of another room that holds so many bytes; `make` gets the services.
+  // Runs an operation for atomic commands that holds so many bytes; `make` gets the services.
   template <typename Make>
   void run(Make make, size_t bytes) {
-    start({.operation = make(services_), .bytes = bytes});
+    start({.operation = make(services_), .bytes = bytes, .purpose = Purpose::kAtomic});
   }
 
   void on_merge_reply(pb::Envelope& message);
@@ -95,8 +95,9 @@ class Coordinator final : public ReplicaSink, public Part {
   };
 
   // Of operations that read large records. Rewrites have lines of their own, in which the write has
-  // a turn as well. So have heals, which can take minutes on a slow link.
-  static constexpr size_t kLines = 3 * kSizeClasses;
+  // a turn as well. So have heals, which can take minutes on a slow link, and atomic commands,
+  // which must not wait for the clients of the daemon that happens to lead their key.
+  static constexpr size_t kLines = 4 * kSizeClasses;
   struct Line {
     size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
     FairQueue<size_t> slots{};  // of those that wait for it

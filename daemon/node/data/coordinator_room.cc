@@ -140,8 +140,8 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const size_t bytes_max = context.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
   Line& line = line_of(entry);
-  if (entry.purpose != Purpose::kOrdinary && !fits_beside(line.turn_bytes, entry.turn_bytes))
-    return false;
+  const bool is_paced = entry.purpose == Purpose::kRewrite || entry.purpose == Purpose::kHeal;
+  if (is_paced && !fits_beside(line.turn_bytes, entry.turn_bytes)) return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
   HeldBytes others = held_;
@@ -151,7 +151,9 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const OperationEntry& first =
       line.slots.empty() ? entry : *table_.at(line.slots.at(line.slots.oldest()));
   const Duration waited = std::max(entry.operation->age(), first.operation->age());
-  const bool has_waited = context.client_bytes == 0 || waited >= kClientPatience;
+  const bool is_for_client =
+      entry.purpose == Purpose::kOrdinary || entry.purpose == Purpose::kRewrite;
+  const bool has_waited = !is_for_client || context.client_bytes == 0 || waited >= kClientPatience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
   size_t with_turns = entry.turn_bytes;

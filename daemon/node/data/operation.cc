@@ -321,7 +321,8 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed) cons
   add(failed & full_, " had no room on the disk");
   add(silent & refused_,
       " refused (busy, behind a slow link, without the time, or a disk that is full or in doubt)");
-  add(silent & ~refused_, answered == 0 ? " did not answer" : " did not");
+  const char* const silence = answered == 0 ? " did not answer" : " did not";
+  add(silent & ~refused_, waits_for_room_ ? " could not be read: no room for the record" : silence);
   return text;
 }
 

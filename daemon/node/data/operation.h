@@ -90,6 +90,7 @@ struct OperationEntry {
   enum class Purpose : uint8_t {
     kOrdinary,
     kRewrite,  // it reads a value to give it another expiry, or writes it back
+    kAtomic,   // it runs atomic commands, mostly for clients of other daemons
     kHeal,
   };
 

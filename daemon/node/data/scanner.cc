@@ -74,9 +74,25 @@ void Scanner::add(Call call) {
   } else if (waiting_.size() >= (call.wants_all ? kWaitingMax / 2 : kWaitingMax)) {
     refuse(call);
   } else {
+    if (waiting_.size() + hung_up_.size() == kWaitingMax) {
+      refuse(hung_up_.back());
+      hung_up_.pop_back();
+    }
     call.came_at = context_.now.at;
     waiting_.push_back(std::move(call));
     admit();
+  }
+}
+
+void Scanner::on_hang_up(uint32_t connection) {
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    if (connection_of(at->client) != connection) {
+      ++at;
+      continue;
+    }
+    const auto place = std::ranges::upper_bound(hung_up_, at->came_at, {}, &Call::came_at);
+    hung_up_.insert(place, std::move(*at));
+    at = waiting_.erase(at);
   }
 }
 
@@ -86,17 +102,22 @@ void Scanner::refuse(Call& call) {
 }
 
 void Scanner::admit() {
-  if (waiting_.empty()) return;
+  admit(waiting_);
+  admit(hung_up_);
+}
+
+void Scanner::admit(std::deque<Call>& line) {
+  if (line.empty()) return;
   size_t keys_calls =
       std::ranges::count_if(calls_, [](const auto& one) { return one.second.wants_all; });
-  for (auto at = waiting_.begin(); at != waiting_.end() && calls_.size() < kCallsMax;) {
+  for (auto at = line.begin(); at != line.end() && calls_.size() < kCallsMax;) {
     if (at->wants_all && keys_calls >= kKeysCallsMax) {
       ++at;
       continue;
     }
     last_number_ = last_number_ % UINT32_MAX + 1;
     Call& call = calls_.emplace(last_number_, std::move(*at)).first->second;
-    at = waiting_.erase(at);
+    at = line.erase(at);
     keys_calls += call.wants_all;
     call.ends_at = call.wants_all ? call.came_at + kKeysTimeMax : context_.now.at + kScanTimeMax;
     call.timer = context_.deadlines.set(
@@ -128,9 +149,11 @@ void Scanner::read_on(uint32_t number, Call& call) {
 }
 
 void Scanner::follow_up() {
-  while (!waiting_.empty() && context_.now.at - waiting_.front().came_at >= kWaitMax) {
-    refuse(waiting_.front());
-    waiting_.pop_front();
+  for (std::deque<Call>* const line : {&waiting_, &hung_up_}) {
+    while (!line->empty() && context_.now.at - line->front().came_at >= kWaitMax) {
+      refuse(line->front());
+      line->pop_front();
+    }
   }
   while (true) {
     auto pages = coordinator_.take_pages();

@@ -52,12 +52,14 @@ class Scanner final : public Part {
   // REQUIRES: the view is set.
   void on_scan(RequestId id, ScanRequest request);
   void on_keys(RequestId id, KeysRequest request);
+  // The waiting calls of this connection go behind all others, and give up their places to them.
+  void on_hang_up(uint32_t connection);
   // Goes on with the pages that have come; to be called after every input.
   void follow_up();
   // `cookie`: the number of a call whose time is over; 0: there are steps again.
   void on_deadline(uint64_t cookie) override;
 
-  size_t running() const { return calls_.size() + waiting_.size(); }
+  size_t running() const { return calls_.size() + waiting_.size() + hung_up_.size(); }
 
  private:
   struct Call {
@@ -94,6 +96,7 @@ class Scanner final : public Part {
   void refuse(Call& call);
   // Begins the waiting calls that have a place.
   void admit();
+  void admit(std::deque<Call>& line);
   void read_on(uint32_t number, Call& call);
   void take_turn(uint32_t number);
   enum class Next { kTurn, kBatch, kNothing };  // kNothing: the call has been answered
@@ -109,7 +112,8 @@ class Scanner final : public Part {
   NodeContext& context_;
   Coordinator& coordinator_;
   std::map<uint32_t, Call> calls_;  // by number
-  std::deque<Call> waiting_;
+  std::deque<Call> waiting_;        // in the order of their arrival
+  std::deque<Call> hung_up_;        // likewise
   uint32_t last_number_ = 0;
   uint32_t batch_max_ = kPartitionsAtOnce;  // of the call that took in the last batch
 

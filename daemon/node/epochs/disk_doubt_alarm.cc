@@ -29,9 +29,9 @@ std::string DiskDoubt::alarm_words() const {
     return answer != answers_.end() && answer->second.is_sound &&
            context_.now.at - answer->second.at < kFresh;
   };
+  const bool are_two = context_.view->topology().body().members_size() == 2;
   // The other one has all the data, and only lacks a majority.
-  const bool is_pair = context_.view->topology().body().members_size() == 2 &&
-                       has_spare_copies(*context_.view, context_.self, can_give);
+  const bool is_pair = are_two && has_spare_copies(*context_.view, context_.self, can_give);
   const std::string name = context_.name_of(context_.self);
   std::string words;
   if (!lost_.empty() && lacks_epoch()) {
@@ -40,7 +40,9 @@ std::string DiskDoubt::alarm_words() const {
     words = lost_ + "; it hands its data to the other owners, and then gets a copy";
   } else if (!lost_.empty() && is_pair) {
     words = lost_ + "; one other member cannot admit an empty daemon: stop this one, torc remove " +
-            name + " --force, and let it join with an empty directory";
+            name +
+            " --force, and let it join with an empty directory; keep this one until the data "
+            "has moved and torc check passes";
   } else if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self)) {
     words = lost_ + "; no other members have all of its data: " +
             (context_.skips_damage
@@ -50,6 +52,7 @@ std::string DiskDoubt::alarm_words() const {
                  : "torc export while it runs, or restore a backup into a new cluster");
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
+    if (are_two && context_.skips_damage) words += "; that takes a third member: let a daemon join";
   } else if (is_confirmed_) {
     words = "this daemon serves no reads or writes until it has caught up with the deletions of " +
             context_.name_of(catches_up_with());

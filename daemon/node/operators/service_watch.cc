@@ -44,35 +44,38 @@ void ServiceWatch::on_damage(NodeId member, const std::string& partitions) {
       partitions.empty() ? PartitionSet() : PartitionSet(partitions, context_.view->partitions());
 }
 
-void ServiceWatch::on_doubt(NodeId member, bool is_doubtful) {
-  if (is_doubtful == doubtful_.contains(member)) return;
+bool ServiceWatch::on_doubt(NodeId member, bool is_doubtful) {
+  if (is_doubtful == context_.doubtful_members.contains(member)) return false;
   if (!is_doubtful) {
-    doubtful_.erase(member);
+    context_.doubtful_members.erase(member);
   } else if (context_.named_in_topology(member) != nullptr) {
-    doubtful_.insert(member);
+    context_.doubtful_members.insert(member);
     doubted_at_ = context_.now.at;
   } else {
-    return;
+    return false;
   }
   look();
+  return true;
 }
 
 void ServiceWatch::look() {
   std::erase_if(refusals_, [this](const auto& told) {
     return context_.named_in_topology(told.first) == nullptr;
   });
-  std::erase_if(doubtful_, [this](NodeId id) { return context_.named_in_topology(id) == nullptr; });
+  std::erase_if(context_.doubtful_members,
+                [this](NodeId id) { return context_.named_in_topology(id) == nullptr; });
   std::map<NodeId, Refusals>& refusals = context_.refusals = refusals_;
-  for (const NodeId member : doubtful_) refusals[member].reads = all_partitions(*context_.view);
+  for (const NodeId member : context_.doubtful_members)
+    refusals[member].reads = all_partitions(*context_.view);
   refusals[context_.self] = refusals_of(context_);
-  // Where few are left to confirm a suspicion, it takes half a minute to become a verdict.
+  // Where no majority is left to confirm a suspicion, it takes half a minute to become a verdict.
   const auto& members = context_.view->topology().body().members();
   const auto is_alive = [this](NodeId member) {
     return context_.liveness_of(member) == membership::Liveness::kAlive;
   };
   const auto alive =
       std::ranges::count_if(members, [&](const auto& one) { return is_alive({one.id()}); });
-  const bool are_few = 2 * alive < members.size();
+  const bool are_few = 2 * alive <= members.size();
   Availability found = availability_of(
       *context_.view,
       [&](NodeId member) {
@@ -177,7 +180,7 @@ void ServiceWatch::show_heirs() {
                        has_spare_copies(*context_.view, heirs_.begin()->first);
   const char* const advice =
       is_pair ? ". One member cannot admit it: stop it, torc remove --force it, and let it join "
-                "with an empty directory"
+                "with an empty directory; keep the old one"
               : ". See torc status there";
   context_.restate(waiting_heirs_,
                    names.empty()

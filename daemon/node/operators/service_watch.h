@@ -6,7 +6,6 @@
 
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "daemon/node/base/context.h"
@@ -37,8 +36,9 @@ class ServiceWatch final : public Part {
   // What another member refuses, as in Refusals; `partitions` are PartitionSet::bytes().
   void on_gossip(const pb::Envelope& message);
   void on_damage(NodeId member, const std::string& partitions);
-  // Whether its disk is in doubt, so that it serves nothing. Each of its messages tells.
-  void on_doubt(NodeId member, bool is_doubtful);
+  // Whether its disk is in doubt, so that it serves nothing. Each of its messages tells. True: that
+  // has changed.
+  bool on_doubt(NodeId member, bool is_doubtful);
   // A daemon that has lost the store of this member asks to take its place.
   void on_heir(NodeId member);
   void on_foreign_call();
@@ -58,8 +58,7 @@ class ServiceWatch final : public Part {
 
   NodeContext& context_;
   std::map<NodeId, Refusals> refusals_;  // of the others
-  std::set<NodeId> doubtful_;
-  Instant doubted_at_;  // when the last of them became so
+  Instant doubted_at_;                   // when the last of them became doubtful
   std::optional<Instant> missing_since_;
   std::string raised_;
   std::string pace_;     // likewise an alarm; empty: none

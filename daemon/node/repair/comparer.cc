@@ -40,7 +40,7 @@ void Comparer::on_liveness_changed() {
   std::vector<NodeId> living;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (context_.is_live(id)) living.push_back(id);
+    if (takes_part(id)) living.push_back(id);
   }
   if (living == living_) return;
   living_ = std::move(living);
@@ -101,6 +101,7 @@ void Comparer::on_order(const pb::RepairOrder& order) {
 }
 
 uint32_t Comparer::waiting() const {
+  if (context_.is_doubtful) return static_cast<uint32_t>(equal_at_.size());
   uint32_t waiting = 0;
   for (uint32_t partition = 0; partition < equal_at_.size(); ++partition) {
     waiting +=
@@ -109,11 +110,16 @@ uint32_t Comparer::waiting() const {
   return waiting;
 }
 
+bool Comparer::takes_part(NodeId member) const {
+  if (member == context_.self) return !context_.is_doubtful;
+  return context_.is_live(member) && !context_.doubtful_members.contains(member);
+}
+
 bool Comparer::is_mine(uint32_t partition) const {
   const ClusterView& view = *context_.view;
   if (!view.is_settled(partition)) return false;
   for (const NodeId owner : view.owners(partition)) {
-    if (context_.is_live(owner)) return owner == context_.self;
+    if (takes_part(owner)) return owner == context_.self;
   }
   return false;
 }
@@ -121,7 +127,7 @@ bool Comparer::is_mine(uint32_t partition) const {
 std::vector<NodeId> Comparer::living_owners(uint32_t partition) const {
   std::vector<NodeId> living;
   for (const NodeId owner : context_.view->owners(partition)) {
-    if (context_.is_live(owner)) living.push_back(owner);
+    if (takes_part(owner)) living.push_back(owner);
   }
   return living;
 }

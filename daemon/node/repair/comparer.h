@@ -1,6 +1,7 @@
 // Comparer: keeps the copies of each partition equal, and drops deleted and expired records. The
 // first living owner of a partition compares its copies now and then, one partition after the
-// other, at a limited rate. Driven by its Node.
+// other, at a limited rate. A member whose disk is in doubt counts as dead here: the others must
+// not wait for it to find their own damage. Driven by its Node.
 //
 // A round, for one partition:
 //   1. every living owner sends the digest of its copy;
@@ -86,7 +87,8 @@ class Comparer final : public Part, public HealClient {
   void on_deadline(uint64_t cookie) override;
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
-  // Partitions that this daemon has not found equal since they were suspected.
+  // Partitions that this daemon has not found equal since they were suspected; all of them while
+  // its disk is in doubt.
   uint32_t waiting() const;
 
  private:
@@ -119,6 +121,7 @@ class Comparer final : public Part, public HealClient {
   void pass_soon();
   // The next partition that this daemon has to compare; none: the pass is over.
   std::optional<uint32_t> next_partition();
+  bool takes_part(NodeId member) const;
   bool is_mine(uint32_t partition) const;
   std::vector<NodeId> living_owners(uint32_t partition) const;
   void begin(uint32_t partition);

@@ -25,6 +25,8 @@ class Repairer {
   void start();
   void on_view_changed();
   void on_liveness_changed();
+  // Of this daemon's disk, or another member's.
+  void on_doubt_changed() { comparer_.on_liveness_changed(); }
   // Records have changed without the Replica, or some cannot be read any more.
   void read_all_again();
   // As the Comparer tells.

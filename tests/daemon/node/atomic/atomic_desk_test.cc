@@ -207,6 +207,25 @@ TEST_CASE("atomic desk: a leader learns that a record is large from reading it")
   CHECK(env.context.large_records.noted_bytes_of(key) == record.size());
 }
 
+TEST_CASE("atomic desk: a leader does not wait for answers that its own clients have not taken") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  const std::string key = key_led_by_n1(env);
+  const std::string record = storage::encode({.version = version_at(200, 2),
+                                              .value = std::string(300'000, 'v'),
+                                              .ballot = version_at(100, 2)});
+  env.store(key, record);
+  env.context.large_records.note(key, record.size());
+  env.context.client_bytes = env.config.operation_bytes_max;
+  const RequestId get = env.get(key);  // it waits, and nobody behind it
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::GET);
+  desk.on_request({.request = get + 1, .command = {key, command}});
+  env.run_storage();
+  CHECK(env.coordinator->held_bytes() >= record.size());
+  CHECK_FALSE(env.answered(get));
+}
+
 TEST_CASE("atomic desk: a leader whose disk comes into doubt asks for promises again") {
   DataEnv env;
   AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);

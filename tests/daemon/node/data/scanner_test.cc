@@ -114,6 +114,26 @@ TEST_CASE("scanner: a call that finds all places taken waits for one, unless too
   story.error(kTaken + 1, ErrorReply::kBusy);
 }
 
+TEST_CASE("scanner: the calls of clients that have hung up yield to others") {
+  ScannerStory story(1);
+  constexpr uint32_t kTaken = Scanner::kCallsMax + Scanner::kWaitingMax;
+  for (uint32_t connection = 1; connection <= kTaken; ++connection) {
+    story.scanner.on_scan(first_request_of(connection), {.count = 1, .level = {}});
+    story.scanner.on_hang_up(connection);
+  }
+  const RequestId open = first_request_of(kTaken + 1);
+  story.scanner.on_scan(open, {.count = 1, .level = {}});
+  story.error(first_request_of(kTaken), ErrorReply::kBusy);
+  for (int round = 0; round < 2; ++round) {
+    story.run_storage();
+    story.scanner.follow_up();
+  }
+  CHECK(story.reply<ScanReply>(open) != nullptr);
+  CHECK(story.scanner.running() > Scanner::kWaitingMax / 2);
+  story.run();
+  CHECK(story.reply<ScanReply>(first_request_of(kTaken - 1)) != nullptr);
+}
+
 TEST_CASE("scanner: a scan reads little more than it answers") {
   ScannerStory story;
   story.add_keys(16'384, 0);

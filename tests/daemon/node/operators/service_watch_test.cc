@@ -199,6 +199,14 @@ TEST_CASE("service watch: suspects count as down when they and the dead are most
   CHECK(env.context.metrics.partitions_unavailable == env.context.metrics.partitions);
 }
 
+TEST_CASE("service watch: suspects count as down when they are half of the members") {
+  DataEnv env(4);
+  ServiceWatch watch(env.context);
+  for (const int member : {2, 3}) env.set_liveness(member, pb::SUSPECT);
+  watch.look();
+  CHECK(env.context.metrics.partitions_unavailable > 0);
+}
+
 TEST_CASE("service watch: an alarm names the member whose address this daemon advertises") {
   DataEnv env;
   SUBCASE("for clients") {
