@@ -164,7 +164,8 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
   if (noted.ok()) noted = use_up_accept_loss(**engine, dir);
   if (!noted.ok()) return std::unexpected(Status(StatusCode::kIoError, noted.message()));
   // Such a daemon would ask nobody, and lose the writes that it takes when it meets the others.
-  if (past.is_known && past.has_copies && cluster.is_alone && has_noted_loss(**engine)) {
+  const bool asks_nobody = cluster.is_there ? cluster.is_alone : config.bootstrap;
+  if (past.is_known && past.has_copies && asks_nobody && has_noted_loss(**engine)) {
     return std::unexpected(Status(StatusCode::kCorruption,
                                   "the store in " + config.data_dir +
                                       " has lost all epochs in which there were other members"));
