@@ -283,6 +283,18 @@ TEST_CASE("bad block: one of two is advised to join anew only if the other has a
   }
 }
 
+TEST_CASE("bad block: a cluster of one gets its advice at once") {
+  Story story(1, 1, 1);
+  story.form();
+  REQUIRE(story.set(0, "k", "v") == "OK");
+  story.spoil(0, std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k"})).partition,
+              "k");
+  story.read(0, "k");
+  story.run_for(seconds(2));
+  const auto status = std::get<node::TextReply>(*story.call(0, node::StatusRequest{})).text;
+  CHECK(status.contains("torc export while it runs"));
+}
+
 TEST_CASE("bad block: it is found while the other of two members has an old disk") {
   for (const size_t old : {0, 1}) {
     const size_t damaged = 1 - old;

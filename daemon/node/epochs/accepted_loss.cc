@@ -119,8 +119,8 @@ void DiskDoubt::on_caught_up(NodeId source, bool is_whole) {
 void DiskDoubt::show_catch_up() {
   std::vector<std::string> names;
   for (const uint64_t id : history_.to_catch_up()) {
-    const pb::TopologyMember* const member = context_.named_in_topology({id});
-    if (member != nullptr && !sources_.contains({id})) names.push_back(member->name());
+    if (context_.named_in_topology({id}) == nullptr || sources_.contains({id})) continue;
+    names.push_back(context_.view->distinct_name({id}));
   }
   std::string words;
   if (!names.empty()) {

@@ -7,7 +7,9 @@
 namespace torc::node {
 
 void DiskDoubt::show() {
-  const bool is_lasting = !is_sound() && context_.now.at - since_ >= kAlarmAfter;
+  // Where no copy can come, the advice must be there before somebody restarts the daemon.
+  const bool is_final = is_damaged() && !has_spare_copies(*context_.view, context_.self);
+  const bool is_lasting = is_final || (!is_sound() && context_.now.at - since_ >= kAlarmAfter);
   context_.restate(alarm_, is_lasting ? alarm_words() : std::string());
   show_catch_up();
   if (has_its_data()) context_.restate(repairs_, {});
