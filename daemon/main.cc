@@ -185,6 +185,7 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
   if (is_replaced || code == node::ExitCode::kDataLost) {
     return {kFailed, (*loop)->stop_reason(), true, is_replaced};
   }
+  loop->reset();  // its threads may log until they have ended
   spdlog::info("stopped with exit code {}", static_cast<int>(code));
   return {static_cast<int>(code), {}};
 }

@@ -243,9 +243,10 @@ Outcome export_keys(Client& client) {
     what += (what.empty() ? "" : " and ") + std::string("some or all keys of ") +
             counted(done.unreadable_partitions, "partition");
   }
-  return std::unexpected("the export is not complete: " + what +
-                         " cannot be read. To save more: free space where disks are full; after "
-                         "damage, torc accept-loss, and let another daemon join");
+  return std::unexpected(
+      "the export is not complete: " + what +
+      " cannot be read. To save more: free space where disks are full; after "
+      "damage, torc accept-loss if an alarm offers it, and let another daemon join");
 }
 
 Outcome salvage_keys(const std::string& dir) {

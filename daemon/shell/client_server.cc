@@ -314,7 +314,7 @@ void ClientServer::cut_off_slowest(uint64_t now_ms) {
   }
   for (const auto& [since_ms, id] : stalled) {
     if (totals_.held_bytes <= limits_.held_bytes_tight) return;
-    cut_off(connections_.find(id), "it has stalled");
+    cut_off(connections_.find(id), "it has stalled, or reads too slowly");
   }
 }
 

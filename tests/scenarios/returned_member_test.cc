@@ -1,4 +1,5 @@
 // Stories of a machine that starts without its disk, to take its own place, and gets the disk back.
+#include <sstream>
 #include <string>
 
 #include "tests/scenarios/move_story.h"
@@ -125,6 +126,30 @@ TEST_CASE("returned member: its loss can be accepted, though another member has 
   REQUIRE(std::holds_alternative<node::TextReply>(*story.call(0, node::AcceptLossRequest{"n2"})));
   story.run_for(seconds(5));
   CHECK(story.abort().starts_with("remove n2-"));
+}
+
+TEST_CASE("former member: where unfinished copies cost the majority, an alarm names the way out") {
+  ReturnStory story(3);
+  story.begin_replacement();
+  for (int again = 0; again < 2; ++again) {
+    const std::string before = story.members(0);
+    story.lose_disk();
+    REQUIRE(story.run_until([&] { return story.members(0) != before; }, seconds(90)));
+    const uint64_t moving = story.node(0).metrics().partitions_moving;
+    story.run_until([&] { return story.node(0).metrics().partitions_moving < moving; },
+                    seconds(30));
+  }
+  const std::string alarms = story.alarms();
+  const std::string advice = "If they are lost: torc remove ";
+  REQUIRE_MESSAGE(alarms.contains(advice), alarms);
+  node::ChangeSteps steps{.force = true};
+  std::istringstream words(alarms.substr(alarms.find(advice) + advice.size()));
+  for (std::string name; words >> name && !name.starts_with("--force");)
+    steps.removes.push_back(name);
+  story.change(0, steps);
+  story.steer(0, {.rate = 16 << 20});
+  CHECK(story.run_until([&] { return story.is_at_rest(0, 3); }, seconds(300)));
+  story.check_all(1);
 }
 
 TEST_CASE("former member: a removal by force that leaves it out is told to name it") {

@@ -3,8 +3,33 @@
 
 #include "daemon/node/epochs/disk_doubt.h"
 #include "daemon/node/epochs/spare_copies.h"
+#include "daemon/node/epochs/table_change.h"
 
 namespace torc::node {
+namespace {
+
+// The names of earlier daemons in this one's place, each after a blank, if they are the only
+// voters that are down, and the rest is no majority.
+std::string blocking_doubles(const NodeContext& context) {
+  const pb::TopologyMember* const self = context.named_in_topology(context.self);
+  std::string names;
+  size_t voters = 0;
+  size_t live = 0;
+  for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+    if (!membership::is_voter(member)) continue;
+    ++voters;
+    if (context.is_live({member.id()})) {
+      ++live;
+    } else if (self != nullptr && are_doubles(*self, member)) {
+      names += " " + member.name();
+    } else {
+      return {};
+    }
+  }
+  return live < membership::majority_of(voters) ? names : "";
+}
+
+}  // namespace
 
 void DiskDoubt::show() {
   // Where no copy can come, the advice must be there before somebody restarts the daemon.
@@ -62,6 +87,10 @@ std::string DiskDoubt::alarm_words() const {
     words =
         "this daemon serves no reads or writes until a majority of the members "
         "has confirmed that its disk has not gone back in time";
+    if (const std::string doubles = blocking_doubles(context_); !doubles.empty()) {
+      return words + "; earlier daemons of its name have votes. If they are lost: torc remove" +
+             doubles + " --force";
+    }
     if (twin_.has_moved()) {
       words += "; its address has changed, and they must reach it at " +
                context_.config.peer.to_string() +
