@@ -42,6 +42,31 @@ TEST_CASE("clocks: two that start with right clocks do not take an outdated time
   CHECK(time_ms < std::get<node::IntegerReply>(*story.call(0, node::TimeRequest{})).value);
 }
 
+TEST_CASE("expiry: a member that wakes, hears no clock and is behind keeps no expired key") {
+  for (const size_t members : {2, 3}) {
+    CAPTURE(members);
+    ExpiryStory story(members);
+    story.run_for(seconds(5));
+    story.node(1).wall().jump(-kHourMs);
+    story.run_for(seconds(6));
+    story.set_for(0, "short", 15'000);
+    story.set_for(0, "long", kHourMs);
+    if (members == 3) story.crash(2);
+    story.network().config().datagram_loss = 1'000'000;
+    story.node(1).pause();
+    story.run_for(seconds(32));
+    story.node(1).resume();
+    story.run_for(seconds(10));
+    for (const size_t i : {0, 1}) {
+      CHECK(story.read(i, "short") != "v");
+      CHECK(story.read(i, "long") == "v");
+    }
+    story.network().config().datagram_loss = 0;
+    story.run_for(seconds(10));
+    for (const size_t i : {0, 1}) CHECK(story.read(i, "short") == "(nothing)");
+  }
+}
+
 TEST_CASE("clocks: jumps that add up to centuries do not lock out a member with a right clock") {
   Story story;
   story.form();

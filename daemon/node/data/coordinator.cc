@@ -170,6 +170,7 @@ void Coordinator::on_read_reply(pb::Envelope& message) {
                    .left_out = reply.left_out(),
                    .expiry_floor = reply.expiry_floor(),
                    .expiry_time = reply.expiry_time(),
+                   .is_time_weak = reply.is_time_weak(),
                    .is_atomic = reply.is_atomic(),
                    .closed = reply.closed(),
                    .promised = reply.promised(),

@@ -16,14 +16,18 @@ uint64_t GetOperation::expires_at() const {
 GetOperation::Expiry GetOperation::judge_expiry() const {
   const uint64_t expiry = expires_at();
   Expiry judged;
+  ReplicaSet reached = 0;
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (!replies_.agreed(i)) continue;
+    if (expiry_times_[i] >= expiry) reached |= 1u << i;
     if (expiry_floors_[i] >= expiry) {
       judged.past |= 1u << i;
     } else if (expiry_times_[i] != 0 && expiry_times_[i] < expiry) {
       judged.ahead |= 1u << i;
     }
   }
+  // A weak guess does not overrule an owner that knows the time.
+  if ((reached & ~weak_times_) != 0) judged.ahead &= ~weak_times_;
   return judged;
 }
 

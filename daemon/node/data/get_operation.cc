@@ -89,7 +89,11 @@ void GetOperation::on_read_outcome(NodeId from, ReadOutcome outcome) {
   const auto index = index_of(from);
   if (stage_ == Stage::kAsking || !index) return;
   expiry_floors_[*index] = std::max(expiry_floors_[*index], outcome.expiry_floor);
-  if (outcome.expiry_time != 0) expiry_times_[*index] = outcome.expiry_time;  // it can be corrected
+  if (outcome.expiry_time != 0) {  // it can be corrected
+    expiry_times_[*index] = outcome.expiry_time;
+    weak_times_ &= ~(1u << *index);
+    if (outcome.is_time_weak) weak_times_ |= 1u << *index;
+  }
   is_atomic_ |= outcome.is_atomic;
   if (replies_.agreed(*index) || replies_.failed(*index)) {
     if (stage_ != Stage::kExpiring) return;  // a duplicated reply
@@ -138,7 +142,7 @@ void GetOperation::restart() {
   no_room_ = false;
   closed_ = UINT64_MAX;
   closed_highest_ = 0;
-  holders_ = claimed_ = 0;
+  holders_ = claimed_ = weak_times_ = 0;
   expiry_floors_ = {};
   expiry_times_ = {};
   is_atomic_ = false;

@@ -115,7 +115,8 @@ class GetOperation final : public Operation {
   // What the owners told of their expiry clocks.
   std::array<uint64_t, kReplicasMax> expiry_floors_{};
   std::array<uint64_t, kReplicasMax> expiry_times_{};
-  bool is_atomic_ = false;  // an owner has said so
+  ReplicaSet weak_times_ = 0;  // guesses from too few clocks
+  bool is_atomic_ = false;     // an owner has said so
   bool reads_full_owners_ = false;
   QuorumTally replies_;
   QuorumTally placed_;

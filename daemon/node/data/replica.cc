@@ -358,6 +358,7 @@ void Replica::tell_read(const Pending& request, const std::string& key, ReadOutc
   if (outcome.status == pb::OK) {
     outcome.expiry_floor = expiry_.floor();
     outcome.expiry_time = expiry_.now_ms().value_or(0);
+    outcome.is_time_weak = context_.is_time_weak;
     // A claim may have been accepted since the record was read, before the floor rose.
     outcome.is_atomic = outcome.is_atomic || promises_.has_accepted(key, request.closed);
     outcome.closed = request.closed;

@@ -78,6 +78,7 @@ void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outc
   reply.set_left_out(static_cast<uint32_t>(outcome.left_out));
   reply.set_expiry_floor(outcome.expiry_floor);
   reply.set_expiry_time(outcome.expiry_time);
+  reply.set_is_time_weak(outcome.is_time_weak);
   reply.set_is_atomic(outcome.is_atomic);
   reply.set_closed(outcome.closed);
   reply.set_promised(outcome.promised);
