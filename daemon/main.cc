@@ -216,6 +216,10 @@ Config with_others(Config config, const pb::Place& place) {
 // The same daemon with an empty store: it takes over the name that its data directory belongs to,
 // whatever the settings say now, and gets a copy of its data.
 Config as_heir(Config config, const pb::Place& place) {
+  if (config.name != place.name()) {
+    spdlog::warn("the file PLACE of this data directory is of '{}'; the name '{}' is ignored",
+                 place.name(), config.name);
+  }
   config.name = place.name();
   config.bootstrap = false;
   config.replace = true;

@@ -168,7 +168,8 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   // A directory that once held a store and holds none now is damaged, not new.
   options.create_if_missing = !*format;
   const fs::path mark_path = fs::path(dir) / kSyncedFile;
-  const std::string advice = std::string(kDamageAdvice) + ". " + accept_loss_advice(dir);
+  std::string advice(kDamageAdvice);
+  if (has_records(dir)) advice += ". " + accept_loss_advice(dir);
   const bool accepts_loss = loss != LogLoss::kRefuse;
   if (accepts_loss) options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   const uint64_t synced = accepts_loss ? 0 : SyncedMark::read(mark_path).value_or(0);

@@ -73,7 +73,7 @@ std::string DiskDoubt::alarm_words() const {
   } else if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self)) {
     words = lost_ + "; no other members have all of its data: " +
             (context_.skips_damage
-                 ? "to keep the rest, let a daemon join, and then take " + name + " out"
+                 ? "to keep the rest, let a daemon join; this alarm then says how to go on"
              : context_.is_doubtful
                  ? "put the newer directory back, or restore a backup into a new cluster"
                  : "torc export while it runs, or restore a backup into a new cluster");
