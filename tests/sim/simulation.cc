@@ -182,10 +182,13 @@ class Run {
     if (!difference.empty()) fail_stuck("the copies do not become equal: " + difference);
   }
 
+  // Also those that are due: a daemon hears some seconds late that another one has the time again.
   uint64_t alarms_standing() {
     uint64_t alarms = 0;
     for (size_t i = 0; i < cluster_.size(); ++i) {
-      if (cluster_.node(i).running()) alarms += cluster_.node(i).metrics().alarms;
+      if (!cluster_.node(i).running()) continue;
+      const node::NodeMetrics metrics = cluster_.node(i).metrics();
+      alarms += metrics.alarms + (metrics.partitions_without_time > 0);
     }
     return alarms;
   }
