@@ -10,6 +10,11 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+void spoil_key(Story& story, size_t i, const std::string& key) {
+  story.spoil(i, std::get<node::OwnersReply>(*story.call(i, node::OwnersRequest{key})).partition,
+              key);
+}
+
 struct LossStory : OldDiskStory {
   explicit LossStory(uint64_t seed, uint32_t partitions = 4)
       : OldDiskStory(ClusterOptions{.seed = seed,
@@ -37,9 +42,6 @@ struct LossStory : OldDiskStory {
     const auto reply = call(at, node::AcceptLossRequest{"n" + std::to_string(i + 1)});
     REQUIRE(reply);
     REQUIRE(std::holds_alternative<node::TextReply>(*reply));
-  }
-  void spoil_key(size_t i, const std::string& key) {
-    spoil(i, std::get<node::OwnersReply>(*call(i, node::OwnersRequest{key})).partition, key);
   }
   void check_ending() {
     settle();
@@ -151,7 +153,7 @@ TEST_CASE("accepted loss: a disk that is behind takes no copy from one that gave
   story.keep_copy(2);
   REQUIRE(story.set(0, "lost", "v") == "OK");
   story.run_for(seconds(3));
-  story.spoil_key(0, "k7");
+  spoil_key(story, 0, "k7");
   story.go_back(2);
   story.read(0, "k7");
   story.crash(0);  // its hints for n2 end here
@@ -170,15 +172,15 @@ TEST_CASE("accepted loss: a disk that is behind takes no copy from one that gave
 
 TEST_CASE("bad block: it is found though nobody reads or writes, and the daemon gets a copy") {
   LossStory story(1);
-  story.spoil_key(1, "k7");
+  spoil_key(story, 1, "k7");
   CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(400)));
   story.check_ending();
 }
 
 TEST_CASE("bad block: a copy that meets one on a second disk goes on when that loss is accepted") {
   LossStory story(1);
-  story.spoil_key(1, "k7");
-  story.spoil_key(2, "k8");
+  spoil_key(story, 1, "k7");
+  spoil_key(story, 2, "k8");
   story.read(1, "k7");
   story.run_for(seconds(40));
   REQUIRE(story.repairs() == 1);
@@ -198,7 +200,7 @@ TEST_CASE("bad block: with some in one partition of all disks, one after the oth
     CAPTURE(seed);
     LossStory story(seed);
     story.purge_behind_copies();  // what a source leaves out must not count as purged
-    for (size_t k = 20; k < 50; ++k) story.spoil_key(k % 3, "k" + std::to_string(k));
+    for (size_t k = 20; k < 50; ++k) spoil_key(story, k % 3, "k" + std::to_string(k));
     for (size_t i = 0; i < 3; ++i) story.isolate(i);
     for (size_t i = 0; i < 3; ++i) {
       story.submit(i, get_request("k" + std::to_string(21 + i)), [](auto) {});
@@ -223,7 +225,7 @@ TEST_CASE("bad block: on the accepted disk, it neither loses other keys nor brin
   story.crash(2);
   story.go_back(1);
   story.run_for(seconds(3));
-  story.spoil_key(1, "k30");
+  spoil_key(story, 1, "k30");
   story.written.erase("k30");
   story.accept(1, 1);
   story.check_all(1);
@@ -245,7 +247,7 @@ TEST_CASE(
   // A partition with a bad block cannot be compared.
   std::erase_if(story.written,
                 [&](const auto& key) { return partition_of(key.first) == partition_of("k7"); });
-  story.spoil_key(0, "k7");
+  spoil_key(story, 0, "k7");
   story.read(0, "k7");
   story.run_for(seconds(5));  // it knows of the damage
   // So slow that the usual comparison has not ended when a copy can begin.
@@ -287,8 +289,7 @@ TEST_CASE("bad block: a cluster of one gets its advice at once") {
   Story story(1, 1, 1);
   story.form();
   REQUIRE(story.set(0, "k", "v") == "OK");
-  story.spoil(0, std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k"})).partition,
-              "k");
+  spoil_key(story, 0, "k");
   story.read(0, "k");
   story.run_for(seconds(2));
   const auto status = std::get<node::TextReply>(*story.call(0, node::StatusRequest{})).text;
@@ -318,16 +319,10 @@ TEST_CASE("bad block: it is found while the other of two members has an old disk
 TEST_CASE("bad block: two members that both have one are told to let a third join") {
   Story story(2, 1, 2);
   story.form();
-  for (const size_t i : {0, 1}) {
-    const std::string key = "k" + std::to_string(i);
-    REQUIRE(story.set(0, key, "v") == "OK");
-  }
-  for (const size_t i : {0, 1}) {
-    const std::string key = "k" + std::to_string(i);
-    story.spoil(i, std::get<node::OwnersReply>(*story.call(i, node::OwnersRequest{key})).partition,
-                key);
-  }
-  for (const size_t i : {0, 1}) story.read(i, "k" + std::to_string(i));
+  const std::string keys[] = {"k0", "k1"};
+  for (const std::string& key : keys) REQUIRE(story.set(0, key, "v") == "OK");
+  for (const size_t i : {0, 1}) spoil_key(story, i, keys[i]);
+  for (const size_t i : {0, 1}) story.read(i, keys[i]);
   story.run_for(seconds(15));
   for (const size_t i : {0, 1}) story.call(i, node::AcceptLossRequest{"n" + std::to_string(i + 1)});
   story.run_for(seconds(15));
