@@ -267,6 +267,8 @@ int run(const Config& config) {
     secrets.peers = *std::move(opened);
     spdlog::info("cluster keys: {}", secrets.peers.keys()->to_string());
   }
+  if (const Status files = storage::check_no_pipes(config.data_dir); !files.ok())
+    return fail(kFailed, files.message());
   if (storage::CheckpointReader::is_backup(config.data_dir)) {
     return fail(kRefused, config.data_dir +
                               " is a part of a backup, and no data directory: "

@@ -108,6 +108,16 @@ bool is_store_file(std::string_view name) {
                              [&](std::string_view begin) { return name.starts_with(begin); });
 }
 
+Status check_no_pipes(const fs::path& dir) {
+  std::error_code error;
+  for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
+    std::error_code gone;
+    if (at->is_fifo(gone) && is_store_file(at->path().filename().native()))
+      return {StatusCode::kIoError, at->path().string() + " is a named pipe: delete it"};
+  }
+  return {};
+}
+
 std::optional<uint64_t> inode_of(const fs::path& path) {
   struct stat file{};
   return ::stat(path.c_str(), &file) == 0 ? std::optional<uint64_t>(file.st_ino) : std::nullopt;
