@@ -29,6 +29,11 @@ constexpr uint64_t kAheadWeightMs = 1000;       // see cut_off_heaviest()
 constexpr uint64_t kInputWeightMsMax = 10'000;  // likewise
 constexpr uint64_t kRefusalsLogged = 10;        // a second; strangers must not fill the log
 
+// A socket that was reset has no address.
+std::string client_at(const std::string& remote) {
+  return remote == Address().to_string() ? "a client" : "client " + remote;
+}
+
 }  // namespace
 
 ClientServer::ClientServer(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
@@ -123,10 +128,7 @@ void ClientServer::on_client_refused(const std::string& remote, std::string_view
     refusals_second_ = second;
     refusals_ = 0;
   }
-  if (++refusals_ <= kRefusalsLogged) {
-    const bool is_gone = remote == Address().to_string();  // a socket that was reset has none
-    spdlog::warn("refused {}: {}", is_gone ? "a client" : "client " + remote, why);
-  }
+  if (++refusals_ <= kRefusalsLogged) spdlog::warn("refused {}: {}", client_at(remote), why);
 }
 
 // The users' file was read again.
@@ -281,7 +283,7 @@ ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) 
 }
 
 void ClientServer::cut_off(Connections::iterator at, std::string_view why) {
-  spdlog::warn("closed client {}: clients hold {} MiB, and {}", at->second->remote(),
+  spdlog::warn("closed {}: clients hold {} MiB, and {}", client_at(at->second->remote()),
                totals_.held_bytes >> 20, why);
   end(at);
   ++stats_.cut_off;
