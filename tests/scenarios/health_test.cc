@@ -9,15 +9,18 @@ namespace {
 using std::chrono::seconds;
 
 TEST_CASE("health: the status tells at once of a majority that is lost for the second time") {
-  Story story(3);
-  story.form();
-  for (const size_t i : {1, 2}) story.node(i).pause();
-  story.run_for(seconds(20));
-  for (const size_t i : {1, 2}) story.node(i).resume();
-  story.run_for(seconds(4));
-  for (const size_t i : {1, 2}) story.node(i).pause();
-  const auto status = std::get<node::TextReply>(story.call(0, node::StatusRequest{}).value());
-  CHECK(status.text.contains("can be neither read nor written"));
+  for (const size_t members : {3, 4}) {
+    CAPTURE(members);
+    Story story(members);
+    story.form();
+    for (const size_t i : {1, 2}) story.node(i).pause();
+    story.run_for(seconds(20));
+    for (const size_t i : {1, 2}) story.node(i).resume();
+    story.run_for(seconds(4));
+    for (const size_t i : {1, 2}) story.node(i).pause();
+    const auto status = std::get<node::TextReply>(story.call(0, node::StatusRequest{}).value());
+    CHECK(status.text.contains("can be neither read nor written"));
+  }
 }
 
 TEST_CASE("health: members that only datagrams reach count as down, until streams work again") {

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "daemon/node/base/text.h"
 #include "daemon/node/epochs/availability.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/owners_reply.h"
@@ -68,6 +69,22 @@ std::string unsettled(const NodeContext& context, const pb::TopologyMember& memb
   }
   if (reply->digest() != context.view->digest()) return member.name() + " has another topology";
   return {};
+}
+
+// Names the members that count as running without an answer: gossip takes seconds to suspect them.
+std::string service_words(const NodeContext& context, const Availability& service,
+                          const StatusOperation::Replies& replies) {
+  if (context.is_stray()) return kStrayService;
+  std::vector<std::string> silent;
+  for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (replies.contains(id)) continue;
+    std::string name = context.view->distinct_name(id);
+    if (std::ranges::count(service.down, name) == 0) silent.push_back(std::move(name));
+  }
+  if (silent.empty() || !service.is_whole()) return service.to_string();
+  return service.to_string() + "; " + list_of(std::move(silent)) +
+         " did not answer, and may be down";
 }
 
 // Alarms of several members in the same words are one.
@@ -157,7 +174,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
     refusals[id].reads = PartitionSet(reply.unreadable(), view.partitions());
     take_refusals(reply, refusals[id]);
   }
-  // Members may just be slow to answer. But where most are silent, a verdict on each can take half
+  // Members may just be slow to answer. But where half are silent, a verdict on each can take half
   // a minute, so the first suspicion counts for all. So do probes that failed lately: they delay
   // the next.
   const auto is_suspect = [&](NodeId id) {
@@ -166,7 +183,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
   const bool has_doubts =
       (context.gossip != nullptr && context.gossip->local_health() > 0) ||
       std::ranges::any_of(body.members(), [&](const auto& one) { return is_suspect({one.id()}); });
-  const bool are_few = 2 * std::ssize(replies) < body.members_size() && has_doubts;
+  const bool are_few = 2 * std::ssize(replies) <= body.members_size() && has_doubts;
   const auto runs = [&](NodeId id) {
     if (context.without_streams.contains(id)) return replies.contains(id);
     return id != context.self && (is_suspect(id) || are_few) ? replies.contains(id)
@@ -211,7 +228,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"dismissed", context.dismissal != nullptr},
       {"settled", unsettled_because.empty()},
       {"unsettled_because", std::move(unsettled_because)},
-      {"service", context.is_stray() ? kStrayService : service.to_string()},
+      {"service", service_words(context, service, replies)},
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},

@@ -339,8 +339,9 @@ TEST_CASE("status: what cannot be served is said, with the reason, and how much 
   status = ask();
   CHECK(status["partitions_unavailable"] == 0);
   CHECK(status["copies_missing"] == 64);
-  CHECK(status["service"] ==
-        "n3 is down, but all keys can be read and written; the next failure may end that");
+  const std::string words =
+      "n3 is down, but all keys can be read and written; the next failure may end that";
+  CHECK(status["service"] == words + "; n2 did not answer, and may be down");
   CHECK(status["unsettled_because"] == json({"n2 did not say in which epoch it is", "n3 is dead"}));
 
   watch.start();
@@ -348,7 +349,7 @@ TEST_CASE("status: what cannot be served is said, with the reason, and how much 
   CHECK(bench.context.alarms.empty());  // it may only be restarted
   bench.wait(ServiceWatch::kPatience);
   REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms[0] == status["service"]);
+  CHECK(bench.context.alarms[0] == words);
 
   bench.greet(3);
   bench.wait(ServiceWatch::kInterval);
