@@ -53,10 +53,10 @@ void migration(const Arguments& arguments, Connection&, Action& action) {
     }
     const std::optional<int64_t> rate = parse_integer(arguments[i]);
     if (!rate || *rate < static_cast<int64_t>(node::kMigrationRateMin)) {
-      return answer_error(
-          "ERR '" + escaped(arguments[i], 32) + "' is no rate: bytes per second, at least " +
-              std::to_string(node::kMigrationRateMin) + " (PAUSE stops the moving of data)",
-          action);
+      return answer_error("ERR '" + escaped(arguments[i], 32) + "' is no rate of at least " +
+                              std::to_string(node::kMigrationRateMin) +
+                              " bytes per second (PAUSE stops the moving of data)",
+                          action);
     }
     request.rate = static_cast<uint64_t>(*rate);
   }

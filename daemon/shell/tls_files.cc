@@ -113,7 +113,7 @@ void TlsFiles::reload() {
     spdlog::error("{}; new connections get the certificate that was read before", context.error());
     return;
   }
-  spdlog::info("--tls-cert {} was read again", paths_.certificate);
+  spdlog::info("the TLS files were read again; the certificate is {}", paths_.certificate);
   const std::lock_guard lock(mutex_);
   context_ = *std::move(context);
 }

@@ -98,7 +98,7 @@ void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
     is_damage_new_ |= damage_.empty() && !usage.damage.empty();
     context_.restate(damage_, usage.damage.empty()
                                   ? std::string()
-                                  : "a part of the data is damaged and refused: " + usage.damage);
+                                  : "a part of the data is damaged: " + usage.damage);
     context_.metrics.keys = usage.keys;
     context_.metrics.bytes = usage.bytes;
     answer(asked);
