@@ -189,9 +189,9 @@ Result<std::string> CheckpointReader::about(const std::string& dir) {
   const rocksdb::Status read =
       rocksdb::ReadFileToString(rocksdb::Env::Default(), path.string(), &about);
   if (!read.ok()) {
-    return std::unexpected(Status(
-        StatusCode::kInvalidArgument,
-        "there is no backup in " + dir + ", as `torc backup` makes one: " + read.ToString()));
+    return std::unexpected(Status(StatusCode::kInvalidArgument,
+                                  "there is no backup in " + dir + ", as `torc backup` makes one" +
+                                      (read.IsPathNotFound() ? "" : ": " + read.ToString())));
   }
   std::string sum;
   const fs::path sum_path = fs::path(dir) / Checkpoints::kAboutSumFile;
