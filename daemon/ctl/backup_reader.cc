@@ -1,6 +1,10 @@
 #include "daemon/ctl/backup_reader.h"
 
+#include <endian.h>
+
 #include <algorithm>
+#include <chrono>
+#include <cstring>
 #include <utility>
 
 #include "daemon/ctl/backup_parts.h"
@@ -15,6 +19,18 @@ namespace {
 
 // As daemon/node/repair/handoff.h names them.
 constexpr std::string_view kKeptPrefix = "handoff/";
+// As ExpiryClock and ClockWatch name them.
+constexpr std::string_view kFloorName = "expiry_floor";
+constexpr std::string_view kTimeName = "cluster_time";
+
+// A durable_counter; 0 if it cannot be read.
+uint64_t stored_ms(storage::Engine& store, std::string_view name) {
+  const std::vector<std::string> keys{storage::meta_key(name)};
+  const std::string bytes = store.multi_get(keys).front().value_or("").value_or("");
+  uint64_t ms = 0;
+  if (bytes.size() == sizeof ms) std::memcpy(&ms, bytes.data(), sizeof ms);
+  return le64toh(ms);
+}
 
 std::expected<BackupKey, std::string> key_of(std::string_view key,
                                              const storage::RecordView& record, uint64_t lead_ms) {
@@ -138,7 +154,18 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
   return {};
 }
 
-std::expected<void, std::string> visit_store(const std::string& dir,
+uint64_t estimate_lead_ms(const std::string& dir) {
+  constexpr uint64_t kUsualMsMax = 12'000;  // as in NodeContext::expiry_lead_ms()
+  const auto store = storage::CheckpointReader::open(dir);
+  if (!store) return 0;
+  const auto wall = std::chrono::system_clock::now().time_since_epoch();
+  const uint64_t now_ms =
+      std::max<uint64_t>(wall / std::chrono::milliseconds(1), stored_ms(**store, kTimeName));
+  const uint64_t floor_ms = stored_ms(**store, kFloorName);
+  return floor_ms > now_ms + kUsualMsMax ? floor_ms - now_ms : 0;
+}
+
+std::expected<void, std::string> visit_store(const std::string& dir, uint64_t lead_ms,
                                              const BackupReader::Visitor& visitor) {
   const auto fail = [&dir](const std::string& why) {
     return std::unexpected(why + ". If no daemon starts on it, copy " + dir +
@@ -161,7 +188,7 @@ std::expected<void, std::string> visit_store(const std::string& dir,
     if (!key || !record) {
       outcome = std::unexpected("a stored record is malformed");
     } else if (storage::is_key(*record)) {
-      const auto found = key_of(key->key, *record, 0);
+      const auto found = key_of(key->key, *record, lead_ms);
       outcome = found ? visitor(*found) : std::unexpected(found.error());
     }
     return outcome.has_value();

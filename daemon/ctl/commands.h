@@ -50,7 +50,7 @@ Outcome del(Client& client, const std::string& key, bool json);
 // `redis-cli --pipe` read. Works at a Redis as well.
 Outcome export_keys(Client& client);
 // Likewise those of one store, as visit_store() finds them.
-Outcome salvage_keys(const std::string& dir);
+Outcome salvage_keys(const std::string& dir, bool ignores_lead);
 // Runs the commands on standard input. Stops at the first that is refused.
 Outcome import_keys(Client& client);
 

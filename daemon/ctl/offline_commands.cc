@@ -78,7 +78,10 @@ void OfflineCommands::add_salvage(CLI::App& app) {
       app.add_subcommand("salvage", "like `export`, from a store on which no daemon starts");
   salvage->add_option("DIRECTORY", path_, "a copy of the store, right after `ldb repair`")
       ->required();
-  salvage->callback([this] { run_ = [this] { return result_of(salvage_keys(path_)); }; });
+  salvage->add_flag("--ignore-lead", ignores_lead_,
+                    "keep the expiries as they are stored: the clocks were behind at the end");
+  salvage->callback(
+      [this] { run_ = [this] { return result_of(salvage_keys(path_, ignores_lead_)); }; });
 }
 
 }  // namespace torc::ctl

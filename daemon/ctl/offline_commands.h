@@ -30,6 +30,7 @@ class OfflineCommands {
   PlacementFlags flags_;
   ComparisonOutput output_;
   std::string path_;
+  bool ignores_lead_ = false;
   UserFlags user_{.name = {}, .rights = {"read", "write"}, .keys = {"*"}};
 };
 

@@ -249,9 +249,9 @@ Outcome export_keys(Client& client) {
       "damage, torc accept-loss if an alarm offers it, and let another daemon join");
 }
 
-Outcome salvage_keys(const std::string& dir) {
-  Exported done;
-  const Outcome read = visit_store(dir, [&done](const BackupKey& key) -> Outcome {
+Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
+  Exported done{.lead_ms = ignores_lead ? 0 : estimate_lead_ms(dir)};
+  const Outcome read = visit_store(dir, done.lead_ms, [&done](const BackupKey& key) -> Outcome {
     ++(key.is_causal ? done.left_out : done.keys);
     const auto at_ms = key.expires_at_ms == 0 ? -1 : static_cast<long long>(key.expires_at_ms);
     if (!key.is_causal) print(set_command(key.key, key.values.front(), at_ms));
@@ -259,8 +259,11 @@ Outcome salvage_keys(const std::string& dir) {
   });
   constexpr const char* kCaveat =
       "a damaged store may lack writes: keys can be missing, old, or deleted since\n";
-  if (read) print(summary_of(done) + kCaveat + dropped_tables_warning(dir), stderr);
-  return read;
+  if (!read) return read;
+  print(summary_of(done) + kCaveat + dropped_tables_warning(dir) +
+            lead_warning(done.lead_ms, "salvage again with --ignore-lead"),
+        stderr);
+  return {};
 }
 
 Outcome import_keys(Client& client) {
