@@ -1,8 +1,9 @@
-# Compiler flags, packages and the two functions every folder uses: torc_library and torc_protobuf.
+# Compiler flags, packages and the functions that the folders use.
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+  # Without this it caches nothing that uses a precompiled header (ccache(1), "Precompiled headers").
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
 endif()
 find_program(MOLD mold)
 if(MOLD)
@@ -57,6 +58,20 @@ function(torc_library name)
   endif()
   add_library(${name} STATIC ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE torc_flags PUBLIC ${ARG_LINK})
+endfunction()
+
+# torc_precompile(TARGET HEADER...): headers that most of its sources include, named from the project's root. Parsing
+# them takes half of the time of a source. Each source still includes what it uses: the presets debug and tsan build
+# without this.
+function(torc_precompile target)
+  if(CMAKE_DISABLE_PRECOMPILE_HEADERS)
+    return()
+  endif()
+  # libstdc++'s char_traits.h turns these off by pragmas, which GCC 12 does not keep in a precompiled header.
+  target_compile_options(${target} PRIVATE
+                         "$<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow;-Wno-stringop-overread>")
+  list(TRANSFORM ARGN PREPEND ${PROJECT_SOURCE_DIR}/)
+  target_precompile_headers(${target} PRIVATE ${ARGN})
 endfunction()
 
 # torc_protobuf(NAME PROTOS ... LINK ...): a library of generated messages; include "folder/x.pb.h".
