@@ -138,6 +138,7 @@ void GetOperation::restart() {
   if (stage_ == Stage::kRepairing) return finish();
   stage_ = Stage::kAsking;
   read_.clear();
+  expires_at_ = 0;
   summaries_.clear();
   no_room_ = false;
   closed_ = UINT64_MAX;
@@ -233,7 +234,7 @@ void GetOperation::note_holder(uint32_t index) {
 void GetOperation::ask(uint32_t index, bool whole) {
   pb::ReadRequest& read = *ask_.mutable_read();
   read.set_summary(!whole);
-  read.set_expires_at(expires_at());
+  read.set_expires_at(expires_at_);
   read.set_closed(fence_);
   send_read(index, ask_);
 }
@@ -250,6 +251,7 @@ bool GetOperation::join_in(uint32_t index, std::string record) {
   if (!theirs) return false;
   std::string siblings;
   const RecordView joined = storage::join(*mine, *theirs, siblings);
+  expires_at_ = joined.expires_at();
   if (joined == *mine) {
     if (joined == *theirs) holders_ |= bit;
   } else if (joined == *theirs) {
@@ -350,11 +352,11 @@ void GetOperation::tell_client() {
   reply.found = storage::is_key(*record);
   reply.causal = record->has_siblings();
   reply.is_atomic = bool{record->ballot};
-  if (record->expires_at() != 0) {
+  if (expires_at_ != 0) {
     // Below a majority one replica's floor is enough. Its time is not: that may be a guess.
     const Expiry judged = judge_expiry();
     reply.found = judged.past == 0 || majority().is_blocked_by(judged.ahead);
-    reply.expires_at_ms = static_cast<int64_t>(record->expires_at());
+    reply.expires_at_ms = static_cast<int64_t>(expires_at_);
     reply.now_ms = static_cast<int64_t>(services().expiry.now_for(partition()).value_or(0));
   }
   if (reply.found && !takes(wanted_, reply.causal)) {

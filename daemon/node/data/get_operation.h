@@ -73,10 +73,8 @@ class GetOperation final : public Operation {
   // only if the others are not enough for that: it still copies, and would be written to.
   void choose();
   void ask_leader();
-  // When what was read expires, in ms since the Unix epoch; 0: never.
-  uint64_t expires_at() const;
-  // The owners for whom that is past for ever, and those for whom it is still ahead. One that had
-  // another record may have judged neither.
+  // The owners for whom the expiry is past for ever, and those for whom it is still ahead. One that
+  // had another record may have judged neither.
   struct Expiry {
     ReplicaSet past = 0;
     ReplicaSet ahead = 0;
@@ -104,6 +102,7 @@ class GetOperation final : public Operation {
   pb::Envelope ask_;              // the key lives in it
   pb::Envelope write_back_;       // empty until one is needed
   std::string read_;              // the join of the replies; empty = absent
+  uint64_t expires_at_ = 0;       // of `read_`, in ms since the Unix epoch; 0: never
   uint64_t closed_ = UINT64_MAX;  // the lowest fence of the owners that replied (purge_fence.h)
   uint64_t closed_highest_ = 0;
   uint64_t fence_ = 0;              // the highest that has refused the result
