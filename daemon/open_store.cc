@@ -21,8 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 Result<std::optional<std::string>> read_meta(storage::Engine& engine, std::string_view name) {
-  const std::vector<std::string> keys{storage::meta_key(name)};
-  return std::move(engine.multi_get(keys).front());
+  return engine.get(storage::meta_key(name));
 }
 
 // Whether the store knows which daemon it belongs to, or cannot tell now.

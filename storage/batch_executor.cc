@@ -93,8 +93,7 @@ bool holds_records(Engine& engine) {
 }
 
 Overview read_overview(Engine& engine) {
-  const std::vector<std::string> keys{summary_key()};
-  const auto stored = std::move(engine.multi_get(keys).front());
+  const auto stored = engine.get(summary_key());
   if (stored && !*stored && !holds_records(engine)) return {};
   pb::StoreSummary summary;
   auto typed = TypedKeys::load(engine);

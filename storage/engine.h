@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/backup.h"
@@ -56,6 +57,9 @@ class Engine {
   // One result per key, in order: the value, nullopt when absent, or the error that hid it.
   virtual std::vector<Result<std::optional<std::string>>> multi_get(
       std::span<const std::string> keys) = 0;
+  Result<std::optional<std::string>> get(const std::string& key) {
+    return std::move(multi_get(std::span(&key, 1)).front());
+  }
 
   // The value, if it is cached; nullopt: multi_get() has to look. Takes a microsecond. Any thread.
   virtual std::optional<std::string> find_cached(std::string_view /*key*/) { return {}; }

@@ -42,7 +42,7 @@ bool visit_gap(Engine& engine, KeyRange gap, const Engine::Visitor& visit) {
     const std::vector<std::string> keys = engine.keys_in_gap(gap.begin, gap.end, kKeysAtOnce);
     if (keys.empty()) return true;
     for (const std::string& key : keys) {
-      const auto value = std::move(engine.multi_get(std::span(&key, 1)).front());
+      const auto value = engine.get(key);
       if (value && *value && !visit(key, **value)) return false;
     }
     gap.begin = keys.back() + '\0';

@@ -25,8 +25,7 @@ constexpr std::string_view kTimeName = "cluster_time";
 
 // A durable_counter; 0 if it cannot be read.
 uint64_t stored_ms(storage::Engine& store, std::string_view name) {
-  const std::vector<std::string> keys{storage::meta_key(name)};
-  const std::string bytes = store.multi_get(keys).front().value_or("").value_or("");
+  const std::string bytes = store.get(storage::meta_key(name)).value_or("").value_or("");
   uint64_t ms = 0;
   if (bytes.size() == sizeof ms) std::memcpy(&ms, bytes.data(), sizeof ms);
   return le64toh(ms);
