@@ -10,6 +10,7 @@
 
 #include "storage/checkpoints.h"
 #include "storage/data_dir.h"
+#include "storage/manifest.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_status.h"
 
@@ -144,6 +145,8 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
   }
   const Sizes sizes = read_sizes(dir);
   if (Status whole = check_sizes(dir, sizes); !whole.ok()) return std::unexpected(std::move(whole));
+  if (Status ordered = check_manifest(dir); !ordered.ok())
+    return std::unexpected(std::move(ordered));
   static WithoutLogs env;
   rocksdb::Options options;
   options.env = &env;

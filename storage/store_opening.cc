@@ -10,6 +10,7 @@
 
 #include "storage/data_dir.h"
 #include "storage/log_holes.h"
+#include "storage/manifest.h"
 #include "storage/store_files.h"
 #include "storage/synced_mark.h"
 
@@ -126,8 +127,10 @@ std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Opti
   const std::string manifest = link_manifest(dir, trial);
   std::optional<LostWrites> lost;
   rocksdb::DB* opened = nullptr;
-  if (!manifest.empty() && link_logs(dir, trial) &&
-      rocksdb::DB::OpenForReadOnly(reading, trial, &opened).ok()) {
+  if (const Status ordered = check_manifest(dir); !ordered.ok()) {
+    lost = {ordered.message(), true};
+  } else if (!manifest.empty() && link_logs(dir, trial) &&
+             rocksdb::DB::OpenForReadOnly(reading, trial, &opened).ok()) {
     const std::unique_ptr<rocksdb::DB> db(opened);
     const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
     if (bool has_unlisted = false; has_lost_writes(dir, *db, has_unlisted)) {

@@ -1,0 +1,111 @@
+#include <doctest/doctest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <string>
+#include <vector>
+
+#include "storage/checkpoint_reader.h"
+#include "storage/rocks_engine.h"
+#include "tests/storage/temp_dir.h"
+
+namespace torc::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+// A closed store with two tables, each made by a flush, and a write in its log.
+class Store {
+ public:
+  // A record has the first and the last key of its table.
+  explicit Store(size_t key_bytes = 1) : key_(key_bytes, 'k') {
+    {
+      const auto engine = RocksEngine::open(dir()).value();
+      for (const char* name : {"one", "two"}) {
+        REQUIRE(engine->write(std::vector<Mutation>{{key_, name}}, true).ok());
+        REQUIRE(engine->backup({BackupStep::kCreate, name, ""}));
+      }
+      REQUIRE(engine->write(std::vector<Mutation>{{"last", "write"}}, true).ok());
+    }
+    std::string name;
+    std::ifstream(fs::path(dir()) / "CURRENT") >> name;
+    path_ = fs::path(dir()) / name;
+    std::ifstream file(path_, std::ios::binary);
+    manifest.assign(std::istreambuf_iterator<char>(file), {});
+  }
+
+  std::string dir() const { return temp_.data(); }
+  Result<std::unique_ptr<RocksEngine>> open() const {
+    std::ofstream(path_, std::ios::binary) << manifest;
+    return RocksEngine::open(dir());
+  }
+  size_t tables() const {
+    size_t count = 0;
+    for (const auto& file : fs::directory_iterator(dir()))
+      count += file.path().extension() == ".sst";
+    return count;
+  }
+  // Where the records begin, and the last one ends. REQUIRES: all are in the first block.
+  std::vector<size_t> bounds() const {
+    std::vector<size_t> at{0};
+    const auto byte = [&](size_t i) { return static_cast<uint8_t>(manifest.at(at.back() + i)); };
+    while (at.back() < manifest.size()) at.push_back(at.back() + 7 + byte(4) + 256 * byte(5));
+    return at;
+  }
+  std::string value(Engine& engine) const { return engine.get(key_).value().value_or("absent"); }
+
+  std::string manifest;
+
+ private:
+  const TempDir temp_;
+  const std::string key_;
+  fs::path path_;
+};
+
+TEST_CASE("manifest: repeated records are refused, where RocksDB would abort") {
+  Store store;
+  store.manifest += store.manifest;
+  const auto engine = store.open();
+  REQUIRE_FALSE(engine);
+  CHECK(engine.error().code() == StatusCode::kCorruption);
+  CHECK(engine.error().message().contains("has records twice"));
+  CHECK(engine.error().message().contains("ldb"));
+  const auto read = CheckpointReader::open(store.dir());
+  REQUIRE_FALSE(read);
+  CHECK(read.error().message().contains("has records twice"));
+}
+
+TEST_CASE("manifest: no single record can be missing at the cost of a table") {
+  const size_t records = Store().bounds().size() - 1;
+  size_t refused = 0;
+  for (size_t i = 0; i < records; ++i) {
+    CAPTURE(i);
+    Store store;
+    const std::vector<size_t> at = store.bounds();
+    store.manifest.erase(at.at(i), at.at(i + 1) - at.at(i));
+    const auto engine = store.open();
+    CHECK(store.tables() >= 2);
+    if (engine) CHECK(store.value(**engine) == "two");
+    refused += !engine && engine.error().message().contains("has lost a record");
+  }
+  CHECK(refused >= 2);
+}
+
+TEST_CASE("manifest: records of several blocks are read, and a torn end is no damage") {
+  Store store(40'000);
+  REQUIRE(store.manifest.size() > 3 * 32'768);
+  SUBCASE("torn") {
+    store.manifest += store.manifest.substr(0, 10);
+    CHECK(store.value(*store.open().value()) == "two");
+  }
+  SUBCASE("the first records again, behind the large ones") {
+    store.manifest += store.manifest.substr(0, 1000);
+    const auto engine = store.open();
+    REQUIRE_FALSE(engine);
+    CHECK(engine.error().message().contains("has records twice"));
+  }
+}
+
+}  // namespace
+}  // namespace torc::storage
