@@ -37,8 +37,10 @@ void DurableState::start() {
 
 void DurableState::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   if (!result.status.ok()) {
-    return fail("the identity cannot be read or stored: " + result.status.message(),
-                result.status.code() == StatusCode::kCorruption);
+    const bool is_damaged = result.status.code() == StatusCode::kCorruption;
+    return fail(std::string(is_damaged ? "the store is damaged: " : "") +
+                    "the identity cannot be read or stored: " + result.status.message(),
+                is_damaged);
   }
   const auto* stored = std::get_if<storage::ReadMetaResult>(&result.value);
   if (stored == nullptr) {  // the result of the write below
