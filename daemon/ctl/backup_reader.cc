@@ -173,8 +173,13 @@ std::expected<void, std::string> visit_store(const std::string& dir, uint64_t le
   };
   if (!storage::has_records(dir)) return std::unexpected("there is no store with keys in " + dir);
   if (storage::log_bytes(dir) > 0) return fail("the store has writes in its logs");
+  if (!storage::read_format(dir).value_or(std::nullopt)) {
+    return std::unexpected(dir +
+                           "/FORMAT is missing or damaged: docs/OPERATIONS.md says what to write "
+                           "into it");
+  }
   const auto store = storage::CheckpointReader::open(dir);
-  if (!store) return fail("the store does not open, or its file FORMAT is wrong");
+  if (!store) return fail("the store does not open, or is of another version");
   bool is_empty = true;
   const Status first = (*store)->scan({}, {}, [&](auto, auto) { return is_empty = false; });
   if (first.ok() && is_empty)
