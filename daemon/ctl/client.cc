@@ -54,7 +54,8 @@ bool is_from_newcomer(const std::vector<Reply>& replies) {
   return words.contains("not yet a member") || words.contains("is starting");
 }
 
-std::string failure_of(const redisContext& context) {
+std::string failure_of(const redisContext& context, const std::optional<TlsStream>& tls) {
+  if (tls && !tls->alert().empty()) return "it refuses this client: " + tls->alert();
   // hiredis reports an answer that does not come in time as EAGAIN.
   if (errno == EAGAIN) return "no answer in time";
   return context.err == 0 ? "the connection was closed" : context.errstr;
@@ -126,12 +127,12 @@ std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
     redisSetTimeout(client.context_.get(), {kAnswerTimeoutS, 0});
     const std::string user = credentials.user.empty() ? "default" : credentials.user;
     const Reply login = client.exchange({"AUTH", user, credentials.password});
-    if (!login) return failed(failure_of(*client.context_));
+    if (!login) return failed(failure_of(*client.context_, client.tls_));
     if (login->type == REDIS_REPLY_ERROR) return failed(text_of(*login));
     redisSetTimeout(client.context_.get(), {kConnectTimeoutS, 0});
   }
   const Reply pong = client.exchange({"PING"});
-  if (!pong) return failed(failure_of(*client.context_));
+  if (!pong) return failed(failure_of(*client.context_, client.tls_));
   if (pong->type == REDIS_REPLY_ERROR) return failed(text_of(*pong));
   redisSetTimeout(client.context_.get(), {kAnswerTimeoutS, 0});
   return client;
@@ -200,7 +201,7 @@ std::expected<std::vector<Reply>, std::string> Client::run_here(
   while (replies.size() < commands.size()) {
     replies.push_back(next_reply());
     if (!replies.back()) {
-      return std::unexpected(endpoint_.to_string() + ": " + failure_of(*context_));
+      return std::unexpected(endpoint_.to_string() + ": " + failure_of(*context_, tls_));
     }
   }
   return replies;

@@ -4,6 +4,7 @@
 #include <openssl/x509v3.h>
 
 #include <cerrno>
+#include <cstdint>
 #include <cstring>
 #include <new>
 
@@ -26,6 +27,8 @@ std::expected<TlsStream, std::string> TlsStream::open(int socket, const std::str
   if (!context) throw std::bad_alloc();
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
+  // An intermediate authority counts without its root, as in the daemon.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context.get()), X509_V_FLAG_PARTIAL_CHAIN);
   const bool has_authorities =
       options.authorities.empty()
           ? SSL_CTX_set_default_verify_paths(context.get()) == 1
@@ -79,7 +82,11 @@ bool TlsStream::write(std::string_view bytes) {
 size_t TlsStream::read(char* bytes, size_t size) {
   errno = 0;
   size_t got = 0;
-  return SSL_read_ex(ssl_.get(), bytes, size, &got) == 1 ? got : 0;
+  ERR_clear_error();
+  if (SSL_read_ex(ssl_.get(), bytes, size, &got) == 1) return got;
+  const int alert = ERR_GET_REASON(ERR_peek_last_error()) - SSL_AD_REASON_OFFSET;
+  if (alert >= 0 && alert <= UINT8_MAX) alert_ = last_error();
+  return 0;
 }
 
 }  // namespace torc::ctl

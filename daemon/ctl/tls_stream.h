@@ -29,6 +29,9 @@ class TlsStream {
   bool write(std::string_view bytes);
   // 0 in the same cases.
   size_t read(char* bytes, size_t size);
+  // With which the daemon has ended the connection; empty if none. Under TLS 1.3 it refuses a
+  // certificate only after open() has succeeded.
+  const std::string& alert() const { return alert_; }
 
  private:
   struct Free {
@@ -37,6 +40,7 @@ class TlsStream {
   explicit TlsStream(SSL* ssl) : ssl_(ssl) {}
 
   std::unique_ptr<SSL, Free> ssl_;
+  std::string alert_;
 };
 
 }  // namespace torc::ctl

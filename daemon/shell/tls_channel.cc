@@ -94,6 +94,8 @@ bool TlsChannel::receive(std::string_view bytes, std::string& plain) {
     error_ = "it asks for a new handshake";
   } else if (!is_sound) {
     error_ = words_of_last_error();
+    if (const long verdict = SSL_get_verify_result(ssl_.get()); verdict != X509_V_OK)
+      error_ += std::string(": ") + X509_verify_cert_error_string(verdict);
   } else if (idle_bytes_ > kIdleBytesMax) {
     error_ = "it sends too much that is no data";
   } else {

@@ -83,6 +83,8 @@ std::expected<TlsContext, std::string> TlsFiles::read() const {
   if (SSL_CTX_load_verify_file(context, paths_.authorities.c_str()) != 1) {
     return std::unexpected(wrong("--tls-ca", paths_.authorities));
   }
+  // An intermediate authority counts without its root, which would admit more clients.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return made;
 }
