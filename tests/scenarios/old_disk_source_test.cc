@@ -22,6 +22,31 @@ TEST_CASE("old disk: it is not set aside on the word of a member that has stoppe
   CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(60)));
 }
 
+TEST_CASE("old disk: the two other owners are healed while it waits") {
+  OldDiskStory story(3);
+  story.write_keys(0, 20, "old");
+  story.keep_copy(1);
+  story.keep_copy(2);
+  story.write_keys(0, 20, "lost");
+  story.run_for(seconds(3));
+  SUBCASE("by a comparison") {}
+  SUBCASE("with hints for one of them") {
+    story.crash(1);
+  }
+  story.write_keys(0, 20, "new");
+  story.run_for(seconds(3));
+  story.go_back(1);
+  story.go_back(2);
+  story.run_for(seconds(20));
+  REQUIRE(story.call(0, node::AcceptLossRequest{"n2"}));
+  story.run_for(seconds(60));
+  REQUIRE(story.repairs() == 0);
+  CHECK(story.node(0).metrics().hints == 0);
+  story.crash(0);
+  for (const auto& [key, value] : story.written)
+    CHECK(heard(story.call(1, node::GetRequest{key, {node::Level::kOne}})) == value);
+}
+
 TEST_CASE("bad block: a store that is set aside first hands on what another owner cannot read") {
   OldDiskStory story(3);
   story.write_keys(0, 20, "old");

@@ -20,6 +20,10 @@ HealOperation::HealOperation(OperationServices& services, RequestId request_id, 
                              HealRequest request)
     : Operation(services, request_id, partition), member_(request.member) {
   ask_.mutable_read()->set_key(std::move(request.key));
+  // They serve no reads, for as long as it takes an operator to decide.
+  for (const NodeId doubtful : context().doubtful_members) {
+    if (doubtful != member_) request.left_out.push_back(doubtful);
+  }
   leave_out(std::move(request.left_out));
 }
 

@@ -1,7 +1,7 @@
 // HealOperation: makes all living owners of one key hold the same record, without a client. It asks
 // all of them, joins what they answer, and writes the result to those that lack a part of it. Large
-// values are fetched only when an owner lacks them. Driven by the Coordinator, answered to the
-// Healer.
+// values are fetched only when an owner lacks them. An owner whose disk is in doubt counts as dead.
+// Driven by the Coordinator, answered to the Healer.
 #pragma once
 
 #include <array>
