@@ -8,6 +8,7 @@
 
 #include "storage/checkpoint_reader.h"
 #include "storage/rocks_engine.h"
+#include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage {
@@ -28,9 +29,7 @@ class Store {
       }
       REQUIRE(engine->write(std::vector<Mutation>{{"last", "write"}}, true).ok());
     }
-    std::string name;
-    std::ifstream(fs::path(dir()) / "CURRENT") >> name;
-    path_ = fs::path(dir()) / name;
+    path_ = fs::path(dir()) / manifest_of(dir());
     std::ifstream file(path_, std::ios::binary);
     manifest.assign(std::istreambuf_iterator<char>(file), {});
   }
@@ -39,12 +38,6 @@ class Store {
   Result<std::unique_ptr<RocksEngine>> open() const {
     std::ofstream(path_, std::ios::binary) << manifest;
     return RocksEngine::open(dir());
-  }
-  size_t tables() const {
-    size_t count = 0;
-    for (const auto& file : fs::directory_iterator(dir()))
-      count += file.path().extension() == ".sst";
-    return count;
   }
   // Where the records begin, and the last one ends. REQUIRES: all are in the first block.
   std::vector<size_t> bounds() const {
@@ -76,7 +69,7 @@ TEST_CASE("manifest: repeated records are refused, where RocksDB would abort") {
   CHECK(read.error().message().contains("has records twice"));
 }
 
-TEST_CASE("manifest: no single record can be missing at the cost of a table") {
+TEST_CASE("manifest: in that of a first start, no single missing record costs a table") {
   const size_t records = Store().bounds().size() - 1;
   size_t refused = 0;
   for (size_t i = 0; i < records; ++i) {
@@ -85,7 +78,7 @@ TEST_CASE("manifest: no single record can be missing at the cost of a table") {
     const std::vector<size_t> at = store.bounds();
     store.manifest.erase(at.at(i), at.at(i + 1) - at.at(i));
     const auto engine = store.open();
-    CHECK(store.tables() >= 2);
+    CHECK(files_of(store.dir(), ".sst").size() >= 2);
     if (engine) CHECK(store.value(**engine) == "two");
     refused += !engine && engine.error().message().contains("has lost a record");
   }
