@@ -6,12 +6,10 @@ torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.pro
 torc_library(torc_node SOURCES ${node_sources}
              LINK torc_membership torc_placement torc_storage torc_node_proto
                   nlohmann_json::nlohmann_json)
-torc_precompile(torc_node daemon/node/base/context.h)
 
 # The Redis protocol: bytes to typed requests and back, also without I/O.
 file(GLOB resp_sources CONFIGURE_DEPENDS resp/*.cc)
 torc_library(torc_resp SOURCES ${resp_sources} LINK torc_node)
-torc_precompile(torc_resp daemon/node/base/request.h)
 
 # Hashes of passwords, for the daemon and the tool.
 torc_library(torc_password SOURCES password.cc LINK OpenSSL::Crypto)
@@ -34,7 +32,6 @@ const std::string_view kPage = R\"html(@page_html@)html\";
 torc_library(torc_shell SOURCES ${shell_sources} ${CMAKE_CURRENT_BINARY_DIR}/page.cc
              LINK torc_resp torc_rocks torc_password torc_toml PkgConfig::LIBUV OpenSSL::SSL spdlog::spdlog prometheus-cpp::core
                   ${CIVETWEB_CPP} ${CIVETWEB} Threads::Threads)
-torc_precompile(torc_shell daemon/node/node.h)
 
 # Flags and the config file, apart from the program so that tests can reach them.
 torc_library(torc_config SOURCES config.cc settings.cc
@@ -61,6 +58,7 @@ file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|files|migration_text|plan_words|ring_check|table|top_text)\\.cc$")
 if(ctl_sources)
   add_executable(torc ${ctl_sources})
+  torc_unit_per_folder(torc)
   target_compile_definitions(torc PRIVATE TORC_VERSION="${PROJECT_VERSION}")
   target_link_libraries(torc PRIVATE torc_flags torc_ctl_placement torc_password torc_rocks torc_node_proto
                                      PkgConfig::HIREDIS OpenSSL::SSL CLI11::CLI11

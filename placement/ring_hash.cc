@@ -24,9 +24,9 @@ struct Name {
   std::string_view name;
   uint32_t bits;
 };
-constexpr std::array kNames = {Name{RingHash::kXxh3, "xxh3", 64}, Name{RingHash::kMd5, "md5", 128},
-                               Name{RingHash::kCrc32, "crc32", 32},
-                               Name{RingHash::kFnv1a32, "fnv1a32", 32}};
+constexpr std::array kHashNames = {
+    Name{RingHash::kXxh3, "xxh3", 64}, Name{RingHash::kMd5, "md5", 128},
+    Name{RingHash::kCrc32, "crc32", 32}, Name{RingHash::kFnv1a32, "fnv1a32", 32}};
 
 }  // namespace
 
@@ -36,15 +36,15 @@ uint64_t RingValue::modulo(uint64_t divisor) const {
 }
 
 uint32_t bits_of(RingHash hash) {
-  return kNames[static_cast<size_t>(hash)].bits;
+  return kHashNames[static_cast<size_t>(hash)].bits;
 }
 
 std::string_view name_of(RingHash hash) {
-  return kNames[static_cast<size_t>(hash)].name;
+  return kHashNames[static_cast<size_t>(hash)].name;
 }
 
 std::optional<RingHash> parse_ring_hash(std::string_view name) {
-  for (const Name& known : kNames) {
+  for (const Name& known : kHashNames) {
     if (known.name == name) return known.hash;
   }
   return std::nullopt;

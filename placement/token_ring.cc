@@ -12,17 +12,17 @@
 namespace torc::placement {
 namespace {
 
-struct Token {
+struct MemberToken {
   uint64_t hash;
   uint32_t number;
   MemberIndex member;  // members are sorted by name, so this orders as the name does
 };
 
-std::vector<Token> sorted_tokens(std::span<const RingMember> members) {
+std::vector<MemberToken> sorted_tokens(std::span<const RingMember> members) {
   size_t count = 0;
   for (const RingMember& member : members) count += size_t{member.weight} * kTokensPerWeight;
   assert(count <= kTokensMax);
-  std::vector<Token> tokens;
+  std::vector<MemberToken> tokens;
   tokens.reserve(count);
   std::string text;
   for (size_t m = 0; m < members.size(); ++m) {
@@ -36,7 +36,7 @@ std::vector<Token> sorted_tokens(std::span<const RingMember> members) {
       tokens.push_back({hash_bytes(text), i, static_cast<MemberIndex>(m)});
     }
   }
-  std::sort(tokens.begin(), tokens.end(), [](const Token& a, const Token& b) {
+  std::sort(tokens.begin(), tokens.end(), [](const MemberToken& a, const MemberToken& b) {
     return std::tie(a.hash, a.member, a.number) < std::tie(b.hash, b.member, b.number);
   });
   return tokens;
@@ -80,7 +80,7 @@ class WalkOrder {
 OwnerTable claim_token_ring(const PolicyInput& input, std::span<const uint32_t> owned_max) {
   assert(std::has_single_bit(input.partitions));
   OwnerTable table(input.partitions, input.replication);
-  const std::vector<Token> tokens = sorted_tokens(input.members);
+  const std::vector<MemberToken> tokens = sorted_tokens(input.members);
 
   // Once round the circle, so that walks which pass its end are known from the start.
   WalkOrder order(input.members.size());

@@ -2,8 +2,7 @@
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  # Without this it caches nothing that uses a precompiled header (ccache(1), "Precompiled headers").
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
 endif()
 find_program(MOLD mold)
 if(MOLD)
@@ -34,6 +33,10 @@ find_library(RAPIDCHECK rapidcheck REQUIRED)
 add_library(torc_flags INTERFACE)
 target_compile_options(torc_flags INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
                                             -Wnon-virtual-dtor -Wno-sign-conversion -Werror)
+if(CMAKE_UNITY_BUILD)
+  # GCC takes the sources of a unit for headers, in which a class may have no member of a file-local type.
+  target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+endif()
 target_include_directories(torc_flags INTERFACE ${PROJECT_SOURCE_DIR})
 target_include_directories(torc_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/gen)
 
@@ -48,6 +51,20 @@ if(TORC_TSAN)
   add_link_options(-fsanitize=thread)
 endif()
 
+# torc_unit_per_folder(TARGET): in a unity build, its sources of one folder are one translation unit. Most of the time
+# of a single source goes into headers and templates that its neighbours need as well. So file-local names must differ
+# within a folder. Each source still includes what it uses: the preset debug compiles them one by one.
+function(torc_unit_per_folder target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  get_target_property(sources ${target} SOURCES)
+  foreach(source ${sources})
+    cmake_path(ABSOLUTE_PATH source)
+    cmake_path(GET source PARENT_PATH folder)
+    cmake_path(GET folder FILENAME name)
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${name})
+  endforeach()
+endfunction()
+
 # torc_library(NAME SOURCES ... LINK ...): a static library with the project's flags.
 function(torc_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
@@ -57,21 +74,8 @@ function(torc_library name)
     return()
   endif()
   add_library(${name} STATIC ${ARG_SOURCES})
+  torc_unit_per_folder(${name})
   target_link_libraries(${name} PRIVATE torc_flags PUBLIC ${ARG_LINK})
-endfunction()
-
-# torc_precompile(TARGET HEADER...): headers that most of its sources include, named from the project's root. Parsing
-# them takes half of the time of a source. Each source still includes what it uses: the presets debug and tsan build
-# without this.
-function(torc_precompile target)
-  if(CMAKE_DISABLE_PRECOMPILE_HEADERS)
-    return()
-  endif()
-  # libstdc++'s char_traits.h turns these off by pragmas, which GCC 12 does not keep in a precompiled header.
-  target_compile_options(${target} PRIVATE
-                         "$<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-stringop-overflow;-Wno-stringop-overread>")
-  list(TRANSFORM ARGN PREPEND ${PROJECT_SOURCE_DIR}/)
-  target_precompile_headers(${target} PRIVATE ${ARGN})
 endfunction()
 
 # torc_protobuf(NAME PROTOS ... LINK ...): a library of generated messages; include "folder/x.pb.h".
@@ -92,6 +96,7 @@ function(torc_protobuf name)
     list(APPEND generated ${out}.cc ${out}.h)
   endforeach()
   add_library(${name} STATIC ${generated})
+  set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)  # protoc repeats its file-local names
   target_include_directories(${name} SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/gen)
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf ${ARG_LINK})
 endfunction()

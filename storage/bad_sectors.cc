@@ -57,7 +57,7 @@ class Table final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   mutable std::atomic<bool> is_bad_ = false;
 };
 
-class Disk final : public rocksdb::FileSystemWrapper {
+class BadSectorDisk final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
 
@@ -76,7 +76,7 @@ class Disk final : public rocksdb::FileSystemWrapper {
 
 std::shared_ptr<rocksdb::FileSystem> with_bad_sectors_as_damage(
     const std::shared_ptr<rocksdb::FileSystem>& disk) {
-  return std::make_shared<Disk>(disk);
+  return std::make_shared<BadSectorDisk>(disk);
 }
 
 }  // namespace torc::storage

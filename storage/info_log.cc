@@ -40,7 +40,7 @@ class InfoLog final : public rocksdb::Logger {
   std::atomic<size_t> bytes_ = 0;
 };
 
-class Disk final : public rocksdb::FileSystemWrapper {
+class InfoLogDisk final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
 
@@ -58,7 +58,7 @@ class Disk final : public rocksdb::FileSystemWrapper {
 
 std::shared_ptr<rocksdb::FileSystem> with_lenient_info_log(
     const std::shared_ptr<rocksdb::FileSystem>& disk) {
-  return std::make_shared<Disk>(disk);
+  return std::make_shared<InfoLogDisk>(disk);
 }
 
 }  // namespace torc::storage

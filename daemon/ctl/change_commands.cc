@@ -13,45 +13,49 @@
 namespace torc::ctl {
 namespace {
 
-using Json = nlohmann::ordered_json;
+using OrderedJson = nlohmann::ordered_json;
 using enum Table::Align;
 
-std::expected<Json, std::string> ask(Client& client, const std::vector<std::string>& command) {
+std::expected<OrderedJson, std::string> ask(Client& client,
+                                            const std::vector<std::string>& command) {
   const std::vector<std::string_view> arguments(command.begin(), command.end());
   const auto reply = client.run(arguments);
   if (!reply) return std::unexpected(reply.error());
-  Json json = Json::parse(text_of(**reply), nullptr, false);
+  OrderedJson json = OrderedJson::parse(text_of(**reply), nullptr, false);
   if (!json.is_object()) return std::unexpected("the daemon's answer is not the JSON expected");
   return json;
 }
 
-std::expected<Json, std::string> ask_plan(Client& client, const std::vector<std::string>& words) {
+std::expected<OrderedJson, std::string> ask_plan(Client& client,
+                                                 const std::vector<std::string>& words) {
   std::vector<std::string> command = {"TORC.PLAN"};
   command.insert(command.end(), words.begin(), words.end());
   return ask(client, command);
 }
 
-std::string text(const Json& value) {
+std::string text(const OrderedJson& value) {
   return value.is_null() ? "?" : value.is_string() ? value.get<std::string>() : value.dump();
 }
 
 // "before -> after", or one value if they are equal; "-" where the member is missing.
-std::string turn(const Json& member, const char* field) {
+std::string turn(const OrderedJson& member, const char* field) {
   const auto side = [&](const char* name) {
-    return member.value(name, Json()).is_null() ? "-" : text(member[name].value(field, Json()));
+    return member.value(name, OrderedJson()).is_null()
+               ? "-"
+               : text(member[name].value(field, OrderedJson()));
   };
   const std::string before = side("before");
   const std::string after = side("after");
   return before == after ? before : before + " -> " + after;
 }
 
-std::string turn(const Json& plan, const char* field, const char* unit) {
-  const std::string before = text(plan.at("before").value(field, Json()));
-  const std::string after = text(plan.at("after").value(field, Json()));
+std::string turn(const OrderedJson& plan, const char* field, const char* unit) {
+  const std::string before = text(plan.at("before").value(field, OrderedJson()));
+  const std::string after = text(plan.at("after").value(field, OrderedJson()));
   return (before == after ? before : before + " -> " + after) + unit;
 }
 
-std::string plan_text(const Json& plan) {
+std::string plan_text(const OrderedJson& plan) {
   Table table({{"NAME"},
                {"WEIGHT"},
                {"RACK"},
@@ -60,39 +64,41 @@ std::string plan_text(const Json& plan) {
                {"OUT", kRight},
                {"~BYTES IN", kRight},
                {"~BYTES OUT", kRight}});
-  for (const Json& member : plan.value("members", Json::array())) {
-    table.add({text(member.value("name", Json())), turn(member, "weight"), turn(member, "rack"),
-               turn(member, "partitions"), text(member.value("partitions_in", Json())),
-               text(member.value("partitions_out", Json())),
-               bytes_text(member.value("bytes_in", Json())),
-               bytes_text(member.value("bytes_out", Json()))});
+  for (const OrderedJson& member : plan.value("members", OrderedJson::array())) {
+    table.add({text(member.value("name", OrderedJson())), turn(member, "weight"),
+               turn(member, "rack"), turn(member, "partitions"),
+               text(member.value("partitions_in", OrderedJson())),
+               text(member.value("partitions_out", OrderedJson())),
+               bytes_text(member.value("bytes_in", OrderedJson())),
+               bytes_text(member.value("bytes_out", OrderedJson()))});
   }
-  const Json id = plan.value("plan", Json());
+  const OrderedJson id = plan.value("plan", OrderedJson());
   std::string out = "plan         " + (id.is_null() ? "none" : text(id)) + "\n";
-  out += "change       " + text(plan.value("change", Json())) + "\n";
-  out += "from epoch   " + text(plan.value("epoch", Json())) + "\n";
+  out += "change       " + text(plan.value("change", OrderedJson())) + "\n";
+  out += "from epoch   " + text(plan.value("epoch", OrderedJson())) + "\n";
   out += "replication  " + turn(plan, "replication", "") + "\n";
-  out += "moved        " + text(plan.value("moved", Json())) + " copies of partitions\n";
-  out += "time         " + seconds_text(plan.value("eta_s", Json())) + " at the present rate\n";
+  out += "moved        " + text(plan.value("moved", OrderedJson())) + " copies of partitions\n";
+  out +=
+      "time         " + seconds_text(plan.value("eta_s", OrderedJson())) + " at the present rate\n";
   out += "fullest      " + turn(plan, "max_over_share", " times its share") + "\n";
   out +=
       "racks        " + turn(plan, "rack_violations", " partitions against the rack rule") + "\n";
   out += "shortfall    " + turn(plan, "shortfall", " copies") + "\n";
-  const Json warning = plan.value("warning", Json());
+  const OrderedJson warning = plan.value("warning", OrderedJson());
   if (!warning.is_null()) out += "WARNING      " + text(warning) + "\n";
   out += "\n";
   return out + table.to_string();
 }
 
 // Empty when the plan can be committed.
-std::string refusal_of(const Json& plan) {
-  const Json refused = plan.value("refused", Json());
+std::string refusal_of(const OrderedJson& plan) {
+  const OrderedJson refused = plan.value("refused", OrderedJson());
   return refused.is_null() ? "" : text(refused);
 }
 
 // A refused change that would move nothing leaves nothing to be shown but the refusal.
-bool says_something(const Json& plan) {
-  return refusal_of(plan).empty() || plan.value("moved", Json()) != Json(0);
+bool says_something(const OrderedJson& plan) {
+  return refusal_of(plan).empty() || plan.value("moved", OrderedJson()) != OrderedJson(0);
 }
 
 std::string read_line() {
@@ -102,22 +108,22 @@ std::string read_line() {
 }
 
 // Commits a plan and prints the outcome.
-Outcome finish(Client& client, const Json& plan, bool json) {
-  const auto done = ask(client, {"TORC.COMMIT", text(plan.value("plan", Json()))});
+Outcome finish(Client& client, const OrderedJson& plan, bool json) {
+  const auto done = ask(client, {"TORC.COMMIT", text(plan.value("plan", OrderedJson()))});
   if (!done) return std::unexpected(done.error());
-  const Json moving = done->value("partitions_moving", Json());
-  const bool moves = moving.is_number() && moving != Json(0);
+  const OrderedJson moving = done->value("partitions_moving", OrderedJson());
+  const bool moves = moving.is_number() && moving != OrderedJson(0);
   if (json) {
     print(done->dump(2) + "\n");
   } else {
-    print((moves ? "agreed: " : "done: ") + text(done->value("change", Json())) + ", in epoch " +
-          text(done->value("epoch", Json())) + "\n");
+    print((moves ? "agreed: " : "done: ") + text(done->value("change", OrderedJson())) +
+          ", in epoch " + text(done->value("epoch", OrderedJson())) + "\n");
   }
   if (moves && !json) {
     print("the data of " + text(moving) +
           " partitions is moving to its new owners: torc migration --watch\n");
   }
-  const Json warning = plan.value("warning", Json());
+  const OrderedJson warning = plan.value("warning", OrderedJson());
   if (!warning.is_null()) print("WARNING: " + text(warning) + "\n", stderr);
   return {};
 }
@@ -136,7 +142,7 @@ Outcome plan(Client& client, const std::vector<std::string>& words, bool json) {
 }
 
 Outcome commit(Client& client, const std::string& plan_id, bool json) {
-  return finish(client, Json{{"plan", plan_id}}, json);
+  return finish(client, OrderedJson{{"plan", plan_id}}, json);
 }
 
 Outcome abort_change(Client& client, bool json) {
@@ -146,15 +152,15 @@ Outcome abort_change(Client& client, bool json) {
     print(done->dump(2) + "\n");
     return {};
   }
-  print("aborted in epoch " + text(done->value("epoch", Json())) + "\n");
-  const Json back = done->value("back", Json());
+  print("aborted in epoch " + text(done->value("epoch", OrderedJson())) + "\n");
+  const OrderedJson back = done->value("back", OrderedJson());
   // Older daemons do not tell, and only the plan shows it.
   const std::string advice =
       !done->value("has_majority", !text(back).ends_with(" --force"))
           ? "no majority of the members runs now. Start one, or if they are lost for good: torc "
           : "this gives every member its share again: torc plan ";
   print(back.is_null() ? "no partition had moved\n"
-                       : text(done->value("partitions_moved", Json())) +
+                       : text(done->value("partitions_moved", OrderedJson())) +
                              " partitions had moved and stay with their new owners; " + advice +
                              text(back) + "\n");
   return {};

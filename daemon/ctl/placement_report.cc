@@ -83,15 +83,15 @@ std::string comparison_text(const PlacementScenario& scenario,
 
 std::string comparison_json(const PlacementScenario& scenario,
                             std::span<const PolicyOutcome> outcomes) {
-  using Json = nlohmann::ordered_json;
+  using OrderedJson = nlohmann::ordered_json;
   const Everyone everyone = everyone_in(scenario);
-  Json list = Json::array();
+  OrderedJson list = OrderedJson::array();
   for (const PolicyOutcome& outcome : outcomes) {
-    Json shares = Json::object();
+    OrderedJson shares = OrderedJson::object();
     for (size_t m = 0; m < everyone.names.size(); ++m) {
       if (everyone.is[m]) shares[everyone.names[m]] = outcome.shares_pct[m];
     }
-    Json ratio;
+    OrderedJson ratio;
     if (outcome.moved_over_minimum) ratio = *outcome.moved_over_minimum;
     list.push_back({{"policy", outcome.policy},
                     {"moved_pct", outcome.moved_pct},

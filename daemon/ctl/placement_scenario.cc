@@ -30,7 +30,7 @@ std::unexpected<std::string> refuse(std::string_view flag, std::string_view why)
   return std::unexpected(std::string(flag) + ": " + std::string(why));
 }
 
-std::string quoted(std::string_view text) {
+std::string in_quotes(std::string_view text) {
   return "'" + std::string(text) + "'";
 }
 
@@ -55,8 +55,8 @@ std::expected<uint32_t, std::string> read_number(std::string_view flag, std::str
   uint32_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc() || end != text.data() + text.size() || value < least || value > most) {
-    return refuse(flag, quoted(text) + " is not a number from " + std::to_string(least) + " to " +
-                            std::to_string(most));
+    return refuse(flag, in_quotes(text) + " is not a number from " + std::to_string(least) +
+                            " to " + std::to_string(most));
   }
   return value;
 }
@@ -120,7 +120,7 @@ class Reader {
     if (flags_.hash.empty()) return {};
     const auto hash = placement::parse_ring_hash(flags_.hash);
     if (!hash) {
-      return refuse("--hash", quoted(flags_.hash) + " is none of xxh3, md5, fnv1a32, crc32");
+      return refuse("--hash", in_quotes(flags_.hash) + " is none of xxh3, md5, fnv1a32, crc32");
     }
     scenario_.hash = *hash;
     return {};
@@ -133,11 +133,11 @@ class Reader {
     }
     for (std::string& policy : split(flags_.policies)) {
       if (!placement::is_policy(policy) && !placement::is_key_algorithm(policy)) {
-        return refuse("--policies", "unknown policy " + quoted(policy));
+        return refuse("--policies", "unknown policy " + in_quotes(policy));
       }
       auto& known = scenario_.policies;
       if (std::find(known.begin(), known.end(), policy) != known.end()) {
-        return refuse("--policies", quoted(policy) + " comes twice");
+        return refuse("--policies", in_quotes(policy) + " comes twice");
       }
       known.push_back(std::move(policy));
     }
@@ -151,7 +151,7 @@ class Reader {
     if (!flags_.names.empty()) {
       for (std::string& name : split(flags_.names)) {
         if (find(scenario_.before, name) != scenario_.before.end()) {
-          return refuse("--names", quoted(name) + " comes twice");
+          return refuse("--names", in_quotes(name) + " comes twice");
         }
         scenario_.before.push_back({std::move(name)});
       }
@@ -188,7 +188,7 @@ class Reader {
     }
     for (const std::string& name : split(flags_.remove)) {
       const auto member = find(after, name);
-      if (member == after.end()) return refuse("--remove", "there is no member " + quoted(name));
+      if (member == after.end()) return refuse("--remove", "there is no member " + in_quotes(name));
       say("- ", name);
       after.erase(member);
     }
@@ -204,11 +204,11 @@ class Reader {
     for (const std::string& part : split(text)) {
       const size_t equals = part.rfind('=');
       if (equals == std::string::npos) {
-        return refuse(flag, quoted(part) + " is not " + std::string(form));
+        return refuse(flag, in_quotes(part) + " is not " + std::string(form));
       }
       out.emplace_back(part.substr(0, equals), part.substr(equals + 1));
       if (find(scenario_.after, out.back().first) == scenario_.after.end()) {
-        return refuse(flag, "there is no member " + quoted(out.back().first));
+        return refuse(flag, "there is no member " + in_quotes(out.back().first));
       }
     }
     return out;
@@ -222,7 +222,7 @@ class Reader {
       replaced_.emplace_back(old_name, new_name);
       const auto member = find(scenario_.after, old_name);
       if (new_name != old_name && find(scenario_.after, new_name) != scenario_.after.end()) {
-        return refuse("--replace", quoted(new_name) + " is a member already");
+        return refuse("--replace", in_quotes(new_name) + " is a member already");
       }
       member->name = new_name;
       say(old_name, " -> ", new_name);
@@ -260,7 +260,7 @@ class Reader {
     }
     for (const std::string& name : names) {
       if (find(scenario_.after, name) != scenario_.after.end()) {
-        return refuse("--add", quoted(name) + " is a member already");
+        return refuse("--add", in_quotes(name) + " is a member already");
       }
       say("+ ", name);
       scenario_.after.push_back({name});

@@ -14,7 +14,7 @@
 namespace torc::ctl {
 namespace {
 
-using Json = nlohmann::ordered_json;
+using OrderedJson = nlohmann::ordered_json;
 using placement::CheckedMember;
 using placement::MemberIndex;
 using placement::RingSnapshot;
@@ -25,28 +25,29 @@ std::string hex(uint64_t value) {
   return text;
 }
 
-std::optional<uint64_t> number_of(const Json& object, const char* field, uint64_t missing) {
+std::optional<uint64_t> number_of(const OrderedJson& object, const char* field, uint64_t missing) {
   const auto found = object.find(field);
   if (found == object.end() || found->is_null()) return missing;
   if (!found->is_number_unsigned()) return std::nullopt;
   return found->get<uint64_t>();
 }
 
-std::optional<std::string> text_of(const Json& object, const char* field) {
+std::optional<std::string> text_of(const OrderedJson& object, const char* field) {
   const auto found = object.find(field);
   if (found == object.end() || found->is_null()) return std::string();
   if (!found->is_string()) return std::nullopt;
   return found->get<std::string>();
 }
 
-class Reader {
+class TableReader {
  public:
-  explicit Reader(std::string_view text) : json_(Json::parse(text, nullptr, false)) {}
+  explicit TableReader(std::string_view text) : json_(OrderedJson::parse(text, nullptr, false)) {}
 
   std::expected<SavedTable, std::string> read() {
     if (json_.is_discarded()) return std::unexpected("not JSON");
     if (!json_.is_object()) return std::unexpected("not a JSON object");
-    for (const auto step : {&Reader::read_head, &Reader::read_members, &Reader::read_owners}) {
+    for (const auto step :
+         {&TableReader::read_head, &TableReader::read_members, &TableReader::read_owners}) {
       if (std::string error = (this->*step)(); !error.empty()) {
         return std::unexpected(std::move(error));
       }
@@ -90,7 +91,7 @@ class Reader {
     const auto list = json_.find("members");
     if (list == json_.end() || !list->is_array() || list->empty()) return "'members' is no list";
     if (list->size() > placement::kMembersMax) return "'members' is too long";
-    for (const Json& entry : *list) {
+    for (const OrderedJson& entry : *list) {
       const std::string which = "member " + std::to_string(members_.size() + 1);
       if (!entry.is_object()) return which + " is no object";
       const auto name = text_of(entry, "name");
@@ -121,13 +122,13 @@ class Reader {
     owners_.assign(size_t{partitions_} * replication_, 0);
     counts_.assign(partitions_, 0);
     for (uint32_t p = 0; p < partitions_; ++p) {
-      const Json& row = (*list)[p];
+      const OrderedJson& row = (*list)[p];
       if (row.size() > replication_) {
         violations_.push_back("partition " + std::to_string(p) + " lists " +
                               std::to_string(row.size()) + " owners; the replication is " +
                               std::to_string(replication_));
       }
-      for (const Json& owner : row) {
+      for (const OrderedJson& owner : row) {
         if (counts_[p] == replication_) break;
         owners_[size_t{p} * replication_ + counts_[p]++] =
             owner.is_string() ? place_of(owner.get_ref<const std::string&>())
@@ -139,11 +140,11 @@ class Reader {
 
   // All members and owners. A large table refers to owners by position, so only unknown names need
   // a lookup.
-  std::string list_names(const Json& rows) {
+  std::string list_names(const OrderedJson& rows) {
     for (const CheckedMember& member : members_) names_.push_back(member.member.name);
-    for (const Json& row : rows) {
+    for (const OrderedJson& row : rows) {
       if (!row.is_array()) return "'owners' has a row that is no list";
-      for (const Json& owner : row) {
+      for (const OrderedJson& owner : row) {
         if (owner.is_string()) {
           names_.push_back(owner.get<std::string>());
         } else if (!owner.is_number_unsigned()) {
@@ -166,7 +167,7 @@ class Reader {
                                     names_.begin());
   }
 
-  const Json json_;
+  const OrderedJson json_;
   uint32_t partitions_ = 0;
   uint32_t replication_ = 0;
   placement::TableExpectation expected_{};
@@ -182,27 +183,27 @@ class Reader {
 
 std::string table_json(const RingSnapshot& table, std::span<const placement::RingMember> members,
                        std::string_view policy) {
-  Json list = Json::array();
+  OrderedJson list = OrderedJson::array();
   for (const placement::RingMember& member : members) {
     list.push_back({{"name", member.name}, {"weight", member.weight}, {"rack", member.rack}});
   }
-  Json owners = Json::array();
+  OrderedJson owners = OrderedJson::array();
   for (uint32_t p = 0; p < table.partitions(); ++p) {
-    Json row = Json::array();
+    OrderedJson row = OrderedJson::array();
     for (const MemberIndex owner : table.owners(p)) row.push_back(table.members()[owner]);
     owners.push_back(std::move(row));
   }
-  const Json json = {{"policy", policy},
-                     {"partitions", table.partitions()},
-                     {"replication", table.replication()},
-                     {"table_digest", hex(table.placement_digest())},
-                     {"members", std::move(list)},
-                     {"owners", std::move(owners)}};
+  const OrderedJson json = {{"policy", policy},
+                            {"partitions", table.partitions()},
+                            {"replication", table.replication()},
+                            {"table_digest", hex(table.placement_digest())},
+                            {"members", std::move(list)},
+                            {"owners", std::move(owners)}};
   return json.dump() + "\n";
 }
 
 std::expected<SavedTable, std::string> read_table(std::string_view json) {
-  return Reader(json).read();
+  return TableReader(json).read();
 }
 
 }  // namespace torc::ctl

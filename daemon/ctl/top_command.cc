@@ -18,7 +18,7 @@ namespace {
 using Json = nlohmann::json;
 using Clock = std::chrono::steady_clock;
 
-constexpr auto kInterval = std::chrono::seconds(1);
+constexpr auto kRefreshInterval = std::chrono::seconds(1);
 // A daemon that does not answer must not hold up the others for long; it is asked again later.
 constexpr auto kAbsentFor = std::chrono::seconds(10);
 
@@ -82,7 +82,7 @@ Outcome top(Client& client, std::optional<uint32_t> looks) {
   TrafficByMember before = members.ask(*status);
   Clock::time_point asked_at = Clock::now();
   for (uint32_t look = 0; !looks || look < *looks; ++look) {
-    std::this_thread::sleep_until(asked_at + kInterval);
+    std::this_thread::sleep_until(asked_at + kRefreshInterval);
     status = fetch_status(client);
     if (!status) return std::unexpected(status.error());
     TrafficByMember now = members.ask(*status);

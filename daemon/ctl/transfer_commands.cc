@@ -24,8 +24,8 @@ constexpr std::string_view kScanCount = "500";
 // Values are up to 16 MiB, and those of one group are in memory together.
 constexpr size_t kReadAtOnce = 16;
 constexpr long long kNoKey = -2;  // says PEXPIRETIME
-constexpr size_t kWrittenAtOnce = 256;
-constexpr size_t kWrittenBytesAtOnce = 1 << 20;
+constexpr size_t kImportedAtOnce = 256;
+constexpr size_t kImportedBytesAtOnce = 1 << 20;
 
 constexpr const char* kNoCommands =
     "the input is no list of commands, as `torc export` writes it: only SET is taken";
@@ -285,7 +285,8 @@ Outcome import_keys(Client& client) {
       for (const std::string_view argument : arguments) waiting.bytes += argument.size();
       waiting.commands.push_back(std::move(arguments));
       waiting.owned.push_back(std::move(command));
-      if (waiting.commands.size() < kWrittenAtOnce && waiting.bytes < kWrittenBytesAtOnce) continue;
+      if (waiting.commands.size() < kImportedAtOnce && waiting.bytes < kImportedBytesAtOnce)
+        continue;
       if (const Outcome sent = send_all(client, waiting, done); !sent) return sent;
     }
   }

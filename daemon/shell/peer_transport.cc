@@ -13,8 +13,8 @@ namespace torc::shell {
 namespace {
 
 constexpr size_t kControlBytesMax = 256;  // of a message without a value
-constexpr uint64_t kSweepMs = 1000;
-constexpr int kBacklog = 512;
+constexpr uint64_t kPeerSweepMs = 1000;
+constexpr int kPeerBacklog = 512;
 constexpr uint64_t kWarningEveryMs = 1000;
 
 bool is_bulk(const OutgoingLink& link) {
@@ -36,13 +36,13 @@ PeerTransport::PeerTransport(uv_loop_t* loop, ReadBuffer& buffer, const PeerLimi
       sweeper_(make_handle(uv_timer_init, loop, this)) {
   uv_timer_start(
       sweeper_.get(), [](uv_timer_t* timer) { static_cast<PeerTransport*>(timer->data)->sweep(); },
-      kSweepMs, kSweepMs);
+      kPeerSweepMs, kPeerSweepMs);
 }
 
 PeerTransport::~PeerTransport() = default;
 
 std::expected<Address, std::string> PeerTransport::listen(const Address& address) {
-  auto opened = Listener::open(loop_, address, "peers", kBacklog,
+  auto opened = Listener::open(loop_, address, "peers", kPeerBacklog,
                                [this](uv_stream_t* listener) { accept(listener); });
   if (!opened) return std::unexpected(std::move(opened.error()));
   listener_ = *std::move(opened);

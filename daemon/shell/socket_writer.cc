@@ -9,7 +9,7 @@ namespace {
 
 // An empty string may keep this capacity; more is released, so that one large value does not hold
 // its memory for ever.
-constexpr size_t kKeptBytesMax = 256 * 1024;
+constexpr size_t kKeptBufferBytesMax = 256 * 1024;
 
 }  // namespace
 
@@ -33,7 +33,7 @@ bool SocketWriter::write(std::string& bytes) {
   if (taken < 0 && taken != UV_EAGAIN) return false;
   const auto written = static_cast<size_t>(std::max(taken, 0));
   if (written == bytes.size()) {
-    if (bytes.capacity() > kKeptBytesMax) {
+    if (bytes.capacity() > kKeptBufferBytesMax) {
       std::string().swap(bytes);
     } else {
       bytes.clear();

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace torc {
+namespace torc::config_test {
 namespace {
 
 Machine test_machine() {
@@ -277,4 +277,4 @@ TEST_CASE("config: help and version are no errors") {
   }
 }
 
-}  // namespace torc
+}  // namespace torc::config_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc {
+namespace torc::toml_text_test {
 namespace {
 
 std::string times(int count, const std::string& part) {
@@ -40,4 +40,4 @@ TEST_CASE("toml: dots in strings, in comments and in other lines do not count") 
 }
 
 }  // namespace
-}  // namespace torc
+}  // namespace torc::toml_text_test

@@ -10,7 +10,7 @@ namespace {
 using membership::Liveness;
 using std::chrono::seconds;
 
-constexpr Duration kPatience = seconds(120);
+constexpr Duration kDetectionTimeMax = seconds(120);
 
 struct Detection {
   std::vector<Duration> first;  // until the first member says dead
@@ -42,13 +42,14 @@ Detection crash_one_by_one(size_t members, size_t trials, uint64_t seed) {
     heard_of = false;
     swarm.kill(victim);
     if (swarm.run_until([&] { return swarm.opinions().all_see(victim, Liveness::kDead); },
-                        kPatience)) {
+                        kDetectionTimeMax)) {
       result.all.push_back(swarm.now() - killed);
     } else {
       ++result.missed;
     }
     swarm.start(victim);
-    if (!swarm.run_until([&] { return swarm.opinions().whole(); }, kPatience)) ++result.missed;
+    if (!swarm.run_until([&] { return swarm.opinions().whole(); }, kDetectionTimeMax))
+      ++result.missed;
     swarm.run(seconds(2));
   }
   return result;
@@ -111,7 +112,7 @@ Figures detect_ten_crashes(const ExperimentOptions& options) {
           }
           return true;
         },
-        kPatience);
+        kDetectionTimeMax);
     if (known) {
       all.push_back(swarm.now() - killed);
     } else {

@@ -16,12 +16,13 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 
 constexpr Duration kSettle = seconds(20);
-constexpr Duration kPatience = minutes(10);
+constexpr Duration kRecoveryTimeMax = minutes(10);
 
 // The time until all members consider each other alive; nullopt if that does not happen.
 std::optional<Duration> until_whole(Swarm& swarm) {
   const Instant begun = swarm.now();
-  if (!swarm.run_until([&] { return swarm.opinions().whole(); }, kPatience)) return std::nullopt;
+  if (!swarm.run_until([&] { return swarm.opinions().whole(); }, kRecoveryTimeMax))
+    return std::nullopt;
   return swarm.now() - begun;
 }
 

@@ -9,7 +9,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr Duration kPatience = seconds(60);
+constexpr Duration kSpreadTimeMax = seconds(60);
 // Of fewer, the highest percentile is a single unlucky one: about one update in a thousand misses
 // somebody and waits for a push-pull.
 constexpr size_t kTrialsOfP99 = 200;
@@ -38,7 +38,7 @@ Spread spread(size_t members, size_t trials, uint32_t loss, uint64_t seed) {
     };
     const Instant begun = swarm.now();
     incarnation = swarm.accuse(origin);
-    if (swarm.run_until([&] { return left == 0; }, kPatience)) {
+    if (swarm.run_until([&] { return left == 0; }, kSpreadTimeMax)) {
       result.times.push_back(swarm.now() - begun);
     } else {
       ++result.missed;

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-namespace torc {
+namespace torc::address_test {
 namespace {
 
 Address address(std::string_view text) {
@@ -96,4 +96,4 @@ TEST_CASE("address: bytes of any other length, or without a port, reach nothing"
   CHECK(Address::from_bytes(std::string("\x01\x02\x03\x04\0\0", 6)) == Address{});
 }
 
-}  // namespace torc
+}  // namespace torc::address_test

@@ -3,7 +3,7 @@
 
 #include "tests/membership/agreement_voter.h"
 
-namespace torc::membership {
+namespace torc::membership::agreement_force_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -63,4 +63,4 @@ TEST_CASE("epoch agreement: what was forced and not finished is taken over by a 
 }
 
 }  // namespace
-}  // namespace torc::membership
+}  // namespace torc::membership::agreement_force_test

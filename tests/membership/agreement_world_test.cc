@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::membership {
+namespace torc::membership::agreement_world_test {
 namespace {
 
 TEST_CASE("agreement world: no epoch is decided twice, and every change ends, whatever breaks") {
@@ -35,4 +35,4 @@ TEST_CASE("agreement world: a bug in it is found") {
 }
 
 }  // namespace
-}  // namespace torc::membership
+}  // namespace torc::membership::agreement_world_test

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace torc::membership {
+namespace torc::membership::broadcast_queue_test {
 namespace {
 
 constexpr size_t kPacketBytesMax = 1300;
@@ -125,4 +125,4 @@ TEST_CASE("broadcast queue: of a forgotten member nothing more is told") {
   CHECK(fill(queue, 4, kPacketBytesMax) == std::vector<uint64_t>{1});
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::broadcast_queue_test

@@ -3,7 +3,7 @@
 
 #include "tests/membership/agreement_voter.h"
 
-namespace torc::membership {
+namespace torc::membership::epoch_agreement_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -272,4 +272,4 @@ TEST_CASE("acceptor: its state is read as it was written, and nothing else is") 
 }
 
 }  // namespace
-}  // namespace torc::membership
+}  // namespace torc::membership::epoch_agreement_test

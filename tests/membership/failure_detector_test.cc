@@ -7,7 +7,7 @@
 #include <random>
 #include <set>
 
-namespace torc::membership {
+namespace torc::membership::failure_detector_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -250,4 +250,4 @@ TEST_CASE("failure detector: who has overslept judges nobody and probes afresh")
   CHECK(probing.host.pinged.size() == 2);
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::failure_detector_test

@@ -3,7 +3,7 @@
 
 #include "tests/membership/lone_gossip.h"
 
-namespace torc::membership {
+namespace torc::membership::gossip_hostile_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -131,4 +131,4 @@ TEST_CASE("gossip: a removed member is forgotten, and neither its words nor word
   for (const MemberInfo& change : lone.changes) CHECK(change.id == NodeId{3});
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::gossip_hostile_test

@@ -3,7 +3,7 @@
 
 #include "tests/membership/gossip_network.h"
 
-namespace torc::membership {
+namespace torc::membership::gossip_stories_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -267,4 +267,4 @@ TEST_CASE("gossip: a settled cluster is quiet: about a ping and an ack per membe
   CHECK(network.packets() - before <= 2 * 10 * 61);
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::gossip_stories_test

@@ -5,7 +5,7 @@
 
 #include "tests/membership/lone_gossip.h"
 
-namespace torc::membership {
+namespace torc::membership::gossip_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -327,4 +327,4 @@ TEST_CASE("gossip: how far a member is, and what it says of its health, is remem
   CHECK(lone.gossip.hearing(NodeId{2}).local_health == 0);
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::gossip_test

@@ -6,7 +6,7 @@
 
 #include "tests/membership/lone_gossip.h"
 
-namespace torc::membership {
+namespace torc::membership::gossip_verdict_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -142,4 +142,4 @@ TEST_CASE("gossip: a hasty verdict is passed on as a suspicion") {
   }
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::gossip_verdict_test

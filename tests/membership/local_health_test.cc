@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::membership {
+namespace torc::membership::local_health_test {
 
 TEST_CASE("local health: signs of being slow make patient, answers less so, within bounds") {
   LocalHealth health;
@@ -24,4 +24,4 @@ TEST_CASE("local health: signs of being slow make patient, answers less so, with
   CHECK(health.score() == 0);
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::local_health_test

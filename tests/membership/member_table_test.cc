@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-namespace torc::membership {
+namespace torc::membership::member_table_test {
 namespace {
 
 using Outcome = MemberTable::Outcome;
@@ -183,4 +183,4 @@ TEST_CASE("member table: the memory of banned members is bounded, the oldest go 
   CHECK(table.is_banned(NodeId{3}));
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::member_table_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace torc {
+namespace torc::node_id_test {
 
 TEST_CASE("node id: it is written as 16 lower-case hex digits") {
   CHECK(NodeId{}.to_string() == "0000000000000000");
@@ -37,4 +37,4 @@ TEST_CASE("node id: anything but 16 lower-case hex digits is refused") {
   }));
 }
 
-}  // namespace torc
+}  // namespace torc::node_id_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace torc::membership {
+namespace torc::membership::rumor_test {
 namespace {
 
 MemberInfo member(uint64_t incarnation, Liveness liveness, uint16_t port = 7101) {
@@ -174,4 +174,4 @@ TEST_CASE("rumor: malformed states are refused") {
   CHECK(decode(longest).has_value());
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::rumor_test

@@ -9,7 +9,7 @@
 #include "membership/push_pull_schedule.h"
 #include "membership/relayed_pings.h"
 
-namespace torc::membership {
+namespace torc::membership::schedules_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -198,4 +198,4 @@ TEST_CASE("relayed pings: they are forgotten after the interval, and their numbe
   CHECK_FALSE(relays.on_ack(kOne, 5).has_value());
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::schedules_test

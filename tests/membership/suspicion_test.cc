@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::membership {
+namespace torc::membership::suspicion_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -56,4 +56,4 @@ TEST_CASE("suspicion: where nobody could confirm it, the shortest time counts at
   CHECK(suspicion.dead_at() == Instant{} + seconds(4));
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::suspicion_test

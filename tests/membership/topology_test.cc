@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-namespace torc::membership {
+namespace torc::membership::topology_test {
 namespace {
 
 pb::TopologyMember* add_member(pb::TopologyBody& body, uint64_t id, const std::string& name) {
@@ -213,4 +213,4 @@ TEST_CASE("topology: the limits themselves are allowed") {
   CHECK(Topology::seal(body).has_value());
 }
 
-}  // namespace torc::membership
+}  // namespace torc::membership::topology_test

@@ -4,7 +4,7 @@
 
 #include "tests/placement/table_fixture.h"
 
-namespace torc::placement {
+namespace torc::placement::balanced_test {
 namespace {
 
 ClaimParameters balanced(uint32_t partitions, uint64_t epoch = 1, uint32_t replication = 3) {
@@ -330,4 +330,4 @@ TEST_CASE("balanced: one member owns everything, none is an error") {
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::balanced_test

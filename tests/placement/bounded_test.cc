@@ -5,7 +5,7 @@
 #include "placement/bounded_choice.h"
 #include "tests/placement/table_fixture.h"
 
-namespace torc::placement {
+namespace torc::placement::bounded_test {
 namespace {
 
 const char* const kBounded[] = {"bounded-token-ring", "bounded-rendezvous"};
@@ -110,4 +110,4 @@ TEST_CASE("bounded choice: requests of one hot partition never pile up above the
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::bounded_test

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace torc::placement {
+namespace torc::placement::claim_test {
 namespace {
 
 std::string error_of(const std::vector<RingMember>& members, const ClaimParameters& parameters,
@@ -105,4 +105,4 @@ TEST_CASE("claim: a smaller replication changes every partition") {
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::claim_test

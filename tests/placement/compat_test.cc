@@ -10,7 +10,7 @@
 #include "placement/compat/redis_slots.h"
 #include "placement/compat/serialx.h"
 
-namespace torc::placement::compat {
+namespace torc::placement::compat::compat_test {
 namespace {
 
 using Names = std::vector<std::string>;
@@ -264,4 +264,4 @@ TEST_CASE("cassandra: only the empty key has the lowest token") {
 }
 
 }  // namespace
-}  // namespace torc::placement::compat
+}  // namespace torc::placement::compat::compat_test

@@ -5,7 +5,7 @@
 #include "placement/policy.h"
 #include "tests/placement/golden_tables.h"
 
-namespace torc::placement {
+namespace torc::placement::golden_test {
 namespace {
 
 TEST_CASE("golden digests: tables of every policy are fixed for ever") {
@@ -22,4 +22,4 @@ TEST_CASE("golden digests: tables of every policy are fixed for ever") {
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::golden_test

@@ -7,7 +7,7 @@
 #include <map>
 #include <numeric>
 
-namespace torc::placement::compat {
+namespace torc::placement::compat::haproxy_test {
 namespace {
 
 using Servers = std::vector<Haproxy::Server>;
@@ -152,4 +152,4 @@ TEST_CASE("haproxy: doubled ids or names, weights above 256 and factors up to 10
 }
 
 }  // namespace
-}  // namespace torc::placement::compat
+}  // namespace torc::placement::compat::haproxy_test

@@ -6,7 +6,7 @@
 #include "placement/hash_ring.h"
 #include "tests/placement/key_sample.h"
 
-namespace torc::placement {
+namespace torc::placement::hash_ring_balance_test {
 namespace {
 
 HashRing ring_of(HashRingParameters parameters, const std::vector<std::string>& names) {
@@ -172,4 +172,4 @@ TEST_CASE("hash ring: splitting a hot key into key/0, key/1 ... spreads it over 
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::hash_ring_balance_test

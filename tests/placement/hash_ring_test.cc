@@ -11,7 +11,7 @@
 
 #include "tests/placement/key_sample.h"
 
-namespace torc::placement {
+namespace torc::placement::hash_ring_test {
 namespace {
 
 using Owner = std::optional<std::string_view>;
@@ -378,4 +378,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::hash_ring_test

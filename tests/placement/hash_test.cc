@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace torc::placement {
+namespace torc::placement::hash_test {
 namespace {
 
 TEST_CASE("hash: the pairs (ab, c) and (a, bc) differ because each part is framed") {
@@ -47,4 +47,4 @@ TEST_CASE("hash: keys spread evenly over the partitions") {
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::hash_test

@@ -10,7 +10,7 @@
 
 #include "placement/ring_hash.h"
 
-namespace torc::placement::compat {
+namespace torc::placement::compat::ketama_test {
 namespace {
 
 using Servers = std::vector<Ketama::Server>;
@@ -158,4 +158,4 @@ TEST_CASE("ketama: no servers, empty or doubled addresses and a weight of 0 are 
 }
 
 }  // namespace
-}  // namespace torc::placement::compat
+}  // namespace torc::placement::compat::ketama_test

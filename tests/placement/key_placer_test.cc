@@ -11,7 +11,7 @@
 #include "placement/jump_hash.h"
 #include "placement/maglev.h"
 
-namespace torc::placement {
+namespace torc::placement::key_placer_test {
 namespace {
 
 constexpr std::string_view kAlgorithms[] = {"jump", "maglev", "modulo", "rendezvous", "token-ring"};
@@ -180,4 +180,4 @@ TEST_CASE("key placer: weights that need too many tokens or places are an error"
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::key_placer_test

@@ -5,7 +5,7 @@
 #include "placement/modulo.h"
 #include "tests/placement/table_fixture.h"
 
-namespace torc::placement {
+namespace torc::placement::policy_test {
 namespace {
 
 std::string error_of(const Members& members, const ClaimParameters& parameters,
@@ -209,4 +209,4 @@ TEST_CASE("shares: water-filled where P or a rack caps them") {
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::policy_test

@@ -6,7 +6,7 @@
 #include "placement/hash.h"
 #include "tests/placement/table_fixture.h"
 
-namespace torc::placement {
+namespace torc::placement::rendezvous_test {
 namespace {
 
 RendezvousScore score_of(double u, uint32_t weight = 1) {
@@ -238,4 +238,4 @@ TEST_CASE("fixed log: a greater hash never costs more, at the ends of all table 
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::rendezvous_test

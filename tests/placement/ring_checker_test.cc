@@ -2,7 +2,7 @@
 
 #include "tests/placement/table_fixture.h"
 
-namespace torc::placement {
+namespace torc::placement::ring_checker_test {
 namespace {
 
 std::vector<CheckedMember> all_live(const Members& members) {
@@ -172,4 +172,4 @@ TEST_CASE("ring checker: all daemons report the same epoch and digest, or the od
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::ring_checker_test

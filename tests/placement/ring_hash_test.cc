@@ -7,7 +7,7 @@
 
 #include "placement/hash.h"
 
-namespace torc::placement {
+namespace torc::placement::ring_hash_test {
 namespace {
 
 std::string hex(const std::array<uint8_t, 16>& digest) {
@@ -79,4 +79,4 @@ TEST_CASE("modulo: 10 -> 11 nodes moves 90.8 % of the keys, 3 -> 4 74.8 %, 4 -> 
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::ring_hash_test

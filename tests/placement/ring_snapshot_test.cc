@@ -10,7 +10,7 @@
 #include "placement/claim.h"
 #include "placement/ring.pb.h"
 
-namespace torc::placement {
+namespace torc::placement::ring_snapshot_test {
 namespace {
 
 RingSnapshot small_ring() {
@@ -117,4 +117,4 @@ TEST_CASE("ring snapshot: no bytes make the decoder crash") {
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::ring_snapshot_test

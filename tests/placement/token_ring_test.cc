@@ -13,7 +13,7 @@
 #include "placement/claim.h"
 #include "placement/hash.h"
 
-namespace torc::placement {
+namespace torc::placement::token_ring_test {
 namespace {
 
 RingSnapshot table(std::vector<RingMember> members, uint32_t partitions, uint32_t replication) {
@@ -201,4 +201,4 @@ TEST_CASE("token ring: very unequal weights cost no more than their tokens") {
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::token_ring_test

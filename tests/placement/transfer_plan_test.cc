@@ -2,7 +2,7 @@
 
 #include "tests/placement/table_fixture.h"
 
-namespace torc::placement {
+namespace torc::placement::transfer_plan_test {
 namespace {
 
 RingSnapshot two_rows(std::vector<std::string> members, std::vector<MemberIndex> owners,
@@ -113,4 +113,4 @@ TEST_CASE("transfer plan: it turns every old table into the new one") {
 }
 
 }  // namespace
-}  // namespace torc::placement
+}  // namespace torc::placement::transfer_plan_test

@@ -4,7 +4,7 @@
 
 #include "tests/scenarios/old_disk_story.h"
 
-namespace torc::sim {
+namespace torc::sim::accepted_loss_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -374,4 +374,4 @@ TEST_CASE("accepted loss: if no member could tell of one, it is found when they 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::accepted_loss_test

@@ -4,7 +4,7 @@
 
 #include "tests/scenarios/old_disk_story.h"
 
-namespace torc::sim {
+namespace torc::sim::address_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -222,4 +222,4 @@ TEST_CASE("address: members that all moved meet as soon as a name in --join has 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::address_test

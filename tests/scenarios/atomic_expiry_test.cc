@@ -4,7 +4,7 @@
 
 #include "tests/scenarios/expiry_story.h"
 
-namespace torc::sim {
+namespace torc::sim::atomic_expiry_test {
 namespace {
 
 using std::chrono::seconds;
@@ -212,4 +212,4 @@ TEST_CASE("expiry: members that keep stalling together go on with locks") {
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::atomic_expiry_test

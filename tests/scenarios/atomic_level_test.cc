@@ -5,7 +5,7 @@
 #include "storage/record.h"
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::atomic_level_test {
 namespace {
 
 using node::Level;
@@ -161,4 +161,4 @@ TEST_CASE("atomic level: a command that changes nothing leaves a plain key plain
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::atomic_level_test

@@ -6,7 +6,7 @@
 #include "daemon/resp/transaction.h"
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::atomic_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -380,4 +380,4 @@ TEST_CASE("atomic: counters go on when one owner has restarted and the next one 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::atomic_test

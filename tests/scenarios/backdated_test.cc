@@ -7,7 +7,7 @@
 #include "storage/hlc.h"
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::backdated_test {
 namespace {
 
 using std::chrono::seconds;
@@ -178,4 +178,4 @@ TEST_CASE("backdated: two writes with one time have different versions") {
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::backdated_test

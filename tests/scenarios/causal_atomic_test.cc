@@ -6,7 +6,7 @@
 
 #include "tests/scenarios/causal_story.h"
 
-namespace torc::sim {
+namespace torc::sim::causal_atomic_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -117,4 +117,4 @@ TEST_CASE("causal: an atomic key takes causal values once its deletion is purged
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::causal_atomic_test

@@ -7,7 +7,7 @@
 
 #include "tests/scenarios/causal_story.h"
 
-namespace torc::sim {
+namespace torc::sim::causal_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -277,4 +277,4 @@ TEST_CASE("causal: SCAN lists the key while it has values, and tells the types a
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::causal_test

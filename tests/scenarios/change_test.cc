@@ -5,7 +5,7 @@
 
 #include "tests/sim/cluster.h"
 
-namespace torc::sim {
+namespace torc::sim::change_test {
 namespace {
 
 using node::ChangeSteps;
@@ -351,4 +351,4 @@ TEST_CASE("changes: the status does not wait for a verdict when most members do 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::change_test

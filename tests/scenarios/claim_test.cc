@@ -7,7 +7,7 @@
 
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::claim_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -337,4 +337,4 @@ TEST_CASE("claim: a new expiry that reaches the leader after the end of the valu
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::claim_test

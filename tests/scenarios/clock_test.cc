@@ -6,7 +6,7 @@
 #include "storage/hlc.h"
 #include "tests/scenarios/expiry_story.h"
 
-namespace torc::sim {
+namespace torc::sim::clock_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -382,4 +382,4 @@ TEST_CASE("clocks: two of three voters tell the time, while a member that joins 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::clock_test

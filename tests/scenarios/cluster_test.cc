@@ -10,7 +10,7 @@
 #include "storage/record.h"
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::cluster_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -386,4 +386,4 @@ TEST_CASE("cluster: with the others' processes gone a request is refused early")
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::cluster_test

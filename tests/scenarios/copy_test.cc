@@ -3,7 +3,7 @@
 
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::copy_test {
 namespace {
 
 using std::chrono::seconds;
@@ -18,4 +18,4 @@ TEST_CASE("copy: a source that has sent all serves the next receiver at once") {
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::copy_test

@@ -1,7 +1,7 @@
 // What DEL answers when the deletion has to be sent again.
 #include "tests/scenarios/move_story.h"
 
-namespace torc::sim {
+namespace torc::sim::deletion_count_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -110,4 +110,4 @@ TEST_CASE("deletion count: it goes by the newest expiry, which the key's leader 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::deletion_count_test

@@ -13,7 +13,7 @@
 #include "tests/sim/event_queue.h"
 #include "tests/sim/random.h"
 
-namespace torc::sim {
+namespace torc::sim::disk_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -154,4 +154,4 @@ TEST_CASE("disk: the planted bug answers a write that a power-off then loses") {
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::disk_test

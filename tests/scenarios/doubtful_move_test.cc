@@ -4,7 +4,7 @@
 #include "tests/scenarios/move_story.h"
 #include "tests/scenarios/old_disk_story.h"
 
-namespace torc::sim {
+namespace torc::sim::doubtful_move_test {
 namespace {
 
 using std::chrono::seconds;
@@ -76,4 +76,4 @@ TEST_CASE("doubtful move: a copy from before a repair tells that its status is o
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::doubtful_move_test

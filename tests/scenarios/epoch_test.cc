@@ -7,7 +7,7 @@
 
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::epoch_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -95,4 +95,4 @@ TEST_CASE("cluster: removed members that know of nothing do not tell each other 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::epoch_test

@@ -9,7 +9,7 @@
 
 #include "tests/scenarios/expiry_story.h"
 
-namespace torc::sim {
+namespace torc::sim::expiry_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -313,4 +313,4 @@ TEST_CASE("expiry: with one owner down, a read at the very end is answered soon"
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::expiry_test

@@ -6,7 +6,7 @@
 
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::fork_test {
 namespace {
 
 using std::chrono::seconds;
@@ -101,4 +101,4 @@ TEST_CASE("fork: a copy from when it was alone meets the others through --join, 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::fork_test

@@ -7,7 +7,7 @@
 
 #include "tests/scenarios/move_story.h"
 
-namespace torc::sim {
+namespace torc::sim::handoff_test {
 namespace {
 
 using std::chrono::seconds;
@@ -250,4 +250,4 @@ TEST_CASE("handoff: a removed member gives them to members that have joined sinc
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::handoff_test

@@ -3,7 +3,7 @@
 
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::health_test {
 namespace {
 
 using std::chrono::seconds;
@@ -75,4 +75,4 @@ TEST_CASE("health: a member that is heard only through others counts as down aft
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::health_test

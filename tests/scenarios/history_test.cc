@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::sim {
+namespace torc::sim::history_test {
 namespace {
 
 using storage::Version;
@@ -251,4 +251,4 @@ TEST_CASE("history: a long read finds nothing if a value between two that stay h
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::history_test

@@ -4,7 +4,7 @@
 
 #include "tests/scenarios/expiry_story.h"
 
-namespace torc::sim {
+namespace torc::sim::lead_pause_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -186,4 +186,4 @@ TEST_CASE("expiry: short suspensions take nothing from a lifetime, also if measu
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::lead_pause_test

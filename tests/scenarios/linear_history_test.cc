@@ -12,7 +12,7 @@
 #include "tests/sim/random.h"
 #include "tests/sim/wall_clock.h"
 
-namespace torc::sim {
+namespace torc::sim::linear_history_test {
 namespace {
 
 using Step = pb::AtomicStep;
@@ -274,4 +274,4 @@ TEST_CASE("linear history: one wrong answer after three hundred commands is foun
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::linear_history_test

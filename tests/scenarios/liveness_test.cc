@@ -3,7 +3,7 @@
 
 #include "tests/gossip_sim/experiment.h"
 
-namespace torc::sim {
+namespace torc::sim::liveness_test {
 namespace {
 
 void run_quickly(const char* name) {
@@ -58,4 +58,4 @@ TEST_CASE("liveness: a member's memory is small") {
   run_quickly("memory");
 }
 
-}  // namespace torc::sim
+}  // namespace torc::sim::liveness_test

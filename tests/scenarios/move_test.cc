@@ -7,7 +7,7 @@
 
 #include "tests/scenarios/move_story.h"
 
-namespace torc::sim {
+namespace torc::sim::move_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -281,4 +281,4 @@ TEST_CASE("move: atomic commands with large answers get them while the owners ch
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::move_test

@@ -10,7 +10,7 @@
 #include "tests/scenarios/expiry_story.h"
 #include "tests/scenarios/move_story.h"
 
-namespace torc::sim {
+namespace torc::sim::moving_expiry_test {
 namespace {
 
 using std::chrono::seconds;
@@ -167,4 +167,4 @@ TEST_CASE("expiry: a floor that a copy has passed on is not dropped as lone when
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::moving_expiry_test

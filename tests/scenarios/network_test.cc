@@ -9,7 +9,7 @@
 #include "tests/sim/event_queue.h"
 #include "tests/sim/random.h"
 
-namespace torc::sim {
+namespace torc::sim::network_test {
 namespace {
 
 using node::Channel;
@@ -197,4 +197,4 @@ TEST_CASE("network: a clogged link delays everything on it") {
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::network_test

@@ -1,7 +1,7 @@
 // From whom a daemon on an old or damaged disk can expect a copy, and what it hands on before.
 #include "tests/scenarios/old_disk_story.h"
 
-namespace torc::sim {
+namespace torc::sim::old_disk_source_test {
 namespace {
 
 using std::chrono::seconds;
@@ -111,4 +111,4 @@ TEST_CASE("bad block: when a compaction has met it, the status soon tells in whi
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::old_disk_source_test

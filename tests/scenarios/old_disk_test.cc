@@ -5,7 +5,7 @@
 #include "tests/scenarios/old_disk_story.h"
 #include "tests/sim/random.h"
 
-namespace torc::sim {
+namespace torc::sim::old_disk_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -392,4 +392,4 @@ TEST_CASE("old disk: that of a replaced member stops, and does not wait for its 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::old_disk_test

@@ -9,7 +9,7 @@
 #include "tests/sim/copies.h"
 #include "tests/storage/same_position.h"
 
-namespace torc::sim {
+namespace torc::sim::repair_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -326,4 +326,4 @@ TEST_CASE("repair: keys of one position are compared, however many pages they fi
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::repair_test

@@ -4,7 +4,7 @@
 
 #include "tests/scenarios/move_story.h"
 
-namespace torc::sim {
+namespace torc::sim::returned_member_test {
 namespace {
 
 using std::chrono::seconds;
@@ -248,4 +248,4 @@ TEST_CASE("old disk: it is noticed by newcomers, after all members that saw it h
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::returned_member_test

@@ -6,7 +6,7 @@
 
 #include "tests/scenarios/move_story.h"
 
-namespace torc::sim {
+namespace torc::sim::rule_test {
 namespace {
 
 using node::Rule;
@@ -236,4 +236,4 @@ TEST_CASE("rules: an epoch that is not durable would be forgotten") {
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::rule_test

@@ -7,7 +7,7 @@
 
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::scan_test {
 namespace {
 
 using std::chrono::seconds;
@@ -131,4 +131,4 @@ TEST_CASE("scan: a cursor that no scan gave ends at once") {
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::scan_test

@@ -6,7 +6,7 @@
 
 #include <csignal>
 
-namespace torc::sim {
+namespace torc::sim::seed_runner_test {
 namespace {
 
 SimulationOptions brief(PlantedBug bug) {
@@ -53,4 +53,4 @@ TEST_CASE("seed runner: how a process ends is one of the exit codes people know"
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::seed_runner_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace torc::sim {
+namespace torc::sim::simulation_test {
 namespace {
 
 using std::chrono::seconds;
@@ -127,4 +127,4 @@ TEST_CASE("simulation: what streams lose is sent again, and keys are found expir
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::simulation_test

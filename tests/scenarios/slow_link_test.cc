@@ -9,7 +9,7 @@
 #include "tests/scenarios/move_story.h"
 #include "tests/sim/copies.h"
 
-namespace torc::sim {
+namespace torc::sim::slow_link_test {
 namespace {
 
 using node::Channel;
@@ -295,4 +295,4 @@ TEST_CASE("slow link: a block of moving data crosses it once") {
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::slow_link_test

@@ -4,7 +4,7 @@
 
 #include "tests/scenarios/story.h"
 
-namespace torc::sim {
+namespace torc::sim::twin_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -275,4 +275,4 @@ TEST_CASE("twin: a damaged copy does not take the place of a member that restart
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::twin_test

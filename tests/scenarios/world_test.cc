@@ -9,7 +9,7 @@
 #include "tests/sim/random.h"
 #include "tests/sim/wall_clock.h"
 
-namespace torc::sim {
+namespace torc::sim::world_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -86,4 +86,4 @@ TEST_CASE("faults: a list names its kinds, and a stranger is refused in words") 
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::world_test

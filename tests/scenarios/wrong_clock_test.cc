@@ -4,7 +4,7 @@
 
 #include "tests/scenarios/expiry_story.h"
 
-namespace torc::sim {
+namespace torc::sim::wrong_clock_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -307,4 +307,4 @@ TEST_CASE("expiry: datagrams that come late are not taken for clocks that are be
 }
 
 }  // namespace
-}  // namespace torc::sim
+}  // namespace torc::sim::wrong_clock_test

@@ -6,7 +6,7 @@
 namespace torc::sim {
 namespace {
 
-std::string name_of(size_t key) {
+std::string cart_of(size_t key) {
   return "cart" + std::to_string(key);
 }
 
@@ -39,7 +39,7 @@ void CausalWorkload::act(size_t client) {
 
 void CausalWorkload::read(size_t i, size_t key, size_t client) {
   ++running_;
-  node::GetRequest request{name_of(key), {}, node::ValueKind::kCausal};
+  node::GetRequest request{cart_of(key), {}, node::ValueKind::kCausal};
   const auto hear = [this, key, client,
                      began_at = history_.begin_read()](const node::Reply* reply) {
     --running_;
@@ -50,7 +50,7 @@ void CausalWorkload::read(size_t i, size_t key, size_t client) {
       return;
     }
     ++reads_;
-    history_.read(name_of(key), began_at, got->values);
+    history_.read(cart_of(key), began_at, got->values);
     check();
     if (client == kNoClient) return;
     clients_[client].known[key] = *got;
@@ -69,7 +69,7 @@ void CausalWorkload::write(size_t i, size_t key, size_t client) {
   const bool is_blind = random_.chance(100'000);
   const node::CausalReply& known = clients_[client].known[key];
   node::CausalPutRequest request{
-      .key = name_of(key), .values = {}, .context = is_blind ? "" : known.context};
+      .key = cart_of(key), .values = {}, .context = is_blind ? "" : known.context};
   const auto seen = is_blind ? std::vector<std::string>() : known.values;
   std::vector<CausalHistory::Id> ids;
   if (random_.chance(150'000)) {

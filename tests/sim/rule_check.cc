@@ -11,7 +11,7 @@
 namespace torc::sim {
 namespace {
 
-constexpr std::array<const char*, node::kRules> kNames = {
+constexpr std::array<const char*, node::kRules> kRuleNames = {
     "stamp",          "joint-writes",      "joint-reads",     "read-old-owners", "fresh-tally",
     "source-adopts",  "snapshot-in-order", "merge-sources",   "session-fence",   "synced-adoption",
     "empty-receiver", "tell-purged",       "close-first",     "equal-garbage",   "fence-repairs",
@@ -25,14 +25,14 @@ constexpr uint64_t kStep = 50;
 }  // namespace
 
 const char* to_string(node::Rule rule) {
-  return kNames[static_cast<size_t>(rule)];
+  return kRuleNames[static_cast<size_t>(rule)];
 }
 
 std::expected<node::Rule, std::string> parse_rule(std::string_view name) {
-  const auto at = std::ranges::find(kNames, name);
-  if (at != kNames.end()) return static_cast<node::Rule>(at - kNames.begin());
+  const auto at = std::ranges::find(kRuleNames, name);
+  if (at != kRuleNames.end()) return static_cast<node::Rule>(at - kRuleNames.begin());
   std::string error = "there is no rule '" + std::string(name) + "'; known:";
-  for (const char* known : kNames) error += std::string(" ") + known;
+  for (const char* known : kRuleNames) error += std::string(" ") + known;
   return std::unexpected(error);
 }
 
@@ -44,7 +44,7 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
   std::printf("build/torc_sim --topology --restless --nodes %zu --minutes %.1f ...\n", kNodes,
               kMinutes);
   bool all_noticed = true;
-  for (size_t i = 0; i < kNames.size(); ++i) {
+  for (size_t i = 0; i < kRuleNames.size(); ++i) {
     const auto rule = static_cast<node::Rule>(i);
     options.rules = node::RuleSet::all_but(rule);
     // The rules of purging need no move to be broken, but luck; those of atomic keys need clients.
@@ -64,9 +64,10 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
     }
     if (wrong) {
       std::printf("  %s--without %s --seed %" PRIu64 "\n      %s\n", is_atomic ? "--atomic " : "",
-                  kNames[i], wrong->seed, wrong->message.c_str());
+                  kRuleNames[i], wrong->seed, wrong->message.c_str());
     } else {
-      std::printf("  --without %s: NOTHING went wrong in %" PRIu64 " seeds\n", kNames[i], seeds);
+      std::printf("  --without %s: NOTHING went wrong in %" PRIu64 " seeds\n", kRuleNames[i],
+                  seeds);
     }
     std::fflush(stdout);
     all_noticed = all_noticed && wrong.has_value();

@@ -22,8 +22,8 @@ int exit_code_of(int wait_status) {
                               : Outcome::kCrash);
 }
 
-void SeedRunner::limit_cpu(unsigned seconds) {
-  const itimerval limit{.it_interval = {}, .it_value = {.tv_sec = seconds, .tv_usec = 0}};
+void SeedRunner::limit_cpu(unsigned limit_s) {
+  const itimerval limit{.it_interval = {}, .it_value = {.tv_sec = limit_s, .tv_usec = 0}};
   setitimer(ITIMER_PROF, &limit, nullptr);
 }
 

@@ -31,7 +31,7 @@ class SeedRunner {
   // A seed that takes more processor time counts as stuck.
   static constexpr unsigned kSeedSecondsMax = 120;
   // From now on for this process; 0 lifts the limit.
-  static void limit_cpu(unsigned seconds);
+  static void limit_cpu(unsigned limit_s);
 
   SeedRunner(SimulationOptions options, unsigned jobs) : options_(options), jobs_(jobs) {}
 

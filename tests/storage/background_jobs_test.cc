@@ -16,7 +16,7 @@
 #include "tests/storage/helper_process.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::background_jobs_test {
 namespace {
 
 [[noreturn]] void write_until_the_end(Engine& engine) {
@@ -94,4 +94,4 @@ TEST_CASE("helper: a writer without a directory" * doctest::skip()) {
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::background_jobs_test

@@ -11,7 +11,7 @@
 #include "tests/storage/any_record.h"
 #include "tests/storage/faulty_engine.h"
 
-namespace torc::storage {
+namespace torc::storage::batch_executor_model_test {
 namespace {
 
 using Key = std::pair<uint32_t, std::string>;
@@ -138,4 +138,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::batch_executor_model_test

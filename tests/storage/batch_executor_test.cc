@@ -7,7 +7,7 @@
 #include "storage/record.pb.h"
 #include "tests/storage/faulty_engine.h"
 
-namespace torc::storage {
+namespace torc::storage::batch_executor_test {
 namespace {
 
 constexpr NodeId kNode{1};
@@ -397,4 +397,4 @@ TEST_CASE("batch executor: a request that alone is too much is run all the same"
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::batch_executor_test

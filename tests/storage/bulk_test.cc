@@ -8,7 +8,7 @@
 #include "storage/record.h"
 #include "tests/storage/faulty_engine.h"
 
-namespace torc::storage {
+namespace torc::storage::bulk_test {
 namespace {
 
 std::string value_record(uint64_t hlc, std::string_view value) {
@@ -350,4 +350,4 @@ TEST_CASE("bulk: a store that has forgotten its purges makes no receiver delete 
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::bulk_test

@@ -5,7 +5,7 @@
 #include "storage/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::cached_read_test {
 namespace {
 
 StorageRequest read(const std::string& key, bool in_order = false) {
@@ -59,4 +59,4 @@ TEST_CASE("batch: a read of a record in memory gives at once what the disk would
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::cached_read_test

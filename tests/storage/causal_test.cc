@@ -11,7 +11,7 @@
 #include "storage/reconcile.h"
 #include "tests/storage/any_record.h"
 
-namespace torc::storage {
+namespace torc::storage::causal_test {
 namespace {
 
 Version at(uint64_t hlc, uint64_t node) {
@@ -164,4 +164,4 @@ TEST_CASE("causal: a record with siblings is a key, though its plain value is de
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::causal_test

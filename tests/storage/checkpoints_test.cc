@@ -14,7 +14,7 @@
 #include "storage/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::checkpoints_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -219,4 +219,4 @@ TEST_CASE("checkpoints: a diagnostic line that cannot be written does no harm") 
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::checkpoints_test

@@ -4,7 +4,7 @@
 #include "storage/batch_executor.h"
 #include "storage/memory_engine.h"
 
-namespace torc::storage {
+namespace torc::storage::disk_mark_test {
 namespace {
 
 uint64_t mark_after(BatchExecutor& executor, StorageRequest request, bool sync = true) {
@@ -36,4 +36,4 @@ TEST_CASE("disk mark: it grows with every durable batch, and a store keeps it") 
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::disk_mark_test

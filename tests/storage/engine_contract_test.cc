@@ -8,7 +8,7 @@
 #include "storage/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::engine_contract_test {
 namespace {
 
 struct Memory {
@@ -168,4 +168,4 @@ TEST_CASE_TEMPLATE("engine: behaves like an ordered map", T, Memory, Rocks) {
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::engine_contract_test

@@ -5,7 +5,7 @@
 
 #include <limits>
 
-namespace torc::storage {
+namespace torc::storage::hlc_test {
 namespace {
 
 TEST_CASE("hlc: follows the wall clock, and counts when the wall clock stands still") {
@@ -64,4 +64,4 @@ TEST_CASE("hlc: every tick is above all earlier ticks and observations") {
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::hlc_test

@@ -11,7 +11,7 @@
 #include "storage/purge.h"
 #include "storage/stored_number.h"
 
-namespace torc::storage {
+namespace torc::storage::joined_copies_test {
 namespace {
 
 constexpr uint32_t kPartition = 3;
@@ -102,4 +102,4 @@ TEST_CASE("joined copies: copies larger than a piece are read to their ends") {
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::joined_copies_test

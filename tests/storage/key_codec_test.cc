@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 
-namespace torc::storage {
+namespace torc::storage::key_codec_test {
 namespace {
 
 bool is_in(const KeyRange& range, const std::string& key) {
@@ -62,4 +62,4 @@ TEST_CASE("key codec: what is not a data key does not decode") {
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::key_codec_test

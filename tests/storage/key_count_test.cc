@@ -7,7 +7,7 @@
 
 #include "storage/record.pb.h"
 
-namespace torc::storage {
+namespace torc::storage::key_count_test {
 namespace {
 
 uint64_t hash_of(uint64_t i) {
@@ -76,4 +76,4 @@ TEST_CASE("key count: a summary that makes no sense is survived") {
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::key_count_test

@@ -8,7 +8,7 @@
 #include "tests/storage/any_record.h"
 #include "tests/storage/faulty_engine.h"
 
-namespace torc::storage {
+namespace torc::storage::large_heads_test {
 namespace {
 
 const std::string kLargeValue(kLargeRecordBytes, 'v');
@@ -133,4 +133,4 @@ TEST_CASE("large heads: results and records are those of an executor that reads 
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::large_heads_test

@@ -10,7 +10,7 @@
 #include "storage/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::log_holes_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -179,4 +179,4 @@ TEST_CASE("log holes: numbers that go back end the replay also beside a damaged 
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::log_holes_test

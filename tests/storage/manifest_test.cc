@@ -11,7 +11,7 @@
 #include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::manifest_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -101,4 +101,4 @@ TEST_CASE("manifest: records of several blocks are read, and a torn end is no da
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::manifest_test

@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 
-namespace torc::storage {
+namespace torc::storage::memory_engine_test {
 namespace {
 
 using Pairs = std::vector<std::pair<std::string, std::string>>;
@@ -73,4 +73,4 @@ TEST_CASE("memory engine: a crash may keep any number of whole batches, the earl
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::memory_engine_test

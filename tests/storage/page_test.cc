@@ -10,7 +10,7 @@
 #include "storage/record.h"
 #include "tests/storage/same_position.h"
 
-namespace torc::storage {
+namespace torc::storage::page_test {
 namespace {
 
 constexpr Version kVersion{5, NodeId{1}};
@@ -84,4 +84,4 @@ TEST_CASE("page: a damaged record is an error, not a missing key") {
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::page_test

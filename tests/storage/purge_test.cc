@@ -10,7 +10,7 @@
 #include "storage/reconcile.h"
 #include "storage/record.h"
 
-namespace torc::storage {
+namespace torc::storage::purge_test {
 namespace {
 
 constexpr uint32_t kPartition = 7;
@@ -211,4 +211,4 @@ TEST_CASE("purge: a causal key takes an old sibling only where it is still held"
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::purge_test

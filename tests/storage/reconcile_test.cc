@@ -8,7 +8,7 @@
 
 #include "tests/storage/any_record.h"
 
-namespace torc::storage {
+namespace torc::storage::reconcile_test {
 namespace {
 
 constexpr Version kOld{1, NodeId{1}};
@@ -132,4 +132,4 @@ TEST_CASE("reconcile: an expiry never overwrites a value, and a newer value shed
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::reconcile_test

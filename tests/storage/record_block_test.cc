@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-namespace torc::storage {
+namespace torc::storage::record_block_test {
 namespace {
 
 using Entries = std::vector<std::pair<std::string, std::string>>;
@@ -90,4 +90,4 @@ TEST_CASE("record block: damage shows in the digest or as a block that is none")
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::record_block_test

@@ -8,7 +8,7 @@
 #include "storage/record.pb.h"
 #include "tests/storage/any_record.h"
 
-namespace torc::storage {
+namespace torc::storage::record_test {
 namespace {
 
 std::string with_header(const pb::RecordHeader& header, std::string_view value) {
@@ -153,4 +153,4 @@ TEST_CASE("record: is live from its writing until it is deleted or its own expir
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::record_test

@@ -12,7 +12,7 @@
 #include "tests/storage/helper_process.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::rocks_engine_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -396,4 +396,4 @@ TEST_CASE("rocks engine: a place that cannot be a directory is an error in words
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::rocks_engine_test

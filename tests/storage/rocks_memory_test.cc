@@ -9,7 +9,7 @@
 #include "tests/heap.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::rocks_memory_test {
 namespace {
 
 TEST_CASE("rocks: memtables that hold one large value each are limited in bytes, too") {
@@ -79,4 +79,4 @@ TEST_CASE("rocks: the empty partitions between long keys are not paid for with t
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::rocks_memory_test

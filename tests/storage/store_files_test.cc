@@ -13,7 +13,7 @@
 #include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::store_files_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -331,4 +331,4 @@ TEST_CASE("rocks: a store that closes leaves alone a copy that was moved into it
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::store_files_test

@@ -8,7 +8,7 @@
 
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::synced_mark_test {
 namespace {
 
 TEST_CASE("synced mark: a file that was deleted is written again, but only in its own store") {
@@ -52,4 +52,4 @@ TEST_CASE("synced mark: it goes on in a file that was put in its place, and tell
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::synced_mark_test

@@ -19,7 +19,7 @@
 #include "storage/table_damage.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::table_damage_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -254,4 +254,4 @@ TEST_CASE("rocks engine: a copy that skips damage leaves out the bad block and n
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::table_damage_test

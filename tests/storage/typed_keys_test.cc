@@ -15,7 +15,7 @@
 #include "storage/record.pb.h"
 #include "tests/storage/faulty_engine.h"
 
-namespace torc::storage {
+namespace torc::storage::typed_keys_test {
 namespace {
 
 constexpr NodeId kNode{1};
@@ -134,4 +134,4 @@ TEST_CASE("typed keys: nothing replaces an atomic key but a record with a newer 
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::typed_keys_test

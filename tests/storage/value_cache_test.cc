@@ -11,7 +11,7 @@
 #include "storage/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::storage {
+namespace torc::storage::value_cache_test {
 namespace {
 
 constexpr size_t kPlenty = 1 << 20;
@@ -187,4 +187,4 @@ TEST_CASE("rocks engine: who reads beside a writer never sees a key go back") {
 }
 
 }  // namespace
-}  // namespace torc::storage
+}  // namespace torc::storage::value_cache_test

@@ -1,4 +1,5 @@
 #include "daemon/node/base/text.h"
+#include "membership/node_id.h"
 
 #include <algorithm>
 
@@ -26,6 +27,10 @@ std::string list_of(std::vector<std::string> names) {
   std::string text;
   for (const std::string& name : names) text += (text.empty() ? "" : ", ") + name;
   return text;
+}
+
+std::string hex(uint64_t value) {
+  return NodeId{value}.to_string();
 }
 
 }  // namespace torc::node

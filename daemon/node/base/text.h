@@ -1,6 +1,7 @@
 // Helpers for texts in logs, errors and alarms. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,5 +17,8 @@ std::string printable(std::string_view text, size_t bytes_max);
 
 // "n1, n2": in order.
 std::string list_of(std::vector<std::string> names);
+
+// Sixteen digits, as ids and digests are shown.
+std::string hex(uint64_t value);
 
 }  // namespace torc::node

@@ -10,7 +10,7 @@
 
 namespace torc::node {
 
-constexpr size_t kReasonBytesMax = 500;
+constexpr size_t kRefusalBytesMax = 500;
 
 void Joiner::start() {
   std::string wrong = check_newcomer(self_as_member(context_));
@@ -66,7 +66,7 @@ void Joiner::on_refused(const pb::Envelope& message) {
   using pb::JoinRefused;
   const JoinRefused& refusal = message.join_refused();
   if (timer_ == 0 || NodeId{refusal.newcomer()} != context_.self) return;
-  const std::string reason = printable(refusal.reason(), kReasonBytesMax);
+  const std::string reason = printable(refusal.reason(), kRefusalBytesMax);
   const JoinRefused::Kind kind = refusal.kind();
   if (kind != JoinRefused::UNLESS_IT_PASSES) refused_since_.reset();
   if (kind == JoinRefused::UNLESS_IT_PASSES && !refused_since_) refused_since_ = context_.now.at;

@@ -1,4 +1,5 @@
 #include "daemon/node/operators/info_text.h"
+#include "daemon/node/base/text.h"
 
 #include <algorithm>
 #include <string_view>
@@ -45,10 +46,6 @@ class InfoWriter {
   bool shown_ = true;
   std::string text_;
 };
-
-std::string hex(uint64_t value) {
-  return NodeId{value}.to_string();
-}
 
 }  // namespace
 

@@ -1,4 +1,5 @@
 #include "daemon/node/operators/ring_json.h"
+#include "daemon/node/base/text.h"
 
 #include <cassert>
 #include <nlohmann/json.hpp>
@@ -8,10 +9,6 @@ namespace {
 
 using nlohmann::ordered_json;
 using placement::RingSnapshot;
-
-std::string hex(uint64_t value) {
-  return NodeId{value}.to_string();
-}
 
 // Written by hand: a JSON document of a large ring takes ten times the memory of its text.
 std::string owners_json(const RingSnapshot& ring) {

@@ -18,10 +18,6 @@ using nlohmann::ordered_json;
 constexpr const char* kStrayService =
     "this daemon lacks the keys of the cluster that calls it, and may have taken writes of its own";
 
-std::string hex(uint64_t value) {
-  return NodeId{value}.to_string();
-}
-
 const char* state_of(pb::MemberRole role) {
   switch (role) {
     case pb::JOINING:

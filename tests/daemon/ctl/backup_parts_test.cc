@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace torc::ctl {
+namespace torc::ctl::backup_parts_test {
 namespace {
 
 using Names = std::vector<std::string>;
@@ -66,4 +66,4 @@ TEST_CASE("backup parts: one that lacks parts takes no place, and goes with the 
 }
 
 }  // namespace
-}  // namespace torc::ctl
+}  // namespace torc::ctl::backup_parts_test

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace torc::ctl {
+namespace torc::ctl::migration_text_test {
 namespace {
 
 using nlohmann::json;
@@ -84,4 +84,4 @@ TEST_CASE("migration text: strange answers are shown as unknown") {
 }
 
 }  // namespace
-}  // namespace torc::ctl
+}  // namespace torc::ctl::migration_text_test

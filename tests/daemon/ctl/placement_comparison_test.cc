@@ -12,7 +12,7 @@
 #include "daemon/ctl/placement_report.h"
 #include "daemon/ctl/placement_svg.h"
 
-namespace torc::ctl {
+namespace torc::ctl::placement_comparison_test {
 namespace {
 
 PlacementScenario read(const PlacementFlags& flags) {
@@ -191,4 +191,4 @@ TEST_CASE("placement compare: one member's arc goes all the way round") {
 }
 
 }  // namespace
-}  // namespace torc::ctl
+}  // namespace torc::ctl::placement_comparison_test

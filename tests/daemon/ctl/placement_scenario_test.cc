@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace torc::ctl {
+namespace torc::ctl::placement_scenario_test {
 namespace {
 
 PlacementScenario read(const PlacementFlags& flags) {
@@ -108,4 +108,4 @@ TEST_CASE("placement scenario: bad flags are told in one line that names the fla
 }
 
 }  // namespace
-}  // namespace torc::ctl
+}  // namespace torc::ctl::placement_scenario_test

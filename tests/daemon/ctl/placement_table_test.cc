@@ -10,7 +10,7 @@
 #include "daemon/ctl/placement_svg.h"
 #include "placement/claim.h"
 
-namespace torc::ctl {
+namespace torc::ctl::placement_table_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -143,4 +143,4 @@ TEST_CASE("placement check: weight, rack, liveness and digest may be missing") {
 }
 
 }  // namespace
-}  // namespace torc::ctl
+}  // namespace torc::ctl::placement_table_test

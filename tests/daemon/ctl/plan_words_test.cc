@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::ctl {
+namespace torc::ctl::plan_words_test {
 namespace {
 
 using Words = std::vector<std::string>;
@@ -30,4 +30,4 @@ TEST_CASE("plan words: what is not understood is named") {
 }
 
 }  // namespace
-}  // namespace torc::ctl
+}  // namespace torc::ctl::plan_words_test

@@ -8,7 +8,7 @@
 
 #include "placement/claim.h"
 
-namespace torc::ctl {
+namespace torc::ctl::ring_check_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -114,4 +114,4 @@ TEST_CASE("torc check: whatever a daemon says, it is a violation and no error") 
 }
 
 }  // namespace
-}  // namespace torc::ctl
+}  // namespace torc::ctl::ring_check_test

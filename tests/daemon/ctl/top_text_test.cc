@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace torc::ctl {
+namespace torc::ctl::top_text_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -56,4 +56,4 @@ TEST_CASE("top: the screen and the line tell of the service, the traffic, member
 }
 
 }  // namespace
-}  // namespace torc::ctl
+}  // namespace torc::ctl::top_text_test

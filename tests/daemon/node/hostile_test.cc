@@ -9,7 +9,7 @@
 #include "daemon/node/operators/status_desk.h"
 #include "tests/daemon/node/node_harness.h"
 
-namespace torc::node {
+namespace torc::node::hostile_test {
 namespace {
 
 using std::chrono::seconds;
@@ -191,4 +191,4 @@ TEST_CASE("hostile: a reply to atomic commands that cannot be one is an unknown 
   }
 }
 
-}  // namespace torc::node
+}  // namespace torc::node::hostile_test

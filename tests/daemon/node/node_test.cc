@@ -7,7 +7,7 @@
 
 #include "tests/daemon/node/node_harness.h"
 
-namespace torc::node {
+namespace torc::node::node_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -337,4 +337,4 @@ TEST_CASE("node: a member that has not read its disk yet does not say that it is
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::node_test

@@ -4,7 +4,7 @@
 
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::atomic_commands_test {
 namespace {
 
 const std::string kNull = "$-1\r\n";
@@ -108,4 +108,4 @@ TEST_CASE("atomic commands: the Node's errors are passed on") {
   }
 }
 
-}  // namespace torc::resp
+}  // namespace torc::resp::atomic_commands_test

@@ -5,7 +5,7 @@
 
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::causal_commands_test {
 namespace {
 
 // What a command asks the Node for.
@@ -72,4 +72,4 @@ TEST_CASE("causal commands: TYPE and EXISTS take keys of both kinds") {
 }
 
 }  // namespace
-}  // namespace torc::resp
+}  // namespace torc::resp::causal_commands_test

@@ -2,7 +2,7 @@
 
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::change_commands_test {
 namespace {
 
 TEST_CASE("change commands: the steps of a plan reach the node as they were typed") {
@@ -51,4 +51,4 @@ TEST_CASE("change commands: a refusal begins with a word a program can test") {
 }
 
 }  // namespace
-}  // namespace torc::resp
+}  // namespace torc::resp::change_commands_test

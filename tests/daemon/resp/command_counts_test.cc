@@ -7,7 +7,7 @@
 #include "daemon/resp/commands.h"
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::command_counts_test {
 namespace {
 
 struct CountedTalk {
@@ -71,4 +71,4 @@ TEST_CASE("command counts: a key whose request fails makes its command fail, onc
 }
 
 }  // namespace
-}  // namespace torc::resp
+}  // namespace torc::resp::command_counts_test

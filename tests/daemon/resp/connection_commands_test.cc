@@ -6,7 +6,7 @@
 #include "daemon/resp/commands.h"
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::connection_commands_test {
 
 TEST_CASE("connection: PING and ECHO answer without the Node") {
   Talk talk;
@@ -190,4 +190,4 @@ TEST_CASE("connection: QUIT answers, then nothing more is read") {
   CHECK(talk.node.store.empty());
 }
 
-}  // namespace torc::resp
+}  // namespace torc::resp::connection_commands_test

@@ -2,7 +2,7 @@
 
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::expiry_commands_test {
 namespace {
 
 const std::string kYes = ":1\r\n";
@@ -219,4 +219,4 @@ TEST_CASE("expiry commands: on an atomic key, or at level linear, nothing comes 
 }
 
 }  // namespace
-}  // namespace torc::resp
+}  // namespace torc::resp::expiry_commands_test

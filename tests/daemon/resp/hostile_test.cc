@@ -9,7 +9,7 @@
 #include "tests/daemon/resp/fixture.h"
 #include "tests/daemon/same_hash.h"
 
-namespace torc::resp {
+namespace torc::resp::hostile_test {
 namespace {
 
 // Sends garbage; there must be one error, then the end.
@@ -196,4 +196,4 @@ TEST_CASE("hostile: noise never gets more than errors, and byte by byte the same
   CHECK(holds);
 }
 
-}  // namespace torc::resp
+}  // namespace torc::resp::hostile_test

@@ -4,7 +4,7 @@
 
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::key_commands_test {
 namespace {
 
 const node::PutRequest& put_of(const Talk& talk) {
@@ -278,4 +278,4 @@ TEST_CASE("keys: levels that do not exist are refused in words") {
         "-ERR syntax error: TORC.CONSISTENCY [READ level] [WRITE level]\r\n");
 }
 
-}  // namespace torc::resp
+}  // namespace torc::resp::key_commands_test

@@ -7,7 +7,7 @@
 #include "tests/daemon/resp/fixture.h"
 #include "tests/heap.h"
 
-namespace torc::resp {
+namespace torc::resp::memory_test {
 namespace {
 
 constexpr size_t kMib = 1 << 20;
@@ -173,4 +173,4 @@ TEST_CASE("session memory: long descriptions of the cluster wait until the clien
 }
 
 }  // namespace
-}  // namespace torc::resp
+}  // namespace torc::resp::memory_test

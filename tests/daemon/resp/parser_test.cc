@@ -8,7 +8,7 @@
 
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::parser_test {
 namespace {
 
 using Words = std::vector<std::string>;
@@ -131,4 +131,4 @@ TEST_CASE("parser: the way bytes are cut into pieces changes nothing") {
   CHECK(holds);
 }
 
-}  // namespace torc::resp
+}  // namespace torc::resp::parser_test

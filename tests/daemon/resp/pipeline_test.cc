@@ -9,7 +9,7 @@
 #include "daemon/resp/rendering.h"
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::pipeline_test {
 
 TEST_CASE("pipeline: commands on different keys run at once and are answered in order") {
   Talk talk;
@@ -374,4 +374,4 @@ TEST_CASE("key order: keys that fall into one place do not disturb each other") 
   }
 }
 
-}  // namespace torc::resp
+}  // namespace torc::resp::pipeline_test

@@ -5,7 +5,7 @@
 
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::record_guess_test {
 namespace {
 
 // How many of 500 commands run at once, after many were answered with `reply`.
@@ -41,4 +41,4 @@ TEST_CASE("pipeline: so do short causal writes") {
 }
 
 }  // namespace
-}  // namespace torc::resp
+}  // namespace torc::resp::record_guess_test

@@ -4,7 +4,7 @@
 
 #include "daemon/resp/commands.h"
 
-namespace torc::resp {
+namespace torc::resp::refusals_test {
 namespace {
 
 TEST_CASE("refusals: what Redis has and torc has not is refused by name, with the reason") {
@@ -24,4 +24,4 @@ TEST_CASE("refusals: anything else is none") {
 }
 
 }  // namespace
-}  // namespace torc::resp
+}  // namespace torc::resp::refusals_test

@@ -6,7 +6,7 @@
 
 #include "daemon/resp/words.h"
 
-namespace torc::resp {
+namespace torc::resp::reply_test {
 namespace {
 
 template <typename Write>
@@ -94,4 +94,4 @@ TEST_CASE("words: quoted text is printable and bounded") {
   CHECK(escaped("ab\n", 5) == "ab");
 }
 
-}  // namespace torc::resp
+}  // namespace torc::resp::reply_test

@@ -6,7 +6,7 @@
 #include "daemon/resp/transaction.h"
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::transaction_test {
 namespace {
 
 const std::string kQueued = "+QUEUED\r\n";
@@ -325,4 +325,4 @@ TEST_CASE("transaction: it has at most so many commands and bytes") {
   CHECK(talk.node.submitted == 0);
 }
 
-}  // namespace torc::resp
+}  // namespace torc::resp::transaction_test

@@ -7,7 +7,7 @@
 #include "daemon/resp/permissions.h"
 #include "tests/daemon/resp/fixture.h"
 
-namespace torc::resp {
+namespace torc::resp::users_test {
 namespace {
 
 constexpr std::string_view kNoAuth = "-NOAUTH Authentication required.\r\n";
@@ -269,4 +269,4 @@ TEST_CASE("users: patterns that read whole keys take only so many bytes of them 
   CHECK(talk.say({"GET", a + b}).starts_with("-TOOBIG a key has at most"));
 }
 
-}  // namespace torc::resp
+}  // namespace torc::resp::users_test

@@ -9,7 +9,7 @@
 
 #include "daemon/password.h"
 
-namespace torc::shell {
+namespace torc::shell::accounts_test {
 namespace {
 
 // scrypt("pleaseletmein", "SodiumChloride", 1024, 8, 1), cheap; made with Python's hashlib.
@@ -143,4 +143,4 @@ TEST_CASE("accounts: a path that cannot be read is an error that names it") {
   }
 }
 
-}  // namespace torc::shell
+}  // namespace torc::shell::accounts_test

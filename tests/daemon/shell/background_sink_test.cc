@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace torc::shell {
+namespace torc::shell::background_sink_test {
 namespace {
 
 // Takes no line until it is opened.
@@ -49,4 +49,4 @@ TEST_CASE("background sink: a log that hangs does not keep the daemon from endin
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::background_sink_test

@@ -13,7 +13,7 @@
 #include "tests/daemon/shell/certificate.h"
 #include "tests/daemon/shell/client_fixture.h"
 
-namespace torc::shell {
+namespace torc::shell::client_access_test {
 namespace {
 
 // The password is "pleaseletmein"; the hash is cheap.
@@ -366,4 +366,4 @@ TEST_CASE("client access: files that do not fit together are named") {
   CHECK(error({one.path, one.key_path, one.key_path}).starts_with("--tls-ca " + one.key_path));
 }
 
-}  // namespace torc::shell
+}  // namespace torc::shell::client_access_test

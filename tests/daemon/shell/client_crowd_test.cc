@@ -8,7 +8,7 @@
 
 #include "tests/daemon/shell/client_fixture.h"
 
-namespace torc::shell {
+namespace torc::shell::client_crowd_test {
 namespace {
 
 std::string times(int count, const std::string& text) {
@@ -339,4 +339,4 @@ TEST_CASE("client crowd: clients that have hung up do not keep the places of new
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::client_crowd_test

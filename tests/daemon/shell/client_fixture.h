@@ -18,7 +18,7 @@
 namespace torc::shell {
 
 // Only how long a broken test takes to fail.
-constexpr uint64_t kPatienceMs = 20'000;
+constexpr uint64_t kClientPatienceMs = 20'000;
 
 inline std::string set_command(const std::string& key, const std::string& value) {
   return "*3\r\n$3\r\nSET\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n$" +
@@ -76,7 +76,7 @@ class Daemon : public CommandSink {
       }
       server->flush();
       uv_run(&loop_, UV_RUN_ONCE);
-      if (uv_now(&loop_) - begin > kPatienceMs) return false;
+      if (uv_now(&loop_) - begin > kClientPatienceMs) return false;
     }
     return true;
   }

@@ -9,7 +9,7 @@
 
 #include "tests/daemon/shell/client_fixture.h"
 
-namespace torc::shell {
+namespace torc::shell::client_server_test {
 namespace {
 
 // Each test runs twice.
@@ -382,4 +382,4 @@ TEST_CASE("client server: what is under way counts as held, and so do answers ou
   CHECK(daemon.run_until([&] { return daemon.server->stats().held_bytes < 1024 * 1024; }));
 }
 
-}  // namespace torc::shell
+}  // namespace torc::shell::client_server_test

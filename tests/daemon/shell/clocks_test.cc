@@ -9,7 +9,7 @@
 #include <string_view>
 #include <thread>
 
-namespace torc::shell {
+namespace torc::shell::clocks_test {
 namespace {
 
 // For this process alone: a time namespace in which the machine was suspended for an hour.
@@ -46,4 +46,4 @@ TEST_CASE("clocks: a pause in the middle of a turn counts") {
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::clocks_test

@@ -10,7 +10,7 @@
 
 #include "daemon/shell/cluster_key_file.h"
 
-namespace torc::shell {
+namespace torc::shell::cluster_keys_test {
 namespace {
 
 const std::string kA(64, 'a');
@@ -114,4 +114,4 @@ TEST_CASE("cluster key file: one that cannot be used is an error that names it")
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::cluster_keys_test

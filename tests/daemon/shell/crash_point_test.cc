@@ -7,7 +7,7 @@
 
 #include "daemon/node/epochs/durable_state.h"
 
-namespace torc::shell {
+namespace torc::shell::crash_point_test {
 namespace {
 
 pb::Envelope agreement(pb::Agreement::Kind kind) {
@@ -79,4 +79,4 @@ TEST_CASE("crash point: an unknown step is refused, and the known ones are named
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::crash_point_test

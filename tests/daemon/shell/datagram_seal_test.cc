@@ -9,7 +9,7 @@
 #include "daemon/shell/gossip_socket.h"
 #include "tests/daemon/shell/peer_fixture.h"
 
-namespace torc::shell {
+namespace torc::shell::datagram_seal_test {
 namespace {
 
 TEST_CASE("datagram seal: who has the key reads it, and no other does") {
@@ -112,4 +112,4 @@ TEST_CASE("gossip socket: a datagram that was recorded and is sent again changes
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::datagram_seal_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::shell {
+namespace torc::shell::disk_watch_test {
 namespace {
 
 using node::DiskPace;
@@ -62,4 +62,4 @@ TEST_CASE("disk watch: a disk is stuck, too, when no write hangs and all take tw
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::disk_watch_test

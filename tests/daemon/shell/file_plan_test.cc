@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::shell {
+namespace torc::shell::file_plan_test {
 namespace {
 
 TEST_CASE("file plan: clients, peers and tables together leave files for the rest") {
@@ -34,4 +34,4 @@ TEST_CASE("file plan: 14,000 files are enough for all clients and tables") {
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::file_plan_test

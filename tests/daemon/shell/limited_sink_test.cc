@@ -8,7 +8,7 @@
 #include <sstream>
 #include <string>
 
-namespace torc::shell {
+namespace torc::shell::limited_sink_test {
 namespace {
 
 using std::chrono::seconds;
@@ -45,4 +45,4 @@ TEST_CASE("limited sink: without a flood every line comes out, and nothing else"
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::limited_sink_test

@@ -8,7 +8,7 @@
 
 #include "daemon/shell/socket_address.h"
 
-namespace torc::shell {
+namespace torc::shell::listener_test {
 namespace {
 
 TEST_CASE(
@@ -48,4 +48,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::listener_test

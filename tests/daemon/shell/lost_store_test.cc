@@ -10,7 +10,7 @@
 
 #include "tests/storage/temp_dir.h"
 
-namespace torc::shell {
+namespace torc::shell::lost_store_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -260,4 +260,4 @@ TEST_CASE("lost store: nobody has to wait for a place that cannot be written yet
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::lost_store_test

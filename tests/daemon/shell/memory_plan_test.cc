@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::shell {
+namespace torc::shell::memory_plan_test {
 namespace {
 
 TEST_CASE("memory plan: the shares leave room for the program, and each is enough for a command") {
@@ -26,4 +26,4 @@ TEST_CASE("memory plan: the shares leave room for the program, and each is enoug
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::memory_plan_test

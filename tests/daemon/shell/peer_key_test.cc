@@ -14,7 +14,7 @@
 #include "daemon/shell/peer_transport.h"
 #include "tests/daemon/shell/peer_fixture.h"
 
-namespace torc::shell {
+namespace torc::shell::peer_key_test {
 namespace {
 
 constexpr size_t kValueBytes = 16 * 1024 * 1024;
@@ -234,4 +234,4 @@ TEST_CASE("peer key: handshakes that never end share the memory of strangers") {
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::peer_key_test

@@ -9,7 +9,7 @@
 #include "daemon/shell/peer_transport.h"
 #include "tests/daemon/shell/peer_fixture.h"
 
-namespace torc::shell {
+namespace torc::shell::peer_memory_test {
 namespace {
 
 TEST_CASE("peer transport: frames of strangers that never come whole share little memory") {
@@ -121,4 +121,4 @@ TEST_CASE("peer transport: each stream has its own connection, and room when the
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::peer_memory_test

@@ -9,7 +9,7 @@
 #include "daemon/shell/gossip_socket.h"
 #include "tests/daemon/shell/peer_fixture.h"
 
-namespace torc::shell {
+namespace torc::shell::peer_transport_test {
 namespace {
 
 constexpr size_t kValueBytes = 16 * 1024 * 1024;  // the largest a record may hold
@@ -305,4 +305,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::peer_transport_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::shell {
+namespace torc::shell::report_queue_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -60,4 +60,4 @@ TEST_CASE("reports: each line has a limit") {
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::report_queue_test

@@ -4,7 +4,7 @@
 
 #include <thread>
 
-namespace torc::shell {
+namespace torc::shell::seed_names_test {
 namespace {
 
 TEST_CASE("seed names: a new address is told, a failure is not, and no call waits for a lookup") {
@@ -31,4 +31,4 @@ TEST_CASE("seed names: a new address is told, a failure is not, and no call wait
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::seed_names_test

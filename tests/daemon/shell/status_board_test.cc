@@ -9,7 +9,7 @@
 #include "daemon/resp/commands.h"
 #include "daemon/shell/metrics_text.h"
 
-namespace torc::shell {
+namespace torc::shell::status_board_test {
 
 using namespace std::chrono_literals;
 
@@ -105,4 +105,4 @@ TEST_CASE("metrics: every family is torc's own, has its help, and tells the snap
   CHECK(helps == types);
 }
 
-}  // namespace torc::shell
+}  // namespace torc::shell::status_board_test

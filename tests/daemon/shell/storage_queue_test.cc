@@ -14,7 +14,7 @@
 #include "tests/daemon/shell/gated_engine.h"
 #include "tests/storage/temp_dir.h"
 
-namespace torc::shell {
+namespace torc::shell::storage_queue_test {
 namespace {
 
 using storage::BatchExecutor;
@@ -379,4 +379,4 @@ TEST_CASE("storage queue: reads from memory stop at the limit of completed bytes
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::storage_queue_test

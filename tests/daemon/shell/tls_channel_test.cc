@@ -5,7 +5,7 @@
 #include <cstring>
 #include <utility>
 
-namespace torc::shell {
+namespace torc::shell::tls_channel_test {
 namespace {
 
 unsigned fill_key(char byte, unsigned char* key) {
@@ -124,4 +124,4 @@ TEST_CASE("tls channel: a handshake that goes on and on ends it") {
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::tls_channel_test

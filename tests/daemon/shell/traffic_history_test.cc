@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace torc::shell {
+namespace torc::shell::traffic_history_test {
 
 using namespace std::chrono_literals;
 
@@ -46,4 +46,4 @@ TEST_CASE("traffic history: steps hold what came in them, and the oldest goes") 
   CHECK(steps().back()["read_p99_ms"] == 0.1);
 }
 
-}  // namespace torc::shell
+}  // namespace torc::shell::traffic_history_test

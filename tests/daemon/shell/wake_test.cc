@@ -5,7 +5,7 @@
 #include <atomic>
 #include <thread>
 
-namespace torc::shell {
+namespace torc::shell::wake_test {
 namespace {
 
 TEST_CASE("wake: the loop runs after the last call of another thread") {
@@ -34,4 +34,4 @@ TEST_CASE("wake: the loop runs after the last call of another thread") {
 }
 
 }  // namespace
-}  // namespace torc::shell
+}  // namespace torc::shell::wake_test

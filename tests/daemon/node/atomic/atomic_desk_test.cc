@@ -9,7 +9,7 @@
 #include "storage/causal.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::atomic_desk_test {
 namespace {
 
 TEST_CASE("atomic desk: a command that was a plain write first may have been done") {
@@ -318,4 +318,4 @@ TEST_CASE("atomic desk: a leader whose read comes after the others' promises sti
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::atomic_desk_test

@@ -6,7 +6,7 @@
 #include "daemon/node/atomic/atomic_desk.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::atomic_desk_turns_test {
 namespace {
 
 pb::AtomicCommand command_of(pb::AtomicStep::Kind kind, int steps = 1) {
@@ -283,4 +283,4 @@ TEST_CASE("atomic desk: so do transactions of five steps") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::atomic_desk_turns_test

@@ -6,7 +6,7 @@
 
 #include "storage/hlc.h"
 
-namespace torc::node {
+namespace torc::node::atomic_log_test {
 namespace {
 
 using Found = AtomicLog::Found;
@@ -128,4 +128,4 @@ TEST_CASE("atomic log: the last write is noted for one record, and void in a lat
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::atomic_log_test

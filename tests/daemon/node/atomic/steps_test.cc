@@ -4,7 +4,7 @@
 
 #include "daemon/node/base/request.h"
 
-namespace torc::node {
+namespace torc::node::steps_test {
 namespace {
 
 pb::StepOutcome run(pb::AtomicStep::Kind kind, const std::string& value, AtomicState& state) {
@@ -101,4 +101,4 @@ TEST_CASE("atomic steps: a read that omits the value tells its length, and needs
   }
 }
 
-}  // namespace torc::node
+}  // namespace torc::node::steps_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::node {
+namespace torc::node::backlog_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -66,4 +66,4 @@ TEST_CASE("backlog: a few bytes may wait in a stream that stands still") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::backlog_test

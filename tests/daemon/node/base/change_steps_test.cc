@@ -4,7 +4,7 @@
 
 #include "daemon/node/base/plan.pb.h"
 
-namespace torc::node {
+namespace torc::node::change_steps_test {
 namespace {
 
 std::expected<ChangeSteps, std::string> parse(std::vector<std::string_view> words) {
@@ -70,4 +70,4 @@ TEST_CASE("change steps: what is not understood is named") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::change_steps_test

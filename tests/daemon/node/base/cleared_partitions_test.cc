@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::cleared_partitions_test {
 namespace {
 
 struct ClearedBench : Bench {
@@ -44,4 +44,4 @@ TEST_CASE("cleared partitions: a present owner keeps its data") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::cleared_partitions_test

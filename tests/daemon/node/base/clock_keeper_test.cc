@@ -5,7 +5,7 @@
 #include "daemon/node/base/durable_counter.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::clock_keeper_test {
 namespace {
 
 using storage::Hlc;
@@ -135,4 +135,4 @@ TEST_CASE("clock keeper: at the end of time it stops minting rather than repeat 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::clock_keeper_test

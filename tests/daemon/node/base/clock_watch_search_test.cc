@@ -5,7 +5,7 @@
 #include "daemon/node/base/durable_counter.h"
 #include "tests/daemon/node/moves/moves_bench.h"
 
-namespace torc::node {
+namespace torc::node::clock_watch_search_test {
 namespace {
 
 constexpr int64_t kRightMs = 1'800'000'000'000;
@@ -209,4 +209,4 @@ TEST_CASE("clock watch: a daemon that stalls again and again says that it lacks 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::clock_watch_search_test

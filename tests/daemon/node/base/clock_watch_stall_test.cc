@@ -4,7 +4,7 @@
 #include "daemon/node/base/clock_watch.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::clock_watch_stall_test {
 namespace {
 
 TEST_CASE("clock watch: a daemon that runs only briefly between stalls shows what it misses") {
@@ -67,4 +67,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::clock_watch_stall_test

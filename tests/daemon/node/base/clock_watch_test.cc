@@ -5,7 +5,7 @@
 #include "daemon/node/base/durable_counter.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::clock_watch_test {
 namespace {
 
 TEST_CASE("clock watch: the lead is over the median, of two in the middle the later one") {
@@ -397,4 +397,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::clock_watch_test

@@ -5,7 +5,7 @@
 #include "placement/hash.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::cluster_view_test {
 namespace {
 
 SealedTopology with_ring(const ClusterView& view, const std::string& ring) {
@@ -77,4 +77,4 @@ TEST_CASE("cluster view: a ring that does not belong to its topology is refused 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::cluster_view_test

@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::context_test {
 namespace {
 
 TEST_CASE("context: every message says who sends it, from where, and what time it is there") {
@@ -114,4 +114,4 @@ TEST_CASE("context: an alarm is restated in other words, once each, until there 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::context_test

@@ -5,7 +5,7 @@
 
 #include <map>
 
-namespace torc::node {
+namespace torc::node::deadlines_test {
 namespace {
 
 Part part;
@@ -95,4 +95,4 @@ TEST_CASE("deadlines: any mix of setting, cancelling and firing keeps the order 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::deadlines_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::node {
+namespace torc::node::durable_counter_test {
 namespace {
 
 TEST_CASE("durable counter: eight bytes, the lowest first, and nothing else is one") {
@@ -16,4 +16,4 @@ TEST_CASE("durable counter: eight bytes, the lowest first, and nothing else is o
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::durable_counter_test

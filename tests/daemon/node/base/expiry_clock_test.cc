@@ -5,7 +5,7 @@
 #include "daemon/node/base/durable_counter.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::expiry_clock_test {
 namespace {
 
 using Verdict = ExpiryClock::Verdict;
@@ -228,4 +228,4 @@ TEST_CASE("expiry clock: after a freeze it is right as soon as a majority has to
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::expiry_clock_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace torc::node {
+namespace torc::node::fair_queue_test {
 namespace {
 
 // Pieces are letters: "aab" is two of connection 'a' and one of 'b', in the places 1 to 3.
@@ -60,4 +60,4 @@ TEST_CASE("fair queue: a piece that leaves costs its connection no round") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::fair_queue_test

@@ -10,7 +10,7 @@
 
 #include "membership/gossip.h"
 
-namespace torc::node {
+namespace torc::node::frame_test {
 namespace {
 
 constexpr uint64_t kCluster = 0x1122334455667788;
@@ -268,4 +268,4 @@ TEST_CASE("frame: the largest gossip packet fits a datagram, with all that its e
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::frame_test

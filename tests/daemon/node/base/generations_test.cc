@@ -8,7 +8,7 @@
 
 #include "tests/daemon/same_hash.h"
 
-namespace torc::node {
+namespace torc::node::generations_test {
 
 TEST_CASE("generations: what was asked for lately stays, and the rest goes") {
   Generations<int> numbers(100);
@@ -44,4 +44,4 @@ TEST_CASE("generations: fewer long keys are kept than short ones") {
   CHECK(kept <= 2 * kYoungMax / 100);
 }
 
-}  // namespace torc::node
+}  // namespace torc::node::generations_test

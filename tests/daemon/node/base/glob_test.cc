@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace torc::node {
+namespace torc::node::glob_test {
 namespace {
 
 // Whether the element at the begin of `pattern` stands for `c`, and how long it is.
@@ -136,4 +136,4 @@ TEST_CASE("glob: a long pattern is matched in one pass over a long text") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::glob_test

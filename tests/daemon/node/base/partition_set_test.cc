@@ -5,7 +5,7 @@
 
 #include <set>
 
-namespace torc::node {
+namespace torc::node::partition_set_test {
 namespace {
 
 TEST_CASE("partition set: it holds what was put in, and its bytes make the same set") {
@@ -47,4 +47,4 @@ TEST_CASE("partition set: it does not contain what is beyond it") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::partition_set_test

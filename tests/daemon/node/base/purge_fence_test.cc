@@ -5,7 +5,7 @@
 #include "daemon/node/base/durable_counter.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::purge_fence_test {
 namespace {
 
 TEST_CASE("purge fence: it refuses at once, and is closed when that is durable") {
@@ -72,4 +72,4 @@ TEST_CASE("purge fence: it closes up to what the source of a copy has purged") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::purge_fence_test

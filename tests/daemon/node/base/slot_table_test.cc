@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-namespace torc::node {
+namespace torc::node::slot_table_test {
 namespace {
 
 TEST_CASE(
@@ -53,4 +53,4 @@ TEST_CASE("slot table: values are visited by slot, and an erased one lets go of 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::slot_table_test

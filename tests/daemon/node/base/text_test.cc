@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::node {
+namespace torc::node::text_test {
 namespace {
 
 TEST_CASE("words: a stranger's words cannot forge a log line") {
@@ -16,4 +16,4 @@ TEST_CASE("words: names are listed in order") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::text_test

@@ -2,7 +2,7 @@
 
 #include "tests/daemon/node/moves/receiver_bench.h"
 
-namespace torc::node {
+namespace torc::node::throttle_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -58,4 +58,4 @@ TEST_CASE("throttle: no stream is faster than the cluster's rate") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::throttle_test

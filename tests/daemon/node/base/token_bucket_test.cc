@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::node {
+namespace torc::node::token_bucket_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -43,4 +43,4 @@ TEST_CASE("token bucket: a pause saves up no more than a short burst") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::token_bucket_test

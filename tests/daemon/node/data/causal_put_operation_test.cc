@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::causal_put_operation_test {
 namespace {
 
 using storage::CausalValue;
@@ -140,4 +140,4 @@ TEST_CASE("causal put: its value is read although one owner is claimed for an at
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::causal_put_operation_test

@@ -5,7 +5,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::disk_reserve_test {
 namespace {
 
 using Kind = pb::MergeRequest;
@@ -130,4 +130,4 @@ TEST_CASE("replica: a nearly full disk lets no key become atomic") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::disk_reserve_test

@@ -5,7 +5,7 @@
 #include "daemon/node/data/get_operation.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::expiry_test {
 namespace {
 
 constexpr uint64_t kExpiry = DataEnv::kStartWallMs + 1000;
@@ -336,4 +336,4 @@ TEST_CASE("expiry: a change of the expiry leaves the value alone, and is void fo
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::expiry_test

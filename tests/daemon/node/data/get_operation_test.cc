@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::get_operation_test {
 namespace {
 
 using storage::Hlc;
@@ -270,4 +270,4 @@ TEST_CASE("get: one that alone holds all that may be held gets on") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::get_operation_test

@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::heal_operation_test {
 namespace {
 
 TEST_CASE("heal: the newest record of an atomic key is known by its ballot") {
@@ -69,4 +69,4 @@ TEST_CASE("heal: large values are fetched one after the other, and leave the mem
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::heal_operation_test

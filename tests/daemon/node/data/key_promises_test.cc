@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace torc::node {
+namespace torc::node::key_promises_test {
 namespace {
 
 using storage::Version;
@@ -125,4 +125,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::key_promises_test

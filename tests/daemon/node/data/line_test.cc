@@ -3,7 +3,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::line_test {
 namespace {
 
 constexpr size_t kLarge = storage::kLargeRecordBytes;
@@ -397,4 +397,4 @@ TEST_CASE("line: writes of long keys take turns, however small their values are"
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::line_test

@@ -3,7 +3,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::moving_data_test {
 namespace {
 
 // n1, n2 and n3 own every key, until an epoch in which all of it begins to move.
@@ -148,4 +148,4 @@ TEST_CASE("moving data: acknowledgements from before the move began do not count
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::moving_data_test

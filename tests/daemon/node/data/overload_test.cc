@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::overload_test {
 namespace {
 
 std::string large_record(uint64_t hlc = 200) {
@@ -383,4 +383,4 @@ TEST_CASE("replica: a large record that is dropped on its way out is followed by
   CHECK(large_record().starts_with(reply.record()));
 }
 
-}  // namespace torc::node
+}  // namespace torc::node::overload_test

@@ -5,7 +5,7 @@
 #include "storage/key_codec.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::page_operation_test {
 namespace {
 
 using storage::kPositionsEnd;
@@ -159,4 +159,4 @@ TEST_CASE("page: a replica answers with its keys, and refuses nonsense") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::page_operation_test

@@ -3,7 +3,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::put_lifetime_test {
 namespace {
 
 struct LifetimeEnv : DataEnv {
@@ -44,4 +44,4 @@ TEST_CASE("put: a record whose lifetime began too early is not left to the leade
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::put_lifetime_test

@@ -6,7 +6,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::put_operation_test {
 namespace {
 
 using storage::Hlc;
@@ -393,4 +393,4 @@ TEST_CASE("put: no more is begun while the values of the running ones measure wh
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::put_operation_test

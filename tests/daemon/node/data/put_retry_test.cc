@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::put_retry_test {
 namespace {
 
 using storage::Hlc;
@@ -384,4 +384,4 @@ TEST_CASE("put: a large value that is refused is sent again soon, once") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::put_retry_test

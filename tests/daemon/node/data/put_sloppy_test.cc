@@ -5,7 +5,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::put_sloppy_test {
 namespace {
 
 // n1 coordinates, and owns the key with n2 and n3, which is dead.
@@ -111,4 +111,4 @@ TEST_CASE("sloppy: after a purge a kept write is made anew, unless an owner has 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::put_sloppy_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace torc::node {
+namespace torc::node::quorum_tally_test {
 namespace {
 
 using State = QuorumTally::State;
@@ -123,4 +123,4 @@ TEST_CASE("quorum tally: it never goes back from met or lost") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::quorum_tally_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::node {
+namespace torc::node::quorum_test {
 namespace {
 
 TEST_CASE("quorum: it needs enough of the old owners and enough of the new ones") {
@@ -54,4 +54,4 @@ TEST_CASE("quorum: it says which group is short") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::quorum_test

@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::read_repair_test {
 namespace {
 
 std::string old_record() {
@@ -334,4 +334,4 @@ TEST_CASE("get: a write-back that reaches no majority in time is no answer") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::read_repair_test

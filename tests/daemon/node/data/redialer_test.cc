@@ -6,7 +6,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::redialer_test {
 namespace {
 
 // Gossip knows all members.
@@ -105,4 +105,4 @@ TEST_CASE("redialer: strangers are not called, and the living have no need of it
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::redialer_test

@@ -4,7 +4,7 @@
 #include "storage/reconcile.h"
 #include "tests/daemon/node/data/replica_env.h"
 
-namespace torc::node {
+namespace torc::node::replica_checks_test {
 namespace {
 
 TEST_CASE("replica: a request stamped before the partition's last change is BEHIND") {
@@ -208,4 +208,4 @@ TEST_CASE("replica: while its disk may have gone back in time it takes repairs, 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::replica_checks_test

@@ -7,7 +7,7 @@
 #include "storage/reconcile.h"
 #include "tests/daemon/node/data/replica_env.h"
 
-namespace torc::node {
+namespace torc::node::replica_test {
 namespace {
 
 TEST_CASE("replica: a write is acknowledged only when storage says it is durable") {
@@ -236,4 +236,4 @@ TEST_CASE("replica: reads of records that were seen to be large hold up no other
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::replica_test

@@ -9,7 +9,7 @@
 #include "tests/daemon/node/data/data_env.h"
 #include "tests/storage/same_position.h"
 
-namespace torc::node {
+namespace torc::node::scanner_test {
 namespace {
 
 // A daemon that has all keys, and the usual number of partitions.
@@ -254,4 +254,4 @@ TEST_CASE("scanner: long keys and a long pattern are matched at a limited rate, 
         std::chrono::milliseconds(steps * 1000 / Scanner::kStepsPerSecond));
 }
 
-}  // namespace torc::node
+}  // namespace torc::node::scanner_test

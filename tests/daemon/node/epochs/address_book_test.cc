@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::address_book_test {
 namespace {
 
 // n1 of three members starts at this address, with the address of n1 in the topology as a seed.
@@ -44,4 +44,4 @@ TEST_CASE("address book: an address is left once the daemon has served at anothe
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::address_book_test

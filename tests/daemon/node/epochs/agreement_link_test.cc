@@ -2,7 +2,7 @@
 
 #include "tests/daemon/node/epochs/proposer_bench.h"
 
-namespace torc::node {
+namespace torc::node::agreement_link_test {
 namespace {
 
 std::vector<pb::Agreement::Kind> said(ProposerBench& bench) {
@@ -78,4 +78,4 @@ TEST_CASE("agreement link: voters of another epoch are told, or asked for what t
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::agreement_link_test

@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::bootstrap_test {
 namespace {
 
 TEST_CASE("bootstrap: epoch 1 has this daemon alone, and nothing is said before it is stored") {
@@ -39,4 +39,4 @@ TEST_CASE("bootstrap: parameters that make no cluster stop the daemon in words")
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::bootstrap_test

@@ -6,7 +6,7 @@
 
 #include "tests/daemon/node/epochs/doubt_bench.h"
 
-namespace torc::node {
+namespace torc::node::disk_doubt_test {
 namespace {
 
 TEST_CASE("disk doubt: it ends at once when all others have seen no more than there is") {
@@ -363,4 +363,4 @@ TEST_CASE("disk doubt: a member is not sound from the first read that has met da
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::disk_doubt_test

@@ -6,7 +6,7 @@
 #include "storage/engine.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::durable_state_test {
 namespace {
 
 using Stored = std::vector<std::optional<std::string>>;
@@ -141,4 +141,4 @@ TEST_CASE("durable state: a disk that refuses stops the daemon") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::durable_state_test

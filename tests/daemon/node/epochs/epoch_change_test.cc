@@ -5,7 +5,7 @@
 #include "daemon/node/epochs/next_epoch.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::epoch_change_test {
 namespace {
 
 using membership::Liveness;
@@ -285,4 +285,4 @@ TEST_CASE("epoch change: a plan's digest sees members, parameters and table, not
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::epoch_change_test

@@ -3,7 +3,7 @@
 #include "daemon/node/epochs/gossip_link.h"
 #include "tests/daemon/node/epochs/proposer_bench.h"
 
-namespace torc::node {
+namespace torc::node::epoch_proposer_test {
 namespace {
 
 using Kind = ProposalOutcome::Kind;
@@ -271,4 +271,4 @@ TEST_CASE("proposer: a change that removes the daemon it was asked of is told to
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::epoch_proposer_test

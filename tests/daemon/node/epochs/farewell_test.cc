@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::farewell_test {
 namespace {
 
 TEST_CASE("farewell: a voter that has moved away from this daemon's address counts if it answers") {
@@ -23,4 +23,4 @@ TEST_CASE("farewell: a voter that has moved away from this daemon's address coun
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::farewell_test

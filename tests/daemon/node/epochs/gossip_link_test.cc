@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::gossip_link_test {
 namespace {
 
 struct LinkBench : Bench {
@@ -153,4 +153,4 @@ TEST_CASE("gossip link: good-bye reaches the others before it returns") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::gossip_link_test

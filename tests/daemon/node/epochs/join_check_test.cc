@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::join_check_test {
 namespace {
 
 TEST_CASE("join check: an ordinary newcomer is welcome") {
@@ -39,4 +39,4 @@ TEST_CASE("join check: each thing that is wrong is named") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::join_check_test

@@ -2,7 +2,7 @@
 
 #include "tests/daemon/node/epochs/proposer_bench.h"
 
-namespace torc::node {
+namespace torc::node::join_desk_test {
 namespace {
 
 TEST_CASE("joins: those within the window share one epoch, which is pushed to all members") {
@@ -287,4 +287,4 @@ TEST_CASE("joins: a daemon that is alone, and called by another cluster, admits 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::join_desk_test

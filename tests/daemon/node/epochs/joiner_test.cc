@@ -6,7 +6,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::joiner_test {
 namespace {
 
 struct JoinerBench : Bench {
@@ -165,4 +165,4 @@ TEST_CASE("joiner: who knows nobody else, or is nobody himself, does not start")
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::joiner_test

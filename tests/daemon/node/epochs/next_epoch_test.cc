@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::next_epoch_test {
 namespace {
 
 TEST_CASE("next epoch: a new cluster has its founder as the only member") {
@@ -52,4 +52,4 @@ TEST_CASE(
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::next_epoch_test

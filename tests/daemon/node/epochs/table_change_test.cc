@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::table_change_test {
 namespace {
 
 constexpr uint64_t kFirst = 0x1111111100000000;
@@ -66,4 +66,4 @@ TEST_CASE("table change: an order of owners that differs moves nothing") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::table_change_test

@@ -6,7 +6,7 @@
 #include "daemon/node/epochs/identity.pb.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::topology_keeper_test {
 namespace {
 
 // n2, a member of epoch 3, hears of other epochs.
@@ -394,4 +394,4 @@ TEST_CASE("topology keeper: a stored record resumes, a damaged one stops the dae
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::topology_keeper_test

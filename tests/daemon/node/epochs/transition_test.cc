@@ -8,7 +8,7 @@
 #include "daemon/node/epochs/next_epoch.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::transition_test {
 namespace {
 
 using View = std::shared_ptr<const ClusterView>;
@@ -337,4 +337,4 @@ TEST_CASE("transition: of what only lost members held, those who are left begin 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::transition_test

@@ -5,7 +5,7 @@
 #include "daemon/node/epochs/gossip_link.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::twin_test {
 namespace {
 
 using std::chrono::seconds;
@@ -126,4 +126,4 @@ TEST_CASE("twin: a pause does not make it give way to a copy that no member has 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::twin_test

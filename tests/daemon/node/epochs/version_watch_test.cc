@@ -5,7 +5,7 @@
 #include "daemon/node/epochs/gossip_link.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::version_watch_test {
 namespace {
 
 // n1 runs 1.0.0, and watches.
@@ -75,4 +75,4 @@ TEST_CASE("version watch: of many the first are named, and their words are made 
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::version_watch_test

@@ -2,7 +2,7 @@
 
 #include "tests/daemon/node/moves/moves_bench.h"
 
-namespace torc::node {
+namespace torc::node::cleanup_test {
 namespace {
 
 using std::chrono::seconds;
@@ -89,4 +89,4 @@ TEST_CASE("cleanup: a disk that refuses is asked again") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::cleanup_test

@@ -6,7 +6,7 @@
 
 #include "tests/daemon/node/moves/receiver_bench.h"
 
-namespace torc::node {
+namespace torc::node::copy_pace_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -286,4 +286,4 @@ TEST_CASE("copy pace: a disk that cannot tell what was copied before is asked ag
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::copy_pace_test

@@ -6,7 +6,7 @@
 #include "daemon/node/base/durable_counter.h"
 #include "tests/daemon/node/moves/receiver_bench.h"
 
-namespace torc::node {
+namespace torc::node::copy_receiver_test {
 namespace {
 
 using std::chrono::seconds;
@@ -312,4 +312,4 @@ TEST_CASE("copy receiver: people are told how much there is to copy, and what it
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::copy_receiver_test

@@ -9,7 +9,7 @@
 #include "daemon/node/base/owners.h"
 #include "membership/topology.h"
 
-namespace torc::node {
+namespace torc::node::copy_rules_test {
 namespace {
 
 // Members are digits: "123".
@@ -147,4 +147,4 @@ TEST_CASE("copy rules: before copies are dropped, every owner that can is asked"
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::copy_rules_test

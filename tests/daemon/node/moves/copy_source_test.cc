@@ -2,7 +2,7 @@
 
 #include "tests/daemon/node/moves/moves_bench.h"
 
-namespace torc::node {
+namespace torc::node::copy_source_test {
 namespace {
 
 using storage::CloseSnapshot;
@@ -213,4 +213,4 @@ TEST_CASE("copy source: with the transition all its sessions end") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::copy_source_test

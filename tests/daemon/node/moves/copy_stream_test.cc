@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::node {
+namespace torc::node::copy_stream_test {
 namespace {
 
 pb::CopyRequest asked(const CopyStream& stream) {
@@ -99,4 +99,4 @@ TEST_CASE("copy stream: only the answer to its last request fits") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::copy_stream_test

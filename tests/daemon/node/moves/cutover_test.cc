@@ -2,7 +2,7 @@
 
 #include "tests/daemon/node/moves/moves_bench.h"
 
-namespace torc::node {
+namespace torc::node::cutover_test {
 namespace {
 
 using std::chrono::seconds;
@@ -124,4 +124,4 @@ TEST_CASE("cutover: a proposal that comes to nothing is made again") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::cutover_test

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace torc::node {
+namespace torc::node::flow_rate_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -35,4 +35,4 @@ TEST_CASE("flow rate: a flow that has ended fades away") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::flow_rate_test

@@ -5,7 +5,7 @@
 #include "daemon/node/base/owners.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::abort_report_test {
 namespace {
 
 bool all_run(NodeId /*member*/) {
@@ -112,4 +112,4 @@ TEST_CASE("abort report: after any other change the table is to be evened") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::abort_report_test

@@ -6,7 +6,7 @@
 #include "daemon/node/operators/status_json.h"
 #include "tests/daemon/node/moves/moves_bench.h"
 
-namespace torc::node {
+namespace torc::node::availability_test {
 namespace {
 
 using nlohmann::json;
@@ -157,4 +157,4 @@ TEST_CASE("availability: keys with a lifetime need a majority that agrees on the
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::availability_test

@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::backup_desk_test {
 namespace {
 
 TEST_CASE("backup desk: a daemon that cannot read all of its data says so") {
@@ -22,4 +22,4 @@ TEST_CASE("backup desk: a daemon that cannot read all of its data says so") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::backup_desk_test

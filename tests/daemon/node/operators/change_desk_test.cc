@@ -6,7 +6,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::change_desk_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -321,4 +321,4 @@ TEST_CASE("change desk: before the disk has answered, the operator is asked to c
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::change_desk_test

@@ -6,7 +6,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::change_plan_test {
 namespace {
 
 EpochChange steps(ChangeSteps steps) {
@@ -148,4 +148,4 @@ TEST_CASE("change plan: the JSON has every figure by its name") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::change_plan_test

@@ -6,7 +6,7 @@
 
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::migration_json_test {
 namespace {
 
 using nlohmann::json;
@@ -91,4 +91,4 @@ TEST_CASE("migration: a pause is told, and no time") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::migration_json_test

@@ -8,7 +8,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::ring_json_test {
 namespace {
 
 using nlohmann::json;
@@ -54,4 +54,4 @@ TEST_CASE("ring: a large table is written once for an epoch, not for each client
   CHECK(again < anew / 3);
 }
 
-}  // namespace torc::node
+}  // namespace torc::node::ring_json_test

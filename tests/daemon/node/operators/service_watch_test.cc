@@ -6,7 +6,7 @@
 #include "daemon/node/operators/status_json.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::service_watch_test {
 namespace {
 
 pb::Envelope gossip_of(uint32_t member) {
@@ -266,4 +266,4 @@ TEST_CASE("service watch: the same in a large cluster, where each member is seld
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::service_watch_test

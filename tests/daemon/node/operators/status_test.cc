@@ -9,7 +9,7 @@
 #include "daemon/node/operators/status_json.h"
 #include "tests/daemon/node/fake_env.h"
 
-namespace torc::node {
+namespace torc::node::status_test {
 namespace {
 
 using nlohmann::json;
@@ -388,4 +388,4 @@ TEST_CASE("status: INFO tells the sections that are wanted, and what the clients
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::status_test

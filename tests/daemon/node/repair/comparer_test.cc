@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::comparer_test {
 namespace {
 
 // n1 hands its partitions over. The test answers for all owners, n1 included.
@@ -62,4 +62,4 @@ TEST_CASE("handover: a partition whose healing has failed is compared again") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::comparer_test

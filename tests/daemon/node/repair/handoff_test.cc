@@ -5,7 +5,7 @@
 #include "storage/key_codec.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::handoff_test {
 namespace {
 
 TEST_CASE("handoff: while the disk is nearly full, no writes are kept for others") {
@@ -178,4 +178,4 @@ TEST_CASE("handoff: a member that leaves asks other members until enough keep it
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::handoff_test

@@ -4,7 +4,7 @@
 
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node {
+namespace torc::node::purge_hold_test {
 namespace {
 
 using storage::Hlc;
@@ -72,4 +72,4 @@ TEST_CASE("purge hold: it ends while a living member lacks room") {
 }
 
 }  // namespace
-}  // namespace torc::node
+}  // namespace torc::node::purge_hold_test
