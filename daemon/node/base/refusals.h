@@ -15,6 +15,8 @@ struct Refusals {
   // By which keys expire here. A read of a key with a lifetime needs a majority of one kind.
   enum class Time : uint8_t { kRight, kAhead, kUnknown, kUntold };
   Time time = Time::kRight;
+  // Its store. It may still serve everything, but not after its next start.
+  bool is_damaged = false;
 };
 
 }  // namespace torc::node

@@ -28,6 +28,7 @@ PartitionSet all_partitions(const ClusterView& view) {
 
 Refusals refusals_of(const NodeContext& context) {
   Refusals refusals{context.unreadable, context.is_disk_low, context.disk_pace};
+  refusals.is_damaged = context.is_damaged;
   if (context.is_time_ahead) refusals.time = Time::kAhead;
   if (context.reports_no_time()) refusals.time = Time::kUnknown;
   if (context.is_doubtful) refusals.reads = all_partitions(*context.view);
@@ -51,6 +52,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     if (const uint32_t refused_reads = running[id]->reads.size(); refused_reads > 0) {
       if (refused_reads == view.partitions()) in_doubt.insert(id);
       (in_doubt.contains(id) ? result.in_doubt : result.unable_to_read).push_back(member.name());
+    } else if (running[id]->is_damaged) {
+      result.damaged.push_back(member.name());
     }
     if (running[id]->pace == DiskPace::kStuck) result.stuck.push_back(member.name());
     if (running[id]->values) result.without_room.push_back(member.name());
@@ -71,6 +74,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       if (owners.empty()) continue;
       size_t up = 0;
       size_t read = 0;
+      size_t sound = 0;
       size_t roomy = 0;
       size_t on_time = 0;
       size_t ahead = 0;
@@ -79,7 +83,9 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         if (member == running.end() || in_doubt.contains(owner)) missing.insert(owner);
         if (member == running.end()) continue;
         ++up;
-        read += !member->second->reads.contains(partition);
+        const bool reads = !member->second->reads.contains(partition);
+        read += reads;
+        sound += reads && !member->second->is_damaged;
         roomy += !member->second->values && member->second->pace != DiskPace::kStuck;
         const Time time = member->second->time;
         on_time += time == Time::kRight || time == Time::kUntold;
@@ -92,7 +98,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       const size_t agreed = std::max(on_time, ahead);
       is_on_time = is_on_time && on_time >= quorum;
       is_ahead = is_ahead && ahead >= quorum;
-      const size_t able = std::min({read, roomy, agreed});
+      const size_t able = std::min({sound, roomy, agreed});
       result.failures_survived = std::min(result.failures_survived,
                                           static_cast<uint32_t>(able < quorum ? 0 : able - quorum));
     }
@@ -139,6 +145,7 @@ std::string Availability::to_string() const {
   add(in_doubt, " serves no reads while its disk is in doubt or damaged",
       " serve no reads while their disks are in doubt or damaged");
   add(unable_to_read, " cannot read all of its data", " cannot read all of their data");
+  add(damaged, " has a damaged store", " have damaged stores");
   add(without_room, " has no room for new values", " have no room for new values");
   add(time_unknown, " does not know the time", " do not know the time");
   add(time_ahead, " expires keys ahead of the clocks", " expire keys ahead of the clocks");

@@ -24,12 +24,14 @@ void tell_refusals(const NodeContext& context, Message& message) {
   message.set_is_disk_low(context.is_disk_low);
   message.set_is_disk_stuck(context.is_disk_stuck());
   message.set_is_disk_slow(context.disk_pace == DiskPace::kSlow);
+  message.set_is_damaged(context.is_damaged);
   message.set_has_no_time(context.reports_no_time());
   message.set_is_time_ahead(context.is_time_ahead);
 }
 template <typename Message>
 void take_refusals(const Message& message, Refusals& refusals) {
   refusals.values = message.is_disk_low();
+  refusals.is_damaged = message.is_damaged();
   refusals.pace = message.is_disk_stuck()  ? DiskPace::kStuck
                   : message.is_disk_slow() ? DiskPace::kSlow
                                            : DiskPace::kSound;
@@ -53,6 +55,7 @@ struct Availability {
   // Names of members that run, and refuse reads or values.
   std::vector<std::string> in_doubt{};  // all reads
   std::vector<std::string> unable_to_read{};
+  std::vector<std::string> damaged{};  // none yet
   std::vector<std::string> without_room{};
   std::vector<std::string> stuck{};
   std::vector<std::string> time_unknown{};

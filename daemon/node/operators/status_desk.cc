@@ -95,7 +95,8 @@ void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
   const std::vector<Question> asked = std::exchange(asked_, {});
   if (result.status.ok()) {
     const auto& usage = std::get<storage::ReadUsageResult>(result.value);
-    is_damage_new_ |= damage_.empty() && !usage.damage.empty();
+    context_.is_damaged = !usage.damage.empty();
+    is_damage_new_ |= damage_.empty() && context_.is_damaged;
     context_.restate(damage_, usage.damage.empty()
                                   ? std::string()
                                   : "a part of the data is damaged: " + usage.damage);
@@ -117,7 +118,6 @@ pb::StatusReply StatusDesk::own_reply() {
   reply.set_keys(context_.metrics.keys);
   reply.set_bytes(context_.metrics.bytes);
   reply.set_unreadable(refusals_of(context_).reads.bytes());
-  reply.set_is_damaged(!damage_.empty());
   tell_refusals(context_, reply);
   reply.set_is_clock_wrong(std::abs(context_.now.wall_ms - context_.best_time_ms()) >
                            ClockWatch::kLeadMsMax);

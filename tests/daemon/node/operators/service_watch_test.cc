@@ -59,6 +59,24 @@ TEST_CASE("service watch: a slow disk raises an alarm, and gossip tells the othe
   CHECK(env.context.alarms.at(0).contains("half a second"));
 }
 
+TEST_CASE("service watch: a damaged store is no spare copy, though it still serves all reads") {
+  DataEnv env;
+  ServiceWatch watch(env.context);
+  env.context.is_damaged = true;
+  pb::Envelope message = gossip_of(2);
+  tell_refusals(env.context, message);
+  watch.look();
+  CHECK(env.context.metrics.failures_survived == 0);
+  env.context.is_damaged = false;
+  watch.look();
+  CHECK(env.context.metrics.failures_survived == 1);
+  watch.on_gossip(message);
+  watch.look();
+  CHECK(env.context.metrics.service ==
+        "n2 has a damaged store, but all keys can be read and written; the next failure may end "
+        "that");
+}
+
 TEST_CASE("service watch: an alarm names a member whose gossip comes only by a stream") {
   DataEnv env;
   ServiceWatch watch(env.context);
