@@ -313,7 +313,8 @@ int run(const Config& config) {
     }
 
     damaged += !ending.is_replaced;
-    const bool has_copies = place_to_take(lost).has_value();
+    const int others = lost.place().value_or(pb::Place()).others_size();
+    const bool has_copies = others > 0;
     if (!config.self_repair || !has_copies || damaged == kDamagedMax) {
       // To open what is left would hide writes that others have.
       if (has_copies) ending.error = facts_of(ending.error);
@@ -326,6 +327,11 @@ int run(const Config& config) {
             "again: check the disk";
       }
       if (has_copies && !config.self_repair) ending.error += node::kSelfRepairAdvice;
+      if (others == 1) {
+        ending.error +=
+            ". In a cluster of two, the other member can admit it only after torc remove --force: "
+            "then leave out --replace, and keep this directory";
+      }
       if (!has_copies && ending.error.ends_with(storage::kDamageAdvice)) {  // it names no other way
         ending.error +=
             ". If no other member has the data, docs/OPERATIONS.md says how to repair it";

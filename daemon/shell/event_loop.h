@@ -126,6 +126,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   size_t client_bytes_ = 0;  // of these, and of answers that clients have not taken
   ReportQueue reports_;
   std::string clients_alarm_;  // empty: none
+  std::string place_alarm_;    // likewise
   std::string tls_alarm_;      // likewise
   std::vector<Address> lost_;
   std::vector<storage::StorageRequest> storage_requests_;

@@ -65,7 +65,7 @@ void EventLoop::publish() {
   snapshot.storage = storage_->counters();
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
-  if (running_) lost_store_.set_place_soon(node_->place());
+  if (running_) node_->restate_alarm(place_alarm_, lost_store_.keep_place(node_->place()), now());
   if (running_ && snapshot.node.has_its_data) lost_store_.retire();
   if (!snapshot.node.ready || snapshot.node.members_dead > 0) seed_names_.look_up(now().at);
   snapshot.peers = peers_->stats();

@@ -297,11 +297,20 @@ void LostStore::set_place_soon(const pb::Place& place) {
   if (writing_.valid()) {
     if (writing_.wait_for(std::chrono::seconds(0)) == std::future_status::timeout) return;
     written_ = writing_.get();
+    has_write_failed_ = written_.empty();
   }
   const std::string bytes = encode(place);
   if (place.name().empty() || bytes == written_) return;
   // If no thread can be started, the next call does it. GCC 12 would move the arguments twice then.
   writing_ = std::async(std::launch::async | std::launch::deferred, write_place, dir_, bytes);
+}
+
+std::string LostStore::keep_place(const pb::Place& place) {
+  if (read_text(dir_ / kPlace) != written_) written_.clear();
+  set_place_soon(place);
+  if (!has_write_failed_) return {};
+  return "the file PLACE cannot be written: if this daemon loses its store, it may not repair "
+         "itself";
 }
 
 }  // namespace torc::shell

@@ -64,6 +64,9 @@ class LostStore {
   void set_place(const pb::Place& place);
   // Likewise in a thread of its own, since a file system can hang. Does nothing while that runs.
   void set_place_soon(const pb::Place& place);
+  // Likewise, and also if the file was deleted or damaged. Returns an alarm while it cannot be
+  // written; else nothing. REQUIRES: the directory is still that of the open store.
+  std::string keep_place(const pb::Place& place);
 
  private:
   // Renames the folder, so that nothing waits for its deletion.
@@ -87,6 +90,7 @@ class LostStore {
   std::optional<Old> known_old_;
   std::string written_;               // the contents of PLACE
   std::future<std::string> writing_;  // gives the next of these
+  bool has_write_failed_ = false;     // the last one
   std::jthread clearing_;
   std::jthread emptying_;
 };

@@ -75,7 +75,8 @@ std::string DiskDoubt::alarm_words() const {
             (context_.skips_damage
                  ? "to keep the rest, let a daemon join; this alarm then says how to go on"
              : context_.is_doubtful
-                 ? "put the newer directory back, or restore a backup into a new cluster"
+                 ? "put the newer directory back (it lacks what was written to this one since the "
+                   "copy), or restore a backup into a new cluster"
                  : "torc export while it runs, or restore a backup into a new cluster");
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
