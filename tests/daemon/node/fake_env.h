@@ -16,6 +16,7 @@
 
 #include "daemon/node/base/context.h"
 #include "daemon/node/epochs/next_epoch.h"
+#include "tests/daemon/node/member_names.h"
 
 namespace torc::node {
 
@@ -64,21 +65,6 @@ class FakeEnv final : public Env {
  private:
   uint64_t random_state_ = 1;
 };
-
-inline Address loopback(uint16_t port) {
-  return *Address::parse("127.0.0.1:" + std::to_string(port));
-}
-
-// Member I of the test clusters: id 100+I, name nI, as scripts/cluster numbers them.
-inline NodeId id_of(uint32_t i) {
-  return {100 + i};
-}
-inline Address peer_of(uint32_t i) {
-  return loopback(static_cast<uint16_t>(7100 + i));
-}
-inline Address client_of(uint32_t i) {
-  return loopback(static_cast<uint16_t>(7000 + i));
-}
 
 inline pb::TopologyMember member(uint32_t i) {
   pb::TopologyMember result;

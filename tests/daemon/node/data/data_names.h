@@ -5,21 +5,13 @@
 #include <string>
 #include <string_view>
 
-#include "membership/address.h"
-#include "membership/node_id.h"
 #include "storage/record.h"
+#include "tests/daemon/node/member_names.h"
 
 namespace torc::node {
 
-// Member I of the stories: id, name and addresses.
-inline NodeId id_of(int member) {
-  return NodeId{0x1000u + static_cast<uint64_t>(member)};
-}
 inline std::string name_of_member(int member) {
   return "n" + std::to_string(member);
-}
-inline Address peer_of(int member) {
-  return *Address::parse("10.0.0." + std::to_string(member) + ":7101");
 }
 
 inline storage::Version version_at(uint64_t hlc, int member) {
