@@ -85,10 +85,12 @@ void ClockWatch::find_time() {
 void ClockWatch::tell_of_step_from(int64_t guess_ms) {
   const int64_t step_ms = *context_.cluster_ahead_ms - guess_ms;
   if (std::abs(step_ms) <= kLeadMsMax) return;
-  context_.env.log(LogLevel::kWarning,
-                   "the guess of the time was " + std::to_string(std::abs(step_ms) / 1000) +
-                       (step_ms < 0 ? " s ahead: keys can live longer by as much"
-                                    : " s behind: keys can end earlier by as much"));
+  context_.env.log(
+      LogLevel::kWarning,
+      "the guess of the time was " + std::to_string(std::abs(step_ms) / 1000) +
+          (step_ms < 0
+               ? " s ahead: keys may have ended early by as much, and newer ones can live longer"
+               : " s behind: keys can end earlier by as much"));
 }
 
 void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<MedianBounds> median,
@@ -108,6 +110,7 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
     const int64_t candidate = std::clamp(clock, bounds.low, bounds.high);
     if (std::abs(candidate - reached) < std::abs(closest - reached)) closest = candidate;
   }
+  if (closest - reached > kGuessStepMsMax) closest = bounds.low;
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
   // Keys expire by it, so later guesses go on from here, also those of the others.
   if (is_backed) on_reached(*context_.cluster_ms());

@@ -119,6 +119,22 @@ TEST_CASE("clock watch: a guess does not follow one clock back") {
   CHECK(bench.context.reached_ahead_ms == bench.context.cluster_ahead_ms);  // as gossip tells
 }
 
+TEST_CASE(
+    "clock watch: a guess follows no clock that is far ahead, though another is further behind") {
+  for (const auto& [ahead_ms, guessed_ms] :
+       {std::pair<int64_t, int64_t>{kHourMs, 0}, {60'000, 60'000}}) {
+    WatchBench bench(kRightMs + ahead_ms);
+    bench.watch.on_reached(kRightMs);
+    for (int second = 0; second < 5; ++second) {
+      pass_a_second(bench);
+      hear_clock(bench, 2, -3 * kHourMs);
+      bench.watch.on_deadline(0);
+    }
+    REQUIRE(bench.watch.may_end_keys());
+    CHECK(bench.context.cluster_ms() == kRightMs + 5000 + guessed_ms);
+  }
+}
+
 TEST_CASE("clock watch: at a start, an old clock and a new one make no majority") {
   SUBCASE("of three, against its own") {
     WatchBench bench;
