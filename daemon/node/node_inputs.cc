@@ -62,7 +62,11 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   if (!is_elsewhere) {
     disk_doubt_.note_mark(message);
     const bool is_doubtful = message.disk_start() != 0 && message.disk_mark() == 0;
-    if (service_.on_doubt(from, is_doubtful)) repairer_.on_doubt_changed();
+    // A copy that advertises the address of its original hears no answers, and stays in doubt.
+    const auto* const heard = is_doubtful ? context_.heard_of(from) : nullptr;
+    const bool is_of_other_start =
+        heard != nullptr && heard->start != 0 && heard->start != message.disk_start();
+    if (!is_of_other_start && service_.on_doubt(from, is_doubtful)) repairer_.on_doubt_changed();
   }
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
   if (context_.liveness_of(from) == membership::Liveness::kDead) redialer_.redial(from);

@@ -157,6 +157,26 @@ TEST_CASE("twin: two that reach others but not each other learn it from them, an
   }
 }
 
+TEST_CASE("twin: an old directory at the old address does not stop a member that has moved") {
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    CopyStory story(seed);
+    story.network().cut(kOriginal, kCopy);
+    story.network().cut(kCopy, kOriginal);
+    story.crash(kOriginal);
+    story.copy_disk(kOriginal, kCopy);
+    story.start(kCopy);
+    story.run_for(seconds(10));
+    if (seed % 2 == 0) story.crash(2);
+    REQUIRE(heard(story.put(kCopy, "k", "new")) == "OK");
+    story.start(kOriginal);
+    story.run_for(seconds(30));
+    CHECK(story.node(kCopy).running());
+    CHECK_FALSE(story.node(kOriginal).running());
+    CHECK(heard(story.get(0, "k")) == "new");
+  }
+}
+
 TEST_CASE("twin: a daemon that was frozen while a copy served for it gives no old answers") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);

@@ -132,6 +132,8 @@ class NodeContext {
   bool is_doubtful = false;
   // It has: this disk lacks writes that others saw it store. Set by DiskDoubt.
   bool has_lost_writes = false;
+  // It has lacked them since its start; they may be those of another process with this node id.
+  bool is_behind = false;
   // Other members whose last message said that they are doubtful. Set by ServiceWatch.
   std::set<NodeId> doubtful_members{};
   DiskMark disk_mark{};

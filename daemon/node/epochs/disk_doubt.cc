@@ -170,6 +170,7 @@ void DiskDoubt::judge() {
   for (const auto& [member, answer] : answers_) {
     if (is_behind(answer.seen)) seen = std::max(seen, answer.seen.stored);
   }
+  context_.is_behind = seen > 0 && !was_confirmed_;
   if (seen > 0) {
     set_confirmed(false);
     // Others may have seen another process, which is still there.
@@ -206,6 +207,7 @@ void DiskDoubt::judge() {
 
 void DiskDoubt::set_confirmed(bool is_confirmed) {
   is_confirmed_ = is_confirmed;
+  was_confirmed_ |= is_confirmed;
   update_doubt();
 }
 

@@ -160,6 +160,7 @@ class DiskDoubt final : public Part {
   std::map<NodeId, Asker> askers_;
   bool has_told_damage_ = false;  // then the others have to hear when it is gone
   bool is_confirmed_ = false;     // by the others, or by an operator
+  bool was_confirmed_ = false;    // at any time since the start
   std::set<NodeId> sources_;      // to catch up with now
   std::set<NodeId> silent_;       // that did not answer then, or are of a version that cannot
   Comparison comparison_ = Comparison::kNone;

@@ -23,7 +23,8 @@ void Twin::heard_of(const membership::MemberInfo& other) {
   contested_until_ = context_.now.at + kContested;
   if (timer_ == 0) {
     if (std::exchange(silent_, other.start) != other.start) contradictions_ = 0;
-    if (++contradictions_ > kContradictionsMax && gives_way_to(other)) return stop(other.peer);
+    ++contradictions_;
+    if (gives_way_to(other)) return stop(other.peer);
     timer_ = context_.deadlines.set(context_.now.at + kSilence, *this, 0);
   }
   if (context_.now.at < call_at_) return;
@@ -67,6 +68,15 @@ void Twin::on_deadline(uint64_t /*cookie*/) {
 }
 
 bool Twin::gives_way_to(const membership::MemberInfo& other) const {
+  // The weaker its claim, the sooner a process stops, and so ends the contradictions.
+  const bool is_second = is_second_to(other);
+  if (!is_second && !context_.is_behind) return false;
+  constexpr int kMargin = 2;  // the two count in turn, so their counts can differ by one
+  const int claim = !context_.is_behind ? 2 : is_second ? 0 : 1;
+  return contradictions_ > kContradictionsMax + claim * kMargin;
+}
+
+bool Twin::is_second_to(const membership::MemberInfo& other) const {
   const pb::TopologyMember* self = context_.named_in_topology(context_.self);
   const Address recorded = self != nullptr ? Address::from_bytes(self->peer()) : Address{};
   if (recorded == other.peer) return true;

@@ -1,8 +1,9 @@
 // Twin: another live process with this daemon's node id, as when a data directory was copied and
 // both copies run. The one that has run for longer without a pause stays, since the other may have
 // served during a pause. The one whose start has the greater number compares, so that exactly one
-// is left. Two that hear of each other only through others cannot compare; then the one at the
-// address that the topology records stays. Driven by its Node.
+// is left. Two that hear of each other only through others cannot compare; then one that has
+// started on an old disk stops, or else the one that is not at the address which the topology
+// records. Driven by its Node.
 #pragma once
 
 #include "daemon/node/base/context.h"
@@ -51,8 +52,10 @@ class Twin final : public Part {
   void say(const Address& address, uint64_t to, uint64_t stops = 0, uint64_t heard_us = 0);
   void stay(const Address& other);
   void stop(const Address& other);
-  // Of two that cannot reach each other, both decide alike.
+  // Of two that cannot reach each other.
   bool gives_way_to(const membership::MemberInfo& other) const;
+  // By their addresses, or else their starts; true for exactly one of the two.
+  bool is_second_to(const membership::MemberInfo& other) const;
   bool is_confirmed() const;  // by other members
   // Never 0.
   uint64_t age_us() const { return static_cast<uint64_t>((context_.now.at - since_).count()) + 1; }

@@ -336,5 +336,27 @@ TEST_CASE("node: a member that has not read its disk yet does not say that it is
   CHECK(error(refused)->message == "this daemon is starting");
 }
 
+TEST_CASE("node: a copy that advertises the address of its original does not put that in doubt") {
+  Cluster cluster(3);
+  cluster.run(seconds(10));
+  Node& n1 = *cluster.daemon(1).node;
+  REQUIRE(n1.metrics().failures_survived == 1);
+  pb::Envelope message;
+  const bool was_heard = std::ranges::any_of(cluster.delivered(), [&](const std::string& bytes) {
+    return message.ParseFromString(bytes) && message.sender() == peer_of(2).to_bytes() &&
+           message.disk_start() != 0;
+  });
+  REQUIRE(was_heard);
+  const uint32_t start = message.disk_start();
+  message.clear_message();
+  message.set_disk_mark(0);  // in doubt
+  message.set_disk_start(start + 2);
+  n1.on_peer_message(message, cluster.now());
+  CHECK(n1.metrics().failures_survived == 1);
+  message.set_disk_start(start);
+  n1.on_peer_message(message, cluster.now());
+  CHECK(n1.metrics().failures_survived == 0);
+}
+
 }  // namespace
 }  // namespace torc::node::node_test
