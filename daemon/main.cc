@@ -362,9 +362,15 @@ extern "C" {
 // Freed pages go back within 1 s: in the default of 10 s a burst can exceed --memory.
 extern const char* malloc_conf;
 const char* malloc_conf = "background_thread:true,oversize_threshold:0,dirty_decay_ms:1000";
+// Null under a sanitizer, which has its own allocator.
+[[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_size, void* value, size_t size);
 }
 
 int main(int argc, char** argv) {
+  // jemalloc 5.3 makes the arena of this thread before it applies oversize_threshold.
+  size_t never = SIZE_MAX;
+  if (mallctl != nullptr)
+    mallctl("arena.0.oversize_threshold", nullptr, nullptr, &never, sizeof never);
   torc::open_standard_streams();
   // A closed pipe or terminal must not end the daemon.
   std::signal(SIGPIPE, SIG_IGN);
