@@ -342,8 +342,9 @@ void AtomicRound::give_up() {
     return fail(ErrorReply::kTimeout,
                 context().config.name + " leads the key, and says: " + kNoClocksWords);
   }
-  const char* const why =
-      refusals_ > 0 ? "; the owners have differed, or promised the key to another leader" : "";
+  const char* const why = refusals_ > 0 ? "; the owners have differed, or promised the key to "
+                                          "another leader, or their storage has failed"
+                                        : "";
   fail(ErrorReply::kTimeout, who_answered(replies_.agreed_set(), replies_.failed_set()) + why);
 }
 

@@ -153,10 +153,11 @@ void ServiceWatch::show_lost_datagrams() {
   for (const auto& [member, detours] : detours_) {
     if (detours.count >= kDetoursMax) names.push_back(context_.name_of(member));
   }
-  context_.restate(lost_datagrams_, names.empty()
-                                        ? ""
-                                        : "no datagrams arrive from " + list_of(std::move(names)) +
-                                              ": is UDP blocked on the peer port?");
+  context_.restate(lost_datagrams_,
+                   names.empty()
+                       ? ""
+                       : "no datagrams arrive from " + list_of(std::move(names)) +
+                             ": is UDP blocked on the peer port, or the clock there before 1970?");
 }
 
 void ServiceWatch::on_heir(NodeId member) {
