@@ -145,7 +145,7 @@ Status BatchExecutor::write(std::vector<Mutation> mutations, bool sync) {
 
 std::vector<StorageResult> BatchExecutor::execute_reads(std::vector<StorageRequest>& requests) {
   assert(std::ranges::all_of(requests, [](const auto& r) {
-    return lane_of(r) == Lane::kReads || lane_of(r) == Lane::kLargeReads;
+    return lane_of(r) != Lane::kWrites && lane_of(r) != Lane::kScans;
   }));
   Batch batch(std::move(requests));
   requests = batch.load(engine_, value_bytes_max_);
@@ -153,9 +153,16 @@ std::vector<StorageResult> BatchExecutor::execute_reads(std::vector<StorageReque
   return finish(batch);
 }
 
+uint64_t BatchExecutor::stored_bytes(const ReadRecord& read) const {
+  if (read.partition >= kPartitionsMax) return 0;
+  const std::string key = data_key(read.partition, read.key);
+  return engine_.approximate_bytes(key, key + '\0');
+}
+
 std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& request) const {
   auto* const read = std::get_if<ReadRecord>(&request.op);
-  if (read == nullptr || read->in_order || read->is_large || read->partition >= kPartitionsMax)
+  if (read == nullptr || read->in_order || read->seen_bytes != 0 ||
+      read->partition >= kPartitionsMax)
     return {};
   auto record = engine_.find_cached(data_key(read->partition, read->key));
   if (!record || record->size() > read->record_bytes_max) return {};

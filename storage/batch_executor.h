@@ -38,6 +38,9 @@ class BatchExecutor {
   // Results in order. REQUIRES: all requests are of the lanes of reads; there is one.
   std::vector<StorageResult> execute_reads(std::vector<StorageRequest>& requests);
 
+  // Any thread. About how many bytes the record takes on the disk, without reading it.
+  uint64_t stored_bytes(const ReadRecord& read) const;
+
   // Any thread. The result of a read of Lane::kReads whose record is in memory; nullopt for others,
   // which stay as they are.
   std::optional<StorageResult> execute_cached(StorageRequest& request) const;

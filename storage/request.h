@@ -21,8 +21,9 @@
 
 namespace torc::storage {
 
-// From this size on, a record is read in a lane of its own.
+// From this size on, a record is read in a lane of its own; and from the second, in a third.
 constexpr size_t kLargeRecordBytes = 256 << 10;
+constexpr size_t kHugeRecordBytes = 2 << 20;
 
 // The stored record of one key.
 struct ReadRecord {
@@ -31,8 +32,9 @@ struct ReadRecord {
   bool in_order = false;  // after every write that was submitted before; else it may overtake them
   // The value of a larger record is left out: its version says which it is.
   size_t record_bytes_max = std::numeric_limits<size_t>::max();
-  bool is_large = false;  // it was, when it was last seen
+  size_t seen_bytes = 0;  // of the record, if it was large when it was last seen
 };
+// With kBusy and `left_out` above 0: the record seems to have so many bytes, and was not read.
 struct ReadRecordResult {
   std::string record;   // encoded (record.h); empty = absent
   size_t left_out = 0;  // bytes of the value, which are missing at the end of `record`
@@ -224,7 +226,7 @@ struct StorageRequest {
 
 struct StorageResult {
   uint64_t tag = 0;
-  Status status;  // when not ok, the value below is meaningless
+  Status status;  // when not ok, the value below is meaningless, but see ReadRecordResult
   std::variant<ReadRecordResult, MergeRecordResult, ReadPageResult, ReadMetaResult, WriteMetaResult,
                ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult, ReadBlockResult,
                StoreBlockResult, DropPartitionsResult, ReadDigestResult, PurgeRecordsResult,
@@ -236,8 +238,12 @@ struct StorageResult {
 };
 
 // The lanes run beside each other. All that is no read or scan goes through the writer, in order.
-enum class Lane { kReads, kWrites, kScans, kLargeReads };
-constexpr size_t kLanes = 4;
+enum class Lane { kReads, kWrites, kScans, kLargeReads, kHugeReads };
+constexpr size_t kLanes = 5;
+constexpr Lane read_lane(size_t record_bytes) {
+  if (record_bytes < kLargeRecordBytes) return Lane::kReads;
+  return record_bytes < kHugeRecordBytes ? Lane::kLargeReads : Lane::kHugeReads;
+}
 inline Lane lane_of(const StorageRequest& request) {
   if (std::holds_alternative<ReadPage>(request.op) ||
       std::holds_alternative<ReadBlock>(request.op) ||
@@ -246,9 +252,7 @@ inline Lane lane_of(const StorageRequest& request) {
     return Lane::kScans;
   }
   const auto* record = std::get_if<ReadRecord>(&request.op);
-  if (record != nullptr && !record->in_order) {
-    return record->is_large ? Lane::kLargeReads : Lane::kReads;
-  }
+  if (record != nullptr && !record->in_order) return read_lane(record->seen_bytes);
   const bool is_read =
       std::holds_alternative<ReadMeta>(request.op) || std::holds_alternative<ReadUsage>(request.op);
   return is_read ? Lane::kReads : Lane::kWrites;

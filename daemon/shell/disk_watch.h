@@ -32,7 +32,8 @@ class DiskWatch {
   void on_tick(const StorageQueue::Counters& counters) {
     const int writes = lanes_[0].wait(counters.writes, counters.writes.has_failed);
     const int reads =
-        std::max(lanes_[1].wait(counters.reads), lanes_[2].wait(counters.large_reads));
+        std::max({lanes_[1].wait(counters.reads), lanes_[2].wait(counters.large_reads),
+                  lanes_[3].wait(counters.huge_reads)});
     const bool hangs = writes >= kStuckTicks || reads >= kStuckReadTicks;
     ticks_left_ = hangs ? kSoundTicks : std::max(ticks_left_ - 1, 0);
 
@@ -69,7 +70,7 @@ class DiskWatch {
     bool are_many() const { return ever - forgotten >= kSlowBatches; }
   };
 
-  std::array<Lane, 3> lanes_{};
+  std::array<Lane, 4> lanes_{};
   int ticks_left_ = 0;  // until the disk counts as sound again
   LateBatches slow_;
   LateBatches stuck_;

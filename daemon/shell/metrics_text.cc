@@ -211,6 +211,7 @@ void add_lanes(const StorageQueue::Counters& storage, MetricFamilies& families) 
     families.add(static_cast<double>(storage.reads.*value), "lane", "reads");
     families.add(static_cast<double>(storage.writes.*value), "lane", "writes");
     families.add(static_cast<double>(storage.large_reads.*value), "lane", "large_reads");
+    families.add(static_cast<double>(storage.huge_reads.*value), "lane", "huge_reads");
     families.add(static_cast<double>(storage.scans.*value), "lane", "scans");
   };
   by_lane(Type::Counter, "torc_storage_requests_total", "Storage requests completed.",

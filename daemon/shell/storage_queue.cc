@@ -52,6 +52,28 @@ size_t bytes_of(const StorageResult& result) {
   return bytes;
 }
 
+bool is_large_read(const StorageResult& result) {
+  const auto* read = std::get_if<storage::ReadRecordResult>(&result.value);
+  return read != nullptr && read->record.size() + read->left_out >= storage::kLargeRecordBytes;
+}
+
+// After a start no sizes are known, so large reads come among the small ones. Those that seem large
+// are answered with kBusy and their size, and come again in their own lane.
+void send_back_large(const storage::BatchExecutor& executor, std::vector<StorageRequest>& reads,
+                     std::vector<StorageResult>& results) {
+  constexpr uint64_t kStoredBytesMin = 16 << 10;  // a large record may be compressed to this
+  std::erase_if(reads, [&](const StorageRequest& request) {
+    const auto* read = std::get_if<storage::ReadRecord>(&request.op);
+    const size_t bytes = read != nullptr ? executor.stored_bytes(*read) : 0;
+    if (bytes < kStoredBytesMin) return false;
+    results.push_back(
+        {request.tag,
+         {StatusCode::kBusy, "the record seems large"},
+         storage::ReadRecordResult{{}, std::max(bytes, storage::kLargeRecordBytes), read->key}});
+    return true;
+  });
+}
+
 }  // namespace
 
 StorageQueue::StorageQueue(storage::BatchExecutor& executor, bool sync, std::function<void()> wake,
@@ -224,7 +246,14 @@ std::vector<StorageResult> StorageQueue::execute(Lane& lane, std::vector<Storage
     batch.erase(batch.begin());
     return result;
   }
-  if (!writes(lane)) return executor_.execute_reads(batch);
+  if (!writes(lane)) {
+    std::vector<StorageResult> results = executor_.execute_reads(batch);
+    if (!batch.empty() && &lane == &this->lane(storage::Lane::kReads) &&
+        std::ranges::any_of(results, is_large_read)) {
+      send_back_large(executor_, batch, results);
+    }
+    return results;
+  }
   std::vector<StorageResult> results = executor_.execute_writes(batch, sync_);
   if (!sync_) {
     if (!next_sync_)
@@ -312,7 +341,7 @@ Status StorageQueue::stop() {
 StorageQueue::Counters StorageQueue::counters() const {
   Counters counters;
   LaneCounters* const by_lane[] = {&counters.reads, &counters.writes, &counters.scans,
-                                   &counters.large_reads};
+                                   &counters.large_reads, &counters.huge_reads};
   for (size_t i = 0; i < lanes_.size(); ++i) {
     const std::lock_guard lock(lanes_[i].mutex);
     *by_lane[i] = lanes_[i].counters;

@@ -1,9 +1,9 @@
-// StorageQueue: carries storage requests from the event loop to four threads and the results back:
-// a lane each for reads, large reads and scans, and one for everything else. Each lane takes all
-// that waits as one batch, so the longer a sync takes, the more writes share the next one; the lane
-// of writes keeps their order, every request is answered exactly once, and requests and results are
-// bounded in bytes: the lanes of reads and scans wait until their results are taken. submit,
-// take_completed and stop are for the loop's thread (any one thread).
+// StorageQueue: carries storage requests from the event loop to five threads and the results back:
+// a lane each for three sizes of reads and for scans, and one for everything else. Each lane takes
+// all that waits as one batch, so the longer a sync takes, the more writes share the next one; the
+// lane of writes keeps their order, every request is answered exactly once, and requests and
+// results are bounded in bytes: the lanes of reads and scans wait until their results are taken.
+// submit, take_completed and stop are for the loop's thread (any one thread).
 #pragma once
 
 #include <array>
@@ -57,6 +57,7 @@ class StorageQueue {
   struct Counters {
     LaneCounters reads;
     LaneCounters large_reads;
+    LaneCounters huge_reads;
     LaneCounters scans;
     LaneCounters writes;
     uint64_t failed_syncs = 0;

@@ -150,7 +150,7 @@ pb::ReplicaStatus Replica::merge_local(uint64_t operation, uint64_t epoch, uint3
 pb::ReplicaStatus Replica::read_local(uint64_t operation, uint64_t epoch, uint32_t partition,
                                       ReadCommand command) {
   pb::ReplicaStatus status = check_stamp(epoch, partition);
-  if (status == pb::OK) status = check_room(false, is_large(command.key));
+  if (status == pb::OK) status = check_room(false, seen_bytes(command.key));
   if (status == pb::OK) {
     status =
         prepare_read(command.key, command.closed, {command.ballot, context_.self}, command.yields);
@@ -210,7 +210,7 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
   take_disk_room(command.record.size());
   // A small one may lose to a large one; the result tells.
   const bool brings_large = command.record.size() >= storage::kLargeRecordBytes;
-  const bool was_large = brings_large || is_large(command.key);
+  const bool was_large = brings_large || seen_bytes(command.key) > 0;
   if (brings_large || !was_large) context_.large_records.note(command.key, command.record.size());
   context_.submit(*this, cookie,
                   storage::MergeRecord{.partition = partition,
@@ -223,9 +223,10 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
 }
 
 void Replica::submit_read(Pending request, storage::ReadRecord read) {
-  request.is_large = read.is_large = is_large(read.key);
+  read.seen_bytes = seen_bytes(read.key);
+  request.lane = storage::read_lane(read.seen_bytes);
   if (request.summary) read.record_bytes_max = context_.config.summary_bytes_min;
-  if (!read.in_order) read_since_[read.is_large].push_back(context_.now.at);
+  if (!read.in_order) read_since_[std::to_underlying(request.lane)].push_back(context_.now.at);
   ++context_.metrics.replica_reads;
   context_.submit(*this, admit(std::move(request)), std::move(read));
 }
@@ -247,7 +248,7 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   ++context_.storage_waits;
   if (!request.local) asked_.erase(key_of(request));
   if (!request.is_merge && !request.is_page && request.ballot == 0) {
-    read_since_[request.is_large].pop_front();
+    read_since_[std::to_underlying(request.lane)].pop_front();
   }
 
   watch_disk(request, result.status);
@@ -286,14 +287,15 @@ void Replica::watch_disk(const Pending& request, const Status& status) {
 }
 
 void Replica::finish_read(Pending request, storage::StorageResult& result) {
+  const auto* seen = std::get_if<storage::ReadRecordResult>(&result.value);
+  if (seen != nullptr && (result.status.ok() || seen->left_out > 0)) {
+    const size_t bytes = std::min(seen->record.size() + seen->left_out, kRecordBytesMax);
+    if (storage::read_lane(bytes) != request.lane) context_.large_records.note(seen->key, bytes);
+  }
   if (!result.status.ok()) {
     return tell_read(request, {}, {.status = refusal_of(result.status), .epoch = own_epoch()});
   }
   auto& read = std::get<storage::ReadRecordResult>(result.value);
-  const size_t bytes = read.record.size() + read.left_out;
-  if ((bytes >= storage::kLargeRecordBytes) != request.is_large) {
-    context_.large_records.note(read.key, bytes);
-  }
   // A malformed one is the coordinator's to refuse.
   const auto record = storage::RecordView::parse(read.record).value_or(storage::RecordView());
   const uint64_t expires_at = record.expires_at();

@@ -172,8 +172,8 @@ class Replica final : public Part {
     bool is_of_client = false;  // a write, and no repair
     bool is_page = false;
     bool local = false;
-    bool summary = false;   // may leave out the value
-    bool is_large = false;  // the record that is read, as far as is known
+    bool summary = false;  // may leave out the value
+    storage::Lane lane{};  // by the size of the record that is read, as far as that is known
     Instant since{};
     uint64_t operation = 0;
     uint32_t partition = 0;
@@ -198,7 +198,7 @@ class Replica final : public Part {
   // Whether a request stamped with `epoch` may enter the partition's queue: OK, or the reason
   // against it.
   pb::ReplicaStatus check_stamp(uint64_t epoch, uint32_t partition) const;
-  pb::ReplicaStatus check_room(bool is_write, bool is_large = false) const;
+  pb::ReplicaStatus check_room(bool is_write, size_t read_bytes = 0) const;
   bool can_read() const { return !context_.is_doubtful && cleared_.may_read(); }
   // OK, or why a peer's request does not enter the queue; tells the hooks of a newer epoch.
   pb::ReplicaStatus check_peer(const Address& sender, uint64_t epoch, uint32_t partition,
@@ -206,7 +206,7 @@ class Replica final : public Part {
   static uint64_t key_of(const Pending& request);
   // The cookie for the storage queue.
   uint64_t admit(Pending request);
-  bool is_large(const std::string& key) const { return context_.large_records.bytes_of(key) > 0; }
+  size_t seen_bytes(const std::string& key) const { return context_.large_records.bytes_of(key); }
   // Closes as far as another replica, and promises the key to the ballot; OK, or why not now.
   pb::ReplicaStatus prepare_read(const std::string& key, uint64_t closed,
                                  const storage::Version& ballot, bool yields);
@@ -254,8 +254,8 @@ class Replica final : public Part {
   std::vector<Expired> expired_;
   // Peers' requests among them, by key_of(): one that is sent again meanwhile is not run again.
   std::unordered_set<uint64_t> asked_;
-  // When the reads among them came, by Pending::is_large; storage keeps their order.
-  std::array<std::deque<Instant>, 2> read_since_;
+  // When the reads among them came, by Pending::lane; storage keeps their order.
+  std::array<std::deque<Instant>, storage::kLanes> read_since_;
   std::array<uint32_t, 4096> writes_{};  // partitions beyond that share a counter
   std::string failing_disk_;             // the alarm about errors; empty: none
   Instant failed_at_;

@@ -1,5 +1,6 @@
 // Which requests a Replica takes, and what it answers to the others.
 #include <algorithm>
+#include <utility>
 
 #include "daemon/node/base/owners.h"
 #include "daemon/node/data/replica.h"
@@ -61,10 +62,11 @@ pb::ReplicaStatus Replica::check_stamp(uint64_t epoch, uint32_t partition) const
   return owns ? pb::OK : pb::NOT_OWNER;
 }
 
-pb::ReplicaStatus Replica::check_room(bool is_write, bool is_large) const {
+pb::ReplicaStatus Replica::check_room(bool is_write, size_t read_bytes) const {
   const bool has_room = pending_.size() < context_.config.replica_requests_max &&
                         pending_bytes_ < context_.config.replica_bytes_max;
-  const std::deque<Instant>& since = read_since_[is_large];
+  const std::deque<Instant>& since =
+      read_since_[std::to_underlying(storage::read_lane(read_bytes))];
   const bool is_late = !since.empty() && context_.now.at - since.front() > kReadWaitMax;
   return has_room && (is_write || (!is_late && can_read())) ? pb::OK : pb::BUSY;
 }
@@ -82,7 +84,7 @@ pb::ReplicaStatus Replica::check_peer(const Address& sender, uint64_t epoch, uin
     return pb::STORAGE_ERROR;
   }
   const pb::ReplicaStatus status = check_stamp(epoch, partition);
-  return status == pb::OK ? check_room(is_write, !is_write && is_large(key)) : status;
+  return status == pb::OK ? check_room(is_write, is_write ? 0 : seen_bytes(key)) : status;
 }
 
 pb::ReplicaStatus Replica::prepare_read(const std::string& key, uint64_t closed,

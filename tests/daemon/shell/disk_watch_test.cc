@@ -9,8 +9,8 @@ using node::DiskPace;
 using Counters = StorageQueue::Counters;
 
 TEST_CASE("disk watch: a disk is stuck when reads or writes hang, and sound a while after") {
-  for (const auto lane :
-       {&Counters::writes, &Counters::reads, &Counters::large_reads, &Counters::scans}) {
+  for (const auto lane : {&Counters::writes, &Counters::reads, &Counters::large_reads,
+                          &Counters::huge_reads, &Counters::scans}) {
     DiskWatch watch;
     Counters counters;
     const auto ticks = [&](int count, uint64_t batches_of_tick) {

@@ -227,6 +227,21 @@ TEST_CASE("replica: reads of records that were seen to be large hold up no other
     env.store("k", large);
     read_reply(env, read_from(env, 2, "k"));
   }
+  SUBCASE("by a read that storage has sent back") {
+    REQUIRE(lane_of_read("k", 6) == storage::Lane::kReads);
+    storage::StorageResult back{env.submitted.back().tag,
+                                {StatusCode::kBusy, ""},
+                                storage::ReadRecordResult{{}, large.size(), "k"}};
+    env.submitted.pop_back();
+    env.replica.on_storage_done(back.tag & ((uint64_t{1} << NodeContext::kCookieBits) - 1), back);
+    CHECK(only_reply(env, 2).read_reply().status() == pb::BUSY);
+  }
+  SUBCASE("nor do they wait for much larger ones") {
+    env.context.large_records.note("k", large.size());
+    env.context.large_records.note("huge", 16 << 20);
+    CHECK(lane_of_read("huge", 6) == storage::Lane::kHugeReads);
+    env.wait_ms(1001);
+  }
   CHECK(lane_of_read("k", 7) == storage::Lane::kLargeReads);
   env.wait_ms(1001);
   CHECK(lane_of_read("small", 8) == storage::Lane::kReads);
