@@ -168,6 +168,7 @@ TEST_CASE("twin: an old directory at the old address does not stop a member that
     story.start(kCopy);
     story.run_for(seconds(10));
     if (seed % 2 == 0) story.crash(2);
+    if (seed % 3 == 0) story.network().config().datagram_loss = 100'000;
     REQUIRE(heard(story.put(kCopy, "k", "new")) == "OK");
     story.start(kOriginal);
     story.run_for(seconds(30));
@@ -264,6 +265,42 @@ TEST_CASE("twin: a cluster of one finds its copy at the address that it was foun
   story.run_for(seconds(2));
   CHECK(story.node(0).running());
   CHECK_FALSE(story.node(1).running());
+}
+
+TEST_CASE("twin: a cluster of one that has moved stops a later start of its old directory") {
+  uint64_t seed = 0;
+  for (const int ms : {0, 20, 100, 500, 3000, 600'000}) {
+    CAPTURE(ms);
+    Cluster story(ClusterOptions{.seed = ++seed, .nodes = 1, .spares = 1, .replication = 1});
+    story.form();
+    story.crash(0);
+    story.copy_disk(0, 1);
+    story.start(1);
+    story.run_for(milliseconds(ms));
+    story.start(0);
+    story.run_for(seconds(2));
+    CHECK(story.node(0).running() != story.node(1).running());
+    if (ms >= 500) CHECK(story.node(1).running());
+  }
+}
+
+TEST_CASE("twin: a copy from when its daemon was alone does not stop the member of a cluster") {
+  Cluster story(ClusterOptions{.nodes = 1, .spares = 3});
+  story.form();
+  story.copy_disk(0, kCopy);
+  story.start(1);
+  story.start(2);
+  story.run_for(seconds(30));
+  REQUIRE(story.node(0).metrics().members_alive == 3);
+  story.crash(0);
+  story.network().cut(kCopy, 1);
+  story.network().cut(kCopy, 2);
+  story.start(kCopy);
+  story.run_for(seconds(10));
+  story.start(0);
+  story.run_for(seconds(2));
+  CHECK(story.node(0).running());
+  CHECK_FALSE(story.node(kCopy).running());
 }
 
 TEST_CASE("twin: a daemon that was killed and moved to another machine is a member there at once") {

@@ -87,6 +87,10 @@ FrameError read_payload(std::string_view payload, const Header& header, pb::Enve
   return FrameError::kNone;
 }
 
+bool is_twin_search(const pb::Envelope& message) {
+  return message.duplicate_identity().lone_epoch() != 0 && message.duplicate_identity().to() == 0;
+}
+
 }  // namespace
 
 const char* to_string(FrameError error) {
@@ -189,16 +193,21 @@ FrameError FrameReader::read_datagram(std::string_view bytes, uint64_t cluster_i
   Header header;
   size_t needed = 0;
   const FrameError error = inspect(bytes, cluster_id, header, needed);
+  if (error == FrameError::kCluster) {
+    bool is_search = false;
+    read_datagram(bytes, 0, [&](pb::Envelope& message) { is_search = is_twin_search(message); });
+    if (is_search) return FrameError::kNone;
+  }
   if (error != FrameError::kNone) return error;
   if (bytes.size() != needed) return FrameError::kMalformed;
   pb::Envelope envelope;
-  bool is_gossip = true;
+  bool is_allowed = true;
   const FrameError wrong =
       read_payload(bytes.substr(kFrameHeaderBytes), header, envelope, [&](pb::Envelope& message) {
-        is_gossip = is_gossip && message.has_gossip();
-        if (is_gossip) sink(message);
+        is_allowed = is_allowed && (message.has_gossip() || is_twin_search(message));
+        if (is_allowed) sink(message);
       });
-  return wrong == FrameError::kNone && !is_gossip ? FrameError::kMalformed : wrong;
+  return wrong == FrameError::kNone && !is_allowed ? FrameError::kMalformed : wrong;
 }
 
 }  // namespace torc::node

@@ -63,8 +63,9 @@ class FrameReader {
   // must be closed. `cluster_id` is this daemon's (0: none yet).
   FrameError feed(std::string_view bytes, uint64_t cluster_id, const Sink& sink);
 
-  // Reads one datagram: exactly one frame, holding gossip only. A datagram's sender address can be
-  // forged, so requests with large answers are accepted over streams only.
+  // Reads one datagram: exactly one frame, holding gossip or the search of a Twin. A datagram's
+  // sender address can be forged, so requests with large answers are accepted over streams only.
+  // A search from another cluster is dropped without an error: its sender expects no member here.
   static FrameError read_datagram(std::string_view bytes, uint64_t cluster_id, const Sink& sink);
 
   // Memory held for an incomplete frame; at most kKeptBytesMax when there is none.

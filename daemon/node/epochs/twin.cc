@@ -16,7 +16,24 @@ constexpr uint64_t kFreshUs = 1'000'000;
 
 void Twin::start() {
   since_ = context_.now.at;
-  if (has_moved()) say(context_.last_address_of(context_.self), 0);
+  if (!has_moved()) return;
+  say(context_.last_address_of(context_.self), 0);
+  if (is_alone()) context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
+}
+
+void Twin::search() {
+  if (!is_alone() || !has_moved()) return;
+  // As a datagram it does not disturb another cluster that has the address by now (base/frame.h).
+  pb::Envelope message = introduction();
+  context_.tick();  // no two datagrams have the same clock
+  context_.send(context_.last_address_of(context_.self), Channel::kDatagram, message);
+  context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
+}
+
+bool Twin::take_call() {
+  if (context_.now.at < call_at_) return false;
+  call_at_ = context_.now.at + kCallInterval;
+  return true;
 }
 
 void Twin::heard_of(const membership::MemberInfo& other) {
@@ -25,11 +42,9 @@ void Twin::heard_of(const membership::MemberInfo& other) {
     if (std::exchange(silent_, other.start) != other.start) contradictions_ = 0;
     ++contradictions_;
     if (gives_way_to(other)) return stop(other.peer);
-    timer_ = context_.deadlines.set(context_.now.at + kSilence, *this, 0);
+    timer_ = context_.deadlines.set(context_.now.at + kSilence, *this, kNoAnswer);
   }
-  if (context_.now.at < call_at_) return;
-  call_at_ = context_.now.at + kCallInterval;
-  say(other.peer, other.start);
+  if (take_call()) say(other.peer, other.start);
 }
 
 void Twin::on_message(const pb::Envelope& message) {
@@ -39,6 +54,11 @@ void Twin::on_message(const pb::Envelope& message) {
   // What was meant for an earlier process at this address is none of this one's.
   const bool is_for_another = word.to() != 0 && word.to() != own;
   if (word.start() == 0 || word.start() == own || is_for_another) return;
+  if (word.to() == 0 && word.lone_epoch() != 0) {
+    if (!take_call()) return;
+    // A copy from before the cluster changed stops, whatever its age.
+    if (word.lone_epoch() < context_.view->epoch()) beaten_ = word.start();
+  }
 
   if (word.to() != 0 && word.stops() == own) return stop(other);
   if (word.to() != 0 && word.stops() == word.start()) return stay(other);
@@ -62,7 +82,8 @@ void Twin::on_message(const pb::Envelope& message) {
   stay(other);
 }
 
-void Twin::on_deadline(uint64_t /*cookie*/) {
+void Twin::on_deadline(uint64_t cookie) {
+  if (cookie == kSearch) return search();
   timer_ = 0;
   context_.gossip->outbid(context_.now.at);
 }
@@ -84,19 +105,26 @@ bool Twin::is_second_to(const membership::MemberInfo& other) const {
 }
 
 bool Twin::is_confirmed() const {
-  return !context_.is_doubtful && context_.view->topology().body().members_size() > 1;
+  return !context_.is_doubtful && !is_alone();
 }
 
-void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t heard_us) {
+pb::Envelope Twin::introduction() const {
   pb::Envelope message;
   pb::DuplicateIdentity& word = *message.mutable_duplicate_identity();
   word.set_start(context_.gossip->self().start);
-  word.set_to(to);
   word.set_age_us(age_us());
   word.set_asleep_until_us(asleep_until_us_);
   word.set_is_confirmed(is_confirmed());
-  word.set_heard_us(heard_us);
   word.set_has_lost_writes(context_.has_lost_writes);
+  if (is_alone()) word.set_lone_epoch(context_.view->epoch());
+  return message;
+}
+
+void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t heard_us) {
+  pb::Envelope message = introduction();
+  pb::DuplicateIdentity& word = *message.mutable_duplicate_identity();
+  word.set_to(to);
+  word.set_heard_us(heard_us);
   word.set_stops(stops);
   context_.send(address, Channel::kStream, message);
 }

@@ -13,6 +13,7 @@ namespace torc::node {
 class Twin final : public Part {
  public:
   static constexpr Duration kCallInterval = std::chrono::milliseconds(200);
+  static constexpr Duration kSearchInterval = std::chrono::milliseconds(500);
   // A process that has said nothing for so long is gone.
   static constexpr Duration kSilence = std::chrono::seconds(1);
 
@@ -27,8 +28,9 @@ class Twin final : public Part {
 
   explicit Twin(NodeContext& context) : context_(context) {}
 
-  // This daemon begins to gossip. If it last served at another address, it calls there: in a
-  // cluster of one nobody else could tell. REQUIRES, as all below: the view and gossip are set.
+  // This daemon begins to gossip. If it last served at another address, it calls there; again
+  // and again in a cluster of one, where nobody else could tell. REQUIRES, as all below: the view
+  // and gossip are set.
   void start();
   // The Node has just had its first input after kPauseMin or more.
   void on_pause() { asleep_until_us_ = context_.gossip != nullptr ? age_us() : 0; }
@@ -36,7 +38,7 @@ class Twin final : public Part {
   void heard_of(const membership::MemberInfo& other);
   // A message in this daemon's own name.
   void on_message(const pb::Envelope& message);
-  void on_deadline(uint64_t cookie) override;  // nobody answered
+  void on_deadline(uint64_t cookie) override;
   // Another process may run under this id, and what others say of this daemon may be about that
   // one.
   bool is_contested() const { return context_.now.at < contested_until_; }
@@ -49,6 +51,12 @@ class Twin final : public Part {
   bool may_be_copy() const { return has_moved() && !has_won_; }
 
  private:
+  enum Cookie : uint64_t { kNoAnswer, kSearch };
+
+  void search();
+  // True once in kCallInterval: a forged datagram can ask for a call.
+  bool take_call();
+  pb::Envelope introduction() const;
   void say(const Address& address, uint64_t to, uint64_t stops = 0, uint64_t heard_us = 0);
   void stay(const Address& other);
   void stop(const Address& other);
@@ -56,6 +64,7 @@ class Twin final : public Part {
   bool gives_way_to(const membership::MemberInfo& other) const;
   // By their addresses, or else their starts; true for exactly one of the two.
   bool is_second_to(const membership::MemberInfo& other) const;
+  bool is_alone() const { return context_.view->topology().body().members_size() == 1; }
   bool is_confirmed() const;  // by other members
   // Never 0.
   uint64_t age_us() const { return static_cast<uint64_t>((context_.now.at - since_).count()) + 1; }

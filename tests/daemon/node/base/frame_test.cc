@@ -267,5 +267,22 @@ TEST_CASE("frame: the largest gossip packet fits a datagram, with all that its e
   CHECK(bytes.size() <= kDatagramBytesMax);
 }
 
+TEST_CASE("frame: the search for a twin is a datagram, and no error in another cluster") {
+  pb::Envelope search;
+  search.mutable_duplicate_identity()->set_lone_epoch(1);
+  size_t messages = 0;
+  const auto read_in = [&](uint64_t cluster) {
+    return FrameReader::read_datagram(framed({search}), cluster,
+                                      [&](pb::Envelope&) { ++messages; });
+  };
+  CHECK(read_in(kCluster) == FrameError::kNone);
+  CHECK(messages == 1);
+  CHECK(read_in(kCluster + 1) == FrameError::kNone);
+  search.mutable_duplicate_identity()->set_to(7);  // this one could stop a daemon
+  CHECK(read_in(kCluster) == FrameError::kMalformed);
+  CHECK(read_in(kCluster + 1) == FrameError::kCluster);
+  CHECK(messages == 1);
+}
+
 }  // namespace
 }  // namespace torc::node::frame_test
