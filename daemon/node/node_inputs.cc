@@ -19,6 +19,16 @@ bool answers_handoff(const pb::Envelope& message) {
   return message.has_merge_reply() && message.merge_reply().epoch() == 0;
 }
 
+bool is_in_doubt(const pb::Envelope& message) {
+  return message.disk_start() != 0 && message.disk_mark() == 0;
+}
+
+// A copy that advertises the address of its original hears no answers, and stays in doubt.
+bool is_of_unheard_start(const NodeContext& context, const pb::Envelope& message) {
+  const auto* const heard = is_in_doubt(message) ? context.heard_of({message.from()}) : nullptr;
+  return heard != nullptr && heard->start != 0 && heard->start != message.disk_start();
+}
+
 }  // namespace
 
 void Node::Impl::on_peer_message(pb::Envelope& message) {
@@ -59,15 +69,9 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   const bool is_gossip = message.has_gossip() || message.has_push_pull();
   const bool is_elsewhere = context_.is_elsewhere(from, Address::from_bytes(message.sender()));
   if (is_elsewhere && !is_gossip && !message.has_join()) return;
-  if (!is_elsewhere) {
-    disk_doubt_.note_mark(message);
-    const bool is_doubtful = message.disk_start() != 0 && message.disk_mark() == 0;
-    // A copy that advertises the address of its original hears no answers, and stays in doubt.
-    const auto* const heard = is_doubtful ? context_.heard_of(from) : nullptr;
-    const bool is_of_other_start =
-        heard != nullptr && heard->start != 0 && heard->start != message.disk_start();
-    if (!is_of_other_start && service_.on_doubt(from, is_doubtful)) repairer_.on_doubt_changed();
-  }
+  if (!is_elsewhere) disk_doubt_.note_mark(message);
+  const bool tells_health = !is_elsewhere && !is_of_unheard_start(context_, message);
+  if (tells_health && service_.on_doubt(from, is_in_doubt(message))) repairer_.on_doubt_changed();
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
   if (context_.liveness_of(from) == membership::Liveness::kDead) redialer_.redial(from);
   if (disk_doubt_.is_unjudged(message) && relies_on_disk(message)) {
@@ -95,7 +99,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kPageReply:
       return coordinator_.on_page_reply(message);
     case Message::kGossip: {
-      service_.on_gossip(message);
+      if (tells_health) service_.on_gossip(message);
       streams_.on_gossip(message);
       repairer_.on_gossip(message);
       // By a stream it may be late, so it tells no clock.
@@ -150,7 +154,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kPlanAnswer:
       return changes_.on_answer(message);
     case Message::kDiskQuestion:
-      service_.on_damage(from, message.disk_question().unreadable());
+      if (tells_health) service_.on_damage(from, message.disk_question().unreadable());
       return disk_doubt_.on_message(message);
     case Message::kDiskAnswer:
       return disk_doubt_.on_message(message);

@@ -351,8 +351,13 @@ TEST_CASE("node: a copy that advertises the address of its original does not put
   message.clear_message();
   message.set_disk_mark(0);  // in doubt
   message.set_disk_start(start + 2);
+  message.mutable_disk_question()->set_is_doubtful(true);
+  message.mutable_disk_question()->set_unreadable("\xff");
   n1.on_peer_message(message, cluster.now());
   CHECK(n1.metrics().failures_survived == 1);
+  cluster.run(seconds(2));
+  CHECK(n1.metrics().failures_survived == 1);
+  message.clear_message();
   message.set_disk_start(start);
   n1.on_peer_message(message, cluster.now());
   CHECK(n1.metrics().failures_survived == 0);
