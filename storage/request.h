@@ -34,11 +34,15 @@ struct ReadRecord {
   size_t record_bytes_max = std::numeric_limits<size_t>::max();
   size_t seen_bytes = 0;  // of the record, if it was large when it was last seen
 };
-// With kBusy and `left_out` above 0: the record seems to have so many bytes, and was not read.
 struct ReadRecordResult {
   std::string record;   // encoded (record.h); empty = absent
   size_t left_out = 0;  // bytes of the value, which are missing at the end of `record`
   std::string key{};    // taken from the request
+};
+// With kBusy: the record was not read, since it belongs in a lane of large ones.
+struct RecordSeemsLarge {
+  std::string key;
+  size_t bytes = 0;  // an estimate; at least kLargeRecordBytes
 };
 
 // Why a record is written here.
@@ -226,11 +230,11 @@ struct StorageRequest {
 
 struct StorageResult {
   uint64_t tag = 0;
-  Status status;  // when not ok, the value below is meaningless, but see ReadRecordResult
+  Status status;  // when not ok, the value below is meaningless, except RecordSeemsLarge
   std::variant<ReadRecordResult, MergeRecordResult, ReadPageResult, ReadMetaResult, WriteMetaResult,
                ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult, ReadBlockResult,
                StoreBlockResult, DropPartitionsResult, ReadDigestResult, PurgeRecordsResult,
-               BackupList>
+               BackupList, RecordSeemsLarge>
       value;
   // The disk mark: how many batches this store had made durable. It only grows, unless the disk
   // goes back in time. 0 from requests that move whole partitions.

@@ -16,7 +16,7 @@ constexpr size_t kFrameBytes = 48 * kMib;
 
 }  // namespace
 
-// The shares are hundredths, at most 92 together: the program, its threads and what malloc keeps
+// The shares are hundredths, at most 94 together: the program, its threads and what malloc keeps
 // take the rest. Not all are used at once, since a value goes from one to the next.
 size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& store) {
   assert(bytes >= kMemoryMibMin * kMib);
@@ -30,7 +30,7 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   loop.node.operation_bytes_max = share(8);
   loop.node.replica_bytes_max = share(4);
 
-  loop.storage.queue_bytes_max = share(2);  // of each of the four lanes
+  loop.storage.queue_bytes_max = share(2);  // of each of the five lanes
   // More would not make reads faster, but turns of the loop longer.
   loop.storage.completed_bytes_max = std::min(loop.storage.completed_bytes_max, share(2));
 

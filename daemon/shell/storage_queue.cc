@@ -48,6 +48,8 @@ size_t bytes_of(const StorageResult& result) {
     for (const auto& [key, record] : page->keys) bytes += key.size() + record.size();
   } else if (const auto* scanned = std::get_if<storage::ReadBlockResult>(&result.value)) {
     bytes += scanned->block.size();
+  } else if (const auto* large = std::get_if<storage::RecordSeemsLarge>(&result.value)) {
+    bytes += large->key.size();
   }
   return bytes;
 }
@@ -55,6 +57,10 @@ size_t bytes_of(const StorageResult& result) {
 bool is_large_read(const StorageResult& result) {
   const auto* read = std::get_if<storage::ReadRecordResult>(&result.value);
   return read != nullptr && read->record.size() + read->left_out >= storage::kLargeRecordBytes;
+}
+
+bool is_sent_back(const StorageResult& result) {
+  return std::holds_alternative<storage::RecordSeemsLarge>(result.value);
 }
 
 // After a start no sizes are known, so large reads come among the small ones. Those that seem large
@@ -69,7 +75,7 @@ void send_back_large(const storage::BatchExecutor& executor, std::vector<Storage
     results.push_back(
         {request.tag,
          {StatusCode::kBusy, "the record seems large"},
-         storage::ReadRecordResult{{}, std::max(bytes, storage::kLargeRecordBytes), read->key}});
+         storage::RecordSeemsLarge{read->key, std::max(bytes, storage::kLargeRecordBytes)}});
     return true;
   });
 }
@@ -174,11 +180,12 @@ void StorageQueue::run(Lane& lane) {
       std::vector<StorageResult> results = execute(lane, batch);
       const auto took = std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began);
       const size_t size = results.size();
+      const auto sent_back = static_cast<size_t>(std::ranges::count_if(results, is_sent_back));
       {
         const std::lock_guard lock(lane.mutex);
         if (batch.empty()) lane.queued_bytes -= std::exchange(bytes, 0);
         lane.counters.queued -= size;
-        lane.counters.requests += size;
+        lane.counters.requests += size - sent_back;
         lane.counters.batches += 1;
         lane.counters.has_failed = std::ranges::all_of(results, is_disk_failure);
         if (writes(lane)) write_batches_.add(static_cast<uint64_t>(took.count()), 1);

@@ -287,15 +287,15 @@ void Replica::watch_disk(const Pending& request, const Status& status) {
 }
 
 void Replica::finish_read(Pending request, storage::StorageResult& result) {
-  const auto* seen = std::get_if<storage::ReadRecordResult>(&result.value);
-  if (seen != nullptr && (result.status.ok() || seen->left_out > 0)) {
-    const size_t bytes = std::min(seen->record.size() + seen->left_out, kRecordBytesMax);
-    if (storage::read_lane(bytes) != request.lane) context_.large_records.note(seen->key, bytes);
-  }
   if (!result.status.ok()) {
+    const auto* large = std::get_if<storage::RecordSeemsLarge>(&result.value);
+    if (large != nullptr && seen_bytes(large->key) == 0)
+      context_.large_records.note(large->key, std::min(large->bytes, kRecordBytesMax));
     return tell_read(request, {}, {.status = refusal_of(result.status), .epoch = own_epoch()});
   }
   auto& read = std::get<storage::ReadRecordResult>(result.value);
+  const size_t bytes = read.record.size() + read.left_out;
+  if (storage::read_lane(bytes) != request.lane) context_.large_records.note(read.key, bytes);
   // A malformed one is the coordinator's to refuse.
   const auto record = storage::RecordView::parse(read.record).value_or(storage::RecordView());
   const uint64_t expires_at = record.expires_at();

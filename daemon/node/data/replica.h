@@ -254,7 +254,8 @@ class Replica final : public Part {
   std::vector<Expired> expired_;
   // Peers' requests among them, by key_of(): one that is sent again meanwhile is not run again.
   std::unordered_set<uint64_t> asked_;
-  // When the reads among them came, by Pending::lane; storage keeps their order.
+  // When the reads among them came, by Pending::lane. Each answer takes out the oldest, so the
+  // wait seems shorter while some overtake others: those from the cache, and those sent back.
   std::array<std::deque<Instant>, storage::kLanes> read_since_;
   std::array<uint32_t, 4096> writes_{};  // partitions beyond that share a counter
   std::string failing_disk_;             // the alarm about errors; empty: none

@@ -43,9 +43,10 @@ TEST_CASE(
     if (result.status.ok()) continue;
     ++sent_back;
     CHECK(result.tag < kLarge);
-    CHECK(std::get<storage::ReadRecordResult>(result.value).left_out >= storage::kLargeRecordBytes);
+    CHECK(std::get<storage::RecordSeemsLarge>(result.value).bytes >= storage::kLargeRecordBytes);
   }
   CHECK(sent_back >= kLarge / 2);
+  CHECK(queue.counters().reads.requests == results.size() - sent_back);
 }
 
 }  // namespace

@@ -229,9 +229,14 @@ TEST_CASE("replica: reads of records that were seen to be large hold up no other
   }
   SUBCASE("by a read that storage has sent back") {
     REQUIRE(lane_of_read("k", 6) == storage::Lane::kReads);
+    size_t estimate = large.size();
+    SUBCASE("and that was not known") {}
+    SUBCASE("whose estimate does not replace a known size") {
+      env.context.large_records.note("k", std::exchange(estimate, 16 << 20));
+    }
     storage::StorageResult back{env.submitted.back().tag,
                                 {StatusCode::kBusy, ""},
-                                storage::ReadRecordResult{{}, large.size(), "k"}};
+                                storage::RecordSeemsLarge{"k", estimate}};
     env.submitted.pop_back();
     env.replica.on_storage_done(back.tag & ((uint64_t{1} << NodeContext::kCookieBits) - 1), back);
     CHECK(only_reply(env, 2).read_reply().status() == pb::BUSY);
