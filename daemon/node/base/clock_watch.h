@@ -68,8 +68,8 @@ class ClockWatch final : public Part {
   // had reached before, and goes on from there if that clock is behind it.
   static constexpr int64_t kClocksAgreeMs = 1000;
   static constexpr Duration kPatience = std::chrono::seconds(3);
-  // Likewise if that clock is further ahead than this, a slow reboot: it may be wrong as well, and
-  // a key that it has ended is gone for good.
+  // The guess also goes on from the old time if that clock is ahead by more than this, which a slow
+  // reboot takes. The clock may be wrong, and a key that has expired by it is gone for good.
   static constexpr int64_t kGuessStepMsMax = 300'000;
   // After so long without a time that keys may expire by, an alarm says so.
   static constexpr Duration kSilenceMax = std::chrono::seconds(10);

@@ -139,7 +139,7 @@ class NodeContext {
   DiskMark disk_mark{};
   // Partitions of which this daemon could not read something when it last tried.
   PartitionSet unreadable{};
-  // The store is, also if all records can still be read. Set by StatusDesk.
+  // The store is damaged, also if all records can still be read. Set by StatusDesk.
   bool is_damaged = false;
   // An operator has given up what cannot be read: copies from here leave it out. Set by DiskDoubt.
   bool skips_damage = false;

@@ -1,7 +1,8 @@
 #include "daemon/node/base/text.h"
-#include "membership/node_id.h"
 
 #include <algorithm>
+
+#include "membership/node_id.h"
 
 namespace torc::node {
 namespace {

@@ -55,7 +55,7 @@ struct Availability {
   // Names of members that run, and refuse reads or values.
   std::vector<std::string> in_doubt{};  // all reads
   std::vector<std::string> unable_to_read{};
-  std::vector<std::string> damaged{};  // none yet
+  std::vector<std::string> damaged{};  // these refuse nothing yet, but may after a restart
   std::vector<std::string> without_room{};
   std::vector<std::string> stuck{};
   std::vector<std::string> time_unknown{};

@@ -1,9 +1,10 @@
 #include "daemon/node/operators/info_text.h"
-#include "daemon/node/base/text.h"
 
 #include <algorithm>
 #include <string_view>
 #include <type_traits>
+
+#include "daemon/node/base/text.h"
 
 namespace torc::node {
 namespace {

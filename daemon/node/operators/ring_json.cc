@@ -1,8 +1,9 @@
 #include "daemon/node/operators/ring_json.h"
-#include "daemon/node/base/text.h"
 
 #include <cassert>
 #include <nlohmann/json.hpp>
+
+#include "daemon/node/base/text.h"
 
 namespace torc::node {
 namespace {
