@@ -115,6 +115,27 @@ TEST_CASE("twin: two starts of about the same age do not both stop") {
   }
 }
 
+TEST_CASE("twin: a copy that has run longer, but never served, does not stop one that has") {
+  for (uint64_t seed = 1; seed <= 120; ++seed) {
+    CAPTURE(seed);
+    CopyStory story(seed);
+    story.crash(2);  // so nobody could give the one that is left what it lacks
+    story.run_for(seconds(30));
+    story.crash(kOriginal);
+    story.copy_disk(kOriginal, kCopy);
+    const bool is_cut_off = seed % 4 == 0;
+    if (is_cut_off) story.isolate(kCopy);
+    story.start(kCopy);
+    story.run_for(milliseconds(seed * 6));
+    story.start(kOriginal);
+    REQUIRE(story.run_until([&] { return heard(story.put(0, "k", "v")) == "OK"; }, seconds(20)));
+    story.heal_network();
+    story.run_for(seconds(20));
+    CHECK(story.running() == 1);
+    CHECK(heard(story.get(0, "k")) == "v");
+  }
+}
+
 TEST_CASE("twin: an old copy that knows what it lacks gives way to the original") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);

@@ -1,6 +1,8 @@
 #include "daemon/node/epochs/twin.h"
 
+#include <algorithm>
 #include <string>
+#include <tuple>
 #include <utility>
 
 namespace torc::node {
@@ -11,6 +13,13 @@ std::string words_of(const Address& other) {
 }
 
 constexpr uint64_t kFreshUs = 1'000'000;
+
+// The greater claim stays. One that members have confirmed may hold writes that the other lacks. Of
+// two such, either may have served during a pause of the other.
+auto claim_of(const pb::DuplicateIdentity& word) {
+  return std::tuple(!word.has_lost_writes(), word.is_confirmed(),
+                    word.age_us() - (word.is_confirmed() ? word.asleep_until_us() : 0));
+}
 
 }  // namespace
 
@@ -61,25 +70,20 @@ void Twin::on_message(const pb::Envelope& message) {
   }
 
   if (word.to() != 0 && word.stops() == own) return stop(other);
-  if (word.to() != 0 && word.stops() == word.start()) return stay(other);
+  if (word.to() != 0 && word.stops() == word.start()) return stay(other, word.start());
   // Of two that are about as old, a second comparison could stop the other one as well.
   if (word.start() == beaten_) return say(other, beaten_, beaten_);
+  // One that has said that it is not confirmed must not begin to serve, and then be told to stop.
+  contested_until_ = std::max(contested_until_, context_.now.at + kSilence);
   // Ages are compared only when an answer shows that the other lives, and that neither was paused.
   const bool is_answer = word.heard_us() != 0 && age_us() - word.heard_us() <= kFreshUs;
   if (word.to() == 0 || word.start() > own || !is_answer) {
     return say(other, word.start(), 0, word.age_us());
   }
-  // A pause counts only if the other one may have served meanwhile.
-  const uint64_t own_us = age_us() - (word.is_confirmed() ? asleep_until_us_ : 0);
-  const uint64_t other_us = word.age_us() - (is_confirmed() ? word.asleep_until_us() : 0);
-  // One that lacks writes counts as the younger, whatever its age.
-  const bool is_younger = word.has_lost_writes() == context_.has_lost_writes
-                              ? other_us > own_us
-                              : context_.has_lost_writes;
-  say(other, word.start(), is_younger ? own : word.start());
-  if (is_younger) return stop(other);
-  beaten_ = word.start();
-  stay(other);
+  const bool loses = claim_of(word) > claim_of(introduction().duplicate_identity());
+  say(other, word.start(), loses ? own : word.start());
+  if (loses) return stop(other);
+  stay(other, word.start());
 }
 
 void Twin::on_deadline(uint64_t cookie) {
@@ -129,7 +133,8 @@ void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t hea
   context_.send(address, Channel::kStream, message);
 }
 
-void Twin::stay(const Address& other) {
+void Twin::stay(const Address& other, uint64_t start) {
+  beaten_ = start;
   has_won_ = true;
   contradictions_ = 0;
   contested_until_ = {};

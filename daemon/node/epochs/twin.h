@@ -1,6 +1,6 @@
 // Twin: another live process with this daemon's node id, as when a data directory was copied and
-// both copies run. The one that has run for longer without a pause stays, since the other may have
-// served during a pause. The one whose start has the greater number compares, so that exactly one
+// both copies run. The one whose disk the members have confirmed stays, or else the one that has
+// run for longer. The one whose start has the greater number compares, so that exactly one
 // is left. Two that hear of each other only through others cannot compare; then one that has
 // started on an old disk stops, or else the one that is not at the address which the topology
 // records. Driven by its Node.
@@ -58,7 +58,7 @@ class Twin final : public Part {
   bool take_call();
   pb::Envelope introduction() const;
   void say(const Address& address, uint64_t to, uint64_t stops = 0, uint64_t heard_us = 0);
-  void stay(const Address& other);
+  void stay(const Address& other, uint64_t start);
   void stop(const Address& other);
   // Of two that cannot reach each other.
   bool gives_way_to(const membership::MemberInfo& other) const;

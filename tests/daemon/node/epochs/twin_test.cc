@@ -31,6 +31,7 @@ struct TwinBench : Bench {
     word.set_age_us(static_cast<uint64_t>(age.count()));
     word.set_heard_us(static_cast<uint64_t>((seconds(10) - ago).count()) + 1);
     word.set_stops(stops);
+    word.set_is_confirmed(is_other_confirmed);
     twin.on_message(message);
   }
   // What the twin was told last.
@@ -41,6 +42,7 @@ struct TwinBench : Bench {
     return sent.back().message.duplicate_identity();
   }
 
+  bool is_other_confirmed = true;
   TopologyKeeper keeper{context};
   Twin twin{context};
   GossipLink link{context, keeper, twin};
@@ -120,9 +122,19 @@ TEST_CASE("twin: one that is heard of is called, and outbid when it does not ans
 
 TEST_CASE("twin: a pause does not make it give way to a copy that no member has confirmed") {
   TwinBench bench;
+  bench.is_other_confirmed = false;
   bench.twin.on_pause();
   bench.hear(bench.own() - 1, bench.own(), seconds(1));
   CHECK(bench.told().stops() == bench.own() - 1);
+}
+
+TEST_CASE("twin: one that waits for the verdict is contested, so that it does not begin to serve") {
+  TwinBench bench;
+  const uint64_t own = bench.own();
+  bench.hear(own + 1, own, seconds(9));
+  CHECK(bench.twin.is_contested());
+  bench.hear(own + 1, own, seconds(9), own + 1);
+  CHECK_FALSE(bench.twin.is_contested());
 }
 
 }  // namespace
