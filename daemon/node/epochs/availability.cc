@@ -68,6 +68,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     bool has_room = true;
     bool is_on_time = true;
     bool is_ahead = true;
+    bool has_odd_disk = false;  // one that is full or stuck
+    bool has_odd_time = false;
     std::set<NodeId> missing;  // an owner may be an old and a new one
     // While its data moves, a partition needs majorities of both its old and its new owners.
     for (const auto owners : {view.owners(partition), view.next_owners(partition)}) {
@@ -86,8 +88,13 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         const bool reads = !member->second->reads.contains(partition);
         read += reads;
         sound += reads && !member->second->is_damaged;
-        roomy += !member->second->values && member->second->pace != DiskPace::kStuck;
+        const bool is_stuck = member->second->pace == DiskPace::kStuck;
+        const bool takes_values = !member->second->values && !is_stuck;
+        has_odd_disk |= !takes_values;
+        roomy += takes_values && !in_doubt.contains(owner);
         const Time time = member->second->time;
+        has_odd_time |= time == Time::kAhead || time == Time::kUnknown;
+        if (!reads || is_stuck) continue;  // to decide, an owner reads the key and stores its floor
         on_time += time == Time::kRight || time == Time::kUntold;
         ahead += time == Time::kAhead || time == Time::kUntold;
       }
@@ -104,9 +111,9 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     }
     result.copies_missing += missing.size();
     result.unavailable += !is_read;
-    result.full += has_majority && !has_room;
+    result.full += has_majority && has_odd_disk && !has_room;
     // Old and new owners must agree with each other, too.
-    result.without_time += has_majority && !is_on_time && !is_ahead;
+    result.without_time += has_majority && has_odd_time && !is_on_time && !is_ahead;
     if (has_majority && !is_read) result.unreadable.push_back(partition);
   }
   return result;

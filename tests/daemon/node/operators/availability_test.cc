@@ -156,5 +156,25 @@ TEST_CASE("availability: keys with a lifetime need a majority that agrees on the
   CHECK(status()["partitions_without_time"] == 0);
 }
 
+TEST_CASE("availability: different faults of two owners add up") {
+  const auto view = joined(*founded(), {2, 3});
+  const auto with = [&](const Refusals& of_n2, const Refusals& of_n3) {
+    return availability_of(*view, [](NodeId) { return true; },
+                           {{id_of(2), of_n2}, {id_of(3), of_n3}});
+  };
+  const Refusals stuck{.pace = DiskPace::kStuck};
+  const Refusals in_doubt{.reads = all_partitions(*view)};
+  for (const auto time : {Refusals::Time::kUnknown, Refusals::Time::kAhead}) {
+    CHECK(with(stuck, {.time = time}).without_time == view->partitions());
+    CHECK(with(in_doubt, {.time = time}).without_time == view->partitions());
+    CHECK(with({.reads = set_of(*view, {7})}, {.time = time}).without_time == 1);
+  }
+  CHECK(with(in_doubt, stuck).full == view->partitions());
+  CHECK(with(in_doubt, {.values = true}).full == view->partitions());
+  // A fault that nobody has is not named.
+  CHECK(with(in_doubt, in_doubt).full == 0);
+  CHECK(with(in_doubt, stuck).without_time == 0);
+}
+
 }  // namespace
 }  // namespace torc::node::availability_test
