@@ -17,6 +17,8 @@ namespace {
 constexpr size_t kReadBytesMax = 64 * 1024;
 // When the turn has no time left: enough to get in line, and little for thousands of clients.
 constexpr size_t kLateReadBytesMax = 4 * 1024;
+// To send more to a client that has asked for still more takes as long as many commands.
+constexpr size_t kQuickAnswerBytesMax = 16 * 1024;
 // The most bytes kept from a client that does not read its answers yet.
 constexpr size_t kInputBytesMax = 64 * 1024 * 1024;
 // Until the client has held up an answer for so long, it may be reading it: then only so many.
@@ -259,7 +261,9 @@ void ClientConnection::note_unfinished() {
   }
 }
 
-bool ClientConnection::has_backlog() const {
+bool ClientConnection::has_backlog() {
+  const bool has_asked_more = running_ > 0 || session_.input_bytes() > 0;
+  if (has_asked_more && answer_bytes() >= kQuickAnswerBytesMax) return true;
   if (!paused_ || session_.missing_bytes() > 0) return false;
   return session_.is_behind() || (!has_one_command_ && session_.input_bytes() >= kLateReadBytesMax);
 }

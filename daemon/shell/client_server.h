@@ -189,7 +189,7 @@ class ClientServer : private ClientConnection::Owner {
   uint64_t refusals_second_ = 0;  // of the loop's time
   uint64_t refusals_ = 0;         // in it
   // Clients to flush. Those with many commands left have a line of their own, so that thousands of
-  // them keep no other client waiting.
+  // them keep no client with a single command waiting.
   std::vector<uint32_t> dirty_;
   std::vector<uint32_t> busy_line_;
   std::vector<uint32_t> flushing_;  // keeps its capacity between turns

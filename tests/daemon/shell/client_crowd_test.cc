@@ -82,7 +82,7 @@ TEST_CASE("client crowd: commands that arrive together do not all run in one tur
 
 // Each request takes longer than a turn may, so each has a turn of its own.
 struct SlowDaemon : Daemon {
-  explicit SlowDaemon(size_t count) {
+  explicit SlowDaemon(size_t count, const ClientLimits& limits = {}) : Daemon(limits) {
     for (size_t i = 0; i < count; ++i) clients.emplace_back(*this);
     REQUIRE(run_until([&] { return server->stats().connected == count; }));
     on_each_command = [this] {
@@ -118,6 +118,21 @@ TEST_CASE("client crowd: ... nor for all pipelines that are short in bytes") {
   daemon.clients.back().write("PING\r\n");
   REQUIRE(daemon.run_until([&] { return daemon.clients.back().received == "+PONG\r\n"; }));
   CHECK(daemon.turns < 15);
+}
+
+TEST_CASE("client crowd: ... nor for all pipelines that have large answers") {
+  SlowDaemon daemon(61, {.running_crowded = 1});
+  Client& other = daemon.clients.back();
+  other.write(set_command("k", std::string(60'000, 'v')));
+  REQUIRE(daemon.run_until([&] { return other.received == "+OK\r\n"; }));
+  daemon.answering = false;
+  for (int i = 0; i < 60; ++i) daemon.clients[i].write("GET k\r\nGET k\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() == 60; }));
+  daemon.answering = true;
+  daemon.turns = 0;
+  other.write("PING\r\n");
+  REQUIRE(daemon.run_until([&] { return other.received.ends_with("+PONG\r\n"); }));
+  CHECK(daemon.turns < 30);
 }
 
 TEST_CASE("client crowd: short commands with long answers run in turns") {
