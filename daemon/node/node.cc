@@ -8,7 +8,6 @@
 namespace torc::node {
 
 void Node::Impl::wake(Duration slept) {
-  if (slept >= Twin::kPauseMin) twin_.on_pause();
   if (!is_member()) return;
   expiry_clock_.on_sleep(slept);
   clock_watch_.on_sleep(slept);

@@ -256,7 +256,7 @@ TEST_CASE("twin: a daemon that was away while a copy served for it is not counte
     story.run_for(seconds(6));
     CHECK(old == 0);
     CHECK(story.running() == 1);
-    if (is_frozen) CHECK(story.node(kCopy).running());
+    CHECK(story.node(kCopy).running());
   }
 }
 
@@ -302,6 +302,26 @@ TEST_CASE("twin: a cluster of one that has moved stops a later start of its old 
     story.run_for(seconds(2));
     CHECK(story.node(0).running() != story.node(1).running());
     if (ms >= 500) CHECK(story.node(1).running());
+  }
+}
+
+TEST_CASE("twin: a cluster of one searches all of its former addresses, also after a restart") {
+  Cluster story(ClusterOptions{.nodes = 1, .spares = 2, .replication = 1});
+  story.form();
+  for (const size_t from : {0, 1}) {
+    story.crash(from);
+    story.copy_disk(from, from + 1);
+    story.start(from + 1);
+    story.run_for(seconds(2));
+  }
+  story.crash(2);
+  story.start(2);
+  story.run_for(seconds(2));
+  for (const size_t old : {0, 1}) {
+    story.start(old);
+    story.run_for(seconds(2));
+    CHECK_FALSE(story.node(old).running());
+    CHECK(story.node(2).running());
   }
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "daemon/node/base/context.h"
+#include "daemon/node/epochs/identity.pb.h"
 #include "daemon/node/epochs/twin.h"
 
 namespace torc::node {
@@ -18,9 +19,10 @@ class AddressBook final : public Part {
  public:
   static constexpr std::string_view kName = "addresses";  // pb::Addresses
   static constexpr Duration kInterval = std::chrono::milliseconds(250);
+  static constexpr size_t kFormerMax = 8;
 
   // In `config` it moves the addresses that members have left from `join` to `left`.
-  AddressBook(NodeContext& context, const Twin& twin, NodeConfig& config)
+  AddressBook(NodeContext& context, Twin& twin, NodeConfig& config)
       : context_(context), twin_(twin), config_(config) {}
 
   // Sets NodeContext::last_met from what was stored last, unless this daemon is at its address in
@@ -30,11 +32,13 @@ class AddressBook final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
+  // Tells the Twin where the only member has run before, and stores where it runs now.
+  void note_own(pb::Addresses& book, const Address& recorded);
   // Those of `before` and of the topology, unless a member was last met there.
   void drop_seeds(const std::map<NodeId, Address>& before);
 
   NodeContext& context_;
-  const Twin& twin_;
+  Twin& twin_;
   NodeConfig& config_;
   bool has_failed_ = false;  // the last write
 };

@@ -15,27 +15,26 @@ std::string words_of(const Address& other) {
 constexpr uint64_t kFreshUs = 1'000'000;
 
 // The greater claim stays. One that members have confirmed may hold writes that the other lacks. Of
-// two such, either may have served during a pause of the other.
+// two such, the younger was confirmed while the elder was paused or cut off, and has served since.
 auto claim_of(const pb::DuplicateIdentity& word) {
   return std::tuple(!word.has_lost_writes(), word.is_confirmed(),
-                    word.age_us() - (word.is_confirmed() ? word.asleep_until_us() : 0));
+                    word.is_confirmed() ? UINT64_MAX - word.age_us() : word.age_us());
 }
 
 }  // namespace
 
 void Twin::start() {
   since_ = context_.now.at;
-  if (!has_moved()) return;
-  say(context_.last_address_of(context_.self), 0);
-  if (is_alone()) context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
+  if (is_alone()) return search();
+  if (has_moved()) say(context_.last_address_of(context_.self), 0);
 }
 
 void Twin::search() {
-  if (!is_alone() || !has_moved()) return;
+  if (!is_alone() || former_.empty()) return;
   // As a datagram it does not disturb another cluster that has the address by now (base/frame.h).
   pb::Envelope message = introduction();
   context_.tick();  // no two datagrams have the same clock
-  context_.send(context_.last_address_of(context_.self), Channel::kDatagram, message);
+  for (const Address& address : former_) context_.send(address, Channel::kDatagram, message);
   context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
 }
 
@@ -109,7 +108,9 @@ bool Twin::is_second_to(const membership::MemberInfo& other) const {
 }
 
 bool Twin::is_confirmed() const {
-  return !context_.is_doubtful && !is_alone();
+  // The only voter confirms itself, and so would its copy.
+  return !context_.is_doubtful &&
+         membership::voters(context_.view->topology()) != std::vector{context_.self};
 }
 
 pb::Envelope Twin::introduction() const {
@@ -117,7 +118,6 @@ pb::Envelope Twin::introduction() const {
   pb::DuplicateIdentity& word = *message.mutable_duplicate_identity();
   word.set_start(context_.gossip->self().start);
   word.set_age_us(age_us());
-  word.set_asleep_until_us(asleep_until_us_);
   word.set_is_confirmed(is_confirmed());
   word.set_has_lost_writes(context_.has_lost_writes);
   if (is_alone()) word.set_lone_epoch(context_.view->epoch());

@@ -1,10 +1,13 @@
 // Twin: another live process with this daemon's node id, as when a data directory was copied and
-// both copies run. The one whose disk the members have confirmed stays, or else the one that has
-// run for longer. The one whose start has the greater number compares, so that exactly one
+// both copies run. The one whose disk the members have confirmed last stays, or else the one that
+// has run for longer. The one whose start has the greater number compares, so that exactly one
 // is left. Two that hear of each other only through others cannot compare; then one that has
 // started on an old disk stops, or else the one that is not at the address which the topology
 // records. Driven by its Node.
 #pragma once
+
+#include <utility>
+#include <vector>
 
 #include "daemon/node/base/context.h"
 
@@ -23,17 +26,14 @@ class Twin final : public Part {
   // So often the other contradicts, through others, what gossip says of this daemon: it lives.
   static constexpr int kContradictionsMax = 3;
 
-  // A running daemon has an input at least once a second.
-  static constexpr Duration kPauseMin = std::chrono::seconds(2);
-
   explicit Twin(NodeContext& context) : context_(context) {}
 
+  // Where the only member of a cluster has run before. REQUIRES: called before start().
+  void search_at(std::vector<Address> former) { former_ = std::move(former); }
   // This daemon begins to gossip. If it last served at another address, it calls there; again
   // and again in a cluster of one, where nobody else could tell. REQUIRES, as all below: the view
   // and gossip are set.
   void start();
-  // The Node has just had its first input after kPauseMin or more.
-  void on_pause() { asleep_until_us_ = context_.gossip != nullptr ? age_us() : 0; }
   // Others believe that this daemon's id lives there.
   void heard_of(const membership::MemberInfo& other);
   // A message in this daemon's own name.
@@ -42,6 +42,8 @@ class Twin final : public Part {
   // Another process may run under this id, and what others say of this daemon may be about that
   // one.
   bool is_contested() const { return context_.now.at < contested_until_; }
+  // It is the only member.
+  bool is_alone() const { return context_.view->topology().body().members_size() == 1; }
   // This daemon last served at another address.
   bool has_moved() const {
     const Address last = context_.last_address_of(context_.self);
@@ -64,14 +66,13 @@ class Twin final : public Part {
   bool gives_way_to(const membership::MemberInfo& other) const;
   // By their addresses, or else their starts; true for exactly one of the two.
   bool is_second_to(const membership::MemberInfo& other) const;
-  bool is_alone() const { return context_.view->topology().body().members_size() == 1; }
   bool is_confirmed() const;  // by other members
   // Never 0.
   uint64_t age_us() const { return static_cast<uint64_t>((context_.now.at - since_).count()) + 1; }
 
   NodeContext& context_;
   Instant since_;
-  uint64_t asleep_until_us_ = 0;
+  std::vector<Address> former_;
   Instant call_at_;  // not before
   Instant contested_until_{};
   Deadlines::Handle timer_ = 0;  // until the other is taken for gone

@@ -15,6 +15,7 @@ struct TwinBench : Bench {
   TwinBench() : Bench(1) {
     context.view = joined(*founded(), {2});
     link.on_view_changed(nullptr, 3);
+    context.is_doubtful = true;
     twin.start();
     env.take_sent();
     context.now.at += seconds(10);
@@ -42,7 +43,7 @@ struct TwinBench : Bench {
     return sent.back().message.duplicate_identity();
   }
 
-  bool is_other_confirmed = true;
+  bool is_other_confirmed = false;
   TopologyKeeper keeper{context};
   Twin twin{context};
   GossipLink link{context, keeper, twin};
@@ -120,12 +121,26 @@ TEST_CASE("twin: one that is heard of is called, and outbid when it does not ans
   CHECK(bench.context.gossip->self().incarnation > other.incarnation);
 }
 
-TEST_CASE("twin: a pause does not make it give way to a copy that no member has confirmed") {
+TEST_CASE("twin: one that is confirmed gives way only to one that was confirmed later") {
+  for (const bool is_other_confirmed : {false, true}) {
+    for (const int age : {1, 20}) {
+      TwinBench bench;
+      bench.context.is_doubtful = false;
+      bench.is_other_confirmed = is_other_confirmed;
+      bench.hear(bench.own() - 1, bench.own(), seconds(age));
+      CHECK(bench.told().stops() == bench.own() - (is_other_confirmed && age == 1 ? 0 : 1));
+    }
+  }
+}
+
+TEST_CASE("twin: a cluster of one opens no stream to an address that may be another cluster's") {
   TwinBench bench;
-  bench.is_other_confirmed = false;
-  bench.twin.on_pause();
-  bench.hear(bench.own() - 1, bench.own(), seconds(1));
-  CHECK(bench.told().stops() == bench.own() - 1);
+  bench.context.view = founded();
+  bench.config.peer = peer_of(9);
+  bench.twin.search_at({peer_of(1)});
+  bench.twin.start();
+  REQUIRE(bench.env.sent.size() == 1);
+  CHECK(bench.env.sent[0].channel == Channel::kDatagram);
 }
 
 TEST_CASE("twin: one that waits for the verdict is contested, so that it does not begin to serve") {
