@@ -56,6 +56,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       result.damaged.push_back(member.name());
     }
     if (running[id]->pace == DiskPace::kStuck) result.stuck.push_back(member.name());
+    if (running[id]->pace == DiskPace::kSlow) result.slow.push_back(member.name());
     if (running[id]->values) result.without_room.push_back(member.name());
     if (running[id]->time == Time::kUnknown) result.time_unknown.push_back(member.name());
     if (running[id]->time == Time::kAhead) result.time_ahead.push_back(member.name());
@@ -87,7 +88,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         ++up;
         const bool reads = !member->second->reads.contains(partition);
         read += reads;
-        sound += reads && !member->second->is_damaged;
+        sound += reads && !member->second->is_damaged && member->second->pace == DiskPace::kSound;
         const bool is_stuck = member->second->pace == DiskPace::kStuck;
         const bool takes_values = !member->second->values && !is_stuck;
         has_odd_disk |= !takes_values;
@@ -149,6 +150,8 @@ std::string Availability::to_string() const {
   add(silent, " is down", " are down");
   add(without_streams, " cannot be reached by TCP", " cannot be reached by TCP");
   add(stuck, " waits for its disk", " wait for their disks");
+  add(slow, " has a disk so slow that writes can time out",
+      " have disks so slow that writes can time out");
   add(in_doubt, " serves no reads while its disk is in doubt or damaged",
       " serve no reads while their disks are in doubt or damaged");
   add(unable_to_read, " cannot read all of its data", " cannot read all of their data");
@@ -171,8 +174,7 @@ std::string Availability::to_string() const {
   }
   if (full > 0) {
     return std::to_string(full) + " of " + std::to_string(partitions) +
-           " partitions take no new values at quorum" +
-           (stuck.empty() ? ": " : ", and reads can fail: ") + who;
+           " partitions take no new values at quorum, and reads can fail: " + who;
   }
   if (without_time > 0) {
     return std::to_string(without_time) + " of " + std::to_string(partitions) +

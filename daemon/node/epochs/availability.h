@@ -58,6 +58,7 @@ struct Availability {
   std::vector<std::string> damaged{};  // these refuse nothing yet, but may after a restart
   std::vector<std::string> without_room{};
   std::vector<std::string> stuck{};
+  std::vector<std::string> slow{};
   std::vector<std::string> time_unknown{};
   std::vector<std::string> time_ahead{};
 

@@ -60,7 +60,8 @@ TEST_CASE("availability: a full disk counts as well") {
   CHECK(found.unavailable == 0);
   CHECK(found.full == 64);
   CHECK(found.to_string() ==
-        "64 of 64 partitions take no new values at quorum: n3 is down, and n2 has no room for new "
+        "64 of 64 partitions take no new values at quorum, and reads can fail: n3 is down, and n2 "
+        "has no room for new "
         "values");
 }
 
@@ -174,6 +175,15 @@ TEST_CASE("availability: different faults of two owners add up") {
   // A fault that nobody has is not named.
   CHECK(with(in_doubt, in_doubt).full == 0);
   CHECK(with(in_doubt, stuck).without_time == 0);
+}
+
+TEST_CASE("availability: a slow disk is named, and is no spare") {
+  const Availability found =
+      availability_of(*joined(*founded(), {2, 3}), [](NodeId) { return true; },
+                      {{id_of(2), {.pace = DiskPace::kSlow}}});
+  CHECK(found.is_whole());
+  CHECK(found.failures_survived == 0);
+  CHECK(found.to_string().starts_with("n2 has a disk so slow that writes can time out, but"));
 }
 
 }  // namespace
