@@ -57,6 +57,8 @@ class Parser {
   size_t consumed() const { return position_; }
   // After kMore: the request has at least so many bytes.
   size_t declared_end() const { return position_ + bulk_.value_or(0); }
+  // After kMore: so many arguments; 0 while that is not known.
+  size_t declared_count() const { return count_; }
   // After kError: the reason, without the prefix "Protocol error".
   const std::string& error() const { return error_; }
 

@@ -18,6 +18,7 @@ constexpr size_t kBufferBytesKept = 256 * 1024;
 constexpr size_t kDoublingBytesMax = 16 << 20;
 // After so many bytes of commands and their answers other clients have their turn.
 constexpr size_t kTurnBytes = 64 * 1024;
+constexpr size_t kFewArguments = 16;  // more than any command on one key has
 
 void release_if_large(std::string& buffer) {
   if (buffer.capacity() > kBufferBytesKept) std::string().swap(buffer);
@@ -130,7 +131,9 @@ class Session::Impl {
   }
 
   bool has_one_command() {
-    if (in_parts_ || input_bytes() > kTurnBytes) return false;
+    // The parser skips over a value, however large it is.
+    const size_t skipped = parser_.declared_count() <= kFewArguments ? parser_.declared_end() : 0;
+    if (in_parts_ || input_bytes() > skipped + kTurnBytes) return false;
     if (parser_.parse(std::string_view(input_).substr(consumed_)) == Parser::Outcome::kMore)
       return true;
     const bool is_all = parser_.consumed() == input_bytes();

@@ -97,7 +97,8 @@ class Session {
   // Whether commands were left for the next turn of the loop, so that other clients have theirs:
   // call resume() then.
   bool is_behind() const;
-  // The bytes that wait are one command of up to 64 KiB, or its beginning. Parses it to tell.
+  // The bytes that wait are one command, or its beginning: of up to 64 KiB, or with few arguments.
+  // Parses it to tell.
   bool has_one_command();
   // Between MULTI and EXEC.
   bool is_in_transaction() const;

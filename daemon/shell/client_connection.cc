@@ -147,11 +147,11 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   if (!has_time_ && static_cast<size_t>(bytes) == kLateReadBytesMax) unfinished_since_ms_ = 0;
   received_since_ += received.size();
   has_time_ ? session_.on_bytes(received) : session_.keep(received);
-  has_one_command_ = !has_time_ && !paused_ && session_.input_bytes() >= kLateReadBytesMax &&
-                     session_.has_one_command();
-  if (tls_ && tls_->is_ended()) on_read(UV_EOF, nullptr);
   owner_.on_client_read(static_cast<size_t>(bytes));
   const bool may_go_on = owner_.may_read_more() && has_time_;
+  has_one_command_ = !may_go_on && !paused_ && session_.input_bytes() >= kLateReadBytesMax &&
+                     session_.has_one_command();
+  if (tls_ && tls_->is_ended()) on_read(UV_EOF, nullptr);
   const bool keeps_up = session_.wants_bytes() && !session_.is_behind() && !session_.closing();
   if (keeps_up && may_go_on && !tls_failed_) return;
   paused_ = true;

@@ -196,4 +196,18 @@ TEST_CASE("hostile: noise never gets more than errors, and byte by byte the same
   CHECK(holds);
 }
 
+TEST_CASE("hostile: a large value is one command, so it does not wait behind pipelines") {
+  Talk talk;
+  const std::string set = command({"SET", "k", std::string(100'000, 'v')});
+  talk.session.on_bytes(set.substr(0, 4096));
+  talk.session.keep(set.substr(4096));
+  SUBCASE("alone") {
+    CHECK(talk.session.has_one_command());
+  }
+  SUBCASE("not with another behind it") {
+    talk.session.keep("PING\r\n");
+    CHECK_FALSE(talk.session.has_one_command());
+  }
+}
+
 }  // namespace torc::resp::hostile_test
