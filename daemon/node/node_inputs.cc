@@ -65,6 +65,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     if (message.has_gossip() || message.has_push_pull()) joiner_.on_gossip(message);
     return;
   }
+  twin_.on_peer_heard();
   // Of two processes under one node id only one is counted. Gossip hears both, to tell them.
   const bool is_gossip = message.has_gossip() || message.has_push_pull();
   const bool is_elsewhere = context_.is_elsewhere(from, Address::from_bytes(message.sender()));

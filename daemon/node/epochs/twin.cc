@@ -15,16 +15,16 @@ std::string words_of(const Address& other) {
 constexpr uint64_t kFreshUs = 1'000'000;
 
 // The greater claim stays. One that members have confirmed may hold writes that the other lacks. Of
-// two such, the younger was confirmed while the elder was paused or cut off, and has served since.
+// two such, either may have served while the other was paused or cut off.
 auto claim_of(const pb::DuplicateIdentity& word) {
   return std::tuple(!word.has_lost_writes(), word.is_confirmed(),
-                    word.is_confirmed() ? UINT64_MAX - word.age_us() : word.age_us());
+                    word.age_us() - (word.is_confirmed() ? word.away_until_us() : 0));
 }
 
 }  // namespace
 
 void Twin::start() {
-  since_ = context_.now.at;
+  since_ = heard_at_ = context_.now.at;
   if (is_alone()) return search();
   if (has_moved()) say(context_.last_address_of(context_.self), 0);
 }
@@ -118,6 +118,7 @@ pb::Envelope Twin::introduction() const {
   pb::DuplicateIdentity& word = *message.mutable_duplicate_identity();
   word.set_start(context_.gossip->self().start);
   word.set_age_us(age_us());
+  word.set_away_until_us(is_away() ? age_us() : away_until_us_);
   word.set_is_confirmed(is_confirmed());
   word.set_has_lost_writes(context_.has_lost_writes);
   if (is_alone()) word.set_lone_epoch(context_.view->epoch());

@@ -1,9 +1,9 @@
 // Twin: another live process with this daemon's node id, as when a data directory was copied and
-// both copies run. The one whose disk the members have confirmed last stays, or else the one that
-// has run for longer. The one whose start has the greater number compares, so that exactly one
-// is left. Two that hear of each other only through others cannot compare; then one that has
-// started on an old disk stops, or else the one that is not at the address which the topology
-// records. Driven by its Node.
+// both copies run. The one whose disk the members have confirmed stays, or else the one that
+// has run for longer without a pause or a cut. The one whose start has the greater number compares,
+// so that exactly one is left. Two that hear of each other only through others cannot compare; then
+// one that has started on an old disk stops, or else the one that is not at the address which the
+// topology records. Driven by its Node.
 #pragma once
 
 #include <utility>
@@ -26,6 +26,9 @@ class Twin final : public Part {
   // So often the other contradicts, through others, what gossip says of this daemon: it lives.
   static constexpr int kContradictionsMax = 3;
 
+  // A daemon that runs and is not cut off hears another member at least once a second.
+  static constexpr Duration kAwayMin = std::chrono::seconds(2);
+
   explicit Twin(NodeContext& context) : context_(context) {}
 
   // Where the only member of a cluster has run before. REQUIRES: called before start().
@@ -34,6 +37,11 @@ class Twin final : public Part {
   // and again in a cluster of one, where nobody else could tell. REQUIRES, as all below: the view
   // and gossip are set.
   void start();
+  // A message of another daemon has come.
+  void on_peer_heard() {
+    if (is_away()) away_until_us_ = age_us();
+    heard_at_ = context_.now.at;
+  }
   // Others believe that this daemon's id lives there.
   void heard_of(const membership::MemberInfo& other);
   // A message in this daemon's own name.
@@ -67,11 +75,14 @@ class Twin final : public Part {
   // By their addresses, or else their starts; true for exactly one of the two.
   bool is_second_to(const membership::MemberInfo& other) const;
   bool is_confirmed() const;  // by other members
+  bool is_away() const { return context_.now.at - heard_at_ >= kAwayMin; }
   // Never 0.
   uint64_t age_us() const { return static_cast<uint64_t>((context_.now.at - since_).count()) + 1; }
 
   NodeContext& context_;
   Instant since_;
+  Instant heard_at_;
+  uint64_t away_until_us_ = 0;
   std::vector<Address> former_;
   Instant call_at_;  // not before
   Instant contested_until_{};

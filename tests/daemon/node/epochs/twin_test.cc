@@ -121,14 +121,19 @@ TEST_CASE("twin: one that is heard of is called, and outbid when it does not ans
   CHECK(bench.context.gossip->self().incarnation > other.incarnation);
 }
 
-TEST_CASE("twin: one that is confirmed gives way only to one that was confirmed later") {
+TEST_CASE("twin: a confirmed elder gives way only if it was away, and the other is confirmed") {
   for (const bool is_other_confirmed : {false, true}) {
-    for (const int age : {1, 20}) {
+    for (const bool was_away : {false, true}) {
       TwinBench bench;
       bench.context.is_doubtful = false;
       bench.is_other_confirmed = is_other_confirmed;
-      bench.hear(bench.own() - 1, bench.own(), seconds(age));
-      CHECK(bench.told().stops() == bench.own() - (is_other_confirmed && age == 1 ? 0 : 1));
+      bench.context.now.at -= seconds(10);
+      for (int second = 1; second <= 10; ++second) {
+        bench.context.now.at += seconds(1);
+        if (!was_away || second == 10) bench.twin.on_peer_heard();
+      }
+      bench.hear(bench.own() - 1, bench.own(), seconds(1));
+      CHECK(bench.told().stops() == bench.own() - (is_other_confirmed && was_away ? 0 : 1));
     }
   }
 }
