@@ -261,9 +261,11 @@ void ClientConnection::note_unfinished() {
   }
 }
 
-bool ClientConnection::has_backlog() {
-  const bool has_asked_more = running_ > 0 || session_.input_bytes() > 0;
-  if (has_asked_more && answer_bytes() >= kQuickAnswerBytesMax) return true;
+bool ClientConnection::has_bulk_output() {
+  return (running_ > 0 || session_.input_bytes() > 0) && answer_bytes() >= kQuickAnswerBytesMax;
+}
+
+bool ClientConnection::has_backlog() const {
   if (!paused_ || session_.missing_bytes() > 0) return false;
   return session_.is_behind() || (!has_one_command_ && session_.input_bytes() >= kLateReadBytesMax);
 }

@@ -65,8 +65,10 @@ class ClientConnection : private resp::SessionEnv {
   // Runs so many of the commands that have waited, and writes. False: the connection has ended and
   // must be destroyed.
   bool flush(size_t commands_max);
-  // Many of its commands wait, or some wait behind large answers.
-  bool has_backlog();
+  // Many of its commands wait.
+  bool has_backlog() const;
+  // Large answers are ready, and it has asked for more.
+  bool has_bulk_output();
   // Its commands wait: for EXEC, or while it has yet to get answers to earlier ones.
   bool asks_ahead() const {
     return session_.is_in_transaction() || (paused_ && (running_ > 0 || counted_answer_bytes > 0));

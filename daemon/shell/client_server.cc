@@ -25,9 +25,6 @@ constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging i
 constexpr uint64_t kTurnNsMax = 10'000'000;
 // A client with more commands than these goes on in the line of the busy ones.
 constexpr size_t kQuickCommandsMax = 4;
-// The clients of that line share so many commands in each round, but each gets this minimum.
-constexpr size_t kRoundCommands = 128 * 1024;
-constexpr size_t kBusyCommandsMin = 32;
 constexpr uint64_t kAheadWeightMs = 1000;       // see cut_off_heaviest()
 constexpr uint64_t kInputWeightMsMax = 10'000;  // likewise
 constexpr uint64_t kRefusalsLogged = 10;        // a second; strangers must not fill the log
@@ -223,9 +220,6 @@ bool ClientServer::has_time() {
 
 void ClientServer::serve(std::vector<uint32_t>& line) {
   const bool is_busy_line = &line == &busy_line_;
-  const size_t commands_max = is_busy_line
-                                  ? std::max(kRoundCommands / (line.size() + 1), kBusyCommandsMin)
-                                  : kQuickCommandsMax;
   flushing_.swap(line);
   began_ns_.reset();
   for (auto next = flushing_.begin(); next != flushing_.end(); ++next) {
@@ -239,7 +233,9 @@ void ClientServer::serve(std::vector<uint32_t>& line) {
     if (at == connections_.end()) continue;
     if (!is_busy_line && at->second->has_backlog()) {
       busy_line_.push_back(id);
-    } else if (at->second->flush(commands_max)) {
+    } else if (&line == &dirty_ && at->second->has_bulk_output()) {
+      bulk_line_.push_back(id);
+    } else if (at->second->flush(is_busy_line ? resp::Session::kAllCommands : kQuickCommandsMax)) {
       if (totals_.held_bytes > limits_.held_bytes_tight) at->second->trim();
       count_held(*at->second);
       count_stranger(id, *at->second, at->second->is_stranger());
@@ -254,8 +250,9 @@ void ClientServer::serve(std::vector<uint32_t>& line) {
 void ClientServer::flush() {
   read_bytes_ = 0;
   serve(dirty_);
+  serve(bulk_line_);
   serve(busy_line_);
-  if (dirty_.empty() && busy_line_.empty()) {
+  if (dirty_.empty() && bulk_line_.empty() && busy_line_.empty()) {
     uv_idle_stop(busy_.get());
   } else {
     uv_idle_start(busy_.get(), [](uv_idle_t*) {});

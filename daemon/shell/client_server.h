@@ -188,9 +188,10 @@ class ClientServer : private ClientConnection::Owner {
   std::unique_ptr<LoginQueue::Desk> logins_;
   uint64_t refusals_second_ = 0;  // of the loop's time
   uint64_t refusals_ = 0;         // in it
-  // Clients to flush. Those with many commands left have a line of their own, so that thousands of
-  // them keep no client with a single command waiting.
+  // Clients to flush. Those with bulk output and those with many commands left have a line each, so
+  // that thousands of them keep no client with a single request waiting.
   std::vector<uint32_t> dirty_;
+  std::vector<uint32_t> bulk_line_;
   std::vector<uint32_t> busy_line_;
   std::vector<uint32_t> flushing_;  // keeps its capacity between turns
   UvHandle<uv_idle_t> busy_;        // active while clients have commands left for the next turn

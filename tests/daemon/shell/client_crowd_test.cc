@@ -135,20 +135,15 @@ TEST_CASE("client crowd: ... nor for all pipelines that have large answers") {
   CHECK(daemon.turns < 30);
 }
 
-TEST_CASE("client crowd: the more pipelines wait, the shorter is the turn of each") {
-  constexpr int kMany = 400;
-  // One late read takes it all. Its GET shows that the client has its first turn.
-  const std::string pipeline = times(9, "PING\r\n") + "GET k\r\n" + times(660, "PING\r\n");
-  SlowDaemon daemon(kMany);
-  uint64_t commands = 0;
-  daemon.on_each_command = [&, slow = daemon.on_each_command] {
-    if (daemon.turns < 5) return slow();  // meanwhile the others get in line
-    if (++daemon.turns < kMany) return;
-    for (const auto& command : daemon.server->stats().by_command) commands += command.requests;
-  };
-  for (Client& client : daemon.clients) client.write(pipeline);
-  REQUIRE(daemon.run_until([&] { return commands > 0; }));
-  CHECK(commands < kMany * 600);
+TEST_CASE("client crowd: large answers do not wait for all clients that have many commands") {
+  SlowDaemon daemon(101);
+  Client& reader = daemon.clients.back();
+  reader.write(set_command("large", std::string(20'000, 'v')));
+  REQUIRE(daemon.run_until([&] { return reader.received == "+OK\r\n"; }));
+  for (int i = 0; i < 100; ++i) daemon.clients[i].write("GET k\r\n" + times(1000, "PING\r\n"));
+  reader.write("GET large\r\nGET");
+  REQUIRE(daemon.run_until([&] { return reader.received.size() > 20'000; }));
+  CHECK(daemon.turns < 50);
 }
 
 TEST_CASE("client crowd: short commands with long answers run in turns") {
