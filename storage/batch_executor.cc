@@ -161,14 +161,18 @@ uint64_t BatchExecutor::stored_bytes(const ReadRecord& read) const {
 
 std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& request) const {
   auto* const read = std::get_if<ReadRecord>(&request.op);
-  if (read == nullptr || read->in_order || read->seen_bytes != 0 ||
-      read->partition >= kPartitionsMax)
-    return {};
-  auto record = engine_.find_cached(data_key(read->partition, read->key));
-  if (!record || record->size() > read->record_bytes_max) return {};
-  if (!RecordView::parse(*record)) return {};  // whoever reads it again says what it is
+  if (read == nullptr || read->in_order || read->partition >= kPartitionsMax) return {};
+  auto cached = engine_.find_cached(data_key(read->partition, read->key));
+  if (!cached) return {};
+  const size_t bytes = cached->bytes.size() + cached->left_out;
+  const bool is_summary = bytes > read->record_bytes_max;
+  const auto record = RecordView::parse(cached->bytes);  // fails if more than the value is cut off
+  if (!record || (cached->left_out > 0 && !is_summary)) return {};
+  if (is_summary)
+    cached->bytes = cached->bytes.substr(0, cached->bytes.size() - record->value.size());
+  const size_t left_out = bytes - cached->bytes.size();
   StorageResult result{
-      request.tag, {}, ReadRecordResult{.record = *std::move(record), .key = std::move(read->key)}};
+      request.tag, {}, ReadRecordResult{std::move(cached->bytes), left_out, std::move(read->key)}};
   result.disk_mark = disk_mark_;
   return result;
 }

@@ -41,8 +41,8 @@ class BatchExecutor {
   // Any thread. About how many bytes the record takes on the disk, without reading it.
   uint64_t stored_bytes(const ReadRecord& read) const;
 
-  // Any thread. The result of a read of Lane::kReads whose record is in memory; nullopt for others,
-  // which stay as they are.
+  // Any thread. The result of a read for which the cache has enough of the record; nullopt for
+  // other requests, which stay as they are.
   std::optional<StorageResult> execute_cached(StorageRequest& request) const;
 
   // Any thread. REQUIRES: the request is of Lane::kScans.

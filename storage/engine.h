@@ -19,6 +19,12 @@
 
 namespace torc::storage {
 
+// A value, or the beginning of a large one.
+struct CachedValue {
+  std::string bytes;
+  size_t left_out = 0;  // bytes that are missing at the end
+};
+
 // What an operator can do about a store that is damaged or has lost writes.
 inline constexpr std::string_view kDamageAdvice =
     "Where there are other replicas they have its data: start this daemon with an empty data "
@@ -62,7 +68,7 @@ class Engine {
   }
 
   // The value, if it is cached; nullopt: multi_get() has to look. Takes a microsecond. Any thread.
-  virtual std::optional<std::string> find_cached(std::string_view /*key*/) { return {}; }
+  virtual std::optional<CachedValue> find_cached(std::string_view /*key*/) { return {}; }
 
   // Applies all mutations or none. With sync, waits until they are durable.
   virtual Status write(std::span<const Mutation> mutations, bool sync) = 0;

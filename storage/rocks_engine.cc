@@ -244,8 +244,10 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   for (const std::string& key : keys) impl_->values.prefetch(key);
   for (size_t i = 0; i < keys.size(); ++i) {
     Miss miss{i, 0};
-    *results[i] = impl_->values.find(keys[i], miss.ticket);
-    if (results[i]->has_value()) continue;
+    if (auto cached = impl_->values.find(keys[i], miss.ticket); cached && cached->left_out == 0) {
+      *results[i] = std::move(cached->bytes);
+      continue;
+    }
     misses.push_back(miss);
     slices.emplace_back(keys[i]);
   }
@@ -258,17 +260,14 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
               values.data(), statuses.data());
   for (size_t m = 0; m < misses.size(); ++m) {
     auto& result = results[misses[m].index];
-    // If two writes came meanwhile, the cache may hold the first, and the map the second. Readers
-    // see the second when the cache has it, or the next one would see the first again.
-    ValueCache::Ticket now = 0;
-    *result = impl_->values.find(view(slices[m]), now);
+    const auto found = statuses[m].ok() ? std::optional(view(values[m])) : std::nullopt;
+    *result = impl_->values.fill(view(slices[m]), found, misses[m].ticket);
     if (result->has_value() || statuses[m].IsNotFound()) continue;
     if (!statuses[m].ok()) {
       if (statuses[m].IsCorruption()) impl_->damage->note(from_rocks(statuses[m]).message());
       result = std::unexpected(from_rocks(statuses[m]));
       continue;
     }
-    impl_->values.fill(view(slices[m]), view(values[m]), misses[m].ticket);
     if (values[m].IsPinned()) {
       *result = view(values[m]);
     } else {
@@ -278,7 +277,7 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   return results;
 }
 
-std::optional<std::string> RocksEngine::find_cached(std::string_view key) {
+std::optional<CachedValue> RocksEngine::find_cached(std::string_view key) {
   ValueCache::Ticket ticket = 0;
   return impl_->values.find(key, ticket);
 }

@@ -45,7 +45,7 @@ class RocksEngine : public Engine {
 
   std::vector<Result<std::optional<std::string>>> multi_get(
       std::span<const std::string> keys) override;
-  std::optional<std::string> find_cached(std::string_view key) override;
+  std::optional<CachedValue> find_cached(std::string_view key) override;
   Status write(std::span<const Mutation> mutations, bool sync) override;
   Status sync() override;
   using Engine::scan;

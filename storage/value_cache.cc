@@ -35,6 +35,10 @@ uint64_t position_of(uint64_t slot) {
   return slot >> kTagBits;
 }
 
+size_t kept_bytes(size_t value_bytes) {
+  return value_bytes > ValueCache::kValueBytesMax ? ValueCache::kPrefixBytes : value_bytes;
+}
+
 // The first bytes of a key as a number, which is the next one for the next partition.
 uint64_t prefix_of(std::string_view key) {
   uint64_t prefix = 0;
@@ -61,14 +65,14 @@ T* allocate_zeroed(size_t count) {
 
 }  // namespace
 
-// The key's bytes follow, then the value's.
+// The key's bytes follow, then those that are kept of the value.
 struct ValueCache::Shard::Entry {
   uint32_t key_bytes;
   uint32_t value_bytes;
 
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
   std::string_view key() { return {bytes(), key_bytes}; }
-  std::string_view value() { return {bytes() + key_bytes, value_bytes}; }
+  std::string_view kept() { return {bytes() + key_bytes, kept_bytes(value_bytes)}; }
 };
 
 ValueCache::ValueCache(size_t bytes_max) : shards_(kShards) {
@@ -80,7 +84,7 @@ void ValueCache::prefetch(std::string_view key) {
   shard_of(hash).prefetch(hash);
 }
 
-std::optional<std::string> ValueCache::find(std::string_view key, Ticket& ticket) {
+std::optional<CachedValue> ValueCache::find(std::string_view key, Ticket& ticket) {
   const uint64_t hash = hash_of(key);
   Shard& shard = shard_of(hash);
   const std::lock_guard lock(shard.mutex);
@@ -88,16 +92,28 @@ std::optional<std::string> ValueCache::find(std::string_view key, Ticket& ticket
   return shard.find(key, hash);
 }
 
-void ValueCache::fill(std::string_view key, std::string_view value, Ticket ticket) {
-  if (value.size() > kValueBytesMax) return;
+std::optional<std::string> ValueCache::fill(std::string_view key,
+                                            std::optional<std::string_view> value, Ticket ticket) {
   const uint64_t hash = hash_of(key);
   Shard& shard = shard_of(hash);
   const std::lock_guard lock(shard.mutex);
-  if (shard.writes == ticket) shard.put(key, value, hash);
+  std::optional<CachedValue> cached = shard.find(key, hash);
+  if (cached && cached->left_out == 0) return std::move(cached->bytes);
+  const bool agrees = cached ? value && value->size() == kPrefixBytes + cached->left_out &&
+                                   value->starts_with(cached->bytes)
+                             : !value;
+  if (agrees) return std::nullopt;
+  if (!cached && shard.writes == ticket) {
+    shard.put(key, *value, hash);
+  } else {
+    // This reader may be ahead of the cache, and of other readers that are about to fill it.
+    ++shard.writes;
+    shard.erase(key, hash);
+  }
+  return std::nullopt;
 }
 
 void ValueCache::put(std::string_view key, std::string_view value) {
-  if (value.size() > kValueBytesMax) return erase(key);
   const uint64_t hash = hash_of(key);
   Shard& shard = shard_of(hash);
   const std::lock_guard lock(shard.mutex);
@@ -136,23 +152,25 @@ void ValueCache::Shard::allocate(size_t bytes_max) {
   head_ = 2 * words_;  // a lap ahead of the empty slots
 }
 
-std::optional<std::string> ValueCache::Shard::find(std::string_view key, uint64_t hash) {
+std::optional<CachedValue> ValueCache::Shard::find(std::string_view key, uint64_t hash) {
   Slot* const slot = slot_of(key, hash);
   if (slot == nullptr) return std::nullopt;
-  std::string value(entry_of(*slot).value());
-  if (is_old(*slot)) *slot = append(key, value, hash);
+  Entry& entry = entry_of(*slot);
+  CachedValue value{std::string(entry.kept()), entry.value_bytes - entry.kept().size()};
+  if (is_old(*slot)) *slot = append(key, value.bytes, entry.value_bytes, hash);
   return value;
 }
 
 void ValueCache::Shard::put(std::string_view key, std::string_view value, uint64_t hash) {
+  const std::string_view kept = value.substr(0, kept_bytes(value.size()));
   Slot* slot = slot_of(key, hash);
   if (slot == nullptr) {
     slot = std::ranges::min_element(bucket_of(hash).slots);
   } else if (Entry& entry = entry_of(*slot); entry.value_bytes == value.size() && !is_old(*slot)) {
-    std::ranges::copy(value, entry.bytes() + entry.key_bytes);
+    std::ranges::copy(kept, entry.bytes() + entry.key_bytes);
     return;
   }
-  *slot = append(key, value, hash);
+  *slot = append(key, kept, value.size(), hash);
 }
 
 void ValueCache::Shard::erase(std::string_view key, uint64_t hash) {
@@ -179,17 +197,17 @@ bool ValueCache::Shard::is_old(Slot slot) const {
   return head_ - position_of(slot) > words_ / 4 * 3;
 }
 
-ValueCache::Slot ValueCache::Shard::append(std::string_view key, std::string_view value,
-                                           uint64_t hash) {
-  const size_t words = (sizeof(Entry) + key.size() + value.size() + kWordBytes - 1) / kWordBytes;
+ValueCache::Slot ValueCache::Shard::append(std::string_view key, std::string_view kept,
+                                           size_t value_bytes, uint64_t hash) {
+  const size_t words = (sizeof(Entry) + key.size() + kept.size() + kWordBytes - 1) / kWordBytes;
   if (words > words_) return 0;
   const size_t at = head_ % words_;
   if (at + words > words_) head_ += words_ - at;  // an entry is in one piece
   const Slot slot = head_ << kTagBits | tag_of(hash);
   Entry* const entry = new (&log_[head_ % words_])
-      Entry{static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size())};
+      Entry{static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value_bytes)};
   std::ranges::copy(key, entry->bytes());
-  std::ranges::copy(value, entry->bytes() + key.size());
+  std::ranges::copy(kept, entry->bytes() + key.size());
   head_ += words;
   return slot;
 }

@@ -19,12 +19,16 @@
 #include <string_view>
 #include <vector>
 
+#include "storage/engine.h"
+
 namespace torc::storage {
 
 class ValueCache {
  public:
-  // Larger values are not cached: each would displace many small ones.
+  // A larger value would displace many small ones. Its length and its first bytes are cached, which
+  // hold the header of a record: replicas compare that without reading the value.
   static constexpr size_t kValueBytesMax = 16 * 1024;
+  static constexpr size_t kPrefixBytes = 256;
 
   // Takes at most `bytes_max` bytes of memory, but at least 9 KiB, and only as they are used.
   explicit ValueCache(size_t bytes_max);
@@ -35,9 +39,13 @@ class ValueCache {
   // How often this part of the map had been written when the key was looked up; for fill().
   using Ticket = uint64_t;
 
-  // No value: not cached. Read the map then, and pass the result to fill() with this ticket.
-  std::optional<std::string> find(std::string_view key, Ticket& ticket);
-  void fill(std::string_view key, std::string_view value, Ticket ticket);
+  // Who needs more than this reads the map, and passes the result to fill() with this ticket.
+  std::optional<CachedValue> find(std::string_view key, Ticket& ticket);
+  // No `value`: the map has none, or cannot read it. Returns the whole value that was cached
+  // meanwhile, if any. The reader must use that one: the map can be one write ahead of the cache,
+  // and the next reader would see the key go back.
+  std::optional<std::string> fill(std::string_view key, std::optional<std::string_view> value,
+                                  Ticket ticket);
 
   // The map was written to. REQUIRES: one thread at a time.
   void put(std::string_view key, std::string_view value);
@@ -67,7 +75,7 @@ class ValueCache {
     void allocate(size_t bytes_max);
 
     void prefetch(uint64_t hash) const { __builtin_prefetch(&index_[hash % buckets_]); }
-    std::optional<std::string> find(std::string_view key, uint64_t hash);
+    std::optional<CachedValue> find(std::string_view key, uint64_t hash);
     void put(std::string_view key, std::string_view value, uint64_t hash);
     void erase(std::string_view key, uint64_t hash);
     void erase_group(size_t group) { erased_[group] = head_; }
@@ -82,7 +90,7 @@ class ValueCache {
     Slot* slot_of(std::string_view key, uint64_t hash);
     Entry& entry_of(Slot slot);
     bool is_old(Slot slot) const;
-    Slot append(std::string_view key, std::string_view value, uint64_t hash);
+    Slot append(std::string_view key, std::string_view kept, size_t value_bytes, uint64_t hash);
 
     size_t buckets_ = 0;
     size_t words_ = 0;  // of the log

@@ -40,7 +40,7 @@ TEST_CASE("batch: a read of a record in memory gives at once what the disk would
   const std::string whole = std::get<ReadRecordResult>(cached(reads[0])->value).record;
   std::get<ReadRecord>(reads[0].op).record_bytes_max = whole.size() - 1;
   std::get<ReadRecord>(reads[1].op).record_bytes_max = whole.size();
-  CHECK_FALSE(cached(reads[0]));
+  CHECK(std::get<ReadRecordResult>(cached(reads[0]).value().value).left_out == 5);
   const auto results = executor.execute_reads(reads);
   REQUIRE(results.size() == 3);
   const auto outline = std::get<ReadRecordResult>(results[0].value);
@@ -56,6 +56,30 @@ TEST_CASE("batch: a read of a record in memory gives at once what the disk would
   std::vector<StorageRequest> drop{{0, DropPartitions{.partitions = {3}}}};
   REQUIRE(executor.execute_writes(drop, true).front().status.ok());
   CHECK_FALSE(cached(read("k")));
+}
+
+TEST_CASE("batch: the summary of a large record needs no disk, unless it is long") {
+  const TempDir dir;
+  const auto engine = *RocksEngine::open(dir.path());
+  BatchExecutor executor(*engine);
+  const std::string value(kLargeRecordBytes, 'v');
+  uint64_t hlc = 100;
+  for (const std::string& log : {std::string(), std::string(50, 'l'), std::string(1000, 'l')}) {
+    const std::string record = encode(
+        {.version = {++hlc, NodeId{1}}, .value = value, .ballot = {1, NodeId{1}}, .log = log});
+    std::vector<StorageRequest> writes{{0, MergeRecord{3, "k", record, 0, Origin::kAccept}}};
+    REQUIRE(executor.execute_writes(writes, true).front().status.ok());
+    StorageRequest request = read("k");
+    CHECK_FALSE(executor.execute_cached(request));
+    std::get<ReadRecord>(request.op).record_bytes_max = 100;
+    std::get<ReadRecord>(request.op).seen_bytes = record.size();
+    const auto found = executor.execute_cached(request);
+    REQUIRE(found.has_value() == (log.size() < 1000));
+    if (!found) continue;
+    const auto& summary = std::get<ReadRecordResult>(found->value);
+    CHECK(summary.left_out == value.size());
+    CHECK(summary.record == record.substr(0, record.size() - value.size()));
+  }
 }
 
 }  // namespace

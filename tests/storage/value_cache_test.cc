@@ -18,7 +18,8 @@ constexpr size_t kPlenty = 1 << 20;
 
 std::optional<std::string> find(ValueCache& cache, const std::string& key) {
   ValueCache::Ticket ticket = 0;
-  return cache.find(key, ticket);
+  const auto cached = cache.find(key, ticket);
+  return cached ? std::optional(cached->bytes) : std::nullopt;
 }
 
 // As after a question to the map that nothing came between.
@@ -114,15 +115,47 @@ TEST_CASE("value cache: a value that is written again and again displaces no oth
   for (int i = 0; i < kKeys; ++i) CHECK(find(cache, key(i)));
 }
 
-TEST_CASE("value cache: a large value is not kept, nor the small one it replaces") {
+TEST_CASE("value cache: of a large value it keeps the length and the first bytes") {
   ValueCache cache(kPlenty);
-  cache.put("k", "small");
-  cache.put("k", std::string(ValueCache::kValueBytesMax + 1, 'x'));
-  CHECK(!find(cache, "k"));
-  fill(cache, "k", std::string(ValueCache::kValueBytesMax + 1, 'x'));
-  CHECK(!find(cache, "k"));
-  cache.put("k", std::string(ValueCache::kValueBytesMax, 'x'));
-  CHECK(find(cache, "k"));
+  const std::string large = "first" + std::string(ValueCache::kValueBytesMax - 4, 'x');
+  cache.put("written", "small");
+  cache.put("written", large);
+  fill(cache, "read", large);
+  for (int i = 0; i < 2000; ++i) {  // they are moved when they become old
+    cache.put(std::to_string(i), std::string(1000, 'v'));
+    for (const char* key : {"written", "read"}) {
+      ValueCache::Ticket ticket = 0;
+      const CachedValue cached = cache.find(key, ticket).value();
+      REQUIRE(cached.bytes == large.substr(0, ValueCache::kPrefixBytes));
+      REQUIRE(cached.bytes.size() + cached.left_out == large.size());
+      REQUIRE_FALSE(cache.fill(key, large, ticket));
+    }
+  }
+  cache.put("k", large.substr(1));
+  CHECK(find(cache, "k") == large.substr(1));
+}
+
+TEST_CASE("value cache: it shows nothing older than what a reader has taken from the map") {
+  ValueCache cache(kPlenty);
+  const std::string rest(ValueCache::kValueBytesMax, 'x');
+  ValueCache::Ticket fast = 0;
+  ValueCache::Ticket slow = 0;
+  std::optional<std::string> found = "new" + rest;
+  cache.put("k", "old" + rest);
+  cache.find("k", fast);
+  SUBCASE("it has the beginning of the old value") {}
+  SUBCASE("the value is gone or damaged") {
+    found.reset();
+  }
+  SUBCASE("only the slow reader may fill it") {
+    cache.erase("k");
+  }
+  cache.find("k", slow);
+  // The writer has changed the map, and not yet the cache.
+  CHECK_FALSE(cache.fill("k", found, fast));
+  CHECK_FALSE(find(cache, "k"));
+  cache.fill("k", "old" + rest, slow);
+  CHECK_FALSE(find(cache, "k"));
 }
 
 TEST_CASE("value cache: whatever it knows is what the map holds") {
@@ -161,7 +194,7 @@ TEST_CASE("rocks engine: who reads beside a writer never sees a key go back") {
   std::atomic<bool> is_done = false;
   std::thread writer([&] {
     for (int i = 1; i <= kWrites; ++i) {
-      // Every third is too large to be kept.
+      // Every third is too large to be kept whole.
       const std::string rest(i % 3 == 0 ? ValueCache::kValueBytesMax : 1, ' ');
       const std::vector<Mutation> mutation = {{"k", std::to_string(i) + rest}};
       if (!engine->write(mutation, false).ok()) break;
@@ -180,6 +213,7 @@ TEST_CASE("rocks engine: who reads beside a writer never sees a key go back") {
     }
     last = std::stoi(**found[0]);
     backwards += last < at_least ? 1 : 0;
+    if (const auto cached = engine->find_cached("k")) backwards += std::stoi(cached->bytes) < last;
   }
   writer.join();
   CHECK(backwards == 0);
