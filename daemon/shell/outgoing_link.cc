@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "daemon/node/base/node_config.h"
 #include "daemon/shell/peer_tls.h"
@@ -17,6 +18,8 @@ char heard[1024];
 // The first byte of a TLS record (RFC 8446, section 5.1). Words begin with others.
 constexpr char kTlsTypeMin = 20;
 constexpr char kTlsTypeMax = 23;
+// A buffer of this size takes no more messages: to grow, it would copy the large values in it.
+constexpr size_t kFullBufferBytes = 1 << 20;
 
 }  // namespace
 
@@ -37,6 +40,11 @@ bool OutgoingLink::send(const pb::Envelope& message, uint64_t cluster_id) {
   if (queued >= limits_.large_bytes_max && message.ByteSizeLong() > node::kSmallBytesMax)
     return false;
   const Instant now = measure();
+  if (queue_.size() >= kFullBufferBytes) {
+    frames_.finish();
+    full_bytes_ += queue_.size();
+    full_.push_back(std::exchange(queue_, {}));
+  }
   if (!frames_.append(message, cluster_id)) {
     spdlog::error("a message of {} bytes to {} was not sent", message.ByteSizeLong(),
                   to_.to_string());
@@ -52,7 +60,7 @@ Instant OutgoingLink::measure() {
   if (meter_.is_stale(now)) {
     const size_t sent =
         writer_ ? writer_->unwritten_bytes() + unacknowledged_bytes(socket_.get()) : 0;
-    meter_.note_left(now, queue_.size() + sent);
+    meter_.note_left(now, waiting_bytes() + sent);
   }
   return now;
 }
@@ -66,14 +74,26 @@ void OutgoingLink::mark_dirty() {
 
 void OutgoingLink::flush() {
   dirty_ = false;
-  if (queue_.empty() && !tls_) return;
+  if (waiting_bytes() == 0 && !tls_) return;
   if (state_ == State::kIdle) connect();
   if (!writer_ || writer_->busy()) return;
-  if (state_ == State::kConnected) {
-    frames_.finish();
-    if (tls_ && !queue_.empty()) tls_->send(queue_);
+  do {
+    if (!write_next()) return lose("broken");
+  } while (state_ == State::kConnected && waiting_bytes() > 0 && !writer_->busy());
+}
+
+bool OutgoingLink::write_next() {
+  if (state_ != State::kConnected) return writer_->write(tls_->output());  // the handshake
+  frames_.finish();
+  std::string oldest;
+  if (!full_.empty()) {
+    oldest = std::move(full_.front());
+    full_.pop_front();
+    full_bytes_ -= oldest.size();
   }
-  if (!writer_->write(tls_ ? tls_->output() : queue_)) lose("broken");
+  std::string& frames = oldest.empty() ? queue_ : oldest;
+  if (tls_ && !frames.empty()) tls_->send(frames);
+  return writer_->write(tls_ ? tls_->output() : frames);
 }
 
 void OutgoingLink::connect() {
@@ -171,7 +191,7 @@ void OutgoingLink::on_timer() {
     return;
   }
   state_ = State::kIdle;
-  if (!queue_.empty()) mark_dirty();
+  if (waiting_bytes() > 0) mark_dirty();
 }
 
 void OutgoingLink::retry_soon() {
@@ -189,6 +209,8 @@ void OutgoingLink::lose(const char* reason) {
   socket_.reset();
   frames_.finish();
   std::string().swap(queue_);
+  full_.clear();
+  full_bytes_ = 0;
   meter_ = {};
   state_ = State::kBackoff;
   start_timer(backoff_ms_);

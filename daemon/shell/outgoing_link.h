@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -63,7 +64,9 @@ class OutgoingLink {
 
   const Address& to() const { return to_; }
   node::Channel channel() const { return channel_; }
-  size_t queued_bytes() const { return queue_.size() + (writer_ ? writer_->bytes_under_way() : 0); }
+  size_t queued_bytes() const {
+    return waiting_bytes() + (writer_ ? writer_->bytes_under_way() : 0);
+  }
   // The queued bytes as its owner last counted them.
   size_t counted_bytes = 0;
   uint64_t last_used_ms() const { return last_used_ms_; }
@@ -90,6 +93,8 @@ class OutgoingLink {
   void on_ready();
   void on_read(ssize_t bytes);
   void on_timer();
+  size_t waiting_bytes() const { return full_bytes_ + queue_.size(); }
+  bool write_next();  // false: the connection is broken
   void mark_dirty();
   void start_timer(uint64_t ms);
   // Brings the meter up to date, and returns its time.
@@ -102,6 +107,8 @@ class OutgoingLink {
   Owner& owner_;
 
   State state_ = State::kIdle;
+  std::deque<std::string> full_;  // whole frames that go before queue_
+  size_t full_bytes_ = 0;
   std::string queue_;
   node::FrameWriter frames_{queue_};
   node::BacklogMeter meter_;
