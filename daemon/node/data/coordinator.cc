@@ -137,10 +137,7 @@ void Coordinator::start(OperationEntry entry) {
   ++running_;
   Operation& started = *entry.operation;
   const OperationId id = table_.insert(std::move(entry));
-  const std::string* const key = started.key_to_read();
-  const size_t record_bytes =
-      key != nullptr ? services_.context.large_records.noted_bytes_of(*key) : 0;
-  if (record_bytes > 0) take_turn(OperationTable::slot_of(id), record_bytes);
+  take_turn_if_large(OperationTable::slot_of(id));
   started.start(id);
   settle(OperationTable::slot_of(id));
 }
@@ -163,6 +160,12 @@ void Coordinator::on_merge_reply(pb::Envelope& message) {
 
 void Coordinator::on_read_reply(pb::Envelope& message) {
   pb::ReadReply& reply = *message.mutable_read_reply();
+  if (const size_t bytes = reply.record().size(); bytes >= storage::kLargeRecordBytes) {
+    const Instant now = services_.context.now.at;
+    std::erase_if(services_.sending_until, [&](const auto& one) { return one.second <= now; });
+    Instant& until = services_.sending_until[NodeId{message.from()}];
+    until = std::max(until, now + carrying_time(bytes));
+  }
   on_read_outcome(NodeId{message.from()}, reply.operation(),
                   {.status = reply.status(),
                    .epoch = reply.epoch(),
@@ -217,6 +220,9 @@ void Coordinator::on_read_outcome(NodeId from, OperationId id, ReadOutcome outco
   OperationEntry* entry = table_.find(id);
   if (entry == nullptr) return;
   note_size(*entry, outcome);
+  // The size may be known by now. A record that is read without a turn is likely to be read twice.
+  if (outcome.left_out > 0 || outcome.status == pb::BUSY)
+    take_turn_if_large(OperationTable::slot_of(id));
   if (outcome.record.size() > kRecordBytesMax) {  // no replica can have stored it
     outcome = {.status = pb::STORAGE_ERROR, .epoch = outcome.epoch};
   } else if (entry->running && !takes_record(OperationTable::slot_of(id), outcome)) {

@@ -128,6 +128,7 @@ class Coordinator final : public ReplicaSink, public Part {
   // Operations that read large records get their room in turn for each connection, and before
   // they read, if the size is known. False: this one waits in the line.
   bool take_turn(size_t slot, size_t record_bytes);
+  void take_turn_if_large(size_t slot);  // by the noted size, unless it has one
   // What the first of a line waits for, where nobody has a turn. Others leave that much free.
   size_t room_awaited();
   bool reserve(OperationEntry& entry);

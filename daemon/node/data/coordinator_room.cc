@@ -15,6 +15,9 @@ constexpr size_t kShortKeyBytesMax = 256;
 constexpr Duration kClientPatience = std::chrono::seconds(1);
 // One read of so many bytes runs beyond the limit, so that larger ones cannot stop its line.
 constexpr size_t kOverdraftBytes = 128 << 10;
+// Of the reads that run in one line: what the streams of two replicas take at once. With more, they
+// would read records only to drop them (OutgoingLimits::large_bytes_max).
+constexpr size_t kLineBytesMax = 96 << 20;
 
 }  // namespace
 
@@ -120,6 +123,15 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   return false;
 }
 
+void Coordinator::take_turn_if_large(size_t slot) {
+  const OperationEntry& entry = *table_.at(slot);
+  const std::string* const key = entry.operation->key_to_read();
+  if (key == nullptr || !entry.running || entry.turn_bytes != 0) return;
+  if (entry.bytes > kSmallBytesMax) return;  // those in a line must not hold the room they wait for
+  if (const size_t bytes = services_.context.large_records.noted_bytes_of(*key))
+    take_turn(slot, bytes);
+}
+
 void Coordinator::on_hang_up(uint32_t connection) {
   // No client waits for a heal.
   constexpr size_t kClientLines = kSizeClasses * std::to_underlying(Purpose::kHeal);
@@ -142,6 +154,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
   Line& line = line_of(entry);
   const bool is_paced = entry.purpose == Purpose::kRewrite || entry.purpose == Purpose::kHeal;
   if (is_paced && !fits_beside(line.turn_bytes, entry.turn_bytes)) return false;
+  if (line.turn_bytes != 0 && line.turn_bytes + entry.turn_bytes > kLineBytesMax) return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
   HeldBytes others = held_;

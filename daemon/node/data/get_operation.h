@@ -49,11 +49,11 @@ class GetOperation final : public Operation {
   ReplicaSet compared() const { return replies_.quorum().members(); }
   bool is_compared(uint32_t index) const { return (compared() >> index & 1) != 0; }
   void choose_source(ReplicaSet asked);
-  // How long the source may take for the whole record, by what a summary tells of its size.
-  Duration patience() const;
+  // With the whole record, by what a summary tells of its size.
+  bool is_source_late() const;
   // For the whole record, or for a summary if it is large.
   void ask(uint32_t index, bool whole);
-  // Compares the summaries with the result so far. If one has another value, its owner is asked for
+  // Compares the summaries with the result so far. If one has a newer value, its owner is asked for
   // the whole record; one owner at a time.
   void use_summaries();
   void note_record(uint32_t index, std::string record);

@@ -118,6 +118,9 @@ struct OperationServices {
   Part& owner;  // of the timers, whose cookies are slots of the table
   OperationTable& table;
   RepairBudget repairs{};
+  // By member that has sent a large record: when another of that size would have come at the
+  // latest.
+  std::map<NodeId, Instant> sending_until{};
   std::map<std::string, CausalWrites> causal_writes{};  // by key
   std::vector<std::pair<RequestId, Reply>> pages{};     // for the Scanner
   std::vector<std::pair<RequestId, Reply>> healed{};    // for the Healer

@@ -95,6 +95,9 @@ void Replica::on_read(pb::Envelope& message) {
                   .expires_at = request.expires_at(),
                   .ballot = request.ballot(),
                   .reply_to = sender};
+  // As tell_read() would find, after the work of reading a large record.
+  const size_t known_bytes = pending.summary ? 0 : seen_bytes(request.key());
+  if (known_bytes > 0 && is_on_its_way(pending, known_bytes)) return;
   if (!asked_.insert(key_of(pending)).second) return;  // the first will be answered
   storage::ReadRecord read{.partition = request.partition(),
                            .key = std::move(*request.mutable_key()),

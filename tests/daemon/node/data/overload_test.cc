@@ -2,39 +2,12 @@
 // a read that holds a record finishes, and what was dropped is known.
 #include <doctest/doctest.h>
 
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data/large_reads.h"
 
 namespace torc::node::overload_test {
 namespace {
 
-std::string large_record(uint64_t hlc = 200) {
-  return record_of(std::string(20'000, static_cast<char>('a' + hlc % 26)), version_at(hlc, 3));
-}
-std::string value_of(const std::string& record) {
-  return std::string(storage::RecordView::parse(record)->value);
-}
-
-// What a replica with this record says when the value may be left out.
-void reply_summary(DataEnv& env, int member, uint64_t operation, const std::string& record) {
-  const size_t left_out = value_of(record).size();
-  pb::Envelope message = DataEnv::from(member);
-  pb::ReadReply& reply = *message.mutable_read_reply();
-  reply.set_operation(operation);
-  reply.set_epoch(1);
-  reply.set_record(record.substr(0, record.size() - left_out));
-  reply.set_left_out(static_cast<uint32_t>(left_out));
-  env.coordinator->on_read_reply(message);
-}
-
-pb::Envelope read_from(const DataEnv& env, int member, const std::string& key, uint64_t operation) {
-  pb::Envelope message = DataEnv::from(member);
-  pb::ReadRequest& read = *message.mutable_read();
-  read.set_operation(operation);
-  read.set_epoch(1);
-  read.set_partition(env.context.view->partition_of(key));
-  read.set_key(key);
-  return message;
-}
+using namespace large_reads;
 
 TEST_CASE("long keys: those of running requests are limited, and short ones are still served") {
   DataEnv env;

@@ -207,6 +207,7 @@ TEST_CASE("replica: a large record asked for again is sent again only when the f
   CHECK(ask(2500) == 1);
   CHECK(env.replica.pending() == 0);
   env.store("k", record_of("small", version_at(200, 2)));
+  CHECK(ask(0) == 1);  // the replica learns the new size
   CHECK(ask(250) == 1);
 }
 

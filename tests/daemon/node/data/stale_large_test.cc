@@ -1,0 +1,107 @@
+// After a restart sizes are unknown and replicas differ. A large value is still read and sent once.
+#include <doctest/doctest.h>
+
+#include "tests/daemon/node/data/large_reads.h"
+
+namespace torc::node::stale_large_test {
+namespace {
+
+using namespace large_reads;
+
+constexpr size_t kBytes = 4 << 20;  // takes 512 ms on a slow link
+
+size_t take_whole_reads(DataEnv& env, int member) {
+  return std::erase_if(env.sent, [&](const DataEnv::Sent& one) {
+    return one.to == peer_of(member) && one.message.has_read() && !one.message.read().summary();
+  });
+}
+
+// n2 and n3 have this record.
+uint64_t answer_with_summaries(DataEnv& env, const std::string& record) {
+  const uint64_t operation = env.take_read(2).operation();
+  env.sent.clear();
+  for (const int member : {2, 3}) reply_summary(env, member, operation, record);
+  return operation;
+}
+
+TEST_CASE("stale large: an older value is replaced without being fetched") {
+  DataEnv env;
+  env.store("k", large_record(200));
+  const RequestId get = env.get("k");
+  env.run_storage();
+  const uint64_t operation = answer_with_summaries(env, large_record(100));
+  REQUIRE(take_whole_reads(env, 2) + take_whole_reads(env, 3) == 0);
+  CHECK(env.told(get) == "?");
+  for (const int member : {2, 3}) CHECK(env.take_merge(member).record() == large_record(200));
+  env.reply_merge(2, operation);
+  CHECK(env.told(get) == value_of(large_record(200)));
+}
+
+TEST_CASE("stale large: a read that learns the size from a summary fetches when it has room") {
+  DataEnv env;
+  env.config.operation_bytes_max = 3 * kBytes;  // for one at a time
+  const std::string record = large_record(200, kBytes);
+  SUBCASE("this daemon has nothing") {}
+  SUBCASE("it has a small old value") {
+    env.store("b", large_record(100, 10));
+  }
+  env.get("a");
+  env.run_storage();
+  const uint64_t first = answer_with_summaries(env, record);
+  CHECK(take_whole_reads(env, 2) == 1);
+  const RequestId get = env.get("b");
+  env.run_storage();
+  const uint64_t second = answer_with_summaries(env, record);
+  env.wait_ms(300);
+  CHECK(std::ranges::none_of(std::exchange(env.sent, {}), [&](const DataEnv::Sent& one) {
+    return one.message.read().operation() == second;
+  }));
+
+  env.reply_read(2, first, record);
+  env.coordinator->follow_up();
+  CHECK(take_whole_reads(env, 2) + take_whole_reads(env, 3) == 1);
+  env.reply_read(2, second, record);
+  CHECK(env.told(get).size() == kBytes);
+}
+
+TEST_CASE(
+    "stale large: a source that keeps sending other records gets more time, but not for ever") {
+  for (const bool keeps_sending : {false, true}) {
+    DataEnv env;
+    const std::string record = large_record(200, kBytes);
+    env.get("k");
+    env.run_storage();
+    const uint64_t operation = answer_with_summaries(env, record);
+    const auto asks_another = [&] {
+      for (int i = 0; i < 4; ++i) {
+        if (keeps_sending) env.reply_read(2, operation + 1, record);
+        env.wait_ms(250);
+      }
+      return take_whole_reads(env, 3) > 0;
+    };
+    CHECK(asks_another() == !keeps_sending);
+    if (keeps_sending) CHECK(asks_another());
+  }
+}
+
+TEST_CASE("stale large: a replica does not read a record again that is on its way") {
+  DataEnv env;
+  env.store("k", large_record(200, kBytes));
+  for (const uint32_t waited_ms : {0, 250, 750}) {
+    pb::Envelope read = read_from(env, 2, "k", 7);
+    read.mutable_read()->set_waited_ms(waited_ms);
+    env.replica.on_read(read);
+    CHECK(env.submitted.empty() == (waited_ms == 250));
+    env.run_storage();
+  }
+}
+
+TEST_CASE("stale large: no more reads run at once than the streams of two replicas take") {
+  DataEnv env;
+  env.context.large_records.note("k", 8 << 20);
+  for (int i = 0; i < 100; ++i) env.get("k");
+  CHECK(env.sent_to(2) == 12);
+}
+
+}  // namespace
+}  // namespace torc::node::stale_large_test
