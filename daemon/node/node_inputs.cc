@@ -35,7 +35,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   const NodeId from{message.from()};
   if (!context_.self || !from || !Address::from_bytes(message.sender())) return;
   if (from == context_.self) {
-    if (is_member() && message.has_duplicate_identity()) twin_.on_message(message);
+    if (is_member()) twin_.on_message(message);
     return;
   }
 
@@ -65,11 +65,11 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     if (message.has_gossip() || message.has_push_pull()) joiner_.on_gossip(message);
     return;
   }
-  twin_.on_peer_heard();
   // Of two processes under one node id only one is counted. Gossip hears both, to tell them.
   const bool is_gossip = message.has_gossip() || message.has_push_pull();
   const bool is_elsewhere = context_.is_elsewhere(from, Address::from_bytes(message.sender()));
   if (is_elsewhere && !is_gossip && !message.has_join()) return;
+  if (!is_elsewhere && !message.has_join()) twin_.on_peer_heard();
   if (!is_elsewhere) disk_doubt_.note_mark(message);
   const bool tells_health = !is_elsewhere && !is_of_unheard_start(context_, message);
   if (tells_health && service_.on_doubt(from, is_in_doubt(message))) repairer_.on_doubt_changed();

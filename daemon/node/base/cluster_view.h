@@ -34,6 +34,7 @@ class ClusterView {
   const membership::Topology& topology() const { return *topology_; }
   uint64_t epoch() const { return topology_->epoch(); }
   uint64_t digest() const { return topology_->digest(); }
+  bool has_one_member() const { return topology_->body().members_size() == 1; }
   uint32_t partitions() const { return source_.table.partitions(); }
   uint32_t partition_of(std::string_view key) const;
   // While one daemon takes the place of another, both have the name: "the former n3", "the new n3".

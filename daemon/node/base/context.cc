@@ -81,7 +81,7 @@ int64_t NodeContext::expiry_lead_ms() const {
     if (!reached_ahead_ms) return 0;
     now_ms = std::max(now_ms, monotonic_ms() + *reached_ahead_ms);  // its clock may be behind
   }
-  const bool is_alone = view->topology().body().members_size() == 1;
+  const bool is_alone = view->has_one_member();
   const RunningFloor& floor = is_alone ? own_floor : majority_floor;
   const int64_t lead_ms = static_cast<int64_t>(floor.at(monotonic_ms())) - now_ms;
   return lead_ms > usual_ms_max ? lead_ms : 0;

@@ -158,9 +158,7 @@ class NodeContext {
   // For the alarm, readiness and the other members. Requests go by `has_no_time`.
   bool reports_no_time() const { return has_no_time || is_stalling; }
   // It is the only member, and another cluster calls it: it may run on the wrong directory.
-  bool is_stray() const {
-    return is_called_by_others && view->topology().body().members_size() == 1;
-  }
+  bool is_stray() const { return is_called_by_others && view->has_one_member(); }
 
   int64_t monotonic_ms() const;
   // The cluster's time in ms since the Unix epoch, whatever this daemon's clock says; nullopt until

@@ -197,10 +197,7 @@ void ExpiryClock::on_view_changed(const ClusterView* before) {
   lone_since_ms_.reset();
   // The only member was a majority, and those that it lets in rise to its floor. An old copy from
   // its time alone skips epochs, and has no such say.
-  const auto is_alone = [](const ClusterView& view) {
-    return view.topology().body().members_size() == 1;
-  };
-  if (before == nullptr || !is_alone(*before) || is_alone(*context_.view)) return;
+  if (before == nullptr || !before->has_one_member() || context_.view->has_one_member()) return;
   if (context_.view->epoch() != before->epoch() + 1) return;
   context_.majority_floor.raise(ahead_ms(), context_.monotonic_ms());
 }

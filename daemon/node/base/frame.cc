@@ -87,11 +87,11 @@ FrameError read_payload(std::string_view payload, const Header& header, pb::Enve
   return FrameError::kNone;
 }
 
+}  // namespace
+
 bool is_twin_search(const pb::Envelope& message) {
   return message.duplicate_identity().lone_epoch() != 0 && message.duplicate_identity().to() == 0;
 }
-
-}  // namespace
 
 const char* to_string(FrameError error) {
   switch (error) {

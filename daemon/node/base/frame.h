@@ -77,4 +77,7 @@ class FrameReader {
   pb::Envelope envelope_;  // reused from message to message
 };
 
+// The only member of a cluster looks for another process with its id (epochs/twin.h).
+bool is_twin_search(const pb::Envelope& message);
+
 }  // namespace torc::node

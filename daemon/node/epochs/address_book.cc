@@ -12,7 +12,7 @@ void AddressBook::start(const std::string& stored) {
   pb::Addresses book;
   book.ParseFromString(stored);
   if (!has_moved) book.clear_entries();
-  if (twin_.is_alone()) {
+  if (context_.view->has_one_member()) {
     note_own(book, recorded);
   } else if (!has_moved) {
     context_.submit(*this, 0, storage::WriteMeta{{}, {std::string(kName)}});
@@ -63,7 +63,7 @@ void AddressBook::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& r
 void AddressBook::on_deadline(uint64_t /*cookie*/) {
   context_.deadlines.set(context_.now.at + kInterval, *this, 0);
   // It may be a copy that has to stop, until other members have confirmed it.
-  if (twin_.is_alone() || context_.is_doubtful || twin_.is_contested()) return;
+  if (context_.view->has_one_member() || context_.is_doubtful || twin_.is_contested()) return;
   std::map<NodeId, Address> met;
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     met[{member.id()}] = context_.address_of({member.id()});

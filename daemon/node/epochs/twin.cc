@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "daemon/node/base/frame.h"
+
 namespace torc::node {
 namespace {
 
@@ -25,12 +27,12 @@ auto claim_of(const pb::DuplicateIdentity& word) {
 
 void Twin::start() {
   since_ = heard_at_ = context_.now.at;
-  if (is_alone()) return search();
+  if (context_.view->has_one_member()) return search();
   if (has_moved()) say(context_.last_address_of(context_.self), 0);
 }
 
 void Twin::search() {
-  if (!is_alone() || former_.empty()) return;
+  if (!context_.view->has_one_member() || former_.empty()) return;
   // As a datagram it does not disturb another cluster that has the address by now (base/frame.h).
   pb::Envelope message = introduction();
   context_.tick();  // no two datagrams have the same clock
@@ -38,9 +40,9 @@ void Twin::search() {
   context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
 }
 
-bool Twin::take_call() {
-  if (context_.now.at < call_at_) return false;
-  call_at_ = context_.now.at + kCallInterval;
+bool Twin::take_call(Instant& next) const {
+  if (context_.now.at < next) return false;
+  next = context_.now.at + kCallInterval;
   return true;
 }
 
@@ -52,21 +54,24 @@ void Twin::heard_of(const membership::MemberInfo& other) {
     if (gives_way_to(other)) return stop(other.peer);
     timer_ = context_.deadlines.set(context_.now.at + kSilence, *this, kNoAnswer);
   }
-  if (take_call()) say(other.peer, other.start);
+  if (take_call(call_at_)) say(other.peer, other.start);
 }
 
 void Twin::on_message(const pb::Envelope& message) {
-  const pb::DuplicateIdentity& word = message.duplicate_identity();
   const Address other = Address::from_bytes(message.sender());
+  if (!message.has_duplicate_identity()) {
+    // It takes this address for that of a seed, or of another member.
+    if (other != context_.config.peer && take_call(call_at_)) say(other, 0);
+    return;
+  }
+  const pb::DuplicateIdentity& word = message.duplicate_identity();
   const uint64_t own = context_.gossip->self().start;
   // What was meant for an earlier process at this address is none of this one's.
   const bool is_for_another = word.to() != 0 && word.to() != own;
   if (word.start() == 0 || word.start() == own || is_for_another) return;
-  if (word.to() == 0 && word.lone_epoch() != 0) {
-    if (!take_call()) return;
-    // A copy from before the cluster changed stops, whatever its age.
-    if (word.lone_epoch() < context_.view->epoch()) beaten_ = word.start();
-  }
+  if (is_twin_search(message) && !take_call(answer_at_)) return;
+  // A copy from before its cluster of one changed stops, whatever its age.
+  if (word.lone_epoch() != 0 && word.lone_epoch() < context_.view->epoch()) beaten_ = word.start();
 
   if (word.to() != 0 && word.stops() == own) return stop(other);
   if (word.to() != 0 && word.stops() == word.start()) return stay(other, word.start());
@@ -121,7 +126,7 @@ pb::Envelope Twin::introduction() const {
   word.set_away_until_us(is_away() ? age_us() : away_until_us_);
   word.set_is_confirmed(is_confirmed());
   word.set_has_lost_writes(context_.has_lost_writes);
-  if (is_alone()) word.set_lone_epoch(context_.view->epoch());
+  if (context_.view->has_one_member()) word.set_lone_epoch(context_.view->epoch());
   return message;
 }
 

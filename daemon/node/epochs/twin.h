@@ -37,7 +37,7 @@ class Twin final : public Part {
   // and again in a cluster of one, where nobody else could tell. REQUIRES, as all below: the view
   // and gossip are set.
   void start();
-  // A message of another daemon has come.
+  // A message of another member has come; not of a newcomer, nor of a copy.
   void on_peer_heard() {
     if (is_away()) away_until_us_ = age_us();
     heard_at_ = context_.now.at;
@@ -50,8 +50,6 @@ class Twin final : public Part {
   // Another process may run under this id, and what others say of this daemon may be about that
   // one.
   bool is_contested() const { return context_.now.at < contested_until_; }
-  // It is the only member.
-  bool is_alone() const { return context_.view->topology().body().members_size() == 1; }
   // This daemon last served at another address.
   bool has_moved() const {
     const Address last = context_.last_address_of(context_.self);
@@ -65,7 +63,7 @@ class Twin final : public Part {
 
   void search();
   // True once in kCallInterval: a forged datagram can ask for a call.
-  bool take_call();
+  bool take_call(Instant& next) const;
   pb::Envelope introduction() const;
   void say(const Address& address, uint64_t to, uint64_t stops = 0, uint64_t heard_us = 0);
   void stay(const Address& other, uint64_t start);
@@ -84,7 +82,8 @@ class Twin final : public Part {
   Instant heard_at_;
   uint64_t away_until_us_ = 0;
   std::vector<Address> former_;
-  Instant call_at_;  // not before
+  Instant call_at_;    // not before
+  Instant answer_at_;  // likewise to a search, which can cross with a call
   Instant contested_until_{};
   Deadlines::Handle timer_ = 0;  // until the other is taken for gone
   uint64_t silent_ = 0;          // the start of the one that was last taken for gone

@@ -13,7 +13,7 @@ void Comparer::start() {
   last_number_ = context_.env.random();
   // Among others, the first pass follows when they are heard.
   const RepairConfig& repair = context_.config.repair;
-  const bool is_alone = context_.view->topology().body().members_size() == 1;
+  const bool is_alone = context_.view->has_one_member();
   pass_at_ = context_.now.at + (is_alone ? repair.settle_time : repair.pass_interval);
   look_at(pass_at_);
 }

@@ -33,6 +33,7 @@ struct TwinBench : Bench {
     word.set_heard_us(static_cast<uint64_t>((seconds(10) - ago).count()) + 1);
     word.set_stops(stops);
     word.set_is_confirmed(is_other_confirmed);
+    word.set_lone_epoch(lone_epoch);
     twin.on_message(message);
   }
   // What the twin was told last.
@@ -44,6 +45,7 @@ struct TwinBench : Bench {
   }
 
   bool is_other_confirmed = false;
+  uint64_t lone_epoch = 0;  // of the other
   TopologyKeeper keeper{context};
   Twin twin{context};
   GossipLink link{context, keeper, twin};
@@ -155,6 +157,27 @@ TEST_CASE("twin: one that waits for the verdict is contested, so that it does no
   CHECK(bench.twin.is_contested());
   bench.hear(own + 1, own, seconds(9), own + 1);
   CHECK_FALSE(bench.twin.is_contested());
+}
+
+TEST_CASE("twin: an elder from before the cluster grew stops, also if this daemon has called it") {
+  TwinBench bench;
+  bench.lone_epoch = 1;
+  bench.hear(bench.own() - 1, bench.own(), seconds(11));
+  CHECK(bench.told().stops() == bench.own() - 1);
+  CHECK(!bench.env.stopped);
+}
+
+TEST_CASE("twin: a flood of searches, or of gossip in its name, gets one call in an interval") {
+  TwinBench bench;
+  bench.lone_epoch = 1;
+  for (int i = 0; i < 10; ++i) bench.hear(bench.own() - 1, 0, seconds(1));
+  CHECK(bench.env.take_sent().size() == 1);
+  pb::Envelope gossip = Bench::message(1);
+  for (const int sender : {1, 9}) {  // a seed can be another address of this very process
+    gossip.set_sender(peer_of(sender).to_bytes());
+    for (int i = 0; i < 10; ++i) bench.twin.on_message(gossip);
+    CHECK(bench.env.take_sent().size() == (sender == 1 ? 0 : 1));
+  }
 }
 
 }  // namespace

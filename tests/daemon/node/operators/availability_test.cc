@@ -61,8 +61,7 @@ TEST_CASE("availability: a full disk counts as well") {
   CHECK(found.full == 64);
   CHECK(found.to_string() ==
         "64 of 64 partitions take no new values at quorum, and reads can fail: n3 is down, and n2 "
-        "has no room for new "
-        "values");
+        "has no room for new values");
 }
 
 TEST_CASE("availability: so does one that does not answer") {

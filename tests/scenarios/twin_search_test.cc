@@ -1,0 +1,101 @@
+// Two processes run under one node id, and no other member can tell them of each other.
+#include "tests/scenarios/story.h"
+
+namespace torc::sim::twin_search_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr size_t kCopy = 3;
+
+TEST_CASE("twin: a cluster of one finds its copy at the address that it was founded with") {
+  Cluster story(ClusterOptions{.nodes = 1, .spares = 1, .replication = 1});
+  story.form();
+  story.run_for(seconds(1));
+  story.copy_disk(0, 1);
+  story.start(1);
+  story.run_for(seconds(2));
+  CHECK(story.node(0).running());
+  CHECK_FALSE(story.node(1).running());
+}
+
+TEST_CASE("twin: a cluster of one that has moved stops a later start of its old directory") {
+  uint64_t seed = 0;
+  for (const int ms : {0, 20, 100, 500, 3000, 600'000}) {
+    CAPTURE(ms);
+    Cluster story(ClusterOptions{.seed = ++seed, .nodes = 1, .spares = 1, .replication = 1});
+    story.form();
+    story.crash(0);
+    story.copy_disk(0, 1);
+    story.start(1);
+    story.run_for(milliseconds(ms));
+    story.start(0);
+    story.run_for(seconds(2));
+    CHECK(story.node(0).running() != story.node(1).running());
+    if (ms >= 500) CHECK(story.node(1).running());
+  }
+}
+
+TEST_CASE("twin: a cluster of one searches all of its former addresses, also after a restart") {
+  Cluster story(ClusterOptions{.nodes = 1, .spares = 2, .replication = 1});
+  story.form();
+  for (const size_t from : {0, 1}) {
+    story.crash(from);
+    story.copy_disk(from, from + 1);
+    story.start(from + 1);
+    story.run_for(seconds(2));
+  }
+  story.crash(2);
+  story.start(2);
+  story.run_for(seconds(2));
+  for (const size_t old : {0, 1}) {
+    story.start(old);
+    story.run_for(seconds(2));
+    CHECK_FALSE(story.node(old).running());
+    CHECK(story.node(2).running());
+  }
+}
+
+TEST_CASE("twin: a copy from when its daemon was alone does not stop the member of a cluster") {
+  Cluster story(ClusterOptions{.nodes = 1, .spares = 3});
+  story.form();
+  story.copy_disk(0, kCopy);
+  story.start(1);
+  story.start(2);
+  story.run_for(seconds(30));
+  REQUIRE(story.node(0).metrics().members_alive == 3);
+  story.crash(0);
+  story.network().cut(kCopy, 1);
+  story.network().cut(kCopy, 2);
+  story.start(kCopy);
+  story.run_for(seconds(10));
+  story.start(0);
+  story.run_for(seconds(2));
+  CHECK(story.node(0).running());
+  CHECK_FALSE(story.node(kCopy).running());
+}
+
+TEST_CASE("twin: a copy that knows its moved original only as a seed stops") {
+  for (uint64_t seed = 1; seed <= 24; ++seed) {
+    CAPTURE(seed);
+    const size_t members = seed % 2 == 0 ? 1 : 3;
+    Cluster story(ClusterOptions{.seed = seed, .nodes = members, .spares = 4 - members});
+    story.form();
+    for (size_t i = 0; i < members; ++i) story.crash(i);
+    story.copy_disk(0, kCopy);
+    for (size_t i = 0; i < members; ++i) {
+      story.move(i, {Cluster::new_address(0)});
+      story.start(i);
+    }
+    story.run_for(seconds(20));
+    story.node(kCopy).set_join({Cluster::new_address(0)});
+    story.start(kCopy);
+    story.run_for(seconds(2));
+    CHECK(story.node(0).running());
+    CHECK_FALSE(story.node(kCopy).running());
+  }
+}
+
+}  // namespace
+}  // namespace torc::sim::twin_search_test
