@@ -53,34 +53,6 @@ std::string encode_summary(const Overview& overview, const KeyCount& keys) {
   return summary.SerializeAsString();
 }
 
-// About how many keys these partitions have, by the first records of some. Keys are spread evenly
-// over partitions and positions; bytes are not. What cannot be read is left out of the sample.
-uint64_t estimate_keys(Engine& engine, std::span<const uint32_t> partitions) {
-  constexpr uint64_t kRecordsMax = 256;     // of each
-  constexpr uint64_t kBytesMax = 32 << 20;  // of all
-  uint64_t keys = 0;
-  uint64_t bytes = 0;
-  uint64_t positions = 1;
-  for (size_t i = 0; i < partitions.size() && bytes <= kBytesMax; ++i) {
-    const KeyRange range = partition_range(partitions[i]);
-    uint64_t records = 0;
-    uint64_t reached = 0;
-    bool goes_on = true;
-    const Status read = engine.scan(range.begin, range.end, [&](auto key, auto encoded) {
-      if (const auto decoded = decode_data_key(key)) reached = decoded->position;
-      bytes += encoded.size();
-      goes_on = ++records <= kRecordsMax && bytes <= kBytesMax;
-      const auto record = RecordView::parse(encoded);
-      keys += goes_on && (!record || is_key(*record));
-      return goes_on;
-    });
-    positions += read.ok() && goes_on ? kPositionsEnd : reached;
-  }
-  const double share =
-      static_cast<double>(positions) / static_cast<double>(partitions.size() * kPositionsEnd);
-  return static_cast<uint64_t>(std::min(static_cast<double>(keys) / share + 0.5, 0x1p62));
-}
-
 bool holds_records(Engine& engine) {
   bool found = false;
   const KeyRange range = data_range();

@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstdint>
+#include <span>
 #include <string_view>
 
 namespace torc::pb {
@@ -45,5 +46,11 @@ class KeyCount {
   std::array<uint64_t, kRanks> by_rank_{};
   uint64_t followed_ = 0;  // their sum
 };
+
+class Engine;
+
+// About how many keys these partitions have, by the first records of some. Keys are spread evenly
+// over partitions and positions; bytes are not. What cannot be read is left out of the sample.
+uint64_t estimate_keys(Engine& engine, std::span<const uint32_t> partitions);
 
 }  // namespace torc::storage
