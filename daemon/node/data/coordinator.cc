@@ -26,7 +26,10 @@ Coordinator::~Coordinator() = default;
 
 void Coordinator::on_get(RequestId id, GetRequest request) {
   ++services_.context.metrics.gets;
-  const Purpose purpose = request.is_rewrite ? Purpose::kRewrite : Purpose::kOrdinary;
+  const bool is_strict = request.level.kind == Level::kAll || request.level.kind == Level::kCount;
+  const Purpose purpose = request.is_rewrite ? Purpose::kRewrite
+                          : is_strict        ? Purpose::kStrict
+                                             : Purpose::kOrdinary;
   if (takes_key(id, request.key)) run<GetOperation>(id, std::move(request), {.purpose = purpose});
 }
 
@@ -288,6 +291,8 @@ void Coordinator::settle(size_t slot) {
     writes_.end(std::exchange(entry.value_bytes, 0));
     if (entry.purpose == Purpose::kRewrite) end_turn(entry);
   }
+  if (entry.turn_bytes != 0 && entry.place == 0)
+    set_fetching(entry, entry.operation->is_fetching());
   if (!finished) return;
   key_bytes_ -= entry.key_bytes;
   table_.erase(table_.id_at(slot));

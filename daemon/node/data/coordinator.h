@@ -96,11 +96,13 @@ class Coordinator final : public ReplicaSink, public Part {
 
   // Of operations that read large records. Rewrites have lines of their own, in which the write has
   // a turn as well. So have heals, which can take minutes on a slow link, and atomic commands,
-  // which must not wait for the clients of the daemon that happens to lead their key.
-  static constexpr size_t kLines = 4 * kSizeClasses;
+  // which must not wait for the clients of the daemon that happens to lead their key, and strict
+  // reads, which one silent owner holds up.
+  static constexpr size_t kLines = 5 * kSizeClasses;
   struct Line {
     size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
-    FairQueue<size_t> slots{};  // of those that wait for it
+    size_t fetching_bytes = 0;  // of these, those whose record is being read or sent
+    FairQueue<size_t> slots{};  // of those that wait for their turn
   };
 
   void on_write(RequestId id, Write request, size_t bytes);
@@ -138,6 +140,7 @@ class Coordinator final : public ReplicaSink, public Part {
   OperationEntry& next_in(const Line& line) { return *table_.at(line.slots.at(line.slots.next())); }
   void move_lines();
   void move_line(Line& line);
+  void set_fetching(OperationEntry& entry, bool is_fetching);
   void end_turn(OperationEntry& entry);
   // Passes a replica's reply to its operation; when too many bytes are held already, drops the
   // record and passes BUSY.

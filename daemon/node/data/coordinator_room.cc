@@ -15,9 +15,9 @@ constexpr size_t kShortKeyBytesMax = 256;
 constexpr Duration kClientPatience = std::chrono::seconds(1);
 // One read of so many bytes runs beyond the limit, so that larger ones cannot stop its line.
 constexpr size_t kOverdraftBytes = 128 << 10;
-// Of the reads that run in one line: what the streams of two replicas take at once. With more, they
-// would read records only to drop them (OutgoingLimits::large_bytes_max).
-constexpr size_t kLineBytesMax = 96 << 20;
+// In one line: what the streams of two replicas take at once. With more, they would read records
+// only to drop them (OutgoingLimits::large_bytes_max).
+constexpr size_t kFetchingBytesMax = 96 << 20;
 
 }  // namespace
 
@@ -154,7 +154,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
   Line& line = line_of(entry);
   const bool is_paced = entry.purpose == Purpose::kRewrite || entry.purpose == Purpose::kHeal;
   if (is_paced && !fits_beside(line.turn_bytes, entry.turn_bytes)) return false;
-  if (line.turn_bytes != 0 && line.turn_bytes + entry.turn_bytes > kLineBytesMax) return false;
+  if (line.fetching_bytes >= kFetchingBytesMax) return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
   HeldBytes others = held_;
@@ -164,8 +164,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const OperationEntry& first =
       line.slots.empty() ? entry : *table_.at(line.slots.at(line.slots.oldest()));
   const Duration waited = std::max(entry.operation->age(), first.operation->age());
-  const bool is_for_client =
-      entry.purpose == Purpose::kOrdinary || entry.purpose == Purpose::kRewrite;
+  const bool is_for_client = entry.purpose != Purpose::kAtomic && entry.purpose != Purpose::kHeal;
   const bool has_waited = !is_for_client || context.client_bytes == 0 || waited >= kClientPatience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
@@ -206,7 +205,14 @@ void Coordinator::move_line(Line& line) {
   }
 }
 
+void Coordinator::set_fetching(OperationEntry& entry, bool is_fetching) {
+  if (std::exchange(entry.is_fetching, is_fetching))
+    line_of(entry).fetching_bytes -= entry.turn_bytes;
+  if (is_fetching) line_of(entry).fetching_bytes += entry.turn_bytes;
+}
+
 void Coordinator::end_turn(OperationEntry& entry) {
+  set_fetching(entry, false);
   if (entry.place == 0) {
     line_of(entry).turn_bytes -= entry.turn_bytes;
   } else {

@@ -1,9 +1,7 @@
 #include "daemon/node/data/get_operation.h"
 
 #include <algorithm>
-#include <bit>
 #include <cassert>
-#include <optional>
 #include <utility>
 
 #include "daemon/node/data/causal_context.h"
@@ -12,22 +10,6 @@
 namespace torc::node {
 
 using storage::RecordView;
-
-namespace {
-
-// As much of this summary's record as a join with `known` needs, if that is at hand: an older plain
-// value is not needed, and the same one, as after an EXPIRE, is in `known`.
-std::optional<std::string> completed(const ReadOutcome& summary, const std::string& known) {
-  const auto mine = RecordView::parse(known);
-  const auto theirs = RecordView::parse(summary.record);
-  if (!mine || !theirs || mine->ballot || theirs->ballot) return std::nullopt;
-  if (mine->version > theirs->version) return summary.record;
-  if (mine->version != theirs->version || mine->value.size() != summary.left_out)
-    return std::nullopt;
-  return std::string(summary.record).append(mine->value);
-}
-
-}  // namespace
 
 GetOperation::GetOperation(OperationServices& services, RequestId request_id, uint32_t partition,
                            GetRequest request)
@@ -156,7 +138,7 @@ void GetOperation::resend() {
   if (stage_ == Stage::kExpiring) return ask_expiry();
   if (stage_ != Stage::kReading && stage_ != Stage::kPlacing) return;
   no_room_ = stage_ == Stage::kReading && waits_for_room();
-  if (!summaries_.empty() && is_source_late()) source_ = summaries_.front().first;
+  if (!summaries_.empty() && is_source_late()) set_source(summaries_.front().first);
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (!reachable(i) || (stage_ == Stage::kReading && !is_compared(i))) continue;
     if (!replies_.agreed(i) && !replies_.failed(i)) {
@@ -181,48 +163,15 @@ void GetOperation::give_up() {
   }
   if (no_room_) return fail(ErrorReply::kUnavailable, kNoRoomWords);
   const QuorumTally& tally = stage_ == Stage::kPlacing ? placed_ : replies_;
-  std::string who = who_answered(tally.agreed_set(), tally.failed_set());
+  ReplicaSet answered = tally.agreed_set();
+  for (const auto& [index, summary] : summaries_) {
+    if (stage_ == Stage::kReading && index != source_) answered |= 1u << index;
+  }
+  std::string who = who_answered(answered & ~tally.failed_set(), tally.failed_set());
   if (tally.state() == QuorumTally::State::kLost) {
     fail(ErrorReply::kError, "storage failed: " + who);
   } else {
     fail(ErrorReply::kTimeout, std::move(who));
-  }
-}
-
-bool GetOperation::is_source_late() const {
-  const Duration silence = silence_of(source_);
-  // This daemon's own reads do not get lost, but wait for others. To read the record elsewhere,
-  // too, would make all of them slower.
-  if (index_of(context().self) == source_) return silence >= kReadWaitMax;
-  // Likewise, a member that keeps sending large records has a queue of them.
-  const auto sending = services().sending_until.find(owner(source_));
-  const bool has_queue =
-      sending != services().sending_until.end() && context().now.at < sending->second;
-  return silence >= carrying_time(summaries_.front().second.left_out) +
-                        (has_queue ? kReadWaitMax : Duration(0));
-}
-
-// This daemon's own record needs no network.
-void GetOperation::choose_source(ReplicaSet asked) {
-  const auto self = index_of(context().self);
-  const bool is_here = self && (asked >> *self & 1) != 0;
-  source_ = is_here ? *self : static_cast<uint32_t>(std::countr_zero(asked));
-}
-
-void GetOperation::use_summaries() {
-  if (summaries_.empty()) return;
-  for (auto& [index, summary] : std::exchange(summaries_, {})) {
-    if (replies_.agreed(index) || replies_.failed(index)) continue;
-    if (summary.is_summary_of(read_)) {
-      note_holder(index);
-    } else if (auto record = completed(summary, read_)) {
-      note_record(index, *std::move(record));
-    } else if (no_room_ || waits_for_room() || (expected() >> source_ & 1) != 0) {
-      summaries_.emplace_back(index, std::move(summary));
-    } else {
-      source_ = index;
-      ask(index, true);
-    }
   }
 }
 

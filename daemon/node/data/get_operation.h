@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,6 +27,7 @@ class GetOperation final : public Operation {
   void on_merge_outcome(NodeId from, const MergeOutcome& outcome) override;
   void on_read_outcome(NodeId from, ReadOutcome outcome) override;
   const std::string* key_to_read() const override { return &ask_.read().key(); }
+  bool is_fetching() const override;
   // No summary leaves out siblings, so each owner sends them.
   size_t copies_of_record() const override { return wanted_ == ValueKind::kCausal ? 3 : 1; }
 
@@ -49,6 +51,11 @@ class GetOperation final : public Operation {
   ReplicaSet compared() const { return replies_.quorum().members(); }
   bool is_compared(uint32_t index) const { return (compared() >> index & 1) != 0; }
   void choose_source(ReplicaSet asked);
+  void set_source(uint32_t index) {
+    source_ = index;
+    is_source_guessed_ = false;
+  }
+  bool awaits_source() const { return source_ && (expected() >> *source_ & 1) != 0; }
   // With the whole record, by what a summary tells of its size.
   bool is_source_late() const;
   // For the whole record, or for a summary if it is large.
@@ -106,7 +113,8 @@ class GetOperation final : public Operation {
   uint64_t closed_ = UINT64_MAX;  // the lowest fence of the owners that replied (purge_fence.h)
   uint64_t closed_highest_ = 0;
   uint64_t fence_ = 0;              // the highest that has refused the result
-  uint32_t source_ = 0;             // the owner asked for the whole record last
+  bool is_source_guessed_ = false;  // it is another member, and has not been heard from
+  std::optional<uint32_t> source_;  // the owner asked for the whole record last
   bool no_room_ = false;            // for the whole record; it is asked for later
   std::vector<Summary> summaries_;  // not compared with a whole record yet
   ReplicaSet holders_ = 0;          // that replied with all of `read_`

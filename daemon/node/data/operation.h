@@ -89,6 +89,7 @@ class Operation;
 struct OperationEntry {
   enum class Purpose : uint8_t {
     kOrdinary,
+    kStrict,   // it reads at a level that may need every owner
     kRewrite,  // it reads a value to give it another expiry, or writes it back
     kAtomic,   // it runs atomic commands, mostly for clients of other daemons
     kHeal,
@@ -100,9 +101,10 @@ struct OperationEntry {
   size_t value_bytes = 0;  // its turn among large writes: the size of its value or key
   size_t key_bytes = 0;
   Purpose purpose = Purpose::kOrdinary;
-  bool has_record = false;  // a whole one, that a replica has sent
-  size_t turn_bytes = 0;    // the room for a large record, which it has or waits for
-  uint64_t place = 0;       // in the line for that room; 0: it does not wait
+  bool has_record = false;   // a whole one, that a replica has sent
+  bool is_fetching = false;  // its turn is counted in Line::fetching_bytes
+  size_t turn_bytes = 0;     // the room for a large record, which it has or waits for
+  uint64_t place = 0;        // in the line for that room; 0: it does not wait
 };
 using OperationTable = SlotTable<OperationEntry, 20>;
 
@@ -165,6 +167,8 @@ class Operation {
   bool is_late() const { return context().now.at + time_limit() / 5 > deadline_; }
   // Null unless it begins by reading a client's key.
   virtual const std::string* key_to_read() const { return nullptr; }
+  // It waits for the whole record from a replica that is known to answer.
+  virtual bool is_fetching() const { return false; }
   // How many copies of the record it has on their way or in memory at once.
   virtual size_t copies_of_record() const { return 1; }
   // While it reads: how large its record will be at least, whatever the owners hold.

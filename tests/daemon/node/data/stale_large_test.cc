@@ -96,11 +96,62 @@ TEST_CASE("stale large: a replica does not read a record again that is on its wa
   }
 }
 
-TEST_CASE("stale large: no more reads run at once than the streams of two replicas take") {
+TEST_CASE(
+    "stale large: no more records are fetched at once than the streams of two replicas take") {
   DataEnv env;
   env.context.large_records.note("k", 8 << 20);
   for (int i = 0; i < 100; ++i) env.get("k");
   CHECK(env.sent_to(2) == 12);
+}
+
+TEST_CASE("stale large: reads that have their record and wait for a silent owner do not count") {
+  DataEnv env;
+  const std::string record = large_record(200, 8 << 20);
+  env.store("k", record);
+  env.context.large_records.note("k", record.size());
+  for (int i = 0; i < 13; ++i) env.get("k", {Level::kAll});
+  env.run_storage();
+  env.coordinator->follow_up();
+  CHECK(env.sent_to(2) == 13);
+}
+
+TEST_CASE("stale large: a quorum read passes those at level all that a silent owner holds up") {
+  DataEnv env;
+  env.context.large_records.note("k", 8 << 20);
+  for (int i = 0; i < 100; ++i) env.get("k", {Level::kAll});
+  env.sent.clear();
+  env.get("k");
+  CHECK(env.sent_to(2) == 1);
+}
+
+// n2, n3 and n4 own everything.
+struct NoOwnerEnv : DataEnv {
+  NoOwnerEnv() : DataEnv(4) { set_view(2, {.replication = 3, .first_member = 2}); }
+  const std::string record = large_record(200, kBytes);
+};
+
+TEST_CASE("stale large: a daemon that is no owner fetches from the owner that answers first") {
+  for (const int first : {2, 3, 4}) {
+    NoOwnerEnv env;
+    env.context.large_records.note("k", kBytes);
+    const RequestId get = env.get("k");
+    const uint64_t operation = env.take_read(first).operation();
+    reply_summary(env, first, operation, env.record);
+    reply_summary(env, first == 2 ? 3 : 2, operation, env.record);
+    for (const int member : {2, 3, 4}) CHECK(take_whole_reads(env, member) == (member == first));
+    env.reply_read(first, operation, env.record);
+    CHECK(env.told(get).size() == kBytes);
+  }
+}
+
+TEST_CASE("stale large: a timeout does not blame an owner that has sent its summary") {
+  NoOwnerEnv env;
+  env.context.large_records.note("k", kBytes);
+  const RequestId get = env.get("k");
+  const uint64_t operation = answer_with_summaries(env, env.record);
+  reply_summary(env, 4, operation, env.record);
+  env.wait_ms(5000);
+  CHECK(env.error(get, ErrorReply::kTimeout).message.starts_with("n4 answered, "));
 }
 
 }  // namespace
