@@ -17,9 +17,11 @@ std::string words_of(const Address& other) {
 constexpr uint64_t kFreshUs = 1'000'000;
 
 // The greater claim stays. One that members have confirmed may hold writes that the other lacks. Of
-// two such, either may have served while the other was paused or cut off.
+// two such, either may have served while the other was paused or cut off. Of two others, the
+// one with the older epoch is out of date.
 auto claim_of(const pb::DuplicateIdentity& word) {
   return std::tuple(!word.has_lost_writes(), word.is_confirmed(),
+                    word.is_confirmed() ? 0 : word.epoch(),
                     word.age_us() - (word.is_confirmed() ? word.away_until_us() : 0));
 }
 
@@ -124,6 +126,7 @@ pb::Envelope Twin::introduction() const {
   word.set_start(context_.gossip->self().start);
   word.set_age_us(age_us());
   word.set_away_until_us(is_away() ? age_us() : away_until_us_);
+  word.set_epoch(context_.view->epoch());
   word.set_is_confirmed(is_confirmed());
   word.set_has_lost_writes(context_.has_lost_writes);
   if (context_.view->has_one_member()) word.set_lone_epoch(context_.view->epoch());

@@ -1,9 +1,9 @@
 // Twin: another live process with this daemon's node id, as when a data directory was copied and
-// both copies run. The one whose disk the members have confirmed stays, or else the one that
-// has run for longer without a pause or a cut. The one whose start has the greater number compares,
-// so that exactly one is left. Two that hear of each other only through others cannot compare; then
-// one that has started on an old disk stops, or else the one that is not at the address which the
-// topology records. Driven by its Node.
+// both copies run. The one whose disk the members have confirmed stays, or else the one with the
+// newer epoch, or else the one that has run for longer without a pause or a cut. The one whose
+// start has the greater number compares, so that exactly one is left. Two that hear of each other
+// only through others cannot compare; then one that has started on an old disk stops, or else the
+// one that is not at the address which the topology records. Driven by its Node.
 #pragma once
 
 #include <utility>

@@ -33,6 +33,7 @@ struct TwinBench : Bench {
     word.set_heard_us(static_cast<uint64_t>((seconds(10) - ago).count()) + 1);
     word.set_stops(stops);
     word.set_is_confirmed(is_other_confirmed);
+    word.set_epoch(context.view->epoch() + epochs_ahead);
     word.set_lone_epoch(lone_epoch);
     twin.on_message(message);
   }
@@ -46,6 +47,7 @@ struct TwinBench : Bench {
 
   bool is_other_confirmed = false;
   uint64_t lone_epoch = 0;  // of the other
+  int epochs_ahead = 0;
   TopologyKeeper keeper{context};
   Twin twin{context};
   GossipLink link{context, keeper, twin};
@@ -177,6 +179,15 @@ TEST_CASE("twin: a flood of searches, or of gossip in its name, gets one call in
     gossip.set_sender(peer_of(sender).to_bytes());
     for (int i = 0; i < 10; ++i) bench.twin.on_message(gossip);
     CHECK(bench.env.take_sent().size() == (sender == 1 ? 0 : 1));
+  }
+}
+
+TEST_CASE("twin: of two that nobody has confirmed, the newer epoch stays, whatever its age") {
+  for (const int ahead : {-1, 1}) {
+    TwinBench bench;
+    bench.epochs_ahead = ahead;
+    bench.hear(bench.own() - 1, bench.own(), seconds(10 - ahead));
+    CHECK(bench.told().stops() == (ahead > 0 ? bench.own() : bench.own() - 1));
   }
 }
 
