@@ -11,6 +11,14 @@
 #include "daemon/node/data/relay_operation.h"
 
 namespace torc::node {
+namespace {
+
+bool exceeds_majority(Level level, const ClusterView& view) {
+  if (level.kind != Level::kCount) return level.kind == Level::kAll;
+  return level.count > membership::majority_of(view.topology().body().parameters().replication());
+}
+
+}  // namespace
 
 // Ids start at a random generation, so that a reply to a request from before a restart matches no
 // new operation.
@@ -26,7 +34,7 @@ Coordinator::~Coordinator() = default;
 
 void Coordinator::on_get(RequestId id, GetRequest request) {
   ++services_.context.metrics.gets;
-  const bool is_strict = request.level.kind == Level::kAll || request.level.kind == Level::kCount;
+  const bool is_strict = exceeds_majority(request.level, *services_.context.view);
   const Purpose purpose = request.is_rewrite ? Purpose::kRewrite
                           : is_strict        ? Purpose::kStrict
                                              : Purpose::kOrdinary;

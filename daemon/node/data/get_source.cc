@@ -1,4 +1,5 @@
 // How a GetOperation gets a large value from one owner, the source, and summaries from the others.
+#include <algorithm>
 #include <bit>
 #include <optional>
 #include <utility>
@@ -35,8 +36,9 @@ bool GetOperation::is_source_late() const {
   const auto sending = services().sending_until.find(owner(*source_));
   const bool has_queue =
       sending != services().sending_until.end() && context().now.at < sending->second;
-  return silence >= carrying_time(summaries_.front().second.left_out) +
-                        (has_queue ? kReadWaitMax : Duration(0));
+  const Duration patience =
+      carrying_time(summaries_.front().second.left_out) + (has_queue ? kReadWaitMax : Duration(0));
+  return silence >= std::min(patience, carrying_time(kValueBytesMax));  // the next needs time, too
 }
 
 bool GetOperation::is_fetching() const {

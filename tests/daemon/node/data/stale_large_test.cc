@@ -84,6 +84,18 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("stale large: a slow but steady source leaves the next one time for the largest value") {
+  DataEnv env;
+  const std::string record = large_record(200, kValueBytesMax);
+  env.get("k");
+  env.run_storage();
+  const uint64_t operation = answer_with_summaries(env, record);
+  env.wait_ms(1500);
+  env.reply_read(2, operation + 1, record);
+  env.wait_ms(1500);
+  CHECK(take_whole_reads(env, 3) == 1);
+}
+
 TEST_CASE("stale large: a replica does not read a record again that is on its way") {
   DataEnv env;
   env.store("k", large_record(200, kBytes));
@@ -122,6 +134,10 @@ TEST_CASE("stale large: a quorum read passes those at level all that a silent ow
   env.sent.clear();
   env.get("k");
   CHECK(env.sent_to(2) == 1);
+  for (const Level level : {Level{Level::kCount, 2}, Level{Level::kCount, 3}}) {
+    env.get("k", level);
+    CHECK(env.sent_to(2) == 2);
+  }
 }
 
 // n2, n3 and n4 own everything.
