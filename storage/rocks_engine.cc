@@ -264,8 +264,7 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
     *result = impl_->values.fill(view(slices[m]), found, misses[m].ticket);
     if (result->has_value() || statuses[m].IsNotFound()) continue;
     if (!statuses[m].ok()) {
-      if (statuses[m].IsCorruption()) impl_->damage->note(from_rocks(statuses[m]).message());
-      result = std::unexpected(from_rocks(statuses[m]));
+      result = std::unexpected(impl_->damage->note_read(db, from_rocks(statuses[m])));
       continue;
     }
     if (values[m].IsPinned()) {
@@ -329,8 +328,7 @@ Status RocksEngine::scan(std::string_view begin, std::string_view end, const Vis
   for (it->Seek(begin); it->Valid(); it->Next()) {
     if (!visit(view(it->key()), view(it->value()))) break;
   }
-  if (it->status().IsCorruption()) impl_->damage->note(from_rocks(it->status()).message());
-  return from_rocks(it->status());
+  return impl_->damage->note_read(*impl_->db, from_rocks(it->status()));
 }
 
 std::vector<std::string> RocksEngine::keys_in_gap(std::string_view begin, std::string_view end,

@@ -87,6 +87,17 @@ void TableDamage::note(std::string words) {
   if (words_.empty() || words.ends_with(kLastChance)) words_ = std::move(words);
 }
 
+Status TableDamage::note_read(rocksdb::DB& db, Status read) {
+  if (read.code() != StatusCode::kCorruption) return read;
+  if (!read.message().contains(".sst")) {
+    look_at_files(db);
+    if (const std::string found = words(); found.contains(".sst"))
+      return {StatusCode::kCorruption, read.message() + "; " + found};
+  }
+  note(read.message());
+  return read;
+}
+
 std::string TableDamage::words() const {
   const std::lock_guard lock(mutex_);
   return words_;

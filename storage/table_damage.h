@@ -16,6 +16,8 @@
 #include <string_view>
 #include <vector>
 
+#include "storage/status.h"
+
 namespace torc::storage {
 
 class TableDamage : public rocksdb::EventListener {
@@ -23,6 +25,9 @@ class TableDamage : public rocksdb::EventListener {
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
 
   void note(std::string words);
+  // Notes the damage that a read has met, if any. Returns its status, with a damaged file added
+  // where RocksDB names none.
+  Status note_read(rocksdb::DB& db, Status read);
   void note_overwritten(const rocksdb::DB& db);
   // What was found first, and in which file; empty when nothing was.
   std::string words() const;
