@@ -42,6 +42,23 @@ TEST_CASE("address: members that all moved find each other through one that has 
   }
 }
 
+TEST_CASE("address: members that all moved find each other through an empty one that names them") {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    OldDiskStory story(3, seed);
+    story.write_keys(0, 20, "v");
+    for (size_t i = 0; i < 3; ++i) story.crash(i);
+    story.set_up_anew(2, true);
+    story.move(2, {Cluster::new_address(0), Cluster::new_address(1)});
+    for (const size_t i : {0, 1}) story.move(i, {Cluster::new_address(2)});
+    for (size_t i = 0; i < 3; ++i) story.start(i);
+    const auto is_done = [&] {
+      return story.node(2).running() && story.node(2).metrics().has_its_data;
+    };
+    REQUIRE(story.run_until(is_done, seconds(90)));
+    story.check_all(2);
+  }
+}
+
 TEST_CASE("address: a cluster that has moved no longer calls where it was, and can move back") {
   Story story(3);
   story.form();

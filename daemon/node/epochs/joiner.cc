@@ -100,7 +100,11 @@ void Joiner::on_gossip(const pb::Envelope& message) {
   const Address sender = Address::from_bytes(message.sender());
   const NodeConfig& config = context_.config;
   const bool is_former = config.former_cluster != 0 && std::ranges::count(config.left, sender) == 0;
-  if (is_former && callers_.size() < kSeedsMax) callers_[sender] = context_.now.at;
+  // With an empty disk it cannot tell its cluster from a clone, except by the addresses it was
+  // given.
+  const bool is_given =
+      config.former_cluster == 0 && config.replace && std::ranges::count(config.join, sender) > 0;
+  if ((is_former || is_given) && callers_.size() < kSeedsMax) callers_[sender] = context_.now.at;
   const bool has_moved = is_former && cluster_id_ == 0 && asked_ > seeds_.size();
   if (has_moved || message.gossip().ping().target() == context_.self.value) learn(sender);
 }

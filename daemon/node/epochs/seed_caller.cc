@@ -25,7 +25,11 @@ void SeedCaller::call() {
 }
 
 void SeedCaller::on_join(const pb::JoinRequest& join) {
-  if (context_.named_in_topology({join.former_id()}) == nullptr) return;
+  const bool is_heir =
+      join.former_id() != 0
+          ? context_.named_in_topology({join.former_id()}) != nullptr
+          : join.replace() && context_.view->topology().find(join.member().name()) != nullptr;
+  if (!is_heir) return;
   for (const std::string& bytes : join.callers() | std::views::take(Joiner::kSeedsMax)) {
     const Address caller = Address::from_bytes(bytes);
     if (caller && std::ranges::count(context_.config.left, caller) == 0) greet(caller);
