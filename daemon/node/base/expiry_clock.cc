@@ -225,6 +225,11 @@ std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
   return may_end_keys() ? std::optional(time_for(partition, 0)) : std::nullopt;
 }
 
+uint64_t ExpiryClock::past_by(uint64_t floor, uint32_t partition) const {
+  return floor != 0 && floor <= now_for(partition).value_or(0) + ClockWatch::kClocksAgreeMs ? floor
+                                                                                            : 0;
+}
+
 bool ExpiryClock::may_be_behind(uint32_t partition) const {
   if (!may_end_keys()) return false;
   uint64_t highest = ahead_ms();

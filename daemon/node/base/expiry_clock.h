@@ -99,6 +99,10 @@ class ExpiryClock final : public Part {
   // Whether a time that now_for() gave, at most so long ago, has turned out to be too early. A
   // daemon that was cut off learns that from the first reply.
   bool was_behind(uint64_t time, Duration ago) const;
+  // What is past by the floor in one owner's reply, for those who do not ask for a majority of
+  // floors. It can be slightly ahead of now_for(), and a reader may have been told "expired" by it.
+  // 0 if it is further ahead than clocks differ: then this owner alone was wrong.
+  uint64_t past_by(uint64_t floor, uint32_t partition) const;
   // What is past here, and what all of these owners will let their floors rise to: the cluster's
   // time, or the lowest of their floors if all are ahead of it. REQUIRES: the time is known.
   uint64_t past_for_all(std::span<const NodeId> owners) const;

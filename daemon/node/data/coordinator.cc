@@ -165,7 +165,8 @@ void Coordinator::on_merge_reply(pb::Envelope& message) {
        .before = {.existed = reply.existed(),
                   .version = {reply.before_hlc(), NodeId{reply.before_node()}},
                   .expiry = reply.before_expiry(),
-                  .expires_at = reply.before_expires_at()}});
+                  .expires_at = reply.before_expires_at()},
+       .expiry_floor = reply.expiry_floor()});
   settle(OperationTable::slot_of(reply.operation()));
 }
 
@@ -196,6 +197,7 @@ void Coordinator::on_read_reply(pb::Envelope& message) {
 void Coordinator::on_page_reply(pb::Envelope& message) {
   pb::PageReply& reply = *message.mutable_page_reply();
   PageOutcome outcome{.status = reply.status(), .epoch = reply.epoch()};
+  outcome.expiry_floor = reply.expiry_floor();
   outcome.page.next = reply.next();
   outcome.page.is_cut = reply.is_cut() && !reply.keys().empty();
   outcome.page.keys.reserve(static_cast<size_t>(reply.keys_size()));

@@ -65,6 +65,7 @@ void PageOperation::on_page_outcome(NodeId from, PageOutcome&& outcome) {
   heard_from(*index);
   if (outcome.status == pb::OK) {
     pages_[*index] = std::move(outcome.page);
+    past_ms_ = std::max(past_ms_, services().expiry.past_by(outcome.expiry_floor, partition()));
     replies_.agree(*index);
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     replies_.fail(*index);
@@ -192,7 +193,7 @@ ScanReply PageOperation::join_pages() const {
   const uint64_t now = services().expiry.past_at(services().expiry.now_for(partition()));
   for (const auto& [key, known] : records) {
     if (!takes(query_.wanted, known.record.has_siblings())) continue;
-    if (known.record.is_live(now)) reply.keys.emplace_back(key);
+    if (known.record.is_live(std::max(now, past_ms_))) reply.keys.emplace_back(key);
   }
   return reply;
 }

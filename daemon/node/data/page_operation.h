@@ -60,6 +60,7 @@ class PageOperation final : public Operation {
   Stage stage_ = Stage::kAsking;
   pb::Envelope ask_;
   QuorumTally replies_;
+  uint64_t past_ms_ = 0;  // the highest ExpiryClock::past_by() of the replies
   std::array<storage::ReadPageResult, kReplicasMax> pages_{};  // of the owners that agreed
 };
 

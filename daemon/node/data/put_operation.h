@@ -123,6 +123,7 @@ class PutOperation : public Operation {
   storage::Version first_version_;  // of the first attempt
   std::vector<uint64_t> sent_;      // HLCs of the versions that some replica may have
   Replaced before_;                 // the newest that a replica had
+  uint64_t past_ms_ = 0;            // the highest ExpiryClock::past_by() of the replies
   pb::Envelope merge_;              // the key and the record live in it
   Quorum quorum_;
   QuorumTally tally_;

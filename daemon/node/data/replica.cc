@@ -331,6 +331,7 @@ void Replica::finish_page(const Pending& request, storage::StorageResult& result
   PageOutcome outcome{.status = refusal_of(result.status), .epoch = own_epoch()};
   if (result.status.ok()) {
     outcome.status = pb::OK;
+    outcome.expiry_floor = expiry_.floor();
     outcome.page = std::move(std::get<storage::ReadPageResult>(result.value));
   }
   size_t bytes = 0;

@@ -50,6 +50,7 @@ struct MergeOutcome {
   // STALE: the newer version; CLOSED, OUTDATED: the fence, as one; PROMISED: the newest ballot
   storage::Version stale{};
   Replaced before{};
+  uint64_t expiry_floor = 0;  // as in pb::MergeReply
 };
 struct ReadOutcome {
   pb::ReplicaStatus status = pb::OK;
@@ -75,6 +76,7 @@ struct PageOutcome {
   pb::ReplicaStatus status = pb::OK;
   uint64_t epoch = 0;
   storage::ReadPageResult page{};
+  uint64_t expiry_floor = 0;  // as in ReadOutcome
 };
 
 // Receives the outcomes of local requests, never before the call that made the request has

@@ -34,6 +34,7 @@ void Replica::finish_merge(const Pending& request, const storage::StorageResult&
     } else if (merged.before && merged.before == request.version && request.is_of_client) {
       outcome.before = deletions_.find(request.version);
     }
+    if (merged.before) outcome.expiry_floor = expiry_.floor();
     // A record with only an expiry has no value version, so it cannot be STALE.
     const bool stale = request.version && merged.stored > request.version;
     outcome.status = merged.wrong_type ? pb::WRONG_TYPE : stale ? pb::STALE : pb::OK;
@@ -63,6 +64,7 @@ void Replica::reply_merge(const Address& to, uint64_t operation, const MergeOutc
   reply.set_existed(outcome.before.existed);
   reply.set_before_expiry(outcome.before.expiry);
   reply.set_before_expires_at(outcome.before.expires_at);
+  reply.set_expiry_floor(outcome.expiry_floor);
   reply.set_before_hlc(outcome.before.version.hlc);
   reply.set_before_node(outcome.before.version.node.value);
   context_.send(to, Channel::kStream, reply_);
@@ -102,6 +104,7 @@ void Replica::reply_page(const Address& to, uint64_t operation, PageOutcome outc
   reply.set_operation(operation);
   reply.set_status(outcome.status);
   reply.set_epoch(outcome.epoch);
+  reply.set_expiry_floor(outcome.expiry_floor);
   reply.set_next(outcome.page.next);
   reply.set_is_cut(outcome.page.is_cut);
   for (auto& [key, record] : outcome.page.keys) {
