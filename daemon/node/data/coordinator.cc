@@ -234,7 +234,8 @@ void Coordinator::on_read_outcome(NodeId from, OperationId id, ReadOutcome outco
   if (entry == nullptr) return;
   note_size(*entry, outcome);
   // The size may be known by now. A record that is read without a turn is likely to be read twice.
-  if (outcome.left_out > 0 || outcome.status == pb::BUSY)
+  // But one that holds a record must not wait for the room that it takes.
+  if ((outcome.left_out > 0 || outcome.status == pb::BUSY) && entry->bytes <= kSmallBytesMax)
     take_turn_if_large(OperationTable::slot_of(id));
   if (outcome.record.size() > kRecordBytesMax) {  // no replica can have stored it
     outcome = {.status = pb::STORAGE_ERROR, .epoch = outcome.epoch};

@@ -127,7 +127,6 @@ void Coordinator::take_turn_if_large(size_t slot) {
   const OperationEntry& entry = *table_.at(slot);
   const std::string* const key = entry.operation->key_to_read();
   if (key == nullptr || !entry.running || entry.turn_bytes != 0) return;
-  if (entry.bytes > kSmallBytesMax) return;  // those in a line must not hold the room they wait for
   if (const size_t bytes = services_.context.large_records.noted_bytes_of(*key))
     take_turn(slot, bytes);
 }

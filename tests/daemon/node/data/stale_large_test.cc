@@ -140,6 +140,22 @@ TEST_CASE("stale large: a quorum read passes those at level all that a silent ow
   }
 }
 
+TEST_CASE("stale large: a causal write of any size reads a large record only in its turn") {
+  for (const size_t bytes : {size_t{1}, kSmallBytesMax + 1}) {
+    DataEnv env;
+    env.config.operation_bytes_max = 3 * kBytes;
+    env.context.large_records.note("k", kBytes);
+    const RequestId get = env.get("k");
+    env.sent.clear();
+    CausalPutRequest put{};
+    put.key = "k";
+    put.values = {std::string(bytes, 'v')};
+    env.coordinator->on_causal_put(get + 1, std::move(put));
+    CHECK_FALSE(env.answered(get + 1));
+    CHECK(env.sent.empty());
+  }
+}
+
 // n2, n3 and n4 own everything.
 struct NoOwnerEnv : DataEnv {
   NoOwnerEnv() : DataEnv(4) { set_view(2, {.replication = 3, .first_member = 2}); }
