@@ -129,9 +129,10 @@ void ServiceWatch::show_shared_address() {
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     const NodeId id{member.id()};
     if (id == context_.self || (self != nullptr && are_doubles(*self, member))) continue;
+    // Either of the two may be the one that listens there.
     const auto say = [&](const char* kind, const Address& address) {
-      words = "this daemon advertises " + address.to_string() + ", which is the " + kind +
-              " address of " + member.name();
+      words = "this daemon and " + member.name() + " both advertise " + address.to_string() +
+              " as their " + kind + " address";
     };
     // On different machines each daemon may serve its own machine's clients.
     const bool is_own = context_.config.client.is_loopback() && !context_.config.peer.is_loopback();

@@ -238,7 +238,7 @@ TEST_CASE("service watch: an alarm names the member whose address this daemon ad
   watch.start();
   env.wait_ms(7000);
   CHECK(std::ranges::any_of(env.context.alarms, [](const std::string& alarm) {
-    return alarm.ends_with("address of n2");
+    return alarm.starts_with("this daemon and n2 both advertise");
   }));
 }
 
