@@ -226,8 +226,8 @@ std::optional<uint64_t> ExpiryClock::now_for(uint32_t partition) const {
 }
 
 uint64_t ExpiryClock::past_by(uint64_t floor, uint32_t partition) const {
-  return floor != 0 && floor <= now_for(partition).value_or(0) + ClockWatch::kClocksAgreeMs ? floor
-                                                                                            : 0;
+  if (floor == 0) return 0;
+  return floor <= now_for(partition).value_or(0) + ClockWatch::kClocksAgreeMs ? floor : 0;
 }
 
 bool ExpiryClock::may_be_behind(uint32_t partition) const {

@@ -87,6 +87,23 @@ FrameError read_payload(std::string_view payload, const Header& header, pb::Enve
   return FrameError::kNone;
 }
 
+FrameError read_single_frame(std::string_view bytes, uint64_t cluster_id,
+                             const FrameReader::Sink& sink) {
+  Header header;
+  size_t needed = 0;
+  const FrameError error = inspect(bytes, cluster_id, header, needed);
+  if (error != FrameError::kNone) return error;
+  if (bytes.size() != needed) return FrameError::kMalformed;
+  pb::Envelope envelope;
+  bool is_allowed = true;
+  const FrameError wrong =
+      read_payload(bytes.substr(kFrameHeaderBytes), header, envelope, [&](pb::Envelope& message) {
+        is_allowed = is_allowed && (message.has_gossip() || is_twin_search(message));
+        if (is_allowed) sink(message);
+      });
+  return wrong == FrameError::kNone && !is_allowed ? FrameError::kMalformed : wrong;
+}
+
 }  // namespace
 
 bool is_twin_search(const pb::Envelope& message) {
@@ -190,24 +207,11 @@ FrameError FrameReader::feed(std::string_view bytes, uint64_t cluster_id, const 
 
 FrameError FrameReader::read_datagram(std::string_view bytes, uint64_t cluster_id,
                                       const Sink& sink) {
-  Header header;
-  size_t needed = 0;
-  const FrameError error = inspect(bytes, cluster_id, header, needed);
-  if (error == FrameError::kCluster) {
-    bool is_search = false;
-    read_datagram(bytes, 0, [&](pb::Envelope& message) { is_search = is_twin_search(message); });
-    if (is_search) return FrameError::kNone;
-  }
-  if (error != FrameError::kNone) return error;
-  if (bytes.size() != needed) return FrameError::kMalformed;
-  pb::Envelope envelope;
-  bool is_allowed = true;
-  const FrameError wrong =
-      read_payload(bytes.substr(kFrameHeaderBytes), header, envelope, [&](pb::Envelope& message) {
-        is_allowed = is_allowed && (message.has_gossip() || is_twin_search(message));
-        if (is_allowed) sink(message);
-      });
-  return wrong == FrameError::kNone && !is_allowed ? FrameError::kMalformed : wrong;
+  const FrameError error = read_single_frame(bytes, cluster_id, sink);
+  if (error != FrameError::kCluster) return error;
+  bool is_search = false;
+  read_single_frame(bytes, 0, [&](pb::Envelope& message) { is_search = is_twin_search(message); });
+  return is_search ? FrameError::kNone : error;
 }
 
 }  // namespace torc::node

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data/replica_env.h"
 
 namespace torc::node::large_reads {
 
@@ -26,14 +26,10 @@ inline void reply_summary(DataEnv& env, int member, uint64_t operation, const st
   env.coordinator->on_read_reply(message);
 }
 
-inline pb::Envelope read_from(const DataEnv& env, int member, const std::string& key,
-                              uint64_t operation) {
-  pb::Envelope message = DataEnv::from(member);
-  pb::ReadRequest& read = *message.mutable_read();
-  read.set_operation(operation);
-  read.set_epoch(1);
-  read.set_partition(env.context.view->partition_of(key));
-  read.set_key(key);
+inline pb::Envelope numbered_read(const DataEnv& env, int member, const std::string& key,
+                                  uint64_t operation) {
+  pb::Envelope message = read_from(env, member, key);
+  message.mutable_read()->set_operation(operation);
   return message;
 }
 

@@ -306,30 +306,30 @@ TEST_CASE("refusals: an error tells owners that refuse from those that are silen
 TEST_CASE("replica: a request that comes again while the first waits for storage runs once") {
   DataEnv env;
   for (int i = 0; i < 3; ++i) {
-    pb::Envelope read = read_from(env, 2, "k", 7);
+    pb::Envelope read = numbered_read(env, 2, "k", 7);
     env.replica.on_read(read);
   }
-  pb::Envelope other = read_from(env, 3, "k", 7);
+  pb::Envelope other = numbered_read(env, 3, "k", 7);
   env.replica.on_read(other);
   CHECK(env.submitted.size() == 2);
   env.run_storage();
   CHECK(env.sent.size() == 2);
-  pb::Envelope again = read_from(env, 2, "k", 7);
+  pb::Envelope again = numbered_read(env, 2, "k", 7);
   env.replica.on_read(again);
   CHECK(env.submitted.size() == 1);
 }
 
 TEST_CASE("replica: while reads wait for storage for more than a second, further ones are BUSY") {
   DataEnv env;
-  pb::Envelope first = read_from(env, 2, "k", 7);
+  pb::Envelope first = numbered_read(env, 2, "k", 7);
   env.replica.on_read(first);
   env.wait_ms(1001);
-  pb::Envelope second = read_from(env, 2, "k", 8);
+  pb::Envelope second = numbered_read(env, 2, "k", 8);
   env.replica.on_read(second);
   REQUIRE(env.sent.size() == 1);
   CHECK(env.sent[0].message.read_reply().status() == pb::BUSY);
   env.run_storage();
-  pb::Envelope third = read_from(env, 2, "k", 9);
+  pb::Envelope third = numbered_read(env, 2, "k", 9);
   env.replica.on_read(third);
   env.run_storage();
   CHECK(env.sent.back().message.read_reply().status() == pb::OK);
@@ -339,14 +339,14 @@ TEST_CASE("replica: a large record that is dropped on its way out is followed by
   DataEnv env;
   env.store("k", large_record());
   env.drops_large = true;
-  pb::Envelope whole = read_from(env, 2, "k", 7);
+  pb::Envelope whole = numbered_read(env, 2, "k", 7);
   env.replica.on_read(whole);
   env.run_storage();
   REQUIRE(env.sent.size() == 1);
   CHECK(env.sent[0].message.read_reply().operation() == 7);
   CHECK(env.sent[0].message.read_reply().status() == pb::BUSY);
 
-  pb::Envelope summary = read_from(env, 2, "k", 8);
+  pb::Envelope summary = numbered_read(env, 2, "k", 8);
   summary.mutable_read()->set_summary(true);
   env.replica.on_read(summary);
   env.run_storage();

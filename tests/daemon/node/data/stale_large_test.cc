@@ -100,7 +100,7 @@ TEST_CASE("stale large: a replica does not read a record again that is on its wa
   DataEnv env;
   env.store("k", large_record(200, kBytes));
   for (const uint32_t waited_ms : {0, 250, 750}) {
-    pb::Envelope read = read_from(env, 2, "k", 7);
+    pb::Envelope read = numbered_read(env, 2, "k", 7);
     read.mutable_read()->set_waited_ms(waited_ms);
     env.replica.on_read(read);
     CHECK(env.submitted.empty() == (waited_ms == 250));

@@ -191,5 +191,13 @@ TEST_CASE("twin: of two that nobody has confirmed, the newer epoch stays, whatev
   }
 }
 
+TEST_CASE("twin: the only voter does not count as confirmed, since its copy would, too") {
+  TwinBench bench;
+  bench.context.view = founded();
+  bench.context.is_doubtful = false;
+  bench.hear(bench.own() + 1, bench.own(), seconds(1));
+  CHECK_FALSE(bench.told().is_confirmed());
+}
+
 }  // namespace
 }  // namespace torc::node::twin_test
