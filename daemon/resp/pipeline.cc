@@ -144,6 +144,7 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
   if (is_small(added.request_bytes)) {
     added.small_bytes = added.request_bytes + record_guess_.bytes_for(request);
     small_bytes_ += added.small_bytes;
+    env_.on_small_bytes(small_bytes_);
   }
   if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request))
     added.request_bytes += atomic->key_copy_bytes();
@@ -268,6 +269,7 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   done.state = State::kDone;
   running_bytes_ -= done.request_bytes;
   small_bytes_ -= done.small_bytes;
+  env_.on_small_bytes(small_bytes_);
   record_guess_.on_reply(reply);
   value_bytes_ -= done.value_bytes;
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);

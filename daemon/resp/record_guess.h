@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <variant>
 
-#include "daemon/node/base/large_records.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/base/request.h"
 
@@ -29,18 +28,18 @@ class RecordGuess {
     } else if (const auto* const error = std::get_if<node::ErrorReply>(&reply)) {
       if (error->code == node::ErrorReply::kTimeout ||
           error->code == node::ErrorReply::kUnavailable)
-        bytes_ = std::max(bytes_, kWithoutTurnMax);
+        bytes_ = std::max(bytes_, kCountedInFullMax);
     }
   }
 
  private:
-  static constexpr size_t kWithoutTurnMax = node::LargeRecords::kNotedBytesMin;
-  // Larger records take turns. They count so many times less, and no less than the above: a
+  static constexpr size_t kCountedInFullMax = 64 << 10;
+  // Larger records count so many times less, and no less than the above: a
   // connection then has about as many under way as their line runs at once.
   static constexpr size_t kTurnDiscount = 16;
 
   void note(size_t record_bytes) {
-    bytes_ = std::max({std::min(record_bytes, kWithoutTurnMax), record_bytes / kTurnDiscount,
+    bytes_ = std::max({std::min(record_bytes, kCountedInFullMax), record_bytes / kTurnDiscount,
                        bytes_ - bytes_ / 4});
   }
 

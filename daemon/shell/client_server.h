@@ -35,6 +35,8 @@ struct ClientLimits {
   size_t running_crowded = 8192;
   // Or so many that their replies, judged by the last ones, would fill the queues of the peers.
   size_t reply_bytes_crowded = 8 << 20;
+  // Likewise what they send to the peers, counted as for resp::SessionLimits::small_bytes_pause.
+  size_t small_bytes_crowded = 8 << 20;
   size_t held_bytes_max = size_t{1} << 30;  // of all clients; beyond it the largest is closed
   // Beyond this, clients are closed that have stalled for `unsent_ms_max`, as in
   // ClientConnection::stalled_since_ms().
@@ -121,7 +123,8 @@ class ClientServer : private ClientConnection::Owner {
   void on_client_hang_up(uint32_t id) override {
     sink_.on_command(node::first_request_of(id), node::HangUp{});
   }
-  bool is_crowded(size_t running) const override;
+  void on_client_small_bytes(size_t before, size_t now) override { small_bytes_ += now - before; }
+  bool is_crowded(size_t running, size_t small_bytes) const override;
   bool has_room_to_hold(size_t bytes) const override;
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool has_time() override;
@@ -178,6 +181,7 @@ class ClientServer : private ClientConnection::Owner {
   Connections connections_;
   size_t held_bytes_ = 0;             // of all connections, as last counted
   size_t running_ = 0;                // requests without a reply
+  size_t small_bytes_ = 0;            // of all connections
   size_t reply_bytes_ = 0;            // a moving average, each up to kSmallBytesMax
   size_t read_bytes_ = 0;             // in this turn of the loop
   std::optional<uint64_t> began_ns_;  // the reads of this turn, or its flush()

@@ -9,14 +9,17 @@
 #include <vector>
 
 #include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/node_config.h"
 #include "storage/request.h"
 
 namespace torc::node {
 
 class LargeRecords {
  public:
-  // Smaller records are not noted.
-  static constexpr size_t kNotedBytesMin = 64 << 10;
+  // Smaller records are not noted. Commands that write a noted record back take turns.
+  static constexpr size_t kNotedBytesMin = kSmallBytesMax + 1;
+  // Reads cost less, and take turns from here on.
+  static constexpr size_t kReadTurnBytesMin = 64 << 10;
 
   // The key's record has so many bytes now.
   void note(std::string_view key, size_t bytes) {
@@ -25,11 +28,10 @@ class LargeRecords {
     entries_.resize(kEntries);
     const uint64_t hash = KeyHash()(key);
     Entry& entry = entries_[hash % kEntries];
-    if (is_large) {
-      entry = {tag_of(hash), static_cast<uint32_t>(bytes)};
-    } else if (entry.tag == tag_of(hash)) {
-      entry = {};
-    }
+    // The many smaller records must not push out those that reads need to know.
+    const size_t evicts_from = entry.bytes < kReadTurnBytesMin ? kNotedBytesMin : kReadTurnBytesMin;
+    if (entry.tag != tag_of(hash) && bytes < evicts_from) return;
+    entry = is_large ? Entry{tag_of(hash), static_cast<uint32_t>(bytes)} : Entry{};
   }
 
   // 0: the record is below storage::kLargeRecordBytes, or unknown.
@@ -37,7 +39,7 @@ class LargeRecords {
     const size_t bytes = noted_bytes_of(key);
     return bytes >= storage::kLargeRecordBytes ? bytes : 0;
   }
-  // Likewise from kNotedBytesMin on: work on such records takes turns.
+  // Likewise from kNotedBytesMin on.
   size_t noted_bytes_of(std::string_view key) const {
     if (entries_.empty()) return 0;
     const uint64_t hash = KeyHash()(key);
@@ -46,7 +48,7 @@ class LargeRecords {
   }
 
  private:
-  static constexpr size_t kEntries = 1 << 17;  // 1 MiB, for 8 GiB of records or more
+  static constexpr size_t kEntries = 1 << 17;  // 1 MiB, for 2 GiB of records or more
   struct Entry {
     uint32_t tag = 0;
     uint32_t bytes = 0;

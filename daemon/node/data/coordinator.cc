@@ -60,7 +60,9 @@ void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   OperationEntry entry{
       .bytes = bytes,
       .key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request),
-      .purpose = is_rewrite ? Purpose::kRewrite : Purpose::kOrdinary};
+      .purpose = is_rewrite         ? Purpose::kRewrite
+                 : plain == nullptr ? Purpose::kCausal
+                                    : Purpose::kOrdinary};
   if (!takes_value(id, bytes, is_rewrite)) return;
   if (is_rewrite && is_large(bytes)) {
     // In the line of its read, which goes by the size of the whole record.

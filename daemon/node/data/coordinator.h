@@ -94,11 +94,11 @@ class Coordinator final : public ReplicaSink, public Part {
     OperationEntry entry;  // without its operation
   };
 
-  // Of operations that read large records. Rewrites have lines of their own, in which the write has
-  // a turn as well. So have heals, which can take minutes on a slow link, and atomic commands,
-  // which must not wait for the clients of the daemon that happens to lead their key, and strict
-  // reads, which one silent owner holds up.
-  static constexpr size_t kLines = 5 * kSizeClasses;
+  // Of operations that read large records. Rewrites and causal writes have lines of their own, in
+  // which the write has a turn as well. So have heals, which can take minutes on a slow link, and
+  // atomic commands, which must not wait for the clients of the daemon that happens to lead their
+  // key, and strict reads, which one silent owner holds up.
+  static constexpr size_t kLines = 6 * kSizeClasses;
   struct Line {
     size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
     size_t fetching_bytes = 0;  // of these, those whose record is being read or sent

@@ -19,6 +19,16 @@ constexpr size_t kOverdraftBytes = 128 << 10;
 // only to drop them (OutgoingLimits::large_bytes_max).
 constexpr size_t kFetchingBytesMax = 96 << 20;
 
+bool writes_back(const OperationEntry& entry) {
+  using enum OperationEntry::Purpose;
+  return entry.purpose == kRewrite || entry.purpose == kCausal;
+}
+
+// For a record of so many bytes or more, the operation takes a turn even if there is room.
+size_t turn_bytes_min(const OperationEntry& entry) {
+  return writes_back(entry) ? LargeRecords::kNotedBytesMin : LargeRecords::kReadTurnBytesMin;
+}
+
 }  // namespace
 
 bool Coordinator::takes_key(RequestId id, const std::string& key) {
@@ -84,8 +94,7 @@ bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
                                 outcome.status == pb::OK ? entry.operation->bytes_to_build() : 0);
   const bool is_first = !entry.has_record || bytes > outcome.record.size();
   const bool fits = has_room_for(entry, bytes);
-  const bool needs_turn = bytes >= LargeRecords::kNotedBytesMin ||
-                          ((!fits || entry.purpose == Purpose::kRewrite) && bytes > kSmallBytesMax);
+  const bool needs_turn = bytes >= turn_bytes_min(entry) || (!fits && bytes > kSmallBytesMax);
   if (needs_turn && entry.place != 0) return false;
   if (needs_turn && is_first && bytes > 2 * entry.turn_bytes) {
     // It has had no turn, or one for a much smaller record.
@@ -127,8 +136,8 @@ void Coordinator::take_turn_if_large(size_t slot) {
   const OperationEntry& entry = *table_.at(slot);
   const std::string* const key = entry.operation->key_to_read();
   if (key == nullptr || !entry.running || entry.turn_bytes != 0) return;
-  if (const size_t bytes = services_.context.large_records.noted_bytes_of(*key))
-    take_turn(slot, bytes);
+  const size_t bytes = services_.context.large_records.noted_bytes_of(*key);
+  if (bytes >= turn_bytes_min(entry)) take_turn(slot, bytes);
 }
 
 void Coordinator::on_hang_up(uint32_t connection) {
@@ -151,8 +160,9 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const size_t bytes_max = context.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
   Line& line = line_of(entry);
-  const bool is_paced = entry.purpose == Purpose::kRewrite || entry.purpose == Purpose::kHeal;
-  if (is_paced && !fits_beside(line.turn_bytes, entry.turn_bytes)) return false;
+  const bool is_paced = writes_back(entry) || entry.purpose == Purpose::kHeal;
+  const size_t copies = entry.operation->copies_of_record();
+  if (is_paced && !fits_beside(line.turn_bytes / copies, entry.turn_bytes / copies)) return false;
   if (line.fetching_bytes >= kFetchingBytesMax) return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
@@ -163,8 +173,11 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const OperationEntry& first =
       line.slots.empty() ? entry : *table_.at(line.slots.at(line.slots.oldest()));
   const Duration waited = std::max(entry.operation->age(), first.operation->age());
-  const bool is_for_client = entry.purpose != Purpose::kAtomic && entry.purpose != Purpose::kHeal;
-  const bool has_waited = !is_for_client || context.client_bytes == 0 || waited >= kClientPatience;
+  const bool may_return_record = entry.purpose != Purpose::kAtomic &&
+                                 entry.purpose != Purpose::kHeal &&
+                                 entry.purpose != Purpose::kCausal;
+  const bool has_waited =
+      !may_return_record || context.client_bytes == 0 || waited >= kClientPatience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
   size_t with_turns = entry.turn_bytes;

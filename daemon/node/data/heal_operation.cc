@@ -166,7 +166,7 @@ void HealOperation::compare() {
   stage_ = Stage::kFetching;
   done_ &= ~(1u << source);
   asked_ = done_ | 1u << source;
-  if (bytes < LargeRecords::kNotedBytesMin) return ask(source, true);
+  if (bytes < LargeRecords::kReadTurnBytesMin) return ask(source, true);
   wanted_bytes_ = bytes;
   wait_for_room();
 }

@@ -91,6 +91,7 @@ struct OperationEntry {
     kOrdinary,
     kStrict,   // it reads at a level that may need every owner
     kRewrite,  // it reads a value to give it another expiry, or writes it back
+    kCausal,   // a causal write: it reads all values of its key, and writes them back
     kAtomic,   // it runs atomic commands, mostly for clients of other daemons
     kHeal,
   };

@@ -282,5 +282,12 @@ TEST_CASE("atomic desk: so do transactions of five steps") {
   CHECK(env.sent.size() == (4 << 20) / (5 * (4 << 10)));
 }
 
+TEST_CASE("atomic desk: short commands on records above 16 KiB take turns") {
+  DeskEnv env;
+  env.record_bytes = 60'000;
+  for (RequestId id = 1; id <= 100; ++id) env.ask(id, command_of(pb::AtomicStep::GET));
+  CHECK(env.sent.size() == (4 << 20) / env.record_bytes);
+}
+
 }  // namespace
 }  // namespace torc::node::atomic_desk_turns_test
