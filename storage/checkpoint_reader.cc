@@ -13,6 +13,7 @@
 #include "storage/manifest.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_status.h"
+#include "storage/table_footer.h"
 
 namespace torc::storage {
 namespace {
@@ -33,7 +34,7 @@ class NoLog : public rocksdb::Logger {
 // log that it finds beside them, also that of another backup that was unpacked there before.
 class WithoutLogs : public rocksdb::EnvWrapper {
  public:
-  WithoutLogs() : EnvWrapper(rocksdb::Env::Default()) {}
+  WithoutLogs() : EnvWrapper(env_with_checked_footers()) {}
   rocksdb::Status GetChildren(const std::string& dir, std::vector<std::string>* names) override {
     const rocksdb::Status listed = EnvWrapper::GetChildren(dir, names);
     std::erase_if(*names, [](const std::string& name) { return name.ends_with(".log"); });

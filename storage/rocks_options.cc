@@ -13,6 +13,7 @@
 #include "storage/bad_sectors.h"
 #include "storage/info_log.h"
 #include "storage/key_codec.h"
+#include "storage/table_footer.h"
 
 namespace torc::storage {
 namespace {
@@ -85,8 +86,8 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   rocksdb::Options options;
   // Never destroyed, like RocksDB's own: its threads may outlive main().
   static rocksdb::Env* const env =
-      rocksdb::NewCompositeEnv(
-          with_lenient_info_log(with_bad_sectors_as_damage(rocksdb::FileSystem::Default())))
+      rocksdb::NewCompositeEnv(with_lenient_info_log(with_checked_footers(
+                                   with_bad_sectors_as_damage(rocksdb::FileSystem::Default()))))
           .release();
   options.env = env;
   options.target_file_size_base = table_bytes;
@@ -139,7 +140,9 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   // And the last one, so that a range that begins behind it does not read the block either.
   table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
   table.flush_block_policy_factory = std::make_shared<BlockPolicyFactory>();
+  // table_footer.cc knows these two.
   table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
 
   options.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;

@@ -20,6 +20,7 @@
 #include "storage/data_dir.h"
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
+#include "storage/table_footer.h"
 
 namespace torc::storage {
 namespace {
@@ -251,9 +252,11 @@ std::vector<std::string> keys_table_by_table(rocksdb::DB& db, std::string_view b
   std::vector<rocksdb::LiveFileMetaData> tables;
   db.GetLiveFilesMetaData(&tables);
   const rocksdb::ReadOptions whole;
+  rocksdb::Options options;
+  options.env = env_with_checked_footers();
   for (const auto& table : tables) {
     if (table.largestkey < begin || table.smallestkey >= end) continue;
-    rocksdb::SstFileReader reader{rocksdb::Options()};
+    rocksdb::SstFileReader reader(options);
     if (reader.Open(table.db_path + table.name).ok()) take(reader.NewIterator(whole));
   }
   db.EnableFileDeletions(false);

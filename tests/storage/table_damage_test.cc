@@ -6,10 +6,12 @@
 
 #include <algorithm>
 #include <fstream>
+#include <iterator>
 #include <set>
 #include <thread>
 
 #include "storage/bulk.h"
+#include "storage/checkpoint_reader.h"
 #include "storage/damaged_log.h"
 #include "storage/data_dir.h"
 #include "storage/key_codec.h"
@@ -269,6 +271,53 @@ TEST_CASE("rocks engine: a read of a table whose footer is damaged names the fil
   const auto read = RocksEngine::open(temp.data()).value()->get("k");
   REQUIRE_FALSE(read);
   CHECK_MESSAGE(read.error().message().contains(table.filename().string()), read.error().message());
+}
+
+// A closed store whose only table holds "k".
+struct OneTable : TempDir {
+  OneTable() {
+    write(**RocksEngine::open(data()), "k");
+    REQUIRE(RocksEngine::open(data()));
+    table = *tables_in(data()).begin();
+    std::ifstream file(table, std::ios::binary);
+    sound.assign(std::istreambuf_iterator<char>(file), {});
+  }
+  // The table is sound but for these bytes.
+  void damage(size_t at, const std::string& bytes) const {
+    std::fstream(table, std::ios::in | std::ios::out | std::ios::binary)
+        << std::string(sound).replace(at, bytes.size(), bytes);
+  }
+  fs::path table;
+  std::string sound;
+};
+
+TEST_CASE("table footer: no wrong bit of a table aborts a reader, or changes a value") {
+  const OneTable store;
+  size_t refused = 0;
+  for (size_t bit = 0; bit < store.sound.size() * 8; ++bit) {
+    CAPTURE(bit);
+    store.damage(bit / 8, {static_cast<char>(store.sound[bit / 8] ^ 1 << bit % 8)});
+    const auto engine = CheckpointReader::open(store.data());
+    const auto read = engine ? (*engine)->get("k") : std::unexpected(engine.error());
+    if (read) CHECK(*read == "value of k");
+    refused += !read;
+  }
+  CHECK(refused > store.sound.size() * 6);
+  CHECK(refused < store.sound.size() * 8);  // the footer has padding
+}
+
+TEST_CASE("table footer: a store opens with damage at which RocksDB aborts, and names the file") {
+  const OneTable store;
+  SUBCASE("the properties claim a hash index") {
+    store.damage(store.sound.rfind("fullfilter.") - 9, "\x80");
+  }
+  SUBCASE("the footer claims a block of petabytes") {
+    store.damage(store.sound.size() - 50, std::string(7, '\xff'));
+  }
+  const auto read = RocksEngine::open(store.data()).value()->get("k");
+  REQUIRE_FALSE(read);
+  CHECK(read.error().code() == StatusCode::kCorruption);
+  CHECK(read.error().message().contains(store.table.filename().string()));
 }
 
 }  // namespace
