@@ -305,7 +305,9 @@ int run(const Config& config) {
       return fail(kRefused, std::string(node::kNoClusterWords));
     } else {
       const auto known = lost.place();
-      const StorePast past{.is_known = known.has_value(), .has_copies = place.has_value()};
+      const StorePast past{.is_known = known.has_value(),
+                           .name = known ? known->name() : "",
+                           .has_copies = place.has_value()};
       ending = serve(known ? with_others(config, *known) : config, secrets, past, crash_at);
     }
     if (!ending.is_lost) {

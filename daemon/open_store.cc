@@ -30,6 +30,20 @@ bool has_identity(storage::Engine& engine) {
   return !stored || *stored;
 }
 
+// Another member's log brings its identity along, and the daemon would serve this member's tables
+// as that one. A PLACE alone may be what was copied, so the daemon's settings must agree with it.
+Status check_owner(storage::Engine& engine, const Config& config, const StorePast& past) {
+  const auto stored = read_meta(engine, node::DurableState::kIdentityName);
+  pb::Identity identity;
+  if (!stored || !*stored || !identity.ParseFromString(**stored)) return {};
+  if (past.name != config.name || identity.name() == past.name) return {};
+  return {StatusCode::kInvalidArgument,
+          fmt::format("data directory {} holds files of two members: PLACE is of '{}', and the "
+                      "store or a part of it is of '{}'. If the whole store is, delete PLACE. Else "
+                      "do not use this directory. {}",
+                      config.data_dir, past.name, identity.name(), storage::kDamageAdvice)};
+}
+
 // What the stored topology tells; all false if it cannot be read.
 struct StoredCluster {
   bool is_there = false;
@@ -134,6 +148,8 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
     return std::unexpected(Status(StatusCode::kCorruption,
                                   "the store in " + config.data_dir + " has lost its newest data"));
   }
+  if (Status owned = check_owner(**engine, config, past); !owned.ok())
+    return std::unexpected(std::move(owned));
   const StoredCluster cluster = stored_cluster(**engine);
   if (!past.repairs.empty() && past.place.name().empty() && !cluster.has_other_owners) {
     if (cluster.is_there) {

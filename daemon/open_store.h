@@ -15,6 +15,7 @@ struct StorePast {
   std::string repairs{};    // why the store that was here before is lost
   pb::Place place{};        // that it had
   bool is_known = false;    // it belongs to a daemon that was in a cluster
+  std::string name{};       // of that daemon
   bool has_copies = false;  // others had all of its data
 };
 
