@@ -144,7 +144,6 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
   if (is_small(added.request_bytes)) {
     added.small_bytes = added.request_bytes + record_guess_.bytes_for(request);
     small_bytes_ += added.small_bytes;
-    env_.on_small_bytes(small_bytes_);
   }
   if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request))
     added.request_bytes += atomic->key_copy_bytes();
@@ -169,6 +168,7 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
 void Pipeline::submit(uint32_t sequence) {
   Entry& parked = entry(sequence);
   parked.state = State::kRunning;
+  env_.on_submitted_bytes(submitted_bytes_ += parked.small_bytes);
   const node::RequestId id = node::first_request_of(session_id_) | sequence;
   auto& request = std::get<node::Request>(parked.content);
   if (parked.read_first) {
@@ -206,6 +206,7 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   }
   if (bytes == 0) return false;
   running.state = State::kPostponed;
+  env_.on_submitted_bytes(submitted_bytes_ -= running.small_bytes);
   read_bytes_expected_ = std::max(bytes, read_bytes_expected_);
   read_again();
   return true;
@@ -235,6 +236,7 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   auto put = std::move(std::get<node::PutRequest>(std::get<node::Request>(running.content)));
   running.content = std::monostate();
   if (put.expiry_of) {
+    record_guess_.note(read->record.size());
     if (running.expiry_rule.is_undecided(*read, put))
       return complete(sequence, node::no_time_error());
     if (!read->found || !running.expiry_rule.allows(*read, put)) {
@@ -269,7 +271,7 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   done.state = State::kDone;
   running_bytes_ -= done.request_bytes;
   small_bytes_ -= done.small_bytes;
-  env_.on_small_bytes(small_bytes_);
+  env_.on_submitted_bytes(submitted_bytes_ -= done.small_bytes);
   record_guess_.on_reply(reply);
   value_bytes_ -= done.value_bytes;
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);

@@ -149,13 +149,14 @@ class Pipeline {
   std::deque<std::vector<Rendering>> transactions_;  // of the entries with kTransaction, in order
   Gather gather_;
   std::string output_;
-  size_t ends_ = 0;           // ends of commands among the entries
-  size_t running_bytes_ = 0;  // keys and values of requests without a reply
-  size_t small_bytes_ = 0;    // of small requests, and the records of atomic and causal ones
-  size_t value_bytes_ = 0;    // values that were read and go on in requests; the Node holds them
-  size_t waiting_bytes_ = 0;  // answers that wait for their turn
-  size_t reads_ = 0;          // requests under way that return a value
-  size_t atomic_reads_ = 0;   // of them
+  size_t ends_ = 0;             // ends of commands among the entries
+  size_t running_bytes_ = 0;    // keys and values of requests without a reply
+  size_t small_bytes_ = 0;      // of small requests, and the records that they send
+  size_t submitted_bytes_ = 0;  // of these, those in State::kRunning
+  size_t value_bytes_ = 0;      // values that were read and go on in requests; the Node holds them
+  size_t waiting_bytes_ = 0;    // answers that wait for their turn
+  size_t reads_ = 0;            // requests under way that return a value
+  size_t atomic_reads_ = 0;     // of them
   size_t read_bytes_expected_;
   RecordGuess record_guess_;
   bool overflowed_ = false;

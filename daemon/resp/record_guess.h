@@ -1,6 +1,6 @@
-// RecordGuess: what a short command costs its connection beside its own bytes. An atomic command or
-// causal write sends the whole record of its key to the owners. The size of the next record is
-// guessed from the last ones. Owned by a Pipeline.
+// RecordGuess: what a short command costs its connection beside its own bytes. An atomic command, a
+// causal write or a change of expiry sends the whole record of its key to the owners. The size of
+// the next record is guessed from the last ones. Owned by a Pipeline.
 #pragma once
 
 #include <algorithm>
@@ -15,6 +15,8 @@ namespace torc::resp {
 class RecordGuess {
  public:
   size_t bytes_for(const node::Request& request) const {
+    if (const auto* const put = std::get_if<node::PutRequest>(&request))
+      return put->expiry_of ? bytes_ : 0;
     const bool sends_record = std::holds_alternative<node::AtomicRequest>(request) ||
                               std::holds_alternative<node::CausalPutRequest>(request);
     return sends_record ? bytes_ : 0;
@@ -32,16 +34,16 @@ class RecordGuess {
     }
   }
 
+  void note(size_t record_bytes) {
+    bytes_ = std::max({std::min(record_bytes, kCountedInFullMax), record_bytes / kTurnDiscount,
+                       bytes_ - bytes_ / 4});
+  }
+
  private:
   static constexpr size_t kCountedInFullMax = 64 << 10;
   // Larger records count so many times less, and no less than the above: a
   // connection then has about as many under way as their line runs at once.
   static constexpr size_t kTurnDiscount = 16;
-
-  void note(size_t record_bytes) {
-    bytes_ = std::max({std::min(record_bytes, kCountedInFullMax), record_bytes / kTurnDiscount,
-                       bytes_ - bytes_ / 4});
-  }
 
   size_t bytes_ = node::kSmallBytesMax;
 };

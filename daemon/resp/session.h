@@ -47,8 +47,9 @@ class SessionEnv {
   virtual void submit(node::RequestId id, node::Request request) = 0;
   // Whether the session may hold so many bytes more than it needs to go on.
   virtual bool has_room_to_hold(size_t /*bytes*/) const { return true; }
-  // So many bytes count towards SessionLimits::small_bytes_pause from now on.
-  virtual void on_small_bytes(size_t /*bytes*/) {}
+  // Its small requests that are submitted and have no reply now measure so much, counted as for
+  // SessionLimits::small_bytes_pause.
+  virtual void on_submitted_bytes(size_t /*bytes*/) {}
   // No further command begins while this is true. It must be false while no request runs.
   virtual bool has_had_its_share() const { return false; }
   // Without a result the answer comes later, by Session::on_login. The session runs nothing until

@@ -91,12 +91,12 @@ void ClientConnection::submit(node::RequestId id, node::Request request) {
   owner_.on_client_command(id, std::move(request));
 }
 
-void ClientConnection::on_small_bytes(size_t bytes) {
-  owner_.on_client_small_bytes(std::exchange(small_bytes_, bytes), bytes);
+void ClientConnection::on_submitted_bytes(size_t bytes) {
+  owner_.on_client_submitted_bytes(std::exchange(submitted_bytes_, bytes), bytes);
 }
 
 bool ClientConnection::has_had_its_share() const {
-  return running_ > 0 && owner_.is_crowded(running_, small_bytes_);
+  return running_ > 0 && owner_.is_crowded(running_, submitted_bytes_);
 }
 
 void ClientConnection::on_reply(node::RequestId id, node::Reply reply) {

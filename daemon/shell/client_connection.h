@@ -28,10 +28,10 @@ class ClientConnection : private resp::SessionEnv {
     virtual ~Owner() = default;
     virtual void on_client_command(node::RequestId id, node::Request request) = 0;
     virtual void on_client_hang_up(uint32_t id) = 0;
-    // The small_bytes() of a client have changed.
-    virtual void on_client_small_bytes(size_t before, size_t now) = 0;
+    // The submitted_bytes() of a client have changed.
+    virtual void on_client_submitted_bytes(size_t before, size_t now) = 0;
     // Whether a client with so much running has to wait, since all together have much.
-    virtual bool is_crowded(size_t running, size_t small_bytes) const = 0;
+    virtual bool is_crowded(size_t running, size_t submitted_bytes) const = 0;
     // As in resp::SessionEnv.
     virtual bool has_room_to_hold(size_t bytes) const = 0;
     // flush() is to be called before the loop sleeps.
@@ -75,8 +75,8 @@ class ClientConnection : private resp::SessionEnv {
   bool asks_ahead() const {
     return session_.is_in_transaction() || (paused_ && (running_ > 0 || counted_answer_bytes > 0));
   }
-  // As in resp::SessionEnv::on_small_bytes.
-  size_t small_bytes() const { return small_bytes_; }
+  // As in resp::SessionEnv::on_submitted_bytes.
+  size_t submitted_bytes() const { return submitted_bytes_; }
   // Of a value that has yet to arrive.
   size_t announced_bytes() const { return session_.missing_bytes(); }
   // Memory of unparsed input, running requests, waiting replies and unsent output.
@@ -127,7 +127,7 @@ class ClientConnection : private resp::SessionEnv {
 
   void submit(node::RequestId id, node::Request request) override;
   bool has_room_to_hold(size_t bytes) const override { return owner_.has_room_to_hold(bytes); }
-  void on_small_bytes(size_t bytes) override;
+  void on_submitted_bytes(size_t bytes) override;
   bool has_had_its_share() const override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;
@@ -159,7 +159,7 @@ class ClientConnection : private resp::SessionEnv {
   bool has_one_command_ = false;  // a long one, that was kept for lack of time
   bool is_hang_up_told_ = true;   // no request was sent since
   bool is_logging_in_ = false;
-  size_t small_bytes_ = 0;
+  size_t submitted_bytes_ = 0;
   uint32_t running_ = 0;    // requests and logins without a reply
   size_t thrown_away_ = 0;  // bytes, while draining
   uint64_t draining_since_ms_ = 0;

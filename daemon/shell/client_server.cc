@@ -178,9 +178,10 @@ void ClientServer::on_client_command(node::RequestId id, node::Request request) 
 }
 
 // Only by what this thread changes: a session and its connection must get the same answer.
-bool ClientServer::is_crowded(size_t running, size_t small_bytes) const {
-  const size_t if_all_alike = small_bytes * connections_.size();
-  if (std::min(small_bytes_, if_all_alike) * servers_ >= limits_.small_bytes_crowded) return true;
+bool ClientServer::is_crowded(size_t running, size_t submitted_bytes) const {
+  const size_t if_all_alike = submitted_bytes * submitters_;
+  if (std::min(submitted_bytes_, if_all_alike) * servers_ >= limits_.small_bytes_crowded)
+    return true;
   const auto are_many = [this](size_t requests) {
     return requests >= limits_.running_crowded ||
            requests * reply_bytes_ >= limits_.reply_bytes_crowded;
@@ -277,7 +278,7 @@ void ClientServer::count_held(ClientConnection& connection, bool is_open) {
 
 ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) {
   at->second->tell_hang_up();
-  small_bytes_ -= at->second->small_bytes();
+  on_client_submitted_bytes(at->second->submitted_bytes(), 0);
   count_held(*at->second, false);
   count_stranger(at->first, *at->second, false);
   if (at->second->is_logging_in()) {

@@ -123,8 +123,11 @@ class ClientServer : private ClientConnection::Owner {
   void on_client_hang_up(uint32_t id) override {
     sink_.on_command(node::first_request_of(id), node::HangUp{});
   }
-  void on_client_small_bytes(size_t before, size_t now) override { small_bytes_ += now - before; }
-  bool is_crowded(size_t running, size_t small_bytes) const override;
+  void on_client_submitted_bytes(size_t before, size_t now) override {
+    submitted_bytes_ += now - before;
+    submitters_ += (now != 0) - (before != 0);
+  }
+  bool is_crowded(size_t running, size_t submitted_bytes) const override;
   bool has_room_to_hold(size_t bytes) const override;
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool has_time() override;
@@ -181,7 +184,8 @@ class ClientServer : private ClientConnection::Owner {
   Connections connections_;
   size_t held_bytes_ = 0;             // of all connections, as last counted
   size_t running_ = 0;                // requests without a reply
-  size_t small_bytes_ = 0;            // of all connections
+  size_t submitted_bytes_ = 0;        // of all connections
+  size_t submitters_ = 0;             // connections that have some
   size_t reply_bytes_ = 0;            // a moving average, each up to kSmallBytesMax
   size_t read_bytes_ = 0;             // in this turn of the loop
   std::optional<uint64_t> began_ns_;  // the reads of this turn, or its flush()

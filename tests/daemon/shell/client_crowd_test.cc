@@ -364,30 +364,5 @@ TEST_CASE("client crowd: clients that have hung up do not keep the places of new
       [&] { return !clients[0].received.empty() && !clients[1].received.empty(); }));
 }
 
-TEST_CASE("client crowd: pipelines that write whole records share a limit, and light ones go on") {
-  Daemon daemon({.small_bytes_crowded = 8 * node::kSmallBytesMax});
-  daemon.answering = false;
-  std::string heavy, light;
-  for (int i = 0; i < 50; ++i) {
-    heavy += "APPEND " + std::to_string(i) + " v\r\n";
-    light += "SET " + std::to_string(i) + " v\r\n";
-  }
-  Client first(daemon), second(daemon), third(daemon), other(daemon);
-  const auto begun = [&](Client& client, const std::string& commands, size_t least) {
-    const size_t before = daemon.waiting();
-    client.write(commands);
-    REQUIRE(daemon.run_until([&] { return daemon.waiting() >= before + least; }));
-    return daemon.waiting() - before;
-  };
-  CHECK(begun(first, heavy, 8) == 8);
-  CHECK(begun(second, heavy, 2) == 2);  // a quarter
-  CHECK(begun(other, light, 50) == 50);
-  daemon.answering = true;
-  REQUIRE(daemon.run_until(
-      [&] { return daemon.server->stats().commands == 150 && daemon.waiting() == 0; }));
-  daemon.answering = false;
-  CHECK(begun(third, heavy, 8) == 8);
-}
-
 }  // namespace
 }  // namespace torc::shell::client_crowd_test

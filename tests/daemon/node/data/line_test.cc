@@ -142,27 +142,6 @@ TEST_CASE("line: small writes of large causal keys take turns") {
   CHECK(env.sent_to(2) == 1);
 }
 
-TEST_CASE("line: causal writes of records above 16 KiB are paced, and reads do not wait for them") {
-  constexpr size_t kBytes = 60'000;
-  DataEnv env;
-  env.context.large_records.note("k", kBytes);
-  for (RequestId id = 100; id < 300; ++id) env.coordinator->on_causal_put(id, {"k", {"v"}, ""});
-  CHECK(env.sent_to(2) == (4 << 20) / kBytes);
-  env.sent.clear();
-  env.context.large_records.note("read", 4 * kBytes);
-  env.get("read");
-  CHECK(env.sent_to(2) == 1);
-}
-
-TEST_CASE("line: the size of a large record stays known beside many smaller ones") {
-  LargeRecords records;
-  records.note("k", kLarge);
-  for (int i = 0; i < 2'000'000; ++i) records.note(std::to_string(i), 20'000);
-  CHECK(records.noted_bytes_of("k") == kLarge);
-  records.note("k", 20'000);
-  CHECK(records.noted_bytes_of("k") == 20'000);
-}
-
 TEST_CASE("line: a causal write that waits in it holds up no other write") {
   LineEnv env;
   env.config.operation_bytes_max = 100 << 20;

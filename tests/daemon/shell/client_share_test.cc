@@ -1,0 +1,63 @@
+// How clients share the limit on the bytes of small requests.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "daemon/node/base/node_config.h"
+#include "tests/daemon/shell/client_fixture.h"
+
+namespace torc::shell::client_share_test {
+namespace {
+
+// It has room for eight commands that send a record of unknown size, and answers none.
+struct TightDaemon : Daemon {
+  TightDaemon() : Daemon({.small_bytes_crowded = 8 * node::kSmallBytesMax}) { answering = false; }
+
+  // How many of 50 such commands begin, on so many keys.
+  size_t begun(Client& client, const std::string& command, int keys = 50) {
+    std::string commands;
+    for (int i = 0; i < 50; ++i) commands += command + " " + std::to_string(i % keys) + " 9\r\n";
+    const size_t before = waiting();
+    client.write(commands);
+    int turns = 0;
+    REQUIRE(run_until([&] { return waiting() > before && ++turns == 5; }));
+    return waiting() - before;
+  }
+  void answer_all(size_t commands) {
+    answering = true;
+    REQUIRE(run_until([&] { return server->stats().commands == commands && waiting() == 0; }));
+    answering = false;
+  }
+};
+
+TEST_CASE("client share: pipelines that write whole records share a limit, and light ones go on") {
+  TightDaemon daemon;
+  Client first(daemon), second(daemon), light(daemon), late(daemon);
+  CHECK(daemon.begun(first, "APPEND") == 8);
+  CHECK(daemon.begun(second, "TORC.SETV") == 4);  // idle clients have no share
+  CHECK(daemon.begun(light, "SET") == 50);
+  daemon.answer_all(150);
+  CHECK(daemon.begun(late, "APPEND") == 8);
+}
+
+TEST_CASE("client share: commands that wait in their pipeline take nothing from others") {
+  TightDaemon daemon;
+  Client parked(daemon), other(daemon);
+  CHECK(daemon.begun(parked, "APPEND", 1) == 1);
+  CHECK(daemon.begun(other, "APPEND") == 7);
+}
+
+TEST_CASE("client share: a change of expiry counts with a record like the last ones") {
+  TightDaemon daemon;
+  Client client(daemon);
+  daemon.begun(client, "SET");
+  daemon.answer_all(50);
+  for (int i = 0; i < 50; ++i) client.write("GET 0\r\n");  // it may read far ahead from now on
+  daemon.answer_all(100);
+  CHECK(daemon.begun(client, "EXPIRE") == 8);
+  daemon.answer_all(200);
+  CHECK(daemon.begun(client, "EXPIRE") == 50);
+}
+
+}  // namespace
+}  // namespace torc::shell::client_share_test
