@@ -267,7 +267,7 @@ int run(const Config& config) {
     secrets.peers = *std::move(opened);
     spdlog::info("cluster keys: {}", secrets.peers.keys()->to_string());
   }
-  if (const Status files = storage::check_no_pipes(config.data_dir); !files.ok())
+  if (const Status files = storage::check_no_special_files(config.data_dir); !files.ok())
     return fail(kFailed, files.message());
   if (storage::CheckpointReader::is_backup(config.data_dir)) {
     return fail(kRefused, config.data_dir +

@@ -108,12 +108,16 @@ bool is_store_file(std::string_view name) {
                              [&](std::string_view begin) { return name.starts_with(begin); });
 }
 
-Status check_no_pipes(const fs::path& dir) {
+Status check_no_special_files(const fs::path& dir) {
   std::error_code error;
   for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
     std::error_code gone;
-    if (at->is_fifo(gone) && is_store_file(at->path().filename().native()))
+    const std::string name = at->path().filename();
+    if (!at->is_other(gone) || !is_store_file(name)) continue;
+    if (at->is_fifo(gone))
       return {StatusCode::kIoError, at->path().string() + " is a named pipe: delete it"};
+    if (!name.starts_with("LOG"))  // the diagnostic file may lead to /dev/null
+      return {StatusCode::kIoError, at->path().string() + " is a device or socket: delete it"};
   }
   return {};
 }

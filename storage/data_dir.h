@@ -33,8 +33,9 @@ Status write_format(const std::filesystem::path& dir, uint32_t format);
 // log of their own.
 bool is_store_file(std::string_view name);
 
-// Fails if a named pipe has the name of a store file: to open it would wait for ever.
-Status check_no_pipes(const std::filesystem::path& dir);
+// Fails if a named pipe, device or socket has the name of a store file: RocksDB would wait for
+// ever, or abort.
+Status check_no_special_files(const std::filesystem::path& dir);
 
 // Nullopt: the file is gone, or cannot be looked at.
 std::optional<uint64_t> inode_of(const std::filesystem::path& path);

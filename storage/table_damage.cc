@@ -70,6 +70,19 @@ std::optional<std::string> ends_of(const fs::path& path, uint64_t bytes) {
   return ends;
 }
 
+// Whether the file, which has the properties `found`, is not the table that the store has opened.
+bool is_another_table(rocksdb::DB& db, const rocksdb::LiveFileMetaData& table,
+                      const rocksdb::TableProperties& found) {
+  const std::string end = table.smallestkey + '\0';
+  const rocksdb::Range first(table.smallestkey, end);
+  rocksdb::TablePropertiesCollection known;
+  if (!db.GetPropertiesOfTablesInRange(db.DefaultColumnFamily(), &first, 1, &known).ok())
+    return false;
+  const auto at = known.find(table.db_path + table.name);
+  return at != known.end() && (at->second->db_session_id != found.db_session_id ||
+                               at->second->orig_file_number != found.orig_file_number);
+}
+
 uint64_t number_of(const fs::path& log) {
   return std::strtoull(log.stem().c_str(), nullptr, 10);
 }
@@ -153,8 +166,8 @@ void TableDamage::look_at_files(rocksdb::DB& db) {
   for (const auto& table : tables) {
     const fs::path path = dir / fs::path(table.name).filename();
     std::error_code error;
-    if (fs::file_size(path, error) < table.size && !error)
-      return note(path.string() + " was cut" + kLastChance);
+    if (const uintmax_t bytes = fs::file_size(path, error); bytes != table.size && !error)
+      return note(path.string() + (bytes < table.size ? " was cut" : " was changed") + kLastChance);
   }
   open_next_tables(db, std::move(tables));
   if (const fs::path manifest = dir / manifest_of(dir); has_changed(manifest))
@@ -179,7 +192,10 @@ void TableDamage::open_next_tables(rocksdb::DB& db, std::vector<rocksdb::LiveFil
     bytes += std::max<uint64_t>(table->size, kTableBytesMin);
     last_opened_ = table->file_number;
     const std::string path = table->db_path + table->name;
-    if (rocksdb::SstFileReader(options).Open(path).IsCorruption())
+    rocksdb::SstFileReader reader(options);
+    const rocksdb::Status opened = reader.Open(path);
+    if (opened.ok() ? is_another_table(db, *table, *reader.GetTableProperties())
+                    : opened.IsCorruption())
       return note(path + " was changed" + kLastChance);
   }
 }

@@ -320,5 +320,19 @@ TEST_CASE("table footer: a store opens with damage at which RocksDB aborts, and 
   CHECK(read.error().message().contains(store.table.filename().string()));
 }
 
+TEST_CASE("rocks engine: a sound table that is copied over an open one is damage") {
+  const OneTable store, other;
+  REQUIRE(store.sound.size() == other.sound.size());
+  const auto engine = RocksEngine::open(store.data()).value();
+  REQUIRE(engine->get("k"));
+  SUBCASE("it is as long") {
+    store.damage(0, other.sound);
+  }
+  SUBCASE("it is longer") {
+    store.damage(0, store.sound + store.sound);
+  }
+  CHECK(engine->damage().contains(store.table.string() + " was changed"));
+}
+
 }  // namespace
 }  // namespace torc::storage::table_damage_test
