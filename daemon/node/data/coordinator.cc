@@ -18,6 +18,12 @@ bool exceeds_majority(Level level, const ClusterView& view) {
   return level.count > membership::majority_of(view.topology().body().parameters().replication());
 }
 
+OperationEntry::Purpose purpose_of(const GetRequest& request, const ClusterView& view) {
+  using enum OperationEntry::Purpose;
+  if (exceeds_majority(request.level, view)) return request.is_rewrite ? kStrictRewrite : kStrict;
+  return request.is_rewrite ? kRewrite : kOrdinary;
+}
+
 }  // namespace
 
 // Ids start at a random generation, so that a reply to a request from before a restart matches no
@@ -34,10 +40,7 @@ Coordinator::~Coordinator() = default;
 
 void Coordinator::on_get(RequestId id, GetRequest request) {
   ++services_.context.metrics.gets;
-  const bool is_strict = exceeds_majority(request.level, *services_.context.view);
-  const Purpose purpose = request.is_rewrite ? Purpose::kRewrite
-                          : is_strict        ? Purpose::kStrict
-                                             : Purpose::kOrdinary;
+  const Purpose purpose = purpose_of(request, *services_.context.view);
   if (takes_key(id, request.key)) run<GetOperation>(id, std::move(request), {.purpose = purpose});
 }
 

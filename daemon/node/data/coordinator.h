@@ -98,10 +98,11 @@ class Coordinator final : public ReplicaSink, public Part {
   // which the write has a turn as well. So have heals, which can take minutes on a slow link, and
   // atomic commands, which must not wait for the clients of the daemon that happens to lead their
   // key, and strict reads, which one silent owner holds up.
-  static constexpr size_t kLines = 6 * kSizeClasses;
+  static constexpr size_t kLines = 7 * kSizeClasses;
   struct Line {
     size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
     size_t fetching_bytes = 0;  // of these, those whose record is being read or sent
+    Instant moves_until{};      // one that had waited has found room shortly before
     FairQueue<size_t> slots{};  // of those that wait for their turn
   };
 
@@ -134,9 +135,12 @@ class Coordinator final : public ReplicaSink, public Part {
   // What the first of a line waits for, where nobody has a turn. Others leave that much free.
   size_t room_awaited();
   bool reserve(OperationEntry& entry);
-  Line& line_of(const OperationEntry& entry) {
-    return lines_[size_class(entry.turn_bytes) + kSizeClasses * std::to_underlying(entry.purpose)];
+  // Operations that write the record, too, run only as many bytes at once as Turns allows.
+  bool keeps_pace(const OperationEntry& entry);
+  Line& line_of(Purpose purpose, size_t turn_bytes) {
+    return lines_[size_class(turn_bytes) + kSizeClasses * std::to_underlying(purpose)];
   }
+  Line& line_of(const OperationEntry& entry) { return line_of(entry.purpose, entry.turn_bytes); }
   OperationEntry& next_in(const Line& line) { return *table_.at(line.slots.at(line.slots.next())); }
   void move_lines();
   void move_line(Line& line);

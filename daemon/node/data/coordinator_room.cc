@@ -13,6 +13,10 @@ constexpr size_t kShortKeyBytesMax = 256;
 // For so long a read of a large record waits for room that answers to clients hold. Clients that
 // read take theirs sooner; those that do not must not stop the line.
 constexpr Duration kClientPatience = std::chrono::seconds(1);
+// Longer while its line finds room at least so often: the clients do read then, and to exceed the
+// limit would cost them their connections.
+constexpr Duration kMovingPatience = std::chrono::seconds(3);
+constexpr Duration kMovingGapMax = std::chrono::milliseconds(500);
 // One read of so many bytes runs beyond the limit, so that larger ones cannot stop its line.
 constexpr size_t kOverdraftBytes = 128 << 10;
 // In one line: what the streams of two replicas take at once. With more, they would read records
@@ -21,7 +25,7 @@ constexpr size_t kFetchingBytesMax = 96 << 20;
 
 bool writes_back(const OperationEntry& entry) {
   using enum OperationEntry::Purpose;
-  return entry.purpose == kRewrite || entry.purpose == kCausal;
+  return entry.purpose == kRewrite || entry.purpose == kStrictRewrite || entry.purpose == kCausal;
 }
 
 // For a record of so many bytes or more, the operation takes a turn even if there is room.
@@ -155,15 +159,22 @@ size_t Coordinator::room_awaited() {
   return bytes;
 }
 
+bool Coordinator::keeps_pace(const OperationEntry& entry) {
+  if (!writes_back(entry) && entry.purpose != Purpose::kHeal) return true;
+  size_t running = line_of(entry).turn_bytes;
+  // Its write will count in that line.
+  if (entry.purpose == Purpose::kStrictRewrite)
+    running += line_of(Purpose::kRewrite, entry.turn_bytes).turn_bytes;
+  const size_t copies = entry.operation->copies_of_record();
+  return fits_beside(running / copies, entry.turn_bytes / copies);
+}
+
 bool Coordinator::reserve(OperationEntry& entry) {
   const NodeContext& context = services_.context;
   const size_t bytes_max = context.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
   Line& line = line_of(entry);
-  const bool is_paced = writes_back(entry) || entry.purpose == Purpose::kHeal;
-  const size_t copies = entry.operation->copies_of_record();
-  if (is_paced && !fits_beside(line.turn_bytes / copies, entry.turn_bytes / copies)) return false;
-  if (line.fetching_bytes >= kFetchingBytesMax) return false;
+  if (!keeps_pace(entry) || line.fetching_bytes >= kFetchingBytesMax) return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
   HeldBytes others = held_;
@@ -176,8 +187,8 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const bool may_return_record = entry.purpose != Purpose::kAtomic &&
                                  entry.purpose != Purpose::kHeal &&
                                  entry.purpose != Purpose::kCausal;
-  const bool has_waited =
-      !may_return_record || context.client_bytes == 0 || waited >= kClientPatience;
+  const Duration patience = context.now.at < line.moves_until ? kMovingPatience : kClientPatience;
+  const bool has_waited = !may_return_record || context.client_bytes == 0 || waited >= patience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
   size_t with_turns = entry.turn_bytes;
@@ -185,6 +196,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const bool may_begin =
       line.turn_bytes == 0 ? fits || may_be_first : fits && with_turns <= bytes_max / 2;
   if (!may_begin) return false;
+  if (fits && entry.place != 0) line.moves_until = context.now.at + kMovingGapMax;
   hold(entry, entry.bytes + more);
   line.turn_bytes += entry.turn_bytes;
   return true;

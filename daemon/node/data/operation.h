@@ -89,10 +89,11 @@ class Operation;
 struct OperationEntry {
   enum class Purpose : uint8_t {
     kOrdinary,
-    kStrict,   // it reads at a level that may need every owner
-    kRewrite,  // it reads a value to give it another expiry, or writes it back
-    kCausal,   // a causal write: it reads all values of its key, and writes them back
-    kAtomic,   // it runs atomic commands, mostly for clients of other daemons
+    kStrict,         // it reads at a level that may need every owner
+    kRewrite,        // it reads a value to give it another expiry, or writes it back
+    kStrictRewrite,  // the read of such a command, at a level as for kStrict
+    kCausal,         // a causal write: it reads all values of its key, and writes them back
+    kAtomic,         // it runs atomic commands, mostly for clients of other daemons
     kHeal,
   };
 

@@ -1,0 +1,62 @@
+// What a read of a large record waits for, and for how long.
+#include <doctest/doctest.h>
+
+#include "tests/daemon/node/data/large_reads.h"
+
+namespace torc::node::line_wait_test {
+namespace {
+
+constexpr size_t kBytes = 1'000'000;
+
+TEST_CASE("line wait: rewrites that read from all owners do not hold up those at quorum") {
+  DataEnv env;
+  env.context.large_records.note("k", kBytes);
+  for (int i = 0; i < 20; ++i) env.get("k", {Level::kAll}, true);
+  CHECK(env.sent_to(2) == 8);
+  env.get("k", {}, true);
+  CHECK(env.sent_to(2) == 9);
+}
+
+TEST_CASE("line wait: they do wait for those at quorum, among which their writes count") {
+  DataEnv env;
+  env.context.large_records.note("k", kBytes);
+  for (int i = 0; i < 8; ++i) env.get("k", {}, true);
+  env.get("k", {Level::kAll}, true);
+  CHECK(env.sent_to(2) == 8);
+}
+
+TEST_CASE("line wait: while clients take their answers, reads keep to the limit for 3 s") {
+  DataEnv env;
+  const std::string record = large_reads::large_record(200, kBytes);
+  env.store("k", record);
+  env.context.large_records.note("k", record.size());
+  const size_t full = env.context.client_bytes = env.config.operation_bytes_max = 3 * kBytes;
+  for (int i = 0; i < 20; ++i) env.get("k");
+  const auto begins_beside = [&](size_t client_bytes) {
+    env.context.client_bytes = client_bytes;
+    env.coordinator->follow_up();
+    env.context.client_bytes = full;
+    if (env.sent.empty()) return false;
+    const uint64_t operation = env.take_read(2).operation();
+    env.sent.clear();
+    for (const int member : {2, 3}) large_reads::reply_summary(env, member, operation, record);
+    env.run_storage();
+    return true;
+  };
+  int moves = 7;
+  SUBCASE("they go on") {}
+  SUBCASE("they stop") {
+    moves = 3;
+  }
+  for (int i = 0; i < moves; ++i) {
+    REQUIRE(begins_beside(0));
+    env.wait_ms(400);
+    REQUIRE_FALSE(begins_beside(full));
+  }
+  REQUIRE(begins_beside(0));
+  env.wait_ms(moves == 7 ? 200 : 500);
+  CHECK(begins_beside(full));
+}
+
+}  // namespace
+}  // namespace torc::node::line_wait_test
