@@ -192,7 +192,7 @@ TEST_CASE("twin: an old directory at the old address does not stop a member that
     if (seed % 3 == 0) story.network().config().datagram_loss = 100'000;
     REQUIRE(heard(story.put(kCopy, "k", "new")) == "OK");
     story.start(kOriginal);
-    story.run_for(seconds(30));
+    story.run_for(seconds(seed % 6 == 0 ? 60 : 30));  // one member relays, and loses datagrams
     CHECK(story.node(kCopy).running());
     CHECK_FALSE(story.node(kOriginal).running());
     CHECK(heard(story.get(0, "k")) == "new");

@@ -1,5 +1,7 @@
 #include "daemon/node/epochs/disk_marks.h"
 
+#include <utility>
+
 #include "daemon/node/epochs/identity.pb.h"
 
 namespace torc::node {
@@ -52,8 +54,10 @@ void DiskMarks::follow(NodeId member, uint32_t judged, DiskMark present) {
   DiskMark& seen = marks_[member].mark;
   // What was seen in the last second before a restart is not stored, and may have been all.
   if ((judged != seen.start && !is_unknown(seen)) || present.start == seen.start) return;
-  seen = present;
-  store_later();
+  if (is_unknown(std::exchange(seen, present))) return store_later();
+  // At once: the former start may only be frozen, and would count again after a restart here.
+  context_.deadlines.cancel(timer_);
+  timer_ = context_.deadlines.set(context_.now.at, *this, 0);
 }
 
 std::string DiskMarks::of_absent() const {

@@ -362,5 +362,15 @@ TEST_CASE("disk doubt: a member is not sound from the first read that has met da
   }
 }
 
+TEST_CASE("disk marks: that another start counts now is stored at once") {
+  DoubtBench bench;
+  bench.marks.follow(id_of(2), 0, {7, 5});
+  bench.marks.follow(id_of(2), 5, {9, 6});
+  bench.advance(Duration());
+  DiskMarks later(bench.context);
+  later.start(std::get<storage::StoreBlock>(bench.take_request().op).values.at(0).second);
+  CHECK(later.seen(id_of(2)).start == 6);
+}
+
 }  // namespace
 }  // namespace torc::node::disk_doubt_test
