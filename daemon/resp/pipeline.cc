@@ -20,6 +20,9 @@ constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
 constexpr size_t kAtomicReadsMax = 32;
 // So many commands may run however little memory the clients have left.
 constexpr size_t kEntriesMin = 16;
+// A client can lower the guess with tiny records. Towards the limit of all clients a record counts
+// so much at least, so one that takes no turn is at most four times as large.
+constexpr size_t kSharedRecordBytesMin = node::kSmallBytesMax / 4;
 
 // Its value and its key may each be small.
 constexpr bool is_small(size_t request_bytes) {
@@ -142,7 +145,9 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
   const uint32_t sequence = head_ + count_ - 1;
   added.request_bytes = bytes_of(request);
   if (is_small(added.request_bytes)) {
-    added.small_bytes = added.request_bytes + record_guess_.bytes_for(request);
+    const size_t record_bytes = record_guess_.bytes_for(request);
+    added.small_bytes = added.request_bytes + record_bytes;
+    added.shared_bytes = std::max(added.small_bytes, record_bytes == 0 ? 0 : kSharedRecordBytesMin);
     small_bytes_ += added.small_bytes;
   }
   if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request))
@@ -168,7 +173,7 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
 void Pipeline::submit(uint32_t sequence) {
   Entry& parked = entry(sequence);
   parked.state = State::kRunning;
-  env_.on_submitted_bytes(submitted_bytes_ += parked.small_bytes);
+  env_.on_submitted_bytes(submitted_bytes_ += parked.shared_bytes);
   const node::RequestId id = node::first_request_of(session_id_) | sequence;
   auto& request = std::get<node::Request>(parked.content);
   if (parked.read_first) {
@@ -206,7 +211,7 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   }
   if (bytes == 0) return false;
   running.state = State::kPostponed;
-  env_.on_submitted_bytes(submitted_bytes_ -= running.small_bytes);
+  env_.on_submitted_bytes(submitted_bytes_ -= running.shared_bytes);
   read_bytes_expected_ = std::max(bytes, read_bytes_expected_);
   read_again();
   return true;
@@ -252,6 +257,7 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   }
   if (put.expiry_of) {
     put.expiry_of = read->version;
+    put.read_level = running.read_level;
     const bool is_shown = running.rendering == Rendering::kValue;
     put.value = is_shown ? std::string(read->value())
                          : std::move(read->record.erase(0, read->value_offset));
@@ -271,7 +277,7 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   done.state = State::kDone;
   running_bytes_ -= done.request_bytes;
   small_bytes_ -= done.small_bytes;
-  env_.on_submitted_bytes(submitted_bytes_ -= done.small_bytes);
+  env_.on_submitted_bytes(submitted_bytes_ -= done.shared_bytes);
   record_guess_.on_reply(reply);
   value_bytes_ -= done.value_bytes;
   const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);

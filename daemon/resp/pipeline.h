@@ -103,6 +103,7 @@ class Pipeline {
     size_t request_bytes = 0;  // counted in running_bytes_ until done
     size_t value_bytes = 0;    // that a ReadThenWrite has read; counted in value_bytes_ until done
     size_t small_bytes = 0;    // counted in small_bytes_ until done
+    size_t shared_bytes = 0;   // counted in submitted_bytes_ while it runs
     uint64_t key_hash = 0;
     // Nothing, or what may be submitted yet, or the answer (a Reply, or its text).
     std::variant<std::monostate, node::Request, node::Reply, std::string> content;
@@ -152,7 +153,7 @@ class Pipeline {
   size_t ends_ = 0;             // ends of commands among the entries
   size_t running_bytes_ = 0;    // keys and values of requests without a reply
   size_t small_bytes_ = 0;      // of small requests, and the records that they send
-  size_t submitted_bytes_ = 0;  // of these, those in State::kRunning
+  size_t submitted_bytes_ = 0;  // as in SessionEnv::on_submitted_bytes
   size_t value_bytes_ = 0;      // values that were read and go on in requests; the Node holds them
   size_t waiting_bytes_ = 0;    // answers that wait for their turn
   size_t reads_ = 0;            // requests under way that return a value

@@ -79,6 +79,7 @@ struct PutRequest {
   // Other members have acknowledged the write under this version, at level sloppy; now its owners
   // are to have it.
   std::optional<storage::Version> kept_under{};
+  Level read_level{};  // at which the value of `expiry_of` was read
 };
 
 // Replaces the values of a causal key that its reader has seen, and keeps the others. Written and

@@ -24,6 +24,12 @@ OperationEntry::Purpose purpose_of(const GetRequest& request, const ClusterView&
   return request.is_rewrite ? kRewrite : kOrdinary;
 }
 
+OperationEntry::Purpose purpose_of(const PutRequest& request, const ClusterView& view) {
+  using enum OperationEntry::Purpose;
+  if (!request.expiry_of) return kOrdinary;
+  return exceeds_majority(request.read_level, view) ? kStrictRewrite : kRewrite;
+}
+
 }  // namespace
 
 // Ids start at a random generation, so that a reply to a request from before a restart matches no
@@ -63,9 +69,7 @@ void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   OperationEntry entry{
       .bytes = bytes,
       .key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request),
-      .purpose = is_rewrite         ? Purpose::kRewrite
-                 : plain == nullptr ? Purpose::kCausal
-                                    : Purpose::kOrdinary};
+      .purpose = plain != nullptr ? purpose_of(*plain, *services_.context.view) : Purpose::kCausal};
   if (!takes_value(id, bytes, is_rewrite)) return;
   if (is_rewrite && is_large(bytes)) {
     // In the line of its read, which goes by the size of the whole record.
@@ -305,7 +309,8 @@ void Coordinator::settle(size_t slot) {
   }
   if (entry.value_bytes > 0 && (is_idle || entry.operation->is_on_majority())) {
     writes_.end(std::exchange(entry.value_bytes, 0));
-    if (entry.purpose == Purpose::kRewrite) end_turn(entry);
+    if (entry.purpose == Purpose::kRewrite || entry.purpose == Purpose::kStrictRewrite)
+      end_turn(entry);
   }
   if (entry.turn_bytes != 0 && entry.place == 0)
     set_fetching(entry, entry.operation->is_fetching());

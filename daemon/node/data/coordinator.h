@@ -137,10 +137,9 @@ class Coordinator final : public ReplicaSink, public Part {
   bool reserve(OperationEntry& entry);
   // Operations that write the record, too, run only as many bytes at once as Turns allows.
   bool keeps_pace(const OperationEntry& entry);
-  Line& line_of(Purpose purpose, size_t turn_bytes) {
-    return lines_[size_class(turn_bytes) + kSizeClasses * std::to_underlying(purpose)];
+  Line& line_of(const OperationEntry& entry) {
+    return lines_[size_class(entry.turn_bytes) + kSizeClasses * std::to_underlying(entry.purpose)];
   }
-  Line& line_of(const OperationEntry& entry) { return line_of(entry.purpose, entry.turn_bytes); }
   OperationEntry& next_in(const Line& line) { return *table_.at(line.slots.at(line.slots.next())); }
   void move_lines();
   void move_line(Line& line);

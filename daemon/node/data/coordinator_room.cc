@@ -161,12 +161,8 @@ size_t Coordinator::room_awaited() {
 
 bool Coordinator::keeps_pace(const OperationEntry& entry) {
   if (!writes_back(entry) && entry.purpose != Purpose::kHeal) return true;
-  size_t running = line_of(entry).turn_bytes;
-  // Its write will count in that line.
-  if (entry.purpose == Purpose::kStrictRewrite)
-    running += line_of(Purpose::kRewrite, entry.turn_bytes).turn_bytes;
   const size_t copies = entry.operation->copies_of_record();
-  return fits_beside(running / copies, entry.turn_bytes / copies);
+  return fits_beside(line_of(entry).turn_bytes / copies, entry.turn_bytes / copies);
 }
 
 bool Coordinator::reserve(OperationEntry& entry) {

@@ -91,7 +91,7 @@ struct OperationEntry {
     kOrdinary,
     kStrict,         // it reads at a level that may need every owner
     kRewrite,        // it reads a value to give it another expiry, or writes it back
-    kStrictRewrite,  // the read of such a command, at a level as for kStrict
+    kStrictRewrite,  // likewise, and its read is strict
     kCausal,         // a causal write: it reads all values of its key, and writes them back
     kAtomic,         // it runs atomic commands, mostly for clients of other daemons
     kHeal,

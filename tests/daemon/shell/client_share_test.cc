@@ -56,7 +56,7 @@ TEST_CASE("client share: a change of expiry counts with a record like the last o
   daemon.answer_all(100);
   CHECK(daemon.begun(client, "EXPIRE") == 8);
   daemon.answer_all(200);
-  CHECK(daemon.begun(client, "EXPIRE") == 50);
+  CHECK(daemon.begun(client, "EXPIRE") == 32);  // tiny ones count 4 KiB
 }
 
 }  // namespace

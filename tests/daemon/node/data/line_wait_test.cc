@@ -17,12 +17,19 @@ TEST_CASE("line wait: rewrites that read from all owners do not hold up those at
   CHECK(env.sent_to(2) == 9);
 }
 
-TEST_CASE("line wait: they do wait for those at quorum, among which their writes count") {
+TEST_CASE("line wait: they wait for their own writes, and not for rewrites at quorum") {
   DataEnv env;
   env.context.large_records.note("k", kBytes);
   for (int i = 0; i < 8; ++i) env.get("k", {}, true);
-  env.get("k", {Level::kAll}, true);
-  CHECK(env.sent_to(2) == 8);
+  PutRequest put{};
+  put.key = "k";
+  put.value.resize(kBytes);
+  put.expiry_of = version_at(200, 3);
+  put.read_level = {Level::kAll};
+  env.put(std::move(put));
+  env.sent.clear();
+  for (int i = 0; i < 20; ++i) env.get("k", {Level::kAll}, true);
+  CHECK(env.sent_to(2) == 7);
 }
 
 TEST_CASE("line wait: while clients take their answers, reads keep to the limit for 3 s") {
