@@ -255,24 +255,6 @@ TEST_CASE("rocks engine: a copy that skips damage leaves out the bad block and n
   CHECK(records == readable);
 }
 
-TEST_CASE("rocks engine: a read of a table whose footer is damaged names the file") {
-  const TempDir temp;
-  write(**RocksEngine::open(temp.data()), "k");
-  REQUIRE(RocksEngine::open(temp.data()));  // the log becomes a table
-  const fs::path table = *tables_in(temp.data()).begin();
-  SUBCASE("it is cut") {
-    fs::resize_file(table, fs::file_size(table) - 1);
-  }
-  SUBCASE("its format version is changed") {
-    std::fstream(table, std::ios::in | std::ios::out | std::ios::binary)
-        .seekp(-10, std::ios::end)
-        .put('x');
-  }
-  const auto read = RocksEngine::open(temp.data()).value()->get("k");
-  REQUIRE_FALSE(read);
-  CHECK_MESSAGE(read.error().message().contains(table.filename().string()), read.error().message());
-}
-
 // A closed store whose only table holds "k".
 struct OneTable : TempDir {
   OneTable() {
@@ -290,6 +272,20 @@ struct OneTable : TempDir {
   fs::path table;
   std::string sound;
 };
+
+TEST_CASE("rocks engine: a read of a table whose footer is damaged names the file") {
+  const OneTable store;
+  const fs::path& table = store.table;
+  SUBCASE("it is cut") {
+    fs::resize_file(table, fs::file_size(table) - 1);
+  }
+  SUBCASE("its format version is changed") {
+    store.damage(store.sound.size() - 10, "x");
+  }
+  const auto read = RocksEngine::open(store.data()).value()->get("k");
+  REQUIRE_FALSE(read);
+  CHECK_MESSAGE(read.error().message().contains(table.filename().string()), read.error().message());
+}
 
 TEST_CASE("table footer: no wrong bit of a table aborts a reader, or changes a value") {
   const OneTable store;
