@@ -1,7 +1,5 @@
 #include "daemon/shell/client_pool.h"
 
-#include <fcntl.h>
-
 #include <utility>
 
 namespace torc::shell {
@@ -40,22 +38,16 @@ ClientPool::~ClientPool() = default;
 
 std::expected<Address, std::string> ClientPool::listen(const Address& address) {
   auto opened = Listener::open(loop_, address, "clients", kBacklog,
-                               [this](uv_stream_t* listener) { accept(listener); });
+                               [this](uv_os_sock_t socket) { accept(socket); });
   if (!opened) return std::unexpected(std::move(opened.error()));
   listener_ = *std::move(opened);
   listener_->accept_only_while([this] { return totals_.arriving < kArrivingMax; });
   return listener_->address();
 }
 
-void ClientPool::accept(uv_stream_t* listener) {
-  auto socket = make_handle(uv_tcp_init, loop_, this);
-  if (uv_accept(listener, as_stream(socket.get())) != 0) return;
-  if (server_) return server_->add(std::move(socket));
-  // A libuv handle stays with its loop; the thread gets a descriptor of its own.
-  uv_os_fd_t descriptor = -1;
-  uv_fileno(reinterpret_cast<uv_handle_t*>(socket.get()), &descriptor);
-  const int copy = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
-  if (copy >= 0) threads_[accepted_++ % threads_.size()]->add(copy);
+void ClientPool::accept(uv_os_sock_t socket) {
+  if (!server_) return threads_[accepted_++ % threads_.size()]->add(socket);
+  if (auto handle = adopt_socket(loop_, socket, this)) server_->add(std::move(handle));
 }
 
 void ClientPool::take_commands() {

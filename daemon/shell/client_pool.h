@@ -36,7 +36,7 @@ class ClientPool {
   ClientStats stats() const;
 
  private:
-  void accept(uv_stream_t* listener);
+  void accept(uv_os_sock_t socket);
   void take_commands();
 
   uv_loop_t* loop_;

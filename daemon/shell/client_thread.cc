@@ -123,12 +123,7 @@ void ClientThread::on_wake() {
     is_stopping = is_stopping_;
   }
   for (const uv_os_sock_t socket : sockets) {
-    auto handle = make_handle(uv_tcp_init, &loop_, this);
-    if (uv_tcp_open(handle.get(), socket) == 0) {
-      server_->add(std::move(handle));
-    } else {
-      ::close(socket);
-    }
+    if (auto handle = adopt_socket(&loop_, socket, this)) server_->add(std::move(handle));
   }
   totals_.arriving -= sockets.size();
   const size_t bytes = passing_bytes(replying_);

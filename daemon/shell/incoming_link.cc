@@ -22,13 +22,14 @@ std::string plain;
 
 }  // namespace
 
-IncomingLink::IncomingLink(uint64_t id, uv_stream_t* listener, ReadBuffer& buffer, Owner& owner)
+IncomingLink::IncomingLink(uint64_t id, uv_loop_t* loop, uv_os_sock_t socket, ReadBuffer& buffer,
+                           Owner& owner)
     : id_(id),
-      accepted_at_ms_(uv_now(listener->loop)),
+      accepted_at_ms_(uv_now(loop)),
       buffer_(buffer),
       owner_(owner),
-      socket_(make_handle(uv_tcp_init, listener->loop, this)) {
-  if (uv_accept(listener, as_stream(socket_.get())) != 0) return;
+      socket_(adopt_socket(loop, socket, this)) {
+  if (!socket_) return;
   set_stream_options(socket_.get(), kStalledMsMax);
   open_ = uv_read_start(
               as_stream(socket_.get()),

@@ -43,8 +43,8 @@ class IncomingLink {
     virtual void on_link_read(uint64_t id) = 0;
   };
 
-  // Accepts a connection from `listener`; is_open() says whether that succeeded.
-  IncomingLink(uint64_t id, uv_stream_t* listener, ReadBuffer& buffer, Owner& owner);
+  // Takes over a connected socket; is_open() says whether that succeeded.
+  IncomingLink(uint64_t id, uv_loop_t* loop, uv_os_sock_t socket, ReadBuffer& buffer, Owner& owner);
 
   bool is_open() const { return open_; }
   bool has_spoken() const { return has_spoken_; }  // sent a whole message

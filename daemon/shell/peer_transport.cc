@@ -43,7 +43,7 @@ PeerTransport::~PeerTransport() = default;
 
 std::expected<Address, std::string> PeerTransport::listen(const Address& address) {
   auto opened = Listener::open(loop_, address, "peers", kPeerBacklog,
-                               [this](uv_stream_t* listener) { accept(listener); });
+                               [this](uv_os_sock_t socket) { accept(socket); });
   if (!opened) return std::unexpected(std::move(opened.error()));
   listener_ = *std::move(opened);
   return listener_->address();
@@ -158,9 +158,9 @@ void PeerTransport::on_link_refused(OutgoingLink& link, std::string_view words) 
                node::printable(line, OutgoingLink::kRefusalBytesMax));
 }
 
-void PeerTransport::accept(uv_stream_t* listener) {
+void PeerTransport::accept(uv_os_sock_t socket) {
   const uint64_t id = next_incoming_++;
-  auto link = std::make_unique<IncomingLink>(id, listener, buffer_,
+  auto link = std::make_unique<IncomingLink>(id, loop_, socket, buffer_,
                                              static_cast<IncomingLink::Owner&>(*this));
   if (!link->is_open()) return;
   if (incoming_.size() >= limits_.links_in_max) {

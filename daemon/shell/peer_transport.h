@@ -131,7 +131,7 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   void close(Incoming::iterator at);
   void cut_off_largest(bool only_strangers);
   bool drop_idlest_link();
-  void accept(uv_stream_t* listener);
+  void accept(uv_os_sock_t socket);
   void sweep();
 
   uv_loop_t* loop_;

@@ -3,6 +3,7 @@
 // null; callbacks must check it. Used only on the loop's thread.
 #pragma once
 
+#include <unistd.h>
 #include <uv.h>
 
 #include <cassert>
@@ -30,6 +31,14 @@ UvHandle<T> make_handle(int (*init)(uv_loop_t*, T*), uv_loop_t* loop, void* owne
   assert(error == 0);  // only memory is set up here
   raw->data = owner;
   return UvHandle<T>(raw);
+}
+
+// Takes over a connected socket. Null if that fails; the socket is then closed.
+inline UvHandle<uv_tcp_t> adopt_socket(uv_loop_t* loop, uv_os_sock_t socket, void* owner) {
+  auto handle = make_handle(uv_tcp_init, loop, owner);
+  if (uv_tcp_open(handle.get(), socket) == 0) return handle;
+  ::close(socket);
+  return nullptr;
 }
 
 inline uv_stream_t* as_stream(uv_tcp_t* tcp) {

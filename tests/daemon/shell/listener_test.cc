@@ -1,6 +1,7 @@
 #include "daemon/shell/listener.h"
 
 #include <doctest/doctest.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -11,40 +12,63 @@
 namespace torc::shell::listener_test {
 namespace {
 
-TEST_CASE(
-    "listener: a crowd of connections leaves the loop its turns, and waits while there is no "
-    "room") {
-  constexpr size_t kCrowd = 200;
-  uv_loop_t loop;
-  uv_loop_init(&loop);
-  {
-    std::vector<UvHandle<uv_tcp_t>> accepted;
+constexpr size_t kCrowd = 200;
+
+// A listener, and connections that wait for it.
+struct Crowd {
+  Crowd() {
+    uv_loop_init(&loop);
     Address any = Address::parse("127.0.0.1:1").value();
     any.port = 0;
-    const auto listener = Listener::open(&loop, any, "a test", kCrowd, [&](uv_stream_t* stream) {
-      accepted.push_back(make_handle(uv_tcp_init, &loop, nullptr));
-      CHECK(uv_accept(stream, as_stream(accepted.back().get())) == 0);
-    });
-    REQUIRE(listener);
-    const sockaddr_storage address = to_sockaddr((*listener)->address());
-    std::vector<int> crowd;
+    listener = Listener::open(&loop, any, "a test", kCrowd, [this](uv_os_sock_t socket) {
+                 ++accepted;
+                 close(socket);
+               }).value();
+    const sockaddr_storage address = to_sockaddr(listener->address());
     for (size_t i = 0; i < kCrowd; ++i) {
-      crowd.push_back(socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-      REQUIRE(connect(crowd.back(), reinterpret_cast<const sockaddr*>(&address),
+      clients.push_back(socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+      REQUIRE(connect(clients.back(), reinterpret_cast<const sockaddr*>(&address),
                       sizeof(sockaddr_in)) == 0);
     }
-    uv_run(&loop, UV_RUN_NOWAIT);
-    CHECK(accepted.size() < kCrowd / 2);
-    for (const size_t room : {kCrowd / 2, kCrowd}) {
-      (*listener)->accept_only_while([&accepted, room] { return accepted.size() < room; });
-      usleep(100'000);  // after a long turn it catches up at once
-      for (int turn = 0; turn < 2; ++turn) uv_run(&loop, UV_RUN_NOWAIT);
-      CHECK(accepted.size() == room);
-    }
-    for (const int client : crowd) close(client);
   }
-  uv_run(&loop, UV_RUN_DEFAULT);
-  CHECK(uv_loop_close(&loop) == 0);
+  ~Crowd() {
+    for (const int client : clients) close(client);
+    listener.reset();
+    uv_run(&loop, UV_RUN_DEFAULT);
+    CHECK(uv_loop_close(&loop) == 0);
+  }
+  void turn() { uv_run(&loop, UV_RUN_NOWAIT); }
+
+  uv_loop_t loop;
+  std::unique_ptr<Listener> listener;
+  std::vector<int> clients;
+  size_t accepted = 0;
+};
+
+TEST_CASE("listener: a crowd leaves the loop its turns, and waits while there is no room") {
+  Crowd crowd;
+  crowd.turn();
+  CHECK(crowd.accepted < kCrowd / 2);
+  for (const size_t room : {kCrowd / 2, kCrowd}) {
+    crowd.listener->accept_only_while([&crowd, room] { return crowd.accepted < room; });
+    usleep(100'000);  // after a long turn it catches up at once
+    for (int turn = 0; turn < 2; ++turn) crowd.turn();
+    CHECK(crowd.accepted == room);
+  }
+}
+
+TEST_CASE("listener: without descriptors the loop goes on, and the connections wait") {
+  Crowd crowd;
+  rlimit usual{};
+  REQUIRE(getrlimit(RLIMIT_NOFILE, &usual) == 0);
+  const rlimit none{0, usual.rlim_max};
+  const int lowered = setrlimit(RLIMIT_NOFILE, &none);
+  crowd.turn();
+  setrlimit(RLIMIT_NOFILE, &usual);
+  REQUIRE(lowered == 0);
+  CHECK(crowd.accepted == 0);
+  for (int ms = 0; ms < 10'000 && crowd.accepted < kCrowd; ++ms, usleep(1000)) crowd.turn();
+  CHECK(crowd.accepted == kCrowd);
 }
 
 }  // namespace
