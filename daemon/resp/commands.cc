@@ -234,8 +234,11 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
   } else {
     answer_unknown(arguments, action);
   }
-  // As in Redis, MULTI or WATCH out of place does no harm.
   Transaction& transaction = connection.transaction;
+  // Also if it is refused: what follows was not meant to run one by one, as it would in Redis.
+  if (command != nullptr && command->handler == handlers::multi && !connection.is_stranger())
+    transaction.is_open = true;
+  // As in Redis, MULTI or WATCH out of place does no harm.
   if (transaction.is_open && !has_run && is_error(action)) {
     transaction.refuse(Transaction::kPreviousErrorsWords);
   } else if (!transaction.is_open && command != nullptr && command->handler == handlers::watch &&

@@ -166,6 +166,14 @@ TEST_CASE("transaction: commands that answer a number take no room for the value
   CHECK(talk.say({"EXEC"}) == "*4\r\n:-1\r\n:9000000\r\n:1\r\n+string\r\n");
 }
 
+TEST_CASE("transaction: nothing runs between a MULTI that is refused and its EXEC") {
+  Talk talk;
+  CHECK(talk.say({"MULTI", "x"}).starts_with("-ERR wrong number of arguments"));
+  CHECK(talk.say({"SET", "k", "v"}) == "+QUEUED\r\n");
+  CHECK(talk.say({"EXEC"}).starts_with("-EXECABORT"));
+  CHECK(talk.say({"PING"}) == "+PONG\r\n");
+}
+
 TEST_CASE("transaction: MULTI, EXEC, DISCARD and WATCH out of place get Redis's words") {
   Talk talk;
   CHECK(talk.say({"EXEC"}) == "-ERR EXEC without MULTI\r\n");
