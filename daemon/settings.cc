@@ -24,7 +24,7 @@ struct Option {
 // Every one is a flag and a key of the file.
 constexpr std::array kOptions = {
     Option{"data-dir", Kind::kText, "where the data lives"},
-    Option{"bootstrap", Kind::kSwitch, "create a new cluster, if the data directory is empty"},
+    Option{"bootstrap", Kind::kSwitch, "create a new cluster, if the data directory has no store"},
     Option{"join", Kind::kList, "HOST:PORT,... of members of the cluster"},
     Option{"replace", Kind::kSwitch, "take over the name of a dead member"},
     Option{"no-self-repair", Kind::kSwitch,

@@ -32,6 +32,13 @@ Status errno_status(const std::string& what) {
   return {code, what + ": " + std::strerror(errno)};
 }
 
+bool is_denied(const fs::path& path, int mode) {
+  if (::faccessat(AT_FDCWD, path.c_str(), mode, AT_EACCESS) == 0) return false;
+  // EPERM: it is immutable, unless a sandbox forbids the call itself.
+  return errno == EACCES || errno == EROFS ||
+         (errno == EPERM && ::faccessat(AT_FDCWD, path.c_str(), F_OK, AT_EACCESS) == 0);
+}
+
 }  // namespace
 
 Status sync_path(const fs::path& path) {
@@ -205,6 +212,27 @@ uint64_t bytes_in(const fs::path& dir, bool (*counts)(const fs::path& file)) {
     if (!gone) bytes += size;
   }
   return bytes;
+}
+
+bool is_read_only(const fs::path& dir) {
+  return is_denied(dir, R_OK | W_OK | X_OK);
+}
+
+Status check_rights(const fs::path& dir) {
+  const auto denied = [](const fs::path& path) {
+    return Status(StatusCode::kIoError,
+                  "this daemon may not open " + path.string() + ", so its next start may fail");
+  };
+  if (is_denied(dir, R_OK | X_OK)) return denied(dir);
+  if (is_denied(dir / "LOCK", R_OK | W_OK)) return denied(dir / "LOCK");
+  std::error_code error;
+  int left = 256;
+  for (fs::directory_iterator at(dir, error), end; !error && at != end && left-- > 0;
+       at.increment(error)) {
+    if (is_store_file(at->path().filename().string()) && is_denied(at->path(), R_OK))
+      return denied(at->path());
+  }
+  return {};
 }
 
 uint64_t log_bytes(const fs::path& dir) {

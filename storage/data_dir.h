@@ -64,6 +64,12 @@ bool has_part_of_store(const std::filesystem::path& dir);
 uint64_t bytes_in(const std::filesystem::path& dir,
                   bool (*counts)(const std::filesystem::path& file) = nullptr);
 
+// Whether this process may not list or create files in the directory, by its rights or its mount.
+bool is_read_only(const std::filesystem::path& dir);
+// Names the directory, or a file of the store, that this process may not open as a start would.
+// Looks at no more than 256 files.
+Status check_rights(const std::filesystem::path& dir);
+
 // The size of the store's logs. What they hold is written to tables before they are deleted, while
 // the store runs or when it is opened, and needs as much room again.
 uint64_t log_bytes(const std::filesystem::path& dir);

@@ -158,7 +158,8 @@ void TableDamage::look_at_files(rocksdb::DB& db) {
     if (fs::exists(dir / name, error) || error || !needed_files(db).contains(name)) continue;
     // Without its format the whole directory is gone, and the daemon stops.
     if (read_format(dir).value_or(std::nullopt))
-      note((dir / name).string() + " was deleted" + kLastChance);
+      note((dir / name).string() + " was deleted (if it is back, restart this daemon)" +
+           kLastChance);
     return;
   }
   std::vector<rocksdb::LiveFileMetaData> tables;

@@ -127,6 +127,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   ReportQueue reports_;
   std::string clients_alarm_;  // empty: none
   std::string place_alarm_;    // likewise
+  std::string rights_alarm_;   // likewise
   std::string tls_alarm_;      // likewise
   std::vector<Address> lost_;
   std::vector<storage::StorageRequest> storage_requests_;

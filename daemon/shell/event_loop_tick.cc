@@ -29,7 +29,9 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   }
   const uint64_t free = available - for_tables;
   const bool lacks_inodes = disk.f_files != 0 && disk.f_favail < kInodesMin;
-  if (running_) node_->on_disk_space({lacks_inodes ? 0 : free, total, lacks_inodes}, now());
+  const bool is_read_only = storage::is_read_only(config_.data_dir);
+  const uint64_t usable = lacks_inodes || is_read_only ? 0 : free;
+  if (running_) node_->on_disk_space({usable, total, lacks_inodes, is_read_only}, now());
   lost_store_.expire_old(free, total, now().at);
   // As a member again it can get all its data from the others.
   if (running_ && node_->epoch() != 0) lost_store_.make_room(free, total);
@@ -48,6 +50,8 @@ void EventLoop::on_tick() {
          "data directory " + config_.data_dir +
              " was replaced while it was in use, or its file LOCK deleted");
   }
+  if (running_)
+    node_->restate_alarm(rights_alarm_, storage::check_rights(config_.data_dir).message(), now());
   if (config_.cluster_key.refresh()) use_cluster_key();
   const node::DiskPace pace = disk_watch_.pace();
   disk_watch_.on_tick(storage_->counters());

@@ -36,10 +36,11 @@ cluster() { "$root/scripts/cluster" "$1" --dir "$dir" --base-port "$base_port" "
 cli() { timeout 30 redis-cli -p "$((base_port + $1 - 1))" "${@:2}"; }
 torc() { "$build_dir/torc" -c "127.0.0.1:$base_port,127.0.0.1:$((base_port + 1)),127.0.0.1:$((base_port + 2))" "$@"; }
 resp() { "$root/scripts/resp" "$@"; }
+launcher=() # a command with which launch_as runs the daemon
 # launch_as I NAME FLAGS...: runs daemon I on its data directory, and does not wait until it serves.
 launch_as() {
   local port=$((base_port + $1 - 1))
-  "$build_dir/torcd" --data-dir "$dir/n$1/data" --name "$2" --client "127.0.0.1:$port" \
+  "${launcher[@]}" "$build_dir/torcd" --data-dir "$dir/n$1/data" --name "$2" --client "127.0.0.1:$port" \
     --peer "127.0.0.1:$((port + 100))" --http "127.0.0.1:$((port + 200))" "${@:3}" 2>>"$dir/n$1/torcd.log" &
   echo $! >"$dir/n$1/torcd.pid"
 }

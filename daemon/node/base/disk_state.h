@@ -9,6 +9,7 @@ struct DiskSpace {
   uint64_t free = 0;  // bytes
   uint64_t total = 0;
   bool lacks_inodes = false;  // then nothing counts as free
+  bool is_read_only = false;  // likewise: the daemon may not create files in its directory
 };
 
 enum class DiskPace : uint8_t {

@@ -25,6 +25,12 @@ uint64_t room_to_compact(size_t record_bytes) {
   return record_bytes > (4 << 20) ? 16 * record_bytes : 0;
 }
 
+const char* low_disk_words(const DiskSpace& disk) {
+  if (disk.is_read_only) return "the data directory is not writable: writes are refused";
+  if (disk.lacks_inodes) return "the disk has too few free inodes: writes are refused";
+  return "the disk is nearly full: new values are refused";
+}
+
 }  // namespace
 
 void Replica::on_disk_space() {
@@ -37,10 +43,7 @@ void Replica::judge_disk_space() {
   // Some more has to be free before it ends, or it would change all the time.
   const uint64_t needed = low_disk_.empty() ? reserve : reserve + reserve / 4;
   context_.is_disk_low = context_.disk->free < needed;
-  const char* const words = context_.disk->lacks_inodes
-                                ? "the disk has too few free inodes: writes are refused"
-                                : "the disk is nearly full: new values are refused";
-  context_.restate(low_disk_, context_.is_disk_low ? words : "");
+  context_.restate(low_disk_, context_.is_disk_low ? low_disk_words(*context_.disk) : "");
 }
 
 void Replica::take_disk_room(size_t bytes) {

@@ -30,7 +30,11 @@ void bootstrap(NodeContext& context, TopologyKeeper& keeper) {
   std::string wrong = check_newcomer(cluster.founder);
   if (wrong.empty()) {
     auto topology = first_epoch(cluster);
-    if (topology) return keeper.offer(*std::move(topology));
+    if (topology) {
+      context.env.log(LogLevel::kInfo,
+                      "the data directory has no cluster: creating a new, empty one");
+      return keeper.offer(*std::move(topology));
+    }
     wrong = topology.error();
   }
   context.env.stop(ExitCode::kRefused, "cannot create a cluster: " + wrong);
