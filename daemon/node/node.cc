@@ -117,6 +117,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   gossip_.on_view_changed(before, state_.restarts());
   if (before == nullptr) {
     twin_.start();
+    return_check_.start();
     seeds_.start();
     service_.start();
     streams_.start();

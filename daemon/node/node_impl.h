@@ -25,6 +25,7 @@
 #include "daemon/node/epochs/epoch_proposer.h"
 #include "daemon/node/epochs/gossip_link.h"
 #include "daemon/node/epochs/joiner.h"
+#include "daemon/node/epochs/return_check.h"
 #include "daemon/node/epochs/seed_caller.h"
 #include "daemon/node/epochs/spare_copies.h"
 #include "daemon/node/epochs/topology_keeper.h"
@@ -151,6 +152,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   DiskMarks disk_marks_{context_};
   Twin twin_{context_};
   DiskDoubt disk_doubt_{context_, disk_marks_, twin_};
+  ReturnCheck return_check_{context_, disk_marks_};
   DurableState state_{context_};
   TopologyKeeper keeper_{context_};
   AgreementLink agreement_{context_, keeper_};

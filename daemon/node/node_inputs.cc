@@ -14,6 +14,16 @@ bool relies_on_disk(const pb::Envelope& message) {
          message.has_copy_reply() || message.has_agreement();
 }
 
+bool has_records(const pb::Envelope& message) {
+  return (message.has_read_reply() && message.read_reply().status() == pb::OK) ||
+         (message.has_page_reply() && message.page_reply().status() == pb::OK);
+}
+
+// A daemon that wakes finds many of these in its sockets, and nobody sends them again.
+bool is_plain_write(const pb::Envelope& message) {
+  return message.has_merge() && message.merge().kind() == pb::MergeRequest::WRITE;
+}
+
 // The sender keeps a write for its owners. A replica's answer would name its epoch.
 bool answers_handoff(const pb::Envelope& message) {
   return message.has_merge_reply() && message.merge_reply().epoch() == 0;
@@ -68,14 +78,23 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   // Of two processes under one node id only one is counted. Gossip hears both, to tell them.
   const bool is_gossip = message.has_gossip() || message.has_push_pull();
   const bool is_elsewhere = context_.is_elsewhere(from, Address::from_bytes(message.sender()));
+  // Once the rumor has died down, the ack of a ping has no room for it, and both would run on.
+  if (is_elsewhere && message.has_stream_probe() && message.stream_probe().stream() == 0)
+    context_.gossip->greet(Address::from_bytes(message.sender()));
   if (is_elsewhere && !is_gossip && !message.has_join()) return;
-  if (!is_elsewhere && !message.has_join()) twin_.on_peer_heard();
+  if (!is_elsewhere && !message.has_join()) {
+    if (twin_.is_away()) return_check_.on_return();
+    if (is_in_doubt(message)) return_check_.on_starting(message);
+    twin_.on_peer_heard();
+  }
   if (!is_elsewhere) disk_doubt_.note_mark(message);
   const bool tells_health = !is_elsewhere && !is_of_unheard_start(context_, message);
   if (tells_health && service_.on_doubt(from, is_in_doubt(message))) repairer_.on_doubt_changed();
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
   if (context_.liveness_of(from) == membership::Liveness::kDead) redialer_.redial(from);
-  if (disk_doubt_.is_unjudged(message) && relies_on_disk(message)) {
+  if (is_in_doubt(message) && has_records(message)) return;  // read before it knew of its loss
+  const bool must_wait = return_check_.holds_back(message) && !is_plain_write(message);
+  if ((must_wait || disk_doubt_.is_unjudged(message)) && relies_on_disk(message)) {
     // It is sent again. But no member asks a daemon that has left to judge its disk.
     if (context_.dismissal == nullptr || !answers_handoff(message)) return;
   }
@@ -159,6 +178,10 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       return disk_doubt_.on_message(message);
     case Message::kDiskAnswer:
       return disk_doubt_.on_message(message);
+    case Message::kMarksQuestion:
+      return return_check_.on_question(message);
+    case Message::kMarksAnswer:
+      return return_check_.on_answer(message);
     case Message::kJoinRefused:  // a late answer: this daemon has joined since
     case Message::kDuplicateIdentity:
     case Message::MESSAGE_NOT_SET:

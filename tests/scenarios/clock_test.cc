@@ -57,7 +57,7 @@ TEST_CASE("clocks: a member that guesses does not fall back on its own clock aft
   story.run_for(milliseconds(2200));
   story.node(1).resume();
   story.run_for(milliseconds(200));
-  story.check_lifetime(1, 5000);
+  story.check_lifetime(1, 10'000);  // the write waits for n3 (ReturnCheck)
 }
 
 TEST_CASE("clocks: two of five that are ahead, and among the first three up, end no key") {

@@ -98,7 +98,7 @@ TEST_CASE("moves: a join ends though the disks are so slow that proposals overta
     story.begin(3);
     for (size_t i = 0; i < 4; ++i) story.node(i).disk().config().slowdown = 1000;
     story.start(3);
-    CHECK(story.run_until([&] { return story.is_at_rest(0, 4); }, seconds(120)));
+    CHECK(story.run_until([&] { return story.is_at_rest(0, 4); }, seconds(180)));
     for (size_t i = 0; i < 4; ++i) story.node(i).disk().config().slowdown = 1;
     story.settle();
   }

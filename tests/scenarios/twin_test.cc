@@ -260,6 +260,73 @@ TEST_CASE("twin: a daemon that was away while a copy served for it is not counte
   }
 }
 
+// A copy serves with n1 while its original and n3 are away. Then these two return, and reach each
+// other before they reach n1.
+TEST_CASE("twin: an original and a member that never heard its copy are no quorum") {
+  enum Absence { kFrozen, kCutOff, kKilled };
+  for (uint64_t seed = 2800; seed < 3016; ++seed) {  // in 2920 no rumor reaches either twin
+    CAPTURE(seed);
+    const auto third = static_cast<Absence>(seed % 3);
+    const Absence original = seed & 1 ? kFrozen : kCutOff;
+    CopyStory story(seed);
+    const auto leave = [&](size_t i, Absence how) {
+      how == kFrozen ? story.node(i).pause() : how == kCutOff ? story.isolate(i) : story.crash(i);
+    };
+    CHECK(heard(story.put(0, "k", "old")) == "OK");
+    story.run_for(seconds(2));
+    leave(2, third);
+    story.run_for(seconds(seed & 2 ? 20 : 0));
+    leave(kOriginal, original);
+    story.copy_disk(kOriginal, kCopy);
+    story.start(kCopy);
+    REQUIRE(story.run_until([&] { return heard(story.put(0, "k", "new")) == "OK"; }, seconds(30)));
+    if (seed & 4) story.crash(kCopy);
+    story.may_be_removed(kOriginal);
+
+    story.heal_network();
+    story.network().cut(0, kOriginal);
+    story.network().cut(0, 2);
+    story.network().cut(kCopy, 2);
+    if (seed & 16) {  // n1's streams resume long after its datagrams
+      for (const size_t to : {kOriginal, size_t{2}})
+        story.network().stall_streams(0, to, seconds(4));
+    }
+    if (original == kFrozen) story.node(kOriginal).resume();
+    if (third == kFrozen) story.node(2).resume();
+    if (third == kKilled) story.start(2);
+    int old = 0;
+    for (int ms = 0; ms < 6000; ms += 10, story.run_for(milliseconds(10))) {
+      if (ms == 300) story.heal_network();
+      if (ms == 300 && seed & 8) story.network().cut(0, kOriginal);  // only n3 can tell it
+      for (const size_t via : {kOriginal, size_t{2}}) {
+        story.submit(via, get_request("k"), [&](const node::Reply* reply) {
+          old += reply != nullptr && heard(*reply) == "old";
+        });
+      }
+    }
+    story.heal_network();
+    story.run_for(seconds(30));
+    CHECK(old == 0);
+    CHECK(story.running() == 1);
+    CHECK(heard(story.get(2, "k")) == "new");
+  }
+}
+
+TEST_CASE("twin: after a pause a daemon serves at once, or after 0.7 s if a member may know more") {
+  for (const bool is_third_down : {false, true}) {
+    CopyStory story;
+    CHECK(heard(story.put(0, "k", "v")) == "OK");
+    if (is_third_down) story.crash(2);
+    story.node(kOriginal).pause();
+    story.run_for(seconds(3));
+    story.node(kOriginal).resume();
+    story.run_for(milliseconds(is_third_down ? 900 : 50));
+    const Instant asked = story.now();
+    CHECK(heard(story.get(kOriginal, "k")) == "v");
+    CHECK(story.now() - asked < milliseconds(100));
+  }
+}
+
 TEST_CASE("twin: a copy that was paused for long does not take itself for the elder") {
   CopyStory story;
   story.run_for(seconds(10));

@@ -142,7 +142,7 @@ void Network::send_stream(size_t from, size_t to, node::Channel channel, std::st
     const Duration late = random_.between(Duration(0), milliseconds(random_.coin() ? 10 : 3000));
     schedule_stream(from, to, present, stream.last_arrival + late, bytes);
   }
-  stream.last_departure = std::max(stream.last_departure, queue_.now());
+  stream.last_departure = std::max({stream.last_departure, queue_.now(), way.stalled_until});
   if (config_.stream_bytes_per_ms != 0) {
     stream.last_departure +=
         std::chrono::microseconds(bytes.size() * 1000 / config_.stream_bytes_per_ms);
@@ -257,6 +257,10 @@ void Network::mend(size_t from, size_t to) {
 
 void Network::clog(size_t from, size_t to, Duration delay) {
   link(from, to).clog = delay;
+}
+
+void Network::stall_streams(size_t from, size_t to, Duration time) {
+  link(from, to).stalled_until = queue_.now() + time;
 }
 
 void Network::mend_all() {

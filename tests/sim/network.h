@@ -81,6 +81,8 @@ class Network {
   // Adds to every delay of one direction; zero unclogs.
   void clog(size_t from, size_t to, Duration delay);
   void mend_all();
+  // What is sent on the streams of one direction arrives no sooner, as while TCP backs off.
+  void stall_streams(size_t from, size_t to, Duration time);
 
   NetworkConfig& config() { return config_; }
   const NetworkFigures& figures() const { return figures_; }
@@ -101,6 +103,7 @@ class Network {
   struct Link {
     uint32_t cuts = 0;
     Duration clog{0};
+    Instant stalled_until{};
     std::array<StreamPtr, node::kStreams> streams;  // the sender's present ones, or null
 
     StreamPtr& stream(node::Channel channel) { return streams.at(static_cast<size_t>(channel)); }

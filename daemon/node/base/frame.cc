@@ -98,7 +98,7 @@ FrameError read_single_frame(std::string_view bytes, uint64_t cluster_id,
   bool is_allowed = true;
   const FrameError wrong =
       read_payload(bytes.substr(kFrameHeaderBytes), header, envelope, [&](pb::Envelope& message) {
-        is_allowed = is_allowed && (message.has_gossip() || is_twin_search(message));
+        is_allowed = is_allowed && may_be_datagram(message);
         if (is_allowed) sink(message);
       });
   return wrong == FrameError::kNone && !is_allowed ? FrameError::kMalformed : wrong;
@@ -108,6 +108,11 @@ FrameError read_single_frame(std::string_view bytes, uint64_t cluster_id,
 
 bool is_twin_search(const pb::Envelope& message) {
   return message.duplicate_identity().lone_epoch() != 0 && message.duplicate_identity().to() == 0;
+}
+
+bool may_be_datagram(const pb::Envelope& message) {
+  return message.has_gossip() || is_twin_search(message) || message.has_marks_answer() ||
+         !message.marks_question().padding().empty();
 }
 
 const char* to_string(FrameError error) {

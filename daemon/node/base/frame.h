@@ -63,7 +63,7 @@ class FrameReader {
   // must be closed. `cluster_id` is this daemon's (0: none yet).
   FrameError feed(std::string_view bytes, uint64_t cluster_id, const Sink& sink);
 
-  // Reads one datagram: exactly one frame, holding gossip or the search of a Twin. A datagram's
+  // Reads one datagram: exactly one frame, holding what may_be_datagram() allows. A datagram's
   // sender address can be forged, so requests with large answers are accepted over streams only.
   // A search from another cluster is dropped without an error: its sender expects no member here.
   static FrameError read_datagram(std::string_view bytes, uint64_t cluster_id, const Sink& sink);
@@ -79,5 +79,7 @@ class FrameReader {
 
 // The only member of a cluster looks for another process with its id (epochs/twin.h).
 bool is_twin_search(const pb::Envelope& message);
+// Gossip, such a search, or a message of a ReturnCheck.
+bool may_be_datagram(const pb::Envelope& message);
 
 }  // namespace torc::node

@@ -65,7 +65,8 @@ void Operation::on_view_changed() {
 }
 
 void Operation::on_doubt_changed() {
-  if (context().is_doubtful && epoch_ != 0) restart();
+  // Also when it ends: until then this daemon did not know which starts of the others count.
+  if (epoch_ != 0) restart();
   go_on();
 }
 

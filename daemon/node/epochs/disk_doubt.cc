@@ -115,7 +115,7 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   const NodeId member{message.from()};
   const bool is_for_another = answer.asker() != context_.disk_mark.start;
   if (is_for_another || context_.named_in_topology(member) == nullptr) return;
-  marks_.learn(answer.absent());
+  marks_.learn(answer.others());
   if (answer.is_sound()) end_sparing(member);
   const auto before = answers_.find(member);
   DiskMark seen{answer.seen(), answer.start()};
@@ -332,64 +332,6 @@ void DiskDoubt::on_compared() {
   if (comparison_ != Comparison::kRuns) return;
   comparison_ = Comparison::kDone;
   compared_at_ = context_.now.at;
-}
-
-// ---- What others and operators ask
-
-void DiskDoubt::note_mark(const pb::Envelope& message) {
-  const DiskMark mark{message.disk_mark(), message.disk_start()};
-  if (marks_.note({message.from()}, mark)) tell(message, message.disk_start(), true);
-  if (!message.has_gossip()) catch_up_with({message.from()});  // it takes a stream
-}
-
-bool DiskDoubt::is_unjudged(const pb::Envelope& message) const {
-  const uint32_t followed = marks_.seen({message.from()}).start;
-  return message.disk_mark() != 0 && message.disk_start() != followed && followed != 0 &&
-         message.disk_start() != 0;
-}
-
-void DiskDoubt::on_question(const pb::Envelope& message) {
-  const NodeId asker{message.from()};
-  if (context_.named_in_topology(asker) == nullptr) return;
-  const pb::DiskQuestion& question = message.disk_question();
-  if (!question.is_doubtful()) {
-    marks_.follow(asker, question.judged_start(), {message.disk_mark(), message.disk_start()});
-    end_sparing(asker);
-  }
-  if (question.is_doubtful() || question.is_damaged()) {
-    // What an operator has accepted covers no other loss.
-    Asker& known = askers_[asker];
-    const bool is_same =
-        known.start == question.asker() && known.is_doubtful == question.is_doubtful();
-    known = {question.asker(), question.is_doubtful(), context_.now.at,
-             is_same ? known.forgiven_until : Instant{}};
-  } else {
-    askers_.erase(asker);
-  }
-  tell(message, question.asker(), false);
-}
-
-void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unasked) {
-  const NodeId member{message.from()};
-  const DiskMark seen = marks_.seen(member);
-  const auto known = askers_.find(member);
-  pb::Envelope reply;
-  pb::DiskAnswer& answer = *reply.mutable_disk_answer();
-  answer.set_asker(asker);
-  answer.set_seen(seen.stored);
-  answer.set_start(seen.start);
-  // A read has met damage, and on_damage() is yet to come.
-  const bool has_met_damage = !context_.unreadable.empty() && context_.config.self_repair;
-  answer.set_is_sound(is_sound() && !has_met_damage &&
-                      std::ranges::count(history_.spared(), member.value) == 0);
-  answer.set_skips_damage(context_.skips_damage && !context_.is_doubtful);
-  answer.set_serves_catch_up(true);
-  answer.set_epoch(context_.view->epoch());
-  answer.set_accepts_loss(!is_unasked && known != askers_.end() &&
-                          context_.now.at < known->second.forgiven_until);
-  answer.set_is_unasked(is_unasked);
-  if (!is_unasked) answer.set_absent(marks_.of_absent());
-  context_.send(Address::from_bytes(message.sender()), Channel::kStream, reply);
 }
 
 }  // namespace torc::node

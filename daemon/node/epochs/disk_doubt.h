@@ -59,8 +59,8 @@ class DiskDoubt final : public Part {
   void on_view_changed();
   // Every message of a member tells how far its disk is.
   void note_mark(const pb::Envelope& message);
-  // Whether the sender takes its disk for sound, and has not yet heard what this daemon saw of
-  // another start under its id. That takes one and a half round trips.
+  // Whether the sender has taken its disk for sound, and has not yet heard what this daemon knows
+  // of another start under its id. That takes one and a half round trips.
   bool is_unjudged(const pb::Envelope& message) const;
   // A member asks this daemon, or answers it.
   void on_message(const pb::Envelope& message);

@@ -1,5 +1,6 @@
 #include "daemon/node/epochs/disk_marks.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "daemon/node/epochs/identity.pb.h"
@@ -19,6 +20,26 @@ void add(pb::DiskMarks& marks, NodeId member, DiskMark mark) {
 }
 
 }  // namespace
+
+DiskMark DiskMarks::Seen::to_judge(uint32_t start) const {
+  if (mark.start != start && !is_unknown(mark)) return mark;
+  for (const DiskMark& other : reported) {
+    if (other.start != start) return other;
+  }
+  return mark;
+}
+
+void DiskMarks::Seen::report(DiskMark other) {
+  if (other.start == judged) return;
+  const auto known = std::ranges::find(reported, other.start, &DiskMark::start);
+  if (known != reported.end()) {
+    known->stored = std::max(known->stored, other.stored);
+    return;
+  }
+  if (reported.size() == kReportedMax) reported.erase(reported.begin());
+  reported.push_back(other);
+  tell_at = {};
+}
 
 void DiskMarks::start(const std::string& stored) {
   pb::DiskMarks parsed;
@@ -40,7 +61,7 @@ bool DiskMarks::note(NodeId sender, DiskMark mark) {
     due_at = context_.now.at + kTellInterval;
     return true;
   };
-  if (mark.start != seen.mark.start) return is_due(seen.tell_at);
+  if (mark.start != seen.to_judge(mark.start).start) return is_due(seen.tell_at);
   // Mostly this is a message that was overtaken; its sender can tell.
   if (mark.stored != 0 && mark.stored < seen.mark.stored) return is_due(seen.tell_lower_at);
   if (mark.stored > seen.mark.stored) {
@@ -51,39 +72,61 @@ bool DiskMarks::note(NodeId sender, DiskMark mark) {
 }
 
 void DiskMarks::follow(NodeId member, uint32_t judged, DiskMark present) {
-  DiskMark& seen = marks_[member].mark;
+  Seen& known = marks_[member];
+  DiskMark& seen = known.mark;
   // What was seen in the last second before a restart is not stored, and may have been all.
-  if ((judged != seen.start && !is_unknown(seen)) || present.start == seen.start) return;
+  if (judged != seen.start && present.start != seen.start && !is_unknown(seen)) return;
+  if (judged != 0 && judged != present.start && std::exchange(known.judged, judged) != judged) {
+    known.tell_at = {};  // the next one, if any
+  }
+  std::erase_if(known.reported, [&](const DiskMark& other) {
+    return other.start == judged || other.start == present.start;
+  });
+  if (present.start == seen.start) return;
   if (is_unknown(std::exchange(seen, present))) return store_later();
   // At once: the former start may only be frozen, and would count again after a restart here.
   context_.deadlines.cancel(timer_);
   timer_ = context_.deadlines.set(context_.now.at, *this, 0);
 }
 
-std::string DiskMarks::of_absent() const {
+std::string DiskMarks::of_others() const {
   pb::DiskMarks marks;
-  for (const auto& [member, seen] : marks_) {
-    const bool is_absent = context_.liveness_of(member) != membership::Liveness::kAlive;
-    if (is_absent && seen.mark.start != 0 && marks.marks_size() < kAbsentMax)
-      add(marks, member, seen.mark);
-  }
+  const auto add_all = [&](bool are_alive) {
+    for (const auto& [member, seen] : marks_) {
+      const bool is_alive = context_.liveness_of(member) == membership::Liveness::kAlive;
+      if (is_alive == are_alive && seen.mark.start != 0 && marks.marks_size() < kOthersMax)
+        add(marks, member, seen.mark);
+    }
+  };
+  add_all(false);
+  if (std::ranges::count(membership::voters(context_.view->topology()), context_.self) > 0)
+    add_all(true);
   return marks.SerializeAsString();
 }
 
-void DiskMarks::learn(const std::string& absent) {
+void DiskMarks::learn(const std::string& others) {
   pb::DiskMarks marks;
-  if (absent.empty() || !marks.ParseFromString(absent)) return;
-  for (const pb::DiskMark& mark : marks.marks()) {
-    const NodeId member{mark.member()};
+  if (others.empty() || !marks.ParseFromString(others)) return;
+  for (const pb::DiskMark& entry : marks.marks()) {
+    const NodeId member{entry.member()};
     if (member == context_.self || context_.named_in_topology(member) == nullptr) continue;
-    DiskMark& known = marks_[member].mark;
+    const DiskMark mark{entry.mark(), entry.start()};
+    Seen& known = marks_[member];
     // One that is alive tells of itself, and would have to be asked a second time.
     const bool is_new =
-        is_unknown(known) && context_.liveness_of(member) != membership::Liveness::kAlive;
-    if (!is_new && (known.start != mark.start() || known.stored >= mark.mark())) continue;
-    known = {mark.mark(), mark.start()};
-    store_later();
+        is_unknown(known.mark) && context_.liveness_of(member) != membership::Liveness::kAlive;
+    if (!is_new && mark.start != known.mark.start) {
+      known.report(mark);
+    } else if (is_new || mark.stored > known.mark.stored) {
+      known.mark = mark;
+      store_later();
+    }
   }
+}
+
+DiskMark DiskMarks::to_judge(NodeId member, uint32_t start) const {
+  const auto at = marks_.find(member);
+  return at != marks_.end() ? at->second.to_judge(start) : DiskMark{};
 }
 
 DiskMark DiskMarks::seen(NodeId member) const {

@@ -3,13 +3,15 @@
 // since several members remember the same. Driven by its Node.
 //
 // Marks count only within one start of a member. When it has started anew, what was seen of the
-// start before is kept until the member knows it, and so would have noticed a loss.
+// start before is kept until the member knows it, and so would have noticed a loss. Likewise
+// it has to know of each start that only others have seen: that may have been a copy of its disk.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "daemon/node/base/context.h"
 
@@ -21,7 +23,8 @@ class DiskMarks final : public Part {
   static constexpr Duration kStoreDelay = std::chrono::seconds(1);
   // Between two true answers of note() for the same reason.
   static constexpr Duration kTellInterval = std::chrono::seconds(1);
-  static constexpr int kAbsentMax = 256;
+  static constexpr int kOthersMax = 256;
+  static constexpr size_t kReportedMax = 8;  // starts of one member
 
   explicit DiskMarks(NodeContext& context) : context_(context) {}
 
@@ -33,11 +36,14 @@ class DiskMarks final : public Part {
   // The member knows what was seen of the start `judged`. If that is the last that was seen, the
   // marks of its present start count from now on.
   void follow(NodeId member, uint32_t judged, DiskMark present);
-  // What was seen of members that are not alive, for a daemon that starts: else their marks would
-  // be lost once all who saw them have left. At most kAbsentMax.
-  std::string of_absent() const;
-  // Takes those of members of which it has seen nothing, or less of the same start.
-  void learn(const std::string& absent);
+  // For a daemon that starts or returns: what was seen of members that are not alive, whose marks
+  // would else be lost once all who saw them have left. A voter adds the others. At most
+  // kOthersMax.
+  std::string of_others() const;
+  // Takes what of_others() has returned elsewhere.
+  void learn(const std::string& others);
+  // What this start of the member has to judge next: a mark of another start, if there is one.
+  DiskMark to_judge(NodeId member, uint32_t start) const;
   // Zero when none is known.
   DiskMark seen(NodeId member) const;
 
@@ -45,7 +51,13 @@ class DiskMarks final : public Part {
 
  private:
   struct Seen {
+    DiskMark to_judge(uint32_t start) const;
+    void report(DiskMark other);
+
     DiskMark mark;
+    std::vector<DiskMark>
+        reported;             // by others, of starts that the member has not judged; not stored
+    uint32_t judged = 0;      // the last other start that it has judged
     Instant tell_at{};        // not before
     Instant tell_lower_at{};  // likewise
   };

@@ -42,6 +42,8 @@ class Twin final : public Part {
     if (is_away()) away_until_us_ = age_us();
     heard_at_ = context_.now.at;
   }
+  // None has come for a while: this daemon was paused, or is cut off or alone.
+  bool is_away() const { return context_.now.at - heard_at_ >= kAwayMin; }
   // Others believe that this daemon's id lives there.
   void heard_of(const membership::MemberInfo& other);
   // A message in this daemon's own name.
@@ -73,7 +75,6 @@ class Twin final : public Part {
   // By their addresses, or else their starts; true for exactly one of the two.
   bool is_second_to(const membership::MemberInfo& other) const;
   bool is_confirmed() const;  // by other members
-  bool is_away() const { return context_.now.at - heard_at_ >= kAwayMin; }
   // Never 0.
   uint64_t age_us() const { return static_cast<uint64_t>((context_.now.at - since_).count()) + 1; }
 
