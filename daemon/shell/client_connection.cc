@@ -123,6 +123,7 @@ void ClientConnection::on_login(resp::LoginResult result) {
 }
 
 uv_buf_t ClientConnection::begin_read() {
+  if (is_in_handshake() && !owner_.handshakes().admit()) return {};
   has_time_ = owner_.has_time();
   if (has_time_) return buffer_.slice(kReadBytesMax);
   // The rest of a large value takes no time to parse.
@@ -132,7 +133,7 @@ uv_buf_t ClientConnection::begin_read() {
 }
 
 void ClientConnection::on_read(ssize_t bytes, const char* data) {
-  if (bytes == 0) return;
+  if (bytes == 0 || bytes == UV_ENOBUFS) return;
   mark_dirty();
   if (bytes < 0) {
     stop_reading();
@@ -182,7 +183,10 @@ std::string_view ClientConnection::decrypt(std::string_view bytes) {
   plain.clear();
   const bool is_plain = !tls_begun_ && bytes.front() != kTlsHandshake;
   tls_begun_ = true;
-  if (!is_plain && tls_->receive(bytes, plain)) return plain;
+  const uint64_t began_ns = is_in_handshake() ? uv_hrtime() : 0;
+  const bool is_sound = !is_plain && tls_->receive(bytes, plain);
+  if (began_ns != 0) owner_.handshakes().spend(uv_hrtime() - began_ns);
+  if (is_sound) return plain;
   tls_failed_ = true;
   if (is_plain) tls_->output() = kPlainWords;
   owner_.on_client_refused(remote(), is_plain ? "it does not speak TLS" : "TLS: " + tls_->error());

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "daemon/resp/session.h"
+#include "daemon/shell/handshake_budget.h"
 #include "daemon/shell/read_buffer.h"
 #include "daemon/shell/socket_writer.h"
 #include "daemon/shell/tls_channel.h"
@@ -38,6 +39,7 @@ class ClientConnection : private resp::SessionEnv {
     virtual void on_client_dirty(uint32_t id) = 0;
     // Whether commands may still run in this turn of the loop.
     virtual bool has_time() = 0;
+    virtual HandshakeBudget& handshakes() = 0;
     virtual void on_client_read(size_t bytes) = 0;
     // False: enough was read in this turn of the loop, others wait.
     virtual bool may_read_more() const = 0;
@@ -89,7 +91,7 @@ class ClientConnection : private resp::SessionEnv {
 
   // It must log in, or begin TLS, before anything else.
   bool is_stranger() const {
-    return (needs_user_ && session_.user() == nullptr) || (tls_ && !tls_->is_ready());
+    return (needs_user_ && session_.user() == nullptr) || is_in_handshake();
   }
   // Since when, as its owner last counted it; 0 when it is none.
   uint64_t stranger_since_ms = 0;
@@ -131,6 +133,8 @@ class ClientConnection : private resp::SessionEnv {
   bool has_had_its_share() const override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;
+  bool is_in_handshake() const { return tls_ && !tls_->is_ready(); }
+  // Empty: nothing is read in this turn.
   uv_buf_t begin_read();
   void on_read(ssize_t bytes, const char* data);
   // What the client said; nothing when the connection has to end.

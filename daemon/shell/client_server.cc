@@ -252,6 +252,7 @@ void ClientServer::serve(std::vector<uint32_t>& line) {
 
 void ClientServer::flush() {
   read_bytes_ = 0;
+  handshakes_.end_turn();
   serve(dirty_);
   serve(bulk_line_);
   serve(busy_line_);

@@ -76,7 +76,7 @@ struct ClientStats {
 
 // What all servers of a daemon hold together. Each changes it on its own thread.
 struct ClientTotals {
-  std::atomic<size_t> arriving = 0;  // accepted, and on their way to a thread
+  std::atomic<size_t> arriving = 0;  // accepted, and waiting for a thread or for their handshake
   std::atomic<size_t> connected = 0;
   std::atomic<size_t> held_bytes = 0;     // as last counted
   std::atomic<size_t> answer_bytes = 0;   // of these
@@ -131,6 +131,7 @@ class ClientServer : private ClientConnection::Owner {
   bool has_room_to_hold(size_t bytes) const override;
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool has_time() override;
+  HandshakeBudget& handshakes() override { return handshakes_; }
   void on_client_read(size_t bytes) override { read_bytes_ += bytes; }
   bool may_read_more() const override { return read_bytes_ < kReadBytesPerTurn; }
   std::optional<resp::LoginResult> on_client_login(uint32_t id, const std::string& user,
@@ -180,6 +181,7 @@ class ClientServer : private ClientConnection::Owner {
   ClientTotals& totals_;
   CommandSink& sink_;
   ClientStats stats_;
+  HandshakeBudget handshakes_{totals_.arriving};
 
   Connections connections_;
   size_t held_bytes_ = 0;             // of all connections, as last counted

@@ -48,6 +48,8 @@ class IncomingLink {
 
   bool is_open() const { return open_; }
   bool has_spoken() const { return has_spoken_; }  // sent a whole message
+  // Its first message of TLS was made with the cluster key, or recorded from such a daemon.
+  bool has_greeted() const { return tls_ && SSL_session_reused(tls_->ssl()) != 0; }
   uint64_t accepted_at_ms() const { return accepted_at_ms_; }
   // Last words to somebody who is no daemon; as much as the socket takes at once.
   void say(std::string_view words);

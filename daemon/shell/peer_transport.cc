@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "daemon/node/base/text.h"
@@ -166,8 +167,13 @@ void PeerTransport::accept(uv_os_sock_t socket) {
   if (incoming_.size() >= limits_.links_in_max) {
     // Who has not spoken makes room, the oldest first: strangers must not keep daemons out.
     ++stats_.links_refused;
-    const auto stranger = std::ranges::find_if(
-        incoming_, [](const auto& entry) { return !entry.second->has_spoken(); });
+    const auto oldest = [this](bool has_greeted) {
+      return std::ranges::find_if(incoming_, [&](const auto& entry) {
+        return !entry.second->has_spoken() && entry.second->has_greeted() == has_greeted;
+      });
+    };
+    auto stranger = oldest(false);
+    if (stranger == incoming_.end()) stranger = oldest(true);
     if (stranger == incoming_.end()) return;
     close(stranger);
   }
@@ -255,8 +261,8 @@ void PeerTransport::count_unfinished(IncomingLink& link, IncomingLink::Counted n
 void PeerTransport::cut_off_largest(bool only_strangers) {
   const auto rank = [&](const Incoming::value_type& entry) {
     const IncomingLink::Counted& counted = entry.second->counted;
-    const bool eligible = counted.stranger || !only_strangers;
-    return std::pair(eligible ? counted.bytes : 0, entry.first);
+    const bool eligible = counted.bytes > 0 && (counted.stranger || !only_strangers);
+    return std::tuple(eligible, !entry.second->has_greeted(), counted.bytes, entry.first);
   };
   close(std::ranges::max_element(incoming_, {}, rank));
   ++stats_.links_cut_off;

@@ -276,6 +276,25 @@ TEST_CASE("client access: TLS carries commands and large values both ways") {
   CHECK(client.is_closed());
 }
 
+TEST_CASE(
+    "client access: a command does not wait for a crowd of handshakes, and all of these end") {
+  constexpr int kCrowd = 400;
+  const Certificate certificate("server");
+  Daemon daemon({}, tls_access(certificate));
+  TlsClient client(daemon);
+  CHECK(client.say("PING\r\n", 7) == "+PONG\r\n");
+  std::vector<std::unique_ptr<Client>> crowd;
+  for (int i = 0; i < kCrowd; ++i) crowd.push_back(std::make_unique<Client>(daemon));
+  TlsChannel hello({SSL_CTX_new(TLS_client_method()), SSL_CTX_free}, TlsChannel::Side::kClient);
+  for (const auto& one : crowd) one->write(hello.output());
+  const auto answered = [&] {
+    return std::ranges::count_if(crowd, [](const auto& one) { return !one->received.empty(); });
+  };
+  CHECK(client.say("PING\r\n", 7) == "+PONG\r\n");
+  CHECK(answered() < kCrowd);
+  CHECK(daemon.run_until([&] { return answered() == kCrowd; }));
+}
+
 TEST_CASE("client access: a client that ends TLS is answered in kind, and its connection ends") {
   const Certificate certificate("server");
   Daemon daemon({}, tls_access(certificate));

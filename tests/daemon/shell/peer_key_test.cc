@@ -205,6 +205,33 @@ TEST_CASE("peer key: a server with a certificate and without the key gets not a 
   CHECK_FALSE(client.error().empty());
 }
 
+TEST_CASE("peer key: strangers do not take the place or the memory of a daemon's handshake") {
+  for (const bool lacks_places : {true, false}) {
+    Loop loop;
+    PeerLimits limits = quick_limits();
+    if (lacks_places) limits.links_in_max = 4;
+    if (!lacks_places) limits.stranger_bytes_max = 256 * 1024;
+    KeyedPeer receiver(loop, "a", limits);
+    const Address to = receiver.listen();
+    TlsChannel greeting(peer_tls(keys("a")), TlsChannel::Side::kClient);
+    std::vector<std::unique_ptr<Stranger>> strangers;
+    const auto pass_time = [&] {
+      receiver.run_until([turns = 0]() mutable { return ++turns > 20; });
+    };
+    const auto storm = [&] {
+      for (int i = 0; i < 10; ++i)
+        strangers.push_back(std::make_unique<Stranger>(loop, to, "\x16"));
+      pass_time();
+    };
+    storm();
+    Stranger daemon(loop, to, greeting.output());
+    pass_time();
+    storm();
+    CHECK(receiver.run_until([&] { return strangers[15]->is_closed(); }));
+    CHECK_FALSE(daemon.is_closed());
+  }
+}
+
 TEST_CASE("peer key: handshakes that never end share the memory of strangers") {
   Loop loop;
   PeerLimits limits = quick_limits();
