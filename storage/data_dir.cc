@@ -224,7 +224,9 @@ Status check_rights(const fs::path& dir) {
                   "this daemon may not open " + path.string() + ", so its next start may fail");
   };
   if (is_denied(dir, R_OK | X_OK)) return denied(dir);
-  if (is_denied(dir / "LOCK", R_OK | W_OK)) return denied(dir / "LOCK");
+  for (const std::string_view name : {std::string_view("LOCK"), kSyncedFile}) {
+    if (is_denied(dir / name, R_OK | W_OK)) return denied(dir / name);
+  }
   std::error_code error;
   int left = 256;
   for (fs::directory_iterator at(dir, error), end; !error && at != end && left-- > 0;

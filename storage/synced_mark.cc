@@ -37,7 +37,8 @@ Result<SyncedMark> SyncedMark::open(const std::string& path) {
   Content content{};
   const ssize_t bytes = fd < 0 ? -1 : ::pread(fd, content.data(), sizeof content, 0);
   if (bytes < 0) {
-    Status error(StatusCode::kIoError, "cannot read " + path + ": " + std::strerror(errno));
+    Status error(StatusCode::kIoError,
+                 "cannot read or write " + path + ": " + std::strerror(errno));
     if (fd >= 0) ::close(fd);
     return std::unexpected(std::move(error));
   }

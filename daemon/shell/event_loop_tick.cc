@@ -18,9 +18,14 @@ constexpr const char* kFullWords = "too many clients are connected: new ones are
 
 void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   struct statvfs disk{};
-  if (statvfs(config_.data_dir.c_str(), &disk) != 0) return;
+  const bool is_read_only = storage::is_read_only(config_.data_dir);
+  if (statvfs(config_.data_dir.c_str(), &disk) != 0) {
+    if (running_ && is_read_only)
+      node_->on_disk_space({.total = disk_bytes_, .is_read_only = true}, now());
+    return;
+  }
   const uint64_t available = snapshot.disk_free_bytes = disk.f_bavail * disk.f_frsize;
-  const uint64_t total = snapshot.disk_total_bytes = disk.f_blocks * disk.f_frsize;
+  const uint64_t total = snapshot.disk_total_bytes = disk_bytes_ = disk.f_blocks * disk.f_frsize;
   // Only near the reserve do the logs matter, and it takes time to look at them. They hold less
   // than the machine's memory, since what is in no table is there as well.
   uint64_t for_tables = 0;
@@ -29,7 +34,6 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   }
   const uint64_t free = available - for_tables;
   const bool lacks_inodes = disk.f_files != 0 && disk.f_favail < kInodesMin;
-  const bool is_read_only = storage::is_read_only(config_.data_dir);
   const uint64_t usable = lacks_inodes || is_read_only ? 0 : free;
   if (running_) node_->on_disk_space({usable, total, lacks_inodes, is_read_only}, now());
   lost_store_.expire_old(free, total, now().at);
