@@ -36,6 +36,7 @@ void Node::Impl::follow_up() {
     repairer_.on_doubt_changed();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
+  for (const NodeId member : gossip_.take_moved()) return_check_.on_moved(member);
   if (gossip_.take_liveness_changed()) {
     coordinator_.on_liveness_changed();
     atomic_.on_liveness_changed();

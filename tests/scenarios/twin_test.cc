@@ -312,6 +312,28 @@ TEST_CASE("twin: an original and a member that never heard its copy are no quoru
   }
 }
 
+TEST_CASE("twin: a member that knew a copy only by gossip does not count the original again") {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    CopyStory story(seed);
+    CHECK(heard(story.put(0, "k", "old")) == "OK");
+    story.run_for(seconds(2));
+    story.node(kOriginal).pause();
+    story.copy_disk(kOriginal, kCopy);
+    story.network().cut(kCopy, 2);
+    story.network().cut(0, kOriginal);
+    story.start(kCopy);
+    story.run_for(seconds(5));
+    REQUIRE(heard(story.put(kCopy, "k", "new")) == "OK");
+    story.crash(kCopy);
+    story.node(kOriginal).resume();
+    for (const Instant end = story.now() + seconds(15); story.now() < end;) {
+      REQUIRE(heard(story.get(kOriginal, "k")) != "old");
+      story.run_for(milliseconds(10));
+    }
+  }
+}
+
 TEST_CASE("twin: after a pause a daemon serves at once, or after 0.7 s if a member may know more") {
   for (const bool is_third_down : {false, true}) {
     CopyStory story;

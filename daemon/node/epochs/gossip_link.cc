@@ -201,9 +201,9 @@ void GossipLink::send_push_pull(const Address& to, const pb::PushPull& state) {
 void GossipLink::on_member_changed(const MemberInfo& member) {
   // Ignore members that the topology does not name: rumors about them can be forged in any number.
   if (!is_named(context_.view.get(), member.id)) return;
-  Liveness& told = told_.emplace(member.id, Liveness::kDead).first->second;
-  if (told == member.liveness) return;
-  told = member.liveness;
+  const Told before = std::exchange(told_[member.id], {member.liveness, member.peer});
+  if (before.peer && before.peer != member.peer) moved_.push_back(member.id);
+  if (before.liveness == member.liveness) return;
   liveness_changed_ = true;
   const bool is_bad = member.liveness == Liveness::kDead;
   context_.env.log(is_bad ? LogLevel::kWarning : LogLevel::kInfo,

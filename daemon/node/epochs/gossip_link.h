@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "daemon/node/base/context.h"
 #include "daemon/node/epochs/topology_keeper.h"
@@ -36,6 +37,8 @@ class GossipLink final : public membership::GossipEnv {
   Instant next_deadline() const;
   // Whether a member was found alive or dead since the last call.
   bool take_liveness_changed() { return std::exchange(liveness_changed_, false); }
+  // The members that gossip has placed at another address since the last call.
+  std::vector<NodeId> take_moved() { return std::exchange(moved_, {}); }
   // Fills in the metrics about members.
   void count_members(NodeMetrics& metrics) const;
 
@@ -47,6 +50,11 @@ class GossipLink final : public membership::GossipEnv {
   void on_twin(const membership::MemberInfo& other) override { twin_.heard_of(other); }
 
  private:
+  struct Told {
+    membership::Liveness liveness = membership::Liveness::kDead;
+    Address peer{};
+  };
+
   // With all that this daemon tells of itself, by datagram and by stream alike.
   void wrap(const pb::GossipPacket& packet, pb::Envelope& message) const;
   static constexpr Duration kFresh = std::chrono::seconds(1);
@@ -59,9 +67,10 @@ class GossipLink final : public membership::GossipEnv {
   TopologyKeeper& keeper_;
   Twin& twin_;
   std::unique_ptr<membership::Gossip> gossip_;      // null until this daemon is a member
-  std::map<NodeId, membership::Liveness> told_;     // as last logged
+  std::map<NodeId, Told> told_;                     // as last reported
   std::map<NodeId, uint64_t> epochs_;               // of the members, as last heard
   std::deque<std::pair<uint32_t, Instant>> pings_;  // the sequences of those sent within kFresh
+  std::vector<NodeId> moved_;
   bool liveness_changed_ = false;
   Instant greet_at_{};   // not before
   pb::Envelope packet_;  // reused

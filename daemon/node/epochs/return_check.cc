@@ -17,6 +17,11 @@ void ReturnCheck::on_return() {
   if (!silent_.empty()) holds_until_ = asks_until_;
 }
 
+void ReturnCheck::on_moved(NodeId member) {
+  const membership::MemberInfo* const heard = context_.heard_of(member);
+  if (heard != nullptr && heard->start == marks_.seen(member).start) on_return();
+}
+
 void ReturnCheck::on_starting(const pb::Envelope& message) {
   const NodeId from{message.from()};
   if (context_.named_in_topology(from) != nullptr && holds_back(message))

@@ -29,6 +29,9 @@ class ReturnCheck final : public Part {
   void start();
   // This daemon hears another member again.
   void on_return();
+  // Gossip has another address for the member. If it is back at the start that counts here, that is
+  // as a return: this daemon may never have heard the other start.
+  void on_moved(NodeId member);
   // The sender has just started: it asks the voters itself, and passes on what they say.
   void on_starting(const pb::Envelope& message);
   // Whether this daemon may not yet form a quorum with the sender.
