@@ -78,7 +78,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   // Of two processes under one node id only one is counted. Gossip hears both, to tell them.
   const bool is_gossip = message.has_gossip() || message.has_push_pull();
   const bool is_elsewhere = context_.is_elsewhere(from, Address::from_bytes(message.sender()));
-  // Once the rumor has died down, the ack of a ping has no room for it, and both would run on.
+  // Tell the one that is not counted: it may have missed the rumor, and an ack has no room for it.
   if (is_elsewhere && message.has_stream_probe() && message.stream_probe().stream() == 0)
     context_.gossip->greet(Address::from_bytes(message.sender()));
   if (is_elsewhere && !is_gossip && !message.has_join()) return;

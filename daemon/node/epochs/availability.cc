@@ -156,7 +156,7 @@ std::string Availability::to_string() const {
       " serve no reads while their disks are in doubt or damaged");
   add(unable_to_read, " cannot read all of its data", " cannot read all of their data");
   add(damaged, " has a damaged store", " have damaged stores");
-  add(without_room, " has no room for new values", " have no room for new values");
+  add(without_room, " cannot store new values", " cannot store new values");
   add(time_unknown, " does not know the time", " do not know the time");
   add(time_ahead, " expires keys ahead of the clocks", " expire keys ahead of the clocks");
   if (unavailable > unreadable.size()) {

@@ -12,11 +12,10 @@ bool is_unknown(DiskMark mark) {
   return mark.start == 0 && mark.stored == 0;
 }
 
-void add(pb::DiskMarks& marks, NodeId member, DiskMark mark) {
-  pb::DiskMark& added = *marks.add_marks();
-  added.set_member(member.value);
-  added.set_mark(mark.stored);
-  added.set_start(mark.start);
+void fill_mark(pb::DiskMark& entry, NodeId member, DiskMark mark) {
+  entry.set_member(member.value);
+  entry.set_mark(mark.stored);
+  entry.set_start(mark.start);
 }
 
 }  // namespace
@@ -29,16 +28,17 @@ DiskMark DiskMarks::Seen::to_judge(uint32_t start) const {
   return mark;
 }
 
-void DiskMarks::Seen::report(DiskMark other) {
-  if (other.start == judged) return;
+bool DiskMarks::Seen::report(DiskMark other) {
+  if (other.start == judged) return false;
   const auto known = std::ranges::find(reported, other.start, &DiskMark::start);
   if (known != reported.end()) {
     known->stored = std::max(known->stored, other.stored);
-    return;
+    return false;
   }
   if (reported.size() == kReportedMax) reported.erase(reported.begin());
   reported.push_back(other);
   tell_at = {};
+  return true;
 }
 
 void DiskMarks::start(const std::string& stored) {
@@ -46,6 +46,9 @@ void DiskMarks::start(const std::string& stored) {
   if (!parsed.ParseFromString(stored)) return;
   for (const pb::DiskMark& mark : parsed.marks()) {
     marks_[{mark.member()}].mark = {mark.mark(), mark.start()};
+  }
+  for (const pb::DiskMark& mark : parsed.reported()) {
+    marks_[{mark.member()}].report({mark.mark(), mark.start()});
   }
 }
 
@@ -85,8 +88,7 @@ void DiskMarks::follow(NodeId member, uint32_t judged, DiskMark present) {
   if (present.start == seen.start) return;
   if (is_unknown(std::exchange(seen, present))) return store_later();
   // At once: the former start may only be frozen, and would count again after a restart here.
-  context_.deadlines.cancel(timer_);
-  timer_ = context_.deadlines.set(context_.now.at, *this, 0);
+  store_now();
 }
 
 std::string DiskMarks::of_others() const {
@@ -95,7 +97,7 @@ std::string DiskMarks::of_others() const {
     for (const auto& [member, seen] : marks_) {
       const bool is_alive = context_.liveness_of(member) == membership::Liveness::kAlive;
       if (is_alive == are_alive && seen.mark.start != 0 && marks.marks_size() < kOthersMax)
-        add(marks, member, seen.mark);
+        fill_mark(*marks.add_marks(), member, seen.mark);
     }
   };
   add_all(false);
@@ -116,7 +118,7 @@ void DiskMarks::learn(const std::string& others) {
     const bool is_new =
         is_unknown(known.mark) && context_.liveness_of(member) != membership::Liveness::kAlive;
     if (!is_new && mark.start != known.mark.start) {
-      known.report(mark);
+      if (known.report(mark)) is_unknown(known.mark) ? store_later() : store_now();
     } else if (is_new || mark.stored > known.mark.stored) {
       known.mark = mark;
       store_later();
@@ -138,13 +140,21 @@ void DiskMarks::store_later() {
   if (timer_ == 0) timer_ = context_.deadlines.set(context_.now.at + kStoreDelay, *this, 0);
 }
 
+void DiskMarks::store_now() {
+  context_.deadlines.cancel(timer_);
+  timer_ = context_.deadlines.set(context_.now.at, *this, 0);
+}
+
 void DiskMarks::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
   std::erase_if(marks_, [this](const auto& entry) {
     return context_.named_in_topology(entry.first) == nullptr;
   });
   pb::DiskMarks marks;
-  for (const auto& [member, seen] : marks_) add(marks, member, seen.mark);
+  for (const auto& [member, seen] : marks_) {
+    fill_mark(*marks.add_marks(), member, seen.mark);
+    for (const DiskMark& other : seen.reported) fill_mark(*marks.add_reported(), member, other);
+  }
   // A WriteMeta would be synced, raise this daemon's own mark, and so make the others write.
   context_.submit(*this, 0,
                   storage::StoreBlock{.values = {{std::string(kName), marks.SerializeAsString()}}});

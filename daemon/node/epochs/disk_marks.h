@@ -52,17 +52,17 @@ class DiskMarks final : public Part {
  private:
   struct Seen {
     DiskMark to_judge(uint32_t start) const;
-    void report(DiskMark other);
+    bool report(DiskMark other);  // true if that start is new
 
     DiskMark mark;
-    std::vector<DiskMark>
-        reported;             // by others, of starts that the member has not judged; not stored
-    uint32_t judged = 0;      // the last other start that it has judged
-    Instant tell_at{};        // not before
-    Instant tell_lower_at{};  // likewise
+    std::vector<DiskMark> reported;  // by others, of starts that the member has not judged
+    uint32_t judged = 0;             // the last other start that it has judged
+    Instant tell_at{};               // not before
+    Instant tell_lower_at{};         // likewise
   };
 
   void store_later();
+  void store_now();
 
   NodeContext& context_;
   std::map<NodeId, Seen> marks_;

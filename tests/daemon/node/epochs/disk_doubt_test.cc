@@ -372,5 +372,18 @@ TEST_CASE("disk marks: that another start counts now is stored at once") {
   CHECK(later.seen(id_of(2)).start == 6);
 }
 
+TEST_CASE("disk marks: a start that only others saw has to be judged, also after a restart") {
+  DoubtBench bench, voter;
+  bench.marks.follow(id_of(2), 0, {7, 5});
+  voter.marks.follow(id_of(2), 0, {9, 6});
+  bench.marks.learn(voter.marks.of_others());
+  bench.advance(Duration());
+  DiskMarks later(bench.context);
+  later.start(std::get<storage::StoreBlock>(bench.take_request().op).values.at(0).second);
+  CHECK(later.to_judge(id_of(2), 5).start == 6);
+  later.follow(id_of(2), 6, {10, 5});
+  CHECK(later.to_judge(id_of(2), 5).start == 5);
+}
+
 }  // namespace
 }  // namespace torc::node::disk_doubt_test

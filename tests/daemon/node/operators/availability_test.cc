@@ -61,7 +61,7 @@ TEST_CASE("availability: a full disk counts as well") {
   CHECK(found.full == 64);
   CHECK(found.to_string() ==
         "64 of 64 partitions take no new values at quorum, and reads can fail: n3 is down, and n2 "
-        "has no room for new values");
+        "cannot store new values");
 }
 
 TEST_CASE("availability: so does one that does not answer") {
@@ -90,7 +90,7 @@ TEST_CASE("availability: a member that is being replaced is told from the one wi
   const std::map<NodeId, Refusals> refusals{{id_of(9), {.reads = {}, .values = true}}};
   const auto runs = [](NodeId member) { return member != id_of(3); };
   const std::string words = availability_of(**view, runs, refusals).to_string();
-  CHECK(words.contains("the former n3 is down, and n3 has no room for new values"));
+  CHECK(words.contains("the former n3 is down, and n3 cannot store new values"));
 }
 
 TEST_CASE("availability: the status counts what each member says that it refuses") {
