@@ -65,6 +65,14 @@ TlsChannel::TlsChannel(const TlsContext& context, Side side)
     wire.has_renegotiated = true;
     wire.input = {};
   });
+  SSL_set_msg_callback_arg(ssl_.get(), wire_.get());
+  SSL_set_msg_callback(ssl_.get(), [](int is_sent, int, int type, const void* message, size_t bytes,
+                                      SSL*, void* arg) {
+    const bool is_update = is_sent == 0 && type == SSL3_RT_HANDSHAKE && bytes > 0 &&
+                           *static_cast<const uint8_t*>(message) == SSL3_MT_KEY_UPDATE;
+    Wire& wire = *static_cast<Wire*>(arg);
+    if (is_update && ++wire.key_updates > kKeyUpdatesMax) wire.input = {};
+  });
   if (side == Side::kServer) {
     SSL_set_accept_state(ssl_.get());
   } else {
@@ -76,6 +84,7 @@ TlsChannel::TlsChannel(const TlsContext& context, Side side)
 bool TlsChannel::receive(std::string_view bytes, std::string& plain) {
   ERR_clear_error();
   wire_->input = bytes;
+  wire_->key_updates = 0;
   const size_t room = std::clamp<size_t>(bytes.size(), 1, kRecordBytes);
   const size_t plain_before = plain.size();
   int got = 0;
@@ -92,6 +101,8 @@ bool TlsChannel::receive(std::string_view bytes, std::string& plain) {
   idle_bytes_ = plain.size() > plain_before ? 0 : idle_bytes_ + bytes.size();
   if (wire_->has_renegotiated) {
     error_ = "it asks for a new handshake";
+  } else if (wire_->key_updates > kKeyUpdatesMax) {
+    error_ = "it changes its key too often";
   } else if (!is_sound) {
     error_ = words_of_last_error();
     if (const long verdict = SSL_get_verify_result(ssl_.get()); verdict != X509_V_OK)

@@ -21,6 +21,8 @@ class TlsChannel {
   static constexpr size_t kRecordsPerKeyMax = 1 << 16;
   // The other side may send so many bytes in a row that carry no data, the handshake included.
   static constexpr size_t kIdleBytesMax = 128 * 1024;
+  // New keys of the other side in one receive(). Each takes as long as many commands.
+  static constexpr int kKeyUpdatesMax = 4;
 
   TlsChannel(const TlsContext& context, Side side);
 
@@ -56,6 +58,7 @@ class TlsChannel {
     std::string_view input;
     std::string output;
     bool has_renegotiated = false;  // the other side has tried to; no more is read then
+    int key_updates = 0;            // in `input`
   };
   static const BIO_METHOD* wire_method();
   void write_waiting();

@@ -163,6 +163,23 @@ TEST_CASE("peer key: a key that was removed ends the connections of those who st
   CHECK(receiver.numbers == std::vector<uint64_t>{1});
 }
 
+TEST_CASE("tls: many new keys at once end a connection") {
+  const TlsContext context = peer_tls(keys("a"));
+  TlsChannel client(context, TlsChannel::Side::kClient), server(context, TlsChannel::Side::kServer);
+  std::string plain;
+  handshake(client, server, plain);
+  const auto takes = [&](int updates) {
+    for (; updates > 0; --updates) {
+      REQUIRE(SSL_key_update(client.ssl(), SSL_KEY_UPDATE_NOT_REQUESTED) == 1);
+      REQUIRE(SSL_do_handshake(client.ssl()) == 1);
+    }
+    return server.receive(std::exchange(client.output(), {}), plain);
+  };
+  for (int i = 0; i < 3; ++i) CHECK(takes(TlsChannel::kKeyUpdatesMax));
+  CHECK_FALSE(takes(100));
+  CHECK(server.error() == "it changes its key too often");
+}
+
 TEST_CASE("peer key: a recorded stream that is sent again is refused") {
   const TlsContext context = peer_tls(keys("a"));
   TlsChannel client(context, TlsChannel::Side::kClient), server(context, TlsChannel::Side::kServer);
