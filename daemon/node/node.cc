@@ -14,6 +14,8 @@ void Node::Impl::wake(Duration slept) {
 }
 
 void Node::Impl::follow_up() {
+  for (const NodeId member : gossip_.take_moved()) return_check_.on_moved(member);
+  for (pb::Envelope& message : return_check_.take_released()) on_peer_message(message);
   if (disk_doubt_.take_ready()) state_.start();
   if (state_.take_ready()) on_state_ready();
   if (const auto before = keeper_.take_view_change()) on_view_changed(before->get());
@@ -36,7 +38,6 @@ void Node::Impl::follow_up() {
     repairer_.on_doubt_changed();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
-  for (const NodeId member : gossip_.take_moved()) return_check_.on_moved(member);
   if (gossip_.take_liveness_changed()) {
     coordinator_.on_liveness_changed();
     atomic_.on_liveness_changed();

@@ -334,18 +334,18 @@ TEST_CASE("twin: a member that knew a copy only by gossip does not count the ori
   }
 }
 
-TEST_CASE("twin: after a pause a daemon serves at once, or after 0.7 s if a member may know more") {
-  for (const bool is_third_down : {false, true}) {
-    CopyStory story;
-    CHECK(heard(story.put(0, "k", "v")) == "OK");
-    if (is_third_down) story.crash(2);
+TEST_CASE("twin: after a pause requests wait for a member that is down, but long only once") {
+  CopyStory story;
+  CHECK(heard(story.put(0, "k", "v")) == "OK");
+  story.crash(2);
+  for (const int ms : {750, 150, 150}) {
+    std::string answer;
     story.node(kOriginal).pause();
-    story.run_for(seconds(3));
+    story.submit(0, get_request("k"), [&](const node::Reply* reply) { answer = heard(*reply); });
+    story.run_for(milliseconds(2200));
     story.node(kOriginal).resume();
-    story.run_for(milliseconds(is_third_down ? 900 : 50));
-    const Instant asked = story.now();
-    CHECK(heard(story.get(kOriginal, "k")) == "v");
-    CHECK(story.now() - asked < milliseconds(100));
+    story.run_for(milliseconds(ms));
+    REQUIRE(answer == "v");
   }
 }
 

@@ -22,9 +22,10 @@ void ReturnCheck::on_moved(NodeId member) {
   if (heard != nullptr && heard->start == marks_.seen(member).start) on_return();
 }
 
-void ReturnCheck::on_starting(const pb::Envelope& message) {
+void ReturnCheck::on_heard(const pb::Envelope& message, bool is_starting) {
   const NodeId from{message.from()};
-  if (context_.named_in_topology(from) != nullptr && holds_back(message))
+  if (std::erase(unheard_, from) > 0) std::erase(down_, from);
+  if (is_starting && holds_back(message) && context_.named_in_topology(from) != nullptr)
     started_[from] = message.disk_start();
 }
 
@@ -34,10 +35,27 @@ bool ReturnCheck::holds_back(const pb::Envelope& message) const {
   return started == started_.end() || started->second != message.disk_start();
 }
 
+void ReturnCheck::hold(const pb::Envelope& message) {
+  const size_t bytes = message.ByteSizeLong() + 2 * sizeof message;
+  if (held_bytes_ + bytes > kHeldBytesMax) return;
+  held_bytes_ += bytes;
+  held_.push_back(message);
+}
+
+std::vector<pb::Envelope> ReturnCheck::take_released() {
+  if (held_.empty() || context_.now.at < holds_until_) return {};
+  held_bytes_ = 0;
+  return std::exchange(held_, {});
+}
+
 void ReturnCheck::begin() {
   number_ = context_.env.random();
   silent_ = membership::voters(context_.view->topology());
   std::erase(silent_, context_.self);
+  // Those of a check that still runs have not had their time yet.
+  if (context_.now.at >= asks_until_) down_ = unheard_;
+  unheard_ = silent_;
+  waits_for_down_until_ = context_.now.at + kPatienceAgain;
   asks_until_ = context_.now.at + kPatience;
   ask();
 }
@@ -80,15 +98,22 @@ void ReturnCheck::on_answer(const pb::Envelope& message) {
   const pb::MarksAnswer& answer = message.marks_answer();
   if (answer.number() != number_ || std::erase(silent_, NodeId{message.from()}) == 0) return;
   marks_.learn(answer.marks());
+  end_if_answered();
+}
+
+void ReturnCheck::end_if_answered() {
+  const auto awaited = static_cast<size_t>(std::ranges::count_if(silent_, [this](NodeId voter) {
+    return context_.now.at < waits_for_down_until_ || std::ranges::count(down_, voter) == 0;
+  }));
   // A copy serves only once a majority, itself counted, has confirmed its disk.
   const size_t voters = membership::voters(context_.view->topology()).size();
-  if (silent_.empty() || silent_.size() + 1 < membership::majority_of(voters))
-    asks_until_ = holds_until_ = {};
+  if (awaited == 0 || awaited + 1 < membership::majority_of(voters)) holds_until_ = {};
 }
 
 void ReturnCheck::on_deadline(uint64_t cookie) {
   if (cookie == kAsk) {
     timer_ = 0;
+    end_if_answered();
     ask();
   } else if (context_.is_doubtful) {
     begin();

@@ -17,8 +17,12 @@ namespace torc::node {
 class ReturnCheck final : public Part {
  public:
   static constexpr Duration kAskInterval = std::chrono::milliseconds(100);
-  // For voters that do not answer. It ends before requests are sent a third time (operation.h).
+  // For voters that do not answer.
   static constexpr Duration kPatience = std::chrono::milliseconds(700);
+  // If they have been silent since the check before: else repeated pauses would end all service.
+  static constexpr Duration kPatienceAgain = kAskInterval;
+  // Of the messages that wait for the end of a check. Others are dropped, and sent again.
+  static constexpr size_t kHeldBytesMax = 8 << 20;
   // A datagram's sender can be forged, so its answer is no larger. Enough for about 50 members.
   static constexpr size_t kPaddingBytes = 1100;
 
@@ -32,10 +36,14 @@ class ReturnCheck final : public Part {
   // Gossip has another address for the member. If it is back at the start that counts here, that is
   // as a return: this daemon may never have heard the other start.
   void on_moved(NodeId member);
-  // The sender has just started: it asks the voters itself, and passes on what they say.
-  void on_starting(const pb::Envelope& message);
+  // Any message of a member. One that is starting asks the voters itself, and passes on what they
+  // say.
+  void on_heard(const pb::Envelope& message, bool is_starting);
   // Whether this daemon may not yet form a quorum with the sender.
   bool holds_back(const pb::Envelope& message) const;
+  // Keeps such a message until take_released() returns it.
+  void hold(const pb::Envelope& message);
+  std::vector<pb::Envelope> take_released();
 
   void on_question(const pb::Envelope& message);
   void on_answer(const pb::Envelope& message);
@@ -46,6 +54,7 @@ class ReturnCheck final : public Part {
 
   void begin();
   void ask();
+  void end_if_answered();
   void send_datagram(const Address& to, pb::Envelope& message);
 
   NodeContext& context_;
@@ -53,8 +62,13 @@ class ReturnCheck final : public Part {
   uint64_t number_ = 0;                 // of the last check; random
   std::vector<NodeId> silent_;          // voters that have not answered it
   std::map<NodeId, uint32_t> started_;  // members that have started since, and their starts
+  std::vector<NodeId> unheard_;         // voters of which nothing has come since it began
+  std::vector<NodeId> down_;            // likewise since the one before
+  std::vector<pb::Envelope> held_;
+  size_t held_bytes_ = 0;
   Instant asks_until_{};
   Instant holds_until_{};
+  Instant waits_for_down_until_{};
   Deadlines::Handle timer_ = 0;
 };
 
