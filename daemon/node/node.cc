@@ -15,7 +15,9 @@ void Node::Impl::wake(Duration slept) {
 
 void Node::Impl::follow_up() {
   for (const NodeId member : gossip_.take_moved()) return_check_.on_moved(member);
-  for (pb::Envelope& message : return_check_.take_released()) on_peer_message(message);
+  if (!return_check_.is_idle()) {
+    for (pb::Envelope& message : return_check_.take_released()) on_peer_message(message);
+  }
   if (disk_doubt_.take_ready()) state_.start();
   if (state_.take_ready()) on_state_ready();
   if (const auto before = keeper_.take_view_change()) on_view_changed(before->get());

@@ -9,6 +9,7 @@ namespace torc::node {
 void DiskDoubt::note_mark(const pb::Envelope& message) {
   const DiskMark mark{message.disk_mark(), message.disk_start()};
   if (marks_.note({message.from()}, mark)) tell(message, message.disk_start(), true);
+  if (history_.to_catch_up().empty()) return;
   if (!may_be_datagram(message)) catch_up_with({message.from()});  // it takes a stream
 }
 

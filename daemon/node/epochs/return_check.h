@@ -36,6 +36,8 @@ class ReturnCheck final : public Part {
   // Gossip has another address for the member. If it is back at the start that counts here, that is
   // as a return: this daemon may never have heard the other start.
   void on_moved(NodeId member);
+  // Then on_heard(), holds_back() and take_released() have nothing to do.
+  bool is_idle() const { return timer_ == 0 && unheard_.empty() && held_.empty(); }
   // Any message of a member. One that is starting asks the voters itself, and passes on what they
   // say.
   void on_heard(const pb::Envelope& message, bool is_starting);
