@@ -262,7 +262,8 @@ void PeerTransport::cut_off_largest(bool only_strangers) {
   const auto rank = [&](const Incoming::value_type& entry) {
     const IncomingLink::Counted& counted = entry.second->counted;
     const bool eligible = counted.bytes > 0 && (counted.stranger || !only_strangers);
-    return std::tuple(eligible, !entry.second->has_greeted(), counted.bytes, entry.first);
+    const bool goes_first = only_strangers && !entry.second->has_greeted();
+    return std::tuple(eligible, goes_first, counted.bytes, entry.first);
   };
   close(std::ranges::max_element(incoming_, {}, rank));
   ++stats_.links_cut_off;

@@ -249,6 +249,22 @@ TEST_CASE("peer key: strangers do not take the place or the memory of a daemon's
   }
 }
 
+TEST_CASE("peer key: a frame that is too large for the memory ends no handshake of others") {
+  Loop loop;
+  PeerLimits limits = quick_limits();
+  limits.unfinished_bytes_max = 256 * 1024;
+  limits.first_message_ms_max = 60'000;
+  KeyedPeer receiver(loop, "a", limits), sender(loop, "a");
+  const Address to = receiver.listen();
+  Stranger beginner(loop, to, "\x16");
+  sender.transport.send(to, message(1));
+  REQUIRE(sender.run_until([&] { return receiver.numbers.size() == 1; }));
+  sender.transport.send(to, message(2, 2'000'000));
+  REQUIRE(sender.run_until([&] { return !sender.lost.empty(); }));
+  CHECK(receiver.transport.stats().links_cut_off == 1);
+  CHECK_FALSE(beginner.is_closed());
+}
+
 TEST_CASE("peer key: handshakes that never end share the memory of strangers") {
   Loop loop;
   PeerLimits limits = quick_limits();
