@@ -218,21 +218,17 @@ bool is_read_only(const fs::path& dir) {
   return is_denied(dir, R_OK | W_OK | X_OK);
 }
 
-Status check_rights(const fs::path& dir) {
-  const auto denied = [](const fs::path& path) {
-    return Status(StatusCode::kIoError,
-                  "this daemon may not open " + path.string() + ", so its next start may fail");
-  };
-  if (is_denied(dir, R_OK | X_OK)) return denied(dir);
+fs::path find_denied(const fs::path& dir) {
+  if (is_denied(dir, R_OK | X_OK)) return dir;
   for (const std::string_view name : {std::string_view("LOCK"), kSyncedFile}) {
-    if (is_denied(dir / name, R_OK | W_OK)) return denied(dir / name);
+    if (is_denied(dir / name, R_OK | W_OK)) return dir / name;
   }
   std::error_code error;
   int left = 256;
   for (fs::directory_iterator at(dir, error), end; !error && at != end && left-- > 0;
        at.increment(error)) {
     if (is_store_file(at->path().filename().string()) && is_denied(at->path(), R_OK))
-      return denied(at->path());
+      return at->path();
   }
   return {};
 }

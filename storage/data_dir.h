@@ -66,9 +66,9 @@ uint64_t bytes_in(const std::filesystem::path& dir,
 
 // Whether this process may not list or create files in the directory, by its rights or its mount.
 bool is_read_only(const std::filesystem::path& dir);
-// Names the directory, or a file of the store, that this process may not open as a start would.
-// Looks at no more than 256 files.
-Status check_rights(const std::filesystem::path& dir);
+// The directory, or a file of the store, that this process may not open as a start would.
+// Empty if there is none. Looks at no more than 256 files.
+std::filesystem::path find_denied(const std::filesystem::path& dir);
 
 // The size of the store's logs. What they hold is written to tables before they are deleted, while
 // the store runs or when it is opened, and needs as much room again.

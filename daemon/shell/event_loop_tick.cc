@@ -14,6 +14,12 @@ namespace {
 constexpr fsfilcnt_t kInodesMin = 64;
 constexpr const char* kFullWords = "too many clients are connected: new ones are refused";
 
+std::string rights_alarm(const std::string& dir) {
+  const std::string denied = storage::find_denied(dir);
+  return denied.empty() ? ""
+                        : "this daemon may not open " + denied + ", so its next start may fail";
+}
+
 }  // namespace
 
 void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
@@ -54,8 +60,7 @@ void EventLoop::on_tick() {
          "data directory " + config_.data_dir +
              " was replaced while it was in use, or its file LOCK deleted");
   }
-  if (running_)
-    node_->restate_alarm(rights_alarm_, storage::check_rights(config_.data_dir).message(), now());
+  if (running_) node_->restate_alarm(rights_alarm_, rights_alarm(config_.data_dir), now());
   if (config_.cluster_key.refresh()) use_cluster_key();
   const node::DiskPace pace = disk_watch_.pace();
   disk_watch_.on_tick(storage_->counters());
