@@ -235,8 +235,10 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
     answer_unknown(arguments, action);
   }
   Transaction& transaction = connection.transaction;
-  // Also if it is refused: what follows was not meant to run one by one, as it would in Redis.
-  if (command != nullptr && command->handler == handlers::multi && !connection.is_stranger())
+  // A refused MULTI opens it too: what follows was not meant to run one by one, as it would in
+  // Redis.
+  if (!has_run && command != nullptr && command->handler == handlers::multi &&
+      !connection.is_stranger())
     transaction.is_open = true;
   // As in Redis, MULTI or WATCH out of place does no harm.
   if (transaction.is_open && !has_run && is_error(action)) {
