@@ -14,8 +14,10 @@ void Node::Impl::wake(Duration slept) {
 }
 
 void Node::Impl::follow_up() {
-  for (const NodeId member : gossip_.take_moved()) return_check_.on_moved(member);
-  if (!return_check_.is_idle()) {
+  if (gossip_.has_moved()) {
+    for (const NodeId member : gossip_.take_moved()) return_check_.on_moved(member);
+  }
+  if (return_check_.has_released()) {
     for (pb::Envelope& message : return_check_.take_released()) on_peer_message(message);
   }
   if (disk_doubt_.take_ready()) state_.start();

@@ -79,7 +79,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   if (is_elsewhere && !is_gossip && !message.has_join()) return;
   if (!is_elsewhere && !message.has_join()) {
     if (twin_.is_away()) return_check_.on_return();
-    if (!return_check_.is_idle()) return_check_.on_heard(message, is_in_doubt(message));
+    return_check_.on_heard(message, is_in_doubt(message));
     twin_.on_peer_heard();
   }
   if (!is_elsewhere) disk_doubt_.note_mark(message);
@@ -88,7 +88,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
   if (context_.liveness_of(from) == membership::Liveness::kDead) redialer_.redial(from);
   if (is_in_doubt(message) && has_records(message)) return;  // read before it knew of its loss
-  if (!return_check_.is_idle() && return_check_.holds_back(message) && relies_on_disk(message))
+  if (return_check_.holds_back(message) && relies_on_disk(message))
     return return_check_.hold(message);
   if (disk_doubt_.is_unjudged(message) && relies_on_disk(message)) {
     // It is sent again. But no member asks a daemon that has left to judge its disk.

@@ -2,45 +2,18 @@
 #include <algorithm>
 #include <string>
 
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/twin_story.h"
 
 namespace torc::sim::twin_test {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-constexpr size_t kOriginal = 1;
-constexpr size_t kCopy = 3;
-
-struct CopyStory : Cluster {
-  explicit CopyStory(uint64_t seed = 1)
-      : Cluster(ClusterOptions{.seed = seed, .nodes = 3, .spares = 1}) {
-    form();
-  }
-
-  size_t running() { return node(kOriginal).running() + node(kCopy).running(); }
-  // The most that n1 and n3 call dead, over this time.
-  size_t dead_within(Duration time) {
-    size_t most = 0;
-    for (const Instant end = now() + time; now() < end; run_for(milliseconds(10))) {
-      most = std::max({most, node(0).metrics().members_dead, node(2).metrics().members_dead});
-    }
-    return most;
-  }
-  // It starts and is killed, so often.
-  void restart(size_t i, int times) {
-    for (; times > 0; --times) {
-      start(i);
-      run_until([&] { return node(i).metrics().epoch > 0; }, seconds(10));
-      crash(i);
-    }
-  }
-};
+using namespace twin_story;
 
 TEST_CASE("twin: a copy of a running daemon's directory is refused, and no read goes stale") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
-    CopyStory story(seed);
+    TwinStory story(seed);
     CHECK(heard(story.put(0, "k", "0")) == "OK");
     story.copy_disk(kOriginal, kCopy);
     story.start(kCopy);
@@ -62,7 +35,7 @@ TEST_CASE("twin: a copy of a running daemon's directory is refused, and no read 
 // Both disks are of one time, and either may have been used more often since.
 void start_both(uint64_t seed, Duration distance, int more_restarts_of_the_copy) {
   CAPTURE(seed);
-  CopyStory story(seed);
+  TwinStory story(seed);
   story.crash(kOriginal);
   story.copy_disk(kOriginal, kCopy);
   story.restart(kCopy, std::max(more_restarts_of_the_copy, 0));
@@ -104,7 +77,7 @@ TEST_CASE("twin: of two starts under one node id one is left, whatever the time 
 TEST_CASE("twin: two starts of about the same age do not both stop") {
   for (uint64_t seed = 1; seed <= 400; ++seed) {
     CAPTURE(seed);
-    CopyStory story(seed);
+    TwinStory story(seed);
     story.crash(kOriginal);
     story.copy_disk(kOriginal, kCopy);
     story.start(kOriginal);
@@ -118,7 +91,7 @@ TEST_CASE("twin: two starts of about the same age do not both stop") {
 TEST_CASE("twin: a copy that has run longer, but never served, does not stop one that has") {
   for (uint64_t seed = 1; seed <= 120; ++seed) {
     CAPTURE(seed);
-    CopyStory story(seed);
+    TwinStory story(seed);
     story.crash(2);  // so nobody could give the one that is left what it lacks
     story.run_for(seconds(30));
     story.crash(kOriginal);
@@ -139,7 +112,7 @@ TEST_CASE("twin: a copy that has run longer, but never served, does not stop one
 TEST_CASE("twin: an old copy that knows what it lacks gives way to the original") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);
-    CopyStory story(seed);
+    TwinStory story(seed);
     CHECK(heard(story.put(0, "k", "old")) == "OK");
     story.copy_disk(kOriginal, kCopy);
     story.crash(2);  // so nobody can give the copy what it lacks
@@ -160,7 +133,7 @@ TEST_CASE("twin: an old copy that knows what it lacks gives way to the original"
 TEST_CASE("twin: two that reach others but not each other learn it from them, and one stops") {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
-    CopyStory story(seed);
+    TwinStory story(seed);
     story.network().cut(kOriginal, kCopy);
     story.network().cut(kCopy, kOriginal);
     story.copy_disk(kOriginal, kCopy);
@@ -181,7 +154,7 @@ TEST_CASE("twin: two that reach others but not each other learn it from them, an
 TEST_CASE("twin: an old directory at the old address does not stop a member that has moved") {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     CAPTURE(seed);
-    CopyStory story(seed);
+    TwinStory story(seed);
     story.network().cut(kOriginal, kCopy);
     story.network().cut(kCopy, kOriginal);
     story.crash(kOriginal);
@@ -199,158 +172,8 @@ TEST_CASE("twin: an old directory at the old address does not stop a member that
   }
 }
 
-TEST_CASE("twin: a daemon that was frozen while a copy served for it gives no old answers") {
-  for (uint64_t seed = 1; seed <= 10; ++seed) {
-    CAPTURE(seed);
-    CopyStory story(seed);
-    CHECK(heard(story.put(0, "k", "old")) == "OK");
-    story.run_for(seconds(1));
-    story.node(kOriginal).pause();
-    story.copy_disk(kOriginal, kCopy);
-    story.start(kCopy);
-    story.run_for(seconds(10));
-    story.crash(2);
-    REQUIRE(story.run_until([&] { return heard(story.put(0, "k", "new")) == "OK"; }, seconds(30)));
-
-    story.node(kOriginal).resume();
-    story.run_until([&] { return story.running() == 1; }, seconds(20));
-    CHECK(story.running() == 1);
-    story.crash(0);
-    story.start(2);
-    for (const Instant end = story.now() + seconds(10); story.now() < end;) {
-      const std::string answer = heard(story.get(2, "k"));
-      CHECK_MESSAGE((answer == "new" || refused(answer)), answer);
-      story.run_for(milliseconds(100));
-    }
-    story.start(0);
-    story.run_until([&] { return story.settled(); }, seconds(60));
-    CHECK(heard(story.get(2, "k")) == "new");
-    CHECK_MESSAGE(story.verdict().clean(), story.verdict().message());
-  }
-}
-
-TEST_CASE("twin: a daemon that was away while a copy served for it is not counted on its return") {
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
-    CAPTURE(seed);
-    const bool is_frozen = seed % 2 == 0;
-    CopyStory story(seed);
-    CHECK(heard(story.put(0, "k", "old")) == "OK");
-    story.run_for(seconds(1));
-    is_frozen ? story.node(kOriginal).pause() : story.isolate(kOriginal);
-    story.copy_disk(kOriginal, kCopy);
-    story.start(kCopy);
-    story.run_for(seconds(10));
-    story.crash(2);
-    REQUIRE(story.run_until([&] { return heard(story.put(0, "k", "new")) == "OK"; }, seconds(30)));
-    story.crash(0);
-    story.start(2);
-    story.run_for(seconds(10));
-
-    is_frozen ? story.node(kOriginal).resume() : story.heal_network();
-    int old = 0;
-    for (int ms = 0; ms < 40'000; ms += 20, story.run_for(milliseconds(20))) {
-      story.submit(kOriginal, get_request("k"), [&](const node::Reply* reply) {
-        old += reply != nullptr && heard(*reply) == "old";
-      });
-    }
-    story.run_for(seconds(6));
-    CHECK(old == 0);
-    CHECK(story.running() == 1);
-    CHECK(story.node(kCopy).running());
-  }
-}
-
-// A copy serves with n1 while its original and n3 are away. Then these two return, and reach each
-// other before they reach n1.
-TEST_CASE("twin: an original and a member that never heard its copy are no quorum") {
-  enum Absence { kFrozen, kCutOff, kKilled };
-  for (uint64_t seed = 2800; seed < 3016; ++seed) {  // in 2920 no rumor reaches either twin
-    CAPTURE(seed);
-    const auto third = static_cast<Absence>(seed % 3);
-    const Absence original = seed & 1 ? kFrozen : kCutOff;
-    CopyStory story(seed);
-    const auto leave = [&](size_t i, Absence how) {
-      how == kFrozen ? story.node(i).pause() : how == kCutOff ? story.isolate(i) : story.crash(i);
-    };
-    CHECK(heard(story.put(0, "k", "old")) == "OK");
-    story.run_for(seconds(2));
-    leave(2, third);
-    story.run_for(seconds(seed & 2 ? 20 : 0));
-    leave(kOriginal, original);
-    story.copy_disk(kOriginal, kCopy);
-    story.start(kCopy);
-    REQUIRE(story.run_until([&] { return heard(story.put(0, "k", "new")) == "OK"; }, seconds(30)));
-    if (seed & 4) story.crash(kCopy);
-    story.may_be_removed(kOriginal);
-
-    story.heal_network();
-    story.network().cut(0, kOriginal);
-    story.network().cut(0, 2);
-    story.network().cut(kCopy, 2);
-    if (seed & 16) {  // n1's streams resume long after its datagrams
-      for (const size_t to : {kOriginal, size_t{2}})
-        story.network().stall_streams(0, to, seconds(4));
-    }
-    if (original == kFrozen) story.node(kOriginal).resume();
-    if (third == kFrozen) story.node(2).resume();
-    if (third == kKilled) story.start(2);
-    int old = 0;
-    for (int ms = 0; ms < 6000; ms += 10, story.run_for(milliseconds(10))) {
-      if (ms == 300) story.heal_network();
-      if (ms == 300 && seed & 8) story.network().cut(0, kOriginal);  // only n3 can tell it
-      for (const size_t via : {kOriginal, size_t{2}}) {
-        story.submit(via, get_request("k"), [&](const node::Reply* reply) {
-          old += reply != nullptr && heard(*reply) == "old";
-        });
-      }
-    }
-    story.heal_network();
-    story.run_for(seconds(30));
-    CHECK(old == 0);
-    CHECK(story.running() == 1);
-    CHECK(heard(story.get(2, "k")) == "new");
-  }
-}
-
-TEST_CASE("twin: a member that knew a copy only by gossip does not count the original again") {
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
-    CAPTURE(seed);
-    CopyStory story(seed);
-    CHECK(heard(story.put(0, "k", "old")) == "OK");
-    story.run_for(seconds(2));
-    story.node(kOriginal).pause();
-    story.copy_disk(kOriginal, kCopy);
-    story.network().cut(kCopy, 2);
-    story.network().cut(0, kOriginal);
-    story.start(kCopy);
-    story.run_for(seconds(5));
-    REQUIRE(heard(story.put(kCopy, "k", "new")) == "OK");
-    story.crash(kCopy);
-    story.node(kOriginal).resume();
-    for (const Instant end = story.now() + seconds(15); story.now() < end;) {
-      REQUIRE(heard(story.get(kOriginal, "k")) != "old");
-      story.run_for(milliseconds(10));
-    }
-  }
-}
-
-TEST_CASE("twin: after a pause requests wait for a member that is down, but long only once") {
-  CopyStory story;
-  CHECK(heard(story.put(0, "k", "v")) == "OK");
-  story.crash(2);
-  for (const int ms : {750, 150, 150}) {
-    std::string answer;
-    story.node(kOriginal).pause();
-    story.submit(0, get_request("k"), [&](const node::Reply* reply) { answer = heard(*reply); });
-    story.run_for(milliseconds(2200));
-    story.node(kOriginal).resume();
-    story.run_for(milliseconds(ms));
-    REQUIRE(answer == "v");
-  }
-}
-
 TEST_CASE("twin: a copy that was paused for long does not take itself for the elder") {
-  CopyStory story;
+  TwinStory story;
   story.run_for(seconds(10));
   story.copy_disk(kOriginal, kCopy);
   for (int ms = 0; ms < 30; ms += 3) {
@@ -367,7 +190,7 @@ TEST_CASE("twin: a copy that was paused for long does not take itself for the el
 }
 
 TEST_CASE("twin: a daemon that was killed and moved to another machine is a member there at once") {
-  CopyStory story;
+  TwinStory story;
   story.copy_disk(kOriginal, kCopy);
   story.crash(kOriginal);
   story.start(kCopy);
@@ -379,7 +202,7 @@ TEST_CASE("twin: a daemon that was killed and moved to another machine is a memb
 
 TEST_CASE("twin: a damaged copy does not take the place of a member that restarts just after") {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
-    CopyStory story(seed);
+    TwinStory story(seed);
     story.set_up_anew(kCopy, true, "its store is damaged");
     story.node(kCopy).pass_for(story.node(kOriginal));
     story.start(kCopy);

@@ -57,6 +57,8 @@ bool NodeContext::observe(uint64_t seen) {
 }
 
 bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message) {
+  // No two datagrams have the same clock, so that one which is sent again can be told.
+  if (channel == Channel::kDatagram) tick();
   message.set_from(self.value);
   message.set_sender(config.peer.to_bytes());
   message.set_hlc(clock());

@@ -181,8 +181,6 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
   }
   packet_.set_unconfirmed_ms(context_.unconfirmed_ms);
   packet_.set_expiry_floor(context_.own_floor.at(monotonic_ms));
-  // No two datagrams have the same clock, so that one which is sent again can be told.
-  context_.tick();
   context_.send(to, Channel::kDatagram, packet_);
 }
 

@@ -14,7 +14,7 @@ void ReturnCheck::start() {
 void ReturnCheck::on_return() {
   started_.clear();
   begin();
-  if (!silent_.empty()) holds_until_ = asks_until_;
+  if (!voters_.empty()) holds_until_ = asks_until_;
 }
 
 void ReturnCheck::on_moved(NodeId member) {
@@ -24,15 +24,22 @@ void ReturnCheck::on_moved(NodeId member) {
 
 void ReturnCheck::on_heard(const pb::Envelope& message, bool is_starting) {
   const NodeId from{message.from()};
-  if (std::erase(unheard_, from) > 0) std::erase(down_, from);
+  if (Voter* const voter = find(from)) {
+    voter->is_heard = true;
+    voter->is_down = false;
+  }
   if (is_starting && holds_back(message) && context_.named_in_topology(from) != nullptr)
     started_[from] = message.disk_start();
 }
 
-bool ReturnCheck::holds_back(const pb::Envelope& message) const {
-  if (context_.now.at >= holds_until_) return false;
+ReturnCheck::Voter* ReturnCheck::find(NodeId id) {
+  const auto at = std::ranges::find(voters_, id, &Voter::id);
+  return at != voters_.end() ? &*at : nullptr;
+}
+
+bool ReturnCheck::has_started(const pb::Envelope& message) const {
   const auto started = started_.find({message.from()});
-  return started == started_.end() || started->second != message.disk_start();
+  return started != started_.end() && started->second == message.disk_start();
 }
 
 void ReturnCheck::hold(const pb::Envelope& message) {
@@ -43,40 +50,37 @@ void ReturnCheck::hold(const pb::Envelope& message) {
 }
 
 std::vector<pb::Envelope> ReturnCheck::take_released() {
-  if (held_.empty() || context_.now.at < holds_until_) return {};
   held_bytes_ = 0;
   return std::exchange(held_, {});
 }
 
 void ReturnCheck::begin() {
   number_ = context_.env.random();
-  silent_ = membership::voters(context_.view->topology());
-  std::erase(silent_, context_.self);
   // Those of a check that still runs have not had their time yet.
-  if (context_.now.at >= asks_until_) down_ = unheard_;
-  unheard_ = silent_;
-  waits_for_down_until_ = context_.now.at + kPatienceAgain;
+  const bool has_ended = context_.now.at >= asks_until_;
+  std::vector<Voter> voters;
+  for (const NodeId id : membership::voters(context_.view->topology())) {
+    if (id == context_.self) continue;
+    const Voter* const before = find(id);
+    voters.push_back({id, before != nullptr && (has_ended ? !before->is_heard : before->is_down)});
+  }
+  voters_ = std::move(voters);
   asks_until_ = context_.now.at + kPatience;
   ask();
 }
 
 void ReturnCheck::ask() {
   context_.deadlines.cancel(std::exchange(timer_, 0));
-  if (silent_.empty() || context_.now.at >= asks_until_) return;
-  for (const NodeId voter : silent_) {
-    if (context_.named_in_topology(voter) == nullptr) continue;
+  if (std::ranges::all_of(voters_, &Voter::has_answered) || context_.now.at >= asks_until_) return;
+  for (const Voter& voter : voters_) {
+    if (voter.has_answered || context_.named_in_topology(voter.id) == nullptr) continue;
     pb::Envelope message;
     message.mutable_marks_question()->set_number(number_);
-    context_.send(context_.address_of(voter), Channel::kStream, message);
+    context_.send(context_.address_of(voter.id), Channel::kStream, message);
     message.mutable_marks_question()->mutable_padding()->resize(kPaddingBytes);
-    send_datagram(context_.address_of(voter), message);
+    context_.send(context_.address_of(voter.id), Channel::kDatagram, message);
   }
   timer_ = context_.deadlines.set(context_.now.at + kAskInterval, *this, kAsk);
-}
-
-void ReturnCheck::send_datagram(const Address& to, pb::Envelope& message) {
-  context_.tick();  // no two datagrams have the same clock
-  context_.send(to, Channel::kDatagram, message);
 }
 
 void ReturnCheck::on_question(const pb::Envelope& message) {
@@ -90,20 +94,23 @@ void ReturnCheck::on_question(const pb::Envelope& message) {
   if (question.padding().empty()) {
     context_.send(asker, Channel::kStream, reply);
   } else if (answer.marks().size() <= std::min(question.padding().size(), kPaddingBytes)) {
-    send_datagram(asker, reply);
+    context_.send(asker, Channel::kDatagram, reply);
   }
 }
 
 void ReturnCheck::on_answer(const pb::Envelope& message) {
   const pb::MarksAnswer& answer = message.marks_answer();
-  if (answer.number() != number_ || std::erase(silent_, NodeId{message.from()}) == 0) return;
+  Voter* const voter = find({message.from()});
+  if (answer.number() != number_ || voter == nullptr || voter->has_answered) return;
+  voter->has_answered = true;
   marks_.learn(answer.marks());
   end_if_answered();
 }
 
 void ReturnCheck::end_if_answered() {
-  const auto awaited = static_cast<size_t>(std::ranges::count_if(silent_, [this](NodeId voter) {
-    return context_.now.at < waits_for_down_until_ || std::ranges::count(down_, voter) == 0;
+  const bool waits_for_down = context_.now.at < asks_until_ - kPatience + kPatienceAgain;
+  const auto awaited = static_cast<size_t>(std::ranges::count_if(voters_, [&](const Voter& voter) {
+    return !voter.has_answered && (waits_for_down || !voter.is_down);
   }));
   // A copy serves only once a majority, itself counted, has confirmed its disk.
   const size_t voters = membership::voters(context_.view->topology()).size();

@@ -36,15 +36,16 @@ class ReturnCheck final : public Part {
   // Gossip has another address for the member. If it is back at the start that counts here, that is
   // as a return: this daemon may never have heard the other start.
   void on_moved(NodeId member);
-  // Then on_heard(), holds_back() and take_released() have nothing to do.
-  bool is_idle() const { return timer_ == 0 && unheard_.empty() && held_.empty(); }
   // Any message of a member. One that is starting asks the voters itself, and passes on what they
   // say.
   void on_heard(const pb::Envelope& message, bool is_starting);
   // Whether this daemon may not yet form a quorum with the sender.
-  bool holds_back(const pb::Envelope& message) const;
-  // Keeps such a message until take_released() returns it.
+  bool holds_back(const pb::Envelope& message) const {
+    return is_holding() && !has_started(message);
+  }
+  // Keeps such a message. Once released it passes all checks again: its start may no longer count.
   void hold(const pb::Envelope& message);
+  bool has_released() const { return !held_.empty() && !is_holding(); }
   std::vector<pb::Envelope> take_released();
 
   void on_question(const pb::Envelope& message);
@@ -53,24 +54,29 @@ class ReturnCheck final : public Part {
 
  private:
   enum Cookie : uint64_t { kAsk, kStart };
+  struct Voter {
+    NodeId id;
+    bool is_down = false;   // nothing has come of it since the check before this one began
+    bool is_heard = false;  // since this one began
+    bool has_answered = false;
+  };
 
+  bool is_holding() const { return context_.now.at < holds_until_; }
+  bool has_started(const pb::Envelope& message) const;
+  Voter* find(NodeId id);
   void begin();
   void ask();
   void end_if_answered();
-  void send_datagram(const Address& to, pb::Envelope& message);
 
   NodeContext& context_;
   DiskMarks& marks_;
   uint64_t number_ = 0;                 // of the last check; random
-  std::vector<NodeId> silent_;          // voters that have not answered it
+  std::vector<Voter> voters_;           // that it asks
   std::map<NodeId, uint32_t> started_;  // members that have started since, and their starts
-  std::vector<NodeId> unheard_;         // voters of which nothing has come since it began
-  std::vector<NodeId> down_;            // likewise since the one before
   std::vector<pb::Envelope> held_;
   size_t held_bytes_ = 0;
   Instant asks_until_{};
   Instant holds_until_{};
-  Instant waits_for_down_until_{};
   Deadlines::Handle timer_ = 0;
 };
 

@@ -37,7 +37,6 @@ void Twin::search() {
   if (!context_.view->has_one_member() || former_.empty()) return;
   // As a datagram it does not disturb another cluster that has the address by now (base/frame.h).
   pb::Envelope message = introduction();
-  context_.tick();  // no two datagrams have the same clock
   for (const Address& address : former_) context_.send(address, Channel::kDatagram, message);
   context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
 }
