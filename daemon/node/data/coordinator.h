@@ -161,6 +161,7 @@ class Coordinator final : public ReplicaSink, public Part {
   HeldBytes held_;
   Turns<Waiting> writes_;  // of large values; the bytes of those that wait are held, too
   std::array<Line, kLines> lines_{};
+  bool are_lines_empty_ = true;  // false: not known. Saves a look at each line after each input
   Place last_place_ = 0;
 };
 

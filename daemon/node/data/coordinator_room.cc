@@ -131,6 +131,7 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   Line& line = line_of(entry);
   if (line.slots.empty() && reserve(entry)) return true;
   entry.place = ++last_place_;
+  are_lines_empty_ = false;
   line.slots.push(entry.place, slot, connection_of(entry.operation->request()));
   entry.operation->wait_for_room();
   return false;
@@ -200,7 +201,10 @@ bool Coordinator::reserve(OperationEntry& entry) {
 
 // The one whose first has waited longer goes first.
 void Coordinator::move_lines() {
-  if (std::ranges::all_of(lines_, [](const Line& line) { return line.slots.empty(); })) return;
+  are_lines_empty_ = are_lines_empty_ || std::ranges::all_of(lines_, [](const Line& line) {
+                       return line.slots.empty();
+                     });
+  if (are_lines_empty_) return;
   std::array<Line*, kLines> order{};
   std::ranges::transform(lines_, order.begin(), [](Line& line) { return &line; });
   std::ranges::sort(order, {}, [](const Line* line) {
