@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <limits>
 #include <utility>
+#include <vector>
 
 #include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/request.h"
@@ -44,9 +45,35 @@ std::optional<long double> parse_float(const std::string& text) {
   return std::strtold(text.c_str(), nullptr);
 }
 
+// The digits of a positive whole number, by Horner's rule from 29 bits at a time.
+std::string digits_of(long double whole) {
+  constexpr int kBits = 29;
+  constexpr uint64_t kBase = 1'000'000'000;  // above 2^kBits
+  std::vector<uint64_t> groups;              // the lowest first
+  int bits = 0;
+  for (long double rest = std::frexp(whole, &bits); bits > 0; bits -= kBits) {
+    const int shift = std::min(bits, kBits);
+    rest *= 1 << shift;
+    auto carry = static_cast<uint64_t>(rest);
+    rest -= carry;
+    for (uint64_t& group : groups) {
+      carry += group << shift;
+      group = carry % kBase;
+      carry /= kBase;
+    }
+    if (carry != 0) groups.push_back(carry);
+  }
+  std::string text;
+  for (; !groups.empty(); groups.pop_back()) text.append(std::to_string(kBase + groups.back()), 1);
+  return text.erase(0, text.find_first_not_of('0'));
+}
+
 // As Redis writes them: 17 digits, without an exponent, and without zeros at the end.
 std::string to_text(long double number) {
-  char buffer[5 * 1024];
+  // No long double of that size has a fraction. Near 1e300, to_chars() takes 35 times as long as
+  // for a small number.
+  if (std::fabs(number) >= 0x1p113L) return (number < 0 ? "-" : "") + digits_of(std::fabs(number));
+  char buffer[64];
   const auto [end, error] =
       std::to_chars(buffer, buffer + sizeof(buffer), number, std::chars_format::fixed, 17);
   if (error != std::errc()) return {};

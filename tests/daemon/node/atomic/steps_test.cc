@@ -63,6 +63,17 @@ TEST_CASE("atomic steps: decimal numbers are read and written as in Redis") {
   }
 }
 
+TEST_CASE("atomic steps: large floats have the digits that printf gives them") {
+  for (int exponent = 20; exponent <= 307; ++exponent) {
+    for (const char* const factor : {"1e", "-9.999999999999999999e", "3.141592653589793238e"}) {
+      const std::string number = factor + std::to_string(exponent);
+      const std::string printed = std::to_string(std::stold(number));
+      AtomicState state;
+      CHECK(run(pb::AtomicStep::ADD_FLOAT, number, state).value() + ".000000" == printed);
+    }
+  }
+}
+
 TEST_CASE("atomic steps: no step leaves too large a value") {
   AtomicState state{"1"};
   const std::string large(kValueBytesMax, 'v');
