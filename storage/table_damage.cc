@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "storage/data_dir.h"
+#include "storage/manifest.h"
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
 #include "storage/table_footer.h"
@@ -38,7 +39,8 @@ std::set<fs::path> needed_files(rocksdb::DB& db) {
   return names;
 }
 
-// Whether the files name another manifest than the open store, or a shorter one.
+// Whether the files name another manifest than the open store, a shorter one, or a longer one that
+// a start would refuse. It is also longer while RocksDB writes to it.
 bool has_other_manifest(rocksdb::DB& db) {
   std::vector<std::string> files;
   uint64_t bytes = 0;
@@ -47,7 +49,8 @@ bool has_other_manifest(rocksdb::DB& db) {
   if (!name) return false;
   std::error_code error;
   const uintmax_t found = fs::file_size(fs::path(db.GetName()) / *name, error);
-  return std::ranges::count(files, "/" + *name) == 0 || (!error && found < bytes);
+  if (std::ranges::count(files, "/" + *name) == 0) return true;
+  return !error && (found < bytes || (found > bytes && !check_manifest(db.GetName()).ok()));
 }
 
 // Nullopt: the file does not open, or is shorter.

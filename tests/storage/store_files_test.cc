@@ -187,6 +187,17 @@ TEST_CASE("rocks: a small file that is changed under the open store is damage") 
   }
 }
 
+TEST_CASE("rocks: records that are appended to the manifest of the open store are damage") {
+  const TempDir dir;
+  REQUIRE((*RocksEngine::open(dir.data()))->write(std::vector<Mutation>{{"k", "v"}}, true).ok());
+  const auto engine = *RocksEngine::open(dir.data());
+  const fs::path manifest = fs::path(dir.data()) / manifest_of(dir.data());
+  fs::copy_file(manifest, dir.path() / "copy");
+  std::ofstream(manifest, std::ios::app) << std::ifstream(dir.path() / "copy").rdbuf();
+  for (int tries = 0; tries < 600 && engine->damage().empty(); ++tries) usleep(100'000);
+  CHECK(engine->damage().ends_with("the store may not open again"));
+}
+
 TEST_CASE("rocks: a CURRENT that loses its newline under the open store is damage") {
   const TempDir dir;
   const auto engine = *RocksEngine::open(dir.data());
