@@ -104,6 +104,12 @@ std::string DiskDoubt::alarm_words() const {
   const bool waits = is_damaged() && comparison_ == Comparison::kNone && !is_pair;
   if (is_confirmed_ && !waits) return words;
   words += ", or: torc accept-loss " + name;
+  if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self) &&
+      !context_.view->has_one_member()) {
+    words +=
+        " (if data has just moved here, first copy the directory of its former owner for torc "
+        "salvage)";
+  }
   const auto is_damaged_too = [this](NodeId member) {
     const auto asker = askers_.find(member);
     return (asker != askers_.end() && context_.now.at - asker->second.at < kFresh) ||

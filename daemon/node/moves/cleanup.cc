@@ -1,5 +1,6 @@
 #include "daemon/node/moves/cleanup.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "daemon/node/base/owners.h"
@@ -7,25 +8,41 @@
 namespace torc::node {
 
 void Cleanup::on_view_changed() {
+  due_.clear();
   context_.deadlines.cancel(timer_);
   timer_ = context_.deadlines.set(context_.now.at + context_.config.cleanup_grace, *this, 0);
 }
 
 void Cleanup::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
-  next_ = 0;
+  if (due_.empty()) {
+    const ClusterView& view = *context_.view;
+    for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
+      if (view.is_settled(partition) && !contains(view.owners(partition), context_.self))
+        due_.push_back(partition);
+    }
+  }
   drop_next();
 }
 
+bool Cleanup::is_served(uint32_t partition) const {
+  return std::ranges::any_of(context_.view->owners(partition), [&](NodeId owner) {
+    const auto told = context_.refusals.find(owner);
+    return context_.is_live(owner) &&
+           (told == context_.refusals.end() || !told->second.reads.contains(partition));
+  });
+}
+
 void Cleanup::drop_next() {
-  if (dropping_) return;
-  const ClusterView& view = *context_.view;
+  if (dropping_ || due_.empty()) return;
   std::vector<uint32_t> partitions;
-  for (; next_ < view.partitions() && partitions.size() < kStep; ++next_) {
-    const bool owns = contains(view.owners(next_), context_.self);
-    if (!owns && view.is_settled(next_)) partitions.push_back(next_);
+  for (const uint32_t partition : std::exchange(due_, {})) {
+    (partitions.size() < kStep && is_served(partition) ? partitions : due_).push_back(partition);
   }
-  if (partitions.empty()) return;
+  if (partitions.empty()) {
+    timer_ = context_.deadlines.set(context_.now.at + kRetry, *this, 0);
+    return;
+  }
   dropping_ = true;
   context_.submit(*this, 0, storage::DropPartitions{std::move(partitions)});
 }
@@ -34,6 +51,7 @@ void Cleanup::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& resul
   dropping_ = false;
   if (timer_ != 0) return;  // a new epoch: the grace time runs
   if (result.status.ok()) return drop_next();
+  due_.clear();
   context_.env.log(LogLevel::kError, "data of partitions that moved away cannot be deleted: " +
                                          result.status.message());
   timer_ = context_.deadlines.set(context_.now.at + kRetry, *this, 0);

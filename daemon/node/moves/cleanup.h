@@ -1,6 +1,7 @@
 // Cleanup: deletes the data of partitions that this daemon no longer owns, some time after they
-// were settled elsewhere, and after every start. It asks the epoch again before each step, so a
-// partition that comes back is left alone. Driven by its Node.
+// were settled elsewhere, and after every start. It begins anew with each epoch, so a
+// partition that comes back is left alone. So is one that no owner can serve: this may be its last
+// copy. Driven by its Node.
 #pragma once
 
 #include <cstdint>
@@ -23,12 +24,13 @@ class Cleanup final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
-  // Partition `next_` and those behind it, as many as make a step.
+  // As many of `due_` as make a step.
   void drop_next();
+  bool is_served(uint32_t partition) const;
 
   NodeContext& context_;
-  uint32_t next_ = 0;
-  bool dropping_ = false;  // the disk has not answered
+  std::vector<uint32_t> due_;  // partitions that are yet to be deleted in this epoch
+  bool dropping_ = false;      // the disk has not answered
   Deadlines::Handle timer_ = 0;
 };
 

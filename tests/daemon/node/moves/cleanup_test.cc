@@ -10,15 +10,16 @@ using storage::DropPartitions;
 using storage::DropPartitionsResult;
 
 // n1, which has founded a cluster of one copy and given half of it to n2.
-struct CleanupBench : Bench {
-  CleanupBench() : Bench(1) {
+struct CleanupBench : MovesBench {
+  CleanupBench() : MovesBench(halved(), 1) { cleanup.on_view_changed(); }
+  static std::shared_ptr<const ClusterView> halved() {
     NewCluster cluster;
     cluster.cluster_id = 77;
     cluster.founder = member(1);
     cluster.replication = 1;
     cluster.partitions = 512;
     cluster.policy = "token-ring";
-    adopt(joined(*view_of(first_epoch(cluster)), {2}));
+    return joined(*view_of(first_epoch(cluster)), {2});
   }
   void adopt(std::shared_ptr<const ClusterView> view) {
     context.view = std::move(view);
@@ -57,6 +58,25 @@ TEST_CASE("cleanup: what is settled elsewhere is deleted after the grace time, a
   CHECK(bench.drop_all() == others);
   bench.advance(seconds(600));
   CHECK(bench.env.submitted.empty());
+}
+
+TEST_CASE("cleanup: what no owner can serve is kept until one can") {
+  CleanupBench bench;
+  bench.set_liveness(id_of(2), pb::LEFT);
+  bench.advance(seconds(600));
+  CHECK(bench.env.submitted.empty());
+
+  std::vector<uint32_t> others = bench.owned_by(2);
+  const uint32_t lost = others.back();
+  others.pop_back();
+  (bench.context.refusals[id_of(2)].reads = PartitionSet(512)).insert(lost);
+  bench.set_liveness(id_of(2), pb::ALIVE);
+  bench.advance(Cleanup::kRetry);
+  CHECK(bench.drop_all() == others);
+
+  bench.context.refusals.clear();
+  bench.advance(Cleanup::kRetry);
+  CHECK(bench.drop_all() == std::vector{lost});
 }
 
 TEST_CASE("cleanup: what moves back is left alone") {
