@@ -109,6 +109,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   template <typename Handle>
   void input(Now now, Handle handle) {
     const Instant before = std::exchange(context_.now, now).at;
+    context_.wall_jumps.look(now.at, now.wall_ms);
     if (now.at - before >= ClockWatch::kOversleptMin) wake(now.at - before);
     handle();
     follow_up();

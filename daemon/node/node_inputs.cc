@@ -126,7 +126,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       const bool is_fresh = gossip_.is_fresh(message.gossip());
       clock_watch_.on_told_time(message, is_fresh);
       clock_watch_.on_sample(from, message.wall_ms(), message.cluster_ms(),
-                             message.gossip().topology_epoch(), is_fresh);
+                             message.gossip().topology_epoch(), is_fresh, message.wall_jumps());
       expiry_clock_.on_peer_floor(from, message.expiry_floor(), message.majority_floor());
       expiry_clock_.on_peer_time(from, message.cluster_ms());
       return gossip_.on_packet(message);

@@ -67,6 +67,33 @@ TEST_CASE("expiry: a member that wakes, hears no clock and is behind keeps no ex
   }
 }
 
+TEST_CASE("clocks: two that take turns at being ahead are no majority") {
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    ExpiryStory story(ClusterOptions{.seed = seed, .nodes = 3});
+    story.set_for(0, "k", kHourMs / 2);
+    story.run_for(seconds(5));
+    const milliseconds turn(125 << seed % 5);
+    for (int ms = 0; ms < 60'000; ms += 2 * static_cast<int>(turn.count())) {
+      if (seed % 2 == 0 && ms % 8000 == 0) {
+        story.crash(ms % 3);
+        story.start(ms % 3);
+      }
+      for (const size_t ahead : {1, 2}) {
+        story.node(ahead).wall().jump(kHourMs);
+        story.run_for(turn - milliseconds(50));
+        for (size_t i = 0; i < 3; ++i) {  // a right clock is behind a time that has jumped
+          REQUIRE(story.node(i).metrics().clock_ahead_ms > -kHourMs / 2);
+        }
+        story.node(ahead).wall().correct();
+        story.run_for(milliseconds(50));
+      }
+    }
+    story.run_for(seconds(10));
+    story.check_all("k", "v");
+  }
+}
+
 TEST_CASE("clocks: jumps that add up to centuries do not lock out a member with a right clock") {
   Story story;
   story.form();

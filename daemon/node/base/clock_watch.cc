@@ -81,7 +81,7 @@ void ClockWatch::arm() {
 }
 
 void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uint64_t epoch,
-                           bool is_fresh) {
+                           bool is_fresh, uint32_t jumps) {
   notice_sleep();
   if (!is_time(wall_ms) || context_.now.at < deaf_until_) return;
   if (context_.named_in_topology(from) == nullptr) return;
@@ -97,7 +97,7 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
                                           : before != nullptr ? before->fresh_ahead_ms
                                                               : std::nullopt;
   end_silence();
-  Sample& sample = samples_[from] = next_sample(before, ahead_ms);
+  Sample& sample = samples_[from] = next_sample(before, ahead_ms, jumps);
   sample.fresh_ahead_ms = fresh_ms;
   if (before != nullptr) forget_before_jump(sample);
   if (is_time(cluster_ms) && epoch >= doubted_in_) {
@@ -122,10 +122,12 @@ bool ClockWatch::may_be_late(int64_t ahead_ms, const Sample* before) const {
   return ahead_ms < expected_ms - kClocksAgreeMs;
 }
 
-ClockWatch::Sample ClockWatch::next_sample(const Sample* before, int64_t ahead_ms) const {
-  const bool is_steady =
-      before != nullptr && std::abs(ahead_ms - before->ahead_ms) <= kClocksAgreeMs;
+ClockWatch::Sample ClockWatch::next_sample(const Sample* before, int64_t ahead_ms,
+                                           uint32_t jumps) const {
+  const bool is_steady = before != nullptr && WallJumps::is_steady(before->jumps, jumps) &&
+                         std::abs(ahead_ms - before->ahead_ms) <= kClocksAgreeMs;
   return {.ahead_ms = ahead_ms,
+          .jumps = jumps,
           .heard_at = context_.now.at,
           .steady_since = is_steady ? before->steady_since : context_.now.at};
 }
@@ -327,7 +329,7 @@ void ClockWatch::steer() {
     samples_.clear();
     deaf_until_ = std::max(deaf_until_, context_.now.at + kWaking);
   }
-  own_ = next_sample(&own_, own_ahead_ms());
+  own_ = next_sample(&own_, own_ahead_ms(), context_.wall_jumps.count(context_.now.at));
   if (!context_.is_time_sure) return find_time();
   if (const std::optional<int64_t> step = next_step()) move_time(*step);
 }

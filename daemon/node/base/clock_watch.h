@@ -88,9 +88,9 @@ class ClockWatch final : public Part {
   void on_view_changed(const ClusterView& before);
   // A peer that holds this epoch sent a message at this wall time, and this was the cluster's time
   // for it (ms since the Unix epoch; 0: unknown). Unless `is_fresh`, it may have been under way for
-  // any time.
+  // any time. `jumps` is its WallJumps::count().
   void on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms = 0, uint64_t epoch = 0,
-                 bool is_fresh = true);
+                 bool is_fresh = true, uint32_t jumps = 0);
   // The cluster's time had got so far (0: unknown). Members that guess tell this to each other, so
   // that all guess the same.
   void on_reached(int64_t ms);
@@ -119,6 +119,7 @@ class ClockWatch final : public Part {
   // monotonic clock, which never jumps.
   struct Sample {
     int64_t ahead_ms = 0;
+    uint32_t jumps = 0;
     std::optional<int64_t> cluster_ahead_ms{};
     std::optional<int64_t> fresh_ahead_ms{};  // by the last datagram that cannot have been late
     Instant heard_at;
@@ -158,7 +159,7 @@ class ClockWatch final : public Part {
   // A datagram that comes late looks like one from a clock that is behind. `before` may be null.
   bool may_be_late(int64_t ahead_ms, const Sample* before) const;
   // The sample that follows `before`, which may be null.
-  Sample next_sample(const Sample* before, int64_t ahead_ms) const;
+  Sample next_sample(const Sample* before, int64_t ahead_ms, uint32_t jumps) const;
   // How far this daemon's clock is ahead of its peers' or of the cluster's time, whichever is less:
   // when few peers are left, theirs may be slow.
   std::optional<int64_t> lead_ms() const;

@@ -22,6 +22,7 @@
 #include "daemon/node/base/part.h"
 #include "daemon/node/base/partition_set.h"
 #include "daemon/node/base/refusals.h"
+#include "daemon/node/base/wall_jumps.h"
 #include "membership/gossip.h"
 #include "membership/instant.h"
 #include "storage/hlc.h"
@@ -108,6 +109,7 @@ class NodeContext {
   bool is_time_weak = false;
   // So much of it has passed in sleeps since other members last told the same. Set by ClockWatch.
   int64_t unconfirmed_ms = 0;
+  WallJumps wall_jumps{};  // Node lets it look before each input
   // For ClockWatch::kSilenceMax it has heard too few clocks to end keys. Set by ClockWatch.
   bool has_no_time = false;
   // Stalls have caused that, and the last one is less than kSilenceMax ago. Set by ClockWatch.

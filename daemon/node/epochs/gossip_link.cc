@@ -172,6 +172,7 @@ void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) 
   if (packet.has_ping()) pings_.emplace_back(packet.ping().sequence(), context_.now.at);
   wrap(packet, packet_);
   packet_.set_wall_ms(context_.now.wall_ms);
+  packet_.set_wall_jumps(context_.wall_jumps.count(context_.now.at));
   const int64_t monotonic_ms = context_.monotonic_ms();
   packet_.clear_time();
   if (context_.is_time_sure) {
