@@ -94,6 +94,16 @@ TEST_CASE("clocks: two that take turns at being ahead are no majority") {
   }
 }
 
+TEST_CASE("clocks: small steps back and forth do not hold up a large correction") {
+  ExpiryStory story;
+  for (int step = 0; step < 10; ++step) {
+    for (const size_t i : {1, 2}) story.node(i).wall().jump(step % 2 == 0 ? 1200 : -1200);
+    for (size_t i = 0; step == 4 && i < 3; ++i) story.node(i).wall().jump(kHourMs);
+    story.run_for(seconds(4));
+  }
+  for (size_t i = 0; i < 3; ++i) CHECK(story.node(i).metrics().clock_ahead_ms < 2000);
+}
+
 TEST_CASE("clocks: jumps that add up to centuries do not lock out a member with a right clock") {
   Story story;
   story.form();

@@ -13,7 +13,9 @@ namespace torc::node {
 
 class WallJumps {
  public:
-  static constexpr int64_t kJumpMs = 1000;  // smaller steps do not count
+  // As ClockWatch::kLeadMsMax. A clock that keeps making smaller steps is still roughly right, and
+  // must be able to confirm a large correction.
+  static constexpr int64_t kJumpMs = 10'000;
   // After so many jumps, each within kRest of the last, more may go unseen between two looks. The
   // count is then kFlapping until the clock has not jumped for kRest.
   static constexpr uint64_t kFlappingFrom = 3;
