@@ -1,58 +1,28 @@
 #include "storage/manifest.h"
 
-#include <endian.h>
 #include <google/protobuf/io/coded_stream.h>
-#include <rocksdb/file_checksum.h>
 
 #include <algorithm>
 #include <array>
-#include <bit>
-#include <cstring>
 #include <fstream>
 #include <map>
 #include <optional>
 #include <string>
 
+#include "storage/log_format.h"
 #include "storage/store_files.h"
 
 namespace torc::storage {
 namespace {
 
-// The format of the file is that of RocksDB's db/log_format.h: blocks of fragments, each with a
-// checksum (4 bytes), a length (2) and a type (1) before its bytes.
-constexpr std::streamoff kBlockBytes = 32'768;
-constexpr std::streamoff kHeaderBytes = 7;
-enum FragmentType : char { kWhole = 1, kFirst, kMiddle, kLast };
-
-// The CRC-32C, masked as in util/crc32c.h.
-uint32_t checksum_of(char type, const std::string& bytes) {
-  const auto crc = rocksdb::GetFileChecksumGenCrc32cFactory()->CreateFileChecksumGenerator({});
-  crc->Update(&type, 1);
-  crc->Update(bytes.data(), bytes.size());
-  crc->Finalize();
-  uint32_t sum = 0;
-  crc->GetChecksum().copy(reinterpret_cast<char*>(&sum), sizeof sum);
-  return std::rotr(be32toh(sum), 15) + 0xa282ead8;
-}
-
 // Nullopt at the end of the file, and at damage.
 std::optional<std::string> next_record(std::istream& file) {
-  for (std::string record;;) {
-    const std::streamoff left = kBlockBytes - file.tellg() % kBlockBytes;
-    if (left < kHeaderBytes) file.ignore(left);
-    std::array<char, kHeaderBytes> header{};
-    if (!file.read(header.data(), kHeaderBytes)) return std::nullopt;
-    uint32_t sum = 0;
-    uint16_t length = 0;
-    std::memcpy(&sum, header.data(), sizeof sum);
-    std::memcpy(&length, header.data() + sizeof sum, sizeof length);
-    const char type = header.back();
-    std::string bytes(le16toh(length), '\0');
-    if (!file.read(bytes.data(), std::ssize(bytes)) || checksum_of(type, bytes) != le32toh(sum))
-      return std::nullopt;
-    record += bytes;
-    if (type == kWhole || type == kLast) return record;
+  std::string record;
+  while (const auto fragment = next_fragment(file)) {
+    record += fragment->bytes;
+    if (fragment->ends_record) return record;
   }
+  return std::nullopt;
 }
 
 // The fields that a record begins with, as in db/version_edit.h.

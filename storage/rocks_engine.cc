@@ -13,6 +13,7 @@
 #include "storage/damaged_log.h"
 #include "storage/data_dir.h"
 #include "storage/log_holes.h"
+#include "storage/log_scrubber.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_status.h"
 #include "storage/space_reclaimer.h"
@@ -77,7 +78,11 @@ struct RocksEngine::Impl {
         checkpoints(*db, dir) {}
   // Closing deletes all unknown files in the directory, which may be another one by now.
   ~Impl() {
-    if (lock_inode(db->GetName()) != lock) db->DisableFileDeletions();
+    if (lock_inode(db->GetName()) != lock) {
+      db->DisableFileDeletions();
+    } else if (LogScrubber::finds_damage_anywhere(*db)) {
+      flush(true);
+    }
   }
 
   std::unique_ptr<LogHoles> holes;  // the options of the store point to it
@@ -86,6 +91,7 @@ struct RocksEngine::Impl {
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
   std::once_flag first_write;
+  LogScrubber logs;
   SyncedMark mark;
   const size_t memtable_bytes;
   // RocksDB finds a record by twenty reads of memory, one after the other; this one by two.
@@ -379,7 +385,8 @@ EngineFigures RocksEngine::figures() {
 
 std::string RocksEngine::damage() {
   // What the log held is still in memory. A flush saves that, and begins a new log.
-  if (impl_->damage->has_lost_log(*impl_->db)) impl_->flush(false);
+  if (impl_->damage->has_lost_log(*impl_->db) || impl_->logs.finds_damage(*impl_->db))
+    impl_->flush(false);
   impl_->damage->look_at_files(*impl_->db);
   impl_->damage->let_tables_pile_up(*impl_->db);
   return impl_->damage->words();

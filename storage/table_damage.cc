@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -84,10 +83,6 @@ bool is_another_table(rocksdb::DB& db, const rocksdb::LiveFileMetaData& table,
   const auto at = known.find(table.db_path + table.name);
   return at != known.end() && (at->second->db_session_id != found.db_session_id ||
                                at->second->orig_file_number != found.orig_file_number);
-}
-
-uint64_t number_of(const fs::path& log) {
-  return std::strtoull(log.stem().c_str(), nullptr, 10);
 }
 
 }  // namespace
@@ -231,7 +226,7 @@ bool TableDamage::has_lost_log(rocksdb::DB& db) {
     // If a copy was renamed over it, RocksDB writes on to a file without a name.
     if (ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends ||
         inode_of(path).value_or(seen.inode) != seen.inode) {
-      newest_lost = std::max(newest_lost, number_of(path));
+      newest_lost = std::max(newest_lost, number_of_file(path));
     }
   }
   for (const fs::path& path : files_of(db.GetName(), ".log")) {
@@ -240,7 +235,7 @@ bool TableDamage::has_lost_log(rocksdb::DB& db) {
     const auto ends = error ? std::nullopt : ends_of(path, bytes);
     if (!ends) continue;
     logs_[path] = {bytes, *ends, inode_of(path).value_or(0)};
-    if (ends->starts_with(kNoHeader)) newest_lost = std::max(newest_lost, number_of(path));
+    if (ends->starts_with(kNoHeader)) newest_lost = std::max(newest_lost, number_of_file(path));
   }
   // Last, since RocksDB itself deletes the logs that it no longer needs.
   uint64_t oldest_needed = 0;

@@ -43,7 +43,7 @@ class TableDamage : public rocksdb::EventListener {
   // most once in some seconds.
   void look_at_files(rocksdb::DB& db);
   // Whether a log that the store needs was deleted, replaced or cut since the last call. A cut
-  // within what was written since then can go unnoticed.
+  // within what was written since then is left to the LogScrubber.
   bool has_lost_log(rocksdb::DB& db);
 
  private:
