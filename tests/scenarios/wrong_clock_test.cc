@@ -104,6 +104,24 @@ TEST_CASE("clocks: small steps back and forth do not hold up a large correction"
   for (size_t i = 0; i < 3; ++i) CHECK(story.node(i).metrics().clock_ahead_ms < 2000);
 }
 
+TEST_CASE("clocks: a minority that keeps jumping does not keep the others from finding the time") {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    ExpiryStory story(ClusterOptions{.seed = seed, .nodes = 7});
+    for (size_t i = 0; i < 7; ++i) story.crash(i);
+    for (size_t i = 4; i < 7; ++i) {
+      story.node(i).wall().jump(kHourMs);
+      story.start(i);
+    }
+    for (int second = 0; second < 22; ++second, story.run_for(seconds(1))) {
+      for (size_t i = 4; i < 7; ++i)
+        story.node(i).wall().jump(second % 2 == 0 ? kHourMs : -kHourMs);
+      for (size_t i = 0; second == 6 && i < 4; ++i) story.start(i);
+    }
+    for (size_t i = 0; i < 4; ++i) CHECK(story.node(i).metrics().alarms == 0);
+  }
+}
+
 TEST_CASE("clocks: jumps that add up to centuries do not lock out a member with a right clock") {
   Story story;
   story.form();

@@ -19,7 +19,9 @@ void ClockWatch::on_storage_done(uint64_t cookie, storage::StorageResult& result
 }
 
 void ClockWatch::forget_before_jump(const Sample& sample) {
-  const bool has_jumped = sample.steady_since == context_.now.at;
+  // One that keeps jumping would leave no time to hear the others.
+  const bool has_jumped =
+      sample.steady_since == context_.now.at && sample.jumps != WallJumps::kFlapping;
   if (!has_jumped || context_.is_time_sure || members() > kMembersEnough) return;
   std::erase_if(samples_,
                 [this](const auto& one) { return one.second.heard_at < context_.now.at; });
@@ -29,6 +31,7 @@ std::vector<NodeId> ClockWatch::heard_together() const {
   const auto heard_around = [this](std::optional<Instant> at) {
     std::vector<NodeId> peers;
     for (const auto& [id, sample] : samples_) {
+      if (sample.jumps == WallJumps::kFlapping && sample.heard_at != context_.now.at) continue;
       if (context_.is_live(id) && (!at || (sample.steady_since <= *at && *at <= sample.heard_at)))
         peers.push_back(id);
     }
