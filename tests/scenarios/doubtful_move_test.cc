@@ -60,6 +60,20 @@ TEST_CASE("doubtful move: before copies are dropped, the one sound owner of thre
   story.check_all(3);
 }
 
+TEST_CASE("doubtful move: force keeps the last copy of what has just moved, and its plan says so") {
+  MoveStory story(ClusterOptions{.nodes = 2, .replication = 1});
+  story.begin(1);
+  story.start(1);
+  REQUIRE(story.run_until([&] { return story.is_at_rest(0, 2); }, seconds(60)));
+  story.crash(1);
+  story.run_for(seconds(120));
+  const node::ChangeSteps forced{.removes = {"n2"}, .force = true};
+  const auto plan = story.call(0, node::PlanRequest{forced});
+  CHECK(std::get<node::TextReply>(*plan).text.contains("keys that were deleted since"));
+  story.change(0, forced);
+  story.check_all(0);
+}
+
 TEST_CASE("doubtful move: a copy from before a repair tells that its status is out of date") {
   OldDiskStory story(3);
   story.keep_copy(1);

@@ -28,7 +28,7 @@ void Cleanup::on_deadline(uint64_t /*cookie*/) {
 bool Cleanup::is_served(uint32_t partition) const {
   return std::ranges::any_of(context_.view->owners(partition), [&](NodeId owner) {
     const auto told = context_.refusals.find(owner);
-    return context_.is_live(owner) &&
+    return context_.liveness_of(owner) == membership::Liveness::kAlive &&
            (told == context_.refusals.end() || !told->second.reads.contains(partition));
   });
 }

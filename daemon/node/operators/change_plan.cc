@@ -184,9 +184,12 @@ std::string force_warning(const ClusterView& view, const ChangeSteps& steps) {
   return list_of(steps.removes) + (steps.removes.size() == 1 ? " is" : " are") +
          " removed without a majority: what no other member stores is lost, acknowledged writes "
          "and epochs included. " +
-         (lost == 0 ? ""
-                    : "That is all data of " + std::to_string(lost) + " of " +
-                          std::to_string(view.partitions()) + " partitions. ") +
+         (lost == 0
+              ? ""
+              : "That is all data of " + std::to_string(lost) + " of " +
+                    std::to_string(view.partitions()) +
+                    " partitions. If these were moving or had just moved, a copy from then may be "
+                    "served instead, with keys that were deleted since and with older values. ") +
          "Make sure that they are down for good; to return, they have to start with empty data "
          "directories";
 }

@@ -62,7 +62,7 @@ TEST_CASE("cleanup: what is settled elsewhere is deleted after the grace time, a
 
 TEST_CASE("cleanup: what no owner can serve is kept until one can") {
   CleanupBench bench;
-  bench.set_liveness(id_of(2), pb::LEFT);
+  bench.set_liveness(id_of(2), pb::SUSPECT);
   bench.advance(seconds(600));
   CHECK(bench.env.submitted.empty());
 
