@@ -102,6 +102,8 @@ Status Checkpoints::create(const BackupStep& step) {
   if (Status room = check_room(); !room.ok()) return room;
   if (Status made = create_dir_durably(path_); !made.ok()) return made;
 
+  // A checkpoint flushes, too, but keeps the old logs, and fails if one of them is damaged.
+  if (Status flushed = from_rocks(db_.Flush({})); !flushed.ok()) return flushed;
   // A checkpoint needs the file OPTIONS, which nothing else misses. This writes it anew.
   (void)db_.SetOptions({{"report_bg_io_stats", "false"}});
   rocksdb::Checkpoint* made = nullptr;

@@ -5,6 +5,8 @@
 
 #include "storage/data_dir.h"
 #include "storage/engine.h"
+#include "storage/store_files.h"
+#include "storage/store_opening.h"
 
 namespace torc::storage {
 
@@ -22,6 +24,17 @@ Status explain_damage(const std::string& dir, Status error) {
     if (end == line.npos) continue;
     const size_t begin = line.rfind('/', end) + 1;
     damaged = line.substr(begin, end - begin) + ".log";
+  }
+  // A record with right checksums that is no write, as from a misplaced block. RocksDB does not
+  // open the store then, even if the loss is accepted.
+  if (damaged.empty() && error.message().contains("WriteBatch")) {
+    std::string logs;
+    for (const auto& log : files_of(dir, ".log"))
+      logs += (logs.empty() ? "" : " or ") + log.string();
+    return {StatusCode::kCorruption,
+            logs + " is damaged (" + error.message() +
+                "): some of the newest writes are lost here, though they were acknowledged. " +
+                advice + kRepairAdvice};
   }
   if (damaged.empty()) {
     return {StatusCode::kCorruption,

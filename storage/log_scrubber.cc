@@ -1,36 +1,97 @@
 #include "storage/log_scrubber.h"
 
+#include <rocksdb/transaction_log.h>
+
 #include <algorithm>
+#include <cerrno>
+#include <cstdlib>
 #include <fstream>
 #include <utility>
 
+#include "storage/data_dir.h"
 #include "storage/log_format.h"
 #include "storage/store_files.h"
 
 namespace torc::storage {
+namespace {
 
-bool LogScrubber::finds_damage(rocksdb::DB& db) {
+namespace fs = std::filesystem;
+
+uint64_t number_of_log(const fs::path& log) {
+  return std::strtoull(log.stem().c_str(), nullptr, 10);
+}
+
+// Some bytes from each end of the first `bytes` of a file. What it lacks is zero. Nullopt: it
+// exists and does not open, which tells nothing.
+std::optional<std::string> ends_of(const fs::path& path, uint64_t bytes) {
+  std::ifstream file(path, std::ios::binary);
+  if (!file && errno != ENOENT) return std::nullopt;
+  const auto each = static_cast<std::streamsize>(std::min<uint64_t>(bytes, 64));
+  std::string ends(static_cast<size_t>(2 * each), '\0');
+  file.seekg(0).read(ends.data(), each);
+  file.seekg(static_cast<std::streamoff>(bytes) - each).read(ends.data() + each, each);
+  return ends;
+}
+
+}  // namespace
+
+bool LogScrubber::finds_damage() {
+  constexpr auto kInterval = std::chrono::milliseconds(900);  // a call each second is never early
   const std::lock_guard lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
-  if (now < read_at_) return false;
-  read_at_ = now + std::chrono::milliseconds(900);  // a call each second is never too early
-  return read_on(db, kBytesPerSecond);
+  const bool is_due = now >= read_at_;
+  if (is_due) read_at_ = now + kInterval;
+  const bool is_damaged = has_lost_log() || (is_due && read_on(kBytesPerSecond));
+  if (is_damaged) ++found_;
+  return is_damaged;
 }
 
-bool LogScrubber::finds_damage_anywhere(rocksdb::DB& db) {
-  return LogScrubber().read_on(db, UINT64_MAX);
+bool LogScrubber::finds_damage_anywhere() {
+  const std::lock_guard lock(mutex_);
+  log_ = 0;
+  // The flush after an earlier find may not have ended.
+  return found_ > 0 || has_lost_log() || read_on(UINT64_MAX);
 }
 
-bool LogScrubber::read_on(rocksdb::DB& db, uint64_t bytes) {
-  uint64_t oldest_needed = 0;
-  db.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest_needed);
-  auto logs = files_of(db.GetName(), ".log");
-  std::ranges::sort(logs, {}, number_of_file);
-  for (const std::filesystem::path& path : logs) {
-    const uint64_t number = number_of_file(path);
+uint64_t LogScrubber::oldest_needed() const {
+  uint64_t number = 0;
+  db_.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &number);
+  return number;
+}
+
+bool LogScrubber::has_lost_log() {
+  // A write behind the end of a file that was cut fills the gap with zeros. No log begins so.
+  constexpr std::string_view kNoHeader("\0\0\0\0\0\0\0", 7);
+  uint64_t newest_lost = 0;
+  for (const auto& [path, seen] : std::exchange(logs_, {})) {
+    // If a copy was renamed over it, RocksDB writes on to a file without a name.
+    if (ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends ||
+        inode_of(path).value_or(seen.inode) != seen.inode) {
+      newest_lost = std::max(newest_lost, number_of_log(path));
+    }
+  }
+  for (const fs::path& path : files_of(db_.GetName(), ".log")) {
     std::error_code error;
-    const uint64_t size = std::filesystem::file_size(path, error);
-    if (error || number < std::max({log_, oldest_needed, damaged_ + 1})) continue;
+    const uint64_t bytes = fs::file_size(path, error);
+    const auto ends = error ? std::nullopt : ends_of(path, bytes);
+    if (!ends) continue;
+    logs_[path] = {bytes, *ends, inode_of(path).value_or(0)};
+    if (ends->starts_with(kNoHeader)) newest_lost = std::max(newest_lost, number_of_log(path));
+  }
+  // Last, since RocksDB itself deletes the logs that it no longer needs.
+  std::unique_ptr<rocksdb::LogFile> current;
+  return (newest_lost != 0 && newest_lost >= oldest_needed()) ||
+         db_.GetCurrentWalFile(&current).IsPathNotFound();
+}
+
+bool LogScrubber::read_on(uint64_t bytes) {
+  auto logs = files_of(db_.GetName(), ".log");
+  std::ranges::sort(logs, {}, number_of_log);
+  for (const fs::path& path : logs) {
+    const uint64_t number = number_of_log(path);
+    std::error_code error;
+    const uint64_t size = fs::file_size(path, error);
+    if (error || number < std::max({log_, oldest_needed(), damaged_ + 1})) continue;
     if (std::exchange(log_, number) != number) offset_ = 0;
     std::ifstream file(path, std::ios::binary);
     for (file.seekg(static_cast<std::streamoff>(offset_)); file && offset_ < size;) {

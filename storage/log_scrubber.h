@@ -1,13 +1,16 @@
-// LogScrubber: verifies the checksums in the logs of an open store. RocksDB reads them only at the
-// next start; until then their writes are in memory as well, and a flush saves them. A write that
-// is under way can look like damage. Called from any thread. Used by RocksEngine only.
+// LogScrubber: verifies the logs of an open store. RocksDB reads them only at the next start; until
+// then their writes are in memory as well, and a flush saves them. Call it between two writes: one
+// that is under way looks like damage. Used by RocksEngine only.
 #pragma once
 
 #include <rocksdb/db.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <mutex>
+#include <string>
 
 namespace torc::storage {
 
@@ -15,20 +18,37 @@ class LogScrubber {
  public:
   static constexpr uint64_t kBytesPerSecond = 256 << 10;
 
-  // Reads the next part, at most about once a second. Tells of each damaged log once.
-  bool finds_damage(rocksdb::DB& db);
-  // Reads all logs that the store needs.
-  static bool finds_damage_anywhere(rocksdb::DB& db);
+  explicit LogScrubber(rocksdb::DB& db) : db_(db) {}
+
+  // Whether a log that the store needs is lost since the last call, or has a wrong checksum in the
+  // next part. Reads a part at most about once a second.
+  bool finds_damage();
+  // Likewise, but reads all of them; also true if damage was found before.
+  bool finds_damage_anywhere();
+  // How often finds_damage() was true. For any thread.
+  uint64_t found() const { return found_; }
 
  private:
-  // About so many bytes; no further than the end of the newest log. True: damage.
-  bool read_on(rocksdb::DB& db, uint64_t bytes);
+  struct SeenLog {
+    uint64_t bytes = 0;
+    std::string ends;
+    uint64_t inode = 0;
+  };
 
+  // Deleted, replaced, or cut within what it held at the last call.
+  bool has_lost_log();
+  // About so many bytes; no further than the end of the newest log. True: damage.
+  bool read_on(uint64_t bytes);
+  uint64_t oldest_needed() const;
+
+  rocksdb::DB& db_;
+  std::atomic<uint64_t> found_ = 0;
   std::mutex mutex_;
+  std::map<std::string, SeenLog> logs_;            // by path
   std::chrono::steady_clock::time_point read_at_;  // not before
   uint64_t log_ = 0;                               // the number of the log to go on with
   uint64_t offset_ = 0;                            // and where
-  uint64_t damaged_ = 0;                           // the last such log
+  uint64_t damaged_ = 0;                           // the last log with a wrong checksum
 };
 
 }  // namespace torc::storage

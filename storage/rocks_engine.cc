@@ -80,7 +80,7 @@ struct RocksEngine::Impl {
   ~Impl() {
     if (lock_inode(db->GetName()) != lock) {
       db->DisableFileDeletions();
-    } else if (LogScrubber::finds_damage_anywhere(*db)) {
+    } else if (logs.finds_damage_anywhere()) {
       flush(true);
     }
   }
@@ -91,7 +91,7 @@ struct RocksEngine::Impl {
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
   std::once_flag first_write;
-  LogScrubber logs;
+  LogScrubber logs{*db};
   SyncedMark mark;
   const size_t memtable_bytes;
   // RocksDB finds a record by twenty reads of memory, one after the other; this one by two.
@@ -371,7 +371,9 @@ uint64_t RocksEngine::approximate_bytes(std::string_view begin, std::string_view
 }
 
 Result<BackupList> RocksEngine::backup(const BackupStep& step) {
-  const std::string words = step.kind == BackupStep::kCreate ? damage() : std::string();
+  if (step.kind != BackupStep::kCreate) return impl_->checkpoints.run(step);
+  impl_->damage->look_at_files(*impl_->db);
+  const std::string words = impl_->damage->words();
   if (words.empty()) return impl_->checkpoints.run(step);
   return std::unexpected(Status(StatusCode::kCorruption, "the store is damaged: " + words));
 }
@@ -380,13 +382,13 @@ EngineFigures RocksEngine::figures() {
   EngineFigures figures = impl_->jobs->figures();
   impl_->db->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &figures.pending_bytes);
+  figures.damaged_logs = impl_->logs.found();
   return figures;
 }
 
 std::string RocksEngine::damage() {
   // What the log held is still in memory. A flush saves that, and begins a new log.
-  if (impl_->damage->has_lost_log(*impl_->db) || impl_->logs.finds_damage(*impl_->db))
-    impl_->flush(false);
+  if (impl_->logs.finds_damage()) impl_->flush(false);
   impl_->damage->look_at_files(*impl_->db);
   impl_->damage->let_tables_pile_up(*impl_->db);
   return impl_->damage->words();

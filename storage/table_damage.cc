@@ -3,11 +3,9 @@
 #include <rocksdb/db.h>
 #include <rocksdb/metadata.h>
 #include <rocksdb/sst_file_reader.h>
-#include <rocksdb/transaction_log.h>
 #include <xxhash.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -58,18 +56,6 @@ std::optional<uint64_t> hash_of_first(const fs::path& path, uint64_t bytes) {
   if (!std::ifstream(path, std::ios::binary).read(text.data(), static_cast<std::streamsize>(bytes)))
     return std::nullopt;
   return XXH3_64bits(text.data(), text.size());
-}
-
-// Some bytes from each end of the first `bytes` of a file. What it lacks is zero. Nullopt: it
-// exists and does not open, which tells nothing.
-std::optional<std::string> ends_of(const fs::path& path, uint64_t bytes) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file && errno != ENOENT) return std::nullopt;
-  const auto each = static_cast<std::streamsize>(std::min<uint64_t>(bytes, 64));
-  std::string ends(static_cast<size_t>(2 * each), '\0');
-  file.seekg(0).read(ends.data(), each);
-  file.seekg(static_cast<std::streamoff>(bytes) - each).read(ends.data() + each, each);
-  return ends;
 }
 
 // Whether the file, which has the properties `found`, is not the table that the store has opened.
@@ -201,7 +187,7 @@ void TableDamage::open_next_tables(rocksdb::DB& db, std::vector<rocksdb::LiveFil
 
 bool TableDamage::has_changed(const fs::path& manifest) {
   constexpr uint64_t kBytesMax = 8 << 20;
-  const std::lock_guard lock(logs_mutex_);
+  const std::lock_guard lock(manifest_mutex_);
   const bool is_known = manifest == manifest_.path;
   const std::optional<uint64_t> inode = inode_of(manifest);
   if (is_known &&
@@ -215,34 +201,6 @@ bool TableDamage::has_changed(const fs::path& manifest) {
   if (const auto hash = hash_of_first(manifest, bytes))
     manifest_ = {manifest, bytes, *hash, *inode};
   return false;
-}
-
-bool TableDamage::has_lost_log(rocksdb::DB& db) {
-  // A write behind the end of a file that was cut fills the gap with zeros. No log begins so.
-  constexpr std::string_view kNoHeader("\0\0\0\0\0\0\0", 7);
-  const std::lock_guard lock(logs_mutex_);
-  uint64_t newest_lost = 0;
-  for (const auto& [path, seen] : std::exchange(logs_, {})) {
-    // If a copy was renamed over it, RocksDB writes on to a file without a name.
-    if (ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends ||
-        inode_of(path).value_or(seen.inode) != seen.inode) {
-      newest_lost = std::max(newest_lost, number_of_file(path));
-    }
-  }
-  for (const fs::path& path : files_of(db.GetName(), ".log")) {
-    std::error_code error;
-    const uint64_t bytes = fs::file_size(path, error);
-    const auto ends = error ? std::nullopt : ends_of(path, bytes);
-    if (!ends) continue;
-    logs_[path] = {bytes, *ends, inode_of(path).value_or(0)};
-    if (ends->starts_with(kNoHeader)) newest_lost = std::max(newest_lost, number_of_file(path));
-  }
-  // Last, since RocksDB itself deletes the logs that it no longer needs.
-  uint64_t oldest_needed = 0;
-  db.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest_needed);
-  std::unique_ptr<rocksdb::LogFile> current;
-  return (newest_lost != 0 && newest_lost >= oldest_needed) ||
-         db.GetCurrentWalFile(&current).IsPathNotFound();
 }
 
 void TableDamage::note_overwritten(const rocksdb::DB& db) {

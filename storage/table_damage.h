@@ -10,7 +10,6 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
-#include <map>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -42,17 +41,8 @@ class TableDamage : public rocksdb::EventListener {
   // or changed, under the open store, which goes on without noticing until its next start. Looks at
   // most once in some seconds.
   void look_at_files(rocksdb::DB& db);
-  // Whether a log that the store needs was deleted, replaced or cut since the last call. A cut
-  // within what was written since then is left to the LogScrubber.
-  bool has_lost_log(rocksdb::DB& db);
 
  private:
-  struct SeenLog {
-    uint64_t bytes = 0;
-    std::string ends;
-    uint64_t inode = 0;
-  };
-
   struct SeenManifest {
     std::filesystem::path path;
     uint64_t bytes = 0;
@@ -73,9 +63,8 @@ class TableDamage : public rocksdb::EventListener {
   std::atomic<bool> had_other_manifest_ = false;
   std::atomic<bool> had_bad_format_ = false;
   std::atomic<uint64_t> last_opened_ = 0;  // the number of a table
-  std::mutex logs_mutex_;
-  std::map<std::string, SeenLog> logs_;  // by path
-  SeenManifest manifest_;                // under the same mutex
+  std::mutex manifest_mutex_;
+  SeenManifest manifest_;
 };
 
 // As Engine::keys_in_gap: reads the memtables and each table by itself, as far as that goes.

@@ -1,4 +1,5 @@
 // What an EventLoop does once a second: it looks at its disk, and publishes its figures.
+#include <spdlog/spdlog.h>
 #include <sys/statvfs.h>
 
 #include <algorithm>
@@ -76,6 +77,13 @@ void EventLoop::publish() {
   snapshot.version = config_.node.version;
   tell_disk_space(snapshot);
   snapshot.storage = storage_->counters();
+  if (snapshot.storage.engine.damaged_logs > damaged_logs_) {
+    damaged_logs_ = snapshot.storage.engine.damaged_logs;
+    spdlog::warn(
+        "a write-ahead log (*.log) in {} does not read back as written; its writes are being saved "
+        "from memory. Check the disk, and that nothing else changes these files",
+        config_.data_dir);
+  }
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
   if (running_) node_->restate_alarm(place_alarm_, lost_store_.keep_place(node_->place()), now());

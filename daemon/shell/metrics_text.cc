@@ -252,6 +252,8 @@ void add_storage(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.gauge("torc_engine_pending_compaction_bytes", "Bytes yet to be compacted.",
                  engine.pending_bytes);
   families.counter("torc_engine_flushes_total", "Memtables written to tables.", engine.flushes);
+  families.counter("torc_engine_damaged_logs_total",
+                   "Times that a log did not read back as written.", engine.damaged_logs);
 }
 
 void add_process(const std::string& version, const ProcessFigures& process,

@@ -62,40 +62,6 @@ TEST_CASE("rocks: the memtables are saved when a copy of their log was renamed o
   CHECK(again->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
 }
 
-TEST_CASE("rocks: the memtables are saved when the middle of their log is damaged") {
-  for (const bool closes_at_once : {true, false}) {
-    const TempDir dir;
-    auto engine = *RocksEngine::open(dir.data());
-    const std::string value(400'000, 'v');  // more than one look reads
-    REQUIRE(engine->write(std::vector<Mutation>{{"before", value}}, true).ok());
-    const fs::path log = files_of(dir.data(), ".log").at(0);
-    fs::resize_file(log, fs::file_size(log) - 100);
-    REQUIRE(engine->write(std::vector<Mutation>{{"after", value}}, true).ok());
-    for (int tries = 0; !closes_at_once && engine->figures().flushes == 0; usleep(100'000)) {
-      REQUIRE(++tries < 300);
-      CHECK(engine->damage().empty());
-    }
-    engine.reset();
-    const auto again = RocksEngine::open(dir.data());
-    REQUIRE(again);
-    for (const auto& read : (*again)->multi_get(std::vector<std::string>{"before", "after"}))
-      CHECK((read.value() == value));
-  }
-}
-
-TEST_CASE("rocks: a whole log is not flushed, wherever in a block its records end") {
-  for (size_t bytes = 32'730; bytes < 32'750; ++bytes) {
-    const TempDir dir;
-    auto engine = *RocksEngine::open(dir.data());
-    for (int i = 0; i < 2; ++i) {
-      REQUIRE(engine->write(std::vector<Mutation>{{"k", std::string(bytes, 'v')}}, false).ok());
-      CHECK(engine->damage().empty());
-    }
-    engine.reset();
-    CHECK(files_of(dir.data(), ".sst").empty());
-  }
-}
-
 TEST_CASE("rocks: a manifest that was cut beside an empty log costs no table") {
   const TempDir dir;
   REQUIRE((*RocksEngine::open(dir.data()))->write(std::vector<Mutation>{{"k", "v"}}, true).ok());

@@ -1,0 +1,102 @@
+// Logs that are damaged under an open store.
+#include <doctest/doctest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+
+#include "storage/rocks_engine.h"
+#include "storage/store_files.h"
+#include "tests/storage/temp_dir.h"
+
+namespace torc::storage::log_scrubber_test {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Its log has several blocks.
+struct OpenStore {
+  OpenStore() {
+    for (int i = 0; i < 200; ++i)
+      REQUIRE(engine->write(std::vector<Mutation>{{std::to_string(i), value}}, true).ok());
+    REQUIRE(engine->damage().empty());
+  }
+  std::fstream file() const { return std::fstream(log); }
+
+  const std::string value = std::string(1000, 'v');
+  const TempDir dir;
+  std::unique_ptr<RocksEngine> engine = *RocksEngine::open(dir.data());
+  const fs::path log = files_of(dir.data(), ".log").at(0);
+};
+
+TEST_CASE("rocks: the memtables are saved when the middle of their log is damaged") {
+  for (const bool closes_at_once : {true, false}) {
+    const TempDir dir;
+    auto engine = *RocksEngine::open(dir.data());
+    const std::string value(400'000, 'v');  // more than one look reads
+    REQUIRE(engine->write(std::vector<Mutation>{{"before", value}}, true).ok());
+    const fs::path log = files_of(dir.data(), ".log").at(0);
+    fs::resize_file(log, fs::file_size(log) - 100);
+    REQUIRE(engine->write(std::vector<Mutation>{{"after", value}}, true).ok());
+    for (int tries = 0; !closes_at_once && engine->figures().flushes == 0; usleep(100'000)) {
+      REQUIRE(++tries < 300);
+      CHECK(engine->damage().empty());
+    }
+    CHECK(engine->figures().damaged_logs == (closes_at_once ? 0 : 1));
+    engine.reset();
+    const auto again = RocksEngine::open(dir.data());
+    REQUIRE(again);
+    for (const auto& read : (*again)->multi_get(std::vector<std::string>{"before", "after"}))
+      CHECK((read.value() == value));
+  }
+}
+
+TEST_CASE("rocks: a whole log is not flushed, wherever in a block its records end") {
+  for (size_t bytes = 32'730; bytes < 32'750; ++bytes) {
+    const TempDir dir;
+    auto engine = *RocksEngine::open(dir.data());
+    for (int i = 0; i < 2; ++i) {
+      REQUIRE(engine->write(std::vector<Mutation>{{"k", std::string(bytes, 'v')}}, false).ok());
+      CHECK(engine->damage().empty());
+    }
+    engine.reset();
+    CHECK(files_of(dir.data(), ".sst").empty());
+  }
+}
+
+TEST_CASE("rocks: the memtables are saved when their log is lost just before the store closes") {
+  OpenStore store;
+  SUBCASE("deleted") {
+    fs::remove(store.log);
+  }
+  SUBCASE("emptied") {
+    fs::resize_file(store.log, 0);
+  }
+  store.engine.reset();
+  const auto again = RocksEngine::open(store.dir.data());
+  REQUIRE(again);
+  CHECK((*again)->multi_get(std::vector<std::string>{"199"}).front().value() == store.value);
+}
+
+TEST_CASE("rocks: a damaged log does not fail a backup") {
+  OpenStore store;
+  store.file().seekp(100) << "damage";
+  BackupStep step;
+  step.kind = BackupStep::kCreate;
+  step.name = "one";
+  CHECK(store.engine->backup(step));
+}
+
+TEST_CASE("rocks: a log with a misplaced block is named") {
+  OpenStore store;
+  store.engine.reset();
+  std::string block(32'768, '\0');
+  store.file().seekg(std::ssize(block)).read(block.data(), std::ssize(block));
+  store.file().seekp(2 * std::ssize(block)) << block;
+  const auto again = RocksEngine::open(store.dir.data());
+  REQUIRE_FALSE(again);
+  CHECK(again.error().message().contains(store.log.string() + " is damaged"));
+}
+
+}  // namespace
+}  // namespace torc::storage::log_scrubber_test
