@@ -129,8 +129,8 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::string clients_alarm_;  // empty: none
   std::string place_alarm_;    // likewise
   std::string rights_alarm_;   // likewise
-  uint64_t damaged_logs_ = 0;  // that it has warned of
   std::string tls_alarm_;      // likewise
+  uint64_t damaged_logs_ = 0;  // that it has warned of
   std::vector<Address> lost_;
   std::vector<storage::StorageRequest> storage_requests_;
   std::vector<storage::StorageResult> storage_results_;

@@ -78,6 +78,14 @@ TEST_CASE("rocks: the memtables are saved when their log is lost just before the
   CHECK((*again)->multi_get(std::vector<std::string>{"199"}).front().value() == store.value);
 }
 
+TEST_CASE("rocks: a stray file with the name of a later log is not taken for a damaged one") {
+  const TempDir dir;
+  const auto engine = *RocksEngine::open(dir.data());
+  std::ofstream(fs::path(dir.data()) / "20261231.log") << "some text";
+  CHECK(engine->damage().empty());
+  CHECK(engine->figures().damaged_logs == 0);
+}
+
 TEST_CASE("rocks: a damaged log does not fail a backup") {
   OpenStore store;
   store.file().seekp(100) << "damage";
