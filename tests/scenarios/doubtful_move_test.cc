@@ -67,6 +67,8 @@ TEST_CASE("doubtful move: force keeps the last copy of what has just moved, and 
   REQUIRE(story.run_until([&] { return story.is_at_rest(0, 2); }, seconds(60)));
   story.crash(1);
   story.run_for(seconds(120));
+  const auto plain = story.call(0, node::PlanRequest{{.removes = {"n2"}}});
+  CHECK(std::get<node::TextReply>(*plain).text.contains("can delete their last copy"));
   const node::ChangeSteps forced{.removes = {"n2"}, .force = true};
   const auto plan = story.call(0, node::PlanRequest{forced});
   CHECK(std::get<node::TextReply>(*plan).text.contains("keys that were deleted since"));

@@ -28,8 +28,9 @@ void Cleanup::on_deadline(uint64_t /*cookie*/) {
 bool Cleanup::is_served(uint32_t partition) const {
   return std::ranges::any_of(context_.view->owners(partition), [&](NodeId owner) {
     const auto told = context_.refusals.find(owner);
-    return context_.liveness_of(owner) == membership::Liveness::kAlive &&
-           (told == context_.refusals.end() || !told->second.reads.contains(partition));
+    const bool is_unsound = told != context_.refusals.end() &&
+                            (told->second.is_damaged || told->second.reads.contains(partition));
+    return !is_unsound && context_.liveness_of(owner) == membership::Liveness::kAlive;
   });
 }
 

@@ -26,6 +26,15 @@ std::string receivers_down(const ClusterView& next, const std::function<bool(Nod
          ", so the change does not end until what is down runs again, or is replaced";
 }
 
+// Whether a partition is to move of which no owner runs. Its new owners begin with nothing.
+bool moves_without_source(const ClusterView& next, const std::function<bool(NodeId)>& runs) {
+  for (uint32_t partition = 0; partition < next.partitions(); ++partition) {
+    if (!next.is_settled(partition) && std::ranges::none_of(next.owners(partition), runs))
+      return true;
+  }
+  return false;
+}
+
 // Empty if all members that have answered can read all their data.
 std::string unsound_disks(const NodeContext& context, const StatusOperation::Replies& replies) {
   std::vector<std::string> names;
@@ -123,6 +132,12 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
                     "good, use --force";
   }
   if (plan_.warning.empty()) plan_.warning = receivers_down(*plan_.next, runs);
+  if (moves_without_source(*plan_.next, runs)) {
+    if (!plan_.warning.empty()) plan_.warning += "; ";
+    plan_.warning +=
+        "no owner of some partitions runs: if these had just moved, this change can delete their "
+        "last copy, so first copy the directories of their former owners for torc salvage";
+  }
   if (plan_.warning.empty() && plan_.moved > 0 &&
       view.topology().body().parameters().migration_paused()) {
     plan_.warning = "moving is paused: no data moves until `torc migration --resume`";

@@ -74,6 +74,10 @@ TEST_CASE("cleanup: what no owner can serve is kept until one can") {
   bench.advance(Cleanup::kRetry);
   CHECK(bench.drop_all() == others);
 
+  bench.context.refusals[id_of(2)] = {.is_damaged = true};
+  bench.advance(Cleanup::kRetry);
+  CHECK(bench.env.submitted.empty());
+
   bench.context.refusals.clear();
   bench.advance(Cleanup::kRetry);
   CHECK(bench.drop_all() == std::vector{lost});
