@@ -122,6 +122,18 @@ TEST_CASE("clocks: a minority that keeps jumping does not keep the others from f
   }
 }
 
+TEST_CASE("clocks: one that keeps jumping still counts for a guess of the time") {
+  ExpiryStory story(4);
+  for (size_t i = 0; i < 4; ++i) story.crash(i);
+  story.node(3).wall().jump(kHourMs);
+  story.start(3);
+  for (int step = 0; step < 10; ++step, story.run_for(seconds(4))) {
+    story.node(3).wall().jump(step % 2 == 0 ? kHourMs : -kHourMs);
+    for (size_t i = 0; step == 4 && i < 2; ++i) story.start(i);
+  }
+  for (const size_t i : {0, 1}) CHECK(story.node(i).metrics().ready);
+}
+
 TEST_CASE("clocks: jumps that add up to centuries do not lock out a member with a right clock") {
   Story story;
   story.form();

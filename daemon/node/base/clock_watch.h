@@ -33,7 +33,7 @@ std::optional<MedianBounds> median_of(std::vector<int64_t> known, size_t members
 
 inline constexpr const char* kNoClocksWords =
     "this daemon hears the clocks of too few members, so lifetimes and atomic commands can fail: "
-    "are they down, is UDP blocked on the peer port, does this machine stall, or its clock keep "
+    "are they down, is UDP blocked on the peer port, does this machine stall, or do clocks keep "
     "jumping?";
 
 class ClockWatch final : public Part {

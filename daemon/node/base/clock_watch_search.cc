@@ -31,9 +31,10 @@ std::vector<NodeId> ClockWatch::heard_together() const {
   const auto heard_around = [this](std::optional<Instant> at) {
     std::vector<NodeId> peers;
     for (const auto& [id, sample] : samples_) {
-      if (sample.jumps == WallJumps::kFlapping && sample.heard_at != context_.now.at) continue;
-      if (context_.is_live(id) && (!at || (sample.steady_since <= *at && *at <= sample.heard_at)))
-        peers.push_back(id);
+      const bool counts =
+          at ? sample.steady_since <= *at && *at <= sample.heard_at
+             : sample.jumps != WallJumps::kFlapping || sample.heard_at == context_.now.at;
+      if (counts && context_.is_live(id)) peers.push_back(id);
     }
     return peers;
   };
