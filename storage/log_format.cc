@@ -11,8 +11,8 @@
 namespace torc::storage {
 namespace {
 
-constexpr std::streamoff kLogBlockBytes = 32'768;
-constexpr std::streamoff kHeaderBytes = 7;  // a checksum (4 bytes), a length (2) and a type (1)
+constexpr uint64_t kLogBlockBytes = 32'768;
+constexpr uint64_t kHeaderBytes = 7;  // a checksum (4 bytes), a length (2) and a type (1)
 enum FragmentType : char { kWhole = 1, kFirst, kMiddle, kLast };
 
 // The CRC-32C, masked as in util/crc32c.h.
@@ -28,9 +28,10 @@ uint32_t checksum_of(char type, const std::string& bytes) {
 
 }  // namespace
 
-std::optional<LogFragment> next_fragment(std::istream& file) {
-  const std::streamoff left = kLogBlockBytes - file.tellg() % kLogBlockBytes;
-  if (left < kHeaderBytes) file.ignore(left);
+std::optional<LogFragment> next_fragment(std::istream& file, uint64_t& offset) {
+  const uint64_t left = kLogBlockBytes - offset % kLogBlockBytes;
+  const uint64_t padding = left < kHeaderBytes ? left : 0;
+  file.ignore(static_cast<std::streamsize>(padding));
   std::array<char, kHeaderBytes> header{};
   if (!file.read(header.data(), kHeaderBytes)) return std::nullopt;
   uint32_t sum = 0;
@@ -41,6 +42,7 @@ std::optional<LogFragment> next_fragment(std::istream& file) {
   std::string bytes(le16toh(length), '\0');
   if (!file.read(bytes.data(), std::ssize(bytes)) || checksum_of(type, bytes) != le32toh(sum))
     return std::nullopt;
+  offset += padding + kHeaderBytes + bytes.size();
   return LogFragment{std::move(bytes), type == kWhole || type == kLast};
 }
 

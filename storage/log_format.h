@@ -2,6 +2,7 @@
 // fragments, each with a checksum. A record is one fragment or several.
 #pragma once
 
+#include <cstdint>
 #include <istream>
 #include <optional>
 #include <string>
@@ -13,8 +14,8 @@ struct LogFragment {
   bool ends_record = false;
 };
 
-// Nullopt at the end of the file, and at damage. REQUIRES: `file` is at its beginning, or at the
-// end of a fragment.
-std::optional<LogFragment> next_fragment(std::istream& file);
+// Advances `offset` past it. Nullopt at the end of the file, and at damage.
+// REQUIRES: `file` is at `offset`, which is 0 or the end of a fragment. (tellg() is a system call.)
+std::optional<LogFragment> next_fragment(std::istream& file, uint64_t& offset);
 
 }  // namespace torc::storage

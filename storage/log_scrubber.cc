@@ -99,11 +99,11 @@ bool LogScrubber::read_on(uint64_t bytes) {
     std::ifstream file(path, std::ios::binary);
     for (file.seekg(static_cast<std::streamoff>(offset_)); file && offset_ < size;) {
       if (bytes == 0) return false;
-      if (!next_fragment(file)) {
+      const uint64_t before = offset_;
+      if (!next_fragment(file, offset_)) {
         damaged_ = number;
         return true;
       }
-      const uint64_t before = std::exchange(offset_, static_cast<uint64_t>(file.tellg()));
       bytes -= std::min(bytes, offset_ - before);
     }
   }

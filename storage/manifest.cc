@@ -16,9 +16,9 @@ namespace torc::storage {
 namespace {
 
 // Nullopt at the end of the file, and at damage.
-std::optional<std::string> next_record(std::istream& file) {
+std::optional<std::string> next_record(std::istream& file, uint64_t& offset) {
   std::string record;
-  while (const auto fragment = next_fragment(file)) {
+  while (const auto fragment = next_fragment(file, offset)) {
     record += fragment->bytes;
     if (fragment->ends_record) return record;
   }
@@ -57,7 +57,8 @@ Status check_manifest(const std::filesystem::path& dir) {
   std::ifstream file(path, std::ios::binary);
   uint64_t last_sequence = 0;
   uint64_t log_number = 0;
-  while (const auto record = next_record(file)) {
+  uint64_t offset = 0;
+  while (const auto record = next_record(file, offset)) {
     auto numbers = numbers_of(*record);
     if (numbers.contains(kLastSequence)) {
       if (numbers[kLastSequence] < last_sequence)
