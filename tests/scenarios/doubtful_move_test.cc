@@ -76,6 +76,17 @@ TEST_CASE("doubtful move: force keeps the last copy of what has just moved, and 
   story.check_all(0);
 }
 
+TEST_CASE("doubtful move: one warning of a plan does not hide another") {
+  MoveStory story(ClusterOptions{.nodes = 3, .replication = 1});
+  story.begin(3);
+  story.call(0, node::MigrationRequest{.paused = true});
+  story.crash(2);
+  story.run_for(seconds(60));
+  const auto plan = story.call(0, node::PlanRequest{{.removes = {"n3"}}});
+  CHECK(std::get<node::TextReply>(*plan).text.contains("can delete their last copy"));
+  CHECK(std::get<node::TextReply>(*plan).text.contains("moving is paused"));
+}
+
 TEST_CASE("doubtful move: a copy from before a repair tells that its status is out of date") {
   OldDiskStory story(3);
   story.keep_copy(1);

@@ -119,43 +119,51 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   if (plan_.objection.empty()) plan_.objection = std::move(objection);
   if (plan_.objection.empty()) plan_.objection = clock_objection(context_, steps_, replies);
   const auto runs = [this](NodeId id) { return context_.is_live(id); };
-  // Nobody is in a hurry to have fewer copies; one that leaves may be.
-  std::string& words = steps_.replication ? plan_.objection : plan_.warning;
-  if (words.empty()) words = service_lost(view, *plan_.next, runs);
-  const bool shrinks = steps_.replication && plan_.after.replication < plan_.before.replication;
-  if (shrinks && plan_.objection.empty()) plan_.objection = unsound_disks(context_, replies);
-  const bool may_be_stuck = !steps_.removes.empty() && !steps_.force;
-  const uint32_t stuck = may_be_stuck ? availability_of(view, runs).unavailable : 0;
-  if (plan_.warning.empty() && stuck > 0) {
-    plan_.warning = "the data of " + std::to_string(stuck) +
-                    " partitions cannot move until more of their owners run; if these are lost for "
-                    "good, use --force";
-  }
-  if (plan_.warning.empty()) plan_.warning = receivers_down(*plan_.next, runs);
-  if (moves_without_source(*plan_.next, runs)) {
-    if (!plan_.warning.empty()) plan_.warning += "; ";
-    plan_.warning +=
-        "no owner of some partitions runs: if these had just moved, this change can delete their "
-        "last copy, so first copy the directories of their former owners for torc salvage";
-  }
-  if (plan_.warning.empty() && plan_.moved > 0 &&
-      view.topology().body().parameters().migration_paused()) {
-    plan_.warning = "moving is paused: no data moves until `torc migration --resume`";
-  }
-  if (plan_.warning.empty() && plan_.moved > 0 && !shrinks)
-    plan_.warning = unsound_disks(context_, replies);
-  if (steps_.takes_members_out() && !context_.is_time_sure) {
-    plan_.warning += plan_.warning.empty() ? "" : "; ";
-    plan_.warning +=
-        "no majority has confirmed the time, and keys will expire by the clocks of those that "
-        "stay: check them first";
-  }
+  // Nobody is in a hurry to have fewer copies; for one that leaves, these two are only warnings.
+  if (steps_.replication && plan_.objection.empty())
+    plan_.objection = service_lost(view, *plan_.next, runs);
+  if (has_fewer_copies() && plan_.objection.empty())
+    plan_.objection = unsound_disks(context_, replies);
+  add_warnings(replies);
   if (!plan_.objection.empty()) {
     context_.env.answer(client_, TextReply{plan_json(plan_, "")});
     return true;
   }
   id_ = shelf_.add(steps_.to_message(), plan_.pin, cookie);
   return false;
+}
+
+bool PlanOperation::has_fewer_copies() const {
+  return steps_.replication && plan_.after.replication < plan_.before.replication;
+}
+
+void PlanOperation::add_warnings(const StatusOperation::Replies& replies) {
+  const ClusterView& view = *context_.view;
+  const auto runs = [this](NodeId id) { return context_.is_live(id); };
+  const auto warn = [this](const std::string& words) {
+    if (!words.empty()) plan_.warning += (plan_.warning.empty() ? "" : "; ") + words;
+  };
+  if (!steps_.replication) warn(service_lost(view, *plan_.next, runs));
+  const bool may_be_stuck = !steps_.removes.empty() && !steps_.force;
+  if (const uint32_t stuck = may_be_stuck ? availability_of(view, runs).unavailable : 0) {
+    warn("the data of " + std::to_string(stuck) +
+         " partitions cannot move until more of their owners run; if these are lost for good, use "
+         "--force");
+  }
+  warn(receivers_down(*plan_.next, runs));
+  if (moves_without_source(*plan_.next, runs)) {
+    warn(
+        "no owner of some partitions runs: if these had just moved, this change can delete their "
+        "last copy, so first copy the directories of their former owners for torc salvage");
+  }
+  if (plan_.moved > 0 && view.topology().body().parameters().migration_paused())
+    warn("moving is paused: no data moves until `torc migration --resume`");
+  if (plan_.moved > 0 && !has_fewer_copies()) warn(unsound_disks(context_, replies));
+  if (steps_.takes_members_out() && !context_.is_time_sure) {
+    warn(
+        "no majority has confirmed the time, and keys will expire by the clocks of those that "
+        "stay: check them first");
+  }
 }
 
 void PlanOperation::on_stored(const Status& status) {

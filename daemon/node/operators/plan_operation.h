@@ -30,6 +30,10 @@ class PlanOperation {
   void on_deadline();
 
  private:
+  bool has_fewer_copies() const;
+  // All that apply.
+  void add_warnings(const StatusOperation::Replies& replies);
+
   NodeContext& context_;
   PlanShelf& shelf_;
   const RequestId client_;
