@@ -38,7 +38,7 @@ inline constexpr const char* kNoClocksWords =
 
 class ClockWatch final : public Part {
  public:
-  static constexpr int64_t kLeadMsMax = 10'000;
+  static constexpr int64_t kLeadMsMax = WallJumps::kJumpMs;
   static constexpr Duration kInterval = std::chrono::seconds(1);
   // Older samples do not count.
   static constexpr Duration kSampleAgeMax = std::chrono::seconds(30);

@@ -59,6 +59,7 @@ std::string DiskDoubt::alarm_words() const {
   const bool are_two = context_.view->topology().body().members_size() == 2;
   // The other one has all the data, and only lacks a majority.
   const bool is_pair = are_two && has_spare_copies(*context_.view, context_.self, can_give);
+  const bool has_other_owners = has_spare_copies(*context_.view, context_.self);
   const std::string name = context_.name_of(context_.self);
   std::string words;
   if (!lost_.empty() && lacks_epoch()) {
@@ -70,7 +71,7 @@ std::string DiskDoubt::alarm_words() const {
             name +
             " --force, and let it join with an empty directory; keep this one until the data "
             "has moved and torc check passes";
-  } else if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self)) {
+  } else if (!lost_.empty() && !has_other_owners) {
     words = lost_ + "; no other members have all of its data: " +
             (context_.skips_damage
                  ? "to keep the rest, let a daemon join; this alarm then says how to go on"
@@ -104,8 +105,7 @@ std::string DiskDoubt::alarm_words() const {
   const bool waits = is_damaged() && comparison_ == Comparison::kNone && !is_pair;
   if (is_confirmed_ && !waits) return words;
   words += ", or: torc accept-loss " + name;
-  if (!lost_.empty() && !has_spare_copies(*context_.view, context_.self) &&
-      !context_.view->has_one_member()) {
+  if (!lost_.empty() && !has_other_owners && !context_.view->has_one_member()) {
     words +=
         " (if data has just moved here, first copy the directory of its former owner for torc "
         "salvage)";
@@ -115,7 +115,7 @@ std::string DiskDoubt::alarm_words() const {
     return (asker != askers_.end() && context_.now.at - asker->second.at < kFresh) ||
            (answers_.contains(member) && answers_.at(member).skips_damage);
   };
-  if (waits && has_spare_copies(*context_.view, context_.self) &&
+  if (waits && has_other_owners &&
       !has_spare_copy(*context_.view, context_.self, std::not_fn(is_damaged_too))) {
     words +=
         " (all other owners have lost data, too: keys that only this store can read may then be "

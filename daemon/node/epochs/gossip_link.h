@@ -37,8 +37,8 @@ class GossipLink final : public membership::GossipEnv {
   Instant next_deadline() const;
   // Whether a member was found alive or dead since the last call.
   bool take_liveness_changed() { return std::exchange(liveness_changed_, false); }
-  // The members that gossip has placed at another address since the last call.
   bool has_moved() const { return !moved_.empty(); }
+  // The members that gossip has placed at another address since the last call.
   std::vector<NodeId> take_moved() { return std::exchange(moved_, {}); }
   // Fills in the metrics about members.
   void count_members(NodeMetrics& metrics) const;

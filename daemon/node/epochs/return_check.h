@@ -46,6 +46,7 @@ class ReturnCheck final : public Part {
   // Keeps such a message. Once released it passes all checks again: its start may no longer count.
   void hold(const pb::Envelope& message);
   bool has_released() const { return !held_.empty() && !is_holding(); }
+  // REQUIRES: has_released().
   std::vector<pb::Envelope> take_released();
 
   void on_question(const pb::Envelope& message);
