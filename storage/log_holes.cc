@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "storage/log_stamp.h"
+
 namespace torc::storage {
 namespace {
 
@@ -38,12 +40,21 @@ rocksdb::WalFilter::WalProcessingOption LogHoles::LogRecordFound(unsigned long l
 }
 
 rocksdb::WalFilter::WalProcessingOption LogEnd::LogRecordFound(unsigned long long /*log*/,
-                                                               const std::string& /*file*/,
+                                                               const std::string& file,
                                                                const rocksdb::WriteBatch& batch,
                                                                rocksdb::WriteBatch* /*new_batch*/,
                                                                bool* /*batch_changed*/) {
   next_ = std::max(next_, number_of(batch) + batch.Count());
+  logs_.try_emplace(std::string(log_stamp_in(batch)), file);
   return WalProcessingOption::kIgnoreCurrentRecord;
+}
+
+std::optional<std::string> LogEnd::log_of_another(const rocksdb::DB& db) const {
+  const std::string own = log_stamp_of(db);
+  for (const auto& [stamp, log] : logs_) {
+    if (!stamp.empty() && stamp != own) return log;
+  }
+  return std::nullopt;
 }
 
 }  // namespace torc::storage

@@ -3,10 +3,12 @@
 // replays what follows. Used by RocksEngine while it opens a store.
 #pragma once
 
+#include <rocksdb/db.h>
 #include <rocksdb/wal_filter.h>
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 namespace torc::storage {
@@ -36,7 +38,7 @@ class LogHoles final : public rocksdb::WalFilter {
   uint64_t next_ = 0;  // the number that the next record begins with; 0: any
 };
 
-// Finds the number at which the logs end, and has nothing replayed.
+// Finds the number at which the logs end, and whose they are. Has nothing replayed.
 class LogEnd final : public rocksdb::WalFilter {
  public:
   const char* Name() const override { return "torc.LogEnd"; }
@@ -45,9 +47,12 @@ class LogEnd final : public rocksdb::WalFilter {
                                      rocksdb::WriteBatch* new_batch, bool* batch_changed) override;
   // Of the last write; 0: the logs hold none.
   uint64_t number() const { return next_ - 1; }
+  // The path of a log with a record that another store has written.
+  std::optional<std::string> log_of_another(const rocksdb::DB& db) const;
 
  private:
   uint64_t next_ = 1;
+  std::map<std::string, std::string> logs_;  // by stamp: the first that has it
 };
 
 }  // namespace torc::storage

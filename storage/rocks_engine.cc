@@ -14,6 +14,7 @@
 #include "storage/data_dir.h"
 #include "storage/log_holes.h"
 #include "storage/log_scrubber.h"
+#include "storage/log_stamp.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_status.h"
 #include "storage/space_reclaimer.h"
@@ -32,20 +33,6 @@ constexpr size_t kLargeBatchBytes = 1 << 20;
 
 std::string_view view(const rocksdb::Slice& bytes) {
   return {bytes.data(), bytes.size()};
-}
-
-// With `damage` taking down what it finds. Opens with damaged tables, never with a damaged log.
-rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
-                        const std::shared_ptr<TableDamage>& damage,
-                        const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db) {
-  options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
-  options.listeners.push_back(jobs);
-  rocksdb::Status opened = open_or_clean_up(options, dir, db);
-  if (!opened.IsCorruption() || !are_logs_whole(dir, options)) return opened;
-  damage->note(from_rocks(opened).message());
-  options.paranoid_checks = false;  // damaged logs would not be noticed either
-  holes.stop_at_damage();
-  return open_or_clean_up(options, dir, db);
 }
 
 class RocksSnapshot : public Snapshot {
@@ -92,6 +79,7 @@ struct RocksEngine::Impl {
   std::shared_ptr<BackgroundJobs> jobs;
   std::once_flag first_write;
   LogScrubber logs{*db};
+  const std::string log_stamp = log_stamp_of(*db);
   SyncedMark mark;
   const size_t memtable_bytes;
   // RocksDB finds a record by twenty reads of memory, one after the other; this one by two.
@@ -117,6 +105,11 @@ struct RocksEngine::Impl {
     db->Flush(options);  // what fails here fails the next write
   }
 
+  rocksdb::WriteBatch new_batch(size_t bytes = 0) const {
+    rocksdb::WriteBatch batch(bytes);
+    batch.PutLogData(log_stamp);
+    return batch;
+  }
   Status write(rocksdb::WriteBatch& batch, bool sync) {
     std::call_once(first_write, [this] { damage->wait_for_writes(*db); });
     if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables();
@@ -184,6 +177,8 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const auto lost = fs::exists(fs::path(dir) / "CURRENT", error)
                         ? find_lost_writes(dir, options, synced)
                         : std::nullopt;
+  if (lost && lost->is_log_foreign)
+    return std::unexpected(Status(StatusCode::kInvalidArgument, lost->words));
   if (lost && (lost->are_in_tables || (loss != LogLoss::kGiveUp && fs::exists(mark_path, error)))) {
     const std::string way =
         lost->are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
@@ -294,7 +289,7 @@ Status RocksEngine::write(std::span<const Mutation> mutations, bool sync) {
     bytes +=
         kBytesPerMutation + mutation.key.size() + (mutation.value ? mutation.value->size() : 0);
   }
-  rocksdb::WriteBatch batch(bytes);
+  rocksdb::WriteBatch batch = impl_->new_batch(bytes);
   for (const Mutation& mutation : mutations) {
     const rocksdb::Status added =
         mutation.value ? batch.Put(mutation.key, *mutation.value) : batch.Delete(mutation.key);
@@ -345,7 +340,7 @@ std::vector<std::string> RocksEngine::keys_in_gap(std::string_view begin, std::s
 Status RocksEngine::delete_range(std::string_view begin, std::string_view end, bool sync) {
   assert(!end.empty());
   if (begin >= end) return {};
-  rocksdb::WriteBatch batch;
+  rocksdb::WriteBatch batch = impl_->new_batch();
   const rocksdb::Status added = batch.DeleteRange(begin, end);
   if (!added.ok()) return from_rocks(added);
   const Status written = impl_->write(batch, sync);

@@ -98,6 +98,7 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   // everything after it. A damaged length near the end looks like a torn tail; the synced mark
   // detects it.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  options.write_dbid_to_manifest = true;  // for log_stamp.h; the file IDENTITY has no checksum
   options.paranoid_checks = true;
 
   // One thread writes, in batches that are synced: machinery for many writers would only cost.

@@ -8,11 +8,15 @@
 #include <limits>
 #include <memory>
 
+#include "storage/background_jobs.h"
 #include "storage/data_dir.h"
+#include "storage/engine.h"
 #include "storage/log_holes.h"
 #include "storage/manifest.h"
+#include "storage/rocks_status.h"
 #include "storage/store_files.h"
 #include "storage/synced_mark.h"
+#include "storage/table_damage.h"
 
 namespace torc::storage {
 namespace {
@@ -48,7 +52,10 @@ std::string link_manifest(const fs::path& dir, const fs::path& trial) {
   fs::create_directory(trial, error);
   if (!error) fs::copy_file(dir / "CURRENT", trial / "CURRENT", error);
   if (!error) fs::create_hard_link(dir / name, trial / name, error);
-  return error ? std::string() : name;
+  if (error) return {};
+  // Older versions and ldb write manifests without the id of the store.
+  fs::copy_file(dir / "IDENTITY", trial / "IDENTITY", error);
+  return name;
 }
 
 // `db` has replayed no log: it ends where the tables end that its manifest lists.
@@ -79,8 +86,8 @@ struct ReplayedTables : rocksdb::EventListener {
   std::vector<std::string> paths;
 };
 
-}  // namespace
-
+// As rocksdb::DB::Open. If that fails, it deletes the tables that it has made of the logs so far:
+// each attempt would leave more of them, and `ldb repair` fails on two with the same writes.
 rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& dir,
                                  rocksdb::DB*& db) {
   const auto tables = std::make_shared<ReplayedTables>();
@@ -94,6 +101,8 @@ rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& di
   return opened;
 }
 
+// Whether the logs of a store that does not open can be replayed whole, so that the damage must be
+// in a table. Tries it in a store of its own, below `dir`.
 bool are_logs_whole(const std::string& dir, rocksdb::Options options) {
   const fs::path trial = fs::path(dir) / "log-trial";
   std::error_code error;
@@ -107,6 +116,29 @@ bool are_logs_whole(const std::string& dir, rocksdb::Options options) {
   const bool whole = replay(dir, trial, options);
   fs::remove_all(trial, error);
   return whole;
+}
+
+LostWrites foreign_log(const std::string& dir, const fs::path& log, const std::string& manifest) {
+  return {.words = "data directory " + dir + " holds files of two stores: " +
+                   log.filename().string() + " does not belong to " + manifest +
+                   ". Move out what was copied here, and put back what it replaced. " +
+                   std::string(kDamageAdvice),
+          .is_log_foreign = true};
+}
+
+}  // namespace
+
+rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
+                        const std::shared_ptr<TableDamage>& damage,
+                        const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db) {
+  options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
+  options.listeners.push_back(jobs);
+  rocksdb::Status opened = open_or_clean_up(options, dir, db);
+  if (!opened.IsCorruption() || !are_logs_whole(dir, options)) return opened;
+  damage->note(from_rocks(opened).message());
+  options.paranoid_checks = false;  // damaged logs would not be noticed either
+  holes.stop_at_damage();
+  return open_or_clean_up(options, dir, db);
 }
 
 std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Options options,
@@ -133,7 +165,10 @@ std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Opti
              rocksdb::DB::OpenForReadOnly(reading, trial, &opened).ok()) {
     const std::unique_ptr<rocksdb::DB> db(opened);
     const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
-    if (bool has_unlisted = false; has_lost_writes(dir, *db, has_unlisted)) {
+    // `ldb repair` begins with a manifest that has a new id.
+    if (const auto log = log_end.log_of_another(*db); log && manifest != kFirstManifest) {
+      lost = foreign_log(dir, *log, manifest);
+    } else if (bool has_unlisted = false; has_lost_writes(dir, *db, has_unlisted)) {
       const char* const why =
           manifest == kFirstManifest
               ? " does not list all tables: ldb repair has failed, or was cut off"

@@ -5,19 +5,20 @@
 #include <rocksdb/options.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
 namespace torc::storage {
 
-// As rocksdb::DB::Open. If that fails, it deletes the tables that it has made of the logs so far:
-// each attempt would leave more of them, and `ldb repair` fails on two with the same writes.
-rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& dir,
-                                 rocksdb::DB*& db);
+class BackgroundJobs;
+class LogHoles;
+class TableDamage;
 
-// Whether the logs of a store that does not open can be replayed whole, so that the damage must be
-// in a table. Tries it in a store of its own, below `dir`.
-bool are_logs_whole(const std::string& dir, rocksdb::Options options);
+// With `damage` taking down what it finds. Opens with damaged tables, never with a damaged log.
+rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
+                        const std::shared_ptr<TableDamage>& damage,
+                        const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db);
 
 // RocksDB takes a manifest that has lost its end for one whose last entry was torn by a crash. It
 // would open without the newest tables, and delete them. Nor does it miss the oldest log. This says
@@ -25,7 +26,8 @@ bool are_logs_whole(const std::string& dir, rocksdb::Options options);
 // would be deleted. Nullopt when the logs begin where the listed tables end, and reach `synced`.
 struct LostWrites {
   std::string words;
-  bool are_in_tables = false;  // that the manifest does not list: opening would delete them
+  bool are_in_tables = false;   // that the manifest does not list: opening would delete them
+  bool is_log_foreign = false;  // opening would replay the writes of another store
 };
 inline constexpr const char* kRepairAdvice =
     ". Or repair the store with ldb, as docs/OPERATIONS.md says";
