@@ -26,6 +26,7 @@
 #include "daemon/shell/memory_plan.h"
 #include "daemon/shell/recent_log.h"
 #include "daemon/shell/socket_address.h"
+#include "daemon/shell/stop_signals.h"
 #include "storage/batch_executor.h"
 #include "storage/checkpoint_reader.h"
 #include "storage/data_dir.h"
@@ -181,9 +182,8 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
   spdlog::info("listens: clients {}, peers {}, http {}", config.client.to_string(),
                config.peer.to_string(), config.http.to_string());
   const node::ExitCode code = (*loop)->run();
-  const bool is_replaced = code == node::ExitCode::kReplaced;
-  if (is_replaced || code == node::ExitCode::kDataLost) {
-    return {kFailed, (*loop)->stop_reason(), true, is_replaced};
+  if ((*loop)->is_store_lost()) {
+    return {kFailed, (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};
   }
   loop->reset();  // its threads may log until they have ended
   spdlog::info("stopped with exit code {}", static_cast<int>(code));
@@ -377,6 +377,7 @@ int main(int argc, char** argv) {
   // A closed pipe or terminal must not end the daemon.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGHUP, SIG_IGN);
+  torc::shell::exit_at_stop_signals();
   const auto config = torc::parse(argc, argv, torc::this_machine());
   if (!config) {
     const torc::ConfigError& error = config.error();

@@ -8,6 +8,7 @@
 #include <cstdlib>
 
 #include "daemon/node/base/key_hash.h"
+#include "daemon/shell/stop_signals.h"
 #include "storage/data_dir.h"
 
 namespace torc::shell {
@@ -88,7 +89,8 @@ EventLoop::~EventLoop() {
   ticker_.reset();
   sigterm_.reset();
   sigint_.reset();
-  uv_run(&loop_, UV_RUN_DEFAULT);  // lets go of every handle
+  if (is_store_lost()) exit_at_stop_signals();  // libuv has restored the default action
+  uv_run(&loop_, UV_RUN_DEFAULT);               // lets go of every handle
   uv_loop_close(&loop_);
 }
 
@@ -245,6 +247,7 @@ void EventLoop::on_timer() {
 }
 
 void EventLoop::on_signal(int number) {
+  if (is_store_lost()) exit_code_ = node::ExitCode::kStopped;  // the next start repairs it
   if (!running_) return;
   node_->shutdown(now());
   stop(node::ExitCode::kStopped, number == SIGTERM ? "SIGTERM" : "SIGINT");
@@ -348,6 +351,7 @@ void EventLoop::end_when_drained() {
   peers_->stop_listening();
   clients_->stop_listening();
   if (peers_->is_drained() || uv_now(&loop_) - *stopping_since_ms_ >= kDrainMsMax) {
+    if (is_store_lost()) exit_at_stop_signals();  // earlier ones are read in this last turn
     uv_stop(&loop_);
     return;
   }

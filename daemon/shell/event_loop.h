@@ -67,6 +67,10 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   node::ExitCode run();
   // Why the Node stopped the daemon, in words.
   const std::string& stop_reason() const { return stop_reason_; }
+  // It has stopped so that the process can go on with an empty store.
+  bool is_store_lost() const {
+    return exit_code_ == node::ExitCode::kDataLost || exit_code_ == node::ExitCode::kReplaced;
+  }
 
  private:
   explicit EventLoop(EventLoopConfig config);
