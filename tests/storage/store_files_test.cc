@@ -67,7 +67,8 @@ TEST_CASE("rocks: a manifest that was cut beside an empty log costs no table") {
   REQUIRE((*RocksEngine::open(dir.data()))->write(std::vector<Mutation>{{"k", "v"}}, true).ok());
   REQUIRE(RocksEngine::open(dir.data()));  // turns the log into a table
   for (const auto& file : fs::directory_iterator(dir.data())) {
-    if (file.path().filename().string().starts_with("MANIFEST")) fs::resize_file(file, 70);
+    // Within the record that lists the table.
+    if (file.path().filename().string().starts_with("MANIFEST")) fs::resize_file(file, 116);
   }
   SUBCASE("with its file SYNCED") {}
   SUBCASE("without it") {
