@@ -149,6 +149,8 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
     added.small_bytes = added.request_bytes + record_bytes;
     added.shared_bytes = std::max(added.small_bytes, record_bytes == 0 ? 0 : kSharedRecordBytesMin);
     small_bytes_ += added.small_bytes;
+  } else {
+    added.shared_bytes = added.request_bytes / 2;  // enough to fill the widest line of node::Turns
   }
   if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request))
     added.request_bytes += atomic->key_copy_bytes();

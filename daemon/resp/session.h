@@ -47,8 +47,8 @@ class SessionEnv {
   virtual void submit(node::RequestId id, node::Request request) = 0;
   // Whether the session may hold so many bytes more than it needs to go on.
   virtual bool has_room_to_hold(size_t /*bytes*/) const { return true; }
-  // Its small requests that are submitted and have no reply now measure so much, with a guess of
-  // the records that they send.
+  // Its requests that are submitted and have no reply now measure so much: small ones with a guess
+  // of the records that they send, large ones by half.
   virtual void on_submitted_bytes(size_t /*bytes*/) {}
   // No further command begins while this is true. It must be false while no request runs.
   virtual bool has_had_its_share() const { return false; }

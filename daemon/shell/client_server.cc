@@ -180,7 +180,7 @@ void ClientServer::on_client_command(node::RequestId id, node::Request request) 
 // Only by what this thread changes: a session and its connection must get the same answer.
 bool ClientServer::is_crowded(size_t running, size_t submitted_bytes) const {
   const size_t if_all_alike = submitted_bytes * submitters_;
-  if (std::min(submitted_bytes_, if_all_alike) * servers_ >= limits_.small_bytes_crowded)
+  if (std::min(submitted_bytes_, if_all_alike) * servers_ >= limits_.request_bytes_crowded)
     return true;
   const auto are_many = [this](size_t requests) {
     return requests >= limits_.running_crowded ||

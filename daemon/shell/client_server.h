@@ -36,7 +36,7 @@ struct ClientLimits {
   // Or so many that their replies, judged by the last ones, would fill the queues of the peers.
   size_t reply_bytes_crowded = 8 << 20;
   // Likewise what they send to the peers, as in resp::SessionEnv::on_submitted_bytes.
-  size_t small_bytes_crowded = 8 << 20;
+  size_t request_bytes_crowded = 8 << 20;
   size_t held_bytes_max = size_t{1} << 30;  // of all clients; beyond it the largest is closed
   // Beyond this, clients are closed that have stalled for `unsent_ms_max`, as in
   // ClientConnection::stalled_since_ms().

@@ -60,10 +60,10 @@ Client AtomicDesk::first_client_of(const Queue& queue) const {
 void AtomicDesk::on_hang_up(uint32_t connection) {
   if (running_ == 0 || hung_up_.size() >= kHungUpMax) hung_up_.clear();
   hung_up_.insert(connection);
-  for (const Queues::Id id : turns_.hang_up(connection)) {
+  turns_.hang_up(connection, [this](Queues::Id id) {
     const Queue& queue = *queues_.find(id);
     turns_.share(queue.line_bytes, queue.place, first_client_of(queue));
-  }
+  });
 }
 
 void AtomicDesk::fill_bundle(Queue& queue) {

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "daemon/node/base/fair_queue.h"
 
@@ -46,7 +45,7 @@ class Turns {
     return line_of(bytes).waiting.round_for(client);
   }
   // Never 0. REQUIRES: not is_free(bytes).
-  Place wait(size_t bytes, Waiter waiter, Client client = 0) {
+  Place wait(size_t bytes, Waiter waiter, Client client) {
     line_of(bytes).waiting.push(++last_place_, {bytes, std::move(waiter)}, client);
     return last_place_;
   }
@@ -54,14 +53,12 @@ class Turns {
   void share(size_t bytes, Place place, Client client) {
     line_of(bytes).waiting.share(place, client);
   }
-  // Returns those that have waited for this connection.
-  std::vector<Waiter> hang_up(uint32_t connection) {
-    std::vector<Waiter> waiters;
+  // Calls `visit` with each that has waited for this connection. It must take none out of its line.
+  void hang_up(uint32_t connection, const auto& visit) {
     for (Line& line : lines_) {
       for (const Place place : line.waiting.hang_up(connection))
-        waiters.push_back(line.waiting.at(place).waiter);
+        visit(line.waiting.at(place).waiter);
     }
-    return waiters;
   }
   // Takes the first of the line for this size, whether there is room for it or not.
   std::optional<Waiter> take_first(size_t bytes) {

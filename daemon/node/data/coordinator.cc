@@ -84,7 +84,7 @@ void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   }
   held_.add(bytes);
   key_bytes_ += entry.key_bytes;
-  writes_.wait(turn, {id, std::move(request), std::move(entry)});
+  writes_.wait(turn, {id, std::move(request), std::move(entry)}, connection_of(id));
 }
 
 void Coordinator::run_write(RequestId id, Write request, OperationEntry entry) {

@@ -149,6 +149,7 @@ void Coordinator::on_hang_up(uint32_t connection) {
   // No client waits for a heal.
   constexpr size_t kClientLines = kSizeClasses * std::to_underlying(Purpose::kHeal);
   for (Line& line : std::span(lines_).first<kClientLines>()) line.slots.hang_up(connection);
+  writes_.hang_up(connection, [](const Waiting&) {});
 }
 
 size_t Coordinator::room_awaited() {

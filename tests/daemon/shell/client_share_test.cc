@@ -11,7 +11,7 @@ namespace {
 
 // It has room for eight commands that send a record of unknown size, and answers none.
 struct TightDaemon : Daemon {
-  TightDaemon() : Daemon({.small_bytes_crowded = 8 * node::kSmallBytesMax}) { answering = false; }
+  TightDaemon() : Daemon({.request_bytes_crowded = 8 * node::kSmallBytesMax}) { answering = false; }
 
   // How many of 50 such commands begin, on so many keys.
   size_t begun(Client& client, const std::string& command, int keys = 50) {
@@ -38,6 +38,23 @@ TEST_CASE("client share: pipelines that write whole records share a limit, and l
   CHECK(daemon.begun(light, "SET") == 50);
   daemon.answer_all(150);
   CHECK(daemon.begun(late, "APPEND") == 8);
+}
+
+TEST_CASE("client share: pipelines of large writes share it, too") {
+  Daemon daemon({.request_bytes_crowded = 100'000});
+  daemon.answering = false;
+  Client first(daemon), second(daemon);
+  for (Client* const client : {&first, &second}) {
+    const size_t begun = client == &first ? 4 : 6;  // of both
+    for (int i = 0; i < 5; ++i)
+      client->write("*3\r\n$3\r\nSET\r\n$1\r\n" + std::to_string(i) + "\r\n$50000\r\n" +
+                    std::string(50'000, 'v') + "\r\n");
+    int turns = 0;
+    REQUIRE(daemon.run_until([&] { return daemon.waiting() >= begun && ++turns == 50; }));
+    CHECK(daemon.waiting() == begun);
+  }
+  daemon.answering = true;
+  CHECK(daemon.run_until([&] { return daemon.server->stats().commands == 10; }));
 }
 
 TEST_CASE("client share: commands that wait in their pipeline take nothing from others") {

@@ -106,6 +106,33 @@ TEST_CASE("large write: waits only for those of about its size") {
   }
 }
 
+TEST_CASE("large write: does not wait for the whole burst of other clients") {
+  DataEnv env;
+  const std::string value(9 << 20, 'v');  // one runs at a time
+  bool reconnects = false;
+  SUBCASE("on one connection") {}
+  SUBCASE("on connections that they have closed") {
+    reconnects = true;
+  }
+  for (uint32_t i = 1; i <= 6; ++i) {
+    PutRequest put;
+    put.key = std::to_string(i);
+    put.value = value;
+    env.coordinator->on_put(first_request_of(reconnects ? i : 1) + i, std::move(put));
+    if (reconnects) env.coordinator->on_hang_up(i);
+  }
+  const RequestId own = env.put("k", value);
+  for (int turn = 0; turn < 3; ++turn) {
+    CHECK_FALSE(env.answered(own));
+    env.run_storage();
+    for (const DataEnv::Sent& sent : std::exchange(env.sent, {})) {
+      if (sent.to == peer_of(2)) env.reply_merge(2, sent.message.merge().operation());
+    }
+    env.coordinator->follow_up();
+  }
+  CHECK(env.answered(own));
+}
+
 TEST_CASE("large write: when one times out, those that wait for it are answered, too") {
   DataEnv env;
   const std::string value(9 << 20, 'v');
