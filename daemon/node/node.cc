@@ -87,7 +87,7 @@ void Node::Impl::on_state_ready() {
   } else if (config_.bootstrap) {
     bootstrap(context_, keeper_);
   } else {
-    joiner_.start();
+    joiner_.start(state_.addresses());
   }
 }
 

@@ -95,6 +95,40 @@ TEST_CASE("address: a newcomer whose only contact has died is found by the other
   story.settle();
 }
 
+TEST_CASE("address: a newcomer that waits, and is restarted, still knows the other members") {
+  Story story(4);
+  for (size_t i = 0; i < 3; ++i) story.start(i);
+  story.run_for(seconds(20));
+  for (const size_t i : {1, 2}) story.crash(i);
+  story.node(3).set_join({story.node(0).peer()});
+  story.start(3);  // n1 tells it of the others, but has no majority
+  story.run_for(seconds(2));
+  for (const size_t i : {0, 3}) story.crash(i);
+  for (const size_t i : {1, 2, 3}) story.start(i);
+  CHECK(story.run_until([&] { return story.node(3).metrics().epoch > 0; }, seconds(60)));
+}
+
+TEST_CASE("address: a member that has missed a join does not refuse that member's replacement") {
+  for (const char* const repairs : {"", "its store is lost"}) {
+    CAPTURE(repairs);
+    Story story(4);
+    for (size_t i = 0; i < 3; ++i) story.start(i);
+    story.run_for(seconds(20));
+    story.crash(2);
+    story.start(3);
+    REQUIRE(story.run_until([&] { return story.node(3).metrics().has_its_data; }, seconds(90)));
+    story.run_for(seconds(20));
+    for (const size_t i : {0, 1, 3}) story.crash(i);
+    story.set_up_anew(3, true, repairs);
+    for (const size_t i : {2, 3}) story.start(i);
+    story.run_for(seconds(30));
+    REQUIRE(story.node(3).running());
+    for (const size_t i : {0, 1}) story.start(i);
+    story.settle();
+    CHECK(story.node(3).running());
+  }
+}
+
 TEST_CASE(
     "address: a member that was stopped, and is back on a disk that knows nobody, is called") {
   Story story(ClusterOptions{.seed = 1, .nodes = 3, .spares = 1});

@@ -47,7 +47,7 @@ class DurableState final : public Part {
   uint64_t ready_transition() const { return ready_transition_; }
   // What AgreementLink stored; empty if nothing.
   const std::string& agreement() const { return agreement_; }
-  // Likewise of the AddressBook.
+  // Likewise of the AddressBook, or of the Joiner.
   const std::string& addresses() const { return addresses_; }
   // Nullopt when this daemon is not a member yet.
   const std::optional<pb::TopologyRecord>& topology() const { return topology_; }

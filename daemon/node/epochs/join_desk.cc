@@ -79,10 +79,12 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
                                 ? "--name " + renamed->name() + " to replace that member"
                             : message.join().former_id() != 0 ? "--join to be a member again"
                                                               : "without --replace to join";
+    const std::string words = "no member is called '" + newcomer.name() +
+                              "': start with an empty data directory and " + how;
+    if (!may_have_missed(former)) return refuse(to, newcomer, words, JoinRefused::FOR_GOOD);
     return refuse(to, newcomer,
-                  "no member is called '" + newcomer.name() +
-                      "': start with an empty data directory and " + how,
-                  JoinRefused::FOR_GOOD);
+                  context_.config.name + " may have missed an epoch; if it has not, " + words,
+                  JoinRefused::WAIT);
   }
 
   if (is_superseded(message.join())) {
@@ -144,6 +146,15 @@ EpochChange JoinDesk::change() const {
     if (address != address_of(member)) change.moved.emplace(NodeId{member.id()}, address);
   }
   return change;
+}
+
+bool JoinDesk::may_have_missed(NodeId member) const {
+  const membership::Topology& topology = context_.view->topology();
+  if (member) return topology.find(member) == nullptr && topology.find_removed(member) == nullptr;
+  const auto voters = membership::voters(topology);
+  const auto up =
+      std::ranges::count_if(voters, [this](NodeId id) { return context_.may_live(id); });
+  return context_.is_doubtful || 2 * up <= std::ssize(voters);
 }
 
 bool JoinDesk::is_superseded(const pb::JoinRequest& join) const {

@@ -51,6 +51,8 @@ class JoinDesk {
   void on_window_over() { window_timer_ = 0; }
 
  private:
+  // Whether this member may have joined in an epoch that is not known here. Zero: any member.
+  bool may_have_missed(NodeId member) const;
   // A daemon that has lost its store asks for a place that has long been another's.
   bool is_superseded(const pb::JoinRequest& join) const;
   bool is_waiting(NodeId newcomer) const;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "daemon/node/base/text.h"
+#include "daemon/node/epochs/address_book.h"
 #include "daemon/node/epochs/bootstrap.h"
 #include "daemon/node/epochs/join_check.h"
 
@@ -12,14 +13,34 @@ namespace torc::node {
 
 constexpr size_t kRefusalBytesMax = 500;
 
-void Joiner::start() {
+void Joiner::start(const std::string& stored) {
   std::string wrong = check_newcomer(self_as_member(context_));
   std::ranges::remove_copy(context_.config.join, std::back_inserter(seeds_), context_.config.peer);
   if (seeds_.empty()) wrong = "--join names only this daemon itself";
   if (!wrong.empty()) return context_.env.stop(ExitCode::kRefused, "cannot join: " + wrong);
   // The addresses that it knows may be those of another cluster by now.
   if (context_.config.former_cluster != 0) context_.env.set_cluster(context_.config.former_cluster);
+  pb::Addresses book;
+  book.ParseFromString(stored);
+  // Other addresses in --join may mean another cluster.
+  if (std::ranges::equal(book.given(), context_.config.join, {}, {}, &Address::to_bytes)) {
+    for (const std::string& seed : book.seeds()) learn(Address::from_bytes(seed));
+  }
+  seeds_kept_ = seeds_.size();
   ask();
+}
+
+void Joiner::store_seeds() {
+  pb::Addresses book;
+  for (const Address& given : context_.config.join) book.add_given(given.to_bytes());
+  for (const Address& seed : seeds_) book.add_seeds(seed.to_bytes());
+  seeds_kept_ = seeds_.size();
+  context_.submit(
+      *this, 0, storage::WriteMeta{{{std::string(AddressBook::kName), book.SerializeAsString()}}});
+}
+
+void Joiner::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
+  if (!result.status.ok()) seeds_kept_ = 0;
 }
 
 void Joiner::ask() {
@@ -59,6 +80,8 @@ void Joiner::request(const Address& member) {
 }
 
 void Joiner::on_deadline(uint64_t /*cookie*/) {
+  // A former member has its seeds in pb::Place.
+  if (seeds_.size() > seeds_kept_ && context_.config.former_cluster == 0) store_seeds();
   ask();
 }
 

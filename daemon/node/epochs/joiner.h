@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "daemon/node/base/context.h"
@@ -15,8 +16,9 @@ namespace torc::node {
 class Joiner final : public Part {
  public:
   static constexpr Duration kAskInterval = std::chrono::milliseconds(500);
-  static constexpr uint32_t kAsksPerLogLine = 20;  // about ten seconds
-  static constexpr size_t kSeedsMax = 64;          // more are not learnt
+  // About ten seconds. A prime, so that the lines do not always tell of the same seed.
+  static constexpr uint32_t kAsksPerLogLine = 19;
+  static constexpr size_t kSeedsMax = 64;  // more are not learnt
   // Members call their seeds more often than this while they miss another one.
   static constexpr Duration kCallerKeptMax = std::chrono::minutes(1);
   // An obstacle that does not pass within this time ends the attempt. It leaves time to find out
@@ -25,8 +27,8 @@ class Joiner final : public Part {
 
   explicit Joiner(NodeContext& context) : context_(context) {}
 
-  // Stops the daemon if it was given no other daemon to ask.
-  void start();
+  // Stops the daemon if it was given no other daemon to ask. `stored`: DurableState::addresses().
+  void start(const std::string& stored = {});
   void on_refused(const pb::Envelope& message);
   // The sender of a ping for this daemon's id holds an epoch that names it. Any gossip of its
   // former cluster tells where that is, if nobody answers where it was.
@@ -34,15 +36,18 @@ class Joiner final : public Part {
   // One more address to ask.
   void learn(const Address& member);
   void on_deadline(uint64_t cookie) override;
+  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   // This daemon has become a member.
   void finish();
 
  private:
   void ask();
+  void store_seeds();
   void request(const Address& member);
 
   NodeContext& context_;
   std::vector<Address> seeds_;
+  size_t seeds_kept_ = 0;               // so many of them will be known after a restart
   std::map<Address, Instant> callers_;  // of its former cluster, with their last call
   uint64_t cluster_id_ = 0;             // as a member told; 0 until one has answered
   uint32_t asked_ = 0;

@@ -118,9 +118,14 @@ TEST_CASE("joins: who wants to replace a member by the name it has lost is told 
   CHECK(bench.refusal().ends_with("--name n3-00000000 to replace that member"));
   bench.ask_to_join(member(4), true);
   CHECK(bench.refusal().ends_with("without --replace to join"));
-  // A member that was removed, and has lost its store, was given no such option.
-  bench.ask_to_join(member(5), true, {}, id_of(6));
-  CHECK(bench.refusal().ends_with("an empty data directory and --join to be a member again"));
+}
+
+TEST_CASE("joins: a member that has left, and has lost its store, is refused for good") {
+  ProposerBench bench(left(*joined(*founded(), {2}), 2));
+  bench.ask_to_join(member(5), true, {}, id_of(2));
+  CHECK(bench.refusal() ==
+        "no member is called 'n5': start with an empty data directory and --join to be a member "
+        "again");
 }
 
 TEST_CASE("joins: of two that ask for one place, the second does not replace the first") {

@@ -114,6 +114,29 @@ TEST_CASE("joiner: it asks those as well whom it has heard of, and whoever calls
   CHECK(asked == std::set<Address>{peer_of(1), peer_of(2), peer_of(4)});
 }
 
+TEST_CASE("joiner: after a restart it asks those it has heard of, unless --join has changed") {
+  JoinerBench before;
+  before.joiner.start();
+  before.joiner.learn(peer_of(4));
+  before.wait(std::chrono::seconds(4));
+  REQUIRE(before.env.submitted.size() == 1);
+  const auto& [name, stored] =
+      std::get<storage::WriteMeta>(before.env.submitted.front().op).values.at(0);
+
+  JoinerBench bench;
+  std::set<Address> expected{peer_of(1), peer_of(2), peer_of(4)};
+  SUBCASE("the same") {}
+  SUBCASE("changed") {
+    bench.config.join = {peer_of(5)};
+    expected = {peer_of(5)};
+  }
+  bench.joiner.start(stored);
+  bench.wait(std::chrono::seconds(4));
+  std::set<Address> asked;
+  for (const auto& sent : bench.env.take_sent()) asked.insert(sent.to);
+  CHECK(asked == expected);
+}
+
 TEST_CASE("joiner: one that has lost its store asks those who call, if its cluster has moved") {
   JoinerBench bench;
   bench.config.former_cluster = 77;
