@@ -275,6 +275,8 @@ int run(const Config& config) {
                               "start a new cluster, and give it the parts with torc restore");
   }
   shell::LostStore lost(config.data_dir);
+  if (const Status files = lost.check_no_pipes(); !files.ok())
+    return fail(kFailed, files.message());
   for (const HostName& name : config.join_names) {
     if (name.address) continue;
     const std::string words = "--join: " + name.address.error();

@@ -99,9 +99,11 @@ Status use_up_accept_loss(storage::Engine& engine, const fs::path& dir) {
 
 // To open it would serve old values, and the rest of a copy would no longer fit.
 Status unmarked_store(const fs::path& dir) {
+  std::error_code error;
+  const bool is_there = fs::exists(dir / storage::kSyncedFile, error);
   return {StatusCode::kCorruption,
-          "data directory " + dir.string() +
-              " has lost its file SYNCED, as when it is still being copied: it may lack writes. " +
+          "data directory " + dir.string() + (is_there ? " has damage in" : " has lost") +
+              " its file SYNCED, as when it is still being copied: it may lack writes. " +
               std::string(storage::kDamageAdvice) + ". " + storage::accept_loss_advice(dir)};
 }
 

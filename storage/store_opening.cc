@@ -33,6 +33,7 @@ rocksdb::Status open_and_close(const rocksdb::Options& options, const std::strin
 bool link_logs(const fs::path& dir, const fs::path& trial) {
   std::error_code error;
   for (const fs::path& log : files_of(dir, ".log")) {
+    fs::remove(trial / log.filename(), error);  // the first log of every store has the same name
     fs::create_hard_link(log, trial / log.filename(), error);
     if (error) return false;
   }
@@ -118,6 +119,13 @@ bool are_logs_whole(const std::string& dir, rocksdb::Options options) {
   return whole;
 }
 
+std::string where_logs_end(const std::string& dir) {
+  const std::vector<fs::path> logs = files_of(dir, ".log");
+  if (logs.empty()) return ", and no *.log is left";
+  const auto by_number = [](const fs::path& log) { return std::pair(log.native().size(), log); };
+  return " after the end of " + std::ranges::max(logs, {}, by_number).filename().string();
+}
+
 LostWrites foreign_log(const std::string& dir, const fs::path& log, const std::string& manifest) {
   return {.words = "data directory " + dir + " holds files of two stores: " +
                    log.filename().string() + " does not belong to " + manifest +
@@ -175,7 +183,7 @@ std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Opti
               : " has lost its end, or a log is gone: acknowledged writes are missing";
       lost = {(fs::path(dir) / manifest).string() + why, has_unlisted};
     } else if (last < synced && are_logs_whole(dir, options)) {  // else opening names the damage
-      lost = {short_log_words(dir, last, synced)};
+      lost = {short_log_words(dir, last, synced) + where_logs_end(dir)};
     }
   }
   fs::remove_all(trial, error);
@@ -184,8 +192,8 @@ std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Opti
 }
 
 std::string short_log_words(const std::string& dir, uint64_t last, uint64_t synced) {
-  return "data directory " + dir + " has lost writes that were synced: its log ends at " +
-         std::to_string(last) + " of " + std::to_string(synced);
+  return "data directory " + dir + " has lost writes that were synced: the last " +
+         std::to_string(synced - last) + " log entries are missing";
 }
 
 }  // namespace torc::storage

@@ -31,6 +31,7 @@ constexpr const char* kCopy = "COPY";          // the identity of the store that
 constexpr const char* kIdentity = "IDENTITY";  // RocksDB's: random for each new store
 constexpr const char* kCurrent = "CURRENT";    // RocksDB's: without it a store does not open
 constexpr const char* kPlace = "PLACE";
+constexpr const char* kPlaceDraft = "PLACE.new";
 constexpr const char* kLock = "LOCK";  // RocksDB's, as long as a process has the store open
 
 // The store's lock, until this is destroyed.
@@ -102,7 +103,7 @@ std::string encode(const pb::Place& place) {
 // was just written.
 std::string write_place(const fs::path& dir, std::string bytes) {
   if (read_text(dir / kPlace) == bytes) return bytes;
-  const fs::path draft = dir / (std::string(kPlace) + ".new");
+  const fs::path draft = dir / kPlaceDraft;
   std::ofstream file(draft, std::ios::binary | std::ios::trunc);
   file << bytes;
   file.close();
@@ -115,6 +116,15 @@ std::string write_place(const fs::path& dir, std::string bytes) {
 
 LostStore::LostStore(const std::string& data_dir)
     : dir_(data_dir), aside_(dir_ / kAside), draft_(dir_ / kDraft), old_(dir_ / kOld) {}
+
+Status LostStore::check_no_pipes() const {
+  for (const fs::path& file : {dir_ / kPlaceDraft, aside_ / kCopy}) {
+    std::error_code error;
+    if (fs::is_fifo(file, error))
+      return {StatusCode::kIoError, file.string() + " is a named pipe: delete it"};
+  }
+  return {};
+}
 
 std::optional<std::string> LostStore::reason() const {
   std::error_code error;

@@ -28,6 +28,8 @@ class LostStore {
 
   explicit LostStore(const std::string& data_dir);
 
+  // Fails if a file that it writes is a named pipe: that write would never end.
+  Status check_no_pipes() const;
   // Why there is a store set aside, in words; nothing when there is none.
   std::optional<std::string> reason() const;
   // Where it lies.

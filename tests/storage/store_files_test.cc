@@ -62,6 +62,22 @@ TEST_CASE("rocks: the memtables are saved when a copy of their log was renamed o
   CHECK(again->multi_get(std::span(&mutation.key, 1)).front().value() == mutation.value);
 }
 
+TEST_CASE("rocks: a log that has lost its end is named") {
+  const TempDir dir;
+  REQUIRE((*RocksEngine::open(dir.data()))
+              ->write(std::vector<Mutation>{{"a", "v"}, {"b", "v"}}, true)
+              .ok());
+  const fs::path log = files_of(dir.data(), ".log").at(0);
+  const auto says = [&](const std::string& words) {
+    const auto opened = RocksEngine::open(dir.data());
+    return !opened && opened.error().message().contains("last 2 log entries are missing" + words);
+  };
+  fs::resize_file(log, fs::file_size(log) - 1);
+  CHECK(says(" after the end of " + log.filename().string()));
+  fs::remove(log);
+  CHECK(says(", and no *.log is left"));
+}
+
 TEST_CASE("rocks: a manifest that was cut beside an empty log costs no table") {
   const TempDir dir;
   REQUIRE((*RocksEngine::open(dir.data()))->write(std::vector<Mutation>{{"k", "v"}}, true).ok());
