@@ -120,6 +120,8 @@ Status check_no_special_files(const fs::path& dir) {
   for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
     std::error_code gone;
     const std::string name = at->path().filename();
+    if ((name == "LOCK" || name == "LOG") && at->is_symlink(gone) && !fs::exists(at->path(), gone))
+      return {StatusCode::kIoError, at->path().string() + " is a broken link: delete it"};
     if (!at->is_other(gone) || !is_store_file(name)) continue;
     if (at->is_fifo(gone))
       return {StatusCode::kIoError, at->path().string() + " is a named pipe: delete it"};
