@@ -116,12 +116,17 @@ bool is_store_file(std::string_view name) {
 }
 
 Status check_no_special_files(const fs::path& dir) {
+  constexpr uint64_t kLineBytesMax = 16 << 20;
   std::error_code error;
   for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
     std::error_code gone;
     const std::string name = at->path().filename();
     if ((name == "LOCK" || name == "LOG") && at->is_symlink(gone) && !fs::exists(at->path(), gone))
       return {StatusCode::kIoError, at->path().string() + " is a broken link: delete it"};
+    const bool is_one_line = name == "CURRENT" || name == "IDENTITY" || name == kFormatFile;
+    if (is_one_line && at->file_size(gone) > kLineBytesMax && !gone)
+      return {StatusCode::kIoError,
+              at->path().string() + " is far too large: restore or delete it"};
     if (!at->is_other(gone) || !is_store_file(name)) continue;
     if (at->is_fifo(gone))
       return {StatusCode::kIoError, at->path().string() + " is a named pipe: delete it"};

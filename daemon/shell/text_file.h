@@ -8,7 +8,7 @@
 namespace torc::shell {
 
 // The error is the reason alone, without the path. Only regular files are read: others may never
-// end.
+// end. At most 16 MiB.
 std::expected<std::string, std::string> read_text(const std::string& path);
 
 }  // namespace torc::shell

@@ -164,6 +164,14 @@ TEST_CASE("lost store: beside a whole copy the last one is kept for a day, if th
   }
 }
 
+TEST_CASE("lost store: a huge note is not read") {
+  StoreDir at;
+  LostStore lost(at.dir.path());
+  REQUIRE(lost.set_aside("old").ok());
+  fs::resize_file(fs::path(lost.path()) / "REASON", 100 << 20);
+  CHECK(lost.reason().value().size() < 100);
+}
+
 TEST_CASE("lost store: a place with a flipped bit gives no other name") {
   StoreDir at;
   pb::Place place;
