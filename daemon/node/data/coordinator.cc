@@ -164,19 +164,20 @@ void Coordinator::start(OperationEntry entry) {
 
 void Coordinator::on_merge_reply(pb::Envelope& message) {
   const pb::MergeReply& reply = message.merge_reply();
-  OperationEntry* entry = table_.find(reply.operation());
-  if (entry == nullptr) return;
-  entry->operation->on_merge_outcome(
-      NodeId{message.from()},
-      {.status = reply.status(),
-       .epoch = reply.epoch(),
-       .stale = {reply.stale_hlc(), NodeId{reply.stale_node()}},
-       .before = {.existed = reply.existed(),
-                  .version = {reply.before_hlc(), NodeId{reply.before_node()}},
-                  .expiry = reply.before_expiry(),
-                  .expires_at = reply.before_expires_at()},
-       .expiry_floor = reply.expiry_floor()});
-  settle(OperationTable::slot_of(reply.operation()));
+  const NodeId from{message.from()};
+  const MergeOutcome outcome{
+      .status = reply.status(),
+      .epoch = reply.epoch(),
+      .stale = {reply.stale_hlc(), NodeId{reply.stale_node()}},
+      .before = {.existed = reply.existed(),
+                 .version = {reply.before_hlc(), NodeId{reply.before_node()}},
+                 .expiry = reply.before_expiry(),
+                 .expires_at = reply.before_expires_at()},
+      .expiry_floor = reply.expiry_floor()};
+  const auto others =
+      services_.shared_repairs.on_reply(from, reply.operation(), services_.context.now.at);
+  on_merge_outcome(from, reply.operation(), outcome);
+  for (const OperationId other : others) on_merge_outcome(from, other, outcome);
 }
 
 void Coordinator::on_read_reply(pb::Envelope& message) {
@@ -228,10 +229,14 @@ void Coordinator::on_page_outcome(NodeId from, OperationId id, PageOutcome outco
 }
 
 void Coordinator::on_local_merge(uint64_t operation_id, const MergeOutcome& outcome) {
-  OperationEntry* entry = table_.find(operation_id);
+  on_merge_outcome(services_.context.self, operation_id, outcome);
+}
+
+void Coordinator::on_merge_outcome(NodeId from, OperationId id, const MergeOutcome& outcome) {
+  OperationEntry* entry = table_.find(id);
   if (entry == nullptr) return;
-  entry->operation->on_merge_outcome(services_.context.self, outcome);
-  settle(OperationTable::slot_of(operation_id));
+  entry->operation->on_merge_outcome(from, outcome);
+  settle(OperationTable::slot_of(id));
 }
 
 void Coordinator::on_local_read(uint64_t operation_id, ReadOutcome outcome) {

@@ -145,6 +145,7 @@ class Coordinator final : public ReplicaSink, public Part {
   void move_line(Line& line);
   void set_fetching(OperationEntry& entry, bool is_fetching);
   void end_turn(OperationEntry& entry);
+  void on_merge_outcome(NodeId from, OperationId id, const MergeOutcome& outcome);
   // Passes a replica's reply to its operation; when too many bytes are held already, drops the
   // record and passes BUSY.
   void on_read_outcome(NodeId from, OperationId id, ReadOutcome outcome);

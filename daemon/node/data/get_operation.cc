@@ -292,7 +292,11 @@ void GetOperation::note_late_record(uint32_t index, std::string record) {
   const std::string before = read_;
   join_in(index, std::move(record));
   const bool is_news = read_ != before;
-  if (is_news) write_back_.clear_message();
+  if (is_news) {
+    write_back_.clear_message();
+    has_changed_result_ = true;
+    services().shared_repairs.forget(id());
+  }
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if ((is_news || i == index) && replies_.agreed(i) && (holders_ >> i & 1) == 0) repair(i);
   }

@@ -97,6 +97,8 @@ class GetOperation final : public Operation {
   void note_late_record(uint32_t index, std::string record);
   void repair(uint32_t index);
   void write_back(uint32_t index);
+  // Nullopt unless it takes a large value to another daemon.
+  std::optional<SharedRepairs::Repair> repair_to_share(uint32_t index) const;
   void note_failed_write(uint32_t index, pb::ReplicaStatus status);
   // Owners without room for the result may be a quorum by themselves. Then no quorum has it, and
   // the read begins again with these alone. False if they are not, or that was tried.
@@ -125,6 +127,7 @@ class GetOperation final : public Operation {
   ReplicaSet weak_times_ = 0;  // guesses from too few clocks
   bool is_atomic_ = false;     // an owner has said so
   bool reads_full_owners_ = false;
+  bool has_changed_result_ = false;  // after its answer: a reply may be about the former one
   QuorumTally replies_;
   QuorumTally placed_;
 };

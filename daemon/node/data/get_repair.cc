@@ -11,9 +11,29 @@ void GetOperation::repair(uint32_t index) {
   write_back(index);
 }
 
+std::optional<SharedRepairs::Repair> GetOperation::repair_to_share(uint32_t index) const {
+  const size_t value_bytes = storage::RecordView::parse(read_)->value.size();
+  if (is_self(index) || value_bytes <= context().config.summary_bytes_min) return std::nullopt;
+  return SharedRepairs::Repair{
+      .to = owner(index),
+      .epoch = epoch(),
+      .closed = write_back_.has_merge() ? write_back_.merge().closed() : closed_,
+      .head = read_.substr(0, read_.size() - value_bytes),
+      .key = ask_.read().key()};
+}
+
 void GetOperation::write_back(uint32_t index) {
+  SharedRepairs& shared = services().shared_repairs;
+  const Instant now = context().now.at;
+  auto repair = repair_to_share(index);
+  if (repair && shared.share(*repair, id(), now)) {
+    await(index);
+    return note_sent(index);
+  }
   if (!write_back_.has_merge()) write_back_ = repair_of(ask_.read().key(), read_, closed_);
   const pb::ReplicaStatus status = send_repair(index, write_back_);
+  if (repair && has_just_sent(index) && !has_changed_result_)
+    shared.on_sent(*std::move(repair), id(), now + kRetryDelayFirst + carrying_time(read_.size()));
   if (status == pb::PROMISED || status == pb::DISK_FULL) note_failed_write(index, status);
 }
 

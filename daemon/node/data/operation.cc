@@ -234,8 +234,7 @@ void Operation::send(uint32_t index, pb::Envelope& message) {
   await(index);
   if (comes_in_time(backlog, bytes, time_for_message()) &&
       context().send(to, Channel::kStream, message)) {
-    stream_lost_ &= ~(1u << index);
-    sent_at_[index] = now;
+    note_sent(index);
   } else {
     stream_lost_ |= 1u << index;
     sent_at_[index] = {};

@@ -24,6 +24,7 @@
 #include "daemon/node/data/redialer.h"
 #include "daemon/node/data/replica.h"
 #include "daemon/node/data/request_rules.h"
+#include "daemon/node/data/shared_repairs.h"
 #include "daemon/node/data/topology_hooks.h"
 #include "storage/causal.h"
 
@@ -122,6 +123,7 @@ struct OperationServices {
   Part& owner;  // of the timers, whose cookies are slots of the table
   OperationTable& table;
   RepairBudget repairs{};
+  SharedRepairs shared_repairs{};
   // By member that has sent a large record: when another of that size would have come at the
   // latest.
   std::map<NodeId, Instant> sending_until{};
@@ -264,6 +266,12 @@ class Operation {
   // The owner is awaited from now on. On a stream that is behind, the message may be left to a
   // later resend().
   void send(uint32_t index, pb::Envelope& message);
+  // As after a send() that has succeeded; and whether the last one has, in this instant.
+  void note_sent(uint32_t index) {
+    stream_lost_ &= ~(1u << index);
+    sent_at_[index] = context().now.at;
+  }
+  bool has_just_sent(uint32_t index) const { return sent_at_[index] == context().now.at; }
   // Sends a ReadRequest of this attempt. This daemon's own replica is asked directly; PROMISED: it
   // refuses for good, and anything else is OK.
   pb::ReplicaStatus send_read(uint32_t index, pb::Envelope& message);

@@ -37,6 +37,45 @@ TEST_CASE("stale large: an older value is replaced without being fetched") {
   CHECK(env.told(get) == value_of(large_record(200)));
 }
 
+TEST_CASE("stale large: reads of one value share its write-back") {
+  DataEnv env;
+  const auto read = [&](const std::string& key, uint64_t hlc) {
+    env.store(key, large_record(hlc));
+    const RequestId get = env.get(key);
+    env.run_storage();
+    return std::pair(get, answer_with_summaries(env, large_record(100)));
+  };
+  const auto [first, sender] = read("k", 200);
+  REQUIRE(env.sent.size() == 2);
+  env.sent.clear();
+  const RequestId second = read("k", 200).first;
+  CHECK(env.sent.empty());
+  CHECK(env.told(second) == "?");
+
+  SUBCASE("and its reply") {
+    env.reply_merge(2, sender);
+    for (const RequestId get : {first, second}) CHECK(env.told(get) == value_of(large_record(200)));
+  }
+  SUBCASE("and its failure") {
+    for (const int member : {2, 3}) env.reply_merge(member, sender, pb::STORAGE_ERROR);
+    CHECK(env.error(second, ErrorReply::kError).message.contains("storage failed"));
+  }
+  SUBCASE("also when it is sent again") {
+    env.wait_ms(300);
+    CHECK(env.sent.size() == 2);
+    env.reply_merge(2, env.take_merge(2).operation());
+    CHECK(env.told(second) == value_of(large_record(200)));
+  }
+  SUBCASE("but not with a read of another version or key") {
+    const RequestId newer = read("k", 300).first;
+    CHECK(std::exchange(env.sent, {}).size() == 2);
+    const RequestId other = read("other", 200).first;
+    CHECK(env.sent.size() == 2);
+    env.reply_merge(2, sender);
+    for (const RequestId get : {newer, other}) CHECK(env.told(get) == "?");
+  }
+}
+
 TEST_CASE("stale large: a read that learns the size from a summary fetches when it has room") {
   DataEnv env;
   env.config.operation_bytes_max = 3 * kBytes;  // for one at a time
