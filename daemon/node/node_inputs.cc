@@ -40,7 +40,9 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   const NodeId from{message.from()};
   if (!context_.self || !from || !Address::from_bytes(message.sender())) return;
   if (from == context_.self) {
-    if (is_member()) twin_.on_message(message);
+    // A copy from before the admission asks to join, and its original refuses it.
+    if (!is_member() && message.has_join_refused()) joiner_.on_refused(message);
+    if (is_member()) message.has_join() ? proposer_.on_join(message) : twin_.on_message(message);
     return;
   }
 

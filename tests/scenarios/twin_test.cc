@@ -32,6 +32,40 @@ TEST_CASE("twin: a copy of a running daemon's directory is refused, and no read 
   }
 }
 
+TEST_CASE("twin: a copy from before the admission stops at once, whichever member it asks") {
+  constexpr size_t kNewcomer = 3;
+  constexpr size_t kEarlyCopy = 4;
+  uint64_t seed = 0;
+  for (const int ms : {0, 10, 100, 300, 1000, 3000, 20'000}) {
+    for (const size_t asked : {size_t{0}, size_t{2}, kNewcomer}) {
+      CAPTURE(ms);
+      CAPTURE(asked);
+      Cluster story(ClusterOptions{.seed = ++seed, .nodes = 3, .spares = 2});
+      story.form();
+      story.set_up_anew(kNewcomer, false);
+      story.isolate(kNewcomer);
+      story.start(kNewcomer);
+      story.run_for(seconds(1));
+      story.crash(kNewcomer);
+      story.run_for(seconds(30));
+      story.heal_network();
+      story.copy_disk(kNewcomer, kEarlyCopy);
+      story.move(kEarlyCopy, {story.node(asked).peer()});
+      story.may_be_removed(kEarlyCopy);
+      story.start(kNewcomer);
+      story.run_for(milliseconds(ms));
+      story.start(kEarlyCopy);
+      REQUIRE(
+          story.run_until([&] { return story.node(0).metrics().members_alive == 4; }, seconds(20)));
+      story.run_for(seconds(2));
+      CHECK(story.node(kNewcomer).running() != story.node(kEarlyCopy).running());
+      if (ms > 1000) CHECK(story.node(kNewcomer).running());
+      CHECK(story.run_until([&] { return story.settled(); }, seconds(60)));
+      CHECK_MESSAGE(story.verdict().clean(), story.verdict().message());
+    }
+  }
+}
+
 // Both disks are of one time, and either may have been used more often since.
 void start_both(uint64_t seed, Duration distance, int more_restarts_of_the_copy) {
   CAPTURE(seed);

@@ -28,7 +28,25 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   const Address to = address_of(newcomer);
   const NodeId id{newcomer.id()};
   const membership::Topology& topology = context_.view->topology();
-  if (topology.find(id) != nullptr) {
+  // Its directory is a member's: from before that was let in, or with a lost store. Only that
+  // member can tell at once whether it still runs.
+  const NodeId former{message.join().former_id()};
+  const bool is_named = topology.find(id) != nullptr;
+  const NodeId original = is_named ? id : former;
+  if (original == context_.self) {
+    if (context_.is_doubtful) return;  // this one may be the copy
+    return refuse(to, newcomer,
+                  "'" + context_.config.name + "' runs at " + context_.config.peer.to_string() +
+                      ", and this data directory is a copy of its own: start with an empty one",
+                  JoinRefused::FOR_GOOD);
+  }
+  const bool may_run = topology.find(original) != nullptr && context_.is_live(original) &&
+                       context_.address_of(original) != to;
+  if (may_run && NodeId{message.from()} == id) {
+    pb::Envelope passed_on = message;
+    context_.send(context_.address_of(original), Channel::kStream, passed_on);
+  }
+  if (is_named) {
     // If it is an old copy of that member, it finds that out as any other does.
     if (!context_.is_elsewhere(id, to) || !context_.is_live(id)) return keeper_.tell(to);
     if (context_.liveness_of(id) != membership::Liveness::kAlive) return;
@@ -37,21 +55,6 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
                       " has the same node id: is this data directory a copy? "
                       "Start with an empty one",
                   JoinRefused::UNLESS_IT_PASSES);
-  }
-  // It has lost the store of a member. Only that member can tell at once whether it still runs.
-  const NodeId former{message.join().former_id()};
-  if (former == context_.self) {
-    if (context_.is_doubtful) return;  // this one may be the copy
-    return refuse(to, newcomer,
-                  "'" + context_.config.name + "' runs at " + context_.config.peer.to_string() +
-                      ", and this data directory is a copy of its own: start with an empty one",
-                  JoinRefused::FOR_GOOD);
-  }
-  const bool may_run = topology.find(former) != nullptr && context_.is_live(former) &&
-                       context_.address_of(former) != to;
-  if (may_run && NodeId{message.from()} == id) {
-    pb::Envelope passed_on = message;
-    context_.send(context_.address_of(former), Channel::kStream, passed_on);
   }
   if (is_waiting(id)) asked_at_[id] = context_.now.at;
   // It listens elsewhere, and is told there.

@@ -52,8 +52,10 @@ void Joiner::ask() {
         ": no member has answered. --join must name their peer addresses, a majority of them must "
         "be up, and they must reach this daemon at " +
         context_.config.peer.to_string();
-    context_.env.log(LogLevel::kWarning, "still waits to join, asks " + seed.to_string() + " next" +
-                                             (cluster_id_ == 0 ? unheard : ""));
+    std::string words = "still waits to join, asks";
+    for (const Address& one : seeds_) words += " " + one.to_string();
+    context_.env.log(LogLevel::kWarning, words + (cluster_id_ == 0 ? unheard : ""));
+    has_logged_reason_ = false;
   }
   ++asked_;
   request(seed);
@@ -108,7 +110,7 @@ void Joiner::on_refused(const pb::Envelope& message) {
   if (std::exchange(cluster_id_, refusal.cluster_id()) != refusal.cluster_id()) {
     return request(Address::from_bytes(message.sender()));
   }
-  if (asked_ % kAsksPerLogLine == 1 && !reason.empty()) {
+  if (!reason.empty() && !std::exchange(has_logged_reason_, true)) {
     const bool is_itself = !context_.config.repairs.empty() && refusal.is_name_in_use();
     context_.env.log(
         LogLevel::kWarning,

@@ -16,9 +16,8 @@ namespace torc::node {
 class Joiner final : public Part {
  public:
   static constexpr Duration kAskInterval = std::chrono::milliseconds(500);
-  // About ten seconds. A prime, so that the lines do not always tell of the same seed.
-  static constexpr uint32_t kAsksPerLogLine = 19;
-  static constexpr size_t kSeedsMax = 64;  // more are not learnt
+  static constexpr uint32_t kAsksPerLogLine = 20;  // about ten seconds
+  static constexpr size_t kSeedsMax = 64;          // more are not learnt
   // Members call their seeds more often than this while they miss another one.
   static constexpr Duration kCallerKeptMax = std::chrono::minutes(1);
   // An obstacle that does not pass within this time ends the attempt. It leaves time to find out
@@ -51,6 +50,7 @@ class Joiner final : public Part {
   std::map<Address, Instant> callers_;  // of its former cluster, with their last call
   uint64_t cluster_id_ = 0;             // as a member told; 0 until one has answered
   uint32_t asked_ = 0;
+  bool has_logged_reason_ = false;  // for waiting, within these kAsksPerLogLine
   std::optional<Instant> refused_since_;
   Deadlines::Handle timer_ = 0;  // 0: not joining
 };

@@ -59,6 +59,21 @@ TEST_CASE(
   CHECK(bench.env.sent.at(0).message.join().former_id() == id_of(8).value);
 }
 
+TEST_CASE("joiner: it logs why it must wait, whichever seed tells it, and not each time") {
+  JoinerBench bench;
+  bench.joiner.start();
+  pb::Envelope message = bench.message(2);
+  message.mutable_join_refused()->set_kind(pb::JoinRefused::WAIT);
+  message.mutable_join_refused()->set_reason("data moves");
+  message.mutable_join_refused()->set_newcomer(id_of(3).value);
+  for (const int seconds : {2, 13}) {
+    bench.wait(std::chrono::seconds(seconds));
+    const auto before = bench.env.logged_at(LogLevel::kWarning);
+    for (int i = 0; i < 3; ++i) bench.joiner.on_refused(message);
+    CHECK(bench.env.logged_at(LogLevel::kWarning) == before + 1);
+  }
+}
+
 TEST_CASE("joiner: a refusal stops the daemon with the cluster's words") {
   JoinerBench bench;
   bench.joiner.start();
