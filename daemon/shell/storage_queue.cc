@@ -13,9 +13,11 @@ namespace {
 using storage::StorageRequest;
 using storage::StorageResult;
 
-// Small, and of consequence: the daemon's own state, and what gives space back.
+// Small, and of consequence: the daemon's own state, its health, and what gives space back.
 bool is_always_taken(const StorageRequest& request) {
   return std::holds_alternative<storage::WriteMeta>(request.op) ||
+         std::holds_alternative<storage::ReadMeta>(request.op) ||
+         std::holds_alternative<storage::ReadUsage>(request.op) ||
          std::holds_alternative<storage::CloseSnapshot>(request.op) ||
          std::holds_alternative<storage::DropPartitions>(request.op);
 }

@@ -29,8 +29,8 @@ struct StorageQueueLimits {
   // A batch ends with the request that reaches one of these.
   size_t batch_requests_max = 1024;
   size_t batch_bytes_max = 16 << 20;
-  // When a lane holds this much, further requests are answered with kBusy, except writes of the
-  // daemon's own state (WriteMeta) and the end of a snapshot.
+  // When a lane holds this much, further requests are answered with kBusy, except those for the
+  // daemon's own state and usage, and those that give space back.
   size_t queue_requests_max = 1 << 20;
   size_t queue_bytes_max = 256 << 20;
   // When completed results of this size have not been taken, reads wait. One more batch of reads

@@ -175,6 +175,14 @@ TEST_CASE_FIXTURE(Fixture,
   }
 }
 
+TEST_CASE_FIXTURE(Fixture, "storage queue: a full lane still reads the daemon's state and usage") {
+  const auto q = queue(true, {.queue_requests_max = 1});
+  std::vector<StorageRequest> requests{
+      read(0, "a"), read(1, "b"), {2, storage::ReadMeta{{"name"}}}, {3, storage::ReadUsage{}}};
+  q->submit(requests);
+  for (const auto& result : loop.collect(*q, 4)) CHECK(result.status.ok() == (result.tag != 1));
+}
+
 TEST_CASE_FIXTURE(Fixture, "storage queue: stopping runs what was submitted and makes it durable") {
   for (const bool sync : {true, false}) {
     const auto q = queue(sync);
