@@ -38,8 +38,9 @@ void ExpiryClock::on_deadline(uint64_t /*cookie*/) {
   const uint64_t ahead = ahead_ms();
   // All members rise to the floor of a majority, so up to that they agree.
   const uint64_t shared = std::max(*now, now_at(context_.majority_floor));
+  const bool is_majority = context_.view != nullptr && context_.view->has_one_member();
   context_.is_time_ahead =
-      may_end_keys() && (ahead > shared + kLoneMs || watch_.is_ahead_of_peer());
+      may_end_keys() && !is_majority && (ahead > shared + kLoneMs || watch_.is_ahead_of_peer());
   if (ahead > *now) judge(ahead);  // a restart must not lose it
   const bool is_far = may_end_keys() && ahead > *now + kAheadMsMax;
   const uint64_t minutes = is_far ? (ahead - *now) / 60'000 + 1 : 0;

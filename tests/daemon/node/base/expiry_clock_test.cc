@@ -212,6 +212,15 @@ TEST_CASE("expiry clock: a floor close to that of a majority is not told to be a
   CHECK_FALSE(env.context.is_time_ahead);
 }
 
+TEST_CASE("expiry clock: the floor of the only member is not told to be ahead") {
+  DataEnv env(1);
+  ExpiryClock clock(env.context, env.time);
+  clock.start(kStart + 3'600'000);
+  env.wait_ms(1000);
+  REQUIRE(clock.may_end_keys());
+  CHECK_FALSE(env.context.is_time_ahead);
+}
+
 TEST_CASE("expiry clock: after a freeze it is right as soon as a majority has told its time") {
   DataEnv env;
   ClockWatch watch(env.context);
