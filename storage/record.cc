@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 #include <optional>
+#include <tuple>
 
 #include "storage/causal.h"
 #include "storage/record.pb.h"
@@ -61,6 +62,16 @@ const char* nonsense_in(const RecordView& record) {
 }
 
 }  // namespace
+
+bool RecordView::operator==(const RecordView& other) const {
+  const auto without_value = [](const RecordView& record) {
+    // Does not compile when a field is added.
+    const auto& [written, deleted, bytes, lifetime, siblings, round, steps, claim] = record;
+    return std::tuple(written, deleted, bytes.size(), lifetime, siblings, round, steps, claim);
+  };
+  return without_value(*this) == without_value(other) &&
+         (value.data() == other.value.data() || value == other.value);
+}
 
 bool RecordView::has_siblings() const {
   return !causal.empty() && !CausalValue::parse(causal)->siblings.empty();

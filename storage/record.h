@@ -47,7 +47,8 @@ struct RecordView {
   // Whether a reader at time `now_ms` sees the value: written, not deleted, not expired.
   bool is_live(uint64_t now_ms) const;
 
-  bool operator==(const RecordView&) const = default;
+  // Does not read a value that both point to, as the result of a join and its winner do.
+  bool operator==(const RecordView& other) const;
 
   // The empty string is the empty record, "absent"; kCorruption when the bytes are not an encoded
   // record.

@@ -22,6 +22,16 @@ StatusCode parse_code(std::string_view encoded) {
   return record ? StatusCode::kOk : record.error().code();
 }
 
+TEST_CASE("record: values are equal by their bytes, wherever these are") {
+  const std::string_view bytes = "abab";
+  const auto with = [&](size_t at, size_t size) {
+    return RecordView{.value = bytes.substr(at, size)};
+  };
+  CHECK(with(0, 2) == with(2, 2));
+  CHECK(with(0, 2) != with(1, 2));
+  CHECK(with(0, 2) != with(0, 3));
+}
+
 TEST_CASE("record: what was encoded is parsed again, and the value is not copied") {
   const RecordView record{.version = {7, NodeId{1}},
                           .tombstone = false,

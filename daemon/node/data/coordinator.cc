@@ -283,6 +283,7 @@ void Coordinator::on_doubt_changed() {
 }
 
 void Coordinator::on_peer_lost(const Address& peer) {
+  services_.shared_repairs.on_peer_lost(services_.context, peer);
   for_each([&](Operation& operation) { operation.on_peer_lost(peer); });
 }
 

@@ -60,6 +60,13 @@ class SharedRepairs {
     });
     return others;
   }
+  // What was sent there may be lost, so no more reads wait for it.
+  void on_peer_lost(const NodeContext& context, const Address& peer) {
+    for (Sent& sent : sent_) {
+      if (context.address_of(sent.repair.to) == peer)
+        sent.until = std::min(sent.until, context.now.at);
+    }
+  }
   // Replies to it may be about another record from now on.
   void forget(uint64_t operation) {
     std::erase_if(sent_, [&](const Sent& sent) { return sent.operation == operation; });

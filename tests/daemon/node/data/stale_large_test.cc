@@ -66,6 +66,12 @@ TEST_CASE("stale large: reads of one value share its write-back") {
     env.reply_merge(2, env.take_merge(2).operation());
     CHECK(env.told(second) == value_of(large_record(200)));
   }
+  SUBCASE("but not after its stream broke") {
+    env.coordinator->on_peer_lost(peer_of(2));
+    read("k", 200);
+    CHECK(env.sent_to(2) == 1);
+    CHECK(env.sent_to(3) == 0);
+  }
   SUBCASE("but not with a read of another version or key") {
     const RequestId newer = read("k", 300).first;
     CHECK(std::exchange(env.sent, {}).size() == 2);
