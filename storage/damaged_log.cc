@@ -10,12 +10,7 @@
 
 namespace torc::storage {
 
-Status explain_damage(const std::string& dir, Status error) {
-  if (error.code() != StatusCode::kCorruption) return error;
-  const std::string advice(kDamageAdvice);
-  if (error.message().contains(kBadSectorWords)) {
-    return {StatusCode::kIoError, error.message() + ". This may pass. " + advice};
-  }
+std::string damaged_log_in(const std::string& dir) {
   // "... /path/000012.log: dropping 4096 bytes; Corruption: ..." (db/db_impl/db_impl_open.cc)
   std::ifstream diary(std::filesystem::path(dir) / "LOG");
   std::string damaged;
@@ -25,6 +20,16 @@ Status explain_damage(const std::string& dir, Status error) {
     const size_t begin = line.rfind('/', end) + 1;
     damaged = line.substr(begin, end - begin) + ".log";
   }
+  return damaged;
+}
+
+Status explain_damage(const std::string& dir, Status error) {
+  if (error.code() != StatusCode::kCorruption) return error;
+  const std::string advice(kDamageAdvice);
+  if (error.message().contains(kBadSectorWords)) {
+    return {StatusCode::kIoError, error.message() + ". This may pass. " + advice};
+  }
+  const std::string damaged = damaged_log_in(dir);
   // A record with right checksums that is no write, as from a misplaced block. RocksDB does not
   // open the store then, even if the loss is accepted.
   if (damaged.empty() && error.message().contains("WriteBatch")) {

@@ -9,6 +9,9 @@
 
 namespace torc::storage {
 
+// The name of the log in which the last attempt to open this store met damage; empty if none.
+std::string damaged_log_in(const std::string& dir);
+
 // The error with which the store did not open, in better words when that is for damage.
 Status explain_damage(const std::string& dir, Status error);
 

@@ -123,6 +123,10 @@ Status check_no_special_files(const fs::path& dir) {
     const std::string name = at->path().filename();
     if ((name == "LOCK" || name == "LOG") && at->is_symlink(gone) && !fs::exists(at->path(), gone))
       return {StatusCode::kIoError, at->path().string() + " is a broken link: delete it"};
+    if (!at->exists(gone) && gone == std::errc::too_many_symbolic_link_levels &&
+        is_store_file(name))
+      return {StatusCode::kIoError,
+              at->path().string() + " is a loop of links: restore or delete it"};
     const bool is_one_line = name == "CURRENT" || name == "IDENTITY" || name == kFormatFile;
     if (is_one_line && at->file_size(gone) > kLineBytesMax && !gone)
       return {StatusCode::kIoError,

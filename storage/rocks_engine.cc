@@ -177,11 +177,11 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const auto lost = fs::exists(fs::path(dir) / "CURRENT", error)
                         ? find_lost_writes(dir, options, synced)
                         : std::nullopt;
-  if (lost && lost->is_log_foreign)
+  if (lost && lost->kind == LostWrites::kForeignLog)
     return std::unexpected(Status(StatusCode::kInvalidArgument, lost->words));
-  if (lost && (lost->are_in_tables || (loss != LogLoss::kGiveUp && fs::exists(mark_path, error)))) {
-    const std::string way =
-        lost->are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
+  const bool are_in_tables = lost && lost->kind == LostWrites::kInTables;
+  if (are_in_tables || (lost && loss != LogLoss::kGiveUp && fs::exists(mark_path, error))) {
+    const std::string way = are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
     return std::unexpected(Status(StatusCode::kCorruption, lost->words + ". " + way));
   }
   rocksdb::DB* db = nullptr;

@@ -4,6 +4,7 @@
 #include <rocksdb/status.h>
 
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "storage/status.h"
@@ -17,6 +18,12 @@ inline Status from_rocks(const rocksdb::Status& status) {
     // RocksDB looks for a missing table under LevelDB's name last, and reports that one.
     std::string text = status.ToString();
     if (const size_t at = text.find(".ldb: "); at != std::string::npos) text.replace(at, 4, ".sst");
+    // "file is too short (N bytes) to be an sstablePATH": N can be the size that it should have.
+    constexpr std::string_view kEnd = "to be an sstable";
+    if (const size_t at = text.find(kEnd); at != std::string::npos) {
+      text.erase(0, text.find_first_not_of(": ", at + kEnd.size()));
+      text.insert(0, "Corruption: a table has lost its end: ");
+    }
     return {StatusCode::kCorruption, std::move(text)};
   }
   if (status.IsNoSpace()) return {StatusCode::kDiskFull, status.ToString()};

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "storage/background_jobs.h"
+#include "storage/damaged_log.h"
 #include "storage/data_dir.h"
 #include "storage/engine.h"
 #include "storage/log_holes.h"
@@ -103,8 +104,9 @@ rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& di
 }
 
 // Whether the logs of a store that does not open can be replayed whole, so that the damage must be
-// in a table. Tries it in a store of its own, below `dir`.
-bool are_logs_whole(const std::string& dir, rocksdb::Options options) {
+// in a table. Tries it in a store of its own, below `dir`. `damaged` as by damaged_log_in().
+bool are_logs_whole(const std::string& dir, rocksdb::Options options,
+                    std::string* damaged = nullptr) {
   const fs::path trial = fs::path(dir) / "log-trial";
   std::error_code error;
   fs::remove_all(trial, error);
@@ -115,6 +117,7 @@ bool are_logs_whole(const std::string& dir, rocksdb::Options options) {
   options.avoid_flush_during_recovery = true;
   options.avoid_flush_during_shutdown = true;
   const bool whole = replay(dir, trial, options);
+  if (damaged != nullptr) *damaged = damaged_log_in(trial);
   fs::remove_all(trial, error);
   return whole;
 }
@@ -131,7 +134,7 @@ LostWrites foreign_log(const std::string& dir, const fs::path& log, const std::s
                    log.filename().string() + " does not belong to " + manifest +
                    ". Move out what was copied here, and put back what it replaced. " +
                    std::string(kDamageAdvice),
-          .is_log_foreign = true};
+          .kind = LostWrites::kForeignLog};
 }
 
 }  // namespace
@@ -168,7 +171,7 @@ std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Opti
   std::optional<LostWrites> lost;
   rocksdb::DB* opened = nullptr;
   if (const Status ordered = check_manifest(dir); !ordered.ok()) {
-    lost = {ordered.message(), true};
+    lost = {ordered.message(), LostWrites::kInTables};
   } else if (!manifest.empty() && link_logs(dir, trial) &&
              rocksdb::DB::OpenForReadOnly(reading, trial, &opened).ok()) {
     const std::unique_ptr<rocksdb::DB> db(opened);
@@ -181,7 +184,12 @@ std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Opti
           manifest == kFirstManifest
               ? " does not list all tables: ldb repair has failed, or was cut off"
               : " has lost its end, or a log is gone: acknowledged writes are missing";
-      lost = {(fs::path(dir) / manifest).string() + why, has_unlisted};
+      lost = {(fs::path(dir) / manifest).string() + why,
+              has_unlisted ? LostWrites::kInTables : LostWrites::kGone};
+      // A log whose first entry is damaged seems to begin too late.
+      if (std::string name; !has_unlisted && !are_logs_whole(dir, options, &name) && !name.empty())
+        lost->words =
+            (fs::path(dir) / name).string() + " is damaged: acknowledged writes are missing";
     } else if (last < synced && are_logs_whole(dir, options)) {  // else opening names the damage
       lost = {short_log_words(dir, last, synced) + where_logs_end(dir)};
     }

@@ -25,9 +25,13 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHol
 // so, before a store is opened, which would retire its logs: a whole one that is put back later
 // would be deleted. Nullopt when the logs begin where the listed tables end, and reach `synced`.
 struct LostWrites {
+  enum Kind {
+    kGone,
+    kInTables,    // that the manifest does not list: opening would delete them
+    kForeignLog,  // opening would replay the writes of another store
+  };
   std::string words;
-  bool are_in_tables = false;   // that the manifest does not list: opening would delete them
-  bool is_log_foreign = false;  // opening would replay the writes of another store
+  Kind kind = kGone;
 };
 inline constexpr const char* kRepairAdvice =
     ". Or repair the store with ldb, as docs/OPERATIONS.md says";

@@ -78,6 +78,33 @@ TEST_CASE("rocks: a log that has lost its end is named") {
   CHECK(says(", and no *.log is left"));
 }
 
+TEST_CASE("rocks: a log that is damaged in its first entry is named") {
+  const TempDir dir;
+  auto engine = *RocksEngine::open(dir.data());
+  const std::vector<Mutation> write{{"k", std::string(1000, 'v')}};
+  for (int i = 0; i < 100; ++i) REQUIRE(engine->write(write, i == 99).ok());
+  engine.reset();
+  const fs::path log = files_of(dir.data(), ".log").at(0);
+  std::fstream(log).seekp(10).put('x');
+  const auto opened = RocksEngine::open(dir.data());
+  REQUIRE_FALSE(opened);
+  CHECK(opened.error().message().starts_with(log.string() + " is damaged"));
+}
+
+TEST_CASE("rocks: a table that has lost its end is named") {
+  const TempDir dir;
+  const Mutation mutation{"key", "value"};
+  REQUIRE((*RocksEngine::open(dir.data()))->write(std::span(&mutation, 1), true).ok());
+  REQUIRE(RocksEngine::open(dir.data()));  // turns the log into a table
+  const fs::path table = files_of(dir.data(), ".sst").at(0);
+  fs::resize_file(table, fs::file_size(table) / 2);
+  const auto opened = RocksEngine::open(dir.data());
+  REQUIRE(opened);
+  const auto read = (*opened)->multi_get(std::span(&mutation.key, 1)).front();
+  REQUIRE_FALSE(read);
+  CHECK(read.error().message().contains("has lost its end: " + table.string()));
+}
+
 TEST_CASE("rocks: a manifest that was cut beside an empty log costs no table") {
   const TempDir dir;
   REQUIRE((*RocksEngine::open(dir.data()))->write(std::vector<Mutation>{{"k", "v"}}, true).ok());

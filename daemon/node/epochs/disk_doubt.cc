@@ -180,11 +180,12 @@ void DiskDoubt::judge() {
       history_.set_seen(seen);
       store(kNote);
     }
-    return lose(seen == kSeenByItself
-                    ? "the disk of this daemon may have gone back in time: its "
-                      "store was not whole when it opened, or had a file ACCEPT-LOSS"
-                    : "the disk of this daemon has gone back in time: it lacks "
-                      "writes that others saw it store");
+    return lose(
+        seen == kSeenByItself
+            ? "the disk of this daemon may have gone back in time: its "
+              "store was not whole when it opened (see the daemon's log), or had a file ACCEPT-LOSS"
+            : "the disk of this daemon has gone back in time: it lacks "
+              "writes that others saw it store");
   }
   if (twin_.is_contested()) return;
   if (is_confirmed_) return forget_starts();
