@@ -1,6 +1,7 @@
 #include "storage/data_dir.h"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -138,6 +139,17 @@ Status check_no_special_files(const fs::path& dir) {
       return {StatusCode::kIoError, at->path().string() + " is a device or socket: delete it"};
   }
   return {};
+}
+
+DirLock::DirLock(const fs::path& dir)
+    : fd_(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
+  if (fd_ >= 0 && ::flock(fd_, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    status_ = {StatusCode::kInUse,
+               "data directory " + dir.string() + " is in use: stop the process that has it open"};
+}
+
+DirLock::~DirLock() {
+  if (fd_ >= 0) ::close(fd_);
 }
 
 std::optional<uint64_t> inode_of(const fs::path& path) {

@@ -38,6 +38,23 @@ bool is_store_file(std::string_view name);
 // a loop, or if a file that is read whole could exhaust the memory.
 Status check_no_special_files(const std::filesystem::path& dir);
 
+// A flock(2) on the directory itself, until this is destroyed. Unlike RocksDB's lock, it still
+// holds when somebody deletes the file LOCK. It does nothing where directories cannot be locked.
+class DirLock {
+ public:
+  explicit DirLock(const std::filesystem::path& dir);
+  ~DirLock();
+  DirLock(const DirLock&) = delete;
+  DirLock& operator=(const DirLock&) = delete;
+
+  // kInUse: another one holds it, in this or another process.
+  const Status& status() const { return status_; }
+
+ private:
+  const int fd_;
+  Status status_;
+};
+
 // Nullopt: the file is gone, or cannot be looked at.
 std::optional<uint64_t> inode_of(const std::filesystem::path& path);
 // Tells the store that is open in `dir` from a copy that was put in its place; 0: there is none.

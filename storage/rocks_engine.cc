@@ -72,6 +72,7 @@ struct RocksEngine::Impl {
     }
   }
 
+  std::unique_ptr<DirLock> dir_lock;
   std::unique_ptr<LogHoles> holes;  // the options of the store point to it
   std::unique_ptr<rocksdb::DB> db;
   const std::optional<uint64_t> lock = lock_inode(db->GetName());
@@ -142,6 +143,8 @@ bool RocksEngine::is_new(const std::string& dir) {
 Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, StoreMemory memory,
                                                        LogLoss loss) {
   if (Status status = create_dir_durably(dir); !status.ok()) return std::unexpected(status);
+  auto dir_lock = std::make_unique<DirLock>(dir);
+  if (!dir_lock->status().ok()) return std::unexpected(dir_lock->status());
   const auto format = read_format(dir);
   if (!format) return std::unexpected(format.error());
   if (*format && **format != kFormatVersion) {
@@ -212,6 +215,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   }
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::make_unique<Impl>(
       dir, std::move(holes), std::move(store), damage, jobs, *std::move(mark), memory)));
+  engine->impl_->dir_lock = std::move(dir_lock);
   if (!*format) {
     // Either new, or its creation was cut short before the format was written; nothing was stored
     // then.

@@ -38,7 +38,7 @@ constexpr const char* kLock = "LOCK";  // RocksDB's, as long as a process has th
 class StoreLock {
  public:
   explicit StoreLock(const fs::path& dir)
-      : fd_(::open((dir / kLock).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)) {}
+      : dir_lock_(dir), fd_(::open((dir / kLock).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)) {}
   ~StoreLock() {
     if (fd_ >= 0) ::close(fd_);
   }
@@ -46,6 +46,7 @@ class StoreLock {
   StoreLock& operator=(const StoreLock&) = delete;
 
   Status take() const {
+    if (!dir_lock_.status().ok()) return dir_lock_.status();
     struct flock whole{};
     whole.l_type = F_WRLCK;
     whole.l_whence = SEEK_SET;
@@ -55,6 +56,7 @@ class StoreLock {
   }
 
  private:
+  const storage::DirLock dir_lock_;
   const int fd_;
 };
 

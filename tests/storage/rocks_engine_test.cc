@@ -288,7 +288,8 @@ TEST_CASE("rocks engine: a directory has one owner") {
   auto engine = RocksEngine::open(temp.data());
   REQUIRE(engine);
   CHECK(open_code(temp.data()) == StatusCode::kInUse);
-
+  SUBCASE("with its file LOCK") {}
+  SUBCASE("without it") fs::remove(fs::path(temp.data()) / "LOCK");
   const int status = run_helper("helper: a rival for the directory", temp.data());
   REQUIRE(WIFEXITED(status));
   CHECK(WEXITSTATUS(status) == 0);

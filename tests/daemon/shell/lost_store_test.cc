@@ -8,6 +8,7 @@
 #include <fstream>
 #include <thread>
 
+#include "storage/data_dir.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::shell::lost_store_test {
@@ -27,6 +28,14 @@ struct StoreDir {
 
   storage::TempDir dir;
 };
+
+TEST_CASE("lost store: one that is in use is not set aside, even without its file LOCK") {
+  StoreDir at;
+  at.write("CURRENT");
+  const storage::DirLock in_use(at.dir.path());
+  CHECK(LostStore(at.dir.path()).set_aside("damage").code() == StatusCode::kInUse);
+  CHECK(at.has("CURRENT"));
+}
 
 TEST_CASE("lost store: it is set aside whole, and the next one, an unfinished copy, is deleted") {
   StoreDir at;
