@@ -371,7 +371,7 @@ uint64_t RocksEngine::approximate_bytes(std::string_view begin, std::string_view
 
 Result<BackupList> RocksEngine::backup(const BackupStep& step) {
   if (step.kind != BackupStep::kCreate) return impl_->checkpoints.run(step);
-  impl_->damage->look_at_files(*impl_->db);
+  impl_->damage->check_files(*impl_->db);
   const std::string words = impl_->damage->words();
   if (words.empty()) return impl_->checkpoints.run(step);
   return std::unexpected(Status(StatusCode::kCorruption, "the store is damaged: " + words));

@@ -136,6 +136,15 @@ void TableDamage::look_at_files(rocksdb::DB& db) {
   // Twice in a row: somebody may be writing the same bytes to it.
   if (had_bad_format_.exchange(is_bad) && is_bad)
     return note((dir / "FORMAT").string() + " was changed" + kLastChance);
+  if (!check_files(db)) return;
+  open_next_tables(db);
+  // Twice in a row: RocksDB itself begins a new manifest now and then.
+  const bool is_other = has_other_manifest(db);
+  if (had_other_manifest_.exchange(is_other) && is_other) note_overwritten(db);
+}
+
+bool TableDamage::check_files(rocksdb::DB& db) {
+  const fs::path dir = db.GetName();
   for (const fs::path& name : needed_files(db)) {
     std::error_code error;
     // A compaction may have replaced it meanwhile.
@@ -144,28 +153,30 @@ void TableDamage::look_at_files(rocksdb::DB& db) {
     if (read_format(dir).value_or(std::nullopt))
       note((dir / name).string() + " was deleted (if it is back, restart this daemon)" +
            kLastChance);
-    return;
+    return false;
   }
   std::vector<rocksdb::LiveFileMetaData> tables;
   db.GetLiveFilesMetaData(&tables);
   for (const auto& table : tables) {
     const fs::path path = dir / fs::path(table.name).filename();
     std::error_code error;
-    if (const uintmax_t bytes = fs::file_size(path, error); bytes != table.size && !error)
-      return note(path.string() + (bytes < table.size ? " was cut" : " was changed") + kLastChance);
+    if (const uintmax_t bytes = fs::file_size(path, error); bytes != table.size && !error) {
+      note(path.string() + (bytes < table.size ? " was cut" : " was changed") + kLastChance);
+      return false;
+    }
   }
-  open_next_tables(db, std::move(tables));
-  if (const fs::path manifest = dir / manifest_of(dir); has_changed(manifest))
-    return note(manifest.string() + " was changed" + kLastChance);
-  // Twice in a row: RocksDB itself begins a new manifest now and then.
-  const bool is_other = has_other_manifest(db);
-  if (had_other_manifest_.exchange(is_other) && is_other) note_overwritten(db);
+  const fs::path manifest = dir / manifest_of(dir);
+  if (!has_changed(manifest)) return true;
+  note(manifest.string() + " was changed" + kLastChance);
+  return false;
 }
 
-void TableDamage::open_next_tables(rocksdb::DB& db, std::vector<rocksdb::LiveFileMetaData> tables) {
+void TableDamage::open_next_tables(rocksdb::DB& db) {
   // The time goes with the size of the index, and so of the table.
   constexpr uint64_t kBytesPerLook = 64 << 20;
   constexpr uint64_t kTableBytesMin = 4 << 20;
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db.GetLiveFilesMetaData(&tables);
   // From the newest down, so that a round ends although new ones come all the time.
   std::ranges::sort(tables, {}, [below = last_opened_.load()](const auto& table) {
     return std::pair(table.file_number >= below, ~table.file_number);

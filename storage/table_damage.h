@@ -41,6 +41,8 @@ class TableDamage : public rocksdb::EventListener {
   // or changed, under the open store, which goes on without noticing until its next start. Looks at
   // most once in some seconds.
   void look_at_files(rocksdb::DB& db);
+  // The part of that which opens no table and needs no second look, at once. False: it found some.
+  bool check_files(rocksdb::DB& db);
 
  private:
   struct SeenManifest {
@@ -51,7 +53,7 @@ class TableDamage : public rocksdb::EventListener {
   };
 
   // The store reads the footer and index of a table only once. Each look reads those of a few more.
-  void open_next_tables(rocksdb::DB& db, std::vector<rocksdb::LiveFileMetaData> tables);
+  void open_next_tables(rocksdb::DB& db);
   // Whether bytes that it had at the last call are others now, or the whole file is. RocksDB only
   // appends to it.
   bool has_changed(const std::filesystem::path& manifest);
