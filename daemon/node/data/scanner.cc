@@ -85,11 +85,13 @@ void Scanner::add(Call call) {
 }
 
 void Scanner::on_hang_up(uint32_t connection) {
+  for (auto& [number, call] : calls_) call.has_hung_up |= connection_of(call.client) == connection;
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     if (connection_of(at->client) != connection) {
       ++at;
       continue;
     }
+    at->has_hung_up = true;
     const auto place = std::ranges::upper_bound(hung_up_, at->came_at, {}, &Call::came_at);
     hung_up_.insert(place, std::move(*at));
     at = waiting_.erase(at);
@@ -128,10 +130,18 @@ void Scanner::admit(std::deque<Call>& line) {
   }
 }
 
+uint32_t Scanner::share_of(const Call& call) const {
+  uint32_t open = 0;
+  uint32_t hung_up = 0;
+  for (const auto& [number, one] : calls_) ++(one.has_hung_up ? hung_up : open);
+  const uint32_t share = kPagesAtOnce / (open + std::min(hung_up, 1u));
+  return call.has_hung_up ? std::max(share / hung_up, 1u) : share;
+}
+
 void Scanner::read_on(uint32_t number, Call& call) {
   const auto first = static_cast<uint32_t>(call.cursor >> kPositionBits);
   const uint32_t left = kPagesAtOnce - std::min(pages_awaited_, kPagesAtOnce - 1);
-  const uint32_t share = std::min(left, static_cast<uint32_t>(kPagesAtOnce / calls_.size()));
+  const uint32_t share = std::min(left, share_of(call));
   const uint32_t count =
       std::min({call.batch, call.batch_max, share, context_.view->partitions() - first});
   call.pages.assign(count, std::nullopt);

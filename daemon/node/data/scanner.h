@@ -53,6 +53,7 @@ class Scanner final : public Part {
   void on_scan(RequestId id, ScanRequest request);
   void on_keys(RequestId id, KeysRequest request);
   // The waiting calls of this connection go behind all others, and give up their places to them.
+  // The running calls of all such connections together get the pages of one call.
   void on_hang_up(uint32_t connection);
   // Goes on with the pages that have come; to be called after every input.
   void follow_up();
@@ -72,6 +73,7 @@ class Scanner final : public Part {
     ValueKind wanted = ValueKind::kAny;
     VisibleKeys visible{};
     bool is_exhaustive = false;
+    bool has_hung_up = false;
     Instant came_at{};
     Instant ends_at{};
     Deadlines::Handle timer = 0;  // for the request's time limit, which no batch may outlast
@@ -97,6 +99,8 @@ class Scanner final : public Part {
   // Begins the waiting calls that have a place.
   void admit();
   void admit(std::deque<Call>& line);
+  // Of kPagesAtOnce; at least 1.
+  uint32_t share_of(const Call& call) const;
   void read_on(uint32_t number, Call& call);
   void take_turn(uint32_t number);
   enum class Next { kTurn, kBatch, kNothing };  // kNothing: the call has been answered

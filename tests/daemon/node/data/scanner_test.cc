@@ -134,6 +134,24 @@ TEST_CASE("scanner: the calls of clients that have hung up yield to others") {
   CHECK(story.reply<ScanReply>(first_request_of(kTaken - 1)) != nullptr);
 }
 
+TEST_CASE("scanner: the running calls of clients that have hung up count as one") {
+  ScannerStory story;
+  for (uint32_t connection = 1; connection <= 40; ++connection) {
+    story.scanner.on_keys(first_request_of(connection), {"*", {}});
+    story.scanner.on_hang_up(connection);
+  }
+  const RequestId open = first_request_of(41);
+  story.scanner.on_keys(open, {"*", {}});
+  for (int round = 0; round < 20; ++round) {  // alone it takes 16
+    story.run_storage();
+    story.scanner.follow_up();
+  }
+  CHECK(story.answered(open));
+  story.run();
+  for (const RequestId id : {open, first_request_of(40)})
+    CHECK(story.reply<ScanReply>(id) != nullptr);
+}
+
 TEST_CASE("scanner: a scan reads little more than it answers") {
   ScannerStory story;
   story.add_keys(16'384, 0);
