@@ -41,7 +41,7 @@ class TableDamage : public rocksdb::EventListener {
   // or changed, under the open store, which goes on without noticing until its next start. Looks at
   // most once in some seconds.
   void look_at_files(rocksdb::DB& db);
-  // The part of that which opens no table and needs no second look, at once. False: it found some.
+  // The part of that which opens no table and needs no second look, at once. False: damage.
   bool check_files(rocksdb::DB& db);
 
  private:

@@ -126,6 +126,15 @@ TEST_CASE("changes: a daemon that was removed while it was down learns so when i
   change(cluster, 0, {.removes = {"n4"}});
   cluster.run_for(seconds(5));
   CHECK(!cluster.is_gone(3));
+  SUBCASE("where the others were") {}
+  SUBCASE("when all have moved, and it is told of one") {
+    REQUIRE(
+        cluster.run_until([&] { return status(cluster, 0)["members"].size() == 3; }, seconds(60)));
+    for (size_t i = 0; i < 3; ++i) cluster.crash(i);
+    for (size_t i = 0; i < 4; ++i) cluster.move(i, {Cluster::new_address(0)});
+    for (size_t i = 0; i < 3; ++i) cluster.start(i);
+    cluster.run_for(seconds(10));
+  }
   cluster.start(3);
   CHECK(cluster.run_until([&] { return cluster.is_gone(3); }, seconds(30)));
   CHECK(settles(cluster));

@@ -223,7 +223,7 @@ void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
           ? ""
           : std::string("this daemon's clock is more than 10 s ") +
                 (off_ms < 0 ? "behind the cluster's time" : "ahead of the cluster's time") +
-                ": that stops no request, but the cluster bears one wrong clock less");
+                ": that alone stops no request, but the cluster bears one wrong clock less");
 }
 
 void ClockWatch::end_silence() {

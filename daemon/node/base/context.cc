@@ -91,6 +91,8 @@ int64_t NodeContext::expiry_lead_ms() const {
 
 Address NodeContext::address_of(NodeId id) const {
   if (id == self) return config.peer;
+  if (const auto told = dismissal_addresses.find(id); told != dismissal_addresses.end())
+    return told->second;
   if (const membership::MemberInfo* heard = heard_of(id)) return heard->peer;
   return last_address_of(id);
 }

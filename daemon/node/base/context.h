@@ -97,6 +97,8 @@ class NodeContext {
   std::map<NodeId, Address> last_met{};
   // A newer epoch than that of the view, which no longer names this daemon. Set by Farewell.
   std::shared_ptr<const membership::Topology> dismissal{};
+  // Where its members are, as they have told; these count before gossip. Set by Farewell.
+  std::map<NodeId, Address> dismissal_addresses{};
   // How far this daemon's wall clock is ahead of its peers', while it is too far. Set by
   // ClockWatch.
   std::optional<int64_t> clock_lead_ms{};

@@ -40,6 +40,16 @@ void Farewell::tell() {
   timer_ = context_.deadlines.set(context_.now.at + kTellAgain, *this, 0);
 }
 
+void Farewell::on_addresses(const pb::LiveMembers& live) {
+  if (context_.dismissal == nullptr) return;
+  for (const pb::LiveMembers::Member& member : live.members()) {
+    const NodeId id{member.id()};
+    const Address address = Address::from_bytes(member.peer());
+    if (address && context_.dismissal->find(id) != nullptr)
+      context_.dismissal_addresses[id] = address;
+  }
+}
+
 void Farewell::on_held(NodeId voter, uint64_t epoch) {
   if (context_.dismissal == nullptr || epoch < context_.dismissal->epoch()) return;
   if (context_.dismissal->find(voter) == nullptr || !holders_.insert(voter).second) return;

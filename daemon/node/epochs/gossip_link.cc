@@ -99,7 +99,7 @@ void GossipLink::answer_removed(const pb::Envelope& message) {
   if (packet.has_ping()) tell_epoch(sender);
   if (message.has_push_pull() || message.has_topology_pull() || message.has_agreement() ||
       message.has_topology()) {
-    keeper_.tell(sender);
+    keeper_.tell_with_addresses(sender);
   }
 }
 

@@ -106,6 +106,7 @@ void TopologyKeeper::on_record(const pb::Envelope& message) {
   }
   const uint64_t epoch = (*topology)->epoch();
   offer(*std::move(topology));
+  farewell_.on_addresses(message.live_members());
   farewell_.on_held({message.from()}, epoch);
 }
 
@@ -217,6 +218,18 @@ void TopologyKeeper::on_pull(const pb::Envelope& message) {
 void TopologyKeeper::tell(const Address& to) {
   pb::Envelope record;
   *record.mutable_topology() = context_.view->topology().record();
+  context_.send(to, Channel::kStream, record);
+}
+
+void TopologyKeeper::tell_with_addresses(const Address& to) {
+  pb::Envelope record;
+  *record.mutable_topology() = context_.view->topology().record();
+  for (const NodeId voter : membership::voters(context_.view->topology())) {
+    if (!context_.is_live(voter)) continue;
+    pb::LiveMembers::Member& member = *record.mutable_live_members()->add_members();
+    member.set_id(voter.value);
+    member.set_peer(context_.address_of(voter).to_bytes());
+  }
   context_.send(to, Channel::kStream, record);
 }
 

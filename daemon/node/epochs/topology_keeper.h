@@ -38,6 +38,8 @@ class TopologyKeeper final : public Part {
   void on_pull(const pb::Envelope& message);
   // Sends the view's record. REQUIRES: the view is set.
   void tell(const Address& to);
+  // Likewise, with the addresses of the live voters, which may have moved since.
+  void tell_with_addresses(const Address& to);
   // Sends the new view to the members that it no longer names. Three members do this; a removed
   // member that misses it learns of the epoch with its next request.
   void tell_removed(const ClusterView& before);
