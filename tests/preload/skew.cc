@@ -3,6 +3,7 @@
 // clock stays right. It asks the kernel and allocates nothing, so it also works where an allocator
 // asks for the time before libc is ready, as jemalloc does.
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -72,5 +73,20 @@ time_t time(time_t* at) noexcept {
   const time_t seconds = wall_ns(CLOCK_REALTIME) / kNsPerSecond;
   if (at != nullptr) *at = seconds;
   return seconds;
+}
+
+// The kernel compares the deadline with the true wall clock, so RocksDB's timer would spin or
+// oversleep. A condition variable does not tell its clock: it is the one nearer to the deadline.
+int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex, const timespec* at) {
+  const int64_t now_ns = ask_kernel(CLOCK_MONOTONIC);
+  const int64_t seen_ns = wall_ns(CLOCK_REALTIME);
+  const auto seconds_from = [at](int64_t ns) { return std::abs(at->tv_sec - ns / kNsPerSecond); };
+  timespec until = *at;
+  if (seconds_from(seen_ns) < seconds_from(now_ns)) {
+    const int64_t ns = at->tv_nsec + now_ns - seen_ns;
+    const int64_t rest = (ns % kNsPerSecond + kNsPerSecond) % kNsPerSecond;
+    until = {.tv_sec = at->tv_sec + (ns - rest) / kNsPerSecond, .tv_nsec = rest};
+  }
+  return pthread_cond_clockwait(condition, mutex, CLOCK_MONOTONIC, &until);
 }
 }
