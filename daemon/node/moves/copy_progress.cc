@@ -66,6 +66,18 @@ void CopyReceiver::on_confirmed(const storage::StorageResult& result) {
   confirm_soon(kConfirmInterval);
 }
 
+bool CopyReceiver::needs_dead() const {
+  return std::ranges::any_of(wanted_.partitions(), [this](uint32_t partition) {
+    if (context_.view->is_settled(partition) || copied_.contains(partition)) return false;
+    std::vector<NodeId> able;
+    for (const Source& source : sources_) {
+      if (is_live(source) || source.stored.copied.contains(partition)) able.push_back(source.id);
+    }
+    const Move move = move_of(partition);
+    return !is_copied(move, context_.self, able, quorum_of(move));
+  });
+}
+
 void CopyReceiver::describe(pb::StatusReply& reply) const {
   if (transition_ == 0) return;
   reply.set_copies(wanted_.size());
@@ -89,8 +101,7 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
   }
   // What is read again and again up to the same damage gives no time of arrival.
   if ((!advances && !streams.empty()) || context_.is_doubtful) reply.set_copy_rate(0);
-  // The dead are waited for only where the living are not enough.
-  reply.set_copy_waits_for(list_of(std::move(streams.empty() ? dead : streams)));
+  reply.set_copy_waits_for(list_of(std::move(streams.empty() && needs_dead() ? dead : streams)));
 }
 
 void CopyReceiver::tell() {

@@ -117,6 +117,8 @@ class CopyReceiver final : public Part {
   Move move_of(uint32_t partition) const;
   size_t quorum_of(const Move& move) const;
   bool has_copied(uint32_t partition) const;
+  // The living sources are too few for some partition.
+  bool needs_dead() const;
   void note_if_copied(uint32_t partition);
   std::vector<NodeId> copied_from(uint32_t partition) const;
 

@@ -311,5 +311,18 @@ TEST_CASE("copy receiver: people are told how much there is to copy, and what it
   CHECK(status.copy_waits_for() == "n1 (dead)");
 }
 
+TEST_CASE("copy receiver: a dead source is not named where the living are enough") {
+  ReceiverBench bench;
+  bench.set_liveness(id_of(3), pb::DEAD);
+  bench.context.disk = DiskSpace{.free = 9, .total = 100};  // so no stream runs
+  bench.load();
+  pb::StatusReply status;
+  bench.receiver.describe(status);
+  CHECK(status.copy_waits_for() == "");
+  bench.set_liveness(id_of(2), pb::DEAD);
+  bench.receiver.describe(status);
+  CHECK(status.copy_waits_for() == "n2 (dead), n3 (dead)");
+}
+
 }  // namespace
 }  // namespace torc::node::copy_receiver_test
