@@ -160,6 +160,33 @@ TEST_CASE("changes: a daemon with an empty disk takes over the name of a dead on
   CHECK(cluster.verdict().message() == "");
 }
 
+TEST_CASE("changes: a replaced daemon stops at an address that its successor has left") {
+  Cluster cluster(options(5, 4));
+  cluster.form();
+  cluster.crash(3);
+  const Disk::Copy replaced = cluster.node(3).disk().copy();
+  const Address first = cluster.node(3).peer();
+  REQUIRE(finds_dead(cluster, 0, "n4"));
+  cluster.set_up_anew(3, true);
+  cluster.start(3);
+  REQUIRE(settles(cluster));
+  const Json successor = member(cluster, 0, "n4")["id"];
+  cluster.crash(3);
+  cluster.move(3, {});
+  cluster.start(3);
+  cluster.run_for(seconds(20));
+  cluster.crash(3);
+  REQUIRE(finds_dead(cluster, 0, "n4"));
+
+  cluster.node(3).move(first, {});
+  cluster.put_back(3, replaced);
+  cluster.may_be_removed(3);
+  cluster.start(3);
+  CHECK(cluster.run_until([&] { return cluster.is_gone(3); }, seconds(30)));
+  CHECK(cluster.repairs() == 0);
+  CHECK(member(cluster, 0, "n4")["id"] == successor);
+}
+
 TEST_CASE("changes: what moves no data is done with its epoch") {
   Cluster cluster(options(6, 3));
   cluster.form();

@@ -43,8 +43,9 @@ void DiskDoubt::show() {
 std::string DiskDoubt::alarm_words() const {
   if (context_.dismissal != nullptr) {
     return "this data directory is of a member that was removed or replaced since: the daemon "
-           "waits until a majority of the present members answers. If these are lost, torc remove "
-           "them with --force at one that is left";
+           "waits until a majority of the present members answers, and of the new owners of each "
+           "of its partitions. If these are lost, torc remove them with --force at one that is "
+           "left";
   }
   if (history_.is_forked()) {
     return lost_ +

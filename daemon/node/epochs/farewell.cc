@@ -40,9 +40,9 @@ void Farewell::tell() {
   timer_ = context_.deadlines.set(context_.now.at + kTellAgain, *this, 0);
 }
 
-void Farewell::on_addresses(const pb::LiveMembers& live) {
+void Farewell::on_addresses(const pb::MemberAddresses& told) {
   if (context_.dismissal == nullptr) return;
-  for (const pb::LiveMembers::Member& member : live.members()) {
+  for (const pb::MemberAddresses::Member& member : told.members()) {
     const NodeId id{member.id()};
     const Address address = Address::from_bytes(member.peer());
     if (address && context_.dismissal->find(id) != nullptr)
@@ -63,7 +63,7 @@ bool Farewell::is_held_by_enough() const {
   // On an old copy of its disk, this daemon may run where its successor would have to answer.
   const auto may_answer = [&](NodeId id) {
     return holds(id) || context_.named_in_topology(id) != nullptr ||
-           Address::from_bytes(context_.dismissal->find(id)->peer()) != context_.config.peer;
+           context_.address_of(id) != context_.config.peer;
   };
   return std::ranges::all_of(groups_, [&](const std::vector<NodeId>& group) {
     const auto size = static_cast<size_t>(std::ranges::count_if(group, may_answer));

@@ -23,7 +23,7 @@ class Farewell final : public Part {
   // The daemon has learnt of an epoch that does not name it. The newest such epoch is kept as
   // NodeContext::dismissal.
   void begin(std::shared_ptr<const membership::Topology> topology);
-  void on_addresses(const pb::LiveMembers& live);
+  void on_addresses(const pb::MemberAddresses& told);
   // A voter holds this epoch, durably.
   void on_held(NodeId voter, uint64_t epoch);
   // True once, when enough of them do, and the daemon may go.

@@ -165,8 +165,7 @@ bool JoinDesk::is_superseded(const pb::JoinRequest& join) const {
   const pb::TopologyMember* const holder = topology.find(join.member().name());
   if (holder == nullptr || topology.find_removed(NodeId{join.former_id()}) == nullptr) return false;
   // At the holder's address it is the holder's machine, with an old copy of its directory.
-  const Address at = address_of(join.member());
-  return at != address_of(*holder) && at != context_.address_of({holder->id()});
+  return address_of(join.member()) != context_.address_of({holder->id()});
 }
 
 std::string JoinDesk::copy_objection(const std::string& name) const {

@@ -55,12 +55,18 @@ const pb::TopologyMember* TopologyKeeper::heir_in(const Topology& topology) cons
   return heir != nullptr ? heir : topology.find(context_.config.name);
 }
 
+bool TopologyKeeper::has_address_of(const pb::TopologyMember& heir) const {
+  const auto told = context_.dismissal_addresses.find({heir.id()});
+  return heir.peer() == context_.config.peer.to_bytes() &&
+         (told == context_.dismissal_addresses.end() || told->second == context_.config.peer);
+}
+
 // It has the address of the member that has taken its place, so it has overwritten its store. A
 // newcomer that was to replace that member, until this was aborted, is no copy.
 bool TopologyKeeper::is_old_copy(const Topology& topology) const {
   const pb::TopologyMember* const heir = heir_in(topology);
   const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
-  return heir != nullptr && heir->peer() == context_.config.peer.to_bytes() && self != nullptr &&
+  return heir != nullptr && has_address_of(*heir) && self != nullptr &&
          (self->role() != pb::JOINING || context_.named_in_topology({heir->id()}) == nullptr);
 }
 
@@ -75,8 +81,7 @@ void TopologyKeeper::dismiss(const Topology& topology) {
         "the data directory is an old copy, from before '" + config.name + "' was replaced");
   }
   // The member is this daemon before it lost its data.
-  const bool is_former =
-      heir->id() == config.former_id.value || heir->peer() == config.peer.to_bytes();
+  const bool is_former = heir->id() == config.former_id.value || has_address_of(*heir);
   if (config.self_repair && !config.repairs.empty() && is_former) {
     return context_.env.stop(
         ExitCode::kReplaced,
@@ -106,7 +111,7 @@ void TopologyKeeper::on_record(const pb::Envelope& message) {
   }
   const uint64_t epoch = (*topology)->epoch();
   offer(*std::move(topology));
-  farewell_.on_addresses(message.live_members());
+  farewell_.on_addresses(message.addresses());
   farewell_.on_held({message.from()}, epoch);
 }
 
@@ -224,11 +229,12 @@ void TopologyKeeper::tell(const Address& to) {
 void TopologyKeeper::tell_with_addresses(const Address& to) {
   pb::Envelope record;
   *record.mutable_topology() = context_.view->topology().record();
-  for (const NodeId voter : membership::voters(context_.view->topology())) {
-    if (!context_.is_live(voter)) continue;
-    pb::LiveMembers::Member& member = *record.mutable_live_members()->add_members();
-    member.set_id(voter.value);
-    member.set_peer(context_.address_of(voter).to_bytes());
+  for (const pb::TopologyMember& named : context_.view->topology().body().members()) {
+    std::string peer = context_.address_of({named.id()}).to_bytes();
+    if (!context_.is_live({named.id()}) && peer == named.peer()) continue;
+    pb::MemberAddresses::Member& member = *record.mutable_addresses()->add_members();
+    member.set_id(named.id());
+    member.set_peer(std::move(peer));
   }
   context_.send(to, Channel::kStream, record);
 }

@@ -38,7 +38,7 @@ class TopologyKeeper final : public Part {
   void on_pull(const pb::Envelope& message);
   // Sends the view's record. REQUIRES: the view is set.
   void tell(const Address& to);
-  // Likewise, with the addresses of the live voters, which may have moved since.
+  // Likewise, with the addresses of the members, which may have moved since.
   void tell_with_addresses(const Address& to);
   // Sends the new view to the members that it no longer names. Three members do this; a removed
   // member that misses it learns of the epoch with its next request.
@@ -76,6 +76,8 @@ class TopologyKeeper final : public Part {
   void dismiss(const membership::Topology& topology);
   // Of a topology that does not name this daemon: the member that has its name; null: none.
   const pb::TopologyMember* heir_in(const membership::Topology& topology) const;
+  // The heir was admitted at this daemon's address, and nobody has told that it has moved.
+  bool has_address_of(const pb::TopologyMember& heir) const;
   bool is_old_copy(const membership::Topology& topology) const;
   void publish(std::shared_ptr<const ClusterView> view);
   // Raises an alarm while the view is an epoch that was forced.

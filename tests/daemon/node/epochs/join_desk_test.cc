@@ -156,6 +156,11 @@ TEST_CASE("joins: the damaged disk of a member that was replaced does not take t
   SUBCASE("on its old machine") {
     is_refused = true;
   }
+  SUBCASE("nor at an address that its successor has left") {
+    heir.set_peer(peer_of(13).to_bytes());
+    bench.context.last_met[id_of(13)] = peer_of(14);
+    is_refused = true;
+  }
   SUBCASE("but on the machine of its successor") {
     heir.set_peer(peer_of(13).to_bytes());
   }
