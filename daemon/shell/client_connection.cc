@@ -169,13 +169,19 @@ bool ClientConnection::sends_before_it_reads() const {
          session_.input_bytes() < (is_unread ? kInputBytesMax : kInputBytesFirst);
 }
 
-void ClientConnection::on_time() {
+bool ClientConnection::on_time() {
   trim();
+  // A read shows a reset only after all input, and a write only after a command has run.
+  if (const int error = paused_ ? take_error(socket_.get()) : 0; error != 0) {
+    break_off(error);
+    return false;
+  }
   if (running_ > 0 && has_hung_up()) {  // it may not be read
     tell_hang_up();
     if (unanswered_since_ms_ == 0) unanswered_since_ms_ = uv_now(socket_->loop);
   }
   if (paused_ && !reading_ && sends_before_it_reads()) mark_dirty();
+  return true;
 }
 
 std::string_view ClientConnection::decrypt(std::string_view bytes) {

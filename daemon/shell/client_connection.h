@@ -61,8 +61,8 @@ class ClientConnection : private resp::SessionEnv {
   bool is_logging_in() const { return is_logging_in_; }  // it waits for that
   // Gives back memory that is not in use.
   void trim();
-  // To be called some times a second.
-  void on_time();
+  // To be called some times a second. False: as for flush().
+  bool on_time();
   const resp::UserPtr& user() const { return session_.user(); }
   bool set_user(resp::UserPtr user) { return session_.set_user(std::move(user)); }
   resp::CommandNumber command_of(node::RequestId id) const { return session_.command_of(id); }

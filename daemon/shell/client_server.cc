@@ -354,7 +354,7 @@ void ClientServer::sweep() {
   }
   for (auto at = connections_.begin(); at != connections_.end();) {
     ClientConnection& connection = *at->second;
-    connection.on_time();
+    const bool is_broken = !connection.on_time();
     count_held(connection);
     const bool over =
         connection.is_draining() && now_ms - connection.draining_since_ms() > limits_.drain_ms_max;
@@ -364,7 +364,7 @@ void ClientServer::sweep() {
       on_client_refused(connection.remote(), "it has hung up, and its command takes too long");
     const bool yields_login =
         connection.is_logging_in() && connection.has_hung_up() && !logins_->hang_up(at->first);
-    at = over || may_be_gone || yields_login ? end(at) : std::next(at);
+    at = is_broken || over || may_be_gone || yields_login ? end(at) : std::next(at);
   }
   cut_off_slowest(now_ms);
   end_hung_up();

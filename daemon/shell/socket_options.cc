@@ -42,4 +42,14 @@ bool has_hung_up(uv_tcp_t* tcp) {
   return poll(&socket, 1, 0) > 0;
 }
 
+int take_error(uv_tcp_t* tcp) {
+  if (!has_hung_up(tcp)) return 0;  // SO_ERROR also tells of errors that may pass
+  uv_os_fd_t fd = 0;
+  int error = 0;
+  socklen_t size = sizeof error;
+  if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) == 0)
+    getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
+  return uv_translate_sys_error(error);
+}
+
 }  // namespace torc::shell

@@ -21,4 +21,8 @@ size_t unacknowledged_bytes(uv_tcp_t* tcp);
 // Whether the other side has closed or reset the connection, also if bytes wait to be read.
 bool has_hung_up(uv_tcp_t* tcp);
 
+// The error of libuv with which the connection broke, also if bytes wait to be read; else 0. The
+// kernel tells it only once.
+int take_error(uv_tcp_t* tcp);
+
 }  // namespace torc::shell

@@ -60,6 +60,23 @@ TEST_CASE("client crowd: a long command of a client that has hung up ends, that 
   CHECK(gone.received.empty());
 }
 
+TEST_CASE("client crowd: a connection that was reset ends, although it is not read from") {
+  Daemon daemon;
+  daemon.answering = false;
+  Client gone(daemon);
+  Client waiting(daemon);
+  for (Client* client : {&gone, &waiting}) {
+    const size_t before = daemon.waiting();
+    client->write("EXISTS" + times(5000, " k") + "\r\n");
+    REQUIRE(daemon.run_until([&] { return daemon.waiting() > before; }));
+  }
+  waiting.half_close();
+  gone.reset();
+  CHECK(daemon.run_until([&] { return daemon.server->stats().connected == 1; }));
+  daemon.answering = true;
+  CHECK(daemon.run_until([&] { return waiting.received == ":0\r\n"; }));
+}
+
 TEST_CASE("client crowd: commands that arrive together do not all run in one turn of the loop") {
   Daemon daemon;
   std::deque<Client> clients;

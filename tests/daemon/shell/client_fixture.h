@@ -141,6 +141,14 @@ class Client {
   void half_close() {
     uv_shutdown(&shutdown_, as_stream(socket_.get()), [](uv_shutdown_t*, int) {});
   }
+  // Closes it with a TCP reset.
+  void reset() {
+    uv_os_fd_t fd = -1;
+    uv_fileno(reinterpret_cast<uv_handle_t*>(socket_.get()), &fd);
+    const linger at_once{.l_onoff = 1, .l_linger = 0};
+    REQUIRE(setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once) == 0);
+    socket_.reset();
+  }
 
   std::string received;
   bool closed = false;
