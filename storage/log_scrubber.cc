@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <fstream>
 #include <utility>
 
@@ -16,10 +15,6 @@ namespace torc::storage {
 namespace {
 
 namespace fs = std::filesystem;
-
-uint64_t number_of_log(const fs::path& log) {
-  return std::strtoull(log.stem().c_str(), nullptr, 10);
-}
 
 // Some bytes from each end of the first `bytes` of a file. What it lacks is zero. Nullopt: it
 // exists and does not open, which tells nothing.

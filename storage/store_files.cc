@@ -2,6 +2,7 @@
 
 #include <rocksdb/metadata.h>
 
+#include <cstdlib>
 #include <fstream>
 
 #include "storage/data_dir.h"
@@ -18,6 +19,10 @@ std::vector<fs::path> files_of(const fs::path& dir, const char* extension) {
     if (name.extension() == extension && is_store_file(name.native())) files.push_back(at->path());
   }
   return files;
+}
+
+uint64_t number_of_log(const fs::path& log) {
+  return std::strtoull(log.stem().c_str(), nullptr, 10);
 }
 
 std::optional<std::string> read_current(const fs::path& dir) {

@@ -14,6 +14,8 @@ namespace torc::storage {
 // With such an extension, as ".sst".
 std::vector<std::filesystem::path> files_of(const std::filesystem::path& dir,
                                             const char* extension);
+// 12 for "000012.log".
+uint64_t number_of_log(const std::filesystem::path& log);
 // The name in the file CURRENT; empty unless that is one whole line, as RocksDB demands. Nullopt:
 // it does not open, as when the process has no descriptor left.
 std::optional<std::string> read_current(const std::filesystem::path& dir);

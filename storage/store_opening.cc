@@ -88,6 +88,17 @@ struct ReplayedTables : rocksdb::EventListener {
   std::vector<std::string> paths;
 };
 
+// Opening puts what the logs hold into tables. If that is nothing, RocksDB keeps them, and the next
+// start would fail at damage that this one has accepted.
+void delete_replayed_logs(rocksdb::DB& db) {
+  std::unique_ptr<rocksdb::LogFile> current;
+  if (!db.GetCurrentWalFile(&current).ok()) return;
+  std::error_code error;
+  for (const fs::path& log : files_of(db.GetName(), ".log")) {
+    if (number_of_log(log) < current->LogNumber()) fs::remove(log, error);
+  }
+}
+
 // As rocksdb::DB::Open. If that fails, it deletes the tables that it has made of the logs so far:
 // each attempt would leave more of them, and `ldb repair` fails on two with the same writes.
 rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& dir,
@@ -96,6 +107,7 @@ rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& di
   options.listeners.push_back(tables);
   const auto manifest = read_current(dir);
   const rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
+  if (opened.ok()) delete_replayed_logs(*db);
   // A new manifest lists them, and then the logs may be gone.
   if (opened.ok() || !manifest || read_current(dir) != manifest) return opened;
   std::error_code error;
@@ -125,8 +137,7 @@ bool are_logs_whole(const std::string& dir, rocksdb::Options options,
 std::string where_logs_end(const std::string& dir) {
   const std::vector<fs::path> logs = files_of(dir, ".log");
   if (logs.empty()) return ", and no *.log is left";
-  const auto by_number = [](const fs::path& log) { return std::pair(log.native().size(), log); };
-  return " after the end of " + std::ranges::max(logs, {}, by_number).filename().string();
+  return " after the end of " + std::ranges::max(logs, {}, number_of_log).filename().string();
 }
 
 LostWrites foreign_log(const std::string& dir, const fs::path& log, const std::string& manifest) {
@@ -187,6 +198,7 @@ std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Opti
       lost = {(fs::path(dir) / manifest).string() + why,
               has_unlisted ? LostWrites::kInTables : LostWrites::kGone};
       // A log whose first entry is damaged seems to begin too late.
+      options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
       if (std::string name; !has_unlisted && !are_logs_whole(dir, options, &name) && !name.empty())
         lost->words =
             (fs::path(dir) / name).string() + " is damaged: acknowledged writes are missing";

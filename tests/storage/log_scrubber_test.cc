@@ -86,6 +86,22 @@ TEST_CASE("rocks: a stray file with the name of a later log is not taken for a d
   CHECK(engine->figures().damaged_logs == 0);
 }
 
+TEST_CASE("rocks: a log that was given up is not reported again, and costs no later write") {
+  OpenStore store;
+  store.engine.reset();
+  store.file() << std::string(50, 'x');
+  store.engine = RocksEngine::open(store.dir.data(), {}, LogLoss::kGiveUp).value();
+  CHECK(store.engine->damage().empty());
+  CHECK(store.engine->figures().damaged_logs == 0);
+
+  REQUIRE(store.engine->write(std::vector<Mutation>{{"later", "v"}}, true).ok());
+  const TempDir crashed;
+  fs::copy(store.dir.data(), crashed.data());
+  const auto again = RocksEngine::open(crashed.data());
+  REQUIRE_MESSAGE(again, again.error().message());
+  CHECK((*again)->multi_get(std::vector<std::string>{"later"}).front().value() == "v");
+}
+
 TEST_CASE("rocks: a damaged log does not fail a backup") {
   OpenStore store;
   store.file().seekp(100) << "damage";

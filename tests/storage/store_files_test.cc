@@ -86,9 +86,11 @@ TEST_CASE("rocks: a log that is damaged in its first entry is named") {
   engine.reset();
   const fs::path log = files_of(dir.data(), ".log").at(0);
   std::fstream(log).seekp(10).put('x');
-  const auto opened = RocksEngine::open(dir.data());
-  REQUIRE_FALSE(opened);
-  CHECK(opened.error().message().starts_with(log.string() + " is damaged"));
+  for (const LogLoss loss : {LogLoss::kRefuse, LogLoss::kAccept}) {
+    const auto opened = RocksEngine::open(dir.data(), {}, loss);
+    REQUIRE_FALSE(opened);
+    CHECK(opened.error().message().starts_with(log.string() + " is damaged"));
+  }
 }
 
 TEST_CASE("rocks: a table that has lost its end is named") {
