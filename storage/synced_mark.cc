@@ -80,7 +80,7 @@ void SyncedMark::keep_file() {
   if (now < look_at_) return;
   look_at_ = now + std::chrono::seconds(1);
   struct stat file{};
-  if (::fstat(fd_, &file) != 0 || file.st_nlink > 0) return;
+  if (::fstat(fd_, &file) != 0 || inode_of(path_) == file.st_ino) return;
   // The whole directory is being deleted, or belongs to another store by now.
   if (lock_ == 0 || present_lock() != lock_) return;
   const int fd = ::open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);

@@ -34,8 +34,8 @@ class SyncedMark {
  private:
   SyncedMark(std::string path, int fd);
   uint64_t present_lock() const;
-  // Creates the file again if it was deleted, or goes on with one that was put in its place; looks
-  // once a second.
+  // Creates the file again if it was deleted or renamed, or goes on with one that was put in its
+  // place; looks once a second.
   void keep_file();
 
   std::string path_;

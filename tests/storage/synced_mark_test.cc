@@ -18,9 +18,13 @@ TEST_CASE("synced mark: a file that was deleted is written again, but only in it
   std::ofstream{lock};
   auto mark = SyncedMark::open(path);
   REQUIRE(mark);
-  std::filesystem::remove(path);
+  std::filesystem::rename(path, dir.path() / "moved");
   std::optional<uint64_t> expected;
+  SUBCASE("renamed") {
+    expected = 7;
+  }
   SUBCASE("deleted") {
+    std::filesystem::remove(dir.path() / "moved");
     expected = 7;
   }
   SUBCASE("replaced with its store") {
