@@ -148,6 +148,7 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
     const size_t record_bytes = record_guess_.bytes_for(request);
     added.small_bytes = added.request_bytes + record_bytes;
     added.shared_bytes = std::max(added.small_bytes, record_bytes == 0 ? 0 : kSharedRecordBytesMin);
+    if (record_bytes != 0) added.small_bytes += record_guess_.first_bytes();
     small_bytes_ += added.small_bytes;
   } else {
     added.shared_bytes = added.request_bytes / 2;  // enough to fill the widest line of node::Turns

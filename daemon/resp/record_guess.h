@@ -22,6 +22,10 @@ class RecordGuess {
     return sends_record ? bytes_ : 0;
   }
 
+  // What such a request counts for on its own connection until the first one is answered, so that
+  // four begin: after a start no sizes are known, and large records take no turns. Then 0.
+  size_t first_bytes() const { return is_first_ ? 256 << 10 : 0; }
+
   void on_reply(const node::Reply& reply) {
     if (const auto* const atomic = std::get_if<node::AtomicReply>(&reply)) {
       note(atomic->record_bytes);
@@ -29,12 +33,15 @@ class RecordGuess {
       if (put->record_bytes != 0) note(put->record_bytes);
     } else if (const auto* const error = std::get_if<node::ErrorReply>(&reply)) {
       if (error->code == node::ErrorReply::kTimeout ||
-          error->code == node::ErrorReply::kUnavailable)
+          error->code == node::ErrorReply::kUnavailable) {
         bytes_ = std::max(bytes_, kCountedInFullMax);
+        is_first_ = false;
+      }
     }
   }
 
   void note(size_t record_bytes) {
+    is_first_ = false;
     bytes_ = std::max({std::min(record_bytes, kCountedInFullMax), record_bytes / kTurnDiscount,
                        bytes_ - bytes_ / 4});
   }
@@ -46,6 +53,7 @@ class RecordGuess {
   static constexpr size_t kTurnDiscount = 16;
 
   size_t bytes_ = node::kSmallBytesMax;
+  bool is_first_ = true;
 };
 
 }  // namespace torc::resp

@@ -98,7 +98,7 @@ TEST_CASE("session memory: the arguments of an unfinished command count, though 
 
 TEST_CASE("session memory: few atomic commands that return values run at once") {
   Talk talk;
-  for (int i = 0; i < 50; ++i) talk.say({"GET", "none"});
+  for (int i = 0; i < 50; ++i) talk.say({"GETDEL", "none"});
   std::string commands;
   for (int i = 0; i < 600; ++i) commands += command({"GETDEL", std::to_string(i)});
   CHECK(talk.say(commands).size() == 600 * 5);

@@ -9,9 +9,9 @@
 namespace torc::shell::client_share_test {
 namespace {
 
-// It has room for eight commands that send a record of unknown size, and answers none.
+// It has room for three commands that send a record of unknown size, and answers none.
 struct TightDaemon : Daemon {
-  TightDaemon() : Daemon({.request_bytes_crowded = 8 * node::kSmallBytesMax}) { answering = false; }
+  TightDaemon() : Daemon({.request_bytes_crowded = 3 * node::kSmallBytesMax}) { answering = false; }
 
   // How many of 50 such commands begin, on so many keys.
   size_t begun(Client& client, const std::string& command, int keys = 50) {
@@ -33,11 +33,11 @@ struct TightDaemon : Daemon {
 TEST_CASE("client share: pipelines that write whole records share a limit, and light ones go on") {
   TightDaemon daemon;
   Client first(daemon), second(daemon), light(daemon), late(daemon);
-  CHECK(daemon.begun(first, "APPEND") == 8);
-  CHECK(daemon.begun(second, "TORC.SETV") == 4);  // idle clients have no share
+  CHECK(daemon.begun(first, "APPEND") == 3);
+  CHECK(daemon.begun(second, "TORC.SETV") == 2);  // idle clients have no share
   CHECK(daemon.begun(light, "SET") == 50);
   daemon.answer_all(150);
-  CHECK(daemon.begun(late, "APPEND") == 8);
+  CHECK(daemon.begun(late, "APPEND") == 3);
 }
 
 TEST_CASE("client share: pipelines of large writes share it, too") {
@@ -61,7 +61,7 @@ TEST_CASE("client share: commands that wait in their pipeline take nothing from 
   TightDaemon daemon;
   Client parked(daemon), other(daemon);
   CHECK(daemon.begun(parked, "APPEND", 1) == 1);
-  CHECK(daemon.begun(other, "APPEND") == 7);
+  CHECK(daemon.begun(other, "APPEND") == 2);
 }
 
 TEST_CASE("client share: a change of expiry counts with a record like the last ones") {
@@ -71,9 +71,9 @@ TEST_CASE("client share: a change of expiry counts with a record like the last o
   daemon.answer_all(50);
   for (int i = 0; i < 50; ++i) client.write("GET 0\r\n");  // it may read far ahead from now on
   daemon.answer_all(100);
-  CHECK(daemon.begun(client, "EXPIRE") == 8);
+  CHECK(daemon.begun(client, "EXPIRE") == 3);
   daemon.answer_all(200);
-  CHECK(daemon.begun(client, "EXPIRE") == 32);  // tiny ones count 4 KiB
+  CHECK(daemon.begun(client, "EXPIRE") == 12);  // tiny ones count 4 KiB
 }
 
 }  // namespace
