@@ -240,8 +240,10 @@ Result<ReadRecordResult> Batch::run_one(ReadRecord& request) {
 
 Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
   Slot& slot = next_slot();
+  const size_t read_bytes = slot.value ? slot.bytes() - slot.left_out : 0;
   Result<MergeRecordResult> result = merge(request, slot);
   if (!result) return result;
+  result->read_bytes = static_cast<uint32_t>(read_bytes);
   result->record_bytes = slot.bytes();
   if ((slot.bytes() >= kLargeRecordBytes) != request.is_large) result->key = std::move(request.key);
   return result;

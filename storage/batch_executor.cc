@@ -125,10 +125,10 @@ std::vector<StorageResult> BatchExecutor::execute_reads(std::vector<StorageReque
   return finish(batch);
 }
 
-uint64_t BatchExecutor::stored_bytes(const ReadRecord& read) const {
-  if (read.partition >= kPartitionsMax) return 0;
-  const std::string key = data_key(read.partition, read.key);
-  return engine_.approximate_bytes(key, key + '\0');
+uint64_t BatchExecutor::stored_bytes(uint32_t partition, std::string_view key) const {
+  if (partition >= kPartitionsMax) return 0;
+  const std::string engine_key = data_key(partition, key);
+  return engine_.approximate_bytes(engine_key, engine_key + '\0');
 }
 
 std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& request) const {

@@ -39,7 +39,7 @@ class BatchExecutor {
   std::vector<StorageResult> execute_reads(std::vector<StorageRequest>& requests);
 
   // Any thread. About how many bytes the record takes on the disk, without reading it.
-  uint64_t stored_bytes(const ReadRecord& read) const;
+  uint64_t stored_bytes(uint32_t partition, std::string_view key) const;
 
   // Any thread. The result of a read for which the cache has enough of the record; nullopt for
   // other requests, which stay as they are.

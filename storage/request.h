@@ -64,6 +64,12 @@ struct MergeRecord {
   // as new is stored; of a causal key, all that it has.
   bool must_be_held = false;
   bool is_large = false;  // the stored record was, when it was last seen
+  bool may_be_deferred = false;
+};
+// With kBusy: nothing was done, since the writes behind it would wait while a large record is read.
+struct MergeDeferred {
+  std::string key;  // both of the request
+  std::string record;
 };
 struct MergeRecordResult {
   // The value version stored afterwards. Newer than the request's value version: the request was
@@ -80,7 +86,8 @@ struct MergeRecordResult {
   // What is stored was written under a newer ballot, and stays. Nobody knows whether it takes this
   // record into account.
   bool outvoted = false;
-  size_t record_bytes = 0;           // of what is stored afterwards
+  uint32_t read_bytes = 0;  // of the record that it was joined with, as far as that was needed
+  size_t record_bytes = 0;  // of what is stored afterwards
   std::optional<std::string> key{};  // of the request, if its `is_large` is wrong now
 };
 
@@ -230,11 +237,12 @@ struct StorageRequest {
 
 struct StorageResult {
   uint64_t tag = 0;
-  Status status;  // when not ok, the value below is meaningless, except RecordSeemsLarge
+  Status
+      status;  // when not ok, the value is meaningless, except RecordSeemsLarge and MergeDeferred
   std::variant<ReadRecordResult, MergeRecordResult, ReadPageResult, ReadMetaResult, WriteMetaResult,
                ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult, ReadBlockResult,
                StoreBlockResult, DropPartitionsResult, ReadDigestResult, PurgeRecordsResult,
-               BackupList, RecordSeemsLarge>
+               BackupList, RecordSeemsLarge, MergeDeferred>
       value;
   // The disk mark: how many batches this store had made durable. It only grows, unless the disk
   // goes back in time. 0 from requests that move whole partitions.

@@ -7,6 +7,8 @@
 #include <iterator>
 #include <utility>
 
+#include "daemon/shell/large_requests.h"
+
 namespace torc::shell {
 namespace {
 
@@ -52,34 +54,10 @@ size_t bytes_of(const StorageResult& result) {
     bytes += scanned->block.size();
   } else if (const auto* large = std::get_if<storage::RecordSeemsLarge>(&result.value)) {
     bytes += large->key.size();
+  } else if (const auto* merge = std::get_if<storage::MergeDeferred>(&result.value)) {
+    bytes += merge->key.size() + merge->record.size();
   }
   return bytes;
-}
-
-bool is_large_read(const StorageResult& result) {
-  const auto* read = std::get_if<storage::ReadRecordResult>(&result.value);
-  return read != nullptr && read->record.size() + read->left_out >= storage::kLargeRecordBytes;
-}
-
-bool is_sent_back(const StorageResult& result) {
-  return std::holds_alternative<storage::RecordSeemsLarge>(result.value);
-}
-
-// After a start no sizes are known, so large reads come among the small ones. Those that seem large
-// are answered with kBusy and their size, and come again in their own lane.
-void send_back_large(const storage::BatchExecutor& executor, std::vector<StorageRequest>& reads,
-                     std::vector<StorageResult>& results) {
-  constexpr uint64_t kStoredBytesMin = 16 << 10;  // a large record may be compressed to this
-  std::erase_if(reads, [&](const StorageRequest& request) {
-    const auto* read = std::get_if<storage::ReadRecord>(&request.op);
-    const size_t bytes = read != nullptr ? executor.stored_bytes(*read) : 0;
-    if (bytes < kStoredBytesMin) return false;
-    results.push_back(
-        {request.tag,
-         {StatusCode::kBusy, "the record seems large"},
-         storage::RecordSeemsLarge{read->key, std::max(bytes, storage::kLargeRecordBytes)}});
-    return true;
-  });
 }
 
 }  // namespace
@@ -257,13 +235,11 @@ std::vector<StorageResult> StorageQueue::execute(Lane& lane, std::vector<Storage
   }
   if (!writes(lane)) {
     std::vector<StorageResult> results = executor_.execute_reads(batch);
-    if (!batch.empty() && &lane == &this->lane(storage::Lane::kReads) &&
-        std::ranges::any_of(results, is_large_read)) {
-      send_back_large(executor_, batch, results);
-    }
+    if (&lane == &this->lane(storage::Lane::kReads)) send_back_large(executor_, batch, results);
     return results;
   }
   std::vector<StorageResult> results = executor_.execute_writes(batch, sync_);
+  send_back_large(executor_, batch, results);
   if (!sync_) {
     if (!next_sync_)
       next_sync_ = Clock::now() + std::chrono::milliseconds(limits_.sync_interval_ms);

@@ -143,6 +143,14 @@ void Disk::finish_writes() {
   if (config_.forgets_versions) forget_versions();
   const bool sync = !config_.acknowledges_early;
   std::vector<storage::StorageResult> results;
+  std::erase_if(writing_, [&](const storage::StorageRequest& request) {
+    const auto* const merge = std::get_if<storage::MergeRecord>(&request.op);
+    if (!config_.defers || merge == nullptr || !merge->may_be_deferred) return false;
+    results.push_back({request.tag,
+                       {StatusCode::kBusy, "deferred"},
+                       storage::MergeDeferred{merge->key, merge->record}});
+    return true;
+  });
   while (!writing_.empty()) {
     std::ranges::move(executor_->execute_writes(writing_, sync), std::back_inserter(results));
   }

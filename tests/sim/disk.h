@@ -26,6 +26,7 @@ struct DiskConfig {
   Duration sync_max = std::chrono::microseconds(2000);
   uint32_t slowdown = 1;       // multiplies every latency
   uint32_t sync_slowdown = 1;  // and this that of writes, as when reads come from memory
+  bool defers = false;         // every merge that allows it, as if all records were large
   // A planted bug: writes are answered before they are synced. Only to see that the checker sees
   // it.
   bool acknowledges_early = false;
@@ -33,6 +34,11 @@ struct DiskConfig {
   bool forgets_versions = false;
   // Clients' writes read what they replace, like all others. That must not show anywhere.
   bool joins_all_writes = false;
+
+  void recover() {
+    slowdown = sync_slowdown = 1;
+    defers = false;
+  }
 };
 
 struct DiskFigures {

@@ -264,8 +264,8 @@ void Faults::slow_disk() {
       i, std::string(syncs_only ? "syncs " : "disk ") + std::to_string(slowdown) + " times slower");
   DiskConfig& disk = cluster_.node(i).disk().config();
   (syncs_only ? disk.sync_slowdown : disk.slowdown) = slowdown;
-  later(random_.between(milliseconds(200), seconds(4)),
-        [&disk] { disk.slowdown = disk.sync_slowdown = 1; });
+  disk.defers = !syncs_only;
+  later(random_.between(milliseconds(200), seconds(4)), [&disk] { disk.recover(); });
 }
 
 void Faults::deafen() {
@@ -324,8 +324,7 @@ void Faults::heal() {
   cluster_.heal_network();
   for (size_t i = 0; i < cluster_.size(); ++i) {
     cluster_.node(i).wall().correct();
-    DiskConfig& disk = cluster_.node(i).disk().config();
-    disk.slowdown = disk.sync_slowdown = 1;
+    cluster_.node(i).disk().config().recover();
     cluster_.node(i).set_deaf(false);
     cluster_.node(i).resume();
     cluster_.start(i);

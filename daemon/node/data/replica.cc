@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "daemon/node/data/request_rules.h"
-#include "storage/reconcile.h"
 #include "storage/record.h"
 
 namespace torc::node {
@@ -36,11 +35,7 @@ void Replica::on_merge(pb::Envelope& message) {
     // next version must be above it.
     if (record && !command.record.empty() && command.record.size() <= kRecordBytesMax &&
         context_.observe(std::max(record->version.hlc, record->expiry.version.hlc))) {
-      command.version = record->version;
-      command.newest_hlc = storage::newest_hlc(*record);
-      command.is_deletion = !storage::is_key(*record);
-      command.ballot = record->ballot;
-      command.is_causal = !record->causal.empty();
+      command.describe(*record);
       if (request.kind() == pb::MergeRequest::ATOMIC) {
         command.ballot = {request.ballot(), NodeId{message.from()}};
         command.is_claim = !record->ballot;
@@ -53,11 +48,7 @@ void Replica::on_merge(pb::Envelope& message) {
     }
   }
   if (status != pb::OK) {
-    const uint64_t above = status == pb::CLOSED     ? fence_.refused()
-                           : status == pb::PROMISED ? promised()
-                                                    : 0;
-    reply_merge(sender, request.operation(),
-                {.status = status, .epoch = own_epoch(), .stale = {above, {}}});
+    reply_merge(sender, request.operation(), refused_merge(status));
     return;
   }
   Pending pending{.is_merge = true,
@@ -66,6 +57,8 @@ void Replica::on_merge(pb::Envelope& message) {
                   .partition = request.partition(),
                   .bytes = request.key().size() + command.record.size(),
                   .version = command.version,
+                  .epoch = request.epoch(),
+                  .sender_closed = command.closed,
                   .reply_to = sender};
   if (!asked_.insert(key_of(pending)).second) return;  // the first will be answered
   const uint64_t cookie = admit(std::move(pending));
@@ -145,7 +138,9 @@ pb::ReplicaStatus Replica::merge_local(uint64_t operation, uint64_t epoch, uint3
                                  .operation = operation,
                                  .partition = partition,
                                  .bytes = command.key.size() + command.record.size(),
-                                 .version = command.version});
+                                 .version = command.version,
+                                 .epoch = epoch,
+                                 .sender_closed = command.closed});
   submit_merge(cookie, partition, std::move(command));
   return pb::OK;
 }
@@ -200,8 +195,16 @@ uint64_t Replica::admit(Pending request) {
   return pending_.insert(std::move(request));
 }
 
-void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command) {
-  ++context_.metrics.replica_merges;
+Replica::Pending Replica::release(uint64_t cookie) {
+  Pending request = pending_.erase(cookie);
+  pending_bytes_ -= request.bytes;
+  if (!request.local) asked_.erase(key_of(request));
+  return request;
+}
+
+void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command,
+                           bool is_resumed) {
+  if (!is_resumed) ++context_.metrics.replica_merges;
   ++writes_[partition % writes_.size()];
   const bool is_clients =
       command.kind == pb::MergeRequest::WRITE || command.kind == pb::MergeRequest::EXPIRY;
@@ -215,14 +218,19 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
   const bool brings_large = command.record.size() >= storage::kLargeRecordBytes;
   const bool was_large = brings_large || seen_bytes(command.key) > 0;
   if (brings_large || !was_large) context_.large_records.note(command.key, command.record.size());
-  context_.submit(*this, cookie,
-                  storage::MergeRecord{.partition = partition,
-                                       .key = std::move(command.key),
-                                       .record = std::move(command.record),
-                                       .now_ms = expiry_.past_at(expiry_.now_ms()),
-                                       .origin = origin,
-                                       .must_be_held = must_be_held,
-                                       .is_large = was_large});
+  const bool is_plain =
+      !command.ballot && !command.is_causal &&
+      (command.kind == pb::MergeRequest::WRITE || command.kind == pb::MergeRequest::REPAIR);
+  context_.submit(
+      *this, cookie,
+      storage::MergeRecord{.partition = partition,
+                           .key = std::move(command.key),
+                           .record = std::move(command.record),
+                           .now_ms = expiry_.past_at(expiry_.now_ms()),
+                           .origin = origin,
+                           .must_be_held = must_be_held,
+                           .is_large = was_large,
+                           .may_be_deferred = is_plain && !brings_large && !is_resumed});
 }
 
 void Replica::submit_read(Pending request, storage::ReadRecord read) {
@@ -243,13 +251,15 @@ void Replica::submit_page(uint64_t cookie, const pb::PageRequest& request) {
 }
 
 void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  Pending request = pending_.erase(cookie);
+  if (auto* const merge = std::get_if<storage::MergeDeferred>(&result.value)) {
+    deferred_.push_back({cookie, std::move(*merge)});
+    return resume_merges();
+  }
+  Pending request = release(cookie);
   if (request.is_merge) ++writes_[request.partition % writes_.size()];
-  pending_bytes_ -= request.bytes;
   constexpr int kSmoothing = 32;
   context_.storage_wait += (context_.now.at - request.since - context_.storage_wait) / kSmoothing;
   ++context_.storage_waits;
-  if (!request.local) asked_.erase(key_of(request));
   if (!request.is_merge && !request.is_page && request.ballot == 0) {
     read_since_[std::to_underlying(request.lane)].pop_front();
   }
@@ -258,6 +268,7 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (!request.is_merge) context_.note_read(request.partition, result.status, false);
   if (request.is_merge) {
     finish_merge(request, result);
+    if (request.is_resumed) on_resumed_done(result);
   } else if (request.is_page) {
     finish_page(request, result);
   } else {

@@ -22,6 +22,7 @@
 #include "daemon/node/data/key_promises.h"
 #include "daemon/node/data/recent_deletions.h"
 #include "daemon/node/data/topology_hooks.h"
+#include "storage/record.h"
 
 namespace torc::node {
 
@@ -112,6 +113,9 @@ struct MergeCommand {
   bool is_claim = false;  // of a key that is to become atomic: the record stays as it was
   std::string key{};
   std::string record{};  // encoded
+
+  // Sets what the record itself tells.
+  void describe(const storage::RecordView& view);
 };
 
 class Replica final : public Part {
@@ -172,6 +176,7 @@ class Replica final : public Part {
   struct Pending {
     bool is_merge = false;
     bool is_of_client = false;  // a write, and no repair
+    bool is_resumed = false;    // a merge that was deferred
     bool is_page = false;
     bool local = false;
     bool summary = false;  // may leave out the value
@@ -183,6 +188,8 @@ class Replica final : public Part {
     Duration age{};              // of the sender's request
     size_t bytes = 0;            // of key and record
     storage::Version version{};  // of the merge
+    uint64_t epoch = 0;          // likewise
+    uint64_t sender_closed = 0;  // likewise, as MergeCommand::closed
     uint64_t closed = 0;         // of the fence, when it came
     uint64_t expires_at = 0;     // of the read: to be judged, too
     uint64_t ballot = 0;         // of the read
@@ -194,6 +201,11 @@ class Replica final : public Part {
     std::string key;
     uint64_t expires_at;
     ReadOutcome outcome;
+  };
+  // A merge that storage has sent back. It stays among the pending ones.
+  struct Deferred {
+    uint64_t cookie;
+    storage::MergeDeferred merge;
   };
 
   uint64_t own_epoch() const { return context_.view ? context_.view->epoch() : 0; }
@@ -208,6 +220,7 @@ class Replica final : public Part {
   static uint64_t key_of(const Pending& request);
   // The cookie for the storage queue.
   uint64_t admit(Pending request);
+  Pending release(uint64_t cookie);
   size_t seen_bytes(const std::string& key) const { return context_.large_records.bytes_of(key); }
   // Closes as far as another replica, and promises the key to the ballot; OK, or why not now.
   pb::ReplicaStatus prepare_read(const std::string& key, uint64_t closed,
@@ -221,7 +234,11 @@ class Replica final : public Part {
   pb::ReplicaStatus check_promise(const std::string& key, const MergeCommand& command);
   // It may have been purged here since it was read elsewhere.
   bool may_be_purged(uint32_t partition, const MergeCommand& command) const;
-  void submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command);
+  void submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command,
+                    bool is_resumed = false);
+  // Submits the oldest deferred merges again, so few that other writes wait little for them.
+  void resume_merges();
+  void on_resumed_done(const storage::StorageResult& result);
   void submit_read(Pending request, storage::ReadRecord read);
   void submit_page(uint64_t cookie, const pb::PageRequest& request);
 
@@ -229,6 +246,8 @@ class Replica final : public Part {
   // BUSY: the storage queue was full and has done nothing, so the request can be sent again.
   static pb::ReplicaStatus refusal_of(const Status& status);
   void finish_merge(const Pending& request, const storage::StorageResult& result);
+  MergeOutcome refused_merge(pb::ReplicaStatus status) const;
+  void tell_merge(const Pending& request, const MergeOutcome& outcome);
   void finish_read(Pending request, storage::StorageResult& result);
   void finish_page(const Pending& request, storage::StorageResult& result);
   // What the expiries say of which the record or the reader tells.
@@ -254,6 +273,9 @@ class Replica final : public Part {
   SlotTable<Pending, 32, NodeContext::kCookieBits> pending_;  // by cookie
   size_t pending_bytes_ = 0;                                  // and those of expired_
   std::vector<Expired> expired_;
+  std::deque<Deferred> deferred_;
+  size_t resumed_ = 0;                           // merges in the storage queue
+  size_t resumed_bytes_each_ = kRecordBytesMax;  // that one of them reads, judged by the last ones
   // Peers' requests among them, by key_of(): one that is sent again meanwhile is not run again.
   std::unordered_set<uint64_t> asked_;
   // When the reads among them came, by Pending::lane. Each answer takes out the oldest, so the

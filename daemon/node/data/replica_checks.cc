@@ -33,6 +33,14 @@ const char* low_disk_words(const DiskSpace& disk) {
 
 }  // namespace
 
+void MergeCommand::describe(const storage::RecordView& view) {
+  version = view.version;
+  newest_hlc = storage::newest_hlc(view);
+  is_deletion = !storage::is_key(view);
+  ballot = view.ballot;
+  is_causal = !view.causal.empty();
+}
+
 void Replica::on_disk_space() {
   take_disk_room(pending_bytes_);  // the disk does not show these yet
   judge_disk_space();

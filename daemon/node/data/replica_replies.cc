@@ -42,10 +42,19 @@ void Replica::finish_merge(const Pending& request, const storage::StorageResult&
     if (merged.refused) {
       outcome = {.status = pb::OUTDATED, .epoch = own_epoch(), .stale = {fence_.closed(), {}}};
     }
-    if (merged.outvoted) {
-      outcome = {.status = pb::PROMISED, .epoch = own_epoch(), .stale = {promised(), {}}};
-    }
+    if (merged.outvoted) outcome = refused_merge(pb::PROMISED);
   }
+  tell_merge(request, outcome);
+}
+
+MergeOutcome Replica::refused_merge(pb::ReplicaStatus status) const {
+  const uint64_t above = status == pb::CLOSED     ? fence_.refused()
+                         : status == pb::PROMISED ? promised()
+                                                  : 0;
+  return {.status = status, .epoch = own_epoch(), .stale = {above, {}}};
+}
+
+void Replica::tell_merge(const Pending& request, const MergeOutcome& outcome) {
   if (request.local) {
     sink_->on_local_merge(request.operation, outcome);
   } else {

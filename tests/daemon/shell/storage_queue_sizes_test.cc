@@ -13,9 +13,10 @@
 namespace torc::shell::storage_queue_sizes_test {
 namespace {
 
-TEST_CASE(
-    "storage queue: after a start, a small read does not wait for large ones of unknown size") {
-  constexpr uint64_t kLarge = 20;  // so many; a small record and an absent key follow
+constexpr uint64_t kLarge = 20;  // so many; a small record and an absent key follow
+
+// Runs a request for each of these keys after a start, and returns those that are sent back.
+std::vector<storage::StorageResult> sent_back_of(auto request_for) {
   const storage::TempDir dir;
   auto engine = storage::RocksEngine::open(dir.data()).value();
   for (uint64_t i = 0; i <= kLarge; ++i) {
@@ -29,24 +30,45 @@ TEST_CASE(
   engine = storage::RocksEngine::open(dir.data()).value();
   storage::BatchExecutor executor(*engine);
   StorageQueue queue(executor, true, [] {}, {.wait_ms_max = 60'000});
-  std::vector<storage::StorageRequest> reads;
-  for (uint64_t i = 0; i < kLarge + 2; ++i)
-    reads.push_back({i, storage::ReadRecord{
-                            .partition = 0, .key = std::to_string(i), .record_bytes_max = 1024}});
-  queue.submit(reads);
+  std::vector<storage::StorageRequest> requests;
+  for (uint64_t i = 0; i < kLarge + 2; ++i) requests.push_back({i, request_for(std::to_string(i))});
+  queue.submit(requests);
   REQUIRE(queue.stop().ok());
   std::vector<storage::StorageResult> results;
   queue.take_completed(results);
   REQUIRE(results.size() == kLarge + 2);
-  size_t sent_back = 0;
-  for (const storage::StorageResult& result : results) {
-    if (result.status.ok()) continue;
-    ++sent_back;
-    CHECK(result.tag < kLarge);
+  const size_t done = std::erase_if(results, [](const auto& result) { return result.status.ok(); });
+  CHECK(queue.counters().reads.requests + queue.counters().writes.requests == done);
+  for (const storage::StorageResult& result : results) CHECK(result.tag < kLarge);
+  return results;
+}
+
+TEST_CASE(
+    "storage queue: after a start, a small read does not wait for large ones of unknown size") {
+  const auto results = sent_back_of([](const std::string& key) {
+    return storage::ReadRecord{.partition = 0, .key = key, .record_bytes_max = 1024};
+  });
+  CHECK(results.size() >= kLarge / 2);
+  for (const storage::StorageResult& result : results)
     CHECK(std::get<storage::RecordSeemsLarge>(result.value).bytes >= storage::kLargeRecordBytes);
+}
+
+TEST_CASE(
+    "storage queue: after a start, a small write does not wait for deletions of large values") {
+  const std::string tombstone = storage::encode({.version = {2, NodeId{1}}, .tombstone = true});
+  const auto results = sent_back_of([&](const std::string& key) {
+    return storage::MergeRecord{.partition = 0,
+                                .key = key,
+                                .record = tombstone,
+                                .now_ms = 0,
+                                .may_be_deferred = key != "19"};
+  });
+  CHECK(results.size() >= kLarge / 2);
+  for (const storage::StorageResult& result : results) {
+    CHECK(result.tag != 19);
+    CHECK(std::get<storage::MergeDeferred>(result.value).key == std::to_string(result.tag));
+    CHECK(std::get<storage::MergeDeferred>(result.value).record == tombstone);
   }
-  CHECK(sent_back >= kLarge / 2);
-  CHECK(queue.counters().reads.requests == results.size() - sent_back);
 }
 
 }  // namespace

@@ -1,0 +1,56 @@
+#include "daemon/shell/large_requests.h"
+
+#include <algorithm>
+#include <optional>
+
+namespace torc::shell {
+namespace {
+
+using storage::StorageRequest;
+using storage::StorageResult;
+
+bool is_of_large_record(const StorageResult& result) {
+  if (const auto* read = std::get_if<storage::ReadRecordResult>(&result.value))
+    return read->record.size() + read->left_out >= storage::kLargeRecordBytes;
+  const auto* merge = std::get_if<storage::MergeRecordResult>(&result.value);
+  return merge != nullptr && merge->read_bytes >= storage::kLargeRecordBytes;
+}
+
+// Nullopt: it is to run now.
+std::optional<StorageResult> answer_if_large(const storage::BatchExecutor& executor,
+                                             const StorageRequest& request) {
+  constexpr uint64_t kStoredBytesMin = 16 << 10;  // a large record may be compressed to this
+  const auto busy = [&](auto value) {
+    return StorageResult{
+        request.tag, {StatusCode::kBusy, "the record seems large"}, std::move(value)};
+  };
+  if (const auto* read = std::get_if<storage::ReadRecord>(&request.op); read && !read->in_order) {
+    const size_t bytes = executor.stored_bytes(read->partition, read->key);
+    if (bytes < kStoredBytesMin) return {};
+    return busy(storage::RecordSeemsLarge{read->key, std::max(bytes, storage::kLargeRecordBytes)});
+  }
+  const auto* merge = std::get_if<storage::MergeRecord>(&request.op);
+  if (merge == nullptr || !merge->may_be_deferred) return {};
+  if (executor.stored_bytes(merge->partition, merge->key) < kStoredBytesMin) return {};
+  return busy(storage::MergeDeferred{merge->key, merge->record});
+}
+
+}  // namespace
+
+void send_back_large(const storage::BatchExecutor& executor, std::vector<StorageRequest>& rest,
+                     std::vector<StorageResult>& results) {
+  if (rest.empty() || std::ranges::none_of(results, is_of_large_record)) return;
+  std::erase_if(rest, [&](const StorageRequest& request) {
+    auto result = answer_if_large(executor, request);
+    if (!result) return false;
+    results.push_back(*std::move(result));
+    return true;
+  });
+}
+
+bool is_sent_back(const StorageResult& result) {
+  return std::holds_alternative<storage::RecordSeemsLarge>(result.value) ||
+         std::holds_alternative<storage::MergeDeferred>(result.value);
+}
+
+}  // namespace torc::shell
