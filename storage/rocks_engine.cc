@@ -213,6 +213,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
     return std::unexpected(
         Status(StatusCode::kCorruption, short_log_words(dir, last, synced) + ". " + advice));
   }
+  delete_replayed_logs(*store);
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::make_unique<Impl>(
       dir, std::move(holes), std::move(store), damage, jobs, *std::move(mark), memory)));
   engine->impl_->dir_lock = std::move(dir_lock);

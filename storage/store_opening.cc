@@ -88,17 +88,6 @@ struct ReplayedTables : rocksdb::EventListener {
   std::vector<std::string> paths;
 };
 
-// Opening puts what the logs hold into tables. If that is nothing, RocksDB keeps them, and the next
-// start would fail at damage that this one has accepted.
-void delete_replayed_logs(rocksdb::DB& db) {
-  std::unique_ptr<rocksdb::LogFile> current;
-  if (!db.GetCurrentWalFile(&current).ok()) return;
-  std::error_code error;
-  for (const fs::path& log : files_of(db.GetName(), ".log")) {
-    if (number_of_log(log) < current->LogNumber()) fs::remove(log, error);
-  }
-}
-
 // As rocksdb::DB::Open. If that fails, it deletes the tables that it has made of the logs so far:
 // each attempt would leave more of them, and `ldb repair` fails on two with the same writes.
 rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& dir,
@@ -107,7 +96,6 @@ rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& di
   options.listeners.push_back(tables);
   const auto manifest = read_current(dir);
   const rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
-  if (opened.ok()) delete_replayed_logs(*db);
   // A new manifest lists them, and then the logs may be gone.
   if (opened.ok() || !manifest || read_current(dir) != manifest) return opened;
   std::error_code error;
@@ -161,6 +149,15 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHol
   options.paranoid_checks = false;  // damaged logs would not be noticed either
   holes.stop_at_damage();
   return open_or_clean_up(options, dir, db);
+}
+
+void delete_replayed_logs(rocksdb::DB& db) {
+  std::unique_ptr<rocksdb::LogFile> current;
+  if (!db.GetCurrentWalFile(&current).ok()) return;
+  std::error_code error;
+  for (const fs::path& log : files_of(db.GetName(), ".log")) {
+    if (number_of_log(log) < current->LogNumber()) fs::remove(log, error);
+  }
 }
 
 std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Options options,

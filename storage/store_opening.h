@@ -20,6 +20,11 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHol
                         const std::shared_ptr<TableDamage>& damage,
                         const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db);
 
+// Opening puts what the logs hold into tables. If that is nothing, RocksDB keeps them, and the next
+// start would fail at damage that this one has accepted.
+// REQUIRES: nothing was written since.
+void delete_replayed_logs(rocksdb::DB& db);
+
 // RocksDB takes a manifest that has lost its end for one whose last entry was torn by a crash. It
 // would open without the newest tables, and delete them. Nor does it miss the oldest log. This says
 // so, before a store is opened, which would retire its logs: a whole one that is put back later

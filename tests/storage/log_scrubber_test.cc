@@ -102,6 +102,17 @@ TEST_CASE("rocks: a log that was given up is not reported again, and costs no la
   CHECK((*again)->multi_get(std::vector<std::string>{"later"}).front().value() == "v");
 }
 
+TEST_CASE("rocks: a start that is refused keeps a log of which nothing was replayed") {
+  OpenStore store;
+  store.engine.reset();
+  fs::resize_file(store.log, 500);
+  const fs::path mark = store.log.parent_path() / "SYNCED";
+  fs::remove(mark);
+  fs::create_symlink("no/where", mark);
+  CHECK_FALSE(RocksEngine::open(store.dir.data()));
+  CHECK(fs::exists(store.log));
+}
+
 TEST_CASE("rocks: a damaged log does not fail a backup") {
   OpenStore store;
   store.file().seekp(100) << "damage";
