@@ -67,6 +67,7 @@ struct MergeRecord {
   bool may_be_deferred = false;
 };
 // With kBusy: nothing was done, since the writes behind it would wait while a large record is read.
+// It has lost its place in the order of writes, and counts as never accepted.
 struct MergeDeferred {
   std::string key;  // both of the request
   std::string record;

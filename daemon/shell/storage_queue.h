@@ -3,6 +3,7 @@
 // all that waits as one batch, so the longer a sync takes, the more writes share the next one; the
 // lane of writes keeps their order, every request is answered exactly once, and requests and
 // results are bounded in bytes: the lanes of reads and scans wait until their results are taken.
+// What is answered with kBusy has not run; see also large_requests.h.
 // submit, take_completed and stop are for the loop's thread (any one thread).
 #pragma once
 

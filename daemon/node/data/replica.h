@@ -172,7 +172,7 @@ class Replica final : public Part {
   uint32_t writes_of(uint32_t partition) const { return writes_[partition % writes_.size()]; }
 
  private:
-  // A request in the storage queue.
+  // A request in the storage queue, or among the deferred ones.
   struct Pending {
     bool is_merge = false;
     bool is_of_client = false;  // a write, and no repair

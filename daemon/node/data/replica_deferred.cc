@@ -46,6 +46,7 @@ void Replica::on_resumed_done(const storage::StorageResult& result) {
   if (const auto* const merged = std::get_if<storage::MergeRecordResult>(&result.value))
     resumed_bytes_each_ = std::max<size_t>(merged->read_bytes, resumed_bytes_each_ / 8 * 7);
   resume_merges();
+  if (resumed_ == 0) resumed_bytes_each_ = kRecordBytesMax;  // the next ones may be of any size
 }
 
 }  // namespace torc::node

@@ -10,7 +10,8 @@ constexpr size_t kWrites = 20;
 
 // So many writes of one key have come, and storage has deferred them all.
 struct Deferring {
-  Deferring() {
+  Deferring() { defer_writes(); }
+  void defer_writes() {
     for (size_t i = 0; i < kWrites; ++i) write(i);
     for (const auto& request : std::exchange(env.submitted, {})) {
       const auto& merge = std::get<storage::MergeRecord>(request.op);
@@ -48,6 +49,10 @@ TEST_CASE_FIXTURE(Deferring, "replica: deferred merges run in order, a few at a 
   CHECK(replies(pb::OK) == kWrites);
   CHECK(env.stored("k") == record(kWrites - 1));
   CHECK(env.replica.pending() == 0);
+
+  const size_t at_first = resumed;
+  defer_writes();  // although the last records were small
+  CHECK(resumed == at_first);
 }
 
 TEST_CASE_FIXTURE(Deferring, "replica: a deferred merge is refused for what has overtaken it") {
