@@ -103,6 +103,7 @@ class Coordinator final : public ReplicaSink, public Part {
     size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
     size_t fetching_bytes = 0;  // of these, those whose record is being read or sent
     Instant moves_until{};      // one that had waited has found room shortly before
+    Instant stuck_until{};      // one has waited in vain for clients shortly before
     FairQueue<size_t> slots{};  // of those that wait for their turn
   };
 

@@ -65,5 +65,26 @@ TEST_CASE("line wait: while clients take their answers, reads keep to the limit 
   CHECK(begins_beside(full));
 }
 
+TEST_CASE("line wait: only the first portion of an MGET waits for clients that do not read") {
+  DataEnv env;
+  const std::string record = large_reads::large_record(200, 300'000);
+  env.store("k", record);
+  env.context.large_records.note("k", record.size());
+  env.context.client_bytes = env.config.operation_bytes_max;
+  for (const int wait_ms : {1000, 0, 0}) {
+    const RequestId get = env.get("k");
+    env.wait_ms(wait_ms);
+    env.coordinator->follow_up();
+    const uint64_t operation = env.take_read(2).operation();
+    for (const int member : {2, 3}) large_reads::reply_summary(env, member, operation, record);
+    env.run_storage();
+    CHECK(env.answered(get));
+    env.sent.clear();
+  }
+  env.wait_ms(1000);
+  env.get("k");
+  CHECK(env.sent.empty());  // they may read by now
+}
+
 }  // namespace
 }  // namespace torc::node::line_wait_test
