@@ -32,7 +32,8 @@ Status explain_damage(const std::string& dir, Status error) {
   const std::string damaged = damaged_log_in(dir);
   // A record with right checksums that is no write, as from a misplaced block. RocksDB does not
   // open the store then, even if the loss is accepted.
-  if (damaged.empty() && error.message().contains("WriteBatch")) {
+  const auto says = [&](const char* words) { return error.message().contains(words); };
+  if (damaged.empty() && (says("WriteBatch") || says(" XID") || says("commit timestamp"))) {
     std::string logs;
     for (const auto& log : files_of(dir, ".log"))
       logs += (logs.empty() ? "" : " or ") + log.string();

@@ -18,6 +18,29 @@ uint64_t number_of(const rocksdb::WriteBatch& batch) {
   return number;
 }
 
+// Behind a misplaced block, the bytes of a value can read as marks of transactions, which this
+// store never writes. RocksDB asserts that a handler accepts them, and its own for the replay does
+// not.
+bool has_transaction_marks(const rocksdb::WriteBatch& batch) {
+  using rocksdb::Slice;
+  struct Finder : rocksdb::WriteBatch::Handler {
+    rocksdb::Status DeleteRangeCF(uint32_t, const Slice&, const Slice&) override { return {}; }
+    rocksdb::Status MarkBeginPrepare(bool) override { return note(); }
+    rocksdb::Status MarkEndPrepare(const Slice&) override { return note(); }
+    rocksdb::Status MarkNoop(bool) override { return note(); }
+    rocksdb::Status MarkRollback(const Slice&) override { return note(); }
+    rocksdb::Status MarkCommit(const Slice&) override { return note(); }
+    rocksdb::Status MarkCommitWithTimestamp(const Slice&, const Slice&) override { return note(); }
+    rocksdb::Status note() {
+      is_found = true;
+      return {};
+    }
+    bool is_found = false;
+  } finder;
+  batch.Iterate(&finder);  // the replay reports other damage
+  return finder.is_found;
+}
+
 }  // namespace
 
 void LogHoles::ColumnFamilyLogNumberMap(const std::map<uint32_t, uint64_t>& /*log_numbers*/,
@@ -31,7 +54,7 @@ rocksdb::WalFilter::WalProcessingOption LogHoles::LogRecordFound(unsigned long l
                                                                  rocksdb::WriteBatch* /*new_batch*/,
                                                                  bool* /*batch_changed*/) {
   const uint64_t number = number_of(batch);
-  if (number < next_) return at_damage_;  // RocksDB would abort
+  if (number < next_ || has_transaction_marks(batch)) return at_damage_;  // RocksDB would abort
   if (next_ != 0 && number > next_) {
     return next_ <= synced_ ? at_damage_ : WalProcessingOption::kStopReplay;
   }

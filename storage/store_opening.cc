@@ -196,7 +196,7 @@ std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Opti
               has_unlisted ? LostWrites::kInTables : LostWrites::kGone};
       // A log whose first entry is damaged seems to begin too late.
       options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
-      if (std::string name; !has_unlisted && !are_logs_whole(dir, options, &name) && !name.empty())
+      if (std::string name; !are_logs_whole(dir, options, &name) && !name.empty())
         lost->words =
             (fs::path(dir) / name).string() + " is damaged: acknowledged writes are missing";
     } else if (last < synced && are_logs_whole(dir, options)) {  // else opening names the damage

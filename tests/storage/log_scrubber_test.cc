@@ -133,5 +133,24 @@ TEST_CASE("rocks: a log with a misplaced block is named") {
   CHECK(again.error().message().contains(store.log.string() + " is damaged"));
 }
 
+TEST_CASE("rocks: a doubled block of a log aborts no start, whatever tag its bytes read as") {
+  for (char tag = 0; tag < 25; ++tag) {
+    CAPTURE(int{tag});
+    const TempDir dir;
+    const std::vector<Mutation> write{{"k", std::string(200'000, tag)}};
+    REQUIRE((*RocksEngine::open(dir.data()))->write(write, true).ok());
+    const fs::path log = files_of(dir.data(), ".log").at(0);
+    std::string bytes(fs::file_size(log), '\0');
+    std::ifstream(log).read(bytes.data(), std::ssize(bytes));
+    std::ofstream(log) << bytes.insert(32'768, bytes.substr(32'768, 32'768));
+    const auto again = RocksEngine::open(dir.data());
+    if (again) {
+      CHECK(((*again)->get("k").value() == write[0].value));
+    } else {
+      CHECK_MESSAGE(again.error().message().contains(log.string()), again.error().message());
+    }
+  }
+}
+
 }  // namespace
 }  // namespace torc::storage::log_scrubber_test

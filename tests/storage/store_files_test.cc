@@ -86,6 +86,10 @@ TEST_CASE("rocks: a log that is damaged in its first entry is named") {
   engine.reset();
   const fs::path log = files_of(dir.data(), ".log").at(0);
   std::fstream(log).seekp(10).put('x');
+  SUBCASE("alone") {}
+  SUBCASE("beside the table of a flush that was cut short") {
+    std::ofstream(log.parent_path() / "000099.sst") << "a beginning";
+  }
   for (const LogLoss loss : {LogLoss::kRefuse, LogLoss::kAccept}) {
     const auto opened = RocksEngine::open(dir.data(), {}, loss);
     REQUIRE_FALSE(opened);
