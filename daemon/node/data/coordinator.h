@@ -103,7 +103,6 @@ class Coordinator final : public ReplicaSink, public Part {
     size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
     size_t fetching_bytes = 0;  // of these, those whose record is being read or sent
     Instant moves_until{};      // one that had waited has found room shortly before
-    Instant stuck_until{};      // one has waited in vain for clients shortly before
     FairQueue<size_t> slots{};  // of those that wait for their turn
   };
 
@@ -163,6 +162,12 @@ class Coordinator final : public ReplicaSink, public Part {
   HeldBytes held_;
   Turns<Waiting> writes_;  // of large values; the bytes of those that wait are held, too
   std::array<Line, kLines> lines_{};
+  // Connections whose reads have just waited in vain for other clients. A cache, by connection.
+  struct Stuck {
+    uint32_t connection = 0;
+    Instant until{};
+  };
+  std::array<Stuck, 16> stuck_{};
   bool are_lines_empty_ = true;  // false: not known. Saves a look at each line after each input
   Place last_place_ = 0;
 };

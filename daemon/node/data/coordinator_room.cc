@@ -17,8 +17,8 @@ constexpr Duration kClientPatience = std::chrono::seconds(1);
 // limit would cost them their connections.
 constexpr Duration kMovingPatience = std::chrono::seconds(3);
 constexpr Duration kMovingGapMax = std::chrono::milliseconds(500);
-// Reads that follow so soon after one has waited in vain do not wait: else an MGET would, for each
-// of its portions. The largest class does, or a few clients could take all memory at once.
+// After a read has waited in vain, those of its connection do not while they follow each other so
+// closely: else each portion of an MGET would. The largest class does, since it takes much memory.
 constexpr Duration kStuckGapMax = std::chrono::milliseconds(200);
 // One read of so many bytes runs beyond the limit, so that larger ones cannot stop its line.
 constexpr size_t kOverdraftBytes = 128 << 10;
@@ -188,9 +188,13 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const bool may_return_record = entry.purpose != Purpose::kAtomic &&
                                  entry.purpose != Purpose::kHeal &&
                                  entry.purpose != Purpose::kCausal;
-  const Duration patience = context.now.at < line.moves_until   ? kMovingPatience
-                            : context.now.at < line.stuck_until ? Duration()
-                                                                : kClientPatience;
+  const uint32_t connection = connection_of(entry.operation->request());
+  Stuck& stuck = stuck_[connection % stuck_.size()];
+  const bool is_huge = size_class(entry.turn_bytes) == kSizeClasses - 1;
+  const bool is_stuck = !is_huge && stuck.connection == connection && context.now.at < stuck.until;
+  const Duration patience = context.now.at < line.moves_until ? kMovingPatience
+                            : is_stuck                        ? Duration()
+                                                              : kClientPatience;
   const bool has_waited = !may_return_record || context.client_bytes == 0 || waited >= patience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
@@ -200,8 +204,8 @@ bool Coordinator::reserve(OperationEntry& entry) {
       line.turn_bytes == 0 ? fits || may_be_first : fits && with_turns <= bytes_max / 2;
   if (!may_begin) return false;
   if (fits && entry.place != 0) line.moves_until = context.now.at + kMovingGapMax;
-  if (!fits && has_waited && size_class(entry.turn_bytes) < kSizeClasses - 1)
-    line.stuck_until = context.now.at + kStuckGapMax;
+  if (!fits && has_waited && may_return_record && !is_huge)
+    stuck = {connection, context.now.at + kStuckGapMax};
   hold(entry, entry.bytes + more);
   line.turn_bytes += entry.turn_bytes;
   return true;

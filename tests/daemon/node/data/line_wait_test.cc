@@ -81,9 +81,14 @@ TEST_CASE("line wait: only the first portion of an MGET waits for clients that d
     CHECK(env.answered(get));
     env.sent.clear();
   }
-  env.wait_ms(1000);
-  env.get("k");
-  CHECK(env.sent.empty());  // they may read by now
+  SUBCASE("a later read waits again") {
+    env.wait_ms(1000);
+    env.get("k");
+  }
+  SUBCASE("so does another client") {
+    env.coordinator->on_get(first_request_of(16), {.key = "k", .level = {}});
+  }
+  CHECK(env.sent.empty());
 }
 
 }  // namespace
