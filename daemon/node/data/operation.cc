@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "daemon/node/base/owners.h"
-#include "storage/reconcile.h"
 #include "storage/record.h"
 
 namespace torc::node {
@@ -281,16 +280,10 @@ pb::ReplicaStatus Operation::send_repair(uint32_t index, pb::Envelope& message) 
   const pb::MergeRequest& merge = message.merge();
   const auto record = storage::RecordView::parse(merge.record());
   assert(record.has_value());
+  MergeCommand command{.closed = merge.closed(), .key = merge.key(), .record = merge.record()};
+  command.describe(*record);
   const pb::ReplicaStatus status =
-      services_.replica.merge_local(id_, epoch_, partition_,
-                                    {.version = record->version,
-                                     .newest_hlc = storage::newest_hlc(*record),
-                                     .closed = merge.closed(),
-                                     .ballot = record->ballot,
-                                     .is_deletion = !storage::is_key(*record),
-                                     .is_causal = !record->causal.empty(),
-                                     .key = merge.key(),
-                                     .record = merge.record()});
+      services_.replica.merge_local(id_, epoch_, partition_, std::move(command));
   if (status == pb::PROMISED || status == pb::DISK_FULL) return status;
   if (!note_refusal(index, status, view().epoch())) await(index);
   return pb::OK;
