@@ -9,9 +9,12 @@
 namespace torc::shell::client_share_test {
 namespace {
 
-// It has room for three commands that send a record of unknown size, and answers none.
+// It has room for so many commands that send a record of unknown size, and answers none.
 struct TightDaemon : Daemon {
-  TightDaemon() : Daemon({.request_bytes_crowded = 3 * node::kSmallBytesMax}) { answering = false; }
+  explicit TightDaemon(size_t room = 3)
+      : Daemon({.request_bytes_crowded = room * node::kSmallBytesMax}) {
+    answering = false;
+  }
 
   // How many of 50 such commands begin, on so many keys.
   size_t begun(Client& client, const std::string& command, int keys = 50) {
@@ -58,10 +61,10 @@ TEST_CASE("client share: pipelines of large writes share it, too") {
 }
 
 TEST_CASE("client share: commands that wait in their pipeline take nothing from others") {
-  TightDaemon daemon;
+  TightDaemon daemon(4);
   Client parked(daemon), other(daemon);
   CHECK(daemon.begun(parked, "APPEND", 1) == 1);
-  CHECK(daemon.begun(other, "APPEND") == 2);
+  CHECK(daemon.begun(other, "APPEND") == 3);  // an equal share would be 2
 }
 
 TEST_CASE("client share: a change of expiry counts with a record like the last ones") {
