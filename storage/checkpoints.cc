@@ -12,6 +12,7 @@
 #include "storage/data_dir.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_status.h"
+#include "storage/store_files.h"
 
 namespace torc::storage {
 namespace {
@@ -50,6 +51,20 @@ Status write_file(const fs::path& path, const std::string& text) {
 Status io_error(const std::string& what, const std::error_code& error) {
   const bool is_full = error == std::errc::no_space_on_device;
   return {is_full ? StatusCode::kDiskFull : StatusCode::kIoError, what + ": " + error.message()};
+}
+
+// Of a table that is a symbolic link in the `store`, a checkpoint has only that link.
+Status copy_linked_tables(const fs::path& checkpoint, const fs::path& store) {
+  for (const fs::path& table : files_of(checkpoint, ".sst")) {
+    std::error_code error;
+    if (!fs::is_symlink(table, error)) continue;
+    const fs::path target = store / fs::read_symlink(table, error);
+    if (!error) fs::remove(table, error);
+    if (!error) fs::copy_file(target, table, error);
+    if (error) return io_error("cannot copy " + target.string(), error);
+    if (Status synced = sync_path(table); !synced.ok()) return synced;
+  }
+  return {};
 }
 
 }  // namespace
@@ -115,6 +130,7 @@ Status Checkpoints::create(const BackupStep& step) {
   if (Status status = from_rocks(checkpoint->CreateCheckpoint(draft().string())); !status.ok()) {
     return status;
   }
+  if (Status status = copy_linked_tables(draft(), db_.GetName()); !status.ok()) return status;
   if (Status status = write_file(draft() / kSizesFile, sizes_in(draft())); !status.ok())
     return status;
   if (Status status = write_file(draft() / kAboutFile, step.about); !status.ok()) return status;

@@ -12,6 +12,7 @@
 
 #include "storage/checkpoint_reader.h"
 #include "storage/rocks_engine.h"
+#include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage::checkpoints_test {
@@ -65,6 +66,26 @@ TEST_CASE("checkpoints: a store that has lost its files OPTIONS is backed up") {
   }
   REQUIRE(removed > 0);
   CHECK(names(engine->backup({BackupStep::kCreate, "a", ""})) == std::vector<std::string>{"a"});
+}
+
+TEST_CASE("checkpoints: a table that was moved away and linked back is in the backup") {
+  for (const bool is_relative : {true, false}) {
+    const TempDir temp;
+    auto engine = RocksEngine::open(temp.data()).value();
+    REQUIRE(engine->write(std::vector<Mutation>{{"a", "1"}}, true).ok());
+    REQUIRE(engine->backup({BackupStep::kCreate, "flushes", ""}));
+    engine.reset();
+    const fs::path table = files_of(temp.data(), ".sst").at(0);
+    const fs::path moved = temp.path() / "moved";
+    fs::rename(table, moved);
+    fs::create_symlink(is_relative ? fs::relative(moved, temp.data()) : moved, table);
+    const auto made =
+        RocksEngine::open(temp.data()).value()->backup({BackupStep::kCreate, "b", ""});
+    fs::remove(moved);
+    const auto backup = CheckpointReader::open(made.value().path + "/b");
+    REQUIRE_MESSAGE(backup, backup.error().message());
+    CHECK(value_of(**backup, "a") == "1");
+  }
 }
 
 TEST_CASE("checkpoints: the list tells which backups have lost a file, or the end of one") {
