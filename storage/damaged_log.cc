@@ -29,11 +29,10 @@ Status explain_damage(const std::string& dir, Status error) {
   if (error.message().contains(kBadSectorWords)) {
     return {StatusCode::kIoError, error.message() + ". This may pass. " + advice};
   }
-  const std::string damaged = damaged_log_in(dir);
   // A record with right checksums that is no write, as from a misplaced block. RocksDB does not
   // open the store then, even if the loss is accepted.
   const auto says = [&](const char* words) { return error.message().contains(words); };
-  if (damaged.empty() && (says("WriteBatch") || says(" XID") || says("commit timestamp"))) {
+  if (says("WriteBatch") || says(" XID") || says("commit timestamp")) {
     std::string logs;
     for (const auto& log : files_of(dir, ".log"))
       logs += (logs.empty() ? "" : " or ") + log.string();
@@ -42,6 +41,7 @@ Status explain_damage(const std::string& dir, Status error) {
                 "): some of the newest writes are lost here, though they were acknowledged. " +
                 advice + kRepairAdvice};
   }
+  const std::string damaged = damaged_log_in(dir);
   if (damaged.empty()) {
     return {StatusCode::kCorruption,
             "data directory " + dir + " is damaged (" + error.message() + "). " + advice};

@@ -48,6 +48,13 @@ bool LogScrubber::finds_damage_anywhere() {
   return found_ > 0 || has_lost_log() || read_on(UINT64_MAX);
 }
 
+void LogScrubber::on_write_failed() {
+  const std::lock_guard lock(mutex_);
+  std::unique_ptr<rocksdb::LogFile> current;
+  if (db_.GetCurrentWalFile(&current).ok() && current->SizeFileBytes() > 0)
+    damaged_ = current->LogNumber();
+}
+
 uint64_t LogScrubber::oldest_needed() const {
   uint64_t number = 0;
   db_.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &number);

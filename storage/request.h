@@ -238,8 +238,8 @@ struct StorageRequest {
 
 struct StorageResult {
   uint64_t tag = 0;
-  Status
-      status;  // when not ok, the value is meaningless, except RecordSeemsLarge and MergeDeferred
+  // When it is not ok, the value is meaningless, except RecordSeemsLarge and MergeDeferred.
+  Status status;
   std::variant<ReadRecordResult, MergeRecordResult, ReadPageResult, ReadMetaResult, WriteMetaResult,
                ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult, ReadBlockResult,
                StoreBlockResult, DropPartitionsResult, ReadDigestResult, PurgeRecordsResult,

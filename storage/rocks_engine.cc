@@ -118,6 +118,7 @@ struct RocksEngine::Impl {
     options.sync = sync;
     const rocksdb::Status written = db->Write(options, &batch);
     if (sync && written.ok()) mark_synced();
+    if (written.IsNoSpace()) logs.on_write_failed();
     return from_rocks(written);
   }
   // REQUIRES: everything written is durable, and this is the one thread that writes.

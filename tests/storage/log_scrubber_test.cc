@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "storage/damaged_log.h"
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
@@ -84,6 +85,18 @@ TEST_CASE("rocks: a stray file with the name of a later log is not taken for a d
   std::ofstream(fs::path(dir.data()) / "20261231.log") << "some text";
   CHECK(engine->damage().empty());
   CHECK(engine->figures().damaged_logs == 0);
+}
+
+TEST_CASE("rocks: ACCEPT-LOSS is not advised for a record that is no write, beside other damage") {
+  OpenStore store;
+  store.engine.reset();
+  std::ofstream(store.log.parent_path() / "LOG") << store.log.string() << ": dropping 9 bytes\n";
+  const auto advises = [&](const char* error) {
+    const Status explained = explain_damage(store.dir.data(), {StatusCode::kCorruption, error});
+    return explained.message().contains("touch ");
+  };
+  CHECK(advises("checksum mismatch"));
+  CHECK_FALSE(advises("unknown WriteBatch tag"));
 }
 
 TEST_CASE("rocks: a log that was given up is not reported again, and costs no later write") {
