@@ -164,8 +164,10 @@ size_t Coordinator::room_awaited() {
   return bytes;
 }
 
+// Atomic commands have had a turn at their desk only if it knew the size of their record.
 bool Coordinator::keeps_pace(const OperationEntry& entry) {
-  if (!writes_back(entry) && entry.purpose != Purpose::kHeal) return true;
+  if (!writes_back(entry) && entry.purpose != Purpose::kHeal && entry.purpose != Purpose::kAtomic)
+    return true;
   const size_t copies = entry.operation->copies_of_record();
   return fits_beside(line_of(entry).turn_bytes / copies, entry.turn_bytes / copies);
 }

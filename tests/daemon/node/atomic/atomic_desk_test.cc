@@ -30,11 +30,11 @@ TEST_CASE("atomic desk: a command that was a plain write first may have been don
   env.error(2, ErrorReply::kTimeout);
 }
 
-std::string key_led_by_n1(const DataEnv& env) {
+std::string key_led_by_n1(const DataEnv& env, const std::string& prefix = "k") {
   int tried = 0;
-  std::string key = "k";
+  std::string key = prefix;
   while (env.context.view->owners(env.context.view->partition_of(key))[0] != id_of(1)) {
-    key = "k" + std::to_string(++tried);
+    key = prefix + std::to_string(++tried);
   }
   return key;
 }
@@ -205,6 +205,25 @@ TEST_CASE("atomic desk: a leader learns that a record is large from reading it")
   env.run_storage();
   env.reply_read(2, env.take_read(2).operation(), record);
   CHECK(env.context.large_records.noted_bytes_of(key) == record.size());
+}
+
+TEST_CASE("atomic desk: rounds that find large records take turns at their leader") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  const std::string record =
+      storage::encode({.version = version_at(200, 2), .value = std::string(9 << 20, 'v')});
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  for (RequestId request = 1; request <= 3; ++request) {
+    const std::string key = key_led_by_n1(env, std::string(request, 'k'));
+    env.store(key, record);
+    desk.on_request({.request = request, .command = {key, command}});
+  }
+  for (int i = 0; i < 3; ++i) {
+    env.run_storage();
+    env.wait_ms(200);
+  }
+  CHECK(env.coordinator->held_bytes() / record.size() == 1);
 }
 
 TEST_CASE("atomic desk: a leader does not wait for answers that its own clients have not taken") {
