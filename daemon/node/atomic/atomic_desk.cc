@@ -1,6 +1,7 @@
 #include "daemon/node/atomic/atomic_desk.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace torc::node {
@@ -22,6 +23,24 @@ constexpr Duration kLost = std::chrono::seconds(1);
 bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& command) {
   if (outcome.refused_bytes() > 0) return command.returned_bytes_max() > 0;
   return outcome.is_changed() ? command.is_watched() : outcome.steps_size() == command.steps_size();
+}
+
+// Whether cut links keep the member from a majority of the partition's present or next owners.
+bool is_cut_off(const NodeContext& context, NodeId member, uint32_t partition) {
+  const auto told = context.others_without_streams.find(member);
+  if (member != context.self && told == context.others_without_streams.end()) return false;
+  const std::set<NodeId>& cut = member == context.self ? context.without_streams : told->second;
+  const auto are_too_few = [&](std::span<const NodeId> owners) {
+    const auto serving = std::ranges::count_if(owners, [&](NodeId owner) {
+      return context.is_live(owner) && !context.doubtful_members.contains(owner) &&
+             !cut.contains(owner);
+    });
+    return std::cmp_less(serving, membership::majority_of(owners.size()));
+  };
+  const ClusterView& view = *context.view;
+  return !cut.empty() &&
+         (are_too_few(view.owners(partition)) ||
+          (!view.is_settled(partition) && are_too_few(view.next_owners(partition))));
 }
 
 }  // namespace
@@ -103,11 +122,17 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   std::vector<NodeId> living;
   std::vector<NodeId> reachable;
   ptrdiff_t quick = 0;  // so many of these have a sound disk; the others are a last resort
-  const auto owners = context_.view->owners(context_.view->partition_of(queue.key));
+  bool is_any_cut_off = false;
+  const uint32_t partition = context_.view->partition_of(queue.key);
+  const auto owners = context_.view->owners(partition);
   for (const NodeId owner : owners) {
     const membership::Liveness liveness = context_.liveness_of(owner);
     if (!membership::is_live(liveness)) continue;
     living.push_back(owner);
+    if (is_cut_off(context_, owner, partition)) {
+      is_any_cut_off = true;
+      continue;
+    }
     // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
     const bool is_doubtful = queue.tries > 0 && liveness != membership::Liveness::kAlive;
     if (is_lost(owner) || is_doubtful || context_.without_streams.contains(owner)) continue;
@@ -119,6 +144,8 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   }
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return context_.self;
+  // It may reach the owners that do not reach each other.
+  if (reachable.empty() && is_any_cut_off) return context_.self;
   const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;

@@ -127,6 +127,8 @@ class NodeContext {
   RunningFloor majority_floor{};
   // Members that are alive by their datagrams, and of no use for requests. Set by StreamWatch.
   std::set<NodeId> without_streams{};
+  // The same of other members, as their probes have told. No set is empty. Set by StreamWatch.
+  std::map<NodeId, std::set<NodeId>> others_without_streams{};
   // How long requests of clients wait for this daemon's disk, smoothed over the last few dozen, and
   // how many have waited so far. Set by the Replica.
   Duration storage_wait{};
@@ -202,6 +204,8 @@ class NodeContext {
   // This daemon counts as alive, members that gossip does not know as dead.
   membership::Liveness liveness_of(NodeId id) const;
   bool is_live(NodeId id) const { return membership::is_live(liveness_of(id)); }
+  // And streams with it work, as far as is known.
+  bool reaches(NodeId id) const { return is_live(id) && !without_streams.contains(id); }
   // False once gossip has told that the member is dead or has left.
   bool may_live(NodeId id) const;
   // The member's name for logs and errors; its id when the topology does not contain it.

@@ -24,13 +24,28 @@ size_t StreamWatch::limit_of(NodeId member) const {
   return kUnansweredMax + 2 * context_.view->topology().body().members().size();
 }
 
+void StreamWatch::tell_cuts(pb::StreamProbe& probe) const {
+  for (const NodeId member : context_.without_streams) probe.add_without_streams(member.value);
+}
+
+void StreamWatch::take_cuts(NodeId member, const pb::StreamProbe& probe) {
+  context_.others_without_streams.erase(member);
+  if (limit_of(member) == 0) return;
+  for (const uint64_t id : probe.without_streams()) {
+    if (context_.named_in_topology({id}) != nullptr)
+      context_.others_without_streams[member].insert({id});
+  }
+}
+
 void StreamWatch::on_probe(const pb::Envelope& message) {
   const pb::StreamProbe& probe = message.stream_probe();
+  take_cuts({message.from()}, probe);
   if (!probe.is_answer()) {
     pb::Envelope answer;
     answer.mutable_stream_probe()->set_is_answer(true);
     answer.mutable_stream_probe()->set_stream(probe.stream());
     if (probe.has_sent_ms()) answer.mutable_stream_probe()->set_sent_ms(probe.sent_ms());
+    tell_cuts(*answer.mutable_stream_probe());
     context_.send(Address::from_bytes(message.sender()), Channel::kStream, answer);
     return;
   }
@@ -53,7 +68,9 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   std::erase_if(answers_probes_, [this](const auto& of) {
     return context_.named_in_topology(of.first) == nullptr || !context_.is_live(of.first);
   });
-  std::erase_if(unanswered_, [this](const auto& of) { return limit_of(of.first) == 0; });
+  const auto is_unprobed = [this](const auto& of) { return limit_of(of.first) == 0; };
+  std::erase_if(unanswered_, is_unprobed);
+  std::erase_if(context_.others_without_streams, is_unprobed);
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     if (limit_of({member.id()}) != 0) unanswered_.try_emplace({member.id()});
   }
@@ -65,13 +82,16 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   context_.without_streams.clear();
   std::vector<std::string> names;
   std::vector<std::string> slow;
-  for (auto& [member, unanswered] : unanswered_) {
+  for (const auto& [member, unanswered] : unanswered_) {
     if (unanswered.in_time >= limit_of(member)) {
       context_.without_streams.insert(member);
       names.push_back(context_.name_of(member));
     } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax) {
       slow.push_back(context_.name_of(member));
     }
+  }
+  // Only now, since each probe carries the whole set.
+  for (auto& [member, unanswered] : unanswered_) {
     // Of a suspect, gossip will tell.
     if (context_.liveness_of(member) == membership::Liveness::kAlive) probe(member, unanswered);
   }
@@ -107,6 +127,7 @@ void StreamWatch::send(NodeId member, uint32_t stream) {
   pb::StreamProbe& probe = *message.mutable_stream_probe();
   probe.set_sent_ms(context_.monotonic_ms());
   probe.set_stream(stream);
+  tell_cuts(probe);
   if (stream != 0) probe.mutable_padding()->resize(kPaddingBytes);
   context_.send(context_.address_of(member), static_cast<Channel>(stream), message);
 }

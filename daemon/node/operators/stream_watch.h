@@ -45,6 +45,9 @@ class StreamWatch final : public Part {
   size_t limit_of(NodeId member) const;
   void probe(NodeId member, Unanswered& unanswered);
   void send(NodeId member, uint32_t stream);
+  // Each probe and each answer says whom its sender does not reach.
+  void tell_cuts(pb::StreamProbe& probe) const;
+  void take_cuts(NodeId member, const pb::StreamProbe& probe);
 
   NodeContext& context_;
   std::map<NodeId, bool> answers_probes_;    // as its last gossip said; older versions do not
