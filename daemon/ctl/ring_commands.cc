@@ -161,6 +161,7 @@ Outcome check(Client& client, bool json) {
   RingCheck found;
   std::string service_words;
   std::string alarms;
+  const auto began = std::chrono::steady_clock::now();
   for (int tries = 0; tries < kCheckTries; ++tries) {
     const auto status = fetch_status(client);
     if (!status) return std::unexpected(status.error());
@@ -184,6 +185,9 @@ Outcome check(Client& client, bool json) {
     if (asks_others) found.violations = violations_seen_by_others(client, *status);
     // While data moves, one epoch follows the other, and the daemons are asked one by one.
     if (found.violations.empty() || !(found.is_moving || asks_others)) break;
+    // Each of them waits for the members that it does not reach.
+    const bool is_late = std::chrono::steady_clock::now() - began >= kCheckTries * kCheckInterval;
+    if (asks_others && is_late && tries > 0) break;
     std::this_thread::sleep_for(kCheckInterval);
   }
   const bool is_ok = found.violations.empty();
