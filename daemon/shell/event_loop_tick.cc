@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "daemon/node/data/replica.h"
+#include "daemon/node/base/disk_state.h"
 #include "daemon/shell/event_loop.h"
 #include "storage/data_dir.h"
 
@@ -36,7 +36,7 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   // Only near the reserve do the logs matter, and it takes time to look at them. They hold less
   // than the machine's memory, since what is in no table is there as well.
   uint64_t for_tables = 0;
-  if (available < 2 * node::Replica::kDiskReserveMax + uv_get_total_memory()) {
+  if (available < 2 * node::DiskSpace::kReserveMax + uv_get_total_memory()) {
     for_tables = std::min<uint64_t>(storage::log_bytes(config_.data_dir), available);
   }
   const uint64_t free = available - for_tables;

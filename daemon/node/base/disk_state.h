@@ -1,15 +1,28 @@
 // What the shell tells a Node of the disk that holds the data. Plain values.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace torc::node {
 
 struct DiskSpace {
+  static constexpr uint64_t kReserveMax = uint64_t{1} << 30;
+  static constexpr uint64_t kReserveMin = uint64_t{64} << 20;
+  // A record takes room in the log, and then in a table.
+  static constexpr uint64_t kTimesWritten = 2;
+
   uint64_t free = 0;  // bytes
   uint64_t total = 0;
   bool lacks_inodes = false;  // then nothing counts as free
   bool is_read_only = false;  // likewise: the daemon may not create files in its directory
+
+  // What stays free for RocksDB's own work, which a full disk can end.
+  constexpr uint64_t reserve() const {
+    return std::clamp(total / 10, std::min(kReserveMin, total / 4), kReserveMax);
+  }
+  // Counts records of so many bytes as stored: the shell looks only once a second.
+  void take(uint64_t bytes) { free -= std::min(free, kTimesWritten * bytes); }
 };
 
 enum class DiskPace : uint8_t {

@@ -19,7 +19,7 @@ RelayOperation::RelayOperation(OperationServices& services, RequestId request_id
   if (members_.empty()) return;
   // From a member on that depends on the partition, so that all get their share; the living first.
   std::ranges::rotate(members_, members_.begin() + partition % members_.size());
-  std::ranges::stable_partition(members_, [this](NodeId id) { return context().is_live(id); });
+  std::ranges::stable_partition(members_, [this](NodeId id) { return context().reaches(id); });
   const size_t owners = newest.parameters().replication();
   needed_ = membership::majority_of(std::min(owners, members_.size()));
   wanted_ = needed_;

@@ -154,13 +154,9 @@ class Replica final : public Part {
   bool is_closed_to(const storage::Version& ballot) const { return ballot.hlc <= fence_.refused(); }
   pb::ReplicaStatus read_page_local(const pb::PageRequest& request);
 
-  // NodeContext::disk has changed. New values are refused while little of the disk is free; what is
-  // left must do for RocksDB's own work, which a full disk can end.
+  // NodeContext::disk has changed. New values are refused while less than its reserve is free.
   void on_disk_space();
   bool is_disk_low() const { return context_.is_disk_low; }
-  // Or a tenth of a smaller disk; but this, or a quarter of a very small one.
-  static constexpr uint64_t kDiskReserveMax = uint64_t{1} << 30;
-  static constexpr uint64_t kDiskReserveMin = uint64_t{64} << 20;
 
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   // An attempt to raise the expiry clock's floor has ended.

@@ -11,14 +11,6 @@
 namespace torc::node {
 namespace {
 
-// A record takes room in the log, and then in a table.
-constexpr uint64_t kTimesWritten = 2;
-
-uint64_t reserve_of(const DiskSpace& disk) {
-  const uint64_t least = std::min(Replica::kDiskReserveMin, disk.total / 4);
-  return std::clamp(disk.total / 10, least, Replica::kDiskReserveMax);
-}
-
 // A compaction takes the room of 16 tables, which have 4 MiB on a small disk
 // (storage/rocks_options.cc), unless their records are larger.
 uint64_t room_to_compact(size_t record_bytes) {
@@ -47,7 +39,7 @@ void Replica::on_disk_space() {
 }
 
 void Replica::judge_disk_space() {
-  const uint64_t reserve = reserve_of(*context_.disk);
+  const uint64_t reserve = context_.disk->reserve();
   // Some more has to be free before it ends, or it would change all the time.
   const uint64_t needed = low_disk_.empty() ? reserve : reserve + reserve / 4;
   context_.is_disk_low = context_.disk->free < needed;
@@ -56,9 +48,8 @@ void Replica::judge_disk_space() {
 
 void Replica::take_disk_room(size_t bytes) {
   if (!context_.disk) return;
-  uint64_t& free = context_.disk->free;
-  free -= std::min<uint64_t>(free, kTimesWritten * bytes);
-  if (!is_disk_low() && free < reserve_of(*context_.disk)) judge_disk_space();
+  context_.disk->take(bytes);
+  if (!is_disk_low() && context_.disk->free < context_.disk->reserve()) judge_disk_space();
 }
 
 pb::ReplicaStatus Replica::check_stamp(uint64_t epoch, uint32_t partition) const {
@@ -120,15 +111,15 @@ bool Replica::has_disk_room(const MergeCommand& command) const {
   if (!context_.disk) return true;
   const uint64_t free = context_.disk->free;
   const uint64_t reserve =
-      std::max(reserve_of(*context_.disk), room_to_compact(command.record.size()));
+      std::max(context_.disk->reserve(), room_to_compact(command.record.size()));
   // The tombstone of an absent key takes room, too. A claim writes the whole record again.
   if (command.is_deletion && !command.is_claim) return free >= reserve / 4;
   // On a small disk, one value can be larger than the reserve.
-  if (free < reserve / 4 + kTimesWritten * command.record.size()) return false;
+  if (free < reserve / 4 + DiskSpace::kTimesWritten * command.record.size()) return false;
   if (!is_disk_low() && free >= reserve) return true;
-  // What clients may no longer write here, others would bring as repairs. These have half of the
-  // reserve, for reads that must write back.
-  return command.kind == pb::MergeRequest::REPAIR && free >= reserve / 2;
+  // What clients may no longer write here, others would bring as repairs. These have a quarter of
+  // the reserve, for reads that must write back. The compactions that they cause need half.
+  return command.kind == pb::MergeRequest::REPAIR && free >= reserve / 4 * 3;
 }
 
 pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeCommand& command) {

@@ -65,9 +65,12 @@ void CatchUp::on_reply(pb::Envelope& message) {
   pb::CopyReply& reply = *message.mutable_catch_up_reply();
   if (timer_ == 0 || NodeId{message.from()} != source_ || !stream_->fits(reply)) return;
   unanswered_ = 0;
-  const bool lacks_room = context_.is_disk_low && reply.records() > 0;
+  std::optional<DiskSpace>& disk = context_.disk;
+  const bool is_low = context_.is_disk_low || (disk && disk->free < disk->reserve());
+  const bool lacks_room = is_low && reply.records() > 0;
   if (reply.status() != pb::CopyReply::OK || lacks_room) return;  // it is asked for again
   context_.deadlines.cancel(std::exchange(timer_, 0));
+  if (disk) disk->take(reply.block().size());
 
   storage::StoreBlock store{.block = std::move(*reply.mutable_block()),
                             .expected = {reply.records(), reply.digest()},

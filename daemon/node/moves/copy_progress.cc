@@ -8,6 +8,16 @@
 
 namespace torc::node {
 
+bool CopyReceiver::may_live(NodeId member) const {
+  return context_.is_live(member) || (context_.now.at < hears_all_at_ && context_.may_live(member));
+}
+
+bool CopyReceiver::is_stalled(const Source& source) const {
+  const auto told = context_.refusals.find(source.id);
+  return context_.without_streams.contains(source.id) ||
+         (told != context_.refusals.end() && told->second.pace == DiskPace::kStuck);
+}
+
 size_t CopyReceiver::quorum_of(const Move& move) const {
   if (!context_.keeps(Rule::kMergeSources)) return 1;
   const auto staying = std::ranges::count_if(move.from, [this](NodeId owner) {
@@ -115,7 +125,7 @@ void CopyReceiver::tell() {
   for (const NodeId voter : membership::voters(context_.view->topology())) {
     if (told == kListenersMax) return;
     if (!context_.is_live(voter)) continue;
-    ++told;
+    told += context_.reaches(voter);
     if (voter == context_.self) {
       cutover_.note(voter, transition_, confirmed_);
       continue;

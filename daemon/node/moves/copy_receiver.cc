@@ -16,11 +16,6 @@ std::optional<pb::CopyState> parse(const std::optional<std::string>& value, uint
   return state;
 }
 
-bool waits_for_disk(const NodeContext& context, NodeId member) {
-  const auto told = context.refusals.find(member);
-  return told != context.refusals.end() && told->second.pace == DiskPace::kStuck;
-}
-
 }  // namespace
 
 std::string CopyReceiver::name_of(NodeId source) {
@@ -41,10 +36,6 @@ std::vector<NodeId> CopyReceiver::copied_from(uint32_t partition) const {
     if (source.stored.copied.contains(partition)) sources.push_back(source.id);
   }
   return sources;
-}
-
-bool CopyReceiver::may_live(NodeId member) const {
-  return context_.is_live(member) || (context_.now.at < hears_all_at_ && context_.may_live(member));
 }
 
 // ---- the transition ----
@@ -146,10 +137,11 @@ void CopyReceiver::look() {
 void CopyReceiver::begin_streams() {
   if (!loaded_ || is_paused()) return;
   size_t running = 0;
+  size_t stalled = 0;
   for (Source& source : sources_) {
     if (source.stream && !is_live(source)) end(source);
     if (!source.stream) continue;
-    ++running;
+    ++(is_stalled(source) ? stalled : running);
     // Else there is a timer, or a block that waits for the disk.
     const bool was_paused = source.timer == 0 && !source.next;
     if (was_paused && !source.stream->is_received()) ask(source);
@@ -169,8 +161,9 @@ void CopyReceiver::begin_streams() {
     if (running >= kStreamsMax) return;
     if (source.stream || source.storing || !is_live(source) || !wanted.contains(source.id))
       continue;
+    if (is_stalled(source) && running + stalled >= kStreamsMax) continue;
     begin(source, std::move(wanted.at(source.id)));
-    ++running;
+    ++(is_stalled(source) ? stalled : running);
   }
 }
 
@@ -185,7 +178,7 @@ std::vector<NodeId> CopyReceiver::sources_of(uint32_t partition,
     all.push_back(source->id);
     if (source->failed.contains(partition)) continue;
     able.push_back(source->id);
-    if (!waits_for_disk(context_, source->id)) ready.push_back(source->id);
+    if (!is_stalled(*source)) ready.push_back(source->id);
   }
   auto wanted = sources_wanted(move, context_.self, copied, ready, quorum_of(move));
   for (const NodeId source : sources_left_out(move, context_.self, copied, able)) {
@@ -297,6 +290,7 @@ void CopyReceiver::on_failed(Source& source) {
 
 CopyReceiver::Block CopyReceiver::receive(Source& source, pb::CopyReply& reply) {
   throttle_.take(source.bucket, reply.block().size());
+  if (context_.disk) context_.disk->take(reply.block().size());
   auto& floor = floor_of(source);  // one that runs on with the time is not told anew
   if (reply.expiry_floor() > floor.ms + ExpiryClock::kLoneMs)
     floor.told_at_ms = context_.monotonic_ms();
@@ -392,7 +386,7 @@ void CopyReceiver::on_deadline(uint64_t cookie) {
   if (!source.stream) return begin_streams();
   if (source.asked) source.ask_again = std::min(source.ask_again * 2, kAskAgainMax);
   ask(source);
-  if (waits_for_disk(context_, source.id)) begin_streams();  // others may have the same data
+  if (is_stalled(source)) begin_streams();  // others may have the same data
 }
 
 }  // namespace torc::node

@@ -4,7 +4,6 @@
 // Driven by its Node.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -28,7 +27,7 @@ namespace torc::node {
 
 class CopyReceiver final : public Part {
  public:
-  static constexpr size_t kStreamsMax = 2;  // at once, each from another source
+  static constexpr size_t kStreamsMax = 2;  // at once, each from another source; and stalled ones
   // A longer list of partitions takes several sessions, each with a snapshot of its own.
   static constexpr size_t kSessionPartitionsMax = 1024;
   // A request without an answer is sent again, at first after this long, then after twice as long.
@@ -45,10 +44,9 @@ class CopyReceiver final : public Part {
   // So long after its start a daemon waits for members that it has not heard of. To take them for
   // dead would mean to copy their data from several others.
   static constexpr Duration kHearsAllAfter = std::chrono::seconds(3);
-  // No session begins with less free on the disk, or less than a fifth of a small one: clients'
-  // writes go on until half of that is left (Replica).
+  // No block is asked for with less free on the disk, so that clients' writes go on.
   static constexpr uint64_t disk_free_min(uint64_t total) {
-    return std::min(uint64_t{2} << 30, total / 5);
+    return 2 * DiskSpace{.total = total}.reserve();
   }
 
   // `restarts` is the durable counter, which keeps the sessions of this life apart from earlier
@@ -125,6 +123,9 @@ class CopyReceiver final : public Part {
   bool is_live(const Source& source) const { return context_.is_live(source.id); }
   // Or has not been heard of, because this daemon has just started.
   bool may_live(NodeId member) const;
+  // Its disk hangs, or no stream reaches it. Its session stays, since it may only be slow, but
+  // others are asked for the same data.
+  bool is_stalled(const Source& source) const;
 
   void load();
   void on_loaded(const storage::StorageResult& result);

@@ -9,7 +9,7 @@ namespace torc::node::disk_reserve_test {
 namespace {
 
 using Kind = pb::MergeRequest;
-constexpr uint64_t kReserve = Replica::kDiskReserveMax;
+constexpr uint64_t kReserve = DiskSpace::kReserveMax;
 
 struct ReserveEnv : DataEnv {
   // What another member is answered, with so many bytes free.
@@ -42,8 +42,8 @@ TEST_CASE("replica: what a nearly full disk refuses to clients does not come as 
   const std::string value = record_of("v", version_at(5, 2));
   CHECK(env.status_of(kReserve, Kind::WRITE, value) == pb::OK);
   CHECK(env.status_of(kReserve - 1, Kind::WRITE, value) == pb::DISK_FULL);
-  CHECK(env.status_of(kReserve / 2, Kind::REPAIR, value) == pb::OK);
-  CHECK(env.status_of(kReserve / 2 - 1, Kind::REPAIR, value) == pb::DISK_FULL);
+  CHECK(env.status_of(kReserve / 4 * 3, Kind::REPAIR, value) == pb::OK);
+  CHECK(env.status_of(kReserve / 4 * 3 - 1, Kind::REPAIR, value) == pb::DISK_FULL);
   CHECK(env.status_of(kReserve * 2, Kind::REPAIR, value) == pb::OK);
 }
 
@@ -60,7 +60,7 @@ TEST_CASE("replica: what it writes counts before the disk is looked at again") {
 TEST_CASE("replica: repairs count as well, and no value takes the room for deletions") {
   ReserveEnv env;
   const std::string value = record_of(std::string(1 << 20, 'v'), version_at(5, 2));
-  CHECK(env.status_of(kReserve / 2 + value.size(), Kind::REPAIR, value) == pb::OK);
+  CHECK(env.status_of(kReserve / 4 * 3 + value.size(), Kind::REPAIR, value) == pb::OK);
   CHECK(env.status_now(Kind::REPAIR, value) == pb::DISK_FULL);
   env.context.disk = DiskSpace{.free = 2 << 20, .total = 4 << 20};
   env.replica.on_disk_space();
@@ -71,7 +71,7 @@ TEST_CASE("replica: repairs count as well, and no value takes the room for delet
 TEST_CASE("replica: large values leave room for their compaction") {
   ReserveEnv env;
   const std::string value = record_of(std::string(5 << 20, 'v'), version_at(5, 2));
-  CHECK(env.status_of(kReserve / 2 + value.size(), Kind::REPAIR, value) == pb::OK);
+  CHECK(env.status_of(kReserve / 4 * 3 + value.size(), Kind::REPAIR, value) == pb::OK);
   CHECK(env.status_now(Kind::REPAIR, value) == pb::DISK_FULL);
   env.context.disk = DiskSpace{.free = 4 << 20, .total = 32 << 20};
   CHECK(env.status_now(Kind::REPAIR, record_of(std::string(3 << 20, 'v'), version_at(5, 2))) ==

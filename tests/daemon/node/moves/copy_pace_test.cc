@@ -262,6 +262,27 @@ TEST_CASE("copy pace: while the disk is nearly full it asks for nothing, also wi
   CHECK(bench.context.alarms.empty());
 }
 
+TEST_CASE("copy pace: blocks take their room before the disk is looked at again") {
+  ReceiverBench bench(joining(*founded(77, 1), {4}));
+  constexpr uint64_t kTotal = uint64_t{1} << 40;
+  bench.context.disk = {.free = CopyReceiver::disk_free_min(kTotal) + 3000, .total = kTotal};
+  bench.load();
+  for (const char* last_key : {"a", "b"}) {
+    bench.reply(bench.answer(bench.only_asked(), 0, last_key, std::string(1000, 'x')));
+    bench.store();
+  }
+  CHECK(bench.asked().empty());
+}
+
+TEST_CASE("copy pace: sessions with sources that no stream reaches keep no others from beginning") {
+  ReceiverBench bench;
+  bench.load();
+  for (const auto& asked : bench.asked()) bench.context.without_streams.insert(id_of(asked.source));
+  REQUIRE(bench.context.without_streams.size() == CopyReceiver::kStreamsMax);
+  bench.advance(CopyReceiver::kAskAgain);
+  CHECK(bench.asked().size() == 3);
+}
+
 TEST_CASE("copy pace: it keeps to the cluster's rate, whatever its sources send") {
   const auto view = joining(*founded(77, 1), {4});
   ReceiverBench bench(throttled(*view, 1000, false));

@@ -18,16 +18,16 @@ TEST_CASE("handoff: while the disk is nearly full, no writes are kept for others
   write.set_key("k");
   write.set_record(record_of("v", version_at(5, 2)));
   const auto keep = [&](uint64_t free) {
-    env.context.disk = DiskSpace{.free = free, .total = Replica::kDiskReserveMax * 100};
+    env.context.disk = DiskSpace{.free = free, .total = DiskSpace::kReserveMax * 100};
     env.replica.on_disk_space();
     const pb::ReplicaStatus status = handoff.keep(write);
     env.run_storage();
     return status;
   };
-  CHECK(keep(Replica::kDiskReserveMax) == pb::OK);
-  CHECK(keep(Replica::kDiskReserveMax - 1) == pb::DISK_FULL);
+  CHECK(keep(DiskSpace::kReserveMax) == pb::OK);
+  CHECK(keep(DiskSpace::kReserveMax - 1) == pb::DISK_FULL);
   CHECK(handoff.writes() == 1);
-  CHECK(keep(Replica::kDiskReserveMax * 2) == pb::OK);
+  CHECK(keep(DiskSpace::kReserveMax * 2) == pb::OK);
   CHECK(handoff.writes() == 2);
 }
 

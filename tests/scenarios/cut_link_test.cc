@@ -1,0 +1,83 @@
+// Links that stay cut between members that gossip calls alive, since others reach both.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "tests/scenarios/move_story.h"
+
+namespace torc::sim::cut_link_test {
+namespace {
+
+using std::chrono::seconds;
+
+struct CutStory : MoveStory {
+  explicit CutStory(size_t nodes) : MoveStory(ClusterOptions{.nodes = nodes, .partitions = 64}) {}
+
+  void cut(size_t a, size_t b) {
+    network().cut(a, b);
+    network().cut(b, a);
+  }
+  // Counts 60 keys up to `expected` through node i.
+  void count(size_t i, int expected) {
+    for (int k = 0; k < 60; ++k) {
+      CAPTURE(k);
+      node::AtomicRequest request{.key = "counter" + std::to_string(k), .command = {}};
+      request.command.add_steps()->set_kind(pb::AtomicStep::ADD);
+      request.command.mutable_steps(0)->set_number(1);
+      const Instant began = now();
+      CHECK(std::holds_alternative<node::AtomicReply>(*call(i, request)));
+      CHECK((now() - began) / std::chrono::milliseconds(1) < 1000);
+      CHECK(read(i, request.key) == std::to_string(expected));
+    }
+  }
+};
+
+TEST_CASE(
+    "cut link: atomic commands go on through a daemon that reaches a majority of the owners") {
+  CutStory story(5);
+  story.begin(5);
+  story.count(0, 1);
+  SUBCASE("one owner reaches no other") {
+    for (const size_t i : {1, 2, 3}) story.cut(4, i);
+  }
+  SUBCASE("one is dead, and the others do not reach each other") {
+    story.crash(2);
+    story.cut(3, 4);
+  }
+  SUBCASE("all reach only this daemon") {
+    for (size_t a = 2; a < 5; ++a) {
+      for (size_t b = 1; b < a; ++b) story.cut(a, b);
+    }
+  }
+  story.run_for(seconds(40));
+  story.count(0, 2);
+  story.network().mend_all();
+  story.run_for(seconds(40));
+  story.count(1, 3);
+}
+
+TEST_CASE("cut link: a join or a leave ends, whichever link is cut") {
+  for (const bool joins : {true, false}) {
+    for (size_t a = 1; a < 5; ++a) {
+      for (size_t b = 0; b < a; ++b) {
+        if (joins && a == 4 && b == 0) continue;  // the newcomer knows no other address
+        CAPTURE(joins);
+        CAPTURE(a);
+        CAPTURE(b);
+        CutStory story(5);
+        story.begin(joins ? 4 : 5);
+        story.may_be_removed(4);
+        story.cut(a, b);
+        size_t asked = 0;
+        while (asked == a || asked == b) ++asked;
+        joins ? story.start(4) : story.change(asked, {.leaves = {"n5"}});
+        CHECK(story.run_until([&] { return story.is_at_rest(asked, joins ? 5 : 4); }, seconds(90)));
+        story.check_all(asked);
+        CHECK_MESSAGE(story.verdict().clean(), story.verdict().message());
+      }
+    }
+  }
+}
+
+}  // namespace
+}  // namespace torc::sim::cut_link_test
