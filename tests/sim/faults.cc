@@ -185,6 +185,20 @@ void Faults::partition() {
   });
 }
 
+void Faults::cut_until_healed() {
+  const size_t hub = random_.below(cluster_.size());
+  std::string text = "cut until the end:";
+  for (size_t a = 0; a < cluster_.size(); ++a) {
+    for (size_t b = 0; b < a; ++b) {
+      if (a == hub || b == hub || random_.below(3) == 0) continue;
+      cluster_.network().cut(a, b);
+      cluster_.network().cut(b, a);
+      text += " " + std::to_string(a + 1) + "-" + std::to_string(b + 1);
+    }
+  }
+  cluster_.note(kNoNode, text);
+}
+
 Faults::Links Faults::pick_links() {
   const size_t nodes = cluster_.size();
   const uint64_t dice = random_.below(100);

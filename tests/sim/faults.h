@@ -69,6 +69,8 @@ class Faults {
 
   // Begins, or begins again, with a fresh mix; faults come `hurry` times as often.
   void start(uint32_t hurry = 1);
+  // Cuts about two thirds of the links, but none of one node: through it gossip keeps all alive.
+  void cut_until_healed();
   // Ends every fault: all nodes run, all clocks are right, the network and the disks are whole.
   void heal();
 

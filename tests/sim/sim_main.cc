@@ -38,6 +38,7 @@ struct Flags {
   unsigned jobs = 2;
   bool topology = false;
   bool restless = false;
+  bool lasting_cuts = false;
   bool causal = false;
   bool atomic = false;
   bool rules = false;
@@ -57,8 +58,8 @@ std::string command_line(const Flags& flags, uint64_t seed) {
   return "build/torc_sim --seed " + std::to_string(seed) + " --nodes " +
          std::to_string(flags.nodes) + " --faults " + flags.faults + " --minutes " +
          CLI::detail::to_string(flags.minutes) + (flags.topology ? " --topology" : "") +
-         (flags.restless ? " --restless" : "") + (flags.causal ? " --causal" : "") +
-         (flags.atomic ? " --atomic" : "") +
+         (flags.restless ? " --restless" : "") + (flags.lasting_cuts ? " --lasting-cuts" : "") +
+         (flags.causal ? " --causal" : "") + (flags.atomic ? " --atomic" : "") +
          (flags.without.empty() ? "" : " --without " + flags.without);
 }
 
@@ -144,6 +145,7 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(1, 256));
   app.add_flag("--topology", flags.topology, "operators change the topology while clients work");
   app.add_flag("--restless", flags.restless, "more changes, and more requests for fewer keys");
+  app.add_flag("--lasting-cuts", flags.lasting_cuts, "some links stay cut while clients work");
   app.add_flag("--causal", flags.causal, "clients of causal keys in every run, not in every fifth");
   app.add_flag("--atomic", flags.atomic, "clients of atomic keys in every run, likewise");
   app.add_option("--without", flags.without, "switch off one rule of moving data");
@@ -168,6 +170,7 @@ int main(int argc, char** argv) {
   options.time = torc::Duration(static_cast<int64_t>(flags.minutes * 60e6));
   options.topology = flags.topology;
   options.restless = flags.restless;
+  options.lasting_cuts = flags.lasting_cuts;
   options.causal = flags.causal;
   options.atomic = flags.atomic;
   options.verbose = flags.verbose;

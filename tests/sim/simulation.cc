@@ -113,6 +113,7 @@ class Run {
     causal_.start();
     atomic_.start();
     if (!faults_.active()) faults_.start();
+    if (options_.lasting_cuts) faults_.cut_until_healed();
     step(options_.time, [] { return false; });
     faults_.heal();
     workload_.stop();
@@ -130,6 +131,7 @@ class Run {
     atomic_.start();
     operators_.start();
     if (!faults_.active()) faults_.start();
+    if (options_.lasting_cuts) faults_.cut_until_healed();
     step(options_.time, [] { return false; });
     faults_.heal();
     operators_.stop();

@@ -23,6 +23,8 @@ struct SimulationOptions {
   bool topology = false;
   // Many changes and many requests for few keys, so that they meet more often.
   bool restless = false;
+  // Other cuts end before the daemons have found them.
+  bool lasting_cuts = false;
   // Some clients use causal keys, which they do in every fifth run anyway.
   bool causal = false;
   // Some use atomic keys, likewise.
