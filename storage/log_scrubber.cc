@@ -52,7 +52,7 @@ void LogScrubber::on_write_failed() {
   const std::lock_guard lock(mutex_);
   std::unique_ptr<rocksdb::LogFile> current;
   if (db_.GetCurrentWalFile(&current).ok() && current->SizeFileBytes() > 0)
-    damaged_ = current->LogNumber();
+    torn_ = current->LogNumber();
 }
 
 uint64_t LogScrubber::oldest_needed() const {
@@ -103,6 +103,7 @@ bool LogScrubber::read_on(uint64_t bytes) {
       if (bytes == 0) return false;
       const uint64_t before = offset_;
       if (!next_fragment(file, offset_)) {
+        if (file.eof() && number == torn_) break;
         damaged_ = number;
         return true;
       }

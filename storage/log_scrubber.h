@@ -25,7 +25,7 @@ class LogScrubber {
   bool finds_damage();
   // Likewise, but reads all of them; also true if damage was found before.
   bool finds_damage_anywhere();
-  // The newest log may end in a part of that write, which is no damage. It gets no further one.
+  // The newest log may end in a part of that write, which is no damage.
   void on_write_failed();
   // How often finds_damage() was true. For any thread.
   uint64_t found() const { return found_; }
@@ -50,7 +50,8 @@ class LogScrubber {
   std::chrono::steady_clock::time_point read_at_;  // not before
   uint64_t log_ = 0;                               // the number of the log to go on with
   uint64_t offset_ = 0;                            // and where
-  uint64_t damaged_ = 0;                           // the last log with a wrong checksum, or torn
+  uint64_t damaged_ = 0;                           // the last log with a wrong checksum
+  uint64_t torn_ = 0;                              // the last one in which a write has failed
 };
 
 }  // namespace torc::storage

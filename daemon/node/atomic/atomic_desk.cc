@@ -110,6 +110,7 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
   bundle.set_operation(id);
   bundle.set_id(*bundle_id);
   bundle.set_key(queue.key);
+  bundle.set_has_turn(context_.large_records.noted_bytes_of(queue.key) > 0);
   for (Command& command : queue.sent) {
     limit_answer(queue, command);
     *bundle.add_commands() = std::move(command.command);
@@ -133,6 +134,7 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
       is_any_cut_off = true;
       continue;
     }
+    if (context_.doubtful_members.contains(owner)) continue;  // it mints no ballot
     // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
     const bool is_doubtful = queue.tries > 0 && liveness != membership::Liveness::kAlive;
     if (is_lost(owner) || is_doubtful || context_.without_streams.contains(owner)) continue;
@@ -145,7 +147,8 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return context_.self;
   // It may reach the owners that do not reach each other.
-  if (reachable.empty() && is_any_cut_off) return context_.self;
+  if (reachable.empty() && is_any_cut_off && !is_cut_off(context_, context_.self, partition))
+    return context_.self;
   const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;

@@ -56,8 +56,9 @@ class Coordinator final : public ReplicaSink, public Part {
   std::vector<AtomicTurn> take_atomic() { return std::exchange(services_.atomic, {}); }
   // Runs an operation for atomic commands that holds so many bytes; `make` gets the services.
   template <typename Make>
-  void run(Make make, size_t bytes) {
-    start({.operation = make(services_), .bytes = bytes, .purpose = Purpose::kAtomic});
+  void run(Make make, size_t bytes, bool is_paced = false) {
+    const Purpose purpose = is_paced ? Purpose::kPacedAtomic : Purpose::kAtomic;
+    start({.operation = make(services_), .bytes = bytes, .purpose = purpose});
   }
 
   void on_merge_reply(pb::Envelope& message);
@@ -98,7 +99,7 @@ class Coordinator final : public ReplicaSink, public Part {
   // which the write has a turn as well. So have heals, which can take minutes on a slow link, and
   // atomic commands, which must not wait for the clients of the daemon that happens to lead their
   // key, and strict reads, which one silent owner holds up.
-  static constexpr size_t kLines = 7 * kSizeClasses;
+  static constexpr size_t kLines = 8 * kSizeClasses;
   struct Line {
     size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
     size_t fetching_bytes = 0;  // of these, those whose record is being read or sent

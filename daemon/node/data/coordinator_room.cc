@@ -164,9 +164,9 @@ size_t Coordinator::room_awaited() {
   return bytes;
 }
 
-// Atomic commands have had a turn at their desk only if it knew the size of their record.
 bool Coordinator::keeps_pace(const OperationEntry& entry) {
-  if (!writes_back(entry) && entry.purpose != Purpose::kHeal && entry.purpose != Purpose::kAtomic)
+  if (!writes_back(entry) && entry.purpose != Purpose::kHeal &&
+      entry.purpose != Purpose::kPacedAtomic)
     return true;
   const size_t copies = entry.operation->copies_of_record();
   return fits_beside(line_of(entry).turn_bytes / copies, entry.turn_bytes / copies);
@@ -187,9 +187,9 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const OperationEntry& first =
       line.slots.empty() ? entry : *table_.at(line.slots.at(line.slots.oldest()));
   const Duration waited = std::max(entry.operation->age(), first.operation->age());
-  const bool may_return_record = entry.purpose != Purpose::kAtomic &&
-                                 entry.purpose != Purpose::kHeal &&
-                                 entry.purpose != Purpose::kCausal;
+  const bool may_return_record =
+      entry.purpose != Purpose::kAtomic && entry.purpose != Purpose::kPacedAtomic &&
+      entry.purpose != Purpose::kHeal && entry.purpose != Purpose::kCausal;
   const uint32_t connection = connection_of(entry.operation->request());
   Stuck& stuck = stuck_[connection % stuck_.size()];
   const bool is_huge = size_class(entry.turn_bytes) == kSizeClasses - 1;

@@ -95,6 +95,7 @@ struct OperationEntry {
     kStrictRewrite,  // likewise, and its read is strict
     kCausal,         // a causal write: it reads all values of its key, and writes them back
     kAtomic,         // it runs atomic commands, mostly for clients of other daemons
+    kPacedAtomic,    // likewise, and their desks have given them no turn for a large record
     kHeal,
   };
 

@@ -96,7 +96,7 @@ TEST_CASE("lost store: if an operator puts another store in place of the copy, n
 
 TEST_CASE("lost store: it makes room before the copy reaches the reserve, and the reason stays") {
   constexpr uint64_t kMiB = 1 << 20;
-  CHECK(!LostStore::is_in_the_way(1000 * kMiB, 200 * kMiB, 600 * kMiB));
+  CHECK(!LostStore::is_in_the_way(1000 * kMiB, 190 * kMiB, 600 * kMiB));
   CHECK(LostStore::is_in_the_way(1000 * kMiB, 170 * kMiB, 600 * kMiB));
   CHECK(!LostStore::is_in_the_way(kMiB, 40 * kMiB, 600 * kMiB));  // something else is
   CHECK(!LostStore::is_in_the_way(kMiB, 170 * kMiB, 600 * kMiB));

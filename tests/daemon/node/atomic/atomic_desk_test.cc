@@ -226,6 +226,26 @@ TEST_CASE("atomic desk: rounds that find large records take turns at their leade
   CHECK(env.coordinator->held_bytes() / record.size() == 1);
 }
 
+TEST_CASE("atomic desk: those that have had a turn at their desks do not wait for each other") {
+  DataEnv env;
+  AtomicLeader leader(env.context, *env.coordinator);
+  const std::string record =
+      storage::encode({.version = version_at(200, 2), .value = std::string(9 << 20, 'v')});
+  for (const int member : {2, 3}) {
+    pb::AtomicBundle commands;
+    commands.set_id(env.context.clock());
+    commands.set_key(std::to_string(member));
+    commands.set_has_turn(true);
+    env.store(commands.key(), record);
+    leader.add({.from = id_of(member), .commands = commands});
+  }
+  for (int i = 0; i < 3; ++i) {
+    env.run_storage();
+    env.wait_ms(200);
+  }
+  CHECK(env.coordinator->held_bytes() / record.size() == 2);
+}
+
 TEST_CASE("atomic desk: a leader does not wait for answers that its own clients have not taken") {
   DataEnv env;
   AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);

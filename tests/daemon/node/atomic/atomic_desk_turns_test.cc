@@ -255,6 +255,14 @@ TEST_CASE("atomic desk: an owner without the time, or with a slow disk, is not a
   }
 }
 
+TEST_CASE("atomic desk: nor is one whose disk is in doubt") {
+  DeskEnv env;
+  env.context.doubtful_members = {id_of(2)};
+  for (RequestId request = 1; request <= 20; ++request)
+    env.ask(request, command_of(pb::AtomicStep::GET));
+  CHECK(env.sent_to(3) + env.sent_to(4) == 20);
+}
+
 TEST_CASE("atomic desk: owners with slow disks are asked to lead when the time runs out") {
   DeskEnv env;
   env.context.refusals = {{id_of(2), {.pace = DiskPace::kSlow}},
