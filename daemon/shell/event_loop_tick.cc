@@ -13,6 +13,9 @@ namespace {
 
 // With fewer a disk is full, whatever bytes it has left. Some file systems count none.
 constexpr fsfilcnt_t kInodesMin = 64;
+// The reserve does for compactions that keep up with the writes. One that is behind takes more: up
+// to so many reserves were seen under a client that writes without a pause.
+constexpr uint64_t kBacklogReserves = 6;
 constexpr const char* kFullWords = "too many clients are connected: new ones are refused";
 
 std::string rights_alarm(const std::string& dir) {
@@ -41,7 +44,10 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   }
   const uint64_t free = available - for_tables;
   const bool lacks_inodes = disk.f_files != 0 && disk.f_favail < kInodesMin;
-  const uint64_t usable = lacks_inodes || is_read_only ? 0 : free;
+  const uint64_t for_compactions =
+      std::min({snapshot.storage.engine.pending_bytes, free,
+                kBacklogReserves * node::DiskSpace{.total = total}.reserve()});
+  const uint64_t usable = lacks_inodes || is_read_only ? 0 : free - for_compactions;
   if (running_) node_->on_disk_space({usable, total, lacks_inodes, is_read_only}, now());
   lost_store_.expire_old(free, total, now().at);
   // As a member again it can get all its data from the others.
@@ -75,8 +81,8 @@ void EventLoop::on_tick() {
 void EventLoop::publish() {
   MetricsSnapshot snapshot;
   snapshot.version = config_.node.version;
-  tell_disk_space(snapshot);
   snapshot.storage = storage_->counters();
+  tell_disk_space(snapshot);
   if (snapshot.storage.engine.damaged_logs > damaged_logs_) {
     damaged_logs_ = snapshot.storage.engine.damaged_logs;
     spdlog::warn(
