@@ -17,6 +17,13 @@ struct CutStory : MoveStory {
     network().cut(a, b);
     network().cut(b, a);
   }
+  void cut_all_but(size_t hub) {
+    for (size_t a = 0; a < size(); ++a) {
+      for (size_t b = 0; b < a; ++b) {
+        if (a != hub && b != hub) cut(a, b);
+      }
+    }
+  }
   // Counts 60 keys up to `expected` through node i.
   void count(size_t i, int expected) {
     for (int k = 0; k < 60; ++k) {
@@ -45,15 +52,28 @@ TEST_CASE(
     story.cut(3, 4);
   }
   SUBCASE("all reach only this daemon") {
-    for (size_t a = 2; a < 5; ++a) {
-      for (size_t b = 1; b < a; ++b) story.cut(a, b);
-    }
+    story.cut_all_but(0);
   }
   story.run_for(seconds(40));
   story.count(0, 2);
   story.network().mend_all();
   story.run_for(seconds(40));
   story.count(1, 3);
+}
+
+TEST_CASE("cut link: the only member that reaches a majority has its copies cut over") {
+  for (size_t hub = 0; hub < 5; ++hub) {
+    CAPTURE(hub);
+    CutStory story(5);
+    story.begin(5);
+    story.cut_all_but(hub);
+    story.run_for(seconds(30));
+    story.change(hub, {.weights = {{"n" + std::to_string(hub + 1), 2}}});
+    const auto moving = story.node(hub).metrics().partitions_moving;
+    story.run_for(seconds(60));
+    // A few partitions may move between the others, and wait for their links.
+    CHECK(story.node(hub).metrics().partitions_moving < moving / 2);
+  }
 }
 
 TEST_CASE("cut link: a join or a leave ends, whichever link is cut") {

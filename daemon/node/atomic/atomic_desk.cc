@@ -25,16 +25,21 @@ bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& co
   return outcome.is_changed() ? command.is_watched() : outcome.steps_size() == command.steps_size();
 }
 
+bool takes_writes(const NodeContext& context, NodeId member) {
+  const auto told = context.refusals.find(member);
+  const bool refuses = told != context.refusals.end() &&
+                       (told->second.values || told->second.pace == DiskPace::kStuck);
+  return context.is_live(member) && !context.doubtful_members.contains(member) && !refuses;
+}
+
 // Whether cut links keep the member from a majority of the partition's present or next owners.
 bool is_cut_off(const NodeContext& context, NodeId member, uint32_t partition) {
   const auto told = context.others_without_streams.find(member);
   if (member != context.self && told == context.others_without_streams.end()) return false;
   const std::set<NodeId>& cut = member == context.self ? context.without_streams : told->second;
   const auto are_too_few = [&](std::span<const NodeId> owners) {
-    const auto serving = std::ranges::count_if(owners, [&](NodeId owner) {
-      return context.is_live(owner) && !context.doubtful_members.contains(owner) &&
-             !cut.contains(owner);
-    });
+    const auto serving = std::ranges::count_if(
+        owners, [&](NodeId owner) { return takes_writes(context, owner) && !cut.contains(owner); });
     return std::cmp_less(serving, membership::majority_of(owners.size()));
   };
   const ClusterView& view = *context.view;
@@ -147,7 +152,7 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return context_.self;
   // It may reach the owners that do not reach each other.
-  if (reachable.empty() && is_any_cut_off && !is_cut_off(context_, context_.self, partition))
+  if (quick == 0 && is_any_cut_off && !is_cut_off(context_, context_.self, partition))
     return context_.self;
   const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));

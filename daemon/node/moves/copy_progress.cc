@@ -125,7 +125,10 @@ void CopyReceiver::tell() {
   for (const NodeId voter : membership::voters(context_.view->topology())) {
     if (told == kListenersMax) return;
     if (!context_.is_live(voter)) continue;
-    told += context_.reaches(voter);
+    // One with cut links may find no majority.
+    const bool has_cuts = voter == context_.self ? !context_.without_streams.empty()
+                                                 : context_.others_without_streams.contains(voter);
+    told += context_.reaches(voter) && !has_cuts;
     if (voter == context_.self) {
       cutover_.note(voter, transition_, confirmed_);
       continue;

@@ -263,6 +263,14 @@ TEST_CASE("atomic desk: nor is one whose disk is in doubt") {
   CHECK(env.sent_to(3) + env.sent_to(4) == 20);
 }
 
+TEST_CASE("atomic desk: it leads itself if one owner's disk hangs, and the others are cut apart") {
+  DeskEnv env;
+  env.context.refusals = {{id_of(2), {.pace = DiskPace::kStuck}}};
+  env.context.others_without_streams = {{id_of(3), {id_of(4)}}, {id_of(4), {id_of(3)}}};
+  env.ask(1, command_of(pb::AtomicStep::ADD));
+  CHECK(env.sent.at(0).message.has_read());
+}
+
 TEST_CASE("atomic desk: owners with slow disks are asked to lead when the time runs out") {
   DeskEnv env;
   env.context.refusals = {{id_of(2), {.pace = DiskPace::kSlow}},
