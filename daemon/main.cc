@@ -128,6 +128,7 @@ struct Ending {
   std::string error;         // for standard error; empty when it has been logged
   bool is_lost = false;      // the store lacks data that others may have
   bool is_replaced = false;  // so it does, and the disk is not to blame
+  bool reopens = false;      // the same store is to be opened again
 };
 
 // What others need to talk to this daemon.
@@ -182,6 +183,7 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
   spdlog::info("listens: clients {}, peers {}, http {}", config.client.to_string(),
                config.peer.to_string(), config.http.to_string());
   const node::ExitCode code = (*loop)->run();
+  if ((*loop)->reopens()) return {.error = {}, .reopens = true};
   if ((*loop)->is_store_lost()) {
     return {kFailed, (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};
   }
@@ -312,6 +314,7 @@ int run(const Config& config) {
                            .has_copies = place.has_value()};
       ending = serve(known ? with_others(config, *known) : config, secrets, past, crash_at);
     }
+    if (ending.reopens) continue;
     if (!ending.is_lost) {
       return ending.error.empty() ? ending.exit_code : fail(ending.exit_code, ending.error);
     }

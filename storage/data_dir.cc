@@ -71,9 +71,9 @@ Result<std::optional<uint32_t>> read_format(const fs::path& dir) {
   if (!fs::exists(path, error) && !error) return std::nullopt;
   errno = 0;
   std::ifstream file(path);
-  if (!file) return std::unexpected(errno_status("cannot read " + path.string()));
   std::string line;
-  std::getline(file, line);
+  if (!file || std::getline(file, line).bad())
+    return std::unexpected(errno_status("cannot read " + path.string()));
   uint32_t version = 0;
   const char* const end = line.data() + line.size();
   const char* const digits = line.data() + std::min(kFormatPrefix.size(), line.size());

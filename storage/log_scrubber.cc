@@ -48,13 +48,6 @@ bool LogScrubber::finds_damage_anywhere() {
   return found_ > 0 || has_lost_log() || read_on(UINT64_MAX);
 }
 
-void LogScrubber::on_write_failed() {
-  const std::lock_guard lock(mutex_);
-  std::unique_ptr<rocksdb::LogFile> current;
-  if (db_.GetCurrentWalFile(&current).ok() && current->SizeFileBytes() > 0)
-    torn_ = current->LogNumber();
-}
-
 uint64_t LogScrubber::oldest_needed() const {
   uint64_t number = 0;
   db_.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &number);
@@ -103,7 +96,7 @@ bool LogScrubber::read_on(uint64_t bytes) {
       if (bytes == 0) return false;
       const uint64_t before = offset_;
       if (!next_fragment(file, offset_)) {
-        if (file.eof() && number == torn_) break;
+        if (file.eof() && number == torn_.number()) break;
         damaged_ = number;
         return true;
       }

@@ -12,21 +12,21 @@
 #include <mutex>
 #include <string>
 
+#include "storage/torn_log.h"
+
 namespace torc::storage {
 
 class LogScrubber {
  public:
   static constexpr uint64_t kBytesPerSecond = 256 << 10;
 
-  explicit LogScrubber(rocksdb::DB& db) : db_(db) {}
+  LogScrubber(rocksdb::DB& db, const TornLog& torn) : db_(db), torn_(torn) {}
 
   // Whether a log that the store needs is lost since the last call, or has a wrong checksum in the
   // next part. Reads a part at most about once a second.
   bool finds_damage();
   // Likewise, but reads all of them; also true if damage was found before.
   bool finds_damage_anywhere();
-  // The newest log may end in a part of that write, which is no damage.
-  void on_write_failed();
   // How often finds_damage() was true. For any thread.
   uint64_t found() const { return found_; }
 
@@ -44,6 +44,7 @@ class LogScrubber {
   uint64_t oldest_needed() const;
 
   rocksdb::DB& db_;
+  const TornLog& torn_;
   std::atomic<uint64_t> found_ = 0;
   std::mutex mutex_;
   std::map<std::string, SeenLog> logs_;            // by path
@@ -51,7 +52,6 @@ class LogScrubber {
   uint64_t log_ = 0;                               // the number of the log to go on with
   uint64_t offset_ = 0;                            // and where
   uint64_t damaged_ = 0;                           // the last log with a wrong checksum
-  uint64_t torn_ = 0;                              // the last one in which a write has failed
 };
 
 }  // namespace torc::storage

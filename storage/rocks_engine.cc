@@ -21,6 +21,7 @@
 #include "storage/store_opening.h"
 #include "storage/synced_mark.h"
 #include "storage/table_damage.h"
+#include "storage/torn_log.h"
 #include "storage/value_cache.h"
 
 namespace torc::storage {
@@ -79,7 +80,8 @@ struct RocksEngine::Impl {
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
   std::once_flag first_write;
-  LogScrubber logs{*db};
+  TornLog torn{*db};
+  LogScrubber logs{*db, torn};
   const std::string log_stamp = log_stamp_of(*db);
   SyncedMark mark;
   const size_t memtable_bytes;
@@ -113,13 +115,13 @@ struct RocksEngine::Impl {
   }
   Status write(rocksdb::WriteBatch& batch, bool sync) {
     std::call_once(first_write, [this] { damage->wait_for_writes(*db); });
+    if (Status status = torn.check(); !status.ok()) return status;
     if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables();
     rocksdb::WriteOptions options;
     options.sync = sync;
     const rocksdb::Status written = db->Write(options, &batch);
     if (sync && written.ok()) mark_synced();
-    if (written.IsNoSpace()) logs.on_write_failed();
-    return from_rocks(written);
+    return torn.note(written);
   }
   // REQUIRES: everything written is durable, and this is the one thread that writes.
   void mark_synced() {
@@ -148,24 +150,9 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   if (!dir_lock->status().ok()) return std::unexpected(dir_lock->status());
   const auto format = read_format(dir);
   if (!format) return std::unexpected(format.error());
-  if (*format && **format != kFormatVersion) {
-    return std::unexpected(Status(StatusCode::kUnsupported,
-                                  "data directory " + dir + " has format " +
-                                      std::to_string(**format) + ", this program knows " +
-                                      std::to_string(kFormatVersion) +
-                                      ": run the version that wrote it. If that is this one, "
-                                      "its file FORMAT is damaged"));
-  }
-
-  if (Status status = check_room_to_open(dir); !status.ok()) return std::unexpected(status);
+  if (Status status = check_before_opening(dir, *format); !status.ok())
+    return std::unexpected(status);
   std::error_code error;
-  if (!*format && !fs::exists(fs::path(dir) / "CURRENT", error) && has_part_of_store(dir)) {
-    return std::unexpected(Status(StatusCode::kCorruption,
-                                  "data directory " + dir +
-                                      " holds a part of a store, as when it is still being copied: "
-                                      "a new store would delete it. " +
-                                      std::string(kDamageAdvice)));
-  }
   const fs::space_info disk = fs::space(dir, error);
   rocksdb::Options options = make_options(memory, error ? UINT64_MAX : disk.capacity);
   // A directory that once held a store and holds none now is damaged, not new.
@@ -178,9 +165,9 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const uint64_t synced = accepts_loss ? 0 : SyncedMark::read(mark_path).value_or(0);
   auto holes = std::make_unique<LogHoles>(synced);
   options.wal_filter = holes.get();
-  const auto lost = fs::exists(fs::path(dir) / "CURRENT", error)
-                        ? find_lost_writes(dir, options, synced)
-                        : std::nullopt;
+  const auto trial = find_lost_writes(dir, options, synced);
+  if (!trial) return std::unexpected(trial.error());
+  const std::optional<LostWrites>& lost = *trial;
   if (lost && lost->kind == LostWrites::kForeignLog)
     return std::unexpected(Status(StatusCode::kInvalidArgument, lost->words));
   const bool are_in_tables = lost && lost->kind == LostWrites::kInTables;
@@ -192,10 +179,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const auto damage = std::make_shared<TableDamage>();
   const auto jobs = std::make_shared<BackgroundJobs>();
   const rocksdb::Status opened = open_db(options, dir, *holes, damage, jobs, db);
-  if (is_lock_refused(opened)) {
-    return std::unexpected(Status(
-        StatusCode::kInUse, "data directory " + dir + " is in use (" + opened.ToString() + ")"));
-  }
+  if (is_lock_refused(opened)) return std::unexpected(in_use(dir, opened));
   // RocksDB also calls it an invalid argument when the file is there, and cannot be read.
   if (*format && opened.IsInvalidArgument() && !fs::exists(fs::path(dir) / "CURRENT", error) &&
       !error) {
@@ -210,7 +194,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   auto mark = SyncedMark::open(mark_path);
   if (!mark) return std::unexpected(mark.error());
   const uint64_t last = store->GetLatestSequenceNumber();
-  if (synced > last) {  // the trial above needs hard links
+  if (synced > last) {  // the trial above leaves damaged logs to the opening
     return std::unexpected(
         Status(StatusCode::kCorruption, short_log_words(dir, last, synced) + ". " + advice));
   }
@@ -315,9 +299,10 @@ Status RocksEngine::write(std::span<const Mutation> mutations, bool sync) {
 }
 
 Status RocksEngine::sync() {
+  if (Status status = impl_->torn.check(); !status.ok()) return status;
   const rocksdb::Status synced = impl_->db->FlushWAL(true);
   if (synced.ok()) impl_->mark_synced();
-  return from_rocks(synced);
+  return impl_->torn.note(synced);
 }
 
 std::shared_ptr<const Snapshot> RocksEngine::snapshot() {
@@ -373,6 +358,7 @@ uint64_t RocksEngine::approximate_bytes(std::string_view begin, std::string_view
 
 Result<BackupList> RocksEngine::backup(const BackupStep& step) {
   if (step.kind != BackupStep::kCreate) return impl_->checkpoints.run(step);
+  if (Status status = impl_->torn.check(); !status.ok()) return std::unexpected(status);
   impl_->damage->check_files(*impl_->db);
   const std::string words = impl_->damage->words();
   if (words.empty()) return impl_->checkpoints.run(step);
@@ -384,6 +370,7 @@ EngineFigures RocksEngine::figures() {
   impl_->db->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &figures.pending_bytes);
   figures.damaged_logs = impl_->logs.found();
+  figures.needs_reopening = impl_->torn.is_final();
   return figures;
 }
 

@@ -37,4 +37,8 @@ inline bool is_lock_refused(const rocksdb::Status& status) {
                                 text.find("While lock file") != std::string::npos);
 }
 
+inline Status in_use(const std::string& dir, const rocksdb::Status& refusal) {
+  return {StatusCode::kInUse, "data directory " + dir + " is in use (" + refusal.ToString() + ")"};
+}
+
 }  // namespace torc::storage

@@ -1,5 +1,7 @@
 #include "storage/space_reclaimer.h"
 
+#include <rocksdb/convenience.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -22,6 +24,8 @@ SpaceReclaimer::~SpaceReclaimer() {
     stopping_ = true;
   }
   changed_.notify_one();
+  // A rewrite can wait for a flush or compaction that has no room, and ignores `stopping_` then.
+  rocksdb::CancelAllBackgroundWork(&db_);
   if (thread_.joinable()) thread_.join();
 }
 

@@ -21,7 +21,8 @@ class SpaceReclaimer {
  public:
   // `db` outlives this.
   explicit SpaceReclaimer(rocksdb::DB& db) : db_(db) {}
-  // Ends what runs; what is left of it is done by RocksDB one day.
+  // Ends all background work of the store, which must be closed next. What is left is done by
+  // RocksDB one day.
   ~SpaceReclaimer();
 
   // The keys of [begin, end) were deleted. Returns at once; deletions that follow soon are handled

@@ -11,14 +11,20 @@ namespace torc::storage {
 
 namespace fs = std::filesystem;
 
-std::vector<fs::path> files_of(const fs::path& dir, const char* extension) {
+Result<std::vector<fs::path>> list_files(const fs::path& dir, const char* extension) {
   std::vector<fs::path> files;
   std::error_code error;
   for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
     const fs::path name = at->path().filename();
     if (name.extension() == extension && is_store_file(name.native())) files.push_back(at->path());
   }
-  return files;
+  if (!error) return files;
+  return std::unexpected(
+      Status(StatusCode::kIoError, "cannot list " + dir.string() + ": " + error.message()));
+}
+
+std::vector<fs::path> files_of(const fs::path& dir, const char* extension) {
+  return list_files(dir, extension).value_or(std::vector<fs::path>());
 }
 
 uint64_t number_of_log(const fs::path& log) {
@@ -31,6 +37,7 @@ std::optional<std::string> read_current(const fs::path& dir) {
   std::string name;
   std::getline(current, name);
   const bool is_one_line = current.good() && current.peek() == EOF;
+  if (current.bad()) return std::nullopt;
   return is_one_line ? name : "";
 }
 

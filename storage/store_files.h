@@ -9,15 +9,20 @@
 #include <string>
 #include <vector>
 
+#include "storage/status.h"
+
 namespace torc::storage {
 
-// With such an extension, as ".sst".
+// With such an extension, as ".sst". kIoError: the directory cannot be read to its end.
+Result<std::vector<std::filesystem::path>> list_files(const std::filesystem::path& dir,
+                                                      const char* extension);
+// Likewise, but none then.
 std::vector<std::filesystem::path> files_of(const std::filesystem::path& dir,
                                             const char* extension);
 // 12 for "000012.log".
 uint64_t number_of_log(const std::filesystem::path& log);
 // The name in the file CURRENT; empty unless that is one whole line, as RocksDB demands. Nullopt:
-// it does not open, as when the process has no descriptor left.
+// it cannot be read, as when the process has no descriptor left.
 std::optional<std::string> read_current(const std::filesystem::path& dir);
 // Likewise, but empty then.
 std::string manifest_of(const std::filesystem::path& dir);

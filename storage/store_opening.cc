@@ -5,15 +5,19 @@
 #include <rocksdb/transaction_log.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <limits>
 #include <memory>
 
 #include "storage/background_jobs.h"
+#include "storage/bad_sectors.h"
 #include "storage/damaged_log.h"
 #include "storage/data_dir.h"
 #include "storage/engine.h"
 #include "storage/log_holes.h"
 #include "storage/manifest.h"
+#include "storage/rocks_engine.h"
 #include "storage/rocks_status.h"
 #include "storage/store_files.h"
 #include "storage/synced_mark.h"
@@ -31,45 +35,70 @@ rocksdb::Status open_and_close(const rocksdb::Options& options, const std::strin
   return opened;
 }
 
-bool link_logs(const fs::path& dir, const fs::path& trial) {
+// Puts the file into the directory `trial`. As a copy, if the file system has no hard links or
+// forbids this one.
+Status link_into(const fs::path& trial, const fs::path& file) {
+  const fs::path link = trial / file.filename();
   std::error_code error;
-  for (const fs::path& log : files_of(dir, ".log")) {
-    fs::remove(trial / log.filename(), error);  // the first log of every store has the same name
-    fs::create_hard_link(log, trial / log.filename(), error);
-    if (error) return false;
+  fs::remove(link, error);  // the first log of every store has the same name
+  fs::create_hard_link(fs::canonical(file, error), link, error);
+  if (error) fs::copy_file(file, link, error);
+  if (!error) return {};
+  return {StatusCode::kIoError, "cannot read " + file.string() + ", or copy it to " +
+                                    trial.string() + ": " + error.message()};
+}
+
+// Also a link to nothing. False if the disk does not tell.
+bool is_missing(const fs::path& file) {
+  std::error_code error;
+  return !fs::exists(file, error) && !error;
+}
+
+Status link_logs(const fs::path& dir, const fs::path& trial) {
+  const auto logs = list_files(dir, ".log");
+  if (!logs) return logs.error();
+  for (const fs::path& log : *logs) {
+    if (is_missing(log)) continue;
+    if (Status linked = link_into(trial, log); !linked.ok()) return linked;
   }
-  return true;
+  return {};
 }
 
 // Links to the logs in the new store `trial`, which replays them when it is opened again.
 bool replay(const fs::path& dir, const fs::path& trial, const rocksdb::Options& options) {
-  return open_and_close(options, trial).ok() && link_logs(dir, trial) &&
+  return open_and_close(options, trial).ok() && link_logs(dir, trial).ok() &&
          open_and_close(options, trial).ok();
 }
 
-// The manifest of `dir` in the new directory `trial`. Empty when it cannot be read.
-std::string link_manifest(const fs::path& dir, const fs::path& trial) {
-  const std::string name = manifest_of(dir);
+// All of the store in `dir` but its tables, in the new directory `trial`.
+Status link_store(const fs::path& dir, const fs::path& trial, const std::string& manifest) {
   std::error_code error;
   fs::create_directory(trial, error);
-  if (!error) fs::copy_file(dir / "CURRENT", trial / "CURRENT", error);
-  if (!error) fs::create_hard_link(dir / name, trial / name, error);
-  if (error) return {};
+  if (error)
+    return {StatusCode::kIoError, "cannot create " + trial.string() + ": " + error.message()};
   // Older versions and ldb write manifests without the id of the store.
   fs::copy_file(dir / "IDENTITY", trial / "IDENTITY", error);
-  return name;
+  for (const fs::path& file : {dir / "CURRENT", dir / manifest}) {
+    if (Status linked = link_into(trial, file); !linked.ok()) return linked;
+  }
+  return link_logs(dir, trial);
 }
 
 // `db` has replayed no log: it ends where the tables end that its manifest lists.
-bool has_lost_writes(const fs::path& dir, rocksdb::DB& db, bool& has_unlisted) {
+Result<bool> has_lost_writes(const fs::path& dir, rocksdb::DB& db, bool& has_unlisted) {
+  const auto tables = list_files(dir, ".sst");
+  if (!tables) return std::unexpected(tables.error());
   const std::set<fs::path> listed = tables_of(db);
   std::set<fs::path> present;
-  for (const fs::path& table : files_of(dir, ".sst")) present.insert(table.filename());
+  for (const fs::path& table : *tables) present.insert(table.filename());
   has_unlisted = !std::ranges::includes(listed, present);
   if (has_unlisted && !std::ranges::includes(present, listed)) return true;
   // A crash can leave tables that are not listed yet. Then the logs still have all that is in them.
   rocksdb::VectorLogPtr logs;
-  if (!db.GetSortedWalFiles(logs).ok()) return false;
+  if (const rocksdb::Status sorted = db.GetSortedWalFiles(logs); !sorted.ok()) {
+    if (sorted.IsCorruption()) return has_unlisted;
+    return std::unexpected(Status(StatusCode::kIoError, sorted.ToString()));
+  }
   // An old log can be left over, as in a directory that was copied twice.
   uint64_t oldest_needed = 0;
   db.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest_needed);
@@ -136,7 +165,77 @@ LostWrites foreign_log(const std::string& dir, const fs::path& log, const std::s
           .kind = LostWrites::kForeignLog};
 }
 
+// As find_lost_writes(), with the store locked. Makes the directory `trial`.
+Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::path& trial,
+                                              rocksdb::Options options, uint64_t synced) {
+  const auto manifest = read_current(dir);
+  if (!manifest) {
+    return std::unexpected(
+        Status(StatusCode::kIoError,
+               "cannot read " + (dir / "CURRENT").string() + ": " + std::strerror(errno)));
+  }
+  if (!manifest->starts_with("MANIFEST-") || is_missing(dir / *manifest)) return {};
+  if (const Status ordered = check_manifest(dir); !ordered.ok())
+    return LostWrites{ordered.message(), LostWrites::kInTables};
+  if (Status linked = link_store(dir, trial, *manifest); !linked.ok())
+    return std::unexpected(linked);
+
+  LogEnd log_end;
+  rocksdb::Options reading = options;
+  reading.create_if_missing = false;
+  reading.paranoid_checks = false;  // whether the tables can be read is not the question
+  reading.skip_checking_sst_file_sizes_on_db_open = true;
+  reading.db_paths = {{dir, std::numeric_limits<uint64_t>::max()}};
+  reading.wal_filter = &log_end;
+  rocksdb::DB* opened = nullptr;
+  if (Status read = from_rocks(rocksdb::DB::OpenForReadOnly(reading, trial, &opened)); !read.ok()) {
+    const bool lasts =
+        read.code() == StatusCode::kCorruption && !read.message().contains(kBadSectorWords);
+    if (lasts) return {};
+    return std::unexpected(explain_damage(dir, std::move(read)));
+  }
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  // `ldb repair` begins with a manifest that has a new id.
+  if (const auto log = log_end.log_of_another(*db); log && *manifest != kFirstManifest)
+    return foreign_log(dir, *log, *manifest);
+  bool has_unlisted = false;
+  const Result<bool> has_lost = has_lost_writes(dir, *db, has_unlisted);
+  if (!has_lost) return std::unexpected(has_lost.error());
+  if (*has_lost) {
+    const char* const why =
+        *manifest == kFirstManifest
+            ? " does not list all tables: ldb repair has failed, or was cut off"
+            : " has lost its end, or a log is gone: acknowledged writes are missing";
+    LostWrites lost{(dir / *manifest).string() + why,
+                    has_unlisted ? LostWrites::kInTables : LostWrites::kGone};
+    // A log whose first entry is damaged seems to begin too late.
+    options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+    if (std::string name; !are_logs_whole(dir, options, &name) && !name.empty())
+      lost.words = (dir / name).string() + " is damaged: acknowledged writes are missing";
+    return lost;
+  }
+  const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
+  if (last >= synced || !are_logs_whole(dir, options)) return {};
+  return LostWrites{short_log_words(dir, last, synced) + where_logs_end(dir)};
+}
+
 }  // namespace
+
+Status check_before_opening(const std::string& dir, std::optional<uint32_t> format) {
+  if (format && *format != RocksEngine::kFormatVersion) {
+    return {StatusCode::kUnsupported,
+            "data directory " + dir + " has format " + std::to_string(*format) +
+                ", this program knows " + std::to_string(RocksEngine::kFormatVersion) +
+                ": run the version that wrote it. If that is this one, its file FORMAT is damaged"};
+  }
+  if (Status status = check_room_to_open(dir); !status.ok()) return status;
+  std::error_code error;
+  if (format || fs::exists(fs::path(dir) / "CURRENT", error) || !has_part_of_store(dir)) return {};
+  return {StatusCode::kCorruption, "data directory " + dir +
+                                       " holds a part of a store, as when it is still being "
+                                       "copied: a new store would delete it. " +
+                                       std::string(kDamageAdvice)};
+}
 
 rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
                         const std::shared_ptr<TableDamage>& damage,
@@ -160,49 +259,18 @@ void delete_replayed_logs(rocksdb::DB& db) {
   }
 }
 
-std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Options options,
-                                           uint64_t synced) {
-  // Another process that has the store open changes it meanwhile; then it will not open here.
+Result<std::optional<LostWrites>> find_lost_writes(const std::string& dir,
+                                                   const rocksdb::Options& options,
+                                                   uint64_t synced) {
+  if (is_missing(fs::path(dir) / "CURRENT")) return {};
+  // Another process that has the store open would change it meanwhile.
   rocksdb::FileLock* lock = nullptr;
-  if (!options.env->LockFile(fs::path(dir) / "LOCK", &lock).ok()) return {};
+  if (const auto locked = options.env->LockFile(fs::path(dir) / "LOCK", &lock); !locked.ok())
+    return std::unexpected(is_lock_refused(locked) ? in_use(dir, locked) : from_rocks(locked));
   const fs::path trial = fs::path(dir) / "manifest-trial";
   std::error_code error;
   fs::remove_all(trial, error);
-  LogEnd log_end;
-  rocksdb::Options reading = options;
-  reading.create_if_missing = false;
-  reading.paranoid_checks = false;  // whether the tables can be read is not the question
-  reading.skip_checking_sst_file_sizes_on_db_open = true;
-  reading.db_paths = {{dir, std::numeric_limits<uint64_t>::max()}};
-  reading.wal_filter = &log_end;
-  const std::string manifest = link_manifest(dir, trial);
-  std::optional<LostWrites> lost;
-  rocksdb::DB* opened = nullptr;
-  if (const Status ordered = check_manifest(dir); !ordered.ok()) {
-    lost = {ordered.message(), LostWrites::kInTables};
-  } else if (!manifest.empty() && link_logs(dir, trial) &&
-             rocksdb::DB::OpenForReadOnly(reading, trial, &opened).ok()) {
-    const std::unique_ptr<rocksdb::DB> db(opened);
-    const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
-    // `ldb repair` begins with a manifest that has a new id.
-    if (const auto log = log_end.log_of_another(*db); log && manifest != kFirstManifest) {
-      lost = foreign_log(dir, *log, manifest);
-    } else if (bool has_unlisted = false; has_lost_writes(dir, *db, has_unlisted)) {
-      const char* const why =
-          manifest == kFirstManifest
-              ? " does not list all tables: ldb repair has failed, or was cut off"
-              : " has lost its end, or a log is gone: acknowledged writes are missing";
-      lost = {(fs::path(dir) / manifest).string() + why,
-              has_unlisted ? LostWrites::kInTables : LostWrites::kGone};
-      // A log whose first entry is damaged seems to begin too late.
-      options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
-      if (std::string name; !are_logs_whole(dir, options, &name) && !name.empty())
-        lost->words =
-            (fs::path(dir) / name).string() + " is damaged: acknowledged writes are missing";
-    } else if (last < synced && are_logs_whole(dir, options)) {  // else opening names the damage
-      lost = {short_log_words(dir, last, synced) + where_logs_end(dir)};
-    }
-  }
+  auto lost = try_reading(dir, trial, options, synced);
   fs::remove_all(trial, error);
   options.env->UnlockFile(lock);
   return lost;

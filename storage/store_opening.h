@@ -9,11 +9,17 @@
 #include <optional>
 #include <string>
 
+#include "storage/status.h"
+
 namespace torc::storage {
 
 class BackgroundJobs;
 class LogHoles;
 class TableDamage;
+
+// `format` is what its file FORMAT says. kUnsupported: another format; kDiskFull: no room to open
+// it; kCorruption: it holds only a part of a store.
+Status check_before_opening(const std::string& dir, std::optional<uint32_t> format);
 
 // With `damage` taking down what it finds. Opens with damaged tables, never with a damaged log.
 rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
@@ -28,7 +34,8 @@ void delete_replayed_logs(rocksdb::DB& db);
 // RocksDB takes a manifest that has lost its end for one whose last entry was torn by a crash. It
 // would open without the newest tables, and delete them. Nor does it miss the oldest log. This says
 // so, before a store is opened, which would retire its logs: a whole one that is put back later
-// would be deleted. Nullopt when the logs begin where the listed tables end, and reach `synced`.
+// would be deleted. Nullopt when the logs begin where the listed tables end, and reach `synced`;
+// also at damage that opening will name. An error: it cannot tell, so the store must not be opened.
 struct LostWrites {
   enum Kind {
     kGone,
@@ -40,8 +47,9 @@ struct LostWrites {
 };
 inline constexpr const char* kRepairAdvice =
     ". Or repair the store with ldb, as docs/OPERATIONS.md says";
-std::optional<LostWrites> find_lost_writes(const std::string& dir, rocksdb::Options options,
-                                           uint64_t synced);
+Result<std::optional<LostWrites>> find_lost_writes(const std::string& dir,
+                                                   const rocksdb::Options& options,
+                                                   uint64_t synced);
 // The words for logs that end at the number `last`, before `synced`.
 std::string short_log_words(const std::string& dir, uint64_t last, uint64_t synced);
 

@@ -89,8 +89,8 @@ EventLoop::~EventLoop() {
   ticker_.reset();
   sigterm_.reset();
   sigint_.reset();
-  if (is_store_lost()) exit_at_stop_signals();  // libuv has restored the default action
-  uv_run(&loop_, UV_RUN_DEFAULT);               // lets go of every handle
+  if (goes_on()) exit_at_stop_signals();  // libuv has restored the default action
+  uv_run(&loop_, UV_RUN_DEFAULT);         // lets go of every handle
   uv_loop_close(&loop_);
 }
 
@@ -248,6 +248,7 @@ void EventLoop::on_timer() {
 
 void EventLoop::on_signal(int number) {
   if (is_store_lost()) exit_code_ = node::ExitCode::kStopped;  // the next start repairs it
+  reopens_ = false;
   if (!running_) return;
   node_->shutdown(now());
   stop(node::ExitCode::kStopped, number == SIGTERM ? "SIGTERM" : "SIGINT");
@@ -351,7 +352,7 @@ void EventLoop::end_when_drained() {
   peers_->stop_listening();
   clients_->stop_listening();
   if (peers_->is_drained() || uv_now(&loop_) - *stopping_since_ms_ >= kDrainMsMax) {
-    if (is_store_lost()) exit_at_stop_signals();  // earlier ones are read in this last turn
+    if (goes_on()) exit_at_stop_signals();  // earlier ones are read in this last turn
     uv_stop(&loop_);
     return;
   }

@@ -67,6 +67,8 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   node::ExitCode run();
   // Why the Node stopped the daemon, in words.
   const std::string& stop_reason() const { return stop_reason_; }
+  // It has stopped so that the process can open the same store again.
+  bool reopens() const { return reopens_; }
   // It has stopped so that the process can go on with an empty store.
   bool is_store_lost() const {
     return exit_code_ == node::ExitCode::kDataLost || exit_code_ == node::ExitCode::kReplaced;
@@ -107,6 +109,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void arm_timer();
   void on_tick();
   void publish();
+  bool goes_on() const { return is_store_lost() || reopens_; }  // the process, after this loop
   void tell_disk_space(MetricsSnapshot& snapshot);
   void use_cluster_key();
   void end_when_drained();
@@ -124,6 +127,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   bool running_ = true;
   std::optional<uint64_t> stopping_since_ms_;
   node::ExitCode exit_code_ = node::ExitCode::kStopped;
+  bool reopens_ = false;
   std::string stop_reason_;
 
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;

@@ -13,9 +13,6 @@ namespace {
 
 // With fewer a disk is full, whatever bytes it has left. Some file systems count none.
 constexpr fsfilcnt_t kInodesMin = 64;
-// The reserve does for compactions that keep up with the writes. One that is behind takes more: up
-// to so many reserves were seen under a client that writes without a pause.
-constexpr uint64_t kBacklogReserves = 6;
 constexpr const char* kFullWords = "too many clients are connected: new ones are refused";
 
 std::string rights_alarm(const std::string& dir) {
@@ -44,11 +41,14 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   }
   const uint64_t free = available - for_tables;
   const bool lacks_inodes = disk.f_files != 0 && disk.f_favail < kInodesMin;
-  const uint64_t for_compactions =
-      std::min({snapshot.storage.engine.pending_bytes, free,
-                kBacklogReserves * node::DiskSpace{.total = total}.reserve()});
-  const uint64_t usable = lacks_inodes || is_read_only ? 0 : free - for_compactions;
-  if (running_) node_->on_disk_space({usable, total, lacks_inodes, is_read_only}, now());
+  node::DiskSpace space{lacks_inodes || is_read_only ? 0 : free, total, lacks_inodes, is_read_only};
+  if (running_ && snapshot.storage.engine.needs_reopening && space.free >= space.reserve() / 4 &&
+      storage::check_room_to_open(config_.data_dir).ok()) {
+    reopens_ = true;
+    stop(node::ExitCode::kStopped, "the disk has room again; the store is closed and opened anew");
+  }
+  space.take_backlog(snapshot.storage.engine.pending_bytes);
+  if (running_) node_->on_disk_space(space, now());
   lost_store_.expire_old(free, total, now().at);
   // As a member again it can get all its data from the others.
   if (running_ && node_->epoch() != 0) lost_store_.make_room(free, total);

@@ -11,6 +11,9 @@ struct DiskSpace {
   static constexpr uint64_t kReserveMin = uint64_t{64} << 20;
   // A record takes room in the log, and then in a table.
   static constexpr uint64_t kTimesWritten = 2;
+  // The reserve does for compactions that keep up with the writes. One that is behind takes more:
+  // up to so many reserves were seen under a client that writes without a pause.
+  static constexpr uint64_t kBacklogReserves = 6;
 
   uint64_t free = 0;  // bytes
   uint64_t total = 0;
@@ -23,6 +26,10 @@ struct DiskSpace {
   }
   // Counts records of so many bytes as stored: the shell looks only once a second.
   void take(uint64_t bytes) { free -= std::min(free, kTimesWritten * bytes); }
+  // Counts the room for compactions that have so many bytes yet to rewrite.
+  void take_backlog(uint64_t bytes) {
+    free -= std::min({free, bytes, kBacklogReserves * reserve()});
+  }
 };
 
 enum class DiskPace : uint8_t {

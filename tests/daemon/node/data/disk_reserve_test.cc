@@ -129,5 +129,16 @@ TEST_CASE("replica: a nearly full disk lets no key become atomic") {
   }
 }
 
+TEST_CASE("disk reserve: compactions that are behind take their room, up to six reserves") {
+  const auto left = [](uint64_t free, uint64_t backlog) {
+    DiskSpace disk{.free = free * kReserve, .total = 100 * kReserve};
+    disk.take_backlog(backlog * kReserve);
+    return disk.free / kReserve;
+  };
+  CHECK(left(10, 2) == 8);
+  CHECK(left(10, 50) == 4);
+  CHECK(left(1, 2) == 0);
+}
+
 }  // namespace
 }  // namespace torc::node::disk_reserve_test

@@ -1,0 +1,71 @@
+// The trial before a store is opened: no state of its directory may get around it.
+#include "storage/store_opening.h"
+
+#include <doctest/doctest.h>
+
+#include <filesystem>
+
+#include "storage/data_dir.h"
+#include "storage/rocks_engine.h"
+#include "storage/store_files.h"
+#include "tests/storage/temp_dir.h"
+
+namespace torc::storage::store_opening_test {
+namespace {
+
+namespace fs = std::filesystem;
+
+// With one table. Returns its manifest.
+fs::path make_store(const fs::path& dir) {
+  REQUIRE((*RocksEngine::open(dir))->write(std::vector<Mutation>{{"k", "v"}}, true).ok());
+  REQUIRE(RocksEngine::open(dir));  // turns the log into a table
+  return dir / manifest_of(dir);
+}
+
+void cut_off_table(const fs::path& manifest) {
+  fs::resize_file(manifest, 116);
+}
+
+TEST_CASE("store opening: a manifest that cannot be linked is checked all the same") {
+  for (const bool is_cut : {false, true}) {
+    for (const bool is_on_other_disk : {false, true}) {
+      const TempDir dir;
+      const fs::path manifest = make_store(dir.data());
+      if (is_cut) cut_off_table(manifest);
+      const fs::path target = (is_on_other_disk ? "/dev/shm" : "..") / dir.path().filename();
+      fs::copy_file(manifest, dir.data() / target);
+      fs::remove(manifest);
+      fs::create_symlink(target, manifest);
+      CHECK(RocksEngine::open(dir.data()).has_value() == !is_cut);
+      CHECK(has_tables(dir.data()));
+      fs::remove(dir.data() / target);
+    }
+  }
+}
+
+TEST_CASE("store opening: if the trial cannot run, the store is not opened") {
+  const TempDir dir;
+  cut_off_table(make_store(dir.data()));
+  fs::create_directory(dir.data() + "/000002.log");
+  const auto engine = RocksEngine::open(dir.data());
+  REQUIRE_FALSE(engine);
+  CHECK(engine.error().code() == StatusCode::kIoError);
+  CHECK(engine.error().message().contains("000002.log"));
+  CHECK(has_tables(dir.data()));
+}
+
+TEST_CASE("store opening: a read that fails is not called damage") {
+  for (const char* name : {"/FORMAT", "/CURRENT"}) {
+    const TempDir dir;
+    make_store(dir.data());
+    fs::remove(dir.data() + name);
+    fs::create_symlink("/proc/self/mem", dir.data() + name);  // EIO at offset 0
+    const auto engine = RocksEngine::open(dir.data());
+    REQUIRE_FALSE(engine);
+    CHECK(engine.error().code() == StatusCode::kIoError);
+    CHECK(engine.error().message().contains(name));
+  }
+}
+
+}  // namespace
+}  // namespace torc::storage::store_opening_test
