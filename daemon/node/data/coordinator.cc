@@ -13,11 +13,6 @@
 namespace torc::node {
 namespace {
 
-bool exceeds_majority(Level level, const ClusterView& view) {
-  if (level.kind != Level::kCount) return level.kind == Level::kAll;
-  return level.count > membership::majority_of(view.topology().body().parameters().replication());
-}
-
 OperationEntry::Purpose purpose_of(const GetRequest& request, const ClusterView& view) {
   using enum OperationEntry::Purpose;
   if (exceeds_majority(request.level, view)) return request.is_rewrite ? kStrictRewrite : kStrict;

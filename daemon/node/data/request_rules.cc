@@ -49,4 +49,9 @@ bool may_yet_be_heard(const NodeContext& context, NodeId member) {
          context.now.at - heard->since < kFirstWordMax;
 }
 
+bool exceeds_majority(Level level, const ClusterView& view) {
+  if (level.kind != Level::kCount) return level.kind == Level::kAll;
+  return level.count > membership::majority_of(view.topology().body().parameters().replication());
+}
+
 }  // namespace torc::node

@@ -35,4 +35,7 @@ ErrorReply too_few_replicas_error(uint32_t needed, uint32_t owners, const std::s
 // The member has not been heard from yet, but this daemon has known it for a short time only.
 bool may_yet_be_heard(const NodeContext& context, NodeId member);
 
+// Such a request can wait for an owner that those at quorum do without.
+bool exceeds_majority(Level level, const ClusterView& view);
+
 }  // namespace torc::node

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/data/request_rules.h"
 #include "storage/key_codec.h"
 
 namespace torc::node {
@@ -63,6 +64,7 @@ void Scanner::on_keys(RequestId id, KeysRequest request) {
 }
 
 void Scanner::add(Call call) {
+  call.is_strict = exceeds_majority(call.level, *context_.view);
   if (call.pattern.size() > kPatternBytesMax) {
     finish(call, ErrorReply{ErrorReply::kTooBig, "a pattern has at most " +
                                                      std::to_string(kPatternBytesMax) + " bytes"});
@@ -71,7 +73,7 @@ void Scanner::add(Call call) {
     finish(call, ErrorReply{ErrorReply::kError, "invalid cursor"});
   } else if (call.cursor >> kPositionBits >= context_.view->partitions()) {
     finish(call, ScanReply{});  // as Redis, which takes any number for a cursor
-  } else if (waiting_.size() >= (call.wants_all ? kWaitingMax / 2 : kWaitingMax)) {
+  } else if (waiting_.size() >= kWaitingMax / (call.is_strict ? 4 : call.wants_all ? 2 : 1)) {
     refuse(call);
   } else {
     if (waiting_.size() + hung_up_.size() == kWaitingMax) {
@@ -112,8 +114,11 @@ void Scanner::admit(std::deque<Call>& line) {
   if (line.empty()) return;
   size_t keys_calls =
       std::ranges::count_if(calls_, [](const auto& one) { return one.second.wants_all; });
+  size_t strict_calls =
+      std::ranges::count_if(calls_, [](const auto& one) { return one.second.is_strict; });
   for (auto at = line.begin(); at != line.end() && calls_.size() < kCallsMax;) {
-    if (at->wants_all && keys_calls >= kKeysCallsMax) {
+    if ((at->wants_all && keys_calls >= kKeysCallsMax) ||
+        (at->is_strict && strict_calls >= kStrictCallsMax)) {
       ++at;
       continue;
     }
@@ -121,6 +126,7 @@ void Scanner::admit(std::deque<Call>& line) {
     Call& call = calls_.emplace(last_number_, std::move(*at)).first->second;
     at = line.erase(at);
     keys_calls += call.wants_all;
+    strict_calls += call.is_strict;
     call.ends_at = call.wants_all ? call.came_at + kKeysTimeMax : context_.now.at + kScanTimeMax;
     call.timer = context_.deadlines.set(
         call.came_at + request_timeout(*context_.view) + kPagesFirst, *this, last_number_);
@@ -134,7 +140,8 @@ uint32_t Scanner::share_of(const Call& call) const {
   uint32_t open = 0;
   uint32_t hung_up = 0;
   for (const auto& [number, one] : calls_) ++(one.has_hung_up ? hung_up : open);
-  const uint32_t share = kPagesAtOnce / (open + std::min(hung_up, 1u));
+  const uint32_t parts_min = call.is_strict ? 2 * kStrictCallsMax : 1;
+  const uint32_t share = kPagesAtOnce / std::max(open + std::min(hung_up, 1u), parts_min);
   return call.has_hung_up ? std::max(share / hung_up, 1u) : share;
 }
 

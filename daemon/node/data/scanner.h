@@ -25,8 +25,10 @@ class Scanner final : public Part {
   static constexpr uint32_t kKeysMax = 100'000;  // of the cluster, for KEYS
   static constexpr size_t kCallsMax = 64;        // running at once
   static constexpr size_t kKeysCallsMax = 48;    // KEYS takes long, and leaves room for SCAN
+  // Above a majority a call can wait for a silent owner. These leave places, and half of the pages.
+  static constexpr size_t kStrictCallsMax = 8;
   // So many more wait for a place, in the order of their arrival and about so long; KEYS only while
-  // half as many do.
+  // half as many do, strict calls a quarter.
   static constexpr size_t kWaitingMax = 1024;
   static constexpr Duration kWaitMax = std::chrono::seconds(2);
   // Few keys are in many partitions, and a busy machine makes each batch wait for its turn.
@@ -73,6 +75,7 @@ class Scanner final : public Part {
     ValueKind wanted = ValueKind::kAny;
     VisibleKeys visible{};
     bool is_exhaustive = false;
+    bool is_strict = false;  // its level is above a majority
     bool has_hung_up = false;
     Instant came_at{};
     Instant ends_at{};

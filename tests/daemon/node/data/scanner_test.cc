@@ -103,6 +103,15 @@ TEST_CASE("scanner: many KEYS leave room for a SCAN") {
   CHECK_FALSE(story.answered(100));
 }
 
+TEST_CASE("scanner: calls at level all that wait leave places and pages to one at quorum") {
+  ScannerStory story;
+  for (RequestId id = 2; id < 2000; ++id)
+    story.scanner.on_scan(id, {.count = 10, .level = {Level::kAll}});
+  const size_t pages = story.submitted.size();
+  story.scanner.on_keys(1, {"*", {}});
+  CHECK(story.submitted.size() - pages == Scanner::kPagesAtOnce / (Scanner::kStrictCallsMax + 1));
+}
+
 TEST_CASE("scanner: a call that finds all places taken waits for one, unless too many do") {
   ScannerStory story;
   story.add_keys(10'000, 0);
