@@ -68,6 +68,10 @@ std::expected<TlsStream, std::string> TlsStream::open(int socket, const std::str
   if (ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_WRONG_VERSION_NUMBER) {
     return std::unexpected("no TLS: it runs without --tls-cert, or has too many clients");
   }
+  if (ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE) {
+    return std::unexpected(
+        "no TLS: the handshake is refused; is this its peer port, and not its client port?");
+  }
   if (ERR_peek_last_error() != 0) return std::unexpected("no TLS: " + last_error());
   return std::unexpected("no TLS: " + std::string(system_error == 0 ? "the connection was closed"
                                                                     : std::strerror(system_error)));
