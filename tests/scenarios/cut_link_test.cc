@@ -99,5 +99,50 @@ TEST_CASE("cut link: a join or a leave ends, whichever link is cut") {
   }
 }
 
+TEST_CASE("cut link: a newcomer that reaches no majority is not told to accept a loss") {
+  CutStory story(4);
+  story.begin(3);
+  for (const size_t i : {1, 2}) story.cut(3, i);
+  story.start(3);
+  story.run_for(seconds(60));
+  const std::string alarms = story.status(3)["alarms"].dump();
+  CHECK_MESSAGE(alarms.contains("mend that first"), alarms);
+  CHECK(!alarms.contains("accept-loss"));
+}
+
+TEST_CASE("cut link: a daemon that has left and waits for the members does not call them down") {
+  CutStory story(5);
+  story.begin(5);
+  story.may_be_removed(4);
+  for (const size_t i : {2, 3}) story.cut(4, i);
+  story.change(0, {.leaves = {"n5"}});
+  story.run_for(seconds(120));
+  const auto status = story.status(4);
+  REQUIRE(status["dismissed"] == true);
+  CHECK(status["alarms"].dump().contains("no longer a member"));
+  CHECK(!status.dump().contains(" down"));
+}
+
+TEST_CASE("cut link: a large answer that is lost does not hold up the next command on its key") {
+  int lost = 0;
+  for (int k = 0; k < 12; ++k) {  // for some of the keys n3 leads, and then n1
+    CAPTURE(k);
+    CutStory story(3);
+    story.begin(3);
+    node::AtomicRequest request{.key = "large" + std::to_string(k), .command = {}};
+    request.command.add_steps()->set_kind(pb::AtomicStep::GET);
+    pb::AtomicStep& set = *request.command.add_steps();
+    set.set_kind(pb::AtomicStep::SET);
+    set.set_value(std::string(30'000, 'v'));
+    for (int i = 0; i < 2; ++i)
+      REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
+    story.network().cut(2, 0);
+    const Instant began = story.now();
+    lost += std::holds_alternative<node::ErrorReply>(*story.call(0, request));
+    CHECK((story.now() - began) / std::chrono::milliseconds(1) < 3000);
+  }
+  CHECK(lost > 0);
+}
+
 }  // namespace
 }  // namespace torc::sim::cut_link_test

@@ -27,16 +27,14 @@ bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& co
 
 bool takes_writes(const NodeContext& context, NodeId member) {
   const auto told = context.refusals.find(member);
-  const bool refuses = told != context.refusals.end() &&
-                       (told->second.values || told->second.pace == DiskPace::kStuck);
+  const bool refuses =
+      (told != context.refusals.end() && told->second.values) || context.is_disk_stuck(member);
   return context.is_live(member) && !context.doubtful_members.contains(member) && !refuses;
 }
 
 // Whether cut links keep the member from a majority of the partition's present or next owners.
 bool is_cut_off(const NodeContext& context, NodeId member, uint32_t partition) {
-  const auto told = context.others_without_streams.find(member);
-  if (member != context.self && told == context.others_without_streams.end()) return false;
-  const std::set<NodeId>& cut = member == context.self ? context.without_streams : told->second;
+  const std::set<NodeId>& cut = context.cuts_of(member);
   const auto are_too_few = [&](std::span<const NodeId> owners) {
     const auto serving = std::ranges::count_if(
         owners, [&](NodeId owner) { return takes_writes(context, owner) && !cut.contains(owner); });
@@ -177,6 +175,7 @@ void AtomicDesk::send(Queues::Id id) {
     return;  // it is still in the queue
   }
   queue.sent_at = context_.now.at;
+  queue.has_reply = false;
   queue.bundle.mutable_atomic_bundle()->set_is_repeated(queue.times_sent++ > 0);
   if (queue.leader == context_.self) {
     leader_.add({.from = context_.self, .commands = queue.bundle.atomic_bundle()});
@@ -212,7 +211,7 @@ void AtomicDesk::on_deadline(uint64_t cookie) {
     queue.sent.clear();  // should it be carried out yet, nobody hears of it
     return go_on(id);
   }
-  if (queue.leader == context_.self) return arm(id, kResendMax);  // it answers for certain
+  if (queue.leader == context_.self && !queue.has_reply) return arm(id, kResendMax);  // one comes
   send(id);
 }
 
@@ -293,6 +292,7 @@ void AtomicDesk::on_reply(pb::AtomicReply& reply) {
   if (queue == nullptr || queue->sent.empty() || queue->bundle.atomic_bundle().id() != reply.id()) {
     return;  // of an earlier bundle
   }
+  queue->has_reply = true;
   if (reply.has_large_bytes()) context_.large_records.note(queue->key, reply.large_bytes());
   // What an earlier sending has found may not be what a later one does.
   const bool is_only_one = queue->times_sent == 1;

@@ -82,6 +82,7 @@ class AtomicDesk final : public Part {
     NodeId leader{};
     uint32_t tries = 0;
     uint32_t times_sent = 0;  // a try sends nothing while the bundle waits in the stream
+    bool has_reply = false;   // since the last sending; it has decided nothing
     Instant sent_at{};        // to that leader
     Deadlines::Handle timer = 0;
     Instant wakes_at{};  // when that is set

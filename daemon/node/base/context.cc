@@ -120,6 +120,18 @@ membership::Liveness NodeContext::liveness_of(NodeId id) const {
   return heard != nullptr ? heard->liveness : membership::Liveness::kDead;
 }
 
+bool NodeContext::is_disk_stuck(NodeId id) const {
+  const auto told = refusals.find(id);
+  return told != refusals.end() && told->second.pace == DiskPace::kStuck;
+}
+
+const std::set<NodeId>& NodeContext::cuts_of(NodeId id) const {
+  static const std::set<NodeId> kNone;
+  if (id == self) return without_streams;
+  const auto told = others_without_streams.find(id);
+  return told == others_without_streams.end() ? kNone : told->second;
+}
+
 bool NodeContext::may_live(NodeId id) const {
   const membership::MemberInfo* heard = heard_of(id);
   return heard == nullptr || heard->incarnation == 0 || membership::is_live(heard->liveness);

@@ -161,6 +161,10 @@ class NodeContext {
 
   bool keeps(Rule rule) const { return config.rules.keeps(rule); }
   bool is_disk_stuck() const { return disk_pace == DiskPace::kStuck; }
+  // By what the member has told last.
+  bool is_disk_stuck(NodeId id) const;
+  // The members with which it has no streams; of another one, as its probes have told.
+  const std::set<NodeId>& cuts_of(NodeId id) const;
   // For the alarm, readiness and the other members. Requests go by `has_no_time`.
   bool reports_no_time() const { return has_no_time || is_stalling; }
   // It is the only member, and another cluster calls it: it may run on the wrong directory.

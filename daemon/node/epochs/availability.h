@@ -13,6 +13,11 @@
 
 namespace torc::node {
 
+// Stands for Availability::to_string() at a daemon that has a NodeContext::dismissal.
+inline constexpr const char* kDismissedWords =
+    "this daemon is no longer a member, and waits until it reaches a majority of the members and "
+    "of the new owners of its data";
+
 // The reads that a member refuses while its disk is in doubt.
 PartitionSet all_partitions(const ClusterView& view);
 // Of this daemon. REQUIRES: the view is set.

@@ -94,6 +94,8 @@ std::string DiskDoubt::alarm_words() const {
       return words + "; earlier daemons of its name have votes. If they are lost: torc remove" +
              doubles + " --force";
     }
+    if (!context_.without_streams.empty() && !twin_.has_moved())
+      return words + "; it has no TCP to some of them: mend that first";
     if (twin_.has_moved()) {
       words += "; its address has changed, and they must reach it at " +
                context_.config.peer.to_string() +

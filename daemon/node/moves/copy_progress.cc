@@ -13,9 +13,7 @@ bool CopyReceiver::may_live(NodeId member) const {
 }
 
 bool CopyReceiver::is_stalled(const Source& source) const {
-  const auto told = context_.refusals.find(source.id);
-  return context_.without_streams.contains(source.id) ||
-         (told != context_.refusals.end() && told->second.pace == DiskPace::kStuck);
+  return context_.without_streams.contains(source.id) || context_.is_disk_stuck(source.id);
 }
 
 size_t CopyReceiver::quorum_of(const Move& move) const {
@@ -126,9 +124,7 @@ void CopyReceiver::tell() {
     if (told == kListenersMax) return;
     if (!context_.is_live(voter)) continue;
     // One with cut links may find no majority.
-    const bool has_cuts = voter == context_.self ? !context_.without_streams.empty()
-                                                 : context_.others_without_streams.contains(voter);
-    told += context_.reaches(voter) && !has_cuts;
+    told += context_.reaches(voter) && context_.cuts_of(voter).empty();
     if (voter == context_.self) {
       cutover_.note(voter, transition_, confirmed_);
       continue;

@@ -90,7 +90,8 @@ void ServiceWatch::look() {
   context_.metrics.partitions_without_time = found.without_time;
   context_.metrics.copies_missing = found.copies_missing;
   context_.metrics.failures_survived = found.failures_survived;
-  context_.metrics.service = found.to_string();
+  // The members no longer answer its gossip, so it cannot tell who is down.
+  context_.metrics.service = context_.dismissal != nullptr ? kDismissedWords : found.to_string();
 
   if (found.copies_missing == 0 && found.is_whole()) {
     missing_since_.reset();

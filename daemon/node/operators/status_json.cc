@@ -224,7 +224,8 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"dismissed", context.dismissal != nullptr},
       {"settled", unsettled_because.empty()},
       {"unsettled_because", std::move(unsettled_because)},
-      {"service", service_words(context, service, replies)},
+      {"service",
+       context.dismissal != nullptr ? kDismissedWords : service_words(context, service, replies)},
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},

@@ -4,6 +4,7 @@
 #include <set>
 #include <vector>
 
+#include "daemon/node/moves/catch_up.h"
 #include "tests/daemon/node/moves/receiver_bench.h"
 
 namespace torc::node::copy_pace_test {
@@ -304,6 +305,32 @@ TEST_CASE("copy pace: a disk that cannot tell what was copied before is asked ag
   bench.reply_all(bench.only_asked());
   bench.store();
   CHECK(bench.asked().empty());
+}
+
+TEST_CASE("copy pace: the blocks of a catch-up take their room, and leave the reserve") {
+  MovesBench bench(joined(*founded(), {2, 3}), 1);
+  PurgeFence fence(bench.context);
+  CatchUp catch_up(bench.context, fence);
+  bench.context.disk = {.free = DiskSpace::kReserveMax + 1000, .total = uint64_t{1} << 40};
+  catch_up.begin(id_of(2));
+  bench.complete({bench.take_op<storage::ReadMeta>().first, Status(), storage::ReadMetaResult{}});
+  const auto answer = [&] {
+    const pb::CopyRequest request = bench.env.sent.back().message.catch_up();
+    pb::Envelope message = bench.message(2);
+    pb::CopyReply& reply = *message.mutable_catch_up_reply();
+    reply.set_session(request.session());
+    reply.set_partition(request.partitions(0));
+    reply.set_block(std::string(1000, 'x'));
+    reply.set_records(1);
+    reply.set_finished(1);
+    catch_up.on_reply(message);
+  };
+  answer();
+  bench.complete(
+      {bench.take_op<storage::StoreBlock>().first, Status(), storage::StoreBlockResult{1000}});
+  CHECK(bench.context.disk->free == DiskSpace::kReserveMax - 1000);
+  answer();
+  CHECK(bench.context.disk->free == DiskSpace::kReserveMax - 1000);
 }
 
 }  // namespace

@@ -177,5 +177,15 @@ TEST_CASE("handoff: a member that leaves asks other members until enough keep it
   CHECK(std::holds_alternative<PutReply>(done[0].second));
 }
 
+TEST_CASE("handoff: a member that leaves first asks those that its streams reach") {
+  for (int cut = 2; cut <= 5; ++cut) {
+    DataEnv env(5);
+    env.context.without_streams = {id_of(cut)};
+    env.coordinator->relay(1, {});
+    CHECK(env.sent.size() == 2);
+    for (const auto& one : env.sent) CHECK(one.to != peer_of(cut));
+  }
+}
+
 }  // namespace
 }  // namespace torc::node::handoff_test
