@@ -138,7 +138,7 @@ struct Secrets {
 };
 
 // Runs the daemon on the store as it is.
-Ending serve(const Config& config, const Secrets& secrets, const StorePast& past,
+Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
              shell::CrashPoint crash_at) {
   shell::EventLoopConfig settings = loop_config(config);
   storage::StoreMemory memory;
@@ -183,6 +183,7 @@ Ending serve(const Config& config, const Secrets& secrets, const StorePast& past
   spdlog::info("listens: clients {}, peers {}, http {}", config.client.to_string(),
                config.peer.to_string(), config.http.to_string());
   const node::ExitCode code = (*loop)->run();
+  secrets.peers = (*loop)->cluster_key();  // its keys may have changed
   if ((*loop)->reopens()) return {.error = {}, .reopens = true};
   if ((*loop)->is_store_lost()) {
     return {kFailed, (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};

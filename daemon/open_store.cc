@@ -133,10 +133,13 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
   std::error_code error;
   const bool is_accepted =
       fs::exists(dir / storage::kAcceptLossFile, error) && !storage::RocksEngine::is_new(dir);
-  const bool is_unmarked = storage::has_lost_synced_file(dir);
-  if (is_unmarked && !is_accepted && !past.has_copies) return std::unexpected(unmarked_store(dir));
+  const Result<bool> is_unmarked = storage::has_lost_synced_file(dir);
+  if (!is_unmarked) return std::unexpected(is_unmarked.error());
+  if (*is_unmarked && !is_accepted && !past.has_copies) return std::unexpected(unmarked_store(dir));
   if (Status kept = storage::keep_sign_of_repair(dir); !kept.ok())
     return std::unexpected(std::move(kept));
+  const Result<bool> is_repaired = storage::is_repaired_by_hand(dir);
+  if (!is_repaired) return std::unexpected(is_repaired.error());
   auto engine = storage::RocksEngine::open(
       dir, memory, is_accepted ? storage::LogLoss::kGiveUp : storage::LogLoss::kRefuse);
   const bool is_damaged = !engine && engine.error().code() == StatusCode::kCorruption;
@@ -170,10 +173,10 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
   const bool may_be_member = !cluster.is_there && !config.bootstrap && has_identity(**engine);
   const bool has_copies = past.has_copies || cluster.has_other_owners || may_be_member;
   Status noted;
-  if (storage::is_repaired_by_hand(config.data_dir)) {
+  if (*is_repaired) {
     noted = note_repair_by_hand(**engine, config.data_dir, has_copies);
   }
-  if ((is_unmarked || is_accepted) && noted.ok()) {
+  if ((*is_unmarked || is_accepted) && noted.ok()) {
     spdlog::warn("the file {}: the store may lack records",
                  is_accepted ? "ACCEPT-LOSS is there" : "SYNCED is missing or damaged");
     if (has_copies) noted = note_loss(**engine);

@@ -67,13 +67,11 @@ Status create_dir_durably(const fs::path& dir) {
 
 Result<std::optional<uint32_t>> read_format(const fs::path& dir) {
   const fs::path path = dir / kFormatFile;
-  std::error_code error;
-  if (!fs::exists(path, error) && !error) return std::nullopt;
+  if (is_missing(path)) return std::nullopt;
   errno = 0;
   std::ifstream file(path);
   std::string line;
-  if (!file || std::getline(file, line).bad())
-    return std::unexpected(errno_status("cannot read " + path.string()));
+  if (!file || std::getline(file, line).bad()) return std::unexpected(read_error(path));
   uint32_t version = 0;
   const char* const end = line.data() + line.size();
   const char* const digits = line.data() + std::min(kFormatPrefix.size(), line.size());
@@ -165,7 +163,7 @@ std::optional<uint64_t> lock_inode(const fs::path& dir) {
 
 Status keep_sign_of_repair(const fs::path& dir) {
   std::error_code error;
-  if (!fs::exists(dir / kFirstManifest, error) || !has_tables(dir)) return {};
+  if (is_missing(dir / kFirstManifest) || !has_tables(dir)) return {};
   const std::string current = manifest_of(dir);
   if (current.empty() || current == kFirstManifest) return {};
   const fs::path lost = dir / "lost";
@@ -175,11 +173,11 @@ Status keep_sign_of_repair(const fs::path& dir) {
   return {StatusCode::kIoError, "cannot write to " + lost.string() + ": " + error.message()};
 }
 
-bool is_repaired_by_hand(const fs::path& dir) {
-  std::error_code error;
-  const fs::directory_iterator files(dir / "lost", error);
-  return std::ranges::any_of(
-      files, [](const auto& file) { return is_store_file(file.path().filename().native()); });
+Result<bool> is_repaired_by_hand(const fs::path& dir) {
+  if (is_missing(dir / "lost/")) return false;
+  const auto files = list_files(dir / "lost", nullptr);
+  if (!files) return std::unexpected(files.error());
+  return !files->empty();
 }
 
 Status end_repair_by_hand(const fs::path& dir) {
@@ -192,12 +190,11 @@ Status end_repair_by_hand(const fs::path& dir) {
   return {StatusCode::kIoError, "cannot make " + kept().string() + ": " + error.message()};
 }
 
-bool has_lost_synced_file(const fs::path& dir) {
-  std::error_code error;
-  if (!fs::exists(dir / kFormatFile, error)) return false;
-  if (!fs::exists(dir / kSyncedFile, error)) return !error;
-  const auto mark = SyncedMark::open(dir / kSyncedFile);
-  return mark && !mark->found();  // one that does not open is an error of its own
+Result<bool> has_lost_synced_file(const fs::path& dir) {
+  if (is_missing(dir / kFormatFile)) return false;
+  const auto mark = SyncedMark::read(dir / kSyncedFile);
+  if (!mark) return std::unexpected(mark.error());
+  return !*mark;
 }
 
 std::string accept_loss_advice(const fs::path& dir) {
@@ -205,24 +202,24 @@ std::string accept_loss_advice(const fs::path& dir) {
 }
 
 bool has_tables(const fs::path& dir) {
-  std::error_code error;
-  const fs::directory_iterator files(dir, error);
-  return std::ranges::any_of(files, [](const auto& file) {
-    return file.path().extension() == ".sst" && is_store_file(file.path().filename().native());
-  });
+  const auto tables = list_files(dir, ".sst");
+  return tables ? !tables->empty() : !is_missing(dir / "");  // in doubt, nothing is deleted
 }
 
 bool has_records(const fs::path& dir) {
   return has_tables(dir) || log_bytes(dir) > 0;
 }
 
-bool has_part_of_store(const fs::path& dir) {
-  std::error_code error;
-  const fs::directory_iterator files(dir, error);
-  return has_records(dir) || std::ranges::any_of(files, [](const auto& file) {
-           const std::string name = file.path().filename();
-           return name.starts_with("MANIFEST-") && name != kFirstManifest;
-         });
+Result<bool> has_part_of_store(const fs::path& dir) {
+  if (is_missing(dir)) return false;
+  const auto files = list_files(dir, nullptr);
+  if (!files) return std::unexpected(files.error());
+  return std::ranges::any_of(*files, [](const fs::path& file) {
+    const std::string name = file.filename();
+    std::error_code error;  // then it counts as not empty
+    return name.ends_with(".sst") || (name.ends_with(".log") && !fs::is_empty(file, error)) ||
+           (name.starts_with("MANIFEST-") && name != kFirstManifest);
+  });
 }
 
 uint64_t bytes_in(const fs::path& dir, bool (*counts)(const fs::path& file)) {

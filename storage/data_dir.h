@@ -63,7 +63,7 @@ std::optional<uint64_t> lock_inode(const std::filesystem::path& dir);
 
 // It is missing, or holds no mark: then a store cannot tell whether its logs are whole. It gets a
 // new one with its next synced write.
-bool has_lost_synced_file(const std::filesystem::path& dir);
+Result<bool> has_lost_synced_file(const std::filesystem::path& dir);
 // The sentence of an error that tells of kAcceptLossFile.
 std::string accept_loss_advice(const std::filesystem::path& dir);
 
@@ -75,7 +75,7 @@ bool has_records(const std::filesystem::path& dir);
 
 // Whether there are files of a store that the creation of a new one would delete: records, or a
 // manifest. The first manifest does not count: a creation that was cut short leaves it.
-bool has_part_of_store(const std::filesystem::path& dir);
+Result<bool> has_part_of_store(const std::filesystem::path& dir);
 
 // The size of the files in `dir` that count; by default all. Without folders, and files that go
 // meanwhile.
@@ -105,7 +105,7 @@ Status check_room_to_open(const std::filesystem::path& dir);
 // function moves it to `lost`. The last one gives that folder another name, once the store has
 // noted its loss.
 Status keep_sign_of_repair(const std::filesystem::path& dir);
-bool is_repaired_by_hand(const std::filesystem::path& dir);
+Result<bool> is_repaired_by_hand(const std::filesystem::path& dir);
 Status end_repair_by_hand(const std::filesystem::path& dir);
 
 }  // namespace torc::storage

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <fstream>
 #include <map>
 #include <optional>
@@ -53,8 +54,12 @@ std::map<uint32_t, uint64_t> numbers_of(const std::string& record) {
 }  // namespace
 
 Status check_manifest(const std::filesystem::path& dir) {
-  const std::filesystem::path path = dir / manifest_of(dir);
+  const auto name = read_current(dir);
+  if (!name) return errno == ENOENT ? Status() : read_error(dir / "CURRENT");
+  if (!name->starts_with("MANIFEST-")) return {};
+  const std::filesystem::path path = dir / *name;
   std::ifstream file(path, std::ios::binary);
+  if (!file) return errno == ENOENT ? Status() : read_error(path);
   uint64_t last_sequence = 0;
   uint64_t log_number = 0;
   uint64_t offset = 0;
@@ -70,7 +75,7 @@ Status check_manifest(const std::filesystem::path& dir) {
     if (numbers[kOldestLogKept] > log_number)
       return {StatusCode::kCorruption, path.string() + " has lost a record that lists a table"};
   }
-  return {};
+  return file.bad() ? read_error(path) : Status();
 }
 
 }  // namespace torc::storage

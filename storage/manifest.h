@@ -11,6 +11,7 @@ namespace torc::storage {
 // A corruption if the manifest of the store in `dir` repeats records, at which RocksDB would abort,
 // or lacks the record of a flush, whose table RocksDB would delete. Reads up to the first record
 // that is torn or has a wrong checksum; RocksDB reports such damage, and a missing file, itself.
+// kIoError: it cannot be read.
 Status check_manifest(const std::filesystem::path& dir);
 
 }  // namespace torc::storage

@@ -18,6 +18,7 @@
 #include "storage/rocks_options.h"
 #include "storage/rocks_status.h"
 #include "storage/space_reclaimer.h"
+#include "storage/store_files.h"
 #include "storage/store_opening.h"
 #include "storage/synced_mark.h"
 #include "storage/table_damage.h"
@@ -139,7 +140,8 @@ bool RocksEngine::is_new(const std::string& dir) {
   std::error_code error;
   const bool is_other_file = fs::exists(dir, error) && !fs::is_directory(dir, error);
   const auto format = read_format(dir);
-  const bool has_store = fs::exists(fs::path(dir) / "CURRENT", error) || has_part_of_store(dir);
+  const bool has_store =
+      fs::exists(fs::path(dir) / "CURRENT", error) || has_part_of_store(dir).value_or(true);
   return !is_other_file && format && !*format && !has_store;
 }
 
@@ -162,7 +164,9 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   if (has_records(dir)) advice += ". " + accept_loss_advice(dir);
   const bool accepts_loss = loss != LogLoss::kRefuse;
   if (accepts_loss) options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
-  const uint64_t synced = accepts_loss ? 0 : SyncedMark::read(mark_path).value_or(0);
+  const auto marked = SyncedMark::read(mark_path);
+  if (!marked) return std::unexpected(marked.error());
+  const uint64_t synced = accepts_loss ? 0 : marked->value_or(0);
   auto holes = std::make_unique<LogHoles>(synced);
   options.wal_filter = holes.get();
   const auto trial = find_lost_writes(dir, options, synced);
@@ -171,7 +175,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   if (lost && lost->kind == LostWrites::kForeignLog)
     return std::unexpected(Status(StatusCode::kInvalidArgument, lost->words));
   const bool are_in_tables = lost && lost->kind == LostWrites::kInTables;
-  if (are_in_tables || (lost && loss != LogLoss::kGiveUp && fs::exists(mark_path, error))) {
+  if (are_in_tables || (lost && loss != LogLoss::kGiveUp && !is_missing(mark_path))) {
     const std::string way = are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
     return std::unexpected(Status(StatusCode::kCorruption, lost->words + ". " + way));
   }
@@ -181,8 +185,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const rocksdb::Status opened = open_db(options, dir, *holes, damage, jobs, db);
   if (is_lock_refused(opened)) return std::unexpected(in_use(dir, opened));
   // RocksDB also calls it an invalid argument when the file is there, and cannot be read.
-  if (*format && opened.IsInvalidArgument() && !fs::exists(fs::path(dir) / "CURRENT", error) &&
-      !error) {
+  if (*format && opened.IsInvalidArgument() && is_missing(fs::path(dir) / "CURRENT")) {
     return std::unexpected(Status(StatusCode::kCorruption, "data directory " + dir +
                                                                " has lost its store (" +
                                                                from_rocks(opened).message() +

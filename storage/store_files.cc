@@ -2,10 +2,13 @@
 
 #include <rocksdb/metadata.h>
 
+#include <cerrno>
 #include <cstdlib>
+#include <cstring>
 #include <fstream>
 
 #include "storage/data_dir.h"
+#include "storage/engine.h"
 
 namespace torc::storage {
 
@@ -16,7 +19,8 @@ Result<std::vector<fs::path>> list_files(const fs::path& dir, const char* extens
   std::error_code error;
   for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
     const fs::path name = at->path().filename();
-    if (name.extension() == extension && is_store_file(name.native())) files.push_back(at->path());
+    if ((extension == nullptr || name.extension() == extension) && is_store_file(name.native()))
+      files.push_back(at->path());
   }
   if (!error) return files;
   return std::unexpected(
@@ -25,6 +29,18 @@ Result<std::vector<fs::path>> list_files(const fs::path& dir, const char* extens
 
 std::vector<fs::path> files_of(const fs::path& dir, const char* extension) {
   return list_files(dir, extension).value_or(std::vector<fs::path>());
+}
+
+bool is_missing(const fs::path& file) {
+  std::error_code error;
+  return !fs::exists(file, error) && !error;
+}
+
+Status read_error(const fs::path& file) {
+  const int error = errno;
+  const std::string advice = error == EIO ? ". This may pass. " + std::string(kDamageAdvice) : "";
+  return {StatusCode::kIoError,
+          "cannot read " + file.string() + ": " + std::strerror(error) + advice};
 }
 
 uint64_t number_of_log(const fs::path& log) {

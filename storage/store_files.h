@@ -13,12 +13,16 @@
 
 namespace torc::storage {
 
-// With such an extension, as ".sst". kIoError: the directory cannot be read to its end.
+// With such an extension, as ".sst"; null: all. kIoError: the directory cannot be read to its end.
 Result<std::vector<std::filesystem::path>> list_files(const std::filesystem::path& dir,
                                                       const char* extension);
 // Likewise, but none then.
 std::vector<std::filesystem::path> files_of(const std::filesystem::path& dir,
                                             const char* extension);
+// Also a link to nothing. False if the disk does not tell.
+bool is_missing(const std::filesystem::path& file);
+// kIoError, by errno.
+Status read_error(const std::filesystem::path& file);
 // 12 for "000012.log".
 uint64_t number_of_log(const std::filesystem::path& log);
 // The name in the file CURRENT; empty unless that is one whole line, as RocksDB demands. Nullopt:

@@ -5,13 +5,10 @@
 #include <rocksdb/transaction_log.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <limits>
 #include <memory>
 
 #include "storage/background_jobs.h"
-#include "storage/bad_sectors.h"
 #include "storage/damaged_log.h"
 #include "storage/data_dir.h"
 #include "storage/engine.h"
@@ -48,12 +45,6 @@ Status link_into(const fs::path& trial, const fs::path& file) {
                                     trial.string() + ": " + error.message()};
 }
 
-// Also a link to nothing. False if the disk does not tell.
-bool is_missing(const fs::path& file) {
-  std::error_code error;
-  return !fs::exists(file, error) && !error;
-}
-
 Status link_logs(const fs::path& dir, const fs::path& trial) {
   const auto logs = list_files(dir, ".log");
   if (!logs) return logs.error();
@@ -65,9 +56,13 @@ Status link_logs(const fs::path& dir, const fs::path& trial) {
 }
 
 // Links to the logs in the new store `trial`, which replays them when it is opened again.
-bool replay(const fs::path& dir, const fs::path& trial, const rocksdb::Options& options) {
-  return open_and_close(options, trial).ok() && link_logs(dir, trial).ok() &&
-         open_and_close(options, trial).ok();
+Result<bool> replay(const fs::path& dir, const fs::path& trial, const rocksdb::Options& options) {
+  Status status = from_rocks(open_and_close(options, trial));
+  if (status.ok()) status = link_logs(dir, trial);
+  if (!status.ok()) return std::unexpected(status);
+  const rocksdb::Status replayed = open_and_close(options, trial);
+  if (replayed.IsIOError()) return std::unexpected(from_rocks(replayed));
+  return replayed.ok();
 }
 
 // All of the store in `dir` but its tables, in the new directory `trial`.
@@ -106,7 +101,9 @@ Result<bool> has_lost_writes(const fs::path& dir, rocksdb::DB& db, bool& has_unl
   const uint64_t last = db.GetLatestSequenceNumber();
   if (!logs.empty()) return logs.front()->StartSequence() > last + 1;
   // Just after a flush they are empty. Without a mark nothing says that these tables may go.
-  return has_unlisted && SyncedMark::read(dir / kSyncedFile).value_or(UINT64_MAX) > last;
+  const auto mark = SyncedMark::read(dir / kSyncedFile);
+  if (!mark) return std::unexpected(mark.error());
+  return has_unlisted && mark->value_or(UINT64_MAX) > last;
 }
 
 struct ReplayedTables : rocksdb::EventListener {
@@ -134,8 +131,8 @@ rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& di
 
 // Whether the logs of a store that does not open can be replayed whole, so that the damage must be
 // in a table. Tries it in a store of its own, below `dir`. `damaged` as by damaged_log_in().
-bool are_logs_whole(const std::string& dir, rocksdb::Options options,
-                    std::string* damaged = nullptr) {
+Result<bool> are_logs_whole(const std::string& dir, rocksdb::Options options,
+                            std::string* damaged = nullptr) {
   const fs::path trial = fs::path(dir) / "log-trial";
   std::error_code error;
   fs::remove_all(trial, error);
@@ -145,7 +142,7 @@ bool are_logs_whole(const std::string& dir, rocksdb::Options options,
   options.write_buffer_size = size_t{1} << 30;
   options.avoid_flush_during_recovery = true;
   options.avoid_flush_during_shutdown = true;
-  const bool whole = replay(dir, trial, options);
+  Result<bool> whole = replay(dir, trial, options);
   if (damaged != nullptr) *damaged = damaged_log_in(trial);
   fs::remove_all(trial, error);
   return whole;
@@ -169,14 +166,12 @@ LostWrites foreign_log(const std::string& dir, const fs::path& log, const std::s
 Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::path& trial,
                                               rocksdb::Options options, uint64_t synced) {
   const auto manifest = read_current(dir);
-  if (!manifest) {
-    return std::unexpected(
-        Status(StatusCode::kIoError,
-               "cannot read " + (dir / "CURRENT").string() + ": " + std::strerror(errno)));
-  }
+  if (!manifest) return std::unexpected(read_error(dir / "CURRENT"));
   if (!manifest->starts_with("MANIFEST-") || is_missing(dir / *manifest)) return {};
-  if (const Status ordered = check_manifest(dir); !ordered.ok())
+  if (const Status ordered = check_manifest(dir); !ordered.ok()) {
+    if (ordered.code() != StatusCode::kCorruption) return std::unexpected(ordered);
     return LostWrites{ordered.message(), LostWrites::kInTables};
+  }
   if (Status linked = link_store(dir, trial, *manifest); !linked.ok())
     return std::unexpected(linked);
 
@@ -189,10 +184,8 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
   reading.wal_filter = &log_end;
   rocksdb::DB* opened = nullptr;
   if (Status read = from_rocks(rocksdb::DB::OpenForReadOnly(reading, trial, &opened)); !read.ok()) {
-    const bool lasts =
-        read.code() == StatusCode::kCorruption && !read.message().contains(kBadSectorWords);
-    if (lasts) return {};
-    return std::unexpected(explain_damage(dir, std::move(read)));
+    if (read.code() == StatusCode::kCorruption) return {};
+    return std::unexpected(std::move(read));
   }
   const std::unique_ptr<rocksdb::DB> db(opened);
   // `ldb repair` begins with a manifest that has a new id.
@@ -210,12 +203,15 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
                     has_unlisted ? LostWrites::kInTables : LostWrites::kGone};
     // A log whose first entry is damaged seems to begin too late.
     options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
-    if (std::string name; !are_logs_whole(dir, options, &name) && !name.empty())
+    if (std::string name; !are_logs_whole(dir, options, &name).value_or(true) && !name.empty())
       lost.words = (dir / name).string() + " is damaged: acknowledged writes are missing";
     return lost;
   }
   const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
-  if (last >= synced || !are_logs_whole(dir, options)) return {};
+  if (last >= synced) return {};
+  const Result<bool> are_whole = are_logs_whole(dir, options);
+  if (!are_whole) return std::unexpected(are_whole.error());
+  if (!*are_whole) return {};
   return LostWrites{short_log_words(dir, last, synced) + where_logs_end(dir)};
 }
 
@@ -230,7 +226,10 @@ Status check_before_opening(const std::string& dir, std::optional<uint32_t> form
   }
   if (Status status = check_room_to_open(dir); !status.ok()) return status;
   std::error_code error;
-  if (format || fs::exists(fs::path(dir) / "CURRENT", error) || !has_part_of_store(dir)) return {};
+  if (format || fs::exists(fs::path(dir) / "CURRENT", error)) return {};
+  const Result<bool> has_part = has_part_of_store(dir);
+  if (!has_part) return has_part.error();
+  if (!*has_part) return {};
   return {StatusCode::kCorruption, "data directory " + dir +
                                        " holds a part of a store, as when it is still being "
                                        "copied: a new store would delete it. " +
@@ -243,7 +242,10 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHol
   options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
   options.listeners.push_back(jobs);
   rocksdb::Status opened = open_or_clean_up(options, dir, db);
-  if (!opened.IsCorruption() || !are_logs_whole(dir, options)) return opened;
+  if (!opened.IsCorruption()) return opened;
+  const Result<bool> are_whole = are_logs_whole(dir, options);
+  if (!are_whole) return rocksdb::Status::IOError(are_whole.error().message());
+  if (!*are_whole) return opened;
   damage->note(from_rocks(opened).message());
   options.paranoid_checks = false;  // damaged logs would not be noticed either
   holes.stop_at_damage();

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "storage/data_dir.h"
+#include "storage/store_files.h"
 
 namespace torc::storage {
 namespace {
@@ -25,11 +26,11 @@ uint64_t hash_of(uint64_t sequence) {
 
 }  // namespace
 
-std::optional<uint64_t> SyncedMark::read(const std::string& path) {
-  std::error_code error;
-  if (!std::filesystem::exists(path, error)) return std::nullopt;
+Result<std::optional<uint64_t>> SyncedMark::read(const std::string& path) {
+  if (is_missing(path)) return std::nullopt;
   const auto mark = open(path);
-  return mark ? mark->found() : std::nullopt;
+  if (!mark) return std::unexpected(mark.error());
+  return mark->found();
 }
 
 Result<SyncedMark> SyncedMark::open(const std::string& path) {

@@ -19,7 +19,7 @@ class SyncedMark {
   // Creates the file when it is missing. An error when it cannot be read or written.
   static Result<SyncedMark> open(const std::string& path);
   // The mark in the file; nullopt when there is none.
-  static std::optional<uint64_t> read(const std::string& path);
+  static Result<std::optional<uint64_t>> read(const std::string& path);
   SyncedMark(SyncedMark&& other) noexcept;
   SyncedMark& operator=(SyncedMark&& other) noexcept;
   ~SyncedMark();

@@ -47,7 +47,8 @@ bool has_other_manifest(rocksdb::DB& db) {
   std::error_code error;
   const uintmax_t found = fs::file_size(fs::path(db.GetName()) / *name, error);
   if (std::ranges::count(files, "/" + *name) == 0) return true;
-  return !error && (found < bytes || (found > bytes && !check_manifest(db.GetName()).ok()));
+  return !error && (found < bytes || (found > bytes && check_manifest(db.GetName()).code() ==
+                                                           StatusCode::kCorruption));
 }
 
 // Nullopt: the file does not open, or is shorter.

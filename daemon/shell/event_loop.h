@@ -67,6 +67,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   node::ExitCode run();
   // Why the Node stopped the daemon, in words.
   const std::string& stop_reason() const { return stop_reason_; }
+  const ClusterKeyFile& cluster_key() const { return config_.cluster_key; }
   // It has stopped so that the process can open the same store again.
   bool reopens() const { return reopens_; }
   // It has stopped so that the process can go on with an empty store.

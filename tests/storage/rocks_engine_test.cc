@@ -183,7 +183,7 @@ TEST_CASE("rocks engine: a mark that cannot be read is no reason to refuse") {
   const TempDir temp;
   run_killed_writer(temp.data());
   flip_bit(fs::path(temp.data()) / "SYNCED", 3);
-  CHECK(has_lost_synced_file(temp.data()));
+  CHECK(has_lost_synced_file(temp.data()).value());
   auto engine = RocksEngine::open(temp.data());
   REQUIRE(engine);
   CHECK(count_batches(**engine) == kBatches);

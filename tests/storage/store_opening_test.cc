@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "storage/data_dir.h"
+#include "storage/manifest.h"
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
@@ -54,8 +55,22 @@ TEST_CASE("store opening: if the trial cannot run, the store is not opened") {
   CHECK(has_tables(dir.data()));
 }
 
+TEST_CASE("store opening: a check that cannot read says so, and does not pass") {
+  const TempDir temp;
+  const fs::path dir = temp.data();
+  const fs::path manifest = make_store(dir);
+  for (const fs::path& file : {manifest, dir / kSyncedFile, dir / "lost"}) {
+    fs::remove(file);
+    fs::create_symlink(file, file);
+  }
+  CHECK(check_manifest(dir).code() == StatusCode::kIoError);
+  CHECK_FALSE(has_lost_synced_file(dir).has_value());
+  CHECK_FALSE(is_repaired_by_hand(dir).has_value());
+  CHECK_FALSE(has_part_of_store(dir / "lost").has_value());
+}
+
 TEST_CASE("store opening: a read that fails is not called damage") {
-  for (const char* name : {"/FORMAT", "/CURRENT"}) {
+  for (const char* name : {"/FORMAT", "/CURRENT", "/SYNCED"}) {
     const TempDir dir;
     make_store(dir.data());
     fs::remove(dir.data() + name);

@@ -37,7 +37,7 @@ TEST_CASE("synced mark: a file that was deleted is written again, but only in it
     std::filesystem::remove(lock);
   }
   CHECK(mark->set(7));
-  CHECK(SyncedMark::read(path) == expected);
+  CHECK(SyncedMark::read(path).value() == expected);
 }
 
 TEST_CASE("synced mark: it goes on in a file that was put in its place, and tells of an old one") {
@@ -51,7 +51,7 @@ TEST_CASE("synced mark: it goes on in a file that was put in its place, and tell
     std::filesystem::rename(dir.path() / "copy", path);
     std::this_thread::sleep_for(std::chrono::seconds(1));  // until it looks again
     CHECK(mark->set(9) == (copied == 7));
-    CHECK(SyncedMark::read(path) == 9);
+    CHECK(SyncedMark::read(path).value() == 9);
   }
 }
 

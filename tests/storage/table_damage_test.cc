@@ -208,7 +208,7 @@ TEST_CASE("rocks engine: a file that cannot be read is not called damaged") {
     const fs::path away = temp.path() / name;
     fs::rename(file, away);
     fs::create_symlink(file, file);  // not even root can read it
-    CHECK_FALSE(has_lost_synced_file(temp.data()));
+    CHECK_FALSE(has_lost_synced_file(temp.data()).value_or(false));
     const auto engine = RocksEngine::open(temp.data());
     REQUIRE_FALSE(engine);
     CHECK(engine.error().code() == StatusCode::kIoError);

@@ -139,9 +139,14 @@ void Scanner::admit(std::deque<Call>& line) {
 uint32_t Scanner::share_of(const Call& call) const {
   uint32_t open = 0;
   uint32_t hung_up = 0;
-  for (const auto& [number, one] : calls_) ++(one.has_hung_up ? hung_up : open);
-  const uint32_t parts_min = call.is_strict ? 2 * kStrictCallsMax : 1;
-  const uint32_t share = kPagesAtOnce / std::max(open + std::min(hung_up, 1u), parts_min);
+  uint32_t strict_left = kPagesAtOnce / 2;
+  for (const auto& [number, one] : calls_) {
+    ++(one.has_hung_up ? hung_up : open);
+    if (one.is_strict && &one != &call)
+      strict_left -= std::min(strict_left - 1, static_cast<uint32_t>(one.pages.size()));
+  }
+  uint32_t share = kPagesAtOnce / (open + std::min(hung_up, 1u));
+  if (call.is_strict) share = std::min(share / 2, strict_left);
   return call.has_hung_up ? std::max(share / hung_up, 1u) : share;
 }
 
