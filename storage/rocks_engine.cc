@@ -373,7 +373,9 @@ EngineFigures RocksEngine::figures() {
   impl_->db->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &figures.pending_bytes);
   figures.damaged_logs = impl_->logs.found();
-  figures.needs_reopening = impl_->torn.is_final();
+  // A damaged store may not open again, and can still be read.
+  figures.needs_reopening = impl_->torn.is_final() && impl_->damage->check_files(*impl_->db) &&
+                            impl_->damage->words().empty();
   return figures;
 }
 

@@ -16,6 +16,9 @@ Status TornLog::note(const rocksdb::Status& outcome) {
     const std::string text = outcome.ToString();
     const std::string path = text.substr(0, text.rfind(": "));
     if (path.ends_with(".log")) number_ = number_of_log(path);
+    // The first sync of a log includes the directory. If that fails, the write is in the log, and
+    // the next one would get its sequence number.
+    if (path.ends_with("a directory")) number_ = current_log().value_or(number_);
   }
   return from_rocks(outcome);
 }
@@ -23,19 +26,26 @@ Status TornLog::note(const rocksdb::Status& outcome) {
 Status TornLog::check() {
   const uint64_t number = number_;
   if (number == replaced_) return {};
-  std::unique_ptr<rocksdb::LogFile> current;
-  if (!db_.GetCurrentWalFile(&current).ok() || current->LogNumber() == number)
+  if (current_log().value_or(number) == number)
     return {StatusCode::kDiskFull, "No space left on the disk for the log in " + db_.GetName()};
   replaced_ = number;
   return {};
 }
 
 bool TornLog::is_final() {
+  const auto is_zero = [this](const std::string& property) {
+    uint64_t value = 0;
+    return db_.GetIntProperty(property, &value) && value == 0;
+  };
   // Both before and after: RocksDB begins a log and a memtable at once, at any time.
-  uint64_t records = 0;
-  return !check().ok() &&
-         db_.GetIntProperty(rocksdb::DB::Properties::kNumEntriesActiveMemTable, &records) &&
-         records == 0 && !check().ok();
+  return !check().ok() && is_zero(rocksdb::DB::Properties::kNumEntriesActiveMemTable) &&
+         is_zero(rocksdb::DB::Properties::kNumImmutableMemTable) && !check().ok();
+}
+
+std::optional<uint64_t> TornLog::current_log() {
+  std::unique_ptr<rocksdb::LogFile> current;
+  if (!db_.GetCurrentWalFile(&current).ok()) return std::nullopt;
+  return current->LogNumber();
 }
 
 }  // namespace torc::storage

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 
 #include "storage/status.h"
 
@@ -20,12 +21,14 @@ class TornLog {
   Status note(const rocksdb::Status& outcome);
   // kDiskFull until RocksDB has begun another log, which it does when there is room.
   Status check();
-  // It never will, since it has nothing to flush: the store must be opened again.
+  // It never will, since all writes are in tables: the store must be opened again.
   bool is_final();
   // Of the last such log; 0: there was none.
   uint64_t number() const { return number_; }
 
  private:
+  std::optional<uint64_t> current_log();
+
   rocksdb::DB& db_;
   std::atomic<uint64_t> number_ = 0;
   std::atomic<uint64_t> replaced_ = 0;  // the last number_ that was seen to have a successor

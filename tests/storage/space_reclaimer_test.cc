@@ -5,18 +5,14 @@
 #include <future>
 #include <memory>
 
-#include "tests/storage/temp_dir.h"
+#include "tests/storage/plain_db.h"
 
 namespace torc::storage::space_reclaimer_test {
 namespace {
 
 TEST_CASE("space reclaimer: it ends although the store's background work stands still") {
   const TempDir dir;
-  rocksdb::Options options;
-  options.create_if_missing = true;
-  rocksdb::DB* opened = nullptr;
-  REQUIRE(rocksdb::DB::Open(options, dir.data(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  const auto db = open_plain_db(dir);
   REQUIRE(db->Put({}, "k", "v").ok());
   db->PauseBackgroundWork();
   auto reclaimer = std::make_unique<SpaceReclaimer>(*db);
