@@ -141,7 +141,7 @@ void StorageQueue::run(Lane& lane) {
       late_at = Clock::now() + std::chrono::milliseconds(limits_.wait_ms_max);
     }
     size_t bytes = 0;
-    std::vector<StorageRequest> batch = cut_batch(taken, next, bytes);
+    std::vector<StorageRequest> batch = cut_batch(lane, taken, next, bytes);
     while (!batch.empty()) {
       if (!writes(lane) && !wait_for_room()) {
         refuse_taken(lane, batch, "the daemon is stopping");
@@ -187,12 +187,14 @@ bool StorageQueue::wait_for_room() {
   return has_room();
 }
 
-std::vector<StorageRequest> StorageQueue::cut_batch(std::vector<StorageRequest>& taken,
+std::vector<StorageRequest> StorageQueue::cut_batch(const Lane& lane,
+                                                    std::vector<StorageRequest>& taken,
                                                     size_t& next, size_t& bytes) const {
+  const size_t requests_max =
+      writes(lane) && sync_ ? limits_.synced_batch_requests_max : limits_.batch_requests_max;
   size_t end = next;
   bytes = 0;
-  while (end < taken.size() && end - next < limits_.batch_requests_max &&
-         bytes < limits_.batch_bytes_max) {
+  while (end < taken.size() && end - next < requests_max && bytes < limits_.batch_bytes_max) {
     bytes += bytes_of(taken[end++]);
   }
   const size_t begin = std::exchange(next, end);

@@ -29,6 +29,8 @@ namespace torc::shell {
 struct StorageQueueLimits {
   // A batch ends with the request that reaches one of these.
   size_t batch_requests_max = 1024;
+  // For synced writes instead. Else a write waits for dozens of syncs behind a full queue.
+  size_t synced_batch_requests_max = 16'384;
   size_t batch_bytes_max = 16 << 20;
   // When a lane holds this much, further requests are answered with kBusy, except those for the
   // daemon's own state and usage, and those that give space back.
@@ -120,7 +122,8 @@ class StorageQueue {
   // False: there is none, and the queue is stopping.
   bool wait_for_room();
   // The next batch: requests from `next` on, which is moved past them.
-  std::vector<storage::StorageRequest> cut_batch(std::vector<storage::StorageRequest>& taken,
+  std::vector<storage::StorageRequest> cut_batch(const Lane& lane,
+                                                 std::vector<storage::StorageRequest>& taken,
                                                  size_t& next, size_t& bytes) const;
   // REQUIRES: next_sync_ is set.
   void sync_when_due();

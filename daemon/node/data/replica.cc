@@ -107,7 +107,7 @@ void Replica::on_page(const pb::Envelope& message) {
     status = pb::AHEAD;
   } else if (context_.view && sender && request.partition() < context_.view->partitions()) {
     status = check_stamp(request.epoch(), request.partition());
-    if (status == pb::OK) status = check_room(false);
+    if (status == pb::OK) status = check_page_room();
   } else {
     ++context_.metrics.replica_refusals;
   }
@@ -116,6 +116,7 @@ void Replica::on_page(const pb::Envelope& message) {
     return;
   }
   Pending pending{.is_page = true,
+                  .lane = storage::Lane::kScans,
                   .operation = request.operation(),
                   .partition = request.partition(),
                   .waited = std::chrono::milliseconds(request.waited_ms()),
@@ -169,10 +170,11 @@ pb::ReplicaStatus Replica::read_local(uint64_t operation, uint64_t epoch, uint32
 
 pb::ReplicaStatus Replica::read_page_local(const pb::PageRequest& request) {
   pb::ReplicaStatus status = check_stamp(request.epoch(), request.partition());
-  if (status == pb::OK) status = check_room(false);
+  if (status == pb::OK) status = check_page_room();
   if (status != pb::OK) return status;
   submit_page(admit({.is_page = true,
                      .local = true,
+                     .lane = storage::Lane::kScans,
                      .operation = request.operation(),
                      .partition = request.partition()}),
               request);
@@ -192,12 +194,14 @@ uint64_t Replica::admit(Pending request) {
   pending_bytes_ += request.bytes;
   request.since = context_.now.at;
   request.closed = fence_.closed();
+  if (request.is_timed()) read_since_[std::to_underlying(request.lane)].push_back(request.since);
   return pending_.insert(std::move(request));
 }
 
 Replica::Pending Replica::release(uint64_t cookie) {
   Pending request = pending_.erase(cookie);
   pending_bytes_ -= request.bytes;
+  if (request.is_timed()) read_since_[std::to_underlying(request.lane)].pop_front();
   if (!request.local) asked_.erase(key_of(request));
   return request;
 }
@@ -237,7 +241,6 @@ void Replica::submit_read(Pending request, storage::ReadRecord read) {
   read.seen_bytes = seen_bytes(read.key);
   request.lane = storage::read_lane(read.seen_bytes);
   if (request.summary) read.record_bytes_max = context_.config.summary_bytes_min;
-  if (!read.in_order) read_since_[std::to_underlying(request.lane)].push_back(context_.now.at);
   ++context_.metrics.replica_reads;
   context_.submit(*this, admit(std::move(request)), std::move(read));
 }
@@ -260,9 +263,6 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   constexpr int kSmoothing = 32;
   context_.storage_wait += (context_.now.at - request.since - context_.storage_wait) / kSmoothing;
   ++context_.storage_waits;
-  if (!request.is_merge && !request.is_page && request.ballot == 0) {
-    read_since_[std::to_underlying(request.lane)].pop_front();
-  }
 
   watch_disk(request, result.status);
   if (!request.is_merge) context_.note_read(request.partition, result.status, false);

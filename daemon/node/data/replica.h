@@ -36,6 +36,8 @@ constexpr size_t kRecordBytesMax = kValueBytesMax + kLogBytesMax + kStraySibling
 // While the oldest read of a lane has waited longer for storage, new ones get BUSY: their
 // coordinators would have given up when their turn came.
 constexpr Duration kReadWaitMax = std::chrono::seconds(1);
+// Likewise while so many pages wait. Scans go on without a slow owner, and would fill its queue.
+constexpr size_t kWaitingPagesMax = 2048;
 
 // The rate that even a slow network reaches. A message is sent again only after the time that it
 // needs at this rate.
@@ -190,6 +192,8 @@ class Replica final : public Part {
     uint64_t expires_at = 0;     // of the read: to be judged, too
     uint64_t ballot = 0;         // of the read
     Address reply_to{};          // of a peer's request
+
+    bool is_timed() const { return !is_merge && ballot == 0; }  // it counts in read_since_
   };
   // A record that has expired, and may be shown as such once the floor has risen.
   struct Expired {
@@ -209,6 +213,8 @@ class Replica final : public Part {
   // against it.
   pb::ReplicaStatus check_stamp(uint64_t epoch, uint32_t partition) const;
   pb::ReplicaStatus check_room(bool is_write, size_t read_bytes = 0) const;
+  pb::ReplicaStatus check_page_room() const;
+  bool is_late(storage::Lane lane) const;  // see kReadWaitMax
   bool can_read() const { return !context_.is_doubtful && cleared_.may_read(); }
   // OK, or why a peer's request does not enter the queue; tells the hooks of a newer epoch.
   pb::ReplicaStatus check_peer(const Address& sender, uint64_t epoch, uint32_t partition,

@@ -67,10 +67,19 @@ pb::ReplicaStatus Replica::check_stamp(uint64_t epoch, uint32_t partition) const
 pb::ReplicaStatus Replica::check_room(bool is_write, size_t read_bytes) const {
   const bool has_room = pending_.size() < context_.config.replica_requests_max &&
                         pending_bytes_ < context_.config.replica_bytes_max;
-  const std::deque<Instant>& since =
-      read_since_[std::to_underlying(storage::read_lane(read_bytes))];
-  const bool is_late = !since.empty() && context_.now.at - since.front() > kReadWaitMax;
-  return has_room && (is_write || (!is_late && can_read())) ? pb::OK : pb::BUSY;
+  if (!has_room) return pb::BUSY;
+  return is_write || (!is_late(storage::read_lane(read_bytes)) && can_read()) ? pb::OK : pb::BUSY;
+}
+
+pb::ReplicaStatus Replica::check_page_room() const {
+  constexpr storage::Lane kLane = storage::Lane::kScans;
+  const bool is_full = read_since_[std::to_underlying(kLane)].size() >= kWaitingPagesMax;
+  return is_full || is_late(kLane) ? pb::BUSY : check_room(false);
+}
+
+bool Replica::is_late(storage::Lane lane) const {
+  const std::deque<Instant>& since = read_since_[std::to_underlying(lane)];
+  return !since.empty() && context_.now.at - since.front() > kReadWaitMax;
 }
 
 pb::ReplicaStatus Replica::check_peer(const Address& sender, uint64_t epoch, uint32_t partition,

@@ -130,8 +130,9 @@ TEST_CASE_FIXTURE(Fixture, "storage queue: a batch is bounded in requests and in
     uint64_t batches;
     uint64_t largest_batch;
   };
-  for (const Case& c : {Case{{.batch_requests_max = 10}, 1 + 3, 10},
-                        Case{{.batch_bytes_max = 2000}, 1 + 13, 2}, Case{{}, 1 + 1, 25}}) {
+  for (const Case& c :
+       {Case{{.synced_batch_requests_max = 10}, 1 + 3, 10},
+        Case{{.batch_bytes_max = 2000}, 1 + 13, 2}, Case{{.batch_requests_max = 10}, 1 + 1, 25}}) {
     const auto q = queue(true, c.limits);
     engine.gate.shut();
     q->submit(merge(0, "key", 1));
@@ -316,7 +317,7 @@ TEST_CASE_FIXTURE(Fixture, "storage queue: reads that have waited too long are n
 }
 
 TEST_CASE_FIXTURE(Fixture, "storage queue: merges that have waited too long are not run either") {
-  const auto q = queue(true, {.batch_requests_max = 1, .wait_ms_max = 200});
+  const auto q = queue(true, {.synced_batch_requests_max = 1, .wait_ms_max = 200});
   std::vector<StorageRequest> requests{
       merge(0, "a", 1), merge(1, "b", 1), {2, WriteMeta{{{"name", "v"}}}}};
   engine.gate.shut();

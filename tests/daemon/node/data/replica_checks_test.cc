@@ -99,6 +99,24 @@ TEST_CASE("replica: largest keys and values are accepted") {
   CHECK(env.stored(key) == record);
 }
 
+TEST_CASE("replica: pages that pile up are refused, and reads are not") {
+  DataEnv env;
+  pb::PageRequest page;
+  page.set_epoch(1);
+  REQUIRE(env.replica.read_page_local(page) == pb::OK);
+  SUBCASE("by their number") {
+    for (size_t i = 1; i < kWaitingPagesMax; ++i)
+      REQUIRE(env.replica.read_page_local(page) == pb::OK);
+  }
+  SUBCASE("by their age") {
+    env.wait_ms(1001);
+  }
+  CHECK(env.replica.read_page_local(page) == pb::BUSY);
+  CHECK(read_reply(env, read_from(env, 2, "k")).status() == pb::OK);
+  env.run_storage();
+  CHECK(env.replica.read_page_local(page) == pb::OK);
+}
+
 TEST_CASE("replica: when its queue is full it answers BUSY, and again takes requests afterwards") {
   DataEnv env;
   env.config.replica_requests_max = 2;
