@@ -48,8 +48,8 @@ EngineFigures BackgroundJobs::figures() const {
 // After some errors, as when it could not open a file or read a new table back, RocksDB refuses all
 // writes until it is opened again. The daemon would live, vote and own data, and store nothing, so
 // it ends, as by kill -9: nothing that was acknowledged is lost, and it can be started again. A
-// full disk is not final, unless a new log cannot be created: RocksDB goes on by itself when there
-// is room, except as torn_log.h says.
+// full disk is not final, unless a new log cannot be created or an older one synced: RocksDB goes
+// on by itself when there is room, except as torn_log.h says.
 void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
                                        rocksdb::Status* error) {
   // TableDamage is asked first, and has taken back the error of a compaction that met damage.

@@ -67,7 +67,7 @@ Result<bool> has_lost_synced_file(const std::filesystem::path& dir);
 // The sentence of an error that tells of kAcceptLossFile.
 std::string accept_loss_advice(const std::filesystem::path& dir);
 
-// Whether there are tables of a store.
+// Whether there are tables of a store. True if the directory cannot be listed.
 bool has_tables(const std::filesystem::path& dir);
 
 // Whether there are tables, or logs that are not empty.

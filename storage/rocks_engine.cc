@@ -122,7 +122,7 @@ struct RocksEngine::Impl {
     options.sync = sync;
     const rocksdb::Status written = db->Write(options, &batch);
     if (sync && written.ok()) mark_synced();
-    return torn.note(written);
+    return torn.note_write(written);
   }
   // REQUIRES: everything written is durable, and this is the one thread that writes.
   void mark_synced() {
@@ -305,7 +305,7 @@ Status RocksEngine::sync() {
   if (Status status = impl_->torn.check(); !status.ok()) return status;
   const rocksdb::Status synced = impl_->db->FlushWAL(true);
   if (synced.ok()) impl_->mark_synced();
-  return impl_->torn.note(synced);
+  return impl_->torn.note_sync(synced);
 }
 
 std::shared_ptr<const Snapshot> RocksEngine::snapshot() {

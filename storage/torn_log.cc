@@ -10,15 +10,20 @@
 
 namespace torc::storage {
 
-Status TornLog::note(const rocksdb::Status& outcome) {
+Status TornLog::note_write(const rocksdb::Status& outcome) {
+  // The first sync of a log includes the directory. If that fails, the write is in the log, and
+  // the next one would get its sequence number.
+  if (outcome.IsNoSpace() && outcome.ToString().contains(": a directory: "))
+    number_ = current_log().value_or(number_);
+  return note_sync(outcome);
+}
+
+Status TornLog::note_sync(const rocksdb::Status& outcome) {
   if (outcome.IsNoSpace()) {
     // "... PATH: No space left on device". A write also repeats the error of a table or older log.
     const std::string text = outcome.ToString();
     const std::string path = text.substr(0, text.rfind(": "));
     if (path.ends_with(".log")) number_ = number_of_log(path);
-    // The first sync of a log includes the directory. If that fails, the write is in the log, and
-    // the next one would get its sequence number.
-    if (path.ends_with("a directory")) number_ = current_log().value_or(number_);
   }
   return from_rocks(outcome);
 }

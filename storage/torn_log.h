@@ -17,8 +17,9 @@ class TornLog {
  public:
   explicit TornLog(rocksdb::DB& db) : db_(db) {}
 
-  // Takes the outcome of each write and sync, and returns it.
-  Status note(const rocksdb::Status& outcome);
+  // These take the outcome of each write and sync, and return it.
+  Status note_write(const rocksdb::Status& outcome);
+  Status note_sync(const rocksdb::Status& outcome);
   // kDiskFull until RocksDB has begun another log, which it does when there is room.
   Status check();
   // It never will, since all writes are in tables: the store must be opened again.

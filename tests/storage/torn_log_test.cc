@@ -8,7 +8,7 @@ namespace torc::storage::torn_log_test {
 namespace {
 
 void note_full(TornLog& torn, const std::string& what) {
-  const Status status = torn.note(rocksdb::Status::NoSpace(what, "No space left on device"));
+  const Status status = torn.note_write(rocksdb::Status::NoSpace(what, "No space left on device"));
   CHECK(status.code() == StatusCode::kDiskFull);
 }
 
@@ -18,6 +18,7 @@ TEST_CASE("torn log: it is out of use until the next one begins") {
   TornLog torn(*db);
   REQUIRE(db->Put({}, "k", "v").ok());
   note_full(torn, "While appending to file: " + dir.data() + "/000004.sst");
+  CHECK_FALSE(torn.note_sync(rocksdb::Status::NoSpace("While fsync: a directory", "full")).ok());
   CHECK(torn.check().ok());
   SUBCASE("a write has failed") {
     note_full(torn, "While appending to file: " + files_of(dir.data(), ".log").at(0).string());
