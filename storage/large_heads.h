@@ -31,6 +31,7 @@ class LargeHeads {
   void forget_all() { *this = {}; }
 
  private:
+  static constexpr size_t kRecordBytesMin = 32 << 10;
   static constexpr size_t kBytesMax = 4 << 20;  // about 15,000 keys; then it begins anew
   static constexpr size_t kEntryBytes = 192;    // beside key and head
 

@@ -54,6 +54,15 @@ TEST_CASE("large heads: writes that lose, and a deletion, do not read the value"
   CHECK(engine.multi_gets == reads);
 }
 
+TEST_CASE("large heads: nor do they read one that is too small for the lane of large reads") {
+  FaultyEngine engine;
+  BatchExecutor executor(engine);
+  merged(executor, {.version = kNow, .value = std::string(kLargeRecordBytes / 4, 'v')});
+  const int reads = engine.multi_gets;
+  CHECK(merged(executor, {.version = kOld, .value = "old"}).stored == kNow);
+  CHECK(engine.multi_gets == reads);
+}
+
 TEST_CASE("large heads: a record that was dropped or purged wins no more") {
   MemoryEngine engine;
   BatchExecutor executor(engine);
