@@ -21,21 +21,17 @@ namespace {
 namespace fs = std::filesystem;
 
 Result<std::optional<std::string>> read_meta(storage::Engine& engine, std::string_view name) {
-  return engine.get(storage::meta_key(name));
-}
-
-// Whether the store knows which daemon it belongs to, or cannot tell now.
-bool has_identity(storage::Engine& engine) {
-  const auto stored = read_meta(engine, node::DurableState::kIdentityName);
-  return !stored || *stored;
+  auto stored = engine.get(storage::meta_key(name));
+  if (!stored) return std::unexpected(node::DurableState::explain(stored.error()));
+  return stored;
 }
 
 // Another member's log brings its identity along, and the daemon would serve this member's tables
 // as that one. A PLACE alone may be what was copied, so the daemon's settings must agree with it.
-Status check_owner(storage::Engine& engine, const Config& config, const StorePast& past) {
-  const auto stored = read_meta(engine, node::DurableState::kIdentityName);
+Status check_owner(const std::optional<std::string>& stored, const Config& config,
+                   const StorePast& past) {
   pb::Identity identity;
-  if (!stored || !*stored || !identity.ParseFromString(**stored)) return {};
+  if (!stored || !identity.ParseFromString(*stored)) return {};
   if (past.name != config.name || identity.name() == past.name) return {};
   return {StatusCode::kInvalidArgument,
           fmt::format("data directory {} holds files of two members: PLACE is of '{}', and the "
@@ -44,18 +40,17 @@ Status check_owner(storage::Engine& engine, const Config& config, const StorePas
                       config.data_dir, past.name, identity.name(), storage::kDamageAdvice)};
 }
 
-// What the stored topology tells; all false if it cannot be read.
+// What the stored topology tells.
 struct StoredCluster {
   bool is_there = false;
   bool is_alone = false;          // it names one member
   bool has_other_owners = false;  // others have its data
 };
 
-StoredCluster stored_cluster(storage::Engine& engine) {
-  const auto stored = read_meta(engine, node::DurableState::kTopologyName);
-  if (!stored || !*stored) return {};
+StoredCluster stored_cluster(const std::optional<std::string>& stored) {
+  if (!stored) return {};
   pb::TopologyRecord record;
-  if (!record.ParseFromString(**stored)) return {.is_there = true};
+  if (!record.ParseFromString(*stored)) return {.is_there = true};
   const auto topology = membership::Topology::decode(record);
   if (!topology) return {.is_there = true};
   const pb::TopologyBody& body = (*topology)->body();
@@ -73,10 +68,11 @@ Status note_loss(storage::Engine& engine) {
   return engine.write(std::span(&noted, 1), true);
 }
 
-bool has_noted_loss(storage::Engine& engine) {
+Result<bool> has_noted_loss(storage::Engine& engine) {
   const auto stored = read_meta(engine, node::DiskDoubt::kName);
+  if (!stored) return std::unexpected(stored.error());
   pb::DiskHistory history;
-  return stored && history.ParseFromString(stored->value_or("")) && history.seen() != 0;
+  return history.ParseFromString(stored->value_or("")) && history.seen() != 0;
 }
 
 // Such a store may lack records of any age, which no disk mark shows.
@@ -149,13 +145,17 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
     if (engine) spdlog::error("{}: opens with what is left", facts);
   }
   if (!engine) return engine;
-  if (past.is_known && !has_identity(**engine)) {
+  const auto identity = read_meta(**engine, node::DurableState::kIdentityName);
+  if (!identity) return std::unexpected(identity.error());
+  if (past.is_known && !*identity) {
     return std::unexpected(Status(StatusCode::kCorruption,
                                   "the store in " + config.data_dir + " has lost its newest data"));
   }
-  if (Status owned = check_owner(**engine, config, past); !owned.ok())
+  if (Status owned = check_owner(*identity, config, past); !owned.ok())
     return std::unexpected(std::move(owned));
-  const StoredCluster cluster = stored_cluster(**engine);
+  const auto topology = read_meta(**engine, node::DurableState::kTopologyName);
+  if (!topology) return std::unexpected(topology.error());
+  const StoredCluster cluster = stored_cluster(*topology);
   if (!past.repairs.empty() && past.place.name().empty() && !cluster.has_other_owners) {
     if (cluster.is_there) {
       return std::unexpected(Status(
@@ -170,7 +170,7 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                    " has lost its store, and the file PLACE, which says whose it was"));
   }
   // PLACE may be older than the topology. Without both, the others may still know this daemon.
-  const bool may_be_member = !cluster.is_there && !config.bootstrap && has_identity(**engine);
+  const bool may_be_member = !cluster.is_there && !config.bootstrap && identity->has_value();
   const bool has_copies = past.has_copies || cluster.has_other_owners || may_be_member;
   Status noted;
   if (*is_repaired) {
@@ -185,7 +185,10 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
   if (!noted.ok()) return std::unexpected(Status(StatusCode::kIoError, noted.message()));
   // Such a daemon would ask nobody, and lose the writes that it takes when it meets the others.
   const bool asks_nobody = cluster.is_there ? cluster.is_alone : config.bootstrap;
-  if (past.is_known && past.has_copies && asks_nobody && has_noted_loss(**engine)) {
+  if (!past.is_known || !past.has_copies || !asks_nobody) return engine;
+  const Result<bool> has_lost = has_noted_loss(**engine);
+  if (!has_lost) return std::unexpected(has_lost.error());
+  if (*has_lost) {
     return std::unexpected(Status(StatusCode::kCorruption,
                                   "the store in " + config.data_dir +
                                       " has lost all epochs in which there were other members"));

@@ -40,6 +40,11 @@ bool is_denied(const fs::path& path, int mode) {
          (errno == EPERM && ::faccessat(AT_FDCWD, path.c_str(), F_OK, AT_EACCESS) == 0);
 }
 
+bool holds_records(const fs::path& file) {
+  std::error_code error;  // then it counts as not empty
+  return file.extension() == ".sst" || (file.extension() == ".log" && !fs::is_empty(file, error));
+}
+
 }  // namespace
 
 Status sync_path(const fs::path& path) {
@@ -207,7 +212,8 @@ bool has_tables(const fs::path& dir) {
 }
 
 bool has_records(const fs::path& dir) {
-  return has_tables(dir) || log_bytes(dir) > 0;
+  const auto files = list_files(dir, nullptr);
+  return files ? std::ranges::any_of(*files, holds_records) : !is_missing(dir / "");
 }
 
 Result<bool> has_part_of_store(const fs::path& dir) {
@@ -216,9 +222,7 @@ Result<bool> has_part_of_store(const fs::path& dir) {
   if (!files) return std::unexpected(files.error());
   return std::ranges::any_of(*files, [](const fs::path& file) {
     const std::string name = file.filename();
-    std::error_code error;  // then it counts as not empty
-    return name.ends_with(".sst") || (name.ends_with(".log") && !fs::is_empty(file, error)) ||
-           (name.starts_with("MANIFEST-") && name != kFirstManifest);
+    return holds_records(file) || (name.starts_with("MANIFEST-") && name != kFirstManifest);
   });
 }
 

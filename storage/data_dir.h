@@ -70,7 +70,7 @@ std::string accept_loss_advice(const std::filesystem::path& dir);
 // Whether there are tables of a store. True if the directory cannot be listed.
 bool has_tables(const std::filesystem::path& dir);
 
-// Whether there are tables, or logs that are not empty.
+// Whether there are tables, or logs that are not empty. True if the disk does not tell.
 bool has_records(const std::filesystem::path& dir);
 
 // Whether there are files of a store that the creation of a new one would delete: records, or a

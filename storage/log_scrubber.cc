@@ -80,13 +80,13 @@ bool LogScrubber::has_lost_log() {
 }
 
 bool LogScrubber::read_on(uint64_t bytes) {
-  std::unique_ptr<rocksdb::LogFile> current;
-  if (!db_.GetCurrentWalFile(&current).ok()) return false;
+  const auto current = current_log(db_);
+  if (!current) return false;
   auto logs = files_of(db_.GetName(), ".log");
   std::ranges::sort(logs, {}, number_of_log);
   for (const fs::path& path : logs) {
     const uint64_t number = number_of_log(path);
-    if (number > current->LogNumber()) break;  // not of this store
+    if (number > *current) break;  // not of this store
     std::error_code error;
     const uint64_t size = fs::file_size(path, error);
     if (error || number < std::max({log_, oldest_needed(), damaged_ + 1})) continue;

@@ -1,11 +1,13 @@
 #include "storage/store_files.h"
 
 #include <rocksdb/metadata.h>
+#include <rocksdb/transaction_log.h>
 
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <memory>
 
 #include "storage/data_dir.h"
 #include "storage/engine.h"
@@ -45,6 +47,12 @@ Status read_error(const fs::path& file) {
 
 uint64_t number_of_log(const fs::path& log) {
   return std::strtoull(log.stem().c_str(), nullptr, 10);
+}
+
+std::optional<uint64_t> current_log(rocksdb::DB& db) {
+  std::unique_ptr<rocksdb::LogFile> current;
+  if (!db.GetCurrentWalFile(&current).ok()) return std::nullopt;
+  return current->LogNumber();
 }
 
 std::optional<std::string> read_current(const fs::path& dir) {

@@ -253,11 +253,10 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHol
 }
 
 void delete_replayed_logs(rocksdb::DB& db) {
-  std::unique_ptr<rocksdb::LogFile> current;
-  if (!db.GetCurrentWalFile(&current).ok()) return;
+  const uint64_t current = current_log(db).value_or(0);
   std::error_code error;
   for (const fs::path& log : files_of(db.GetName(), ".log")) {
-    if (number_of_log(log) < current->LogNumber()) fs::remove(log, error);
+    if (number_of_log(log) < current) fs::remove(log, error);
   }
 }
 

@@ -1,8 +1,5 @@
 #include "storage/torn_log.h"
 
-#include <rocksdb/transaction_log.h>
-
-#include <memory>
 #include <string>
 
 #include "storage/rocks_status.h"
@@ -14,7 +11,7 @@ Status TornLog::note_write(const rocksdb::Status& outcome) {
   // The first sync of a log includes the directory. If that fails, the write is in the log, and
   // the next one would get its sequence number.
   if (outcome.IsNoSpace() && outcome.ToString().contains(": a directory: "))
-    number_ = current_log().value_or(number_);
+    number_ = current_log(db_).value_or(number_);
   return note_sync(outcome);
 }
 
@@ -31,7 +28,7 @@ Status TornLog::note_sync(const rocksdb::Status& outcome) {
 Status TornLog::check() {
   const uint64_t number = number_;
   if (number == replaced_) return {};
-  if (current_log().value_or(number) == number)
+  if (current_log(db_).value_or(number) == number)
     return {StatusCode::kDiskFull, "No space left on the disk for the log in " + db_.GetName()};
   replaced_ = number;
   return {};
@@ -45,12 +42,6 @@ bool TornLog::is_final() {
   // Both before and after: RocksDB begins a log and a memtable at once, at any time.
   return !check().ok() && is_zero(rocksdb::DB::Properties::kNumEntriesActiveMemTable) &&
          is_zero(rocksdb::DB::Properties::kNumImmutableMemTable) && !check().ok();
-}
-
-std::optional<uint64_t> TornLog::current_log() {
-  std::unique_ptr<rocksdb::LogFile> current;
-  if (!db_.GetCurrentWalFile(&current).ok()) return std::nullopt;
-  return current->LogNumber();
 }
 
 }  // namespace torc::storage

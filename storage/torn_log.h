@@ -7,7 +7,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <optional>
 
 #include "storage/status.h"
 
@@ -28,8 +27,6 @@ class TornLog {
   uint64_t number() const { return number_; }
 
  private:
-  std::optional<uint64_t> current_log();
-
   rocksdb::DB& db_;
   std::atomic<uint64_t> number_ = 0;
   std::atomic<uint64_t> replaced_ = 0;  // the last number_ that was seen to have a successor

@@ -42,8 +42,8 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   const uint64_t free = available - for_tables;
   const bool lacks_inodes = disk.f_files != 0 && disk.f_favail < kInodesMin;
   node::DiskSpace space{lacks_inodes || is_read_only ? 0 : free, total, lacks_inodes, is_read_only};
-  // With less room it would not even take deletions.
-  if (running_ && snapshot.storage.engine.needs_reopening && space.free >= space.reserve() / 4 &&
+  if (running_ && snapshot.storage.engine.needs_reopening &&
+      space.free >= node::DiskSpace::floor_of(space.reserve()) &&
       storage::check_room_to_open(config_.data_dir).ok()) {
     reopens_ = true;
     node_->shutdown(now());

@@ -69,6 +69,14 @@ TEST_CASE("store opening: a check that cannot read says so, and does not pass") 
   CHECK_FALSE(has_part_of_store(dir / "lost").has_value());
 }
 
+TEST_CASE("store opening: a log of unknown size may hold records") {
+  const TempDir dir;
+  fs::create_directories(dir.data());
+  CHECK_FALSE(has_records(dir.data()));
+  fs::create_symlink("000004.log", dir.data() + "/000004.log");
+  CHECK(has_records(dir.data()));
+}
+
 TEST_CASE("store opening: a read that fails is not called damage") {
   for (const char* name : {"/FORMAT", "/CURRENT", "/SYNCED"}) {
     const TempDir dir;

@@ -24,6 +24,10 @@ struct DiskSpace {
   constexpr uint64_t reserve() const {
     return std::clamp(total / 10, std::min(kReserveMin, total / 4), kReserveMax);
   }
+  // The part of a reserve that not even deletions may take.
+  static constexpr uint64_t floor_of(uint64_t reserve) { return reserve / 4; }
+  // An alarm about less than `limit` free bytes ends at so many, or it would change all the time.
+  static constexpr uint64_t alarm_end(uint64_t limit) { return limit + limit / 4; }
   // Counts records of so many bytes as stored: the shell looks only once a second.
   void take(uint64_t bytes) { free -= std::min(free, kTimesWritten * bytes); }
   // Counts the room for compactions that have so many bytes yet to rewrite.

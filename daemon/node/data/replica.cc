@@ -115,8 +115,7 @@ void Replica::on_page(const pb::Envelope& message) {
     reply_page(sender, request.operation(), {.status = status, .epoch = own_epoch()});
     return;
   }
-  Pending pending{.is_page = true,
-                  .lane = storage::Lane::kScans,
+  Pending pending{.lane = storage::Lane::kScans,
                   .operation = request.operation(),
                   .partition = request.partition(),
                   .waited = std::chrono::milliseconds(request.waited_ms()),
@@ -172,8 +171,7 @@ pb::ReplicaStatus Replica::read_page_local(const pb::PageRequest& request) {
   pb::ReplicaStatus status = check_stamp(request.epoch(), request.partition());
   if (status == pb::OK) status = check_page_room();
   if (status != pb::OK) return status;
-  submit_page(admit({.is_page = true,
-                     .local = true,
+  submit_page(admit({.local = true,
                      .lane = storage::Lane::kScans,
                      .operation = request.operation(),
                      .partition = request.partition()}),
@@ -269,7 +267,7 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (request.is_merge) {
     finish_merge(request, result);
     if (request.is_resumed) on_resumed_done(result);
-  } else if (request.is_page) {
+  } else if (request.lane == storage::Lane::kScans) {
     finish_page(request, result);
   } else {
     finish_read(std::move(request), result);

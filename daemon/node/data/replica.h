@@ -175,10 +175,9 @@ class Replica final : public Part {
     bool is_merge = false;
     bool is_of_client = false;  // a write, and no repair
     bool is_resumed = false;    // a merge that was deferred
-    bool is_page = false;
     bool local = false;
     bool summary = false;  // may leave out the value
-    storage::Lane lane{};  // by the size of the record that is read, as far as that is known
+    storage::Lane lane{};  // kScans for a page; else by the size of the record, if known
     Instant since{};
     uint64_t operation = 0;
     uint32_t partition = 0;

@@ -40,8 +40,7 @@ void Replica::on_disk_space() {
 
 void Replica::judge_disk_space() {
   const uint64_t reserve = context_.disk->reserve();
-  // Some more has to be free before it ends, or it would change all the time.
-  const uint64_t needed = low_disk_.empty() ? reserve : reserve + reserve / 4;
+  const uint64_t needed = low_disk_.empty() ? reserve : DiskSpace::alarm_end(reserve);
   context_.is_disk_low = context_.disk->free < needed;
   context_.restate(low_disk_, context_.is_disk_low ? low_disk_words(*context_.disk) : "");
 }
@@ -121,10 +120,11 @@ bool Replica::has_disk_room(const MergeCommand& command) const {
   const uint64_t free = context_.disk->free;
   const uint64_t reserve =
       std::max(context_.disk->reserve(), room_to_compact(command.record.size()));
+  const uint64_t floor = DiskSpace::floor_of(reserve);
   // The tombstone of an absent key takes room, too. A claim writes the whole record again.
-  if (command.is_deletion && !command.is_claim) return free >= reserve / 4;
+  if (command.is_deletion && !command.is_claim) return free >= floor;
   // On a small disk, one value can be larger than the reserve.
-  if (free < reserve / 4 + DiskSpace::kTimesWritten * command.record.size()) return false;
+  if (free < floor + DiskSpace::kTimesWritten * command.record.size()) return false;
   if (!is_disk_low() && free >= reserve) return true;
   // What clients may no longer write here, others would bring as repairs. These have a quarter of
   // the reserve, for reads that must write back. The compactions that they cause need half.

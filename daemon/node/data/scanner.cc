@@ -73,7 +73,9 @@ void Scanner::add(Call call) {
     finish(call, ErrorReply{ErrorReply::kError, "invalid cursor"});
   } else if (call.cursor >> kPositionBits >= context_.view->partitions()) {
     finish(call, ScanReply{});  // as Redis, which takes any number for a cursor
-  } else if (waiting_.size() >= kWaitingMax / (call.is_strict ? 4 : call.wants_all ? 2 : 1)) {
+  } else if (waiting_.size() >= (call.is_strict   ? kStrictWaitingMax
+                                 : call.wants_all ? kKeysWaitingMax
+                                                  : kWaitingMax)) {
     refuse(call);
   } else {
     if (waiting_.size() + hung_up_.size() == kWaitingMax) {

@@ -27,10 +27,12 @@ class Scanner final : public Part {
   static constexpr size_t kKeysCallsMax = 48;    // KEYS takes long, and leaves room for SCAN
   // Above a majority a call can wait for a silent owner. These leave places, and half of the pages.
   static constexpr size_t kStrictCallsMax = 8;
-  // So many more wait for a place, in the order of their arrival and about so long; KEYS only while
-  // half as many do, strict calls a quarter.
+  // So many more wait for a place, in the order of their arrival and about so long.
   static constexpr size_t kWaitingMax = 1024;
   static constexpr Duration kWaitMax = std::chrono::seconds(2);
+  // KEYS and strict calls are refused once so many calls wait.
+  static constexpr size_t kKeysWaitingMax = kWaitingMax / 2;
+  static constexpr size_t kStrictWaitingMax = kWaitingMax / 4;
   // Few keys are in many partitions, and a busy machine makes each batch wait for its turn.
   static constexpr uint32_t kPartitionsAtOnce = 256;
   // The pages behind one that is too small for its partition were read in vain. The next batch then

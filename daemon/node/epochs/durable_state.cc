@@ -35,12 +35,15 @@ void DurableState::start() {
                          std::string(AddressBook::kName)}});
 }
 
+Status DurableState::explain(const Status& error) {
+  const bool is_damaged = error.code() == StatusCode::kCorruption;
+  return {error.code(), std::string(is_damaged ? "the store is damaged: " : "") +
+                            "the identity cannot be read or stored: " + error.message()};
+}
+
 void DurableState::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   if (!result.status.ok()) {
-    const bool is_damaged = result.status.code() == StatusCode::kCorruption;
-    return fail(std::string(is_damaged ? "the store is damaged: " : "") +
-                    "the identity cannot be read or stored: " + result.status.message(),
-                is_damaged);
+    return fail(explain(result.status).message(), result.status.code() == StatusCode::kCorruption);
   }
   const auto* stored = std::get_if<storage::ReadMetaResult>(&result.value);
   if (stored == nullptr) {  // the result of the write below

@@ -26,6 +26,8 @@ class DurableState final : public Part {
 
   // The bytes stored under kIdentityName.
   static std::string encode_identity(NodeId id, uint64_t cluster_id, const std::string& name);
+  // An error of the store about this state, in words for the operator.
+  static Status explain(const Status& error);
 
   // Reads the state, creates a node id if the directory is empty, and counts this start.
   void start();

@@ -233,11 +233,13 @@ void CopyReceiver::look_at(Instant time) {
 }
 
 bool CopyReceiver::has_disk_space() {
-  const auto& disk = context_.disk;
-  const bool is_low = disk && disk->free < disk_free_min(disk->total);
+  if (!context_.disk) return true;
+  const uint64_t free = context_.disk->free;
+  const uint64_t needed = disk_free_min(context_.disk->total);
+  const bool is_low = free < (low_disk_.empty() ? needed : DiskSpace::alarm_end(needed));
   context_.restate(low_disk_, is_low ? "too little disk space for the data that moves here" : "");
   if (is_low) look_at(context_.now.at + kAskAgainMax);
-  return !is_low;
+  return free >= needed;
 }
 
 void CopyReceiver::ask(Source& source) {

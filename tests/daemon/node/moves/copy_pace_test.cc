@@ -257,9 +257,13 @@ TEST_CASE("copy pace: while the disk is nearly full it asks for nothing, also wi
   bench.advance(seconds(20));
   CHECK(bench.asked().empty());
 
-  bench.context.disk = DiskSpace{.free = 50, .total = 100};
+  bench.context.disk->free = CopyReceiver::disk_free_min(100);
   bench.advance(CopyReceiver::kAskAgainMax);
   CHECK(!bench.asked().empty());
+  CHECK(bench.context.alarms.size() == 1);  // the next block would raise it again
+
+  bench.context.disk->free = 50;
+  bench.advance(CopyReceiver::kAskAgainMax);
   CHECK(bench.context.alarms.empty());
 }
 
