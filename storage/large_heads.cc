@@ -24,6 +24,7 @@ const LargeHeads::Head* LargeHeads::find(const std::string& engine_key) const {
 
 void LargeHeads::note(const std::string& engine_key, const std::string& stored) {
   if (stored.size() < kRecordBytesMin || !decode_data_key(engine_key)) return;
+  if (stored.size() < kBytesPerKeyByte * engine_key.size()) return;
   auto record = RecordView::parse(stored);
   if (!record) return;
   CausalValue causal = *CausalValue::parse(record->causal);

@@ -32,8 +32,9 @@ class LargeHeads {
 
  private:
   static constexpr size_t kRecordBytesMin = 32 << 10;
-  static constexpr size_t kBytesMax = 4 << 20;  // about 15,000 keys; then it begins anew
-  static constexpr size_t kEntryBytes = 192;    // beside key and head
+  static constexpr size_t kBytesPerKeyByte = 128;  // at least; else a few long keys displace all
+  static constexpr size_t kBytesMax = 4 << 20;     // about 15,000 keys; then it begins anew
+  static constexpr size_t kEntryBytes = 192;       // beside key and head
 
   std::map<std::string, Head> heads_;
   size_t bytes_ = 0;

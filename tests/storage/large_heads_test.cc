@@ -63,6 +63,14 @@ TEST_CASE("large heads: nor do they read one that is too small for the lane of l
   CHECK(engine.multi_gets == reads);
 }
 
+TEST_CASE("large heads: long keys do not displace the others") {
+  const std::string record = encode({.version = kNow, .value = kLargeValue});
+  LargeHeads heads;
+  heads.note(data_key(0, "k"), record);
+  for (size_t i = 0; i < 100; ++i) heads.note(data_key(0, std::string(65'000 + i, 'k')), record);
+  CHECK(heads.find(data_key(0, "k")) != nullptr);
+}
+
 TEST_CASE("large heads: a record that was dropped or purged wins no more") {
   MemoryEngine engine;
   BatchExecutor executor(engine);

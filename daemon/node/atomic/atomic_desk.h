@@ -94,7 +94,7 @@ class AtomicDesk final : public Part {
   // Moves the commands of the next bundle from `waiting` to `sent`.
   static void fill_bundle(Queue& queue);
   // What the values and steps of a command count for in a turn; 0: they need none.
-  static size_t work_bytes_of(const Command& command);
+  size_t work_bytes_of(const Command& command) const;
   // The turn that it needs; 0: none. A round reads and writes the whole record.
   size_t large_bytes_of(const Queue& queue, const Command& command) const;
   // False: it is in a line now. REQUIRES: a command waits.

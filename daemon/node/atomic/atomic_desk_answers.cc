@@ -24,7 +24,7 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, size_t record
       pb::StepOutcome& step = *outcome.mutable_steps(0);
       GetReply reply;
       reply.found = step.existed();
-      reply.is_atomic = true;
+      reply.is_atomic = reply.is_of_leader = true;
       reply.record = std::move(*step.mutable_value());
       reply.expires_at_ms = step.expires_at_ms();
       reply.now_ms = now_ms;

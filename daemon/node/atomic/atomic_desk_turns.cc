@@ -14,14 +14,20 @@ constexpr size_t kBundleBytesMax = kValueBytesMax;
 constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
 // What a step counts for. The slowest one is INCRBYFLOAT near 1e308, with its 309 digits.
 constexpr size_t kStepBytes = 4 << 10;
+// Its connection has counted no record for a plain command that turns out to be atomic. So it takes
+// a turn of this size, once there are commands on so many keys.
+constexpr size_t kPlainBytes = kSmallBytesMax / 2;
+constexpr size_t kCrowdedKeys = 256;
 constexpr size_t kHungUpMax = 4096;
 
 }  // namespace
 
-size_t AtomicDesk::work_bytes_of(const Command& command) {
+size_t AtomicDesk::work_bytes_of(const Command& command) const {
   const size_t steps = static_cast<size_t>(command.command.steps_size());
   const size_t bytes = std::max(command.bytes, steps * kStepBytes);
-  return bytes > kSmallBytesMax ? bytes : 0;
+  if (bytes > kSmallBytesMax) return bytes;
+  const bool was_plain = command.as == AtomicTurn::As::kGet || command.as == AtomicTurn::As::kPut;
+  return was_plain && by_key_.size() >= kCrowdedKeys ? kPlainBytes : 0;
 }
 
 size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) const {

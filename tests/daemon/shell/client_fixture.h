@@ -58,6 +58,7 @@ class Daemon : public CommandSink {
       const auto at = values_.find(get->key);
       reply.found = at != values_.end();
       if (reply.found) reply.record = at->second;
+      reply.is_of_leader = reply.record == "of leader";
       answers_.emplace_back(id, std::move(reply));
     } else {
       answers_.emplace_back(id, node::ErrorReply{node::ErrorReply::kError, "not in this test"});

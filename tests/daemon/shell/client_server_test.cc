@@ -113,9 +113,14 @@ TEST_CASE("client server: many clients together read only as much at once as the
   Daemon daemon(limits);
   std::vector<std::unique_ptr<Client>> clients(20);
   for (auto& client : clients) client = std::make_unique<Client>(daemon);
+  std::string value(15'000, 'v');
+  SUBCASE("values") {}
+  SUBCASE("short answers of leaders") {
+    value = "of leader";
+  }
   std::string command = "MGET";
   for (int k = 0; k < 100; ++k) {
-    clients[0]->write(set_command(std::to_string(k), std::string(15'000, 'v')));
+    clients[0]->write(set_command(std::to_string(k), value));
     command += " " + std::to_string(k);
   }
   REQUIRE(daemon.run_until([&] { return clients[0]->received.size() == 500; }));

@@ -25,7 +25,7 @@ struct DeskEnv : DataEnv {
     do key += 'k';
     while (is_own());
     if (record_bytes > 0) context.large_records.note(key, record_bytes);
-    desk.on_request({.request = request, .command = {key, command}});
+    desk.on_request({.as = as, .request = request, .command = {key, command}});
   }
   // Answers the oldest bundle; with `refused_bytes`, unless its limit allows so many.
   void lead(size_t refused_bytes = 0) {
@@ -52,6 +52,7 @@ struct DeskEnv : DataEnv {
   AtomicDesk desk{context, clock, expiry, *coordinator};
   std::string key;
   size_t record_bytes = 0;
+  AtomicTurn::As as = AtomicTurn::As::kAtomic;
 };
 
 TEST_CASE("atomic desk: transactions with large answers take turns, though their keys are small") {
@@ -70,6 +71,26 @@ TEST_CASE("atomic desk: transactions with large answers take turns, though their
   env.ask(4, command);
   env.lead(kBytes);
   CHECK(env.reply<AtomicReply>(4)->outcome.refused_bytes() == kBytes);
+}
+
+TEST_CASE("atomic desk: a crowd of plain commands takes turns, and atomic ones pass it") {
+  constexpr RequestId kCrowd = 1000;
+  DeskEnv env;
+  SUBCASE("writes") {
+    env.as = AtomicTurn::As::kPut;
+  }
+  SUBCASE("reads") {
+    env.as = AtomicTurn::As::kGet;
+  }
+  const pb::AtomicCommand command = command_of(pb::AtomicStep::GET);
+  for (RequestId request = 1; request <= kCrowd; ++request) env.ask(request, command);
+  const size_t running = env.sent.size();
+  CHECK(running < kCrowd);
+  env.as = AtomicTurn::As::kAtomic;
+  env.ask(kCrowd + 1, command);
+  CHECK(env.sent.size() == running + 1);
+  while (!env.sent.empty()) env.lead();
+  CHECK(env.desk.running() == 0);
 }
 
 TEST_CASE("atomic desk: a large command does not wait for the whole burst of another client") {
