@@ -39,7 +39,7 @@ torc_library(torc_config SOURCES config.cc settings.cc
 target_compile_definitions(torc_config PUBLIC TORC_VERSION="${PROJECT_VERSION}")
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
-  add_executable(torcd main.cc open_store.cc)
+  add_executable(torcd loop_config.cc main.cc open_store.cc)
   target_link_libraries(torcd PRIVATE torc_flags torc_shell torc_config)
   # Most of what a daemon allocates is small and freed soon; sanitizers bring their own allocator.
   if(NOT TORC_ASAN AND NOT TORC_TSAN)

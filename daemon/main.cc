@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "daemon/config.h"
+#include "daemon/loop_config.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/open_store.h"
 #include "daemon/shell/background_sink.h"
@@ -25,7 +26,6 @@
 #include "daemon/shell/lost_store.h"
 #include "daemon/shell/memory_plan.h"
 #include "daemon/shell/recent_log.h"
-#include "daemon/shell/socket_address.h"
 #include "daemon/shell/stop_signals.h"
 #include "storage/batch_executor.h"
 #include "storage/checkpoint_reader.h"
@@ -58,45 +58,6 @@ rlim_t raise_file_limit() {
   setrlimit(RLIMIT_NOFILE, &limit);
   getrlimit(RLIMIT_NOFILE, &limit);
   return limit.rlim_cur;
-}
-
-shell::EventLoopConfig loop_config(const Config& config) {
-  shell::EventLoopConfig loop;
-  loop.data_dir = config.data_dir;
-  loop.node.version = TORC_VERSION;
-  loop.node.name = config.name;
-  loop.node.peer = config.advertise_peer;
-  loop.node.client = config.advertise_client;
-  loop.node.listens = config.peer;
-  if (config.peer.is_unspecified() && !config.join.empty()) {
-    // Where the answers of the cluster arrive, whatever this daemon advertises.
-    loop.node.listens = shell::address_towards(config.join.front());
-    loop.node.listens.port = config.peer.port;
-  }
-  loop.node.weight = config.weight;
-  loop.node.rack = config.rack;
-  loop.node.bootstrap = config.bootstrap;
-  loop.node.join = config.join;
-  for (const HostName& name : config.join_names) {
-    const auto resolve = [name] {
-      return this_machine().resolve(name.host, name.port).value_or(Address());
-    };
-    loop.seed_names.push_back({name.address.value_or(Address()), resolve});
-  }
-  loop.node.left = config.left;
-  loop.node.replace = config.replace;
-  loop.node.self_repair = config.self_repair;
-  loop.node.replication = config.replication;
-  loop.node.partitions = config.partitions;
-  loop.node.policy = config.policy;
-  loop.node.cleanup_grace = std::chrono::seconds(config.cleanup_grace_s);
-  loop.client = config.client;
-  loop.peer = config.peer;
-  loop.http = config.http;
-  loop.peers.clients = config.advertise_client;
-  loop.durability_sync = config.durability_sync;
-  loop.clients.threads = config.client_threads;
-  return loop;
 }
 
 // A standard stream that is closed would be the next file that is opened, and the log go into it.
@@ -189,6 +150,12 @@ Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
     return {kFailed, (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};
   }
   loop->reset();  // its threads may log until they have ended
+  if (!(*engine)->finish()) {
+    return {
+        kFailed,
+        "a write-ahead log in " + config.data_dir +
+            " is damaged, and the disk has no room to save its writes: this daemon has lost them"};
+  }
   spdlog::info("stopped with exit code {}", static_cast<int>(code));
   return {static_cast<int>(code), {}};
 }

@@ -45,20 +45,26 @@ EngineFigures BackgroundJobs::figures() const {
   return figures_;
 }
 
-// After some errors, as when it could not open a file or read a new table back, RocksDB refuses all
-// writes until it is opened again. The daemon would live, vote and own data, and store nothing, so
-// it ends, as by kill -9: nothing that was acknowledged is lost, and it can be started again. A
-// full disk is not final, unless a new log cannot be created or an older one synced: RocksDB goes
+// A full disk is not final, unless a new log cannot be created or an older one synced: RocksDB goes
 // on by itself when there is room, except as torn_log.h says.
-void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
+void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                                        rocksdb::Status* error) {
+  using Severity = rocksdb::Status::Severity;
+  // Without paranoid checks, RocksDB would forget a failed flush, and a wait for it would not end.
+  // Compactions are meant to fail in such a store.
+  if (error->severity() == Severity::kNoError &&
+      reason != rocksdb::BackgroundErrorReason::kCompaction)
+    *error = {*error, error->IsNoSpace() ? Severity::kHardError : Severity::kFatalError};
   // TableDamage is asked first, and has taken back the error of a compaction that met damage.
-  if (error->severity() < rocksdb::Status::Severity::kFatalError) return;
+  if (error->severity() >= Severity::kFatalError) end_process(*error);
+}
+
+void end_process(const rocksdb::Status& error) {
   const std::string why =
-      error->IsPathNotFound()
-          ? "files of its store were deleted or moved while it was in use: " + error->ToString() +
+      error.IsPathNotFound()
+          ? "files of its store were deleted or moved while it was in use: " + error.ToString() +
                 ". Move them back, if you can. " + std::string(kDamageAdvice)
-          : "its store takes no more writes; start it again: " + error->ToString();
+          : "its store takes no more writes; start it again: " + error.ToString();
   ::alarm(5);  // ends the process if standard error hangs
   std::fprintf(stderr, "torcd: ends, since %s\n", why.c_str());
   std::_Exit(EXIT_FAILURE);

@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
+#include <thread>
 #include <utility>
 
 #include "storage/data_dir.h"
 #include "storage/log_format.h"
+#include "storage/memtables.h"
 #include "storage/store_files.h"
 
 namespace torc::storage {
@@ -41,17 +43,26 @@ bool LogScrubber::finds_damage() {
   return is_damaged;
 }
 
-bool LogScrubber::finds_damage_anywhere() {
+bool LogScrubber::has_unsaved_writes() const {
+  return oldest_needed_log(db_) < sound_from_ && !are_memtables_empty(db_);
+}
+
+bool LogScrubber::save_writes() {
+  constexpr int kWaitsMax = 7;  // RocksDB looks for room every 5 s (file/sst_file_manager_impl.cc)
   const std::lock_guard lock(mutex_);
   log_ = 0;
   // The flush after an earlier find may not have ended.
-  return found_ > 0 || has_lost_log() || read_on(UINT64_MAX);
+  if (!has_lost_log() && !read_on(UINT64_MAX) && found_ == 0) return true;
+  for (int waits = 0;; ++waits) {
+    flush_memtables(db_, true);
+    if (!has_unsaved_writes()) return true;
+    if (waits == kWaitsMax) return false;
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
 }
 
-uint64_t LogScrubber::oldest_needed() const {
-  uint64_t number = 0;
-  db_.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &number);
-  return number;
+void LogScrubber::note_damage(uint64_t log) {
+  sound_from_ = std::max(sound_from_.load(), log + 1);
 }
 
 bool LogScrubber::has_lost_log() {
@@ -75,8 +86,11 @@ bool LogScrubber::has_lost_log() {
   }
   // Last, since RocksDB itself deletes the logs that it no longer needs.
   std::unique_ptr<rocksdb::LogFile> current;
-  return (newest_lost != 0 && newest_lost >= oldest_needed()) ||
-         db_.GetCurrentWalFile(&current).IsPathNotFound();
+  const uint64_t oldest = oldest_needed_log(db_);
+  const bool is_lost = (newest_lost != 0 && newest_lost >= oldest) ||
+                       db_.GetCurrentWalFile(&current).IsPathNotFound();
+  if (is_lost) note_damage(std::max(newest_lost, oldest));
+  return is_lost;
 }
 
 bool LogScrubber::read_on(uint64_t bytes) {
@@ -89,7 +103,7 @@ bool LogScrubber::read_on(uint64_t bytes) {
     if (number > *current) break;  // not of this store
     std::error_code error;
     const uint64_t size = fs::file_size(path, error);
-    if (error || number < std::max({log_, oldest_needed(), damaged_ + 1})) continue;
+    if (error || number < std::max({log_, oldest_needed_log(db_), damaged_ + 1})) continue;
     if (std::exchange(log_, number) != number) offset_ = 0;
     std::ifstream file(path, std::ios::binary);
     for (file.seekg(static_cast<std::streamoff>(offset_)); file && offset_ < size;) {
@@ -98,6 +112,7 @@ bool LogScrubber::read_on(uint64_t bytes) {
       if (!next_fragment(file, offset_)) {
         if (file.eof() && number == torn_.number()) break;
         damaged_ = number;
+        note_damage(number);
         return true;
       }
       bytes -= std::min(bytes, offset_ - before);

@@ -25,8 +25,10 @@ class LogScrubber {
   // Whether a log that the store needs is lost since the last call, or has a wrong checksum in the
   // next part. Reads a part at most about once a second.
   bool finds_damage();
-  // Likewise, but reads all of them; also true if damage was found before.
-  bool finds_damage_anywhere();
+  // Whether such a log has writes that are in no table yet. For any thread.
+  bool has_unsaved_writes() const;
+  // Reads all logs, and flushes if one is damaged. False: that has failed for some seconds.
+  bool save_writes();
   // How often finds_damage() was true. For any thread.
   uint64_t found() const { return found_; }
 
@@ -41,11 +43,12 @@ class LogScrubber {
   bool has_lost_log();
   // About so many bytes; no further than the end of the newest log. True: damage.
   bool read_on(uint64_t bytes);
-  uint64_t oldest_needed() const;
+  void note_damage(uint64_t log);
 
   rocksdb::DB& db_;
   const TornLog& torn_;
   std::atomic<uint64_t> found_ = 0;
+  std::atomic<uint64_t> sound_from_ = 0;  // above the numbers of all lost or damaged logs
   std::mutex mutex_;
   std::map<std::string, SeenLog> logs_;            // by path
   std::chrono::steady_clock::time_point read_at_;  // not before

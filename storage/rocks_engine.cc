@@ -15,6 +15,7 @@
 #include "storage/log_holes.h"
 #include "storage/log_scrubber.h"
 #include "storage/log_stamp.h"
+#include "storage/memtables.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_status.h"
 #include "storage/space_reclaimer.h"
@@ -67,11 +68,7 @@ struct RocksEngine::Impl {
         checkpoints(*db, dir) {}
   // Closing deletes all unknown files in the directory, which may be another one by now.
   ~Impl() {
-    if (lock_inode(db->GetName()) != lock) {
-      db->DisableFileDeletions();
-    } else if (logs.finds_damage_anywhere()) {
-      flush(true);
-    }
+    if (is_replaced()) db->DisableFileDeletions();
   }
 
   std::unique_ptr<DirLock> dir_lock;
@@ -81,6 +78,7 @@ struct RocksEngine::Impl {
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
   std::once_flag first_write;
+  bool is_finished = false;
   TornLog torn{*db};
   LogScrubber logs{*db, torn};
   const std::string log_stamp = log_stamp_of(*db);
@@ -91,24 +89,7 @@ struct RocksEngine::Impl {
   SpaceReclaimer reclaimer;
   Checkpoints checkpoints;
 
-  // RocksDB limits the number of its memtables, which is no limit in bytes where one large value
-  // fills each: these are written to tables earlier, and beyond the limit a write waits for that.
-  void limit_memtables() {
-    uint64_t bytes = 0;
-    uint64_t flushes = 0;
-    db->GetIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
-    db->GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
-    const bool is_full = bytes >= memtable_bytes;
-    // Each request begins a new memtable and log, so one under way is enough.
-    if (is_full || (bytes >= memtable_bytes / 3 && flushes == 0)) flush(is_full);
-  }
-  void flush(bool waits) {
-    rocksdb::FlushOptions options;
-    options.wait = waits;
-    options.allow_write_stall = true;
-    db->Flush(options);  // what fails here fails the next write
-  }
-
+  bool is_replaced() const { return lock_inode(db->GetName()) != lock; }
   rocksdb::WriteBatch new_batch(size_t bytes = 0) const {
     rocksdb::WriteBatch batch(bytes);
     batch.PutLogData(log_stamp);
@@ -117,7 +98,7 @@ struct RocksEngine::Impl {
   Status write(rocksdb::WriteBatch& batch, bool sync) {
     std::call_once(first_write, [this] { damage->wait_for_writes(*db); });
     if (Status status = torn.check(); !status.ok()) return status;
-    if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables();
+    if (batch.GetDataSize() >= kLargeBatchBytes) limit_memtables(*db, memtable_bytes);
     rocksdb::WriteOptions options;
     options.sync = sync;
     const rocksdb::Status written = db->Write(options, &batch);
@@ -128,13 +109,20 @@ struct RocksEngine::Impl {
   void mark_synced() {
     if (mark.set(db->GetLatestSequenceNumber())) return;
     damage->note_overwritten(*db);
-    flush(true);  // saves what the log held
+    flush_memtables(*db, true);  // saves what the log held
   }
 };
 
 RocksEngine::RocksEngine(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
-RocksEngine::~RocksEngine() = default;
+RocksEngine::~RocksEngine() {
+  if (!impl_->is_finished) finish();
+}
+
+bool RocksEngine::finish() {
+  impl_->is_finished = true;
+  return impl_->is_replaced() || impl_->logs.save_writes();
+}
 
 bool RocksEngine::is_new(const std::string& dir) {
   std::error_code error;
@@ -373,6 +361,7 @@ EngineFigures RocksEngine::figures() {
   impl_->db->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &figures.pending_bytes);
   figures.damaged_logs = impl_->logs.found();
+  figures.has_unsaved_writes = impl_->logs.has_unsaved_writes();
   // A damaged store may not open again, and can still be read.
   figures.needs_reopening = impl_->torn.is_final() && impl_->damage->check_files(*impl_->db) &&
                             impl_->damage->words().empty();
@@ -381,7 +370,7 @@ EngineFigures RocksEngine::figures() {
 
 std::string RocksEngine::damage() {
   // What the log held is still in memory. A flush saves that, and begins a new log.
-  if (impl_->logs.finds_damage()) impl_->flush(false);
+  if (impl_->logs.finds_damage()) flush_memtables(*impl_->db, false);
   impl_->damage->look_at_files(*impl_->db);
   impl_->damage->let_tables_pile_up(*impl_->db);
   return impl_->damage->words();

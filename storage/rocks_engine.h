@@ -42,6 +42,9 @@ class RocksEngine : public Engine {
 
   // Closes cleanly. Unsynced data is left to the operating system, as before.
   ~RocksEngine() override;
+  // After the last write; else the destructor calls it. Saves the writes of damaged logs, and waits
+  // some seconds for a full disk. False: they are lost when the store is closed.
+  bool finish();
 
   std::vector<Result<std::optional<std::string>>> multi_get(
       std::span<const std::string> keys) override;

@@ -49,6 +49,12 @@ uint64_t number_of_log(const fs::path& log) {
   return std::strtoull(log.stem().c_str(), nullptr, 10);
 }
 
+uint64_t oldest_needed_log(rocksdb::DB& db) {
+  uint64_t number = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &number);
+  return number;
+}
+
 std::optional<uint64_t> current_log(rocksdb::DB& db) {
   std::unique_ptr<rocksdb::LogFile> current;
   if (!db.GetCurrentWalFile(&current).ok()) return std::nullopt;

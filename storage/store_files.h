@@ -25,6 +25,8 @@ bool is_missing(const std::filesystem::path& file);
 Status read_error(const std::filesystem::path& file);
 // 12 for "000012.log".
 uint64_t number_of_log(const std::filesystem::path& log);
+// The writes of all logs with lower numbers are in tables.
+uint64_t oldest_needed_log(rocksdb::DB& db);
 // The number of the log that takes the writes. Nullopt: its file cannot be found.
 std::optional<uint64_t> current_log(rocksdb::DB& db);
 // The name in the file CURRENT; empty unless that is one whole line, as RocksDB demands. Nullopt:

@@ -95,8 +95,7 @@ Result<bool> has_lost_writes(const fs::path& dir, rocksdb::DB& db, bool& has_unl
     return std::unexpected(Status(StatusCode::kIoError, sorted.ToString()));
   }
   // An old log can be left over, as in a directory that was copied twice.
-  uint64_t oldest_needed = 0;
-  db.GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &oldest_needed);
+  const uint64_t oldest_needed = oldest_needed_log(db);
   std::erase_if(logs, [&](const auto& log) { return log->LogNumber() < oldest_needed; });
   const uint64_t last = db.GetLatestSequenceNumber();
   if (!logs.empty()) return logs.front()->StartSequence() > last + 1;
@@ -247,7 +246,9 @@ rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHol
   if (!are_whole) return rocksdb::Status::IOError(are_whole.error().message());
   if (!*are_whole) return opened;
   damage->note(from_rocks(opened).message());
-  options.paranoid_checks = false;  // damaged logs would not be noticed either
+  // RocksDB then ignores damaged logs and failed writes, too, until the store is closed. LogHoles,
+  // TornLog and BackgroundJobs make up for that.
+  options.paranoid_checks = false;
   holes.stop_at_damage();
   return open_or_clean_up(options, dir, db);
 }

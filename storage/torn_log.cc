@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "storage/background_jobs.h"
+#include "storage/memtables.h"
 #include "storage/rocks_status.h"
 #include "storage/store_files.h"
 
@@ -11,7 +13,7 @@ Status TornLog::note_write(const rocksdb::Status& outcome) {
   // The first sync of a log includes the directory. If that fails, the write is in the log, and
   // the next one would get its sequence number.
   if (outcome.IsNoSpace() && outcome.ToString().contains(": a directory: "))
-    number_ = current_log(db_).value_or(number_);
+    tear(current_log(db_).value_or(number_));
   return note_sync(outcome);
 }
 
@@ -20,28 +22,29 @@ Status TornLog::note_sync(const rocksdb::Status& outcome) {
     // "... PATH: No space left on device". A write also repeats the error of a table or older log.
     const std::string text = outcome.ToString();
     const std::string path = text.substr(0, text.rfind(": "));
-    if (path.ends_with(".log")) number_ = number_of_log(path);
+    if (path.ends_with(".log")) tear(number_of_log(path));
+  } else if (outcome.IsIOError() && ignores_errors_) {
+    end_process(outcome);
   }
   return from_rocks(outcome);
+}
+
+void TornLog::tear(uint64_t log) {
+  if (number_.exchange(log) != log && ignores_errors_) flush_memtables(db_, false);
 }
 
 Status TornLog::check() {
   const uint64_t number = number_;
   if (number == replaced_) return {};
-  if (current_log(db_).value_or(number) == number)
+  if (oldest_needed_log(db_) <= number)
     return {StatusCode::kDiskFull, "No space left on the disk for the log in " + db_.GetName()};
   replaced_ = number;
   return {};
 }
 
 bool TornLog::is_final() {
-  const auto is_zero = [this](const std::string& property) {
-    uint64_t value = 0;
-    return db_.GetIntProperty(property, &value) && value == 0;
-  };
   // Both before and after: RocksDB begins a log and a memtable at once, at any time.
-  return !check().ok() && is_zero(rocksdb::DB::Properties::kNumEntriesActiveMemTable) &&
-         is_zero(rocksdb::DB::Properties::kNumImmutableMemTable) && !check().ok();
+  return !check().ok() && are_memtables_empty(db_) && !check().ok();
 }
 
 }  // namespace torc::storage

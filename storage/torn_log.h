@@ -16,10 +16,11 @@ class TornLog {
  public:
   explicit TornLog(rocksdb::DB& db) : db_(db) {}
 
-  // These take the outcome of each write and sync, and return it.
+  // These take the outcome of each write and sync, and return it. An I/O error other than a full
+  // disk ends the process.
   Status note_write(const rocksdb::Status& outcome);
   Status note_sync(const rocksdb::Status& outcome);
-  // kDiskFull until RocksDB has begun another log, which it does when there is room.
+  // kDiskFull until a flush has replaced the log, which happens when there is room.
   Status check();
   // It never will, since all writes are in tables: the store must be opened again.
   bool is_final();
@@ -27,9 +28,13 @@ class TornLog {
   uint64_t number() const { return number_; }
 
  private:
+  void tear(uint64_t log);
+
   rocksdb::DB& db_;
+  // RocksDB neither reports a failed write to BackgroundJobs then, nor flushes after it.
+  const bool ignores_errors_ = !db_.GetDBOptions().paranoid_checks;
   std::atomic<uint64_t> number_ = 0;
-  std::atomic<uint64_t> replaced_ = 0;  // the last number_ that was seen to have a successor
+  std::atomic<uint64_t> replaced_ = 0;  // the last number_ that was seen to be replaced
 };
 
 }  // namespace torc::storage

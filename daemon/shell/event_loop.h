@@ -138,6 +138,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::string clients_alarm_;  // empty: none
   std::string place_alarm_;    // likewise
   std::string rights_alarm_;   // likewise
+  std::string log_alarm_;      // likewise
   std::string tls_alarm_;      // likewise
   uint64_t damaged_logs_ = 0;  // that it has warned of
   std::vector<Address> lost_;

@@ -14,6 +14,9 @@ namespace {
 // With fewer a disk is full, whatever bytes it has left. Some file systems count none.
 constexpr fsfilcnt_t kInodesMin = 64;
 constexpr const char* kFullWords = "too many clients are connected: new ones are refused";
+constexpr const char* kUnsavedWords =
+    "the writes of a damaged log are only in memory: do not stop this daemon while its disk is "
+    "full";
 
 std::string rights_alarm(const std::string& dir) {
   const std::string denied = storage::find_denied(dir);
@@ -92,6 +95,8 @@ void EventLoop::publish() {
         "from memory. Check the disk, and that nothing else changes these files",
         config_.data_dir);
   }
+  const bool has_unsaved = snapshot.storage.engine.has_unsaved_writes;
+  if (running_) node_->restate_alarm(log_alarm_, has_unsaved ? kUnsavedWords : "", now());
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
   if (running_) node_->restate_alarm(place_alarm_, lost_store_.keep_place(node_->place()), now());

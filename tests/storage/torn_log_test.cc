@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "storage/memtables.h"
 #include "tests/storage/plain_db.h"
 
 namespace torc::storage::torn_log_test {
@@ -12,7 +13,7 @@ void note_full(TornLog& torn, const std::string& what) {
   CHECK(status.code() == StatusCode::kDiskFull);
 }
 
-TEST_CASE("torn log: it is out of use until the next one begins") {
+TEST_CASE("torn log: it is out of use until its writes are in a table") {
   const TempDir dir;
   const auto db = open_plain_db(dir);
   TornLog torn(*db);
@@ -28,6 +29,10 @@ TEST_CASE("torn log: it is out of use until the next one begins") {
   }
   CHECK_FALSE(torn.check().ok());
   CHECK_FALSE(torn.is_final());
+  db->PauseBackgroundWork();
+  flush_memtables(*db, false);
+  CHECK_FALSE(torn.check().ok());
+  db->ContinueBackgroundWork();
   REQUIRE(db->Flush({}).ok());
   CHECK(torn.check().ok());
 }
@@ -38,9 +43,7 @@ TEST_CASE("torn log: the store is not to be closed while a memtable waits for it
   TornLog torn(*db);
   REQUIRE(db->Put({}, "k", "v").ok());
   db->PauseBackgroundWork();
-  rocksdb::FlushOptions later;
-  later.wait = false;
-  REQUIRE(db->Flush(later).ok());
+  flush_memtables(*db, false);
   note_full(torn, "While fsync: a directory");
   CHECK_FALSE(torn.is_final());
   db->ContinueBackgroundWork();

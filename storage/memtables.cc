@@ -1,0 +1,33 @@
+#include "storage/memtables.h"
+
+#include <string>
+
+namespace torc::storage {
+
+void flush_memtables(rocksdb::DB& db, bool waits) {
+  rocksdb::FlushOptions options;
+  options.wait = waits;
+  options.allow_write_stall = true;
+  db.Flush(options);
+}
+
+void limit_memtables(rocksdb::DB& db, uint64_t bytes_max) {
+  uint64_t bytes = 0;
+  uint64_t flushes = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
+  db.GetIntProperty(rocksdb::DB::Properties::kNumRunningFlushes, &flushes);
+  const bool is_full = bytes >= bytes_max;
+  // Each request begins a new memtable and log, so one under way is enough.
+  if (is_full || (bytes >= bytes_max / 3 && flushes == 0)) flush_memtables(db, is_full);
+}
+
+bool are_memtables_empty(rocksdb::DB& db) {
+  const auto is_zero = [&db](const std::string& property) {
+    uint64_t value = 0;
+    return db.GetIntProperty(property, &value) && value == 0;
+  };
+  return is_zero(rocksdb::DB::Properties::kNumEntriesActiveMemTable) &&
+         is_zero(rocksdb::DB::Properties::kNumImmutableMemTable);
+}
+
+}  // namespace torc::storage
