@@ -1,4 +1,5 @@
-// The settings of the event loop and the node that follow from the command line.
+// The settings of the event loop and the node that follow from the command line. Made by main
+// each time that it opens the store.
 #pragma once
 
 #include "daemon/config.h"

@@ -98,6 +98,19 @@ struct Secrets {
   shell::ClusterKeyFile peers;
 };
 
+// As RocksEngine::finish(), with some seconds for a full disk.
+bool finish_store(storage::RocksEngine& engine) {
+  constexpr int kSecondsMax = 7;  // RocksDB looks for room every 5 s (sst_file_manager_impl.cc)
+  for (int seconds = 0; !engine.finish(); ++seconds) {
+    if (seconds == kSecondsMax) return false;
+    if (seconds == 0)
+      spdlog::error("waits up to {} s for the disk to take the writes of a damaged log",
+                    kSecondsMax);
+    ::sleep(1);
+  }
+  return true;
+}
+
 // Runs the daemon on the store as it is.
 Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
              shell::CrashPoint crash_at) {
@@ -150,11 +163,11 @@ Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
     return {kFailed, (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};
   }
   loop->reset();  // its threads may log until they have ended
-  if (!(*engine)->finish()) {
-    return {
-        kFailed,
-        "a write-ahead log in " + config.data_dir +
-            " is damaged, and the disk has no room to save its writes: this daemon has lost them"};
+  shell::ignore_stop_signals();
+  if (!finish_store(**engine)) {
+    return {kFailed, fmt::format("a write-ahead log in {} is damaged, and the disk is full or "
+                                 "read-only: its writes may be lost here",
+                                 config.data_dir)};
   }
   spdlog::info("stopped with exit code {}", static_cast<int>(code));
   return {static_cast<int>(code), {}};

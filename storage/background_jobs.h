@@ -28,7 +28,7 @@ class BackgroundJobs : public rocksdb::EventListener {
 
 // After some errors, as when it could not open a file or read a new table back, a store takes no
 // writes until it is opened again. The daemon would live, vote and own data, and store nothing, so
-// it ends, as by kill -9: nothing that was acknowledged is lost, and it can be started again.
+// it ends, as by kill -9: its logs hold what was acknowledged, and it can be started again.
 [[noreturn]] void end_process(const rocksdb::Status& error);
 
 }  // namespace torc::storage

@@ -23,7 +23,7 @@ std::string damaged_log_in(const std::string& dir) {
   return damaged;
 }
 
-Status explain_damage(const std::string& dir, Status error) {
+Status explain_damage(const std::string& dir, Status error, const std::string& damaged_log) {
   if (error.code() != StatusCode::kCorruption) return error;
   const std::string advice(kDamageAdvice);
   if (error.message().contains(kBadSectorWords)) {
@@ -41,15 +41,14 @@ Status explain_damage(const std::string& dir, Status error) {
                 "): some of the newest writes are lost here, though they were acknowledged. " +
                 advice + kRepairAdvice};
   }
-  const std::string damaged = damaged_log_in(dir);
-  if (damaged.empty()) {
-    return {StatusCode::kCorruption,
-            "data directory " + dir + " is damaged (" + error.message() + "). " + advice};
-  }
-  const std::string path = std::filesystem::path(dir) / damaged;
+  const std::string met = damaged_log_in(dir);  // empty if other damage came first
+  const std::string path = std::filesystem::path(dir) / (met.empty() ? damaged_log : met);
+  std::string words =
+      (met.empty() ? "data directory " + dir : path) + " is damaged (" + error.message() + ")";
+  if (met.empty() && damaged_log.empty()) return {StatusCode::kCorruption, words + ". " + advice};
+  if (met.empty()) words += ", and so is " + path;
   return {StatusCode::kCorruption,
-          path + " is damaged (" + error.message() +
-              "): the writes behind the damage are lost here, though they were acknowledged. " +
+          words + ": the writes behind the damage are lost here, though they were acknowledged. " +
               advice + ". " + accept_loss_advice(dir)};
 }
 

@@ -13,6 +13,7 @@ namespace torc::storage {
 std::string damaged_log_in(const std::string& dir);
 
 // The error with which the store did not open, in better words when that is for damage.
-Status explain_damage(const std::string& dir, Status error);
+// `damaged_log` as by open_db().
+Status explain_damage(const std::string& dir, Status error, const std::string& damaged_log = "");
 
 }  // namespace torc::storage

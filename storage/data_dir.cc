@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -240,6 +241,13 @@ uint64_t bytes_in(const fs::path& dir, bool (*counts)(const fs::path& file)) {
 
 bool is_read_only(const fs::path& dir) {
   return is_denied(dir, R_OK | W_OK | X_OK);
+}
+
+bool can_create_files(const fs::path& dir) {
+  struct statvfs disk{};
+  const bool lacks_inodes =
+      ::statvfs(dir.c_str(), &disk) == 0 && disk.f_files != 0 && disk.f_favail < 2;
+  return !lacks_inodes && !is_read_only(dir);
 }
 
 fs::path find_denied(const fs::path& dir) {

@@ -50,6 +50,7 @@ struct EngineFigures {
   uint64_t stalls = 0;              // times that it began to slow down or stop writes
   bool is_stalled = false;          // it does now
   bool needs_reopening = false;     // its disk was full, and it takes no writes until then
+  bool needs_restart = false;       // likewise, but it is damaged: the operator decides
   bool has_unsaved_writes = false;  // of a damaged log: they are only in memory
 };
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
-#include <thread>
 #include <utility>
 
 #include "storage/data_dir.h"
@@ -32,7 +31,7 @@ std::optional<std::string> ends_of(const fs::path& path, uint64_t bytes) {
 
 }  // namespace
 
-bool LogScrubber::finds_damage() {
+void LogScrubber::look() {
   constexpr auto kInterval = std::chrono::milliseconds(900);  // a call each second is never early
   const std::lock_guard lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
@@ -40,25 +39,25 @@ bool LogScrubber::finds_damage() {
   if (is_due) read_at_ = now + kInterval;
   const bool is_damaged = has_lost_log() || (is_due && read_on(kBytesPerSecond));
   if (is_damaged) ++found_;
-  return is_damaged;
+  // A flush does not replace a log that is still empty.
+  if (is_damaged || has_unsaved_writes()) flush(false);
 }
 
 bool LogScrubber::has_unsaved_writes() const {
   return oldest_needed_log(db_) < sound_from_ && !are_memtables_empty(db_);
 }
 
+void LogScrubber::flush(bool waits) {
+  // RocksDB does not go on after it has failed to create a log.
+  if (can_create_files(db_.GetName())) flush_memtables(db_, waits);
+}
+
 bool LogScrubber::save_writes() {
-  constexpr int kWaitsMax = 7;  // RocksDB looks for room every 5 s (file/sst_file_manager_impl.cc)
   const std::lock_guard lock(mutex_);
   log_ = 0;
   // The flush after an earlier find may not have ended.
-  if (!has_lost_log() && !read_on(UINT64_MAX) && found_ == 0) return true;
-  for (int waits = 0;; ++waits) {
-    flush_memtables(db_, true);
-    if (!has_unsaved_writes()) return true;
-    if (waits == kWaitsMax) return false;
-    std::this_thread::sleep_for(std::chrono::seconds(1));
-  }
+  if (has_lost_log() || read_on(UINT64_MAX) || sound_from_ != 0) flush(true);
+  return !has_unsaved_writes();
 }
 
 void LogScrubber::note_damage(uint64_t log) {
@@ -69,9 +68,10 @@ bool LogScrubber::has_lost_log() {
   // A write behind the end of a file that was cut fills the gap with zeros. No log begins so.
   constexpr std::string_view kNoHeader("\0\0\0\0\0\0\0", 7);
   uint64_t newest_lost = 0;
+  for (const auto& [path, inode] : new_logs_.take()) logs_[path].inode = inode;
   for (const auto& [path, seen] : std::exchange(logs_, {})) {
     // If a copy was renamed over it, RocksDB writes on to a file without a name.
-    if (ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends ||
+    if (is_missing(path) || ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends ||
         inode_of(path).value_or(seen.inode) != seen.inode) {
       newest_lost = std::max(newest_lost, number_of_log(path));
     }

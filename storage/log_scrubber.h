@@ -12,6 +12,7 @@
 #include <mutex>
 #include <string>
 
+#include "storage/new_logs.h"
 #include "storage/torn_log.h"
 
 namespace torc::storage {
@@ -20,16 +21,19 @@ class LogScrubber {
  public:
   static constexpr uint64_t kBytesPerSecond = 256 << 10;
 
-  LogScrubber(rocksdb::DB& db, const TornLog& torn) : db_(db), torn_(torn) {}
+  LogScrubber(rocksdb::DB& db, const TornLog& torn, NewLogs& new_logs)
+      : db_(db), torn_(torn), new_logs_(new_logs) {
+    new_logs.watch(db);
+  }
 
-  // Whether a log that the store needs is lost since the last call, or has a wrong checksum in the
-  // next part. Reads a part at most about once a second.
-  bool finds_damage();
+  // Begins a flush if a log that the store needs is lost since the last call, or has a wrong
+  // checksum in the next part. Reads a part at most about once a second.
+  void look();
   // Whether such a log has writes that are in no table yet. For any thread.
   bool has_unsaved_writes() const;
-  // Reads all logs, and flushes if one is damaged. False: that has failed for some seconds.
+  // Reads all logs, and flushes if one is damaged. False: that has failed.
   bool save_writes();
-  // How often finds_damage() was true. For any thread.
+  // How often look() has found damage. For any thread.
   uint64_t found() const { return found_; }
 
  private:
@@ -43,10 +47,12 @@ class LogScrubber {
   bool has_lost_log();
   // About so many bytes; no further than the end of the newest log. True: damage.
   bool read_on(uint64_t bytes);
+  void flush(bool waits);
   void note_damage(uint64_t log);
 
   rocksdb::DB& db_;
   const TornLog& torn_;
+  NewLogs& new_logs_;
   std::atomic<uint64_t> found_ = 0;
   std::atomic<uint64_t> sound_from_ = 0;  // above the numbers of all lost or damaged logs
   std::mutex mutex_;

@@ -1,4 +1,5 @@
-// The writes of an open store that are in memory and in its logs, and in no table yet.
+// The writes of an open store that are in memory and in its logs, and in no table yet. For any
+// thread. Used by RocksEngine and its parts.
 #pragma once
 
 #include <rocksdb/db.h>

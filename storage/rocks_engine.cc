@@ -56,11 +56,13 @@ class RocksSnapshot : public Snapshot {
 struct RocksEngine::Impl {
   Impl(const std::string& dir, std::unique_ptr<LogHoles> found_holes,
        std::unique_ptr<rocksdb::DB> store, std::shared_ptr<TableDamage> found,
-       std::shared_ptr<BackgroundJobs> running, SyncedMark synced, const StoreMemory& memory)
+       std::shared_ptr<BackgroundJobs> running, NewLogs& new_logs, SyncedMark synced,
+       const StoreMemory& memory)
       : holes(std::move(found_holes)),
         db(std::move(store)),
         damage(std::move(found)),
         jobs(std::move(running)),
+        logs(*db, torn, new_logs),
         mark(std::move(synced)),
         memtable_bytes(memory.memtable_bytes),
         values(value_cache_bytes(memory.cache_bytes)),
@@ -75,12 +77,13 @@ struct RocksEngine::Impl {
   std::unique_ptr<LogHoles> holes;  // the options of the store point to it
   std::unique_ptr<rocksdb::DB> db;
   const std::optional<uint64_t> lock = lock_inode(db->GetName());
+  const std::optional<uint64_t> manifest = manifest_inode();  // the same if only LOCK is deleted
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
   std::once_flag first_write;
   bool is_finished = false;
   TornLog torn{*db};
-  LogScrubber logs{*db, torn};
+  LogScrubber logs;
   const std::string log_stamp = log_stamp_of(*db);
   SyncedMark mark;
   const size_t memtable_bytes;
@@ -89,6 +92,9 @@ struct RocksEngine::Impl {
   SpaceReclaimer reclaimer;
   Checkpoints checkpoints;
 
+  std::optional<uint64_t> manifest_inode() const {
+    return inode_of(fs::path(db->GetName()) / manifest_of(db->GetName()));
+  }
   bool is_replaced() const { return lock_inode(db->GetName()) != lock; }
   rocksdb::WriteBatch new_batch(size_t bytes = 0) const {
     rocksdb::WriteBatch batch(bytes);
@@ -121,7 +127,8 @@ RocksEngine::~RocksEngine() {
 
 bool RocksEngine::finish() {
   impl_->is_finished = true;
-  return impl_->is_replaced() || impl_->logs.save_writes();
+  const bool is_gone = impl_->is_replaced() && impl_->manifest_inode() != impl_->manifest;
+  return is_gone || impl_->logs.save_writes();
 }
 
 bool RocksEngine::is_new(const std::string& dir) {
@@ -170,7 +177,10 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   rocksdb::DB* db = nullptr;
   const auto damage = std::make_shared<TableDamage>();
   const auto jobs = std::make_shared<BackgroundJobs>();
-  const rocksdb::Status opened = open_db(options, dir, *holes, damage, jobs, db);
+  const auto new_logs = std::make_shared<NewLogs>();
+  options.listeners.push_back(new_logs);  // the store keeps it
+  std::string damaged_log;
+  const rocksdb::Status opened = open_db(options, dir, *holes, damage, jobs, db, damaged_log);
   if (is_lock_refused(opened)) return std::unexpected(in_use(dir, opened));
   // RocksDB also calls it an invalid argument when the file is there, and cannot be read.
   if (*format && opened.IsInvalidArgument() && is_missing(fs::path(dir) / "CURRENT")) {
@@ -179,7 +189,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
                                                                from_rocks(opened).message() +
                                                                "). " + std::string(kDamageAdvice)));
   }
-  if (!opened.ok()) return std::unexpected(explain_damage(dir, from_rocks(opened)));
+  if (!opened.ok()) return std::unexpected(explain_damage(dir, from_rocks(opened), damaged_log));
 
   std::unique_ptr<rocksdb::DB> store(db);
   auto mark = SyncedMark::open(mark_path);
@@ -191,7 +201,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   }
   delete_replayed_logs(*store);
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::make_unique<Impl>(
-      dir, std::move(holes), std::move(store), damage, jobs, *std::move(mark), memory)));
+      dir, std::move(holes), std::move(store), damage, jobs, *new_logs, *std::move(mark), memory)));
   engine->impl_->dir_lock = std::move(dir_lock);
   if (!*format) {
     // Either new, or its creation was cut short before the format was written; nothing was stored
@@ -362,15 +372,17 @@ EngineFigures RocksEngine::figures() {
                             &figures.pending_bytes);
   figures.damaged_logs = impl_->logs.found();
   figures.has_unsaved_writes = impl_->logs.has_unsaved_writes();
-  // A damaged store may not open again, and can still be read.
-  figures.needs_reopening = impl_->torn.is_final() && impl_->damage->check_files(*impl_->db) &&
-                            impl_->damage->words().empty();
+  if (impl_->torn.is_final()) {
+    // A damaged store may not open again, and can still be read.
+    figures.needs_reopening =
+        impl_->damage->check_files(*impl_->db) && impl_->damage->words().empty();
+    figures.needs_restart = !figures.needs_reopening;
+  }
   return figures;
 }
 
 std::string RocksEngine::damage() {
-  // What the log held is still in memory. A flush saves that, and begins a new log.
-  if (impl_->logs.finds_damage()) flush_memtables(*impl_->db, false);
+  impl_->logs.look();
   impl_->damage->look_at_files(*impl_->db);
   impl_->damage->let_tables_pile_up(*impl_->db);
   return impl_->damage->words();

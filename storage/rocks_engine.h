@@ -42,8 +42,8 @@ class RocksEngine : public Engine {
 
   // Closes cleanly. Unsynced data is left to the operating system, as before.
   ~RocksEngine() override;
-  // After the last write; else the destructor calls it. Saves the writes of damaged logs, and waits
-  // some seconds for a full disk. False: they are lost when the store is closed.
+  // After the last write; else the destructor calls it. Saves the writes of damaged logs. False:
+  // the disk has not taken them, and they may be lost unless a later call succeeds.
   bool finish();
 
   std::vector<Result<std::optional<std::string>>> multi_get(

@@ -237,14 +237,16 @@ Status check_before_opening(const std::string& dir, std::optional<uint32_t> form
 
 rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
                         const std::shared_ptr<TableDamage>& damage,
-                        const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db) {
+                        const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db,
+                        std::string& damaged_log) {
   options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
   options.listeners.push_back(jobs);
   rocksdb::Status opened = open_or_clean_up(options, dir, db);
   if (!opened.IsCorruption()) return opened;
-  const Result<bool> are_whole = are_logs_whole(dir, options);
+  const Result<bool> are_whole = are_logs_whole(dir, options, &damaged_log);
   if (!are_whole) return rocksdb::Status::IOError(are_whole.error().message());
   if (!*are_whole) return opened;
+  damaged_log.clear();  // its loss is accepted
   damage->note(from_rocks(opened).message());
   // RocksDB then ignores damaged logs and failed writes, too, until the store is closed. LogHoles,
   // TornLog and BackgroundJobs make up for that.

@@ -28,10 +28,11 @@ class TornLog {
   uint64_t number() const { return number_; }
 
  private:
+  // Takes the log out of use. Begins the flush that replaces it, unless RocksDB does.
   void tear(uint64_t log);
 
   rocksdb::DB& db_;
-  // RocksDB neither reports a failed write to BackgroundJobs then, nor flushes after it.
+  // Beside a damaged table, RocksDB neither reports a failed write nor flushes after it.
   const bool ignores_errors_ = !db_.GetDBOptions().paranoid_checks;
   std::atomic<uint64_t> number_ = 0;
   std::atomic<uint64_t> replaced_ = 0;  // the last number_ that was seen to be replaced

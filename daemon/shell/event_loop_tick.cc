@@ -14,9 +14,15 @@ namespace {
 // With fewer a disk is full, whatever bytes it has left. Some file systems count none.
 constexpr fsfilcnt_t kInodesMin = 64;
 constexpr const char* kFullWords = "too many clients are connected: new ones are refused";
-constexpr const char* kUnsavedWords =
-    "the writes of a damaged log are only in memory: do not stop this daemon while its disk is "
-    "full";
+
+const char* log_alarm(const storage::EngineFigures& engine) {
+  if (engine.has_unsaved_writes)
+    return "the writes of a damaged log are only in memory: do not stop this daemon while its disk "
+           "is full";
+  return engine.needs_restart ? "the damaged store takes no writes since its disk was full: "
+                                "restart this daemon, after torc export if no other has its data"
+                              : "";
+}
 
 std::string rights_alarm(const std::string& dir) {
   const std::string denied = storage::find_denied(dir);
@@ -95,8 +101,7 @@ void EventLoop::publish() {
         "from memory. Check the disk, and that nothing else changes these files",
         config_.data_dir);
   }
-  const bool has_unsaved = snapshot.storage.engine.has_unsaved_writes;
-  if (running_) node_->restate_alarm(log_alarm_, has_unsaved ? kUnsavedWords : "", now());
+  if (running_) node_->restate_alarm(log_alarm_, log_alarm(snapshot.storage.engine), now());
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
   if (running_) node_->restate_alarm(place_alarm_, lost_store_.keep_place(node_->place()), now());

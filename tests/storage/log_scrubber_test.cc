@@ -2,10 +2,12 @@
 #include <doctest/doctest.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 
 #include "storage/damaged_log.h"
+#include "storage/data_dir.h"
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
@@ -52,6 +54,30 @@ TEST_CASE("rocks: the memtables are saved when the middle of their log is damage
   }
 }
 
+TEST_CASE("rocks: the memtables are saved when their log is replaced while it is new") {
+  const TempDir dir;
+  const auto engine = *RocksEngine::open(dir.data());
+  const std::vector<Mutation> write{{"k", "v"}};
+  bool looks_before_write = false;
+  SUBCASE("the first log") {}
+  SUBCASE("that is found while it is empty") {
+    looks_before_write = true;
+  }
+  SUBCASE("a later log") {
+    REQUIRE(engine->write(write, true).ok());
+    REQUIRE(engine->backup({BackupStep::kCreate, "b", ""}));
+  }
+  const fs::path log = std::ranges::max(files_of(dir.data(), ".log"));
+  fs::copy_file(log, dir.path() / "copy");
+  fs::rename(dir.path() / "copy", log);
+  if (looks_before_write) CHECK(engine->damage().empty());
+  REQUIRE(engine->write(write, true).ok());
+  CHECK(engine->damage().empty());
+  CHECK(engine->figures().damaged_logs == 1);
+  for (int tries = 0; engine->figures().has_unsaved_writes; usleep(100'000)) REQUIRE(++tries < 300);
+  CHECK(has_tables(dir.data()));
+}
+
 TEST_CASE("rocks: a whole log is not flushed, wherever in a block its records end") {
   for (size_t bytes = 32'730; bytes < 32'750; ++bytes) {
     const TempDir dir;
@@ -69,6 +95,10 @@ TEST_CASE("rocks: the memtables are saved when their log is lost just before the
   OpenStore store;
   SUBCASE("deleted") {
     fs::remove(store.log);
+  }
+  SUBCASE("deleted with the file LOCK") {
+    fs::remove(store.log);
+    fs::remove(store.dir.data() + "/LOCK");
   }
   SUBCASE("emptied") {
     fs::resize_file(store.log, 0);

@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <filesystem>
+#include <fstream>
 
 #include "storage/data_dir.h"
 #include "storage/manifest.h"
@@ -67,6 +68,22 @@ TEST_CASE("store opening: a check that cannot read says so, and does not pass") 
   CHECK_FALSE(has_lost_synced_file(dir).has_value());
   CHECK_FALSE(is_repaired_by_hand(dir).has_value());
   CHECK_FALSE(has_part_of_store(dir / "lost").has_value());
+}
+
+TEST_CASE("store opening: a damaged table hides no damaged log") {
+  const TempDir dir;
+  make_store(dir.data());
+  auto engine = RocksEngine::open(dir.data());
+  for (int i = 0; i < 100; ++i)
+    REQUIRE((*engine)->write(std::vector<Mutation>{{"k", std::string(1000, 'v')}}, true).ok());
+  engine->reset();
+  const fs::path log = files_of(dir.data(), ".log").at(0);
+  std::fstream(log).seekp(50'000) << "damage";
+  std::fstream(files_of(dir.data(), ".sst").at(0)).seekp(-2, std::ios::end) << "x";
+  engine = RocksEngine::open(dir.data());
+  REQUIRE_FALSE(engine);
+  CHECK(engine.error().message().contains(log.string()));
+  CHECK(engine.error().message().contains(kAcceptLossFile));
 }
 
 TEST_CASE("store opening: a log of unknown size may hold records") {

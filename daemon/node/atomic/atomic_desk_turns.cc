@@ -14,8 +14,8 @@ constexpr size_t kBundleBytesMax = kValueBytesMax;
 constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
 // What a step counts for. The slowest one is INCRBYFLOAT near 1e308, with its 309 digits.
 constexpr size_t kStepBytes = 4 << 10;
-// Its connection has counted no record for a plain command that turns out to be atomic. So it takes
-// a turn of this size, once there are commands on so many keys.
+// The limits of the clients count no record for a plain GET, SET or DEL. If its key is atomic, it
+// takes a turn of kPlainBytes instead, while kCrowdedKeys keys or more have commands.
 constexpr size_t kPlainBytes = kSmallBytesMax / 2;
 constexpr size_t kCrowdedKeys = 256;
 constexpr size_t kHungUpMax = 4096;

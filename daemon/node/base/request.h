@@ -197,7 +197,7 @@ struct GetReply {
   storage::Version version{};  // zero: not known, since the leader of an atomic key has answered
   bool causal = false;         // the value is not in the reply
   bool is_atomic = false;      // a leader has written the key, or has answered
-  bool is_of_leader = false;   // the latter: the owners have sent more than `record`
+  bool is_of_leader = false;   // a leader has answered: more than `record` was read
   uint64_t read_at = 0;        // of a key without a version: this daemon's clock (HLC)
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
