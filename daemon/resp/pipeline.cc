@@ -145,7 +145,7 @@ void Pipeline::enqueue(Entry& added, node::Request request) {
   const uint32_t sequence = head_ + count_ - 1;
   added.request_bytes = bytes_of(request);
   if (is_small(added.request_bytes)) {
-    const size_t record_bytes = record_guess_.bytes_for(request);
+    const size_t record_bytes = record_guess_.bytes_for(request, added.read_first);
     added.small_bytes = added.request_bytes + record_bytes;
     added.shared_bytes = std::max(added.small_bytes, record_bytes == 0 ? 0 : kSharedRecordBytesMin);
     if (record_bytes != 0) added.small_bytes += record_guess_.first_bytes();
@@ -243,8 +243,8 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   running.read_first = false;
   auto put = std::move(std::get<node::PutRequest>(std::get<node::Request>(running.content)));
   running.content = std::monostate();
+  record_guess_.note(read->record.size());
   if (put.expiry_of) {
-    record_guess_.note(read->record.size());
     if (running.expiry_rule.is_undecided(*read, put))
       return complete(sequence, node::no_time_error());
     if (!read->found || !running.expiry_rule.allows(*read, put)) {

@@ -14,10 +14,9 @@ namespace torc::resp {
 
 class RecordGuess {
  public:
-  size_t bytes_for(const node::Request& request) const {
-    if (const auto* const put = std::get_if<node::PutRequest>(&request))
-      return put->expiry_of ? bytes_ : 0;
-    const bool sends_record = std::holds_alternative<node::AtomicRequest>(request) ||
+  // `reads_first`: a ReadThenWrite, which changes the expiry or may turn out to be atomic.
+  size_t bytes_for(const node::Request& request, bool reads_first) const {
+    const bool sends_record = reads_first || std::holds_alternative<node::AtomicRequest>(request) ||
                               std::holds_alternative<node::CausalPutRequest>(request);
     return sends_record ? bytes_ : 0;
   }

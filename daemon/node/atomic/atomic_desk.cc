@@ -84,7 +84,8 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   const Instant deadline = command.deadline;
   queue.waiting.push_back(std::move(command));
   if (queue.line_bytes != 0)
-    turns_.share(queue.line_bytes, queue.place, client_of(queue.waiting.back()));
+    turns_for(queue.line_bytes)
+        .share(queue.line_bytes, queue.place, client_of(queue.waiting.back()));
   if (queue.sent.empty() && queue.line_bytes == 0) {
     go_on(at->second);
   } else if (deadline < queue.wakes_at) {
@@ -94,7 +95,8 @@ void AtomicDesk::on_request(AtomicTurn turn) {
 
 void AtomicDesk::go_on(Queues::Id id, bool is_called) {
   Queue& queue = *queues_.find(id);
-  turns_.end(std::exchange(queue.large_bytes, 0));
+  turns_for(queue.large_bytes).end(queue.large_bytes);
+  queue.large_bytes = 0;
   if (!queue.waiting.empty() && large_bytes_of(queue, queue.waiting.front()) > 0)
     refuse_waiting(queue, kLargeRoundTime);
   if (queue.waiting.empty()) {
@@ -263,7 +265,7 @@ void AtomicDesk::on_bundle(pb::Envelope& message) {
 void AtomicDesk::follow_up() {
   while (true) {
     for (AtomicTurn& turn : coordinator_.take_atomic()) on_request(std::move(turn));
-    while (const auto id = turns_.take_next()) {
+    while (const auto id = take_next_turn()) {
       queues_.find(*id)->line_bytes = 0;
       go_on(*id, true);
     }

@@ -4,8 +4,10 @@
 // still carried out once (atomic_log.h). Driven by its Node.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -99,10 +101,13 @@ class AtomicDesk final : public Part {
   size_t large_bytes_of(const Queue& queue, const Command& command) const;
   // False: it is in a line now. REQUIRES: a command waits.
   bool take_turn(Queues::Id id, bool is_called);
+  Turns<Queues::Id>& turns_for(size_t bytes) { return turns_[bytes > kSmallBytesMax ? 1 : 0]; }
+  // As Turns::take_next().
+  std::optional<Queues::Id> take_next_turn();
   void leave_line(Queue& queue);
   Client client_of(const Command& command) const;
   // Its commands run together, so in the earliest round that one of them has.
-  Client first_client_of(const Queue& queue) const;
+  Client first_client_of(const Queue& queue);
   static void limit_answer(const Queue& queue, Command& command);
   // Whether it was refused for that limit alone; notes what it needs.
   static bool needs_turn(Command& command, const pb::AtomicOutcome& outcome);
@@ -140,7 +145,7 @@ class AtomicDesk final : public Part {
   std::map<NodeId, Instant> lost_;  // members of the topology, and when their streams last broke
   size_t running_ = 0;
   HeldBytes held_;
-  Turns<Queues::Id> turns_;
+  std::array<Turns<Queues::Id>, 2> turns_;  // of plain commands, and of large ones
   std::set<uint32_t> hung_up_;  // recent connections, whose commands may yet need a turn
 };
 

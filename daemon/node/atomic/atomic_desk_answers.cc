@@ -35,7 +35,7 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, size_t record
     default:
       // Only a change of the expiry can be left undone: the value has ended since it was read.
       if (!outcome.steps(0).is_done() && !outcome.steps(0).existed()) return GetReply{};
-      return PutReply{.existed = outcome.steps(0).existed()};
+      return PutReply{.existed = outcome.steps(0).existed(), .is_of_leader = true};
   }
 }
 

@@ -197,7 +197,7 @@ struct GetReply {
   storage::Version version{};  // zero: not known, since the leader of an atomic key has answered
   bool causal = false;         // the value is not in the reply
   bool is_atomic = false;      // a leader has written the key, or has answered
-  bool is_of_leader = false;   // a leader has answered: more than `record` was read
+  bool is_of_leader = false;   // a leader has answered, after a round of unknown size
   uint64_t read_at = 0;        // of a key without a version: this daemon's clock (HLC)
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
@@ -211,6 +211,7 @@ struct CausalReply {
 struct PutReply {
   // A quorum read would have found a value before; of a causal write: it replaced a value.
   bool existed = false;
+  bool is_of_leader = false;   // as in GetReply
   storage::Version version{};  // of the acknowledged write
   std::string kept_by{};       // at level sloppy: the members that keep it for owners, by name
   size_t record_bytes = 0;     // of a causal key, which the write has sent to its owners anew

@@ -43,6 +43,8 @@ struct FakeNode : SessionEnv {
     submitted_max = std::max(submitted_max, running.size());
   }
 
+  void on_submitted_bytes(size_t bytes) override { submitted_bytes = bytes; }
+
   // A test answers a login of user "slow" by itself.
   std::optional<LoginResult> log_in(const std::string& user, const std::string& password) override {
     logins.push_back(user + ":" + password);
@@ -145,6 +147,7 @@ struct FakeNode : SessionEnv {
   std::map<std::string, node::ErrorReply> broken;  // keys whose requests fail
   size_t submitted = 0;
   size_t submitted_max = 0;  // at once
+  size_t submitted_bytes = 0;
 };
 
 // A command as clients send it.

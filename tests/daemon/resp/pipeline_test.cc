@@ -221,6 +221,13 @@ TEST_CASE("pipeline: few large values get an expiry at once, though the answers 
   CHECK(talk.node.submitted_max <= 3);
 }
 
+TEST_CASE(
+    "pipeline: a write that keeps the expiry counts its record, since the key may be atomic") {
+  Talk talk;
+  talk.session.on_bytes(command({"SET", "k", "1", "KEEPTTL"}));
+  CHECK(talk.node.submitted_bytes >= node::kSmallBytesMax);
+}
+
 TEST_CASE("pipeline: a client that takes no answers has few large values under way") {
   Talk talk;
   talk.node.store["k"].value = std::string(1'000'000, 'v');

@@ -74,7 +74,7 @@ TEST_CASE("atomic desk: transactions with large answers take turns, though their
 }
 
 TEST_CASE("atomic desk: a crowd of plain commands takes turns, and atomic ones pass it") {
-  constexpr RequestId kCrowd = 1000;
+  constexpr RequestId kCrowd = 2000;
   DeskEnv env;
   SUBCASE("writes") {
     env.as = AtomicTurn::As::kPut;
@@ -88,7 +88,9 @@ TEST_CASE("atomic desk: a crowd of plain commands takes turns, and atomic ones p
   CHECK(running < kCrowd);
   env.as = AtomicTurn::As::kAtomic;
   env.ask(kCrowd + 1, command);
-  CHECK(env.sent.size() == running + 1);
+  env.record_bytes = 100'000;
+  env.ask(kCrowd + 2, command);
+  CHECK(env.sent.size() == running + 2);
   while (!env.sent.empty()) env.lead();
   CHECK(env.desk.running() == 0);
 }
