@@ -116,6 +116,8 @@ Status Checkpoints::create(const BackupStep& step) {
   }
   if (Status room = check_room(); !room.ok()) return room;
   if (Status made = create_dir_durably(path_); !made.ok()) return made;
+  if (!can_create_files(db_.GetName()))
+    return {StatusCode::kIoError, db_.GetName() + " is read-only, or its disk has no free inodes"};
 
   // A checkpoint flushes, too, but keeps the old logs, and fails if one of them is damaged.
   if (Status flushed = from_rocks(db_.Flush({})); !flushed.ok()) return flushed;

@@ -84,7 +84,8 @@ uint64_t bytes_in(const std::filesystem::path& dir,
 
 // Whether this process may not list or create files in the directory, by its rights or its mount.
 bool is_read_only(const std::filesystem::path& dir);
-// It may, and there are inodes for a log and a table.
+// It may, and there are inodes for a log and a table. To be asked before each flush: RocksDB does
+// not go on after it has failed to create a log.
 bool can_create_files(const std::filesystem::path& dir);
 // The directory, or a file of the store, that this process may not open as a start would.
 // Empty if there is none. Looks at no more than 256 files.

@@ -37,26 +37,22 @@ void LogScrubber::look() {
   const auto now = std::chrono::steady_clock::now();
   const bool is_due = now >= read_at_;
   if (is_due) read_at_ = now + kInterval;
+  const uint64_t known = sound_from_;
   const bool is_damaged = has_lost_log() || (is_due && read_on(kBytesPerSecond));
-  if (is_damaged) ++found_;
+  if (sound_from_ != known) ++found_;
   // A flush does not replace a log that is still empty.
-  if (is_damaged || has_unsaved_writes()) flush(false);
+  if (is_damaged || has_unsaved_writes()) flush_memtables(db_, false);
 }
 
 bool LogScrubber::has_unsaved_writes() const {
   return oldest_needed_log(db_) < sound_from_ && !are_memtables_empty(db_);
 }
 
-void LogScrubber::flush(bool waits) {
-  // RocksDB does not go on after it has failed to create a log.
-  if (can_create_files(db_.GetName())) flush_memtables(db_, waits);
-}
-
 bool LogScrubber::save_writes() {
   const std::lock_guard lock(mutex_);
   log_ = 0;
   // The flush after an earlier find may not have ended.
-  if (has_lost_log() || read_on(UINT64_MAX) || sound_from_ != 0) flush(true);
+  if (has_lost_log() || read_on(UINT64_MAX) || sound_from_ != 0) flush_memtables(db_, true);
   return !has_unsaved_writes();
 }
 
@@ -69,24 +65,22 @@ bool LogScrubber::has_lost_log() {
   constexpr std::string_view kNoHeader("\0\0\0\0\0\0\0", 7);
   uint64_t newest_lost = 0;
   for (const auto& [path, inode] : new_logs_.take()) logs_[path].inode = inode;
-  for (const auto& [path, seen] : std::exchange(logs_, {})) {
+  for (auto& [path, seen] : logs_) {
     // If a copy was renamed over it, RocksDB writes on to a file without a name.
-    if (is_missing(path) || ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends ||
-        inode_of(path).value_or(seen.inode) != seen.inode) {
-      newest_lost = std::max(newest_lost, number_of_log(path));
-    }
-  }
-  for (const fs::path& path : files_of(db_.GetName(), ".log")) {
+    const bool has_changed = is_missing(path) ||
+                             ends_of(path, seen.bytes).value_or(seen.ends) != seen.ends ||
+                             inode_of(path).value_or(seen.inode) != seen.inode;
     std::error_code error;
     const uint64_t bytes = fs::file_size(path, error);
-    const auto ends = error ? std::nullopt : ends_of(path, bytes);
-    if (!ends) continue;
-    logs_[path] = {bytes, *ends, inode_of(path).value_or(0)};
-    if (ends->starts_with(kNoHeader)) newest_lost = std::max(newest_lost, number_of_log(path));
+    if (const auto ends = error ? std::nullopt : ends_of(path, bytes))
+      seen = {bytes, *ends, seen.inode};
+    if (has_changed || seen.ends.starts_with(kNoHeader))
+      newest_lost = std::max(newest_lost, number_of_log(path));
   }
   // Last, since RocksDB itself deletes the logs that it no longer needs.
   std::unique_ptr<rocksdb::LogFile> current;
   const uint64_t oldest = oldest_needed_log(db_);
+  std::erase_if(logs_, [&](const auto& log) { return number_of_log(log.first) < oldest; });
   const bool is_lost = (newest_lost != 0 && newest_lost >= oldest) ||
                        db_.GetCurrentWalFile(&current).IsPathNotFound();
   if (is_lost) note_damage(std::max(newest_lost, oldest));

@@ -33,7 +33,7 @@ class LogScrubber {
   bool has_unsaved_writes() const;
   // Reads all logs, and flushes if one is damaged. False: that has failed.
   bool save_writes();
-  // How often look() has found damage. For any thread.
+  // How often look() has found new damage. For any thread.
   uint64_t found() const { return found_; }
 
  private:
@@ -47,7 +47,6 @@ class LogScrubber {
   bool has_lost_log();
   // About so many bytes; no further than the end of the newest log. True: damage.
   bool read_on(uint64_t bytes);
-  void flush(bool waits);
   void note_damage(uint64_t log);
 
   rocksdb::DB& db_;

@@ -2,9 +2,12 @@
 
 #include <string>
 
+#include "storage/data_dir.h"
+
 namespace torc::storage {
 
 void flush_memtables(rocksdb::DB& db, bool waits) {
+  if (!can_create_files(db.GetName())) return;
   rocksdb::FlushOptions options;
   options.wait = waits;
   options.allow_write_stall = true;

@@ -9,7 +9,7 @@
 namespace torc::storage {
 
 // Begins a new log unless the present one is empty, and writes the memtables to a table. What fails
-// here fails the next write.
+// here fails the next write. Does nothing unless can_create_files().
 void flush_memtables(rocksdb::DB& db, bool waits);
 // RocksDB limits the number of its memtables, which is no limit in bytes where one large value
 // fills each. This flushes them earlier, and from `bytes_max` on waits for that.

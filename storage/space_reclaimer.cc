@@ -78,7 +78,7 @@ std::vector<std::string> SpaceReclaimer::table_ends(std::string_view begin,
 }
 
 bool SpaceReclaimer::rewrite(std::string_view begin, std::string_view end) {
-  while (!has_room_to_rewrite(db_.GetName())) {
+  while (!has_room_to_rewrite(db_.GetName()) || !can_create_files(db_.GetName())) {
     if (!rest(kRoomInterval)) return false;
   }
   const rocksdb::Slice first(begin.data(), begin.size());

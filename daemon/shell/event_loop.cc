@@ -75,7 +75,7 @@ EventLoop::EventLoop(EventLoopConfig config)
   node_ = std::make_unique<node::Node>(config_.node, static_cast<node::Env&>(*this));
 }
 
-EventLoop::~EventLoop() {
+void EventLoop::close() {
   board_.close();
   http_.reset();
   storage_.reset();
@@ -83,6 +83,10 @@ EventLoop::~EventLoop() {
   clients_.reset();
   gossip_.reset();
   peers_.reset();
+}
+
+EventLoop::~EventLoop() {
+  close();
   before_sleep_.reset();
   wake_.reset();
   timer_.reset();

@@ -17,8 +17,8 @@ constexpr const char* kFullWords = "too many clients are connected: new ones are
 
 const char* log_alarm(const storage::EngineFigures& engine) {
   if (engine.has_unsaved_writes)
-    return "the writes of a damaged log are only in memory: do not stop this daemon while its disk "
-           "is full";
+    return "the writes of a damaged log are only in memory: do not stop this daemon until its disk "
+           "has taken them";
   return engine.needs_restart ? "the damaged store takes no writes since its disk was full: "
                                 "restart this daemon, after torc export if no other has its data"
                               : "";

@@ -1,5 +1,4 @@
-// SIGTERM and SIGINT while no EventLoop waits for them: while a store is opened, closed or set
-// aside.
+// SIGTERM and SIGINT while no EventLoop waits for them: while a store is opened or set aside.
 #pragma once
 
 #include <unistd.h>
@@ -13,11 +12,6 @@ namespace torc::shell {
 // default action would not end process 1 of a container.
 inline void exit_at_stop_signals() {
   for (const int number : {SIGTERM, SIGINT}) std::signal(number, [](int) { ::_exit(0); });
-}
-
-// For a process that ends anyway, and may have writes to save first.
-inline void ignore_stop_signals() {
-  for (const int number : {SIGTERM, SIGINT}) std::signal(number, SIG_IGN);
 }
 
 }  // namespace torc::shell

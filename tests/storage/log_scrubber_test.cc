@@ -114,6 +114,8 @@ TEST_CASE("rocks: a stray file with the name of a later log is not taken for a d
   const auto engine = *RocksEngine::open(dir.data());
   std::ofstream(fs::path(dir.data()) / "20261231.log") << "some text";
   CHECK(engine->damage().empty());
+  fs::remove(fs::path(dir.data()) / "20261231.log");
+  CHECK(engine->damage().empty());
   CHECK(engine->figures().damaged_logs == 0);
 }
 

@@ -276,6 +276,7 @@ void AtomicRound::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     note_failure(*index, outcome.status);
     context().observe(outcome.stale.hlc);
+    if (outcome.status == pb::PROMISED) on_ballot_refused();
   }
   advance();
 }
@@ -308,20 +309,28 @@ void AtomicRound::start_over() {
   wake_after(std::chrono::milliseconds(1 + context().env.random() % most_ms));
 }
 
-void AtomicRound::resend() {
-  if (stage_ == Stage::kPreparing) differing_ = 0;  // they have had their time
-  if (stage_ == Stage::kResting) stage_ = Stage::kAddressing;
-  if (stage_ != Stage::kPreparing && stage_ != Stage::kAccepting) return;
-  // An owner that has restarted has forgotten its promise, and the others may be down.
+bool AtomicRound::may_get_majority() const {
   ReplicaSet may_agree = expected() & reachable();
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (context().without_streams.contains(owner(i))) may_agree &= ~(1u << i);
   }
   may_agree |= replies_.agreed_set();
   for (const auto& [index, summary] : summaries_) may_agree |= 1u << index;
+  return majority().is_met_by(may_agree);
+}
+
+// An owner that has restarted refuses all older ballots, and the others may be down.
+void AtomicRound::on_ballot_refused() {
+  if (refusals_ == 0 && !may_get_majority()) start_over();
+}
+
+void AtomicRound::resend() {
+  if (stage_ == Stage::kPreparing) differing_ = 0;  // they have had their time
+  if (stage_ == Stage::kResting) stage_ = Stage::kAddressing;
+  if (stage_ != Stage::kPreparing && stage_ != Stage::kAccepting) return;
   // The owners that count for a claim were heard in an earlier round, and may be silent by now.
   const bool is_outdated = stage_ == Stage::kAccepting && is_claiming_ && !is_prepared_;
-  if (replies_.failed_set() != 0 && (is_outdated || !majority().is_met_by(may_agree))) {
+  if (replies_.failed_set() != 0 && (is_outdated || !may_get_majority())) {
     return start_over();
   }
   for (uint32_t i = 0; i < owner_count(); ++i) {

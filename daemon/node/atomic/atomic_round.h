@@ -131,6 +131,9 @@ class AtomicRound final : public Operation {
   void note_missed();
   // Another ballot, or none, stands in the way.
   void start_over();
+  void on_ballot_refused();
+  // With the owners that have agreed, and those whose answer is expected.
+  bool may_get_majority() const;
   // To the bundles without a reply.
   void reply_all(pb::AtomicReply::Result result, const std::string& why);
   void deliver();

@@ -144,6 +144,25 @@ TEST_CASE("atomic desk: when too few owners have room on their disks, the answer
   env.error(3, ErrorReply::kDiskFull);
 }
 
+TEST_CASE("atomic desk: after a refused ballot, a leader does not wait for an owner that is down") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  env.set_liveness(3, pb::DEAD);
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), std::move(command)}, {}});
+  env.run_storage();
+  const pb::ReadRequest first = env.take_read(2);
+  SUBCASE("in the read") {
+    env.reply_read(2, first.operation(), "", pb::PROMISED);
+  }
+  SUBCASE("in the write") {
+    env.reply_read(2, first.operation(), "");
+    env.reply_merge(2, env.take_merge(2).operation(), pb::PROMISED);
+  }
+  CHECK(env.take_read(2).ballot() > first.ballot());
+}
+
 TEST_CASE("atomic desk: too few owners alive is UNAVAILABLE, however long they are sought") {
   DataEnv env(4);
   AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
