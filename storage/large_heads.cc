@@ -18,13 +18,13 @@ bool LargeHeads::Head::is_enough_for(const RecordView& incoming, Origin origin) 
 }
 
 const LargeHeads::Head* LargeHeads::find(const std::string& engine_key) const {
-  const auto found = heads_.find(engine_key);
-  return found == heads_.end() ? nullptr : &found->second;
+  const Table& table = tables_[table_of(engine_key)];
+  const auto found = table.heads.find(engine_key);
+  return found == table.heads.end() ? nullptr : &found->second;
 }
 
 void LargeHeads::note(const std::string& engine_key, const std::string& stored) {
   if (stored.size() < kRecordBytesMin || !decode_data_key(engine_key)) return;
-  if (stored.size() < kBytesPerKeyByte * engine_key.size()) return;
   auto record = RecordView::parse(stored);
   if (!record) return;
   CausalValue causal = *CausalValue::parse(record->causal);
@@ -32,14 +32,16 @@ void LargeHeads::note(const std::string& engine_key, const std::string& stored) 
   const std::string versions = causal.encode();
   record->causal = versions;
   record->value = record->log = {};
-  if (bytes_ >= kBytesMax) forget_all();
-  const auto [at, is_new] = heads_.try_emplace(engine_key, encode(*record), stored.size());
-  if (is_new) bytes_ += engine_key.size() + at->second.record.size() + kEntryBytes;
+  Table& table = tables_[table_of(engine_key)];
+  if (table.bytes >= kBytesMax) table = {};
+  const auto [at, is_new] = table.heads.try_emplace(engine_key, encode(*record), stored.size());
+  if (is_new) table.bytes += engine_key.size() + at->second.record.size() + kEntryBytes;
 }
 
 void LargeHeads::forget(const std::string& engine_key) {
-  const auto entry = heads_.extract(engine_key);
-  if (entry) bytes_ -= engine_key.size() + entry.mapped().record.size() + kEntryBytes;
+  Table& table = tables_[table_of(engine_key)];
+  const auto entry = table.heads.extract(engine_key);
+  if (entry) table.bytes -= engine_key.size() + entry.mapped().record.size() + kEntryBytes;
 }
 
 }  // namespace torc::storage

@@ -4,6 +4,7 @@
 // thread that writes.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <map>
 #include <string>
@@ -32,12 +33,19 @@ class LargeHeads {
 
  private:
   static constexpr size_t kRecordBytesMin = 32 << 10;
-  static constexpr size_t kBytesPerKeyByte = 128;  // at least; else a few long keys displace all
-  static constexpr size_t kBytesMax = 4 << 20;     // about 15,000 keys; then it begins anew
-  static constexpr size_t kEntryBytes = 192;       // beside key and head
+  static constexpr size_t kBytesMax =
+      4 << 20;  // of a table, about 15,000 short keys; then it begins anew
+  static constexpr size_t kEntryBytes = 192;  // beside key and head
+  static constexpr size_t kShortKeyBytesMax = 256;
 
-  std::map<std::string, Head> heads_;
-  size_t bytes_ = 0;
+  struct Table {
+    std::map<std::string, Head> heads;
+    size_t bytes = 0;
+  };
+  // Long keys have a table of their own: a few of them would displace all others.
+  static size_t table_of(const std::string& key) { return key.size() > kShortKeyBytesMax ? 1 : 0; }
+
+  std::array<Table, 2> tables_;
 };
 
 }  // namespace torc::storage

@@ -1,9 +1,12 @@
 #include "daemon/resp/held_bytes.h"
 
+#include <algorithm>
 #include <string>
 #include <type_traits>
 #include <variant>
 #include <vector>
+
+#include "daemon/node/base/node_config.h"
 
 namespace torc::resp {
 namespace {
@@ -87,6 +90,16 @@ size_t bytes_of(const node::Reply& reply) {
     return atomic->outcome.ByteSizeLong();
   }
   return 0;
+}
+
+size_t replica_bytes_of(const node::Reply& reply) {
+  constexpr size_t kMax = node::kSmallBytesMax;
+  if (const auto* get = std::get_if<node::GetReply>(&reply))
+    return get->is_of_leader ? kMax : std::min(get->record.size(), kMax);
+  if (const auto* put = std::get_if<node::PutReply>(&reply)) return put->is_of_leader ? kMax : 0;
+  if (const auto* error = std::get_if<node::ErrorReply>(&reply))
+    return error->code == node::ErrorReply::kWrongType ? kMax : 0;
+  return std::holds_alternative<node::CausalReply>(reply) ? std::min(bytes_of(reply), kMax) : 0;
 }
 
 }  // namespace torc::resp

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "daemon/node/base/node_config.h"
+#include "daemon/resp/held_bytes.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
 
@@ -208,14 +209,11 @@ void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
   const auto at = connections_.find(node::connection_of(id));
   if (at == connections_.end()) return;
   const auto* read = std::get_if<node::GetReply>(&reply);
-  const auto* put = std::get_if<node::PutReply>(&reply);
-  const size_t bytes = read != nullptr ? read->record.size() : 0;
-  // Only one replica sends a large value. It is counted at once, not at the end of the turn.
-  const bool is_heavy = bytes > node::kSmallBytesMax || (read != nullptr && read->is_of_leader) ||
-                        (put != nullptr && put->is_of_leader);
-  reply_bytes_ = (reply_bytes_ * 63 + (is_heavy ? node::kSmallBytesMax : bytes)) / 64;
+  // A large value is counted at once, not at the end of the turn.
+  const bool is_large = read != nullptr && read->record.size() > node::kSmallBytesMax;
+  reply_bytes_ = (reply_bytes_ * 63 + resp::replica_bytes_of(reply)) / 64;
   at->second->on_reply(id, std::move(reply));
-  if (bytes > node::kSmallBytesMax) count_held(*at->second);
+  if (is_large) count_held(*at->second);
 }
 
 bool ClientServer::has_time() {

@@ -69,6 +69,7 @@ TEST_CASE("large heads: long keys do not displace the others") {
   heads.note(data_key(0, "k"), record);
   for (size_t i = 0; i < 100; ++i) heads.note(data_key(0, std::string(65'000 + i, 'k')), record);
   CHECK(heads.find(data_key(0, "k")) != nullptr);
+  CHECK(heads.find(data_key(0, std::string(65'099, 'k'))) != nullptr);
 }
 
 TEST_CASE("large heads: a record that was dropped or purged wins no more") {

@@ -29,8 +29,11 @@ void StatusDesk::on_migration(RequestId id) {
 
 void StatusDesk::on_size(RequestId id) {
   ask_cluster(id, [this, id](const StatusOperation::Replies& replies) {
-    const uint64_t keys = cluster_keys(*context_.view, replies);
-    context_.env.answer(id, IntegerReply{static_cast<int64_t>(keys)});
+    const auto keys = cluster_keys(*context_.view, replies);
+    if (!keys)
+      return context_.env.answer(
+          id, ErrorReply{ErrorReply::kTimeout, "no member has counted its keys in time"});
+    context_.env.answer(id, IntegerReply{static_cast<int64_t>(*keys)});
   });
 }
 

@@ -80,7 +80,7 @@ std::string service_words(const NodeContext& context, const Availability& servic
   }
   if (silent.empty() || !service.is_whole()) return service.to_string();
   return service.to_string() + "; " + list_of(std::move(silent)) +
-         " did not answer, and may be down";
+         " did not answer, and may be down or busy";
 }
 
 // Alarms of several members in the same words are one.

@@ -34,7 +34,8 @@ void StatusOperation::on_deadline() {
   sink_(replies_);
 }
 
-uint64_t cluster_keys(const ClusterView& view, const StatusOperation::Replies& replies) {
+std::optional<uint64_t> cluster_keys(const ClusterView& view,
+                                     const StatusOperation::Replies& replies) {
   const auto owned = view.owned_counts();
   uint64_t owned_answered = 0;
   uint64_t held = 0;
@@ -44,7 +45,7 @@ uint64_t cluster_keys(const ClusterView& view, const StatusOperation::Replies& r
     owned_answered += count->second;
     held += reply.keys();
   }
-  if (owned_answered == 0) return 0;
+  if (owned_answered == 0) return std::nullopt;
   // `held` counts each key once per answering owner, of whom a partition has
   // owned_answered / partitions on average; rounded to the nearest.
   return (held * view.partitions() + owned_answered / 2) / owned_answered;

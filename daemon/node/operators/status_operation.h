@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "daemon/node/base/context.h"
@@ -39,7 +40,8 @@ class StatusOperation {
 };
 
 // About how many live keys the whole cluster has: what those who answered hold is scaled by the
-// share of the replicas they own.
-uint64_t cluster_keys(const ClusterView& view, const StatusOperation::Replies& replies);
+// share of the replicas they own. Nullopt: no owner has answered.
+std::optional<uint64_t> cluster_keys(const ClusterView& view,
+                                     const StatusOperation::Replies& replies);
 
 }  // namespace torc::node

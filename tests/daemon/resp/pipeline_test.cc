@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/node/base/node_config.h"
 #include "daemon/resp/key_order.h"
 #include "daemon/resp/rendering.h"
 #include "tests/daemon/resp/fixture.h"

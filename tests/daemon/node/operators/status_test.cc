@@ -218,7 +218,7 @@ TEST_CASE("status: the number of keys counts each key once, whoever holds it") {
 TEST_CASE("status: with a member dead its share of the keys is estimated from the other replicas") {
   const auto view = joined(*founded(), {2, 3});
   StatusOperation::Replies replies;
-  CHECK(cluster_keys(*view, replies) == 0);
+  CHECK_FALSE(cluster_keys(*view, replies));
   replies[id_of(1)].set_keys(90);
   replies[id_of(2)].set_keys(90);
   CHECK(cluster_keys(*view, replies) == 90);
@@ -341,7 +341,7 @@ TEST_CASE("status: what cannot be served is said, with the reason, and how much 
   CHECK(status["copies_missing"] == 64);
   const std::string words =
       "n3 is down, but all keys can be read and written; the next failure may end that";
-  CHECK(status["service"] == words + "; n2 did not answer, and may be down");
+  CHECK(status["service"] == words + "; n2 did not answer, and may be down or busy");
   CHECK(status["unsettled_because"] == json({"n2 did not say in which epoch it is", "n3 is dead"}));
 
   watch.start();
