@@ -16,8 +16,6 @@ constexpr Duration kSoon = std::chrono::milliseconds(20);
 constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
 // A leader that is alive but does not answer is asked so often before another one is.
 constexpr uint32_t kTriesMax = 3;
-// For so long nothing is sent to a member whose stream broke, if there is another owner.
-constexpr Duration kLost = std::chrono::seconds(1);
 
 // Whether it can have come of the command.
 bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& command) {
@@ -142,7 +140,8 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
     if (context_.doubtful_members.contains(owner)) continue;  // it mints no ballot
     // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
     const bool is_doubtful = queue.tries > 0 && liveness != membership::Liveness::kAlive;
-    if (is_lost(owner) || is_doubtful || context_.without_streams.contains(owner)) continue;
+    if (context_.has_just_lost(owner) || is_doubtful || context_.without_streams.contains(owner))
+      continue;
     const auto told = context_.refusals.find(owner);
     const bool has_told = told != context_.refusals.end();
     if (has_told && told->second.time == Refusals::Time::kUnknown) continue;
@@ -158,11 +157,6 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;
   return leaders[queue.tries / kTriesMax % leaders.size()];
-}
-
-bool AtomicDesk::is_lost(NodeId member) const {
-  const auto at = lost_.find(member);
-  return at != lost_.end() && context_.now.at < at->second + kLost;
 }
 
 void AtomicDesk::send(Queues::Id id) {
@@ -365,11 +359,12 @@ void AtomicDesk::on_clock_ready() {
 }
 
 void AtomicDesk::on_peer_lost(const Address& peer) {
-  std::erase_if(lost_, [this](const auto& entry) { return !is_lost(entry.first); });
+  std::erase_if(context_.streams_lost_at,
+                [this](const auto& entry) { return !context_.has_just_lost(entry.first); });
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     const NodeId id{member.id()};
     if (context_.address_of(id) != peer) continue;
-    if (!lost_.insert_or_assign(id, context_.now.at).second)
+    if (!context_.streams_lost_at.insert_or_assign(id, context_.now.at).second)
       return;  // no other owner could be asked
     for (size_t slot = 0; slot < queues_.slots(); ++slot) {
       const Queue* const queue = queues_.at(slot);

@@ -6,7 +6,6 @@
 
 #include <array>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -114,7 +113,6 @@ class AtomicDesk final : public Part {
   void send(Queues::Id id);
   // To whom the bundle goes next.
   NodeId choose_leader(const Queue& queue) const;
-  bool is_lost(NodeId member) const;
   void arm(Queues::Id id, Duration delay);
   void wake_at(Queues::Id id, Instant at);
   void on_reply(pb::AtomicReply& reply);
@@ -142,7 +140,6 @@ class AtomicDesk final : public Part {
   AtomicLeader leader_;
   Queues queues_{};
   std::unordered_map<std::string, Queues::Id, KeyHash> by_key_;
-  std::map<NodeId, Instant> lost_;  // members of the topology, and when their streams last broke
   size_t running_ = 0;
   HeldBytes held_;
   std::array<Turns<Queues::Id>, 2> turns_;  // of plain commands, and of large ones

@@ -61,11 +61,11 @@ void AtomicRound::advance() {
 
       case Stage::kPreparing:
         use_summaries();
-        if (replies_.state() == QuorumTally::State::kPending) return;
-        if (replies_.state() == QuorumTally::State::kLost) {
+        if (is_lost()) {
           start_over();
           break;
         }
+        if (replies_.state() == QuorumTally::State::kPending) return;
         if ((differing_ & expected() & reachable()) != 0) return;
         summaries_.clear();
         is_prepared_ = true;
@@ -80,11 +80,11 @@ void AtomicRound::advance() {
         if (replies_.state() != QuorumTally::State::kMet && lacks_room(majority())) {
           return fail_for_room(replies_);
         }
-        if (replies_.state() == QuorumTally::State::kPending) return;
-        if (replies_.state() == QuorumTally::State::kLost) {
+        if (is_lost()) {
           start_over();
           break;
         }
+        if (replies_.state() == QuorumTally::State::kPending) return;
         if (is_claiming_) {
           work_.lead->record = std::move(*merge_.mutable_merge()->mutable_record());
           work_.lead->claimed_until = alive_until_;
@@ -276,7 +276,6 @@ void AtomicRound::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     note_failure(*index, outcome.status);
     context().observe(outcome.stale.hlc);
-    if (outcome.status == pb::PROMISED) on_ballot_refused();
   }
   advance();
 }
@@ -312,7 +311,9 @@ void AtomicRound::start_over() {
 bool AtomicRound::may_get_majority() const {
   ReplicaSet may_agree = expected() & reachable();
   for (uint32_t i = 0; i < owner_count(); ++i) {
-    if (context().without_streams.contains(owner(i))) may_agree &= ~(1u << i);
+    // Only once: the stream may be back.
+    const bool seems_down = refusals_ == 0 && context().has_just_lost(owner(i));
+    if (seems_down || context().without_streams.contains(owner(i))) may_agree &= ~(1u << i);
   }
   may_agree |= replies_.agreed_set();
   for (const auto& [index, summary] : summaries_) may_agree |= 1u << index;
@@ -320,8 +321,9 @@ bool AtomicRound::may_get_majority() const {
 }
 
 // An owner that has restarted refuses all older ballots, and the others may be down.
-void AtomicRound::on_ballot_refused() {
-  if (refusals_ == 0 && !may_get_majority()) start_over();
+bool AtomicRound::is_lost() const {
+  return replies_.state() == QuorumTally::State::kLost ||
+         (replies_.failed_set() != 0 && full() == 0 && !waits_for_room() && !may_get_majority());
 }
 
 void AtomicRound::resend() {

@@ -131,7 +131,8 @@ class AtomicRound final : public Operation {
   void note_missed();
   // Another ballot, or none, stands in the way.
   void start_over();
-  void on_ballot_refused();
+  // Whether this attempt has been refused, and no answer is expected that could change that.
+  bool is_lost() const;
   // With the owners that have agreed, and those whose answer is expected.
   bool may_get_majority() const;
   // To the bundles without a reply.

@@ -66,10 +66,7 @@ void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
     }
   } else if (outcome.status == pb::OK || !note_refusal(*index, outcome.status, outcome.epoch)) {
     replies_.fail(*index);
-    if (outcome.status == pb::PROMISED) {
-      context().observe(outcome.promised);
-      on_ballot_refused();
-    }
+    if (outcome.status == pb::PROMISED) context().observe(outcome.promised);
   }
   advance();
 }

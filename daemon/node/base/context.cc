@@ -202,6 +202,11 @@ void NodeContext::stop_damaged(const std::string& why) {
   env.stop(ExitCode::kFailed, why + ". " + std::string(storage::kDamageAdvice));
 }
 
+bool NodeContext::has_just_lost(NodeId member) const {
+  const auto at = streams_lost_at.find(member);
+  return at != streams_lost_at.end() && now.at < at->second + std::chrono::seconds(1);
+}
+
 void NodeContext::restate(std::string& raised, std::string text) {
   if (text == raised) return;
   if (!raised.empty()) withdraw(raised);

@@ -129,6 +129,8 @@ class NodeContext {
   std::set<NodeId> without_streams{};
   // The same of other members, as their probes have told. No set is empty. Set by StreamWatch.
   std::map<NodeId, std::set<NodeId>> others_without_streams{};
+  // When the streams to members last broke or were refused. Kept by the AtomicDesk.
+  std::map<NodeId, Instant> streams_lost_at{};
   // How long requests of clients wait for this daemon's disk, smoothed over the last few dozen, and
   // how many have waited so far. Set by the Replica.
   Duration storage_wait{};
@@ -233,6 +235,8 @@ class NodeContext {
 
   // Notes in `unreadable` how a read of the partition has ended. What is whole was read to its end.
   void note_read(uint32_t partition, const Status& status, bool is_whole);
+  // Whether its stream broke within the last second, so that no answer is likely.
+  bool has_just_lost(NodeId member) const;
   // Stops the daemon, because data is lost here that others may have.
   void stop_damaged(const std::string& why);
 

@@ -147,7 +147,7 @@ TEST_CASE("atomic desk: when too few owners have room on their disks, the answer
 TEST_CASE("atomic desk: after a refused ballot, a leader does not wait for an owner that is down") {
   DataEnv env;
   AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
-  env.set_liveness(3, pb::DEAD);
+  desk.on_peer_lost(env.context.address_of(id_of(3)));
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::ADD);
   desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), std::move(command)}, {}});
