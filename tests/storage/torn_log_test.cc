@@ -43,7 +43,9 @@ TEST_CASE("torn log: the store is not to be closed while a memtable waits for it
   TornLog torn(*db);
   REQUIRE(db->Put({}, "k", "v").ok());
   db->PauseBackgroundWork();
-  flush_memtables(*db, false);
+  rocksdb::FlushOptions later;
+  later.wait = false;
+  REQUIRE(db->Flush(later).ok());
   note_full(torn, "While fsync: a directory");
   CHECK_FALSE(torn.is_final());
   db->ContinueBackgroundWork();
