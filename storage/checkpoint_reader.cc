@@ -12,6 +12,7 @@
 #include "storage/data_dir.h"
 #include "storage/manifest.h"
 #include "storage/rocks_engine.h"
+#include "storage/rocks_scan.h"
 #include "storage/rocks_status.h"
 #include "storage/table_footer.h"
 
@@ -109,15 +110,8 @@ class ReadOnlyEngine final : public Engine {
   Status scan(std::string_view begin, std::string_view end, const Visitor& visit,
               const Snapshot* /*at*/) override {
     rocksdb::ReadOptions options;
-    options.fill_cache = false;
     options.readahead_size = kReadAheadBytes;
-    const rocksdb::Slice bound(end.data(), end.size());
-    if (!end.empty()) options.iterate_upper_bound = &bound;
-    const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(options));
-    for (it->Seek({begin.data(), begin.size()}); it->Valid(); it->Next()) {
-      if (!visit(it->key().ToStringView(), it->value().ToStringView())) break;
-    }
-    return from_rocks(it->status());
+    return scan_db(*db_, options, begin, end, visit);
   }
   std::shared_ptr<const Snapshot> snapshot() override { return std::make_shared<Snapshot>(); }
   uint64_t approximate_bytes(std::string_view, std::string_view) override { return 0; }

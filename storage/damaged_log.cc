@@ -41,15 +41,22 @@ Status explain_damage(const std::string& dir, Status error, const std::string& d
                 "): some of the newest writes are lost here, though they were acknowledged. " +
                 advice + kRepairAdvice};
   }
-  const std::string met = damaged_log_in(dir);  // empty if other damage came first
-  const std::string path = std::filesystem::path(dir) / (met.empty() ? damaged_log : met);
-  std::string words =
-      (met.empty() ? "data directory " + dir : path) + " is damaged (" + error.message() + ")";
-  if (met.empty() && damaged_log.empty()) return {StatusCode::kCorruption, words + ". " + advice};
-  if (met.empty()) words += ", and so is " + path;
-  return {StatusCode::kCorruption,
-          words + ": the writes behind the damage are lost here, though they were acknowledged. " +
-              advice + ". " + accept_loss_advice(dir)};
+  // LogHoles sees a hole only at the record behind it, which may be in the next log.
+  const std::string is_damaged = says("LogHoles")
+                                     ? " is damaged, or the log before it is cut or gone"
+                                     : " is damaged (" + error.message() + ")";
+  const auto path_of = [&](const std::string& log) {
+    return (std::filesystem::path(dir) / log).string();
+  };
+  const std::string loss =
+      ": the writes behind the damage are lost here, though they were acknowledged. " + advice +
+      ". " + accept_loss_advice(dir);
+  if (const std::string met = damaged_log_in(dir); !met.empty())
+    return {StatusCode::kCorruption, path_of(met) + is_damaged + loss};
+  // Other damage came first.
+  const std::string rest =
+      damaged_log.empty() ? ". " + advice : ", and so is " + path_of(damaged_log) + loss;
+  return {StatusCode::kCorruption, "data directory " + dir + is_damaged + rest};
 }
 
 }  // namespace torc::storage

@@ -1,6 +1,6 @@
 // The words for a store that is too damaged to open: where it is, what is lost, and what can be
 // done. RocksDB's own error does not name a damaged log, only its diary in the same directory does.
-// Used by RocksEngine when it cannot open.
+// Used by open_db() when it cannot open.
 #pragma once
 
 #include <string>
@@ -13,7 +13,7 @@ namespace torc::storage {
 std::string damaged_log_in(const std::string& dir);
 
 // The error with which the store did not open, in better words when that is for damage.
-// `damaged_log` as by open_db().
+// `damaged_log`: the name of a log that keeps the store from opening, whatever error came first.
 Status explain_damage(const std::string& dir, Status error, const std::string& damaged_log = "");
 
 }  // namespace torc::storage

@@ -243,11 +243,13 @@ bool is_read_only(const fs::path& dir) {
   return is_denied(dir, R_OK | W_OK | X_OK);
 }
 
-bool can_create_files(const fs::path& dir) {
+bool has_inodes(const fs::path& dir, uint64_t count) {
   struct statvfs disk{};
-  const bool lacks_inodes =
-      ::statvfs(dir.c_str(), &disk) == 0 && disk.f_files != 0 && disk.f_favail < 2;
-  return !lacks_inodes && !is_read_only(dir);
+  return ::statvfs(dir.c_str(), &disk) != 0 || disk.f_files == 0 || disk.f_favail >= count;
+}
+
+bool can_create_files(const fs::path& dir) {
+  return has_inodes(dir, 2) && !is_read_only(dir);
 }
 
 fs::path find_denied(const fs::path& dir) {

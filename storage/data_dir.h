@@ -82,6 +82,8 @@ Result<bool> has_part_of_store(const std::filesystem::path& dir);
 uint64_t bytes_in(const std::filesystem::path& dir,
                   bool (*counts)(const std::filesystem::path& file) = nullptr);
 
+// Whether so many are free. Also true if the file system has no limit, or does not tell.
+bool has_inodes(const std::filesystem::path& dir, uint64_t count);
 // Whether this process may not list or create files in the directory, by its rights or its mount.
 bool is_read_only(const std::filesystem::path& dir);
 // It may, and there are inodes for a log and a table. To be asked before each flush: RocksDB does

@@ -45,7 +45,7 @@ struct EngineFigures {
   uint64_t compactions = 0;      // finished since it was opened, as the next two
   uint64_t compacted_bytes = 0;  // written by them
   uint64_t flushes = 0;
-  uint64_t damaged_logs = 0;        // times that it began one to save the writes of a log
+  uint64_t damaged_logs = 0;        // times that it found a log lost or damaged
   uint64_t pending_bytes = 0;       // that compactions are yet to rewrite
   uint64_t stalls = 0;              // times that it began to slow down or stop writes
   bool is_stalled = false;          // it does now

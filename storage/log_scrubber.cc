@@ -97,7 +97,7 @@ bool LogScrubber::read_on(uint64_t bytes) {
     if (number > *current) break;  // not of this store
     std::error_code error;
     const uint64_t size = fs::file_size(path, error);
-    if (error || number < std::max({log_, oldest_needed_log(db_), damaged_ + 1})) continue;
+    if (error || number < std::max({log_, oldest_needed_log(db_), sound_from_.load()})) continue;
     if (std::exchange(log_, number) != number) offset_ = 0;
     std::ifstream file(path, std::ios::binary);
     for (file.seekg(static_cast<std::streamoff>(offset_)); file && offset_ < size;) {
@@ -105,7 +105,6 @@ bool LogScrubber::read_on(uint64_t bytes) {
       const uint64_t before = offset_;
       if (!next_fragment(file, offset_)) {
         if (file.eof() && number == torn_.number()) break;
-        damaged_ = number;
         note_damage(number);
         return true;
       }

@@ -59,7 +59,6 @@ class LogScrubber {
   std::chrono::steady_clock::time_point read_at_;  // not before
   uint64_t log_ = 0;                               // the number of the log to go on with
   uint64_t offset_ = 0;                            // and where
-  uint64_t damaged_ = 0;                           // the last log with a wrong checksum
 };
 
 }  // namespace torc::storage

@@ -6,12 +6,13 @@
 
 namespace torc::storage {
 
-void flush_memtables(rocksdb::DB& db, bool waits) {
-  if (!can_create_files(db.GetName())) return;
+bool flush_memtables(rocksdb::DB& db, bool waits) {
+  if (!can_create_files(db.GetName())) return false;
   rocksdb::FlushOptions options;
   options.wait = waits;
   options.allow_write_stall = true;
   db.Flush(options);
+  return true;
 }
 
 void limit_memtables(rocksdb::DB& db, uint64_t bytes_max) {

@@ -9,8 +9,8 @@
 namespace torc::storage {
 
 // Begins a new log unless the present one is empty, and writes the memtables to a table. What fails
-// here fails the next write. Does nothing unless can_create_files().
-void flush_memtables(rocksdb::DB& db, bool waits);
+// here fails the next write. False: it has done nothing, because of can_create_files().
+bool flush_memtables(rocksdb::DB& db, bool waits);
 // RocksDB limits the number of its memtables, which is no limit in bytes where one large value
 // fills each. This flushes them earlier, and from `bytes_max` on waits for that.
 void limit_memtables(rocksdb::DB& db, uint64_t bytes_max);

@@ -10,13 +10,13 @@
 
 #include "storage/background_jobs.h"
 #include "storage/checkpoints.h"
-#include "storage/damaged_log.h"
 #include "storage/data_dir.h"
 #include "storage/log_holes.h"
 #include "storage/log_scrubber.h"
 #include "storage/log_stamp.h"
 #include "storage/memtables.h"
 #include "storage/rocks_options.h"
+#include "storage/rocks_scan.h"
 #include "storage/rocks_status.h"
 #include "storage/space_reclaimer.h"
 #include "storage/store_files.h"
@@ -174,24 +174,14 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
     const std::string way = are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
     return std::unexpected(Status(StatusCode::kCorruption, lost->words + ". " + way));
   }
-  rocksdb::DB* db = nullptr;
   const auto damage = std::make_shared<TableDamage>();
   const auto jobs = std::make_shared<BackgroundJobs>();
   const auto new_logs = std::make_shared<NewLogs>();
   options.listeners.push_back(new_logs);  // the store keeps it
-  std::string damaged_log;
-  const rocksdb::Status opened = open_db(options, dir, *holes, damage, jobs, db, damaged_log);
-  if (is_lock_refused(opened)) return std::unexpected(in_use(dir, opened));
-  // RocksDB also calls it an invalid argument when the file is there, and cannot be read.
-  if (*format && opened.IsInvalidArgument() && is_missing(fs::path(dir) / "CURRENT")) {
-    return std::unexpected(Status(StatusCode::kCorruption, "data directory " + dir +
-                                                               " has lost its store (" +
-                                                               from_rocks(opened).message() +
-                                                               "). " + std::string(kDamageAdvice)));
-  }
-  if (!opened.ok()) return std::unexpected(explain_damage(dir, from_rocks(opened), damaged_log));
+  auto opened = open_db(options, dir, *holes, damage, jobs);
+  if (!opened) return std::unexpected(opened.error());
 
-  std::unique_ptr<rocksdb::DB> store(db);
+  std::unique_ptr<rocksdb::DB> store = *std::move(opened);
   auto mark = SyncedMark::open(mark_path);
   if (!mark) return std::unexpected(mark.error());
   const uint64_t last = store->GetLatestSequenceNumber();
@@ -314,14 +304,7 @@ Status RocksEngine::scan(std::string_view begin, std::string_view end, const Vis
                          const Snapshot* at) {
   rocksdb::ReadOptions options;
   if (at != nullptr) options.snapshot = static_cast<const RocksSnapshot*>(at)->get();
-  options.fill_cache = false;
-  const rocksdb::Slice bound = end;
-  if (!end.empty()) options.iterate_upper_bound = &bound;
-  const std::unique_ptr<rocksdb::Iterator> it(impl_->db->NewIterator(options));
-  for (it->Seek(begin); it->Valid(); it->Next()) {
-    if (!visit(view(it->key()), view(it->value()))) break;
-  }
-  return impl_->damage->note_read(*impl_->db, from_rocks(it->status()));
+  return impl_->damage->note_read(*impl_->db, scan_db(*impl_->db, options, begin, end, visit));
 }
 
 std::vector<std::string> RocksEngine::keys_in_gap(std::string_view begin, std::string_view end,
@@ -382,6 +365,7 @@ EngineFigures RocksEngine::figures() {
 }
 
 std::string RocksEngine::damage() {
+  impl_->torn.flush_if_needed();
   impl_->logs.look();
   impl_->damage->look_at_files(*impl_->db);
   impl_->damage->let_tables_pile_up(*impl_->db);

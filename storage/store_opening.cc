@@ -235,24 +235,37 @@ Status check_before_opening(const std::string& dir, std::optional<uint32_t> form
                                        std::string(kDamageAdvice)};
 }
 
-rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
-                        const std::shared_ptr<TableDamage>& damage,
-                        const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db,
-                        std::string& damaged_log) {
+Result<std::unique_ptr<rocksdb::DB>> open_db(rocksdb::Options options, const std::string& dir,
+                                             LogHoles& holes,
+                                             const std::shared_ptr<TableDamage>& damage,
+                                             const std::shared_ptr<BackgroundJobs>& jobs) {
   options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
   options.listeners.push_back(jobs);
+  rocksdb::DB* db = nullptr;
   rocksdb::Status opened = open_or_clean_up(options, dir, db);
-  if (!opened.IsCorruption()) return opened;
-  const Result<bool> are_whole = are_logs_whole(dir, options, &damaged_log);
-  if (!are_whole) return rocksdb::Status::IOError(are_whole.error().message());
-  if (!*are_whole) return opened;
-  damaged_log.clear();  // its loss is accepted
-  damage->note(from_rocks(opened).message());
-  // RocksDB then ignores damaged logs and failed writes, too, until the store is closed. LogHoles,
-  // TornLog and BackgroundJobs make up for that.
-  options.paranoid_checks = false;
-  holes.stop_at_damage();
-  return open_or_clean_up(options, dir, db);
+  if (opened.IsCorruption()) {
+    std::string damaged_log;
+    const Result<bool> are_whole = are_logs_whole(dir, options, &damaged_log);
+    if (!are_whole)
+      return std::unexpected(Status(StatusCode::kIoError, are_whole.error().message()));
+    if (!*are_whole) return std::unexpected(explain_damage(dir, from_rocks(opened), damaged_log));
+    damage->note(from_rocks(opened).message());
+    // RocksDB then ignores damaged logs and failed writes, too, until the store is closed.
+    // LogHoles, TornLog and BackgroundJobs make up for that.
+    options.paranoid_checks = false;
+    holes.stop_at_damage();
+    opened = open_or_clean_up(options, dir, db);
+  }
+  if (opened.ok()) return std::unique_ptr<rocksdb::DB>(db);
+  if (is_lock_refused(opened)) return std::unexpected(in_use(dir, opened));
+  // RocksDB also calls it an invalid argument when the file is there, and cannot be read.
+  if (!options.create_if_missing && opened.IsInvalidArgument() &&
+      is_missing(fs::path(dir) / "CURRENT")) {
+    const std::string words =
+        "data directory " + dir + " has lost its store (" + from_rocks(opened).message() + "). ";
+    return std::unexpected(Status(StatusCode::kCorruption, words + std::string(kDamageAdvice)));
+  }
+  return std::unexpected(explain_damage(dir, from_rocks(opened)));
 }
 
 void delete_replayed_logs(rocksdb::DB& db) {

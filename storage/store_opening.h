@@ -22,11 +22,11 @@ class TableDamage;
 Status check_before_opening(const std::string& dir, std::optional<uint32_t> format);
 
 // With `damage` taking down what it finds. Opens with damaged tables, never with a damaged log.
-// `damaged_log`: the name of a log that keeps the store from opening, whatever error came first.
-rocksdb::Status open_db(rocksdb::Options options, const std::string& dir, LogHoles& holes,
-                        const std::shared_ptr<TableDamage>& damage,
-                        const std::shared_ptr<BackgroundJobs>& jobs, rocksdb::DB*& db,
-                        std::string& damaged_log);
+// kInUse: another process has it open. kCorruption says what is damaged, and what can be done.
+Result<std::unique_ptr<rocksdb::DB>> open_db(rocksdb::Options options, const std::string& dir,
+                                             LogHoles& holes,
+                                             const std::shared_ptr<TableDamage>& damage,
+                                             const std::shared_ptr<BackgroundJobs>& jobs);
 
 // Opening puts what the logs hold into tables. If that is nothing, RocksDB keeps them, and the next
 // start would fail at damage that this one has accepted.

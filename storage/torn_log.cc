@@ -30,7 +30,12 @@ Status TornLog::note_sync(const rocksdb::Status& outcome) {
 }
 
 void TornLog::tear(uint64_t log) {
-  if (number_.exchange(log) != log && ignores_errors_) flush_memtables(db_, false);
+  if (number_.exchange(log) != log && ignores_errors_) needs_flush_ = true;
+  flush_if_needed();
+}
+
+void TornLog::flush_if_needed() {
+  if (needs_flush_.exchange(false) && !flush_memtables(db_, false)) needs_flush_ = true;
 }
 
 Status TornLog::check() {

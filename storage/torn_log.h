@@ -24,16 +24,19 @@ class TornLog {
   Status check();
   // It never will, since all writes are in tables: the store must be opened again.
   bool is_final();
+  // Begins that flush, unless RocksDB does. Call it now and then: without inodes none can begin.
+  void flush_if_needed();
   // Of the last such log; 0: there was none.
   uint64_t number() const { return number_; }
 
  private:
-  // Takes the log out of use. Begins the flush that replaces it, unless RocksDB does.
+  // Takes the log out of use.
   void tear(uint64_t log);
 
   rocksdb::DB& db_;
   // Beside a damaged table, RocksDB neither reports a failed write nor flushes after it.
   const bool ignores_errors_ = !db_.GetDBOptions().paranoid_checks;
+  std::atomic<bool> needs_flush_ = false;
   std::atomic<uint64_t> number_ = 0;
   std::atomic<uint64_t> replaced_ = 0;  // the last number_ that was seen to be replaced
 };

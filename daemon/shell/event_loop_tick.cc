@@ -12,7 +12,7 @@ namespace torc::shell {
 namespace {
 
 // With fewer a disk is full, whatever bytes it has left. Some file systems count none.
-constexpr fsfilcnt_t kInodesMin = 64;
+constexpr uint64_t kInodesMin = 64;
 constexpr const char* kFullWords = "too many clients are connected: new ones are refused";
 
 const char* log_alarm(const storage::EngineFigures& engine) {
@@ -49,7 +49,7 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
     for_tables = std::min<uint64_t>(storage::log_bytes(config_.data_dir), available);
   }
   const uint64_t free = available - for_tables;
-  const bool lacks_inodes = disk.f_files != 0 && disk.f_favail < kInodesMin;
+  const bool lacks_inodes = !storage::has_inodes(config_.data_dir, kInodesMin);
   node::DiskSpace space{lacks_inodes || is_read_only ? 0 : free, total, lacks_inodes, is_read_only};
   if (running_ && snapshot.storage.engine.needs_reopening &&
       space.free >= node::DiskSpace::floor_of(space.reserve()) &&

@@ -92,6 +92,7 @@ TEST_CASE("log holes: an older log that has lost its end is refused, and nothing
   CHECK(store.count() == -1);
   CHECK(store.count() == -1);
   CHECK(fs::exists(store.dir() / "000099.log"));
+  CHECK(RocksEngine::open(store.dir()).error().message().contains("or the log before it is cut"));
   // An operator who accepts the loss gets what was written before it.
   fs::remove(store.dir() / "SYNCED");
   CHECK(store.count() == kKeysInFirst - 1);
