@@ -82,8 +82,7 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   const Instant deadline = command.deadline;
   queue.waiting.push_back(std::move(command));
   if (queue.line_bytes != 0)
-    turns_for(queue.line_bytes)
-        .share(queue.line_bytes, queue.place, client_of(queue.waiting.back()));
+    turns_.share(queue.line_bytes, queue.place, client_of(queue.waiting.back()));
   if (queue.sent.empty() && queue.line_bytes == 0) {
     go_on(at->second);
   } else if (deadline < queue.wakes_at) {
@@ -93,7 +92,7 @@ void AtomicDesk::on_request(AtomicTurn turn) {
 
 void AtomicDesk::go_on(Queues::Id id, bool is_called) {
   Queue& queue = *queues_.find(id);
-  turns_for(queue.large_bytes).end(queue.large_bytes);
+  turns_.end(queue.large_bytes);
   queue.large_bytes = 0;
   if (!queue.waiting.empty() && large_bytes_of(queue, queue.waiting.front()) > 0)
     refuse_waiting(queue, kLargeRoundTime);
@@ -259,7 +258,7 @@ void AtomicDesk::on_bundle(pb::Envelope& message) {
 void AtomicDesk::follow_up() {
   while (true) {
     for (AtomicTurn& turn : coordinator_.take_atomic()) on_request(std::move(turn));
-    while (const auto id = take_next_turn()) {
+    while (const auto id = turns_.take_next()) {
       queues_.find(*id)->line_bytes = 0;
       go_on(*id, true);
     }
@@ -333,6 +332,7 @@ void AtomicDesk::take_outcomes(Queue& queue, pb::AtomicReply& reply) {
       std::min<uint64_t>(expiry_.now_for(partition).value_or(reply.now_ms()), INT64_MAX));
   const size_t twice = std::min(2 * static_cast<size_t>(count), kBundleCommandsMax);
   queue.commands_max = count < commands.size() ? twice : std::max(queue.commands_max, twice);
+  note_record(reply.record_bytes());
   std::vector<Command> again;
   std::vector<Decided> decided;
   for (int i = 0; i < commands.size(); ++i) {

@@ -4,9 +4,7 @@
 // still carried out once (atomic_log.h). Driven by its Node.
 #pragma once
 
-#include <array>
 #include <cstdint>
-#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -93,20 +91,18 @@ class AtomicDesk final : public Part {
   // `is_called`: its turn has come, and it has just left its line.
   void go_on(Queues::Id id, bool is_called = false);
   // Moves the commands of the next bundle from `waiting` to `sent`.
-  static void fill_bundle(Queue& queue);
+  void fill_bundle(Queue& queue) const;
   // What the values and steps of a command count for in a turn; 0: they need none.
   size_t work_bytes_of(const Command& command) const;
   // The turn that it needs; 0: none. A round reads and writes the whole record.
   size_t large_bytes_of(const Queue& queue, const Command& command) const;
   // False: it is in a line now. REQUIRES: a command waits.
   bool take_turn(Queues::Id id, bool is_called);
-  Turns<Queues::Id>& turns_for(size_t bytes) { return turns_[bytes > kSmallBytesMax ? 1 : 0]; }
-  // As Turns::take_next().
-  std::optional<Queues::Id> take_next_turn();
+  void note_record(size_t bytes);
   void leave_line(Queue& queue);
   Client client_of(const Command& command) const;
   // Its commands run together, so in the earliest round that one of them has.
-  Client first_client_of(const Queue& queue);
+  Client first_client_of(const Queue& queue) const;
   static void limit_answer(const Queue& queue, Command& command);
   // Whether it was refused for that limit alone; notes what it needs.
   static bool needs_turn(Command& command, const pb::AtomicOutcome& outcome);
@@ -142,7 +138,8 @@ class AtomicDesk final : public Part {
   std::unordered_map<std::string, Queues::Id, KeyHash> by_key_;
   size_t running_ = 0;
   HeldBytes held_;
-  std::array<Turns<Queues::Id>, 2> turns_;  // of plain commands, and of large ones
+  Turns<Queues::Id> turns_;
+  size_t recent_record_bytes_ = kSmallBytesMax;  // in this burst; rises at once, and falls slowly
   std::set<uint32_t> hung_up_;  // recent connections, whose commands may yet need a turn
 };
 

@@ -17,13 +17,9 @@ constexpr size_t kStepBytes = 4 << 10;
 // Only its reply tells the limits of the clients that a plain GET, SET or DEL was atomic. For the
 // first burst, each takes a turn of kPlainBytes while kCrowdedKeys keys or more have commands.
 constexpr size_t kPlainBytes = kSmallBytesMax / 2;
+constexpr size_t kPlainBytesMin = 512;  // what it counts for once the records prove to be tiny
 constexpr size_t kCrowdedKeys = 1024;
 constexpr size_t kHungUpMax = 4096;
-
-// As size_class(), with the plain commands in a line below the others.
-size_t line_of(size_t bytes) {
-  return size_class(bytes) + (bytes > kSmallBytesMax ? 1 : 0);
-}
 
 }  // namespace
 
@@ -42,28 +38,27 @@ size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) co
 bool AtomicDesk::take_turn(Queues::Id id, bool is_called) {
   Queue& queue = *queues_.find(id);
   const size_t bytes = large_bytes_of(queue, queue.waiting.front());
-  if (line_of(bytes) != line_of(queue.line_bytes)) leave_line(queue);
+  if (turns_.line_for(bytes) != turns_.line_for(queue.line_bytes)) leave_line(queue);
   if (queue.line_bytes != 0) return false;
-  auto& turns = turns_for(bytes);
-  if (!(is_called ? turns.has_room(bytes) : turns.is_free(bytes))) {
+  if (!(is_called ? turns_.has_room(bytes) : turns_.is_free(bytes))) {
     queue.line_bytes = bytes;
-    queue.place = turns.wait(bytes, id, first_client_of(queue));
+    queue.place = turns_.wait(bytes, id, first_client_of(queue));
     return false;
   }
-  turns.begin(queue.large_bytes = bytes);
+  if (by_key_.size() < kCrowdedKeys) recent_record_bytes_ = kSmallBytesMax;  // unknown again
+  const size_t guess = std::max(recent_record_bytes_, queue.waiting.front().bytes);
+  queue.large_bytes = bytes == kPlainBytes ? std::clamp(guess, kPlainBytesMin, bytes) : bytes;
+  turns_.begin(queue.large_bytes);
   return true;
 }
 
-std::optional<AtomicDesk::Queues::Id> AtomicDesk::take_next_turn() {
-  for (auto& turns : turns_) {
-    if (const auto id = turns.take_next()) return id;
-  }
-  return std::nullopt;
+void AtomicDesk::note_record(size_t bytes) {
+  recent_record_bytes_ = std::max(std::min(bytes, kSmallBytesMax), recent_record_bytes_ * 63 / 64);
 }
 
 void AtomicDesk::leave_line(Queue& queue) {
   const size_t bytes = std::exchange(queue.line_bytes, 0);
-  if (bytes != 0) turns_for(bytes).leave(bytes, queue.place);
+  if (bytes != 0) turns_.leave(bytes, queue.place);
 }
 
 Client AtomicDesk::client_of(const Command& command) const {
@@ -71,24 +66,22 @@ Client AtomicDesk::client_of(const Command& command) const {
   return hung_up_.contains(connection) ? Client() : connection;
 }
 
-Client AtomicDesk::first_client_of(const Queue& queue) {
+Client AtomicDesk::first_client_of(const Queue& queue) const {
   return client_of(*std::ranges::min_element(queue.waiting, {}, [&](const Command& command) {
-    return turns_for(queue.line_bytes).round_for(queue.line_bytes, client_of(command));
+    return turns_.round_for(queue.line_bytes, client_of(command));
   }));
 }
 
 void AtomicDesk::on_hang_up(uint32_t connection) {
   if (running_ == 0 || hung_up_.size() >= kHungUpMax) hung_up_.clear();
   hung_up_.insert(connection);
-  for (auto& turns : turns_) {
-    turns.hang_up(connection, [&](Queues::Id id) {
-      const Queue& queue = *queues_.find(id);
-      turns.share(queue.line_bytes, queue.place, first_client_of(queue));
-    });
-  }
+  turns_.hang_up(connection, [&](Queues::Id id) {
+    const Queue& queue = *queues_.find(id);
+    turns_.share(queue.line_bytes, queue.place, first_client_of(queue));
+  });
 }
 
-void AtomicDesk::fill_bundle(Queue& queue) {
+void AtomicDesk::fill_bundle(Queue& queue) const {
   auto end = queue.waiting.begin();
   const auto last =
       end + static_cast<std::ptrdiff_t>(std::min(queue.waiting.size(), queue.commands_max));
@@ -97,7 +90,7 @@ void AtomicDesk::fill_bundle(Queue& queue) {
   const auto fits = [&](const Command& command) {
     return queue.bytes + command.bytes <= kBundleBytesMax &&
            steps + command.command.steps_size() <= kBundleStepsMax &&
-           line_of(command.work_bytes) <= line_of(queue.large_bytes);
+           turns_.line_for(command.work_bytes) <= turns_.line_for(queue.large_bytes);
   };
   do {
     queue.bytes += end->bytes;

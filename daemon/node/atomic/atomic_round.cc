@@ -12,6 +12,9 @@ using storage::RecordView;
 
 namespace {
 
+// One under the ballot of an earlier round, and one under a new ballot that is still too low.
+constexpr uint32_t kShortAttempts = 2;
+
 // Whether the record is a deletion, and the newest of `plain` before it was a value.
 bool has_removed(const RecordView& record, const std::vector<Replaced>& plain) {
   Replaced newest;
@@ -46,7 +49,7 @@ void AtomicRound::advance() {
       case Stage::kAddressing:
         address_owners(Rule::kJointWrites);
         if (!check_reachable(majority())) return;
-        is_prepared_ = false;
+        is_prepared_ = may_retry_help_ = false;
         // Promises count only among the owners that gave them, and until these close.
         if (work_.lead && (work_.lead->epoch < view().changed_at(partition()) ||
                            services().replica.is_closed_to(work_.lead->ballot))) {
@@ -264,6 +267,7 @@ void AtomicRound::write(uint32_t index) {
 
 void AtomicRound::note_failure(uint32_t index, pb::ReplicaStatus status) {
   replies_.fail(index);
+  may_retry_help_ |= status != pb::DISK_FULL && status != pb::STORAGE_ERROR;
   if (status == pb::DISK_FULL) note_full_disks(1u << index);
 }
 
@@ -272,7 +276,7 @@ void AtomicRound::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
   if (stage_ != Stage::kAccepting || !index) return;
   heard_from(*index);
   if (outcome.status == pb::OK) {
-    counts(*index) ? replies_.agree(*index) : replies_.fail(*index);
+    counts(*index) ? replies_.agree(*index) : note_failure(*index, pb::OUTDATED);
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     note_failure(*index, outcome.status);
     context().observe(outcome.stale.hlc);
@@ -332,7 +336,9 @@ void AtomicRound::resend() {
   if (stage_ != Stage::kPreparing && stage_ != Stage::kAccepting) return;
   // The owners that count for a claim were heard in an earlier round, and may be silent by now.
   const bool is_outdated = stage_ == Stage::kAccepting && is_claiming_ && !is_prepared_;
-  if (replies_.failed_set() != 0 && (is_outdated || !may_get_majority())) {
+  // The silent owners may never answer. Or they are slow, so later attempts wait for them.
+  const bool tries_again = may_retry_help_ && refusals_ < kShortAttempts;
+  if (replies_.failed_set() != 0 && (is_outdated || tries_again || !may_get_majority())) {
     return start_over();
   }
   for (uint32_t i = 0; i < owner_count(); ++i) {

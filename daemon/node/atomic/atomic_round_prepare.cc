@@ -35,7 +35,7 @@ void AtomicRound::prepare() {
 void AtomicRound::ask(uint32_t index) {
   if (summaries_.contains(index)) return;
   ask_.mutable_read()->set_summary((whole_ >> index & 1) == 0);
-  if (send_read(index, ask_) == pb::PROMISED) replies_.fail(index);
+  if (send_read(index, ask_) == pb::PROMISED) note_failure(index, pb::PROMISED);
 }
 
 void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
@@ -65,7 +65,7 @@ void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
       count_promise(*index, outcome);
     }
   } else if (outcome.status == pb::OK || !note_refusal(*index, outcome.status, outcome.epoch)) {
-    replies_.fail(*index);
+    note_failure(*index, outcome.status == pb::OK ? pb::STORAGE_ERROR : outcome.status);
     if (outcome.status == pb::PROMISED) context().observe(outcome.promised);
   }
   advance();

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "daemon/node/base/fair_queue.h"
+#include "daemon/node/base/node_config.h"
 
 namespace torc::node {
 
@@ -29,6 +30,11 @@ constexpr bool fits_beside(size_t running_bytes, size_t bytes) {
 template <typename Waiter>
 class Turns {
  public:
+  // As size_class(), with one more line for small pieces: thousands of them can wait.
+  static constexpr size_t line_for(size_t bytes) {
+    return size_class(bytes) + (bytes > kSmallBytesMax ? 1 : 0);
+  }
+
   bool has_room(size_t bytes) const { return fits_beside(line_of(bytes).running_bytes, bytes); }
   // Likewise, and it would overtake nobody.
   bool is_free(size_t bytes) const { return line_of(bytes).waiting.empty() && has_room(bytes); }
@@ -90,10 +96,10 @@ class Turns {
     size_t running_bytes = 0;
     FairQueue<Piece> waiting{};
   };
-  Line& line_of(size_t bytes) { return lines_[size_class(bytes)]; }
-  const Line& line_of(size_t bytes) const { return lines_[size_class(bytes)]; }
+  Line& line_of(size_t bytes) { return lines_[line_for(bytes)]; }
+  const Line& line_of(size_t bytes) const { return lines_[line_for(bytes)]; }
 
-  std::array<Line, kSizeClasses> lines_{};
+  std::array<Line, kSizeClasses + 1> lines_{};
   Place last_place_ = 0;
 };
 

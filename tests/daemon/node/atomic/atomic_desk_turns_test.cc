@@ -37,6 +37,7 @@ struct DeskEnv : DataEnv {
     reply.set_id(bundle.id());
     reply.set_is_final(true);
     reply.set_now_ms(1234);
+    reply.set_record_bytes(found_bytes);
     reply.set_result(pb::AtomicReply::DONE);
     pb::AtomicOutcome& outcome = *reply.add_outcomes();
     const size_t limit = bundle.commands(0).returned_bytes_max();
@@ -52,6 +53,7 @@ struct DeskEnv : DataEnv {
   AtomicDesk desk{context, clock, expiry, *coordinator};
   std::string key;
   size_t record_bytes = 0;
+  uint32_t found_bytes = 0;  // of the records, as the leaders tell
   AtomicTurn::As as = AtomicTurn::As::kAtomic;
 };
 
@@ -93,6 +95,23 @@ TEST_CASE("atomic desk: a crowd of plain commands takes turns, and atomic ones p
   CHECK(env.sent.size() == running + 2);
   while (!env.sent.empty()) env.lead();
   CHECK(env.desk.running() == 0);
+}
+
+TEST_CASE("atomic desk: more plain commands run at once if the records of their crowd are tiny") {
+  DeskEnv env;
+  env.as = AtomicTurn::As::kPut;
+  RequestId request = 0;
+  for (const uint32_t bytes : {100, 16'000}) {
+    env.found_bytes = bytes;
+    for (int i = 0; i < 2700; ++i) {
+      env.key = std::to_string(++request);
+      env.ask(request, command_of(pb::AtomicStep::GET));
+    }
+    CHECK(env.sent.size() == 1024 + 512);
+    for (int i = 0; i < 1024 + 256; ++i) env.lead();
+    CHECK(env.sent.size() == (bytes == 100 ? env.desk.running() : 512));
+    while (!env.sent.empty()) env.lead();
+  }
 }
 
 TEST_CASE("atomic desk: a large command does not wait for the whole burst of another client") {

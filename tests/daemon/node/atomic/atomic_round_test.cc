@@ -1,0 +1,60 @@
+// A leader whom one owner refuses, while the other one is alive and silent.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <utility>
+
+#include "daemon/node/atomic/atomic_desk.h"
+#include "tests/daemon/node/data/data_env.h"
+
+namespace torc::node::atomic_round_test {
+namespace {
+
+// n1 leads an INCR, and has asked for promises.
+struct Round {
+  Round() {
+    std::string key = "k";
+    while (env.context.view->owners(env.context.view->partition_of(key))[0] != id_of(1)) key += 'k';
+    pb::AtomicCommand command;
+    command.add_steps()->set_kind(pb::AtomicStep::ADD);
+    desk.on_request({AtomicTurn::As::kAtomic, 1, {key, std::move(command)}, {}});
+    env.run_storage();
+    read = env.take_read(2);
+  }
+  // Whether it asks n2 for a higher promise within a second.
+  bool starts_over() {
+    env.sent.clear();
+    for (int ms = 0; ms < 1000 && env.sent_to(2) == 0; ms += 50) {
+      env.wait_ms(50);
+      env.run_storage();
+    }
+    if (env.sent_to(2) == 0) return false;
+    const uint64_t before = std::exchange(read, env.take_read(2)).ballot();
+    return read.ballot() > before;
+  }
+
+  DataEnv env;
+  AtomicDesk desk{env.context, env.clock, env.expiry, *env.coordinator};
+  pb::ReadRequest read;
+};
+
+TEST_CASE_FIXTURE(Round, "atomic round: a refused write does not wait for a silent owner") {
+  env.reply_read(2, read.operation(), "");
+  env.reply_merge(2, env.take_merge(2).operation(), pb::PROMISED);
+  CHECK(starts_over());
+}
+
+TEST_CASE_FIXTURE(Round, "atomic round: only the third refused ballot waits for a silent owner") {
+  for (const bool expected : {true, true, false}) {
+    env.reply_read(2, read.operation(), "", pb::PROMISED);
+    CHECK(starts_over() == expected);
+  }
+}
+
+TEST_CASE_FIXTURE(Round, "atomic round: beside a failed store it waits for a slow owner") {
+  env.reply_read(2, read.operation(), "", pb::STORAGE_ERROR);
+  CHECK_FALSE(starts_over());
+}
+
+}  // namespace
+}  // namespace torc::node::atomic_round_test
