@@ -162,7 +162,8 @@ Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
   if ((*loop)->is_store_lost()) {
     return {kFailed, (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};
   }
-  (*loop)->close();  // its threads may log and write until they have ended
+  shell::ignore_stop_signals();
+  loop->reset();  // its threads may log and write until they have ended
   if (!finish_store(**engine)) {
     return {kFailed, fmt::format("a write-ahead log in {} is damaged, and the disk is full or "
                                  "read-only: its writes may be lost here",

@@ -75,7 +75,7 @@ EventLoop::EventLoop(EventLoopConfig config)
   node_ = std::make_unique<node::Node>(config_.node, static_cast<node::Env&>(*this));
 }
 
-void EventLoop::close() {
+EventLoop::~EventLoop() {
   board_.close();
   http_.reset();
   storage_.reset();
@@ -83,10 +83,6 @@ void EventLoop::close() {
   clients_.reset();
   gossip_.reset();
   peers_.reset();
-}
-
-EventLoop::~EventLoop() {
-  close();
   before_sleep_.reset();
   wake_.reset();
   timer_.reset();
@@ -251,6 +247,7 @@ void EventLoop::on_timer() {
 }
 
 void EventLoop::on_signal(int number) {
+  ignore_stop_signals();  // a flood of them would keep the loop busy
   if (is_store_lost()) exit_code_ = node::ExitCode::kStopped;  // the next start repairs it
   reopens_ = false;
   if (!running_) return;

@@ -62,8 +62,6 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   static std::expected<std::unique_ptr<EventLoop>, std::string> open(
       EventLoopConfig config, storage::BatchExecutor& executor);
   ~EventLoop() override;
-  // Ends its threads and closes its sockets. SIGTERM and SIGINT do nothing until it is destroyed.
-  void close();
 
   // Runs the daemon until a signal or the Node stops it.
   node::ExitCode run();
