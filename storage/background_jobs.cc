@@ -8,6 +8,7 @@
 #include <string>
 
 #include "storage/engine.h"
+#include "storage/rocks_status.h"
 
 namespace torc::storage {
 
@@ -62,8 +63,9 @@ void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
 void end_process(const rocksdb::Status& error) {
   const std::string why =
       error.IsPathNotFound()
-          ? "files of its store were deleted or moved while it was in use: " + error.ToString() +
-                ". Move them back, if you can. " + std::string(kDamageAdvice)
+          ? "files of its store were deleted or moved while it was in use: " +
+                from_rocks(error).message() + ". Move them back, if you can. " +
+                std::string(kDamageAdvice)
           : "its store takes no more writes; start it again: " + error.ToString();
   ::alarm(5);  // ends the process if standard error hangs
   std::fprintf(stderr, "torcd: ends, since %s\n", why.c_str());

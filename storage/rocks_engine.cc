@@ -241,6 +241,11 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   db.MultiGet(rocksdb::ReadOptions(), db.DefaultColumnFamily(), misses.size(), slices.data(),
               values.data(), statuses.data());
   for (size_t m = 0; m < misses.size(); ++m) {
+    // A table that does not open also fails those keys of a batch that lie outside of it.
+    if (misses.size() > 1 && !statuses[m].ok() && !statuses[m].IsNotFound()) {
+      values[m].Reset();
+      statuses[m] = db.Get({}, db.DefaultColumnFamily(), slices[m], &values[m]);
+    }
     auto& result = results[misses[m].index];
     const auto found = statuses[m].ok() ? std::optional(view(values[m])) : std::nullopt;
     *result = impl_->values.fill(view(slices[m]), found, misses[m].ticket);

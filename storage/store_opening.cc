@@ -79,15 +79,40 @@ Status link_store(const fs::path& dir, const fs::path& trial, const std::string&
   return link_logs(dir, trial);
 }
 
-// `db` has replayed no log: it ends where the tables end that its manifest lists.
-Result<bool> has_lost_writes(const fs::path& dir, rocksdb::DB& db, bool& has_unlisted) {
+// How the tables in a directory differ from those that its manifest lists.
+struct TableDifference {
+  std::vector<fs::path> missing;
+  std::vector<fs::path> unlisted;
+};
+
+Result<TableDifference> compare_tables(const fs::path& dir, rocksdb::DB& db) {
   const auto tables = list_files(dir, ".sst");
   if (!tables) return std::unexpected(tables.error());
-  const std::set<fs::path> listed = tables_of(db);
-  std::set<fs::path> present;
-  for (const fs::path& table : *tables) present.insert(table.filename());
-  has_unlisted = !std::ranges::includes(listed, present);
-  if (has_unlisted && !std::ranges::includes(present, listed)) return true;
+  std::set<fs::path> listed = tables_of(db);
+  TableDifference difference;
+  for (const fs::path& table : *tables) {
+    if (listed.erase(table.filename()) == 0) difference.unlisted.push_back(table.filename());
+  }
+  difference.missing.assign(listed.begin(), listed.end());
+  return difference;
+}
+
+// Why writes are missing. Follows the path of the manifest.
+std::string cause_of_loss(const std::string& manifest, const TableDifference& tables) {
+  if (manifest == kFirstManifest)
+    return " does not list all tables: ldb repair has failed, or was cut off";
+  if (tables.missing.empty() || tables.unlisted.empty())
+    return " has lost its end, or a log is gone: acknowledged writes are missing";
+  return " has lost its end, or the table " + tables.missing.front().string() +
+         " is gone: put that back if you can. Opening would delete tables that are not listed, "
+         "as " +
+         tables.unlisted.front().string();
+}
+
+// `db` has replayed no log: it ends where the tables end that its manifest lists.
+Result<bool> has_lost_writes(const fs::path& dir, rocksdb::DB& db, const TableDifference& tables) {
+  const bool has_unlisted = !tables.unlisted.empty();
+  if (has_unlisted && !tables.missing.empty()) return true;
   // A crash can leave tables that are not listed yet. Then the logs still have all that is in them.
   rocksdb::VectorLogPtr logs;
   if (const rocksdb::Status sorted = db.GetSortedWalFiles(logs); !sorted.ok()) {
@@ -190,16 +215,13 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
   // `ldb repair` begins with a manifest that has a new id.
   if (const auto log = log_end.log_of_another(*db); log && *manifest != kFirstManifest)
     return foreign_log(dir, *log, *manifest);
-  bool has_unlisted = false;
-  const Result<bool> has_lost = has_lost_writes(dir, *db, has_unlisted);
+  const auto tables = compare_tables(dir, *db);
+  if (!tables) return std::unexpected(tables.error());
+  const Result<bool> has_lost = has_lost_writes(dir, *db, *tables);
   if (!has_lost) return std::unexpected(has_lost.error());
   if (*has_lost) {
-    const char* const why =
-        *manifest == kFirstManifest
-            ? " does not list all tables: ldb repair has failed, or was cut off"
-            : " has lost its end, or a log is gone: acknowledged writes are missing";
-    LostWrites lost{(dir / *manifest).string() + why,
-                    has_unlisted ? LostWrites::kInTables : LostWrites::kGone};
+    LostWrites lost{(dir / *manifest).string() + cause_of_loss(*manifest, *tables),
+                    tables->unlisted.empty() ? LostWrites::kGone : LostWrites::kInTables};
     // A log whose first entry is damaged seems to begin too late.
     options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
     if (std::string name; !are_logs_whole(dir, options, &name).value_or(true) && !name.empty())
