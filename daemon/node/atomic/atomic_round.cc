@@ -12,9 +12,6 @@ using storage::RecordView;
 
 namespace {
 
-// One under the ballot of an earlier round, and one under a new ballot that is still too low.
-constexpr uint32_t kShortAttempts = 2;
-
 // Whether the record is a deletion, and the newest of `plain` before it was a value.
 bool has_removed(const RecordView& record, const std::vector<Replaced>& plain) {
   Replaced newest;
@@ -336,8 +333,11 @@ void AtomicRound::resend() {
   if (stage_ != Stage::kPreparing && stage_ != Stage::kAccepting) return;
   // The owners that count for a claim were heard in an earlier round, and may be silent by now.
   const bool is_outdated = stage_ == Stage::kAccepting && is_claiming_ && !is_prepared_;
-  // The silent owners may never answer. Or they are slow, so later attempts wait for them.
-  const bool tries_again = may_retry_help_ && refusals_ < kShortAttempts;
+  // The silent owners may never answer. Or they are slow, so each attempt waits longer.
+  const size_t bytes = std::max(merge_.merge().record().size(), work_.lead->record.size());
+  const Duration wait =
+      kRetryDelayFirst / 2 * (1u << std::min(refusals_, 4u)) + carrying_time(bytes);
+  const bool tries_again = may_retry_help_ && !waits_for_room() && are_silent_for(wait);
   if (replies_.failed_set() != 0 && (is_outdated || tries_again || !may_get_majority())) {
     return start_over();
   }

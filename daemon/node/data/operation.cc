@@ -299,6 +299,14 @@ Duration Operation::silence_of(uint32_t index) const {
   return is_awaited(index) ? context().now.at - awaited_since_[index] : Duration(0);
 }
 
+bool Operation::are_silent_for(Duration time) const {
+  const ReplicaSet coming = expected() & reachable();
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if ((coming >> i & 1) != 0 && silence_of(i) < time) return false;
+  }
+  return true;
+}
+
 std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed) const {
   // Before the deadline, the answers of others may be on their way.
   const ReplicaSet coming = context().now.at < deadline_ ? expected() & reachable() : 0;

@@ -284,6 +284,8 @@ class Operation {
   bool may_resend(uint32_t index, size_t bytes) const;
   // How long the owner has owed a reply; 0 when it owes none.
   Duration silence_of(uint32_t index) const;
+  // Whether each owner whose reply is expected has owed it for so long.
+  bool are_silent_for(Duration time) const;
   // Into a ReadRequest or PageRequest, so that the owner sends nothing twice or too late.
   template <typename Question>
   void tell_times(uint32_t index, Question& question) const {

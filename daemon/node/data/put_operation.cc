@@ -118,9 +118,13 @@ void PutOperation::resend() {
     return;
   }
   if (replace_silent()) return;
+  const size_t bytes = merge_.merge().record().size();
+  // A leader can do without the silent owners.
+  const bool may_be_led = is_promised() && !is_causal_ && !may_have_ended_;
+  if (may_be_led && are_silent_for(kRetryDelayFirst / 2 + carrying_time(bytes)))
+    return ask_leader();
   for (uint32_t i = 0; i < owner_count(); ++i) {
-    if (!tally_.agreed(i) && !tally_.failed(i) && reachable(i) &&
-        may_resend(i, merge_.merge().record().size())) {
+    if (!tally_.agreed(i) && !tally_.failed(i) && reachable(i) && may_resend(i, bytes)) {
       send_to(i);
     }
   }

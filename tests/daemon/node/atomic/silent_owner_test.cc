@@ -1,4 +1,4 @@
-// A leader whom one owner refuses, while the other one is alive and silent.
+// Writes that one owner refuses, while the other one is alive and silent.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -7,7 +7,7 @@
 #include "daemon/node/atomic/atomic_desk.h"
 #include "tests/daemon/node/data/data_env.h"
 
-namespace torc::node::atomic_round_test {
+namespace torc::node::silent_owner_test {
 namespace {
 
 // n1 leads an INCR, and has asked for promises.
@@ -21,10 +21,10 @@ struct Round {
     env.run_storage();
     read = env.take_read(2);
   }
-  // Whether it asks n2 for a higher promise within a second.
-  bool starts_over() {
+  // Whether it asks n2 for a higher promise within that time.
+  bool starts_over(int ms_max = 1100) {
     env.sent.clear();
-    for (int ms = 0; ms < 1000 && env.sent_to(2) == 0; ms += 50) {
+    for (int ms = 0; ms < ms_max && env.sent_to(2) == 0; ms += 50) {
       env.wait_ms(50);
       env.run_storage();
     }
@@ -44,10 +44,11 @@ TEST_CASE_FIXTURE(Round, "atomic round: a refused write does not wait for a sile
   CHECK(starts_over());
 }
 
-TEST_CASE_FIXTURE(Round, "atomic round: only the third refused ballot waits for a silent owner") {
-  for (const bool expected : {true, true, false}) {
+TEST_CASE_FIXTURE(Round, "atomic round: each refused ballot waits longer for a silent owner") {
+  for (const int waits_ms : {100, 200, 450, 950}) {
     env.reply_read(2, read.operation(), "", pb::PROMISED);
-    CHECK(starts_over() == expected);
+    CHECK_FALSE(starts_over(waits_ms));
+    CHECK(starts_over());
   }
 }
 
@@ -56,5 +57,15 @@ TEST_CASE_FIXTURE(Round, "atomic round: beside a failed store it waits for a slo
   CHECK_FALSE(starts_over());
 }
 
+TEST_CASE("put: after a promise to a leader, it does not wait for a silent owner") {
+  DataEnv env;
+  env.put("k", "v");
+  env.run_storage();
+  env.reply_merge(2, env.take_merge(2).operation(), pb::PROMISED);
+  CHECK(env.coordinator->take_atomic().empty());
+  env.wait_ms(250);
+  CHECK(env.coordinator->take_atomic().size() == 1);
+}
+
 }  // namespace
-}  // namespace torc::node::atomic_round_test
+}  // namespace torc::node::silent_owner_test
