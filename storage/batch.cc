@@ -148,7 +148,10 @@ std::vector<StorageRequest> Batch::load(Engine& engine, size_t value_bytes_max) 
     for (auto& value : values) {
       if (value && *value) bytes += (*value)->size();
       if (value && *value && overview_ != nullptr) overview_->heads.note(keys_[loaded], **value);
+      const std::string& key = keys_[loaded];
       Slot& slot = slots_[loaded++];
+      if (overview_ != nullptr && value && *value && (*value)->size() >= kLargeRecordBytes)
+        slot.stored_bytes = static_cast<uint32_t>(engine.approximate_bytes(key, key + '\0'));
       if (slot.is_replaced) {
         // What cannot be read was a key, most likely.
         const auto record = value ? parse_stored(*value) : std::unexpected(value.error());
@@ -244,6 +247,7 @@ Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
   Result<MergeRecordResult> result = merge(request, slot);
   if (!result) return result;
   result->read_bytes = static_cast<uint32_t>(read_bytes);
+  result->stored_bytes = std::exchange(slot.stored_bytes, 0);
   result->record_bytes = slot.bytes();
   if ((slot.bytes() >= kLargeRecordBytes) != request.is_large) result->key = std::move(request.key);
   return result;

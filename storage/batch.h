@@ -72,7 +72,8 @@ class Batch {
     bool is_wanted = true;  // must be read
     // While the batch is made: it is enough for all requests so far.
     const LargeHeads::Head* head = nullptr;
-    size_t left_out = 0;  // bytes that `value` lacks, since it is such a head
+    size_t left_out = 0;        // bytes that `value` lacks, since it is such a head
+    uint32_t stored_bytes = 0;  // as in MergeRecordResult
     bool changed = false;
     bool was_key = false;  // on disk
     bool is_key = false;

@@ -87,8 +87,9 @@ struct MergeRecordResult {
   // What is stored was written under a newer ballot, and stays. Nobody knows whether it takes this
   // record into account.
   bool outvoted = false;
-  uint32_t read_bytes = 0;  // of the record that it was joined with, as far as that was needed
-  size_t record_bytes = 0;  // of what is stored afterwards
+  uint32_t read_bytes = 0;    // of the record that it was joined with, as far as that was needed
+  uint32_t stored_bytes = 0;  // of that on disk, about, if it is large
+  size_t record_bytes = 0;    // of what is stored afterwards
   std::optional<std::string> key{};  // of the request, if its `is_large` is wrong now
 };
 

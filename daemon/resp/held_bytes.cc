@@ -99,7 +99,8 @@ size_t replica_bytes_of(const node::Reply& reply) {
   if (const auto* put = std::get_if<node::PutReply>(&reply)) return put->is_of_leader ? kMax : 0;
   if (const auto* error = std::get_if<node::ErrorReply>(&reply))
     return error->code == node::ErrorReply::kWrongType ? kMax : 0;
-  return std::holds_alternative<node::CausalReply>(reply) ? std::min(bytes_of(reply), kMax) : 0;
+  const auto* causal = std::get_if<node::CausalReply>(&reply);
+  return causal != nullptr ? std::min(causal->record_bytes, kMax) : 0;
 }
 
 }  // namespace torc::resp

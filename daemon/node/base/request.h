@@ -206,6 +206,7 @@ struct GetReply {
 struct CausalReply {
   std::string context;              // printable; says which writes the reader has seen
   std::vector<std::string> values;  // the oldest first
+  size_t record_bytes = 0;          // of what was read, which may be an expired plain value
 };
 
 struct PutReply {

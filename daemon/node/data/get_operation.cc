@@ -324,7 +324,9 @@ void GetOperation::tell_client() {
   if (reply.found) reply.value_offset = read_.size() - record->value.size();
   const bool goes_on = awaited() != 0 && go_on_in_background(read_.size());
   if (wanted_ == ValueKind::kCausal) {
-    answer(causal_reply(ask_.read().key(), *record));
+    CausalReply causal = causal_reply(ask_.read().key(), *record);
+    causal.record_bytes = read_.size();
+    answer(std::move(causal));
   } else {
     reply.record = goes_on ? read_ : std::move(read_);
     answer(std::move(reply));

@@ -9,7 +9,8 @@ namespace {
 
 TEST_CASE("held bytes: a reply counts the records that the replicas have sent for it") {
   using node::ErrorReply;
-  CHECK(replica_bytes_of(node::CausalReply{"", {std::string(9000, 'v')}}) >= 9000);
+  CHECK(replica_bytes_of(node::CausalReply{.context = "", .values = {}, .record_bytes = 9000}) ==
+        9000);
   CHECK(replica_bytes_of(ErrorReply{ErrorReply::kWrongType, ""}) == node::kSmallBytesMax);
   CHECK(replica_bytes_of(node::PutReply{.is_of_leader = true}) == node::kSmallBytesMax);
   CHECK(replica_bytes_of(node::PutReply{}) == 0);

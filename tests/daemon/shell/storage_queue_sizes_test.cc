@@ -16,11 +16,11 @@ namespace {
 constexpr uint64_t kLarge = 20;  // so many; a small record and an absent key follow
 
 // Runs a request for each of these keys after a start, and returns those that are sent back.
-std::vector<storage::StorageResult> sent_back_of(auto request_for) {
+std::vector<storage::StorageResult> sent_back_of(auto request_for, size_t bytes = 8 << 20) {
   const storage::TempDir dir;
   auto engine = storage::RocksEngine::open(dir.data()).value();
   for (uint64_t i = 0; i <= kLarge; ++i) {
-    const std::string value(i < kLarge ? 8 << 20 : 1, 'v');
+    const std::string value(i < kLarge ? bytes : 1, 'v');
     const std::vector<storage::Mutation> write{
         {storage::data_key(0, std::to_string(i)),
          storage::encode({.version = {1, NodeId{1}}, .value = value})}};
@@ -56,13 +56,19 @@ TEST_CASE(
 TEST_CASE(
     "storage queue: after a start, a small write does not wait for deletions of large values") {
   const std::string tombstone = storage::encode({.version = {2, NodeId{1}}, .tombstone = true});
-  const auto results = sent_back_of([&](const std::string& key) {
+  size_t bytes = 8 << 20;
+  SUBCASE("that are large on disk") {}
+  SUBCASE("that are compressed to a few KiB") {
+    bytes = 2 << 20;
+  }
+  const auto deletion_of = [&](const std::string& key) {
     return storage::MergeRecord{.partition = 0,
                                 .key = key,
                                 .record = tombstone,
                                 .now_ms = 0,
                                 .may_be_deferred = key != "19"};
-  });
+  };
+  const auto results = sent_back_of(deletion_of, bytes);
   CHECK(results.size() >= kLarge / 2);
   for (const storage::StorageResult& result : results) {
     CHECK(result.tag != 19);
