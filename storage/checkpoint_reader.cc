@@ -111,7 +111,7 @@ class ReadOnlyEngine final : public Engine {
               const Snapshot* /*at*/) override {
     rocksdb::ReadOptions options;
     options.readahead_size = kReadAheadBytes;
-    return scan_db(*db_, options, begin, end, visit);
+    return scan_.run(options, begin, end, visit);
   }
   std::shared_ptr<const Snapshot> snapshot() override { return std::make_shared<Snapshot>(); }
   uint64_t approximate_bytes(std::string_view, std::string_view) override { return 0; }
@@ -122,6 +122,7 @@ class ReadOnlyEngine final : public Engine {
 
  private:
   const std::unique_ptr<rocksdb::DB> db_;
+  RocksScan scan_{*db_};
 };
 
 }  // namespace

@@ -82,6 +82,7 @@ struct RocksEngine::Impl {
   std::shared_ptr<BackgroundJobs> jobs;
   std::once_flag first_write;
   bool is_finished = false;
+  RocksScan scan{*db};
   TornLog torn{*db};
   LogScrubber logs;
   const std::string log_stamp = log_stamp_of(*db);
@@ -309,7 +310,7 @@ Status RocksEngine::scan(std::string_view begin, std::string_view end, const Vis
                          const Snapshot* at) {
   rocksdb::ReadOptions options;
   if (at != nullptr) options.snapshot = static_cast<const RocksSnapshot*>(at)->get();
-  return impl_->damage->note_read(*impl_->db, scan_db(*impl_->db, options, begin, end, visit));
+  return impl_->damage->note_read(*impl_->db, impl_->scan.run(options, begin, end, visit));
 }
 
 std::vector<std::string> RocksEngine::keys_in_gap(std::string_view begin, std::string_view end,

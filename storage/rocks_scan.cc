@@ -1,38 +1,93 @@
+// Three faults of RocksDB 7.8, all in its code for range deletions:
+// * Next() drops the error of the table that it enters (facebook/rocksdb#11782). So each table is
+//   entered by a Seek().
+// * A step drops its error if it then skips a deleted range (facebook/rocksdb#11786).
+// * A table of level 0 that does not open gets the range deletions of the one before it, which are
+//   then freed twice (Version::AddIteratorsForLevel in db/version_set.cc).
+// A Probe finds the last two errors.
 #include "storage/rocks_scan.h"
 
-#include <memory>
+#include <rocksdb/metadata.h>
+#include <rocksdb/perf_context.h>
+
+#include <utility>
+#include <vector>
 
 #include "storage/rocks_status.h"
 
 namespace torc::storage {
 namespace {
 
-// If a table of level 0 does not open, RocksDB 7.8 gives it the range deletions of the table before
-// it, and frees them twice (Version::AddIteratorsForLevel in db/version_set.cc). This iterator has
-// none. Its status tells whether those tables open, and while it lives they stay open.
-std::unique_ptr<rocksdb::Iterator> open_level_0(rocksdb::DB& db) {
-  rocksdb::ReadOptions options;
-  options.ignore_range_deletions = true;
-  options.fill_cache = false;
-  std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options));
-  it->Seek("\xff");  // behind all keys (key_codec.h), so it reads no data block
-  return it;
-}
+// An iterator without range deletions. While it lives, the tables of level 0 stay open.
+class Probe {
+ public:
+  Probe(rocksdb::DB& db, rocksdb::ReadOptions options) {
+    options.ignore_range_deletions = true;
+    it_.reset(db.NewIterator(options));
+    it_->Seek("\xff");  // behind all keys (key_codec.h), so it reads no data block
+  }
+
+  // Repeats the step of `scan` that began at `from`, if it has skipped a deleted range.
+  // False: that has failed.
+  bool confirms(std::string_view from, const rocksdb::Iterator& scan) {
+    // Not all of a deleted range, which may hold gigabytes.
+    constexpr size_t kBytesMax = 256 << 10;
+    if (std::exchange(seen_skips_, skips_) == skips_) return true;
+    size_t bytes = 0;
+    for (it_->Seek(from); it_->Valid(); it_->Next()) {
+      if (it_->key() != from) bytes += it_->key().size() + it_->value().size();
+      if (bytes > kBytesMax || (scan.Valid() && it_->key().compare(scan.key()) >= 0)) break;
+    }
+    return it_->status().ok();
+  }
+
+  Status status() const { return from_rocks(it_->status()); }
+
+ private:
+  std::unique_ptr<rocksdb::Iterator> it_;
+  // Of this thread.
+  const uint64_t& skips_ = rocksdb::get_perf_context()->internal_range_del_reseek_count;
+  uint64_t seen_skips_ = skips_;
+};
 
 }  // namespace
 
-Status scan_db(rocksdb::DB& db, rocksdb::ReadOptions options, std::string_view begin,
-               std::string_view end, const Engine::Visitor& visit) {
-  const auto level_0 = open_level_0(db);
-  if (!level_0->status().ok()) return from_rocks(level_0->status());
+Status RocksScan::run(rocksdb::ReadOptions options, std::string_view begin, std::string_view end,
+                      const Engine::Visitor& visit) {
   options.fill_cache = false;
-  const rocksdb::Slice bound = end;
+  rocksdb::Slice bound = end;  // of the present piece of the range; empty: none
   if (!end.empty()) options.iterate_upper_bound = &bound;
-  const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options));
-  for (it->Seek(begin); it->Valid(); it->Next()) {
-    if (!visit(it->key().ToStringView(), it->value().ToStringView())) break;
+  Probe probe(db_, options);
+  if (!probe.status().ok()) return probe.status();
+  const std::unique_ptr<rocksdb::Iterator> it(db_.NewIterator(options));
+  const std::shared_ptr<const Keys> tables = first_keys(*it);
+  std::string key(begin);
+  for (auto next = tables->upper_bound(begin);; key = *next++) {
+    const bool is_last = next == tables->end() || (!end.empty() && *next >= end);
+    bound = is_last ? end : *next;
+    for (it->Seek(key);; it->Next()) {
+      if (!probe.confirms(key, *it)) return probe.status();
+      if (!it->Valid() || (!is_last && it->key().compare(bound) >= 0)) break;
+      key = it->key().ToStringView();
+      if (!visit(key, it->value().ToStringView())) return {};
+    }
+    if (is_last || !it->status().ok()) return from_rocks(it->status());
   }
-  return from_rocks(it->status());
+}
+
+std::shared_ptr<const RocksScan::Keys> RocksScan::first_keys(rocksdb::Iterator& it) {
+  std::string version;
+  it.GetProperty("rocksdb.iterator.super-version-number", &version);
+  const std::lock_guard lock(mutex_);
+  if (first_keys_ != nullptr && version == version_) return first_keys_;
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db_.GetLiveFilesMetaData(&tables);
+  auto keys = std::make_shared<Keys>();
+  for (rocksdb::LiveFileMetaData& table : tables) {
+    if (table.level > 0) keys->insert(std::move(table.smallestkey));
+  }
+  version_ = std::move(version);
+  return first_keys_ = std::move(keys);
 }
 
 }  // namespace torc::storage

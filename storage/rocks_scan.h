@@ -1,17 +1,39 @@
-// A scan over a RocksDB whose tables may not open. For any thread. Used by RocksEngine and
+// RocksScan: scans a RocksDB so that damage is an error. The iterator of RocksDB 7.8 can skip a
+// table that it cannot read, or crash at one. For any thread. Used by RocksEngine and
 // CheckpointReader.
 #pragma once
 
 #include <rocksdb/db.h>
 
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
 #include <string_view>
 
 #include "storage/engine.h"
 
 namespace torc::storage {
 
-// As Engine::scan(). Puts nothing into the block cache.
-Status scan_db(rocksdb::DB& db, rocksdb::ReadOptions options, std::string_view begin,
-               std::string_view end, const Engine::Visitor& visit);
+class RocksScan {
+ public:
+  explicit RocksScan(rocksdb::DB& db) : db_(db) {}
+
+  // As Engine::scan(). Puts nothing into the block cache. May also fail for the next table behind
+  // the range, or for damage in a deleted range.
+  Status run(rocksdb::ReadOptions options, std::string_view begin, std::string_view end,
+             const Engine::Visitor& visit);
+
+ private:
+  using Keys = std::set<std::string, std::less<>>;
+
+  // Of the tables below level 0. If `it` has others, a compaction has just read those.
+  std::shared_ptr<const Keys> first_keys(rocksdb::Iterator& it);
+
+  rocksdb::DB& db_;
+  std::mutex mutex_;
+  std::string version_;  // of the store, when first_keys_ was made
+  std::shared_ptr<const Keys> first_keys_;
+};
 
 }  // namespace torc::storage

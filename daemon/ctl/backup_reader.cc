@@ -13,6 +13,7 @@
 #include "storage/checkpoint_reader.h"
 #include "storage/data_dir.h"
 #include "storage/key_codec.h"
+#include "storage/loose_tables.h"
 
 namespace torc::ctl {
 namespace {
@@ -182,11 +183,10 @@ std::expected<void, std::string> visit_store(const std::string& dir, uint64_t le
   if (!store) return fail("the store does not open, or is of another version");
   bool is_empty = true;
   const Status first = (*store)->scan({}, {}, [&](auto, auto) { return is_empty = false; });
-  if (first.ok() && is_empty)
-    return fail("its manifest lists none of its tables, as after a failed repair");
+  const bool are_loose = first.ok() && is_empty;  // after a failed repair the manifest lists none
   std::expected<void, std::string> outcome;
   const storage::KeyRange range = storage::data_range();
-  const Status read = (*store)->scan(range.begin, range.end, [&](auto stored_key, auto encoded) {
+  const auto visit = [&](auto stored_key, auto encoded) {
     const auto key = storage::decode_data_key(stored_key);
     const auto record = storage::RecordView::parse(encoded);
     if (!key || !record) {
@@ -196,7 +196,9 @@ std::expected<void, std::string> visit_store(const std::string& dir, uint64_t le
       outcome = found ? visitor(*found) : std::unexpected(found.error());
     }
     return outcome.has_value();
-  });
+  };
+  const Status read = are_loose ? storage::scan_loose_tables(dir, visit)
+                                : (*store)->scan(range.begin, range.end, visit);
   return read.ok() ? outcome : fail(read.message());
 }
 
