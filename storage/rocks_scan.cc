@@ -32,19 +32,20 @@ class Probe {
   bool confirms(std::string_view from, const rocksdb::Iterator& scan) {
     // Not all of a deleted range, which may hold gigabytes.
     constexpr size_t kBytesMax = 256 << 10;
-    if (std::exchange(seen_skips_, skips_) == skips_) return true;
-    size_t bytes = 0;
+    if (std::exchange(seen_skips_, skips_) == skips_ || bytes_ > kBytesMax) return true;
     for (it_->Seek(from); it_->Valid(); it_->Next()) {
-      if (it_->key() != from) bytes += it_->key().size() + it_->value().size();
-      if (bytes > kBytesMax || (scan.Valid() && it_->key().compare(scan.key()) >= 0)) break;
+      if (it_->key() != from) bytes_ += it_->key().size() + it_->value().size();
+      if (bytes_ > kBytesMax || (scan.Valid() && it_->key().compare(scan.key()) >= 0)) break;
     }
     return it_->status().ok();
   }
 
+  void on_visit() { bytes_ = 0; }
   Status status() const { return from_rocks(it_->status()); }
 
  private:
   std::unique_ptr<rocksdb::Iterator> it_;
+  size_t bytes_ = 0;  // read since the last key was visited
   // Of this thread.
   const uint64_t& skips_ = rocksdb::get_perf_context()->internal_range_del_reseek_count;
   uint64_t seen_skips_ = skips_;
@@ -69,6 +70,7 @@ Status RocksScan::run(rocksdb::ReadOptions options, std::string_view begin, std:
       if (!probe.confirms(key, *it)) return probe.status();
       if (!it->Valid() || (!is_last && it->key().compare(bound) >= 0)) break;
       key = it->key().ToStringView();
+      probe.on_visit();
       if (!visit(key, it->value().ToStringView())) return {};
     }
     if (is_last || !it->status().ok()) return from_rocks(it->status());

@@ -199,7 +199,8 @@ std::expected<void, std::string> visit_store(const std::string& dir, uint64_t le
   };
   const Status read = are_loose ? storage::scan_loose_tables(dir, visit)
                                 : (*store)->scan(range.begin, range.end, visit);
-  return read.ok() ? outcome : fail(read.message());
+  if (read.ok()) return outcome;
+  return are_loose ? std::unexpected(read.message()) : fail(read.message());
 }
 
 std::string dropped_tables_warning(const std::string& dir) {

@@ -130,7 +130,8 @@ TEST_CASE("causal put: its value is read although one owner is claimed for an at
   CHECK_FALSE(env.answered(kGet));
   SUBCASE("the third owner has it") {
     env.reply_read(3, operation, one_causal_value());
-    CHECK(env.reply<CausalReply>(kGet) != nullptr);
+    REQUIRE(env.reply<CausalReply>(kGet) != nullptr);
+    CHECK(env.reply<CausalReply>(kGet)->record_bytes == one_causal_value().size());
   }
   SUBCASE("not if two are") {
     env.reply_read(3, operation, "");
