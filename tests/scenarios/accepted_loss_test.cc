@@ -94,14 +94,24 @@ TEST_CASE("accepted loss: a daemon that is killed while it catches up goes on wi
     story.crash(2);
     story.go_back(1);
     story.run_for(seconds(3));
-    story.accept(1, 1);
-    story.run_for(milliseconds(3) * seed);
+    story.accept(seed % 2, 1);
+    story.run_for(milliseconds(3) * (seed / 3));
     story.crash(1);
     story.start(1);
     story.run_for(seconds(3));
-    story.call(1, node::AcceptLossRequest{"n2"});  // in case that was not stored
     story.check_all(1);
   }
+}
+
+TEST_CASE("accepted loss: the operator is told if the member has not heard of it") {
+  LossStory story(1);
+  story.purge_behind_copies();
+  story.crash(2);
+  story.go_back(1);
+  story.run_for(seconds(3));
+  story.crash(1);
+  const auto reply = story.call(0, node::AcceptLossRequest{"n2"});
+  CHECK(std::get<node::ErrorReply>(reply.value()).code == node::ErrorReply::kTimeout);
 }
 
 TEST_CASE("accepted loss: the only member that knows of the deletions returns later") {

@@ -20,20 +20,50 @@ void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
                                                    "' has no loss to accept, as far as " +
                                                    context_.config.name + " knows"});
   }
+  if (acceptances_.size() == kAcceptancesMax) {
+    return context_.env.answer(
+        client, ErrorReply{ErrorReply::kUnavailable, "too many such commands are waiting"});
+  }
+  const Instant until = context_.now.at + kAcceptTimeout;
+  acceptances_.push_back({client, id, until});
+  context_.deadlines.set(until, *this, kAcceptTimer);
   if (id == context_.self) {
     accept();
+    if (!is_storing_acceptance_) confirm_acceptances(id);
   } else {
     askers_.at(id).forgiven_until = context_.now.at + kFresh;
   }
-  context_.env.answer(client, TextReply{"{\"accepted\":true}"});
+}
+
+void DiskDoubt::on_acceptance_stored() {
+  is_storing_acceptance_ = false;
+  confirm_acceptances(context_.self);
+  for (const auto& [member, answer] : answers_) ask(member);
+}
+
+void DiskDoubt::confirm_acceptances(NodeId member) {
+  std::erase_if(acceptances_, [&](const Acceptance& one) {
+    if (one.member != member) return false;
+    context_.env.answer(one.client, TextReply{"{\"accepted\":true}"});
+    return true;
+  });
+}
+
+void DiskDoubt::expire_acceptances() {
+  while (!acceptances_.empty() && acceptances_.front().until <= context_.now.at) {
+    const Acceptance& late = acceptances_.front();
+    const std::string words = context_.name_of(late.member) +
+                              " has not confirmed it; try again if `torc status` still offers it";
+    context_.env.answer(late.client, ErrorReply{ErrorReply::kTimeout, words});
+    acceptances_.pop_front();
+  }
 }
 
 void DiskDoubt::accept() {
-  const bool is_damage = is_damaged() && !context_.is_doubtful;
-  if (is_confirmed_ && !is_damage) return;
+  if (!has_loss_to_accept()) return;
   context_.alarm("an operator has accepted that this daemon lost data: " +
                  (lost_.empty() ? "nobody could confirm its disk" : lost_));
-  if (is_damage) {
+  if (is_damaged()) {
     context_.skips_damage = true;
   } else {
     give_up_writes();
@@ -77,7 +107,8 @@ void DiskDoubt::give_up_writes() {
     }
     *history_.mutable_spared() = history_.to_catch_up();
   }
-  store(kNote, held + kMarkLeap);
+  is_storing_acceptance_ = true;
+  store(kAcceptance, held + kMarkLeap);
   for (const auto& [member, answer] : answers_) {
     if (context_.now.at - answer.at < kFresh) catch_up_with(member);
   }

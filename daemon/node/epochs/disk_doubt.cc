@@ -28,6 +28,7 @@ void DiskDoubt::start() {
 
 void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (cookie == kStart) ready_ = true;  // if it failed, the next write stops the daemon
+  if (cookie == kAcceptance) on_acceptance_stored();
   if (cookie != kRead) return;
   if (result.status.ok()) {
     const auto& values = std::get<storage::ReadMetaResult>(result.value).values;
@@ -74,7 +75,7 @@ void DiskDoubt::ask() {
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     if (member.id() != context_.self.value) ask({member.id()});
   }
-  timer_ = context_.deadlines.set(context_.now.at + interval_, *this, 0);
+  timer_ = context_.deadlines.set(context_.now.at + interval_, *this, kAskTimer);
   interval_ = std::min(interval_ * 2, kAskLast);
 }
 
@@ -85,6 +86,7 @@ void DiskDoubt::ask(NodeId member) {
   question.set_asker(context_.disk_mark.start);
   question.set_is_doubtful(context_.is_doubtful);
   question.set_is_damaged(is_damaged());
+  question.set_has_open_loss(has_loss_to_accept() || is_storing_acceptance_);
   if (!lost_.empty() || !context_.config.self_repair) {
     question.set_unreadable(context_.unreadable.bytes());
   }
@@ -94,7 +96,8 @@ void DiskDoubt::ask(NodeId member) {
   context_.send(context_.address_of(member), Channel::kStream, message);
 }
 
-void DiskDoubt::on_deadline(uint64_t /*cookie*/) {
+void DiskDoubt::on_deadline(uint64_t cookie) {
+  if (cookie == kAcceptTimer) return expire_acceptances();
   timer_ = 0;
   judge();
   repair();

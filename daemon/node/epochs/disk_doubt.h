@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -37,6 +38,9 @@ class DiskDoubt final : public Part {
   // seen more.
   static constexpr Duration kPatience = std::chrono::seconds(2);
   static constexpr Duration kAlarmAfter = std::chrono::seconds(5);
+  // For a member to hear that its loss is accepted, to store that, and to say so.
+  static constexpr Duration kAcceptTimeout = kFresh + kAskLast;
+  static constexpr size_t kAcceptancesMax = 64;  // that wait for it
   // Of a daemon that starts more often while a member is away, starts in the middle are forgotten.
   // A member that was last up during one of those takes the disk for an old one.
   static constexpr int kStartsMax = 1024;
@@ -70,7 +74,7 @@ class DiskDoubt final : public Part {
   // Some data cannot be read here any more. Harmless to repeat.
   void on_damage(const std::string& words);
   // TORC.ACCEPTLOSS: this member, or one that asks this daemon, gives up what its disk has lost
-  // or cannot read.
+  // or cannot read. Answered when it has; else TIMEOUT after kAcceptTimeout.
   void accept_loss(RequestId client, const std::string& member);
 
   // After an accepted loss the daemon catches up with each other member (moves/catch_up.h), as soon
@@ -93,7 +97,8 @@ class DiskDoubt final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
-  enum Request : uint64_t { kRead, kStart, kNote };
+  enum Request : uint64_t { kRead, kStart, kNote, kAcceptance };
+  enum Timer : uint64_t { kAskTimer, kAcceptTimer };
   enum class Comparison { kNone, kDue, kRuns, kDone };
   struct Answer {
     DiskMark seen{};
@@ -108,6 +113,12 @@ class DiskDoubt final : public Part {
     bool is_doubtful = false;
     Instant at{};
     Instant forgiven_until{};
+  };
+  // A TORC.ACCEPTLOSS that waits for its member.
+  struct Acceptance {
+    RequestId client;
+    NodeId member;
+    Instant until;
   };
 
   void on_question(const pb::Envelope& message);
@@ -135,8 +146,14 @@ class DiskDoubt final : public Part {
   // Another member has a newer one.
   bool lacks_epoch() const;
   bool is_damaged() const { return is_confirmed_ && !lost_.empty() && !context_.skips_damage; }
+  bool has_loss_to_accept() const {
+    return !is_confirmed_ || (is_damaged() && !context_.is_doubtful);
+  }
   void accept();
   void give_up_writes();
+  void on_acceptance_stored();
+  void confirm_acceptances(NodeId member);
+  void expire_acceptances();
   void ask();
   // Unless a question is under way, and with it the next one.
   void keep_asking();
@@ -158,6 +175,8 @@ class DiskDoubt final : public Part {
   std::map<NodeId, Answer> answers_;
   std::string lost_;  // what this daemon has lost, in words; empty: nothing
   std::map<NodeId, Asker> askers_;
+  std::deque<Acceptance> acceptances_;
+  bool is_storing_acceptance_ = false;
   bool has_told_damage_ = false;  // then the others have to hear when it is gone
   bool is_confirmed_ = false;     // by the others, or by an operator
   bool was_confirmed_ = false;    // at any time since the start
