@@ -1,9 +1,10 @@
 #include "storage/bad_sectors.h"
 
-#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <cstring>
+#include <mutex>
+#include <set>
 #include <span>
 #include <string>
 #include <thread>
@@ -27,9 +28,31 @@ bool is_bad_sector(const IOStatus& status) {
   return status.IsIOError() && (is_told(EIO) || is_told(EBADMSG) || is_told(EUCLEAN));
 }
 
+// By path: RocksDB opens a table anew at each access until that succeeds. For any thread.
+class BadTables {
+ public:
+  void add(const std::string& path) {
+    const std::lock_guard lock(mutex_);
+    paths_.insert(path);
+  }
+  void remove(const std::string& path) {
+    const std::lock_guard lock(mutex_);
+    paths_.erase(path);
+  }
+  bool contains(const std::string& path) {
+    const std::lock_guard lock(mutex_);
+    return paths_.contains(path);
+  }
+
+ private:
+  std::mutex mutex_;
+  std::set<std::string> paths_;
+};
+
 class Table final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
-  using FSRandomAccessFileOwnerWrapper::FSRandomAccessFileOwnerWrapper;
+  Table(std::unique_ptr<rocksdb::FSRandomAccessFile> file, std::string path, BadTables& bad)
+      : FSRandomAccessFileOwnerWrapper(std::move(file)), path_(std::move(path)), bad_(bad) {}
 
   IOStatus Read(uint64_t offset, size_t bytes, const rocksdb::IOOptions& options,
                 rocksdb::Slice* result, char* scratch,
@@ -37,8 +60,8 @@ class Table final : public rocksdb::FSRandomAccessFileOwnerWrapper {
     for (int tries = 1;; ++tries) {
       const IOStatus status = target()->Read(offset, bytes, options, result, scratch, debug);
       if (!is_bad_sector(status)) return status;
-      if (tries == kTriesMax) is_bad_ = true;
-      if (is_bad_) return IOStatus::Corruption(kBadSectorWords, status.getState());
+      if (tries == kTriesMax) bad_.add(path_);
+      if (bad_.contains(path_)) return IOStatus::Corruption(kBadSectorWords, status.getState());
       std::this_thread::sleep_for(kPause);
     }
   }
@@ -54,7 +77,8 @@ class Table final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   }
 
  private:
-  mutable std::atomic<bool> is_bad_ = false;
+  const std::string path_;
+  BadTables& bad_;
 };
 
 class BadSectorDisk final : public rocksdb::FileSystemWrapper {
@@ -67,9 +91,20 @@ class BadSectorDisk final : public rocksdb::FileSystemWrapper {
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                rocksdb::IODebugContext* debug) override {
     const IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
-    if (status.ok()) *file = std::make_unique<Table>(std::move(*file));
+    if (status.ok()) *file = std::make_unique<Table>(std::move(*file), path, bad_);
     return status;
   }
+
+  // A store that replaces a damaged one uses the same names.
+  IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                           std::unique_ptr<rocksdb::FSWritableFile>* file,
+                           rocksdb::IODebugContext* debug) override {
+    bad_.remove(path);
+    return target()->NewWritableFile(path, options, file, debug);
+  }
+
+ private:
+  BadTables bad_;
 };
 
 }  // namespace

@@ -10,7 +10,8 @@
 namespace torc::storage {
 
 // `disk`, but a read of a table that ends in EIO or the like is tried again for some seconds, and
-// is then a corruption with kBadSectorWords. Later ones in that table are so at once.
+// is then a corruption with kBadSectorWords. Later ones in that table are so at once. It must
+// outlive its files.
 std::shared_ptr<rocksdb::FileSystem> with_bad_sectors_as_damage(
     const std::shared_ptr<rocksdb::FileSystem>& disk);
 

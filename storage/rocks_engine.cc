@@ -38,12 +38,6 @@ std::string_view view(const rocksdb::Slice& bytes) {
   return {bytes.data(), bytes.size()};
 }
 
-// A table that does not open also fails those keys of a batch that lie outside of it. But each try
-// at a bad sector takes seconds.
-bool is_worth_reading_alone(const rocksdb::Status& read) {
-  return !read.ok() && !read.IsNotFound() && !read.ToString().contains(kBadSectorWords);
-}
-
 class RocksSnapshot : public Snapshot {
  public:
   explicit RocksSnapshot(rocksdb::DB& db) : db_(db), held_(db.GetSnapshot()) {}
@@ -248,7 +242,8 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   db.MultiGet(rocksdb::ReadOptions(), db.DefaultColumnFamily(), misses.size(), slices.data(),
               values.data(), statuses.data());
   for (size_t m = 0; m < misses.size(); ++m) {
-    if (misses.size() > 1 && is_worth_reading_alone(statuses[m])) {
+    // A table that does not open also fails those keys of a batch that lie outside of it.
+    if (misses.size() > 1 && !statuses[m].ok() && !statuses[m].IsNotFound()) {
       values[m].Reset();
       statuses[m] = db.Get({}, db.DefaultColumnFamily(), slices[m], &values[m]);
     }

@@ -104,8 +104,7 @@ std::string cause_of_loss(const std::string& manifest, const TableDifference& ta
   if (tables.missing.empty() || tables.unlisted.empty())
     return " has lost its end, or a log is gone: acknowledged writes are missing";
   return " has lost its end, or the table " + tables.missing.front().string() +
-         " is gone: put that back if you can. Opening would delete tables that are not listed, "
-         "as " +
+         " is gone: put that back if you can. Opening would delete unlisted tables, as " +
          tables.unlisted.front().string();
 }
 

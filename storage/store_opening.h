@@ -48,7 +48,7 @@ struct LostWrites {
   Kind kind = kGone;
 };
 inline constexpr const char* kRepairAdvice =
-    ". Or repair the store with ldb, as docs/OPERATIONS.md says";
+    ". Or try `ldb repair` on a copy and, if that fails, `torc salvage`: see docs/OPERATIONS.md";
 Result<std::optional<LostWrites>> find_lost_writes(const std::string& dir,
                                                    const rocksdb::Options& options,
                                                    uint64_t synced);

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "storage/data_dir.h"
+#include "storage/engine.h"
 #include "storage/manifest.h"
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
@@ -191,6 +192,8 @@ void TableDamage::open_next_tables(rocksdb::DB& db) {
     const std::string path = table->db_path + table->name;
     rocksdb::SstFileReader reader(options);
     const rocksdb::Status opened = reader.Open(path);
+    if (opened.ToString().contains(kBadSectorWords))
+      return note(std::string(kBadSectorWords) + " of " + path + kLastChance);
     if (opened.ok() ? is_another_table(db, *table, *reader.GetTableProperties())
                     : opened.IsCorruption())
       return note(path + " was changed" + kLastChance);

@@ -168,7 +168,9 @@ uint64_t estimate_lead_ms(const std::string& dir) {
 std::expected<void, std::string> visit_store(const std::string& dir, uint64_t lead_ms,
                                              const BackupReader::Visitor& visitor) {
   const auto fail = [&dir](const std::string& why) {
-    return std::unexpected(why + ". If no daemon starts on it, copy " + dir +
+    const char* const sizes =
+        storage::CheckpointReader::has_sizes(dir) ? " without its file SIZES" : "";
+    return std::unexpected(why + ". If no daemon starts on it, copy " + dir + sizes +
                            ", run `ldb repair --db=COPY`, and salvage the copy. That drops each "
                            "table with a bad block: docs/OPERATIONS.md has ways that save more");
   };
@@ -206,7 +208,7 @@ std::expected<void, std::string> visit_store(const std::string& dir, uint64_t le
 std::string dropped_tables_warning(const std::string& dir) {
   const std::string lost = dir + "/lost";
   if (!storage::has_tables(lost)) return {};
-  return "ldb has moved tables to " + lost + ": their keys are missing, or have older values\n";
+  return "ldb has moved tables to " + lost + ": their keys may be missing, or have older values\n";
 }
 
 }  // namespace torc::ctl
