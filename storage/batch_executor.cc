@@ -103,13 +103,14 @@ std::vector<StorageResult> BatchExecutor::finish(Batch& batch) const {
 }
 
 Status BatchExecutor::write(std::vector<Mutation> mutations, bool sync) {
-  mutations.push_back(number_mutation(kDiskMarkName, batches_ + 1));
+  const uint64_t mark = std::max(batches_, disk_mark_min_) + 1;
+  mutations.push_back(number_mutation(kDiskMarkName, mark));
   for (const Mutation& mutation : mutations) overview_.heads.forget(mutation.key);
   if (Status written = engine_.write(mutations, sync); !written.ok()) return written;
   for (const Mutation& mutation : mutations) {
     if (mutation.value) overview_.heads.note(mutation.key, *mutation.value);
   }
-  ++batches_;
+  batches_ = mark;
   has_unsynced_ = !sync;  // a synced write takes everything before it along
   if (sync) disk_mark_ = batches_;
   return {};
@@ -346,7 +347,7 @@ std::vector<StorageResult> BatchExecutor::execute_batch(std::vector<StorageReque
   }
   if (!mutations.empty()) {
     const bool synced = sync || (!is_bulk && batch.changes_meta());
-    const uint64_t batches = std::exchange(batches_, std::max(batches_, batch.disk_mark_min()));
+    disk_mark_min_ = std::max(disk_mark_min_, batch.disk_mark_min());
     const Status written = write(std::move(mutations), synced);
     if (written.ok()) {
       if (batch.changes_records()) overview_.typed.set_saved();
@@ -354,7 +355,6 @@ std::vector<StorageResult> BatchExecutor::execute_batch(std::vector<StorageReque
       keys_ = keys.estimate();
       deleted_bytes_ += batch.deleted_bytes();
     } else {
-      batches_ = batches;
       batch.fail(written);
     }
   }

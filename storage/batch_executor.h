@@ -90,6 +90,7 @@ class BatchExecutor {
   Overview overview_;                    // the writer's own
   bool has_unsynced_ = false;            // the writer's own
   uint64_t batches_ = 0;                 // ever written to this store; the writer's own
+  uint64_t disk_mark_min_ = 0;           // of any WriteMeta so far; the writer's own
   uint64_t deleted_bytes_ = 0;           // whose space was not given back; the writer's own
   std::atomic<uint64_t> keys_ = 0;       // as the overview counts them, for those who read
   std::atomic<uint64_t> disk_mark_ = 0;  // of the batches, those that are durable; likewise

@@ -122,7 +122,8 @@ struct ReadMetaResult {
 struct WriteMeta {
   std::vector<std::pair<std::string, std::string>> values;
   std::vector<std::string> removed{};  // names
-  uint64_t disk_mark_min = 0;  // the disk mark goes on above this; REQUIRES: something is written
+  // The disk mark goes on above this, also if this write fails. REQUIRES: something is written.
+  uint64_t disk_mark_min = 0;
 };
 struct WriteMetaResult {};
 

@@ -3,6 +3,7 @@
 
 #include <rocksdb/status.h>
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,6 +25,9 @@ inline Status from_rocks(const rocksdb::Status& status) {
       text.erase(0, text.find_first_not_of(": ", at + kEnd.size()));
       text.insert(0, "Corruption: a table has lost its end: ");
     }
+    // Each table of a wrong size has a line.
+    if (text.ends_with('\n')) text.pop_back();
+    std::ranges::replace(text, '\n', ' ');
     return {StatusCode::kCorruption, std::move(text)};
   }
   if (status.IsNoSpace()) return {StatusCode::kDiskFull, status.ToString()};

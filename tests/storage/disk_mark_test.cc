@@ -3,6 +3,7 @@
 
 #include "storage/batch_executor.h"
 #include "storage/memory_engine.h"
+#include "tests/storage/faulty_engine.h"
 
 namespace torc::storage::disk_mark_test {
 namespace {
@@ -33,6 +34,15 @@ TEST_CASE("disk mark: it grows with every durable batch, and a store keeps it") 
   engine.crash();
   BatchExecutor later(engine);
   CHECK(mark_after(later, read) == 3);
+}
+
+TEST_CASE("disk mark: a leap whose write has failed is made by the next write") {
+  FaultyEngine engine;
+  BatchExecutor executor(engine);
+  engine.write_status = Status(StatusCode::kDiskFull, "full");
+  CHECK(mark_after(executor, {1, WriteMeta{{{"name", "value"}}, {}, 1000}}) == 0);
+  engine.write_status = {};
+  CHECK(mark_after(executor, {1, WriteMeta{{{"other", "value"}}}}) == 1001);
 }
 
 }  // namespace

@@ -25,25 +25,30 @@ void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
         client, ErrorReply{ErrorReply::kUnavailable, "too many such commands are waiting"});
   }
   const Instant until = context_.now.at + kAcceptTimeout;
-  acceptances_.push_back({client, id, until});
+  const uint64_t start = id == context_.self ? context_.disk_mark.start : askers_.at(id).start;
+  acceptances_.push_back({client, id, start, until});
   context_.deadlines.set(until, *this, kAcceptTimer);
   if (id == context_.self) {
     accept();
-    if (!is_storing_acceptance_) confirm_acceptances(id);
+    if (!is_storing_acceptance_) confirm_acceptances(id, start);
   } else {
     askers_.at(id).forgiven_until = context_.now.at + kFresh;
   }
 }
 
-void DiskDoubt::on_acceptance_stored() {
+void DiskDoubt::on_acceptance_stored(const Status& status) {
+  if (!status.ok()) {
+    context_.deadlines.set(context_.now.at + kAskLast, *this, kStoreTimer);
+    return;
+  }
   is_storing_acceptance_ = false;
-  confirm_acceptances(context_.self);
+  confirm_acceptances(context_.self, context_.disk_mark.start);
   for (const auto& [member, answer] : answers_) ask(member);
 }
 
-void DiskDoubt::confirm_acceptances(NodeId member) {
+void DiskDoubt::confirm_acceptances(NodeId member, uint64_t start) {
   std::erase_if(acceptances_, [&](const Acceptance& one) {
-    if (one.member != member) return false;
+    if (one.member != member || one.start != start) return false;
     context_.env.answer(one.client, TextReply{"{\"accepted\":true}"});
     return true;
   });
@@ -108,7 +113,8 @@ void DiskDoubt::give_up_writes() {
     *history_.mutable_spared() = history_.to_catch_up();
   }
   is_storing_acceptance_ = true;
-  store(kAcceptance, held + kMarkLeap);
+  disk_mark_min_ = held + kMarkLeap;
+  store(kAcceptance);
   for (const auto& [member, answer] : answers_) {
     if (context_.now.at - answer.at < kFresh) catch_up_with(member);
   }

@@ -40,7 +40,7 @@ void DiskDoubt::on_question(const pb::Envelope& message) {
   } else {
     askers_.erase(asker);
   }
-  if (!question.has_open_loss()) confirm_acceptances(asker);
+  if (!question.has_open_loss()) confirm_acceptances(asker, question.asker());
   tell(message, question.asker(), false);
 }
 

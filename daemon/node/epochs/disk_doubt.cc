@@ -28,7 +28,7 @@ void DiskDoubt::start() {
 
 void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (cookie == kStart) ready_ = true;  // if it failed, the next write stops the daemon
-  if (cookie == kAcceptance) on_acceptance_stored();
+  if (cookie == kAcceptance) on_acceptance_stored(result.status);
   if (cookie != kRead) return;
   if (result.status.ok()) {
     const auto& values = std::get<storage::ReadMetaResult>(result.value).values;
@@ -45,10 +45,10 @@ void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result)
   store(kStart);
 }
 
-void DiskDoubt::store(Request request, uint64_t disk_mark_min) {
+void DiskDoubt::store(Request request) {
   context_.submit(
       *this, request,
-      storage::WriteMeta{{{std::string(kName), history_.SerializeAsString()}}, {}, disk_mark_min});
+      storage::WriteMeta{{{std::string(kName), history_.SerializeAsString()}}, {}, disk_mark_min_});
 }
 
 void DiskDoubt::on_view_changed() {
@@ -98,6 +98,7 @@ void DiskDoubt::ask(NodeId member) {
 
 void DiskDoubt::on_deadline(uint64_t cookie) {
   if (cookie == kAcceptTimer) return expire_acceptances();
+  if (cookie == kStoreTimer) return store(kAcceptance);
   timer_ = 0;
   judge();
   repair();

@@ -98,7 +98,7 @@ class DiskDoubt final : public Part {
 
  private:
   enum Request : uint64_t { kRead, kStart, kNote, kAcceptance };
-  enum Timer : uint64_t { kAskTimer, kAcceptTimer };
+  enum Timer : uint64_t { kAskTimer, kAcceptTimer, kStoreTimer };
   enum class Comparison { kNone, kDue, kRuns, kDone };
   struct Answer {
     DiskMark seen{};
@@ -118,6 +118,7 @@ class DiskDoubt final : public Part {
   struct Acceptance {
     RequestId client;
     NodeId member;
+    uint64_t start;
     Instant until;
   };
 
@@ -151,8 +152,8 @@ class DiskDoubt final : public Part {
   }
   void accept();
   void give_up_writes();
-  void on_acceptance_stored();
-  void confirm_acceptances(NodeId member);
+  void on_acceptance_stored(const Status& status);
+  void confirm_acceptances(NodeId member, uint64_t start);
   void expire_acceptances();
   void ask();
   // Unless a question is under way, and with it the next one.
@@ -162,7 +163,7 @@ class DiskDoubt final : public Part {
   // Why this daemon is not sound, and what comes next.
   std::string alarm_words() const;
   void show_catch_up();
-  void store(Request request, uint64_t disk_mark_min = 0);
+  void store(Request request);
 
   NodeContext& context_;
   DiskMarks& marks_;
@@ -177,6 +178,7 @@ class DiskDoubt final : public Part {
   std::map<NodeId, Asker> askers_;
   std::deque<Acceptance> acceptances_;
   bool is_storing_acceptance_ = false;
+  uint64_t disk_mark_min_ = 0;    // since a loss was accepted
   bool has_told_damage_ = false;  // then the others have to hear when it is gone
   bool is_confirmed_ = false;     // by the others, or by an operator
   bool was_confirmed_ = false;    // at any time since the start

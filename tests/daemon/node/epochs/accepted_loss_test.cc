@@ -1,0 +1,36 @@
+// When TORC.ACCEPTLOSS is answered.
+#include "tests/daemon/node/epochs/doubt_bench.h"
+
+namespace torc::node::accepted_loss_test {
+namespace {
+
+TEST_CASE("accepted loss: a write of it that fails is repeated, and the operator waits for that") {
+  DoubtBench bench;
+  bench.doubt.accept_loss(1, "n1");
+  bench.refuse();
+  bench.advance(DiskDoubt::kAskLast);
+  CHECK(bench.env.answers.empty());
+  const storage::StorageRequest again = bench.take_request();
+  CHECK(std::get<storage::WriteMeta>(again.op).disk_mark_min > DiskDoubt::kMarkLeap);
+  bench.complete({again.tag, Status(), {}});
+  CHECK(std::holds_alternative<TextReply>(bench.env.answers.at(1)));
+}
+
+TEST_CASE("accepted loss: a later start of the member does not confirm it") {
+  DoubtBench bench;
+  const auto ask = [&](uint64_t start, bool is_damaged) {
+    pb::Envelope message = Bench::message(2);
+    message.mutable_disk_question()->set_asker(start);
+    message.mutable_disk_question()->set_is_damaged(is_damaged);
+    message.mutable_disk_question()->set_has_open_loss(is_damaged);
+    bench.doubt.on_message(message);
+  };
+  ask(5, true);
+  bench.doubt.accept_loss(1, "n2");
+  ask(6, false);
+  bench.advance(DiskDoubt::kAcceptTimeout);
+  CHECK(std::get<ErrorReply>(bench.env.answers.at(1)).code == ErrorReply::kTimeout);
+}
+
+}  // namespace
+}  // namespace torc::node::accepted_loss_test
