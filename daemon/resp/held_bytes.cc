@@ -94,13 +94,19 @@ size_t bytes_of(const node::Reply& reply) {
 
 size_t replica_bytes_of(const node::Reply& reply) {
   constexpr size_t kMax = node::kSmallBytesMax;
+  // A record of many tiny siblings takes about so many times longer than one value of its size.
+  constexpr size_t kSiblingsFactor = 8;
+  const auto weigh = [&](size_t bytes, bool has_siblings) {
+    return std::min(has_siblings ? bytes * kSiblingsFactor : bytes, kMax);
+  };
   if (const auto* get = std::get_if<node::GetReply>(&reply))
-    return get->is_of_leader ? kMax : std::min(get->record.size(), kMax);
-  if (const auto* put = std::get_if<node::PutReply>(&reply)) return put->is_of_leader ? kMax : 0;
+    return get->is_of_leader ? kMax : weigh(get->record.size(), get->causal);
+  if (const auto* put = std::get_if<node::PutReply>(&reply))
+    return put->is_of_leader ? kMax : weigh(put->record_bytes, true);
   if (const auto* error = std::get_if<node::ErrorReply>(&reply))
     return error->code == node::ErrorReply::kWrongType ? kMax : 0;
   const auto* causal = std::get_if<node::CausalReply>(&reply);
-  return causal != nullptr ? std::min(causal->record_bytes, kMax) : 0;
+  return causal != nullptr ? weigh(causal->record_bytes, causal->values.size() > 1) : 0;
 }
 
 }  // namespace torc::resp

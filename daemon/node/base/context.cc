@@ -207,6 +207,12 @@ bool NodeContext::has_just_lost(NodeId member) const {
   return at != streams_lost_at.end() && now.at < at->second + std::chrono::seconds(1);
 }
 
+void NodeContext::warn_of_client(std::string_view text) {
+  if (now.at < next_client_warning) return;
+  next_client_warning = now.at + std::chrono::seconds(1);
+  env.log(LogLevel::kWarning, text);
+}
+
 void NodeContext::restate(std::string& raised, std::string text) {
   if (text == raised) return;
   if (!raised.empty()) withdraw(raised);

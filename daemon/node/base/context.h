@@ -224,6 +224,10 @@ class NodeContext {
   const membership::MemberInfo* heard_of(NodeId id) const;
   const pb::TopologyMember* named_in_topology(NodeId id) const;
 
+  // Logs a warning that any client can cause: one a second, so that other warnings keep their room.
+  void warn_of_client(std::string_view text);
+  Instant next_client_warning{};
+
   // Raises an alarm for the operator: logged, counted, and shown by `torc status` until it is
   // withdrawn. Raising the same text again has no effect; beyond kAlarmsMax alarms are only logged.
   void alarm(std::string text);

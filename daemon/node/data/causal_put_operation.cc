@@ -228,10 +228,13 @@ bool CausalPutOperation::check_room() {
     ++count;
     bytes += sibling.value.size();
   }
+  const size_t unseen = count - values_.size();
   if (count > kSiblingsMax * limit_factor_) {
-    fail(ErrorReply::kError, "the key already has " + std::to_string(kSiblingsMax * limit_factor_) +
-                                 " values that this write has not seen: read them with TORC.GETV "
-                                 "and write with its context");
+    fail(ErrorReply::kError, "the key already has " + std::to_string(unseen) +
+                                 (unseen == 1 ? " value" : " values") +
+                                 " that this write has not seen, and may have " +
+                                 std::to_string(kSiblingsMax * limit_factor_) +
+                                 ": read them with TORC.GETV and write with its context");
     return false;
   }
   if (bytes > kSiblingBytesMax * limit_factor_) {
@@ -240,12 +243,11 @@ bool CausalPutOperation::check_room() {
                                   " bytes together");
     return false;
   }
-  if (count == kSiblingsWarned) {
+  if (unseen > 0 && unseen < kSiblingsWarned && count >= kSiblingsWarned) {
     constexpr size_t kQuotedBytesMax = 64;
-    context().env.log(LogLevel::kWarning,
-                      "the causal key '" + printable(running_->first, kQuotedBytesMax) + "' gets " +
-                          std::to_string(count) +
-                          " values: its writers do not pass on the context of a read");
+    context().warn_of_client("the causal key '" + printable(running_->first, kQuotedBytesMax) +
+                             "' gets " + std::to_string(count) +
+                             " values: its writers do not pass on the context of a read");
   }
   return true;
 }

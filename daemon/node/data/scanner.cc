@@ -250,10 +250,9 @@ Scanner::Next Scanner::take_pages(Call& call) {
     const uint64_t partition = call.cursor >> kPositionBits;
     if (page->after && call.is_exhaustive) return finish_behind(call, *std::move(page->after));
     if (page->after) {
-      context_.env.log(
-          LogLevel::kWarning,
+      context_.warn_of_client(
           "a scan leaves out keys of partition " + std::to_string(partition) +
-              ": over 1 MiB of them have one hash, so a client has chosen them for it");
+          ": over 1 MiB of them have one hash, so a client has chosen them for it");
       ++page->cursor;
     }
     call.after.reset();

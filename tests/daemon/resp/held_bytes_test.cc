@@ -16,5 +16,15 @@ TEST_CASE("held bytes: a reply counts the records that the replicas have sent fo
   CHECK(replica_bytes_of(node::PutReply{}) == 0);
 }
 
+TEST_CASE("held bytes: siblings count more than their bytes") {
+  CHECK(replica_bytes_of(
+            node::CausalReply{.context = "", .values = {"", ""}, .record_bytes = 100}) == 800);
+  CHECK(replica_bytes_of(node::PutReply{.record_bytes = 9000}) == node::kSmallBytesMax);
+  node::GetReply exists;
+  exists.record.resize(100);
+  exists.causal = true;
+  CHECK(replica_bytes_of(exists) == 800);
+}
+
 }  // namespace
 }  // namespace torc::resp::held_bytes_test

@@ -140,5 +140,24 @@ TEST_CASE("causal put: its value is read although one owner is claimed for an at
   }
 }
 
+TEST_CASE("causal put: many values are warned of once a second, and counted in a refusal") {
+  DataEnv env;
+  CausalValue old;
+  old.write({}, version_at(100, 3), "old");
+  const auto add = [&](RequestId id, size_t count) {
+    env.coordinator->on_causal_put(
+        id, {.key = std::to_string(id), .values = Values(count), .context = ""});
+    env.run_storage();
+    env.reply_read(2, env.take_read(2).operation(), causal_record(old));
+  };
+  add(1, 100);
+  CHECK(env.reply<ErrorReply>(1)->message.contains("already has 1 value "));
+  for (const RequestId id : {2, 3}) {
+    add(id, 30);
+    env.take_merge(2);
+  }
+  CHECK(env.warnings == 1);
+}
+
 }  // namespace
 }  // namespace torc::node::causal_put_operation_test

@@ -327,7 +327,7 @@ class DataEnv : public Env,
   }
   uint64_t random() override { return random_ *= 6364136223846793005u; }
   void set_cluster(uint64_t) override {}
-  void log(LogLevel, std::string_view) override {}
+  void log(LogLevel level, std::string_view) override { warnings += level == LogLevel::kWarning; }
   void stop(ExitCode, std::string_view reason) override { FAIL(std::string(reason)); }
 
   // --- GossipEnv; its packets lead nowhere, of the streams it is known whom they are for
@@ -356,7 +356,6 @@ class DataEnv : public Env,
   ClockWatch watch{context};
   std::unique_ptr<Coordinator> coordinator;
   storage::MemoryEngine engine;
-
   // What the others' replies say.
   uint64_t peer_epoch = 1;
   uint64_t peer_floor = 0;  // of their expiry clocks
@@ -369,6 +368,7 @@ class DataEnv : public Env,
   std::vector<std::pair<Address, uint64_t>> behind_told;
   std::map<std::string, std::vector<NodeId>> missed_by;  // by key
   std::vector<uint32_t> unanswered_in;
+  int warnings = 0;
 
  private:
   pb::Envelope take(int member, bool (pb::Envelope::*is_kind)() const) {
