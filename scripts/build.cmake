@@ -37,6 +37,8 @@ if(CMAKE_UNITY_BUILD)
   # GCC takes the sources of a unit for headers, in which a class may have no member of a file-local type.
   target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endif()
+# Clang reports that std::stable_partition of libstdc++ 12 calls a deprecated function.
+target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-error=deprecated-declarations>)
 target_include_directories(torc_flags INTERFACE ${PROJECT_SOURCE_DIR})
 target_include_directories(torc_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/gen)
 

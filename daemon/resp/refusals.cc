@@ -52,8 +52,8 @@ constexpr auto kGroups = std::to_array<Group>({
 }  // namespace
 
 std::optional<std::string> refusal_of(std::string_view name) {
-  constexpr size_t kNameBytesMax = 32;
-  if (name.size() > kNameBytesMax || name.contains(' ')) return std::nullopt;
+  constexpr size_t kRefusedNameBytesMax = 32;
+  if (name.size() > kRefusedNameBytesMax || name.contains(' ')) return std::nullopt;
   std::string wanted = " " + std::string(name) + " ";
   for (char& c : wanted) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
   for (const Group& group : kGroups) {

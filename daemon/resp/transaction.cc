@@ -17,11 +17,11 @@ unsigned owners_of(node::Level level) {
 }  // namespace
 
 bool Transaction::takes_key(std::string_view name) {
-  constexpr size_t kQuotedBytesMax = 64;
+  constexpr size_t kQuotedKeyBytesMax = 64;
   if (!key) key = name;
   if (*key == name) return true;
   refuse(": torc's transactions are on one key, and this one is on '" +
-         escaped(*key, kQuotedBytesMax) + "' and '" + escaped(name, kQuotedBytesMax) + "'");
+         escaped(*key, kQuotedKeyBytesMax) + "' and '" + escaped(name, kQuotedKeyBytesMax) + "'");
   return false;
 }
 

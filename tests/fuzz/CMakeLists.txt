@@ -11,6 +11,8 @@ function(torc_fuzz name)
 endfunction()
 
 torc_fuzz(resp_fuzz torc_resp)
+# Its fixture includes doctest, for a helper that only the unit tests call.
+target_compile_definitions(resp_fuzz PRIVATE DOCTEST_CONFIG_DISABLE)
 torc_fuzz(datagram_fuzz torc_node)
 torc_fuzz(stream_fuzz torc_node)
 

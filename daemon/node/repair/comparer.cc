@@ -199,7 +199,7 @@ uint64_t Comparer::purge_hlc() {
 
 void Comparer::begin(uint32_t partition) {
   const ClusterView& view = *context_.view;
-  Round& round = round_.emplace();
+  Round& round = round_.emplace(Round{});
   round.number = ++last_number_;
   round.partition = partition;
   round.epoch = view.epoch();
