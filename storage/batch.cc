@@ -151,7 +151,7 @@ std::vector<StorageRequest> Batch::load(Engine& engine, size_t value_bytes_max) 
       const std::string& key = keys_[loaded];
       Slot& slot = slots_[loaded++];
       if (overview_ != nullptr && value && *value && (*value)->size() >= kLargeRecordBytes)
-        slot.stored_bytes = static_cast<uint32_t>(engine.approximate_bytes(key, key + '\0'));
+        slot.stored_bytes = static_cast<uint32_t>(engine.approximate_bytes_of(key));
       if (slot.is_replaced) {
         // What cannot be read was a key, most likely.
         const auto record = value ? parse_stored(*value) : std::unexpected(value.error());

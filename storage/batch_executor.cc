@@ -128,8 +128,7 @@ std::vector<StorageResult> BatchExecutor::execute_reads(std::vector<StorageReque
 
 uint64_t BatchExecutor::stored_bytes(uint32_t partition, std::string_view key) const {
   if (partition >= kPartitionsMax) return 0;
-  const std::string engine_key = data_key(partition, key);
-  return engine_.approximate_bytes(engine_key, engine_key + '\0');
+  return engine_.approximate_bytes_of(data_key(partition, key));
 }
 
 std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& request) const {

@@ -108,6 +108,9 @@ class Engine {
 
   // How much space [begin, end) takes, without reading it. REQUIRES: end is not empty.
   virtual uint64_t approximate_bytes(std::string_view begin, std::string_view end) = 0;
+  uint64_t approximate_bytes_of(const std::string& key) {
+    return approximate_bytes(key, key + '\0');
+  }
 
   // Copies of everything that was written before, which outlive the process. Beside other calls,
   // but one at a time.

@@ -51,17 +51,6 @@ class Cursor {
   size_t at_ = 0;
 };
 
-Status join_into(std::string& joined, const std::string& other) {
-  if (joined == other) return {};  // as a rule
-  const auto a = RecordView::parse(joined);
-  const auto b = RecordView::parse(other);
-  if (!a || !b) return a ? b.error() : a.error();
-  std::string siblings;
-  std::string both = encode(join(*a, *b, siblings));
-  joined = std::move(both);
-  return {};
-}
-
 }  // namespace
 
 Status visit_joined(std::span<Engine* const> copies, uint32_t partition, const LooseRecords& loose,

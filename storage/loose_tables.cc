@@ -39,10 +39,8 @@ Status scan_loose_tables(const std::string& dir, const Engine::Visitor& visit) {
   std::string joined;
   while (!by_next_key.empty()) {
     const auto first = by_next_key.extract(by_next_key.begin());
-    const auto record = RecordView::parse(first.mapped()->value().ToStringView());
-    if (!record) return {StatusCode::kCorruption, "a stored record is malformed"};
-    std::string siblings;
-    joined = encode(join(*RecordView::parse(joined), *record, siblings));
+    if (Status done = join_into(joined, first.mapped()->value().ToStringView()); !done.ok())
+      return done;
     first.mapped()->Next();
     if (Status read = enqueue(std::move(first.mapped())); !read.ok()) return read;
     if (by_next_key.contains(first.key())) continue;

@@ -44,6 +44,16 @@ RecordView join(const RecordView& a, const RecordView& b, std::string& siblings)
   return joined;
 }
 
+Status join_into(std::string& joined, std::string_view other) {
+  if (joined == other) return {};  // as a rule
+  const auto a = RecordView::parse(joined);
+  const auto b = RecordView::parse(other);
+  if (!a || !b) return a ? b.error() : a.error();
+  std::string siblings;
+  joined = encode(join(*a, *b, siblings));
+  return {};
+}
+
 uint64_t newest_hlc(const RecordView& record) {
   return std::max({record.version.hlc, record.expiry.version.hlc, record.expiry.of.hlc});
 }

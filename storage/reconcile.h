@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "storage/record.h"
 
@@ -25,6 +26,8 @@ namespace torc::storage {
 //
 // `siblings` takes their bytes if neither argument has them; the arguments may be views into it.
 RecordView join(const RecordView& a, const RecordView& b, std::string& siblings);
+// The same for encoded records. kCorruption: they differ, and one is malformed.
+Status join_into(std::string& joined, std::string_view other);
 
 // The greatest HLC among the versions that a record holds or speaks of.
 uint64_t newest_hlc(const RecordView& record);
