@@ -184,6 +184,19 @@ TEST_CASE("scanner: many calls share what is read at once") {
   }
 }
 
+TEST_CASE("scanner: of more KEYS than fit into their time, the oldest succeed") {
+  ScannerStory story;
+  for (RequestId id = 1; id <= 30; ++id) story.scanner.on_keys(id, {"*", {}});
+  while (story.scanner.running() > 0) {  // the time is enough for the pages of 5
+    story.wait_ms(100);
+    story.run_storage();
+    story.scanner.follow_up();
+  }
+  CHECK(story.reply<ScanReply>(1) != nullptr);
+  CHECK(story.reply<ScanReply>(2) != nullptr);
+  story.error(30, ErrorReply::kError);
+}
+
 TEST_CASE("scanner: the keys that all calls have found take a limited memory") {
   constexpr size_t kKeyBytes = 60'000;
   constexpr size_t kKeys = Scanner::kFoundBytesMax / kKeyBytes + 10;
