@@ -5,6 +5,23 @@
 #include "daemon/node/epochs/disk_doubt.h"
 
 namespace torc::node {
+namespace {
+
+// For a name of which no loss is known.
+std::string why_not(const NodeContext& context, const std::string& name) {
+  const std::string called = "'" + printable(name, 300) + "'";
+  const pb::TopologyMember* const member = context.view->topology().find(name);
+  if (member == nullptr) return "no member is called " + called;
+  if (!context.is_live({member->id()})) {
+    return called +
+           " is down, or has set its store aside: only a daemon that runs on its store can accept "
+           "a loss";
+  }
+  return "the disk of " + called + " has no loss to accept, as far as " + context.config.name +
+         " knows";
+}
+
+}  // namespace
 
 void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
   // While one member takes the place of another, both have the name.
@@ -14,12 +31,8 @@ void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
   }
   if (context_.name_of(context_.self) == name && (context_.is_doubtful || is_damaged()))
     id = context_.self;
-  if (!id) {
-    return context_.env.answer(
-        client, ErrorReply{ErrorReply::kError, "the disk of '" + printable(name, 300) +
-                                                   "' has no loss to accept, as far as " +
-                                                   context_.config.name + " knows"});
-  }
+  if (!id)
+    return context_.env.answer(client, ErrorReply{ErrorReply::kError, why_not(context_, name)});
   if (acceptances_.size() == kAcceptancesMax) {
     return context_.env.answer(
         client, ErrorReply{ErrorReply::kUnavailable, "too many such commands are waiting"});

@@ -182,9 +182,12 @@ void ServiceWatch::show_heirs() {
   const bool is_pair = context_.view->topology().body().members_size() == 2 && !heirs_.empty() &&
                        has_spare_copies(*context_.view, heirs_.begin()->first);
   const char* const advice =
-      is_pair ? ". One member cannot admit it: stop it, torc remove --force it, and let it join "
-                "with an empty directory; keep the old one"
-              : ". See torc status there";
+      context_.has_lost_writes || context_.is_damaged
+          ? ". This daemon has lost data, too: repair that store before you accept a loss or "
+            "remove a member (docs/OPERATIONS.md)"
+      : is_pair ? ". One member cannot admit it: stop it, torc remove --force it, and let it join "
+                  "with an empty directory; keep the old one"
+                : ". See torc status there";
   context_.restate(waiting_heirs_,
                    names.empty()
                        ? ""

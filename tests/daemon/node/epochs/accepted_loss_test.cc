@@ -32,5 +32,13 @@ TEST_CASE("accepted loss: a later start of the member does not confirm it") {
   CHECK(std::get<ErrorReply>(bench.env.answers.at(1)).code == ErrorReply::kTimeout);
 }
 
+TEST_CASE("accepted loss: a stranger and a member that is down are not called sound") {
+  DoubtBench bench;
+  bench.doubt.accept_loss(1, "n9");
+  bench.doubt.accept_loss(2, "n2");
+  CHECK(std::get<ErrorReply>(bench.env.answers.at(1)).message == "no member is called 'n9'");
+  CHECK(std::get<ErrorReply>(bench.env.answers.at(2)).message.starts_with("'n2' is down"));
+}
+
 }  // namespace
 }  // namespace torc::node::accepted_loss_test

@@ -167,6 +167,19 @@ TEST_CASE("service watch: in a cluster of two it advises force only if this one 
   }
 }
 
+TEST_CASE("service watch: it advises to repair a store that was set aside if this one lacks data") {
+  for (const auto fault : {&NodeContext::has_lost_writes, &NodeContext::is_damaged}) {
+    DataEnv env(2);
+    env.context.*fault = true;
+    ServiceWatch watch(env.context);
+    watch.start();
+    ask_in_vain(env, watch, 2);
+    REQUIRE(!env.context.alarms.empty());
+    CHECK(env.context.alarms.back().contains("repair that store"));
+    CHECK(!env.context.alarms.back().contains("--force"));
+  }
+}
+
 TEST_CASE("service watch: what other members cannot read counts, until they say otherwise") {
   DataEnv env;
   ServiceWatch watch(env.context);
