@@ -83,7 +83,7 @@ std::string plan_text(const OrderedJson& plan) {
   out += "fullest      " + turn(plan, "max_over_share", " times its share") + "\n";
   out +=
       "racks        " + turn(plan, "rack_violations", " partitions against the rack rule") + "\n";
-  out += "shortfall    " + turn(plan, "shortfall", " copies") + "\n";
+  out += "copies       " + turn(plan, "shortfall", " without a place") + "\n";
   const OrderedJson warning = plan.value("warning", OrderedJson());
   if (!warning.is_null()) out += "WARNING      " + text(warning) + "\n";
   out += "\n";

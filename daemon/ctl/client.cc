@@ -58,6 +58,8 @@ std::string failure_of(const redisContext& context, const std::optional<TlsStrea
   if (tls && !tls->alert().empty()) return "it refuses this client: " + tls->alert();
   // hiredis reports an answer that does not come in time as EAGAIN.
   if (errno == EAGAIN) return "no answer in time";
+  if (context.err == REDIS_ERR_PROTOCOL)
+    return "it does not speak the Redis protocol: is this the HTTP port, or another program?";
   return context.err == 0 ? "the connection was closed" : context.errstr;
 }
 

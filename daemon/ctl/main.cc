@@ -94,7 +94,8 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
       ->add_option("PLAN", given.name)
       ->required();
   command("abort", "end the moving of data: what has not moved stays where it is",
-          [&json](Client& client) { return abort_change(client, json); });
+          [&json](Client& client) { return abort_change(client, json); })
+      ->add_flag("-y,--yes", given.flags.yes, "as for other changes; abort never asks");
 
   command("accept-loss", "give up what a member's disk has lost or cannot read",
           [&given, &json](Client& client) { return accept_loss(client, given.name, json); })

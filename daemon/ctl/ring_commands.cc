@@ -67,8 +67,8 @@ std::string shares_text(const LiveRing& ring) {
   }
   return "epoch " + std::to_string(ring.epoch) + ": " + ring.saved.expected.policy + ", " +
          std::to_string(table.partitions()) + " partitions, replication " +
-         std::to_string(table.replication()) + ", shortfall " + std::to_string(table.shortfall()) +
-         "\n\n" + shares.to_string();
+         std::to_string(table.replication()) + ", " + std::to_string(table.shortfall()) +
+         " copies without a place\n\n" + shares.to_string();
 }
 
 std::string field(const Json& member, const char* name) {

@@ -55,7 +55,7 @@ void migration(const Arguments& arguments, Connection&, Action& action) {
     if (!rate || *rate < static_cast<int64_t>(node::kMigrationRateMin)) {
       return answer_error("ERR '" + escaped(arguments[i], 32) + "' is no rate of at least " +
                               std::to_string(node::kMigrationRateMin) +
-                              " bytes per second (PAUSE stops the moving of data)",
+                              " bytes per second; to stop a move, pause it",
                           action);
     }
     request.rate = static_cast<uint64_t>(*rate);

@@ -152,8 +152,8 @@ std::string Availability::to_string() const {
   add(stuck, " waits for its disk", " wait for their disks");
   add(slow, " has a disk so slow that writes can time out",
       " have disks so slow that writes can time out");
-  add(in_doubt, " serves no reads while its disk is in doubt or damaged",
-      " serve no reads while their disks are in doubt or damaged");
+  add(in_doubt, " serves no reads until its disk is confirmed after a start, or repaired",
+      " serve no reads until their disks are confirmed after a start, or repaired");
   add(unable_to_read, " cannot read all of its data", " cannot read all of their data");
   add(damaged, " has a damaged store", " have damaged stores");
   add(without_room, " cannot store new values", " cannot store new values");

@@ -61,7 +61,7 @@ std::string info_text(const NodeContext& context, const NodeMetrics& metrics, In
   out.field("redis_version", "7.0.0");
   out.field("redis_mode", "standalone");
   out.field("torc_version", context.config.version);
-  out.field("run_id", context.self.to_string());
+  out.field("run_id", context.self.to_string() + hex(context.disk_mark.start));  // of this start
   out.field("tcp_port", context.config.client.port);
   out.field("uptime_in_seconds", uptime);
   out.field("uptime_in_days", uptime / 86'400);

@@ -154,7 +154,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
         {"epoch", answered ? reply->second.epoch() : 0},
         {"digest", answered ? hex(reply->second.digest()) : ""},
     });
-    if (member.role() == pb::ACTIVE) {
+    if (member.role() != pb::LEAVING) {
       const std::string why = unsettled(context, member, answered ? &reply->second : nullptr);
       if (!why.empty()) unsettled_because.push_back(why);
     }

@@ -47,7 +47,8 @@ TEST_CASE("availability: a copy that cannot be read counts as one that is missin
   CHECK(availability_of(*view, all_but_n3, refusals).to_string().ends_with("Writes can fail, too"));
   CHECK(availability_of(*view, all, refusals)
             .to_string()
-            .starts_with("n2 serves no reads while its disk is in doubt or damaged, but"));
+            .starts_with(
+                "n2 serves no reads until its disk is confirmed after a start, or repaired, but"));
 }
 
 TEST_CASE("availability: a full disk counts as well") {
@@ -91,6 +92,16 @@ TEST_CASE("availability: a member that is being replaced is told from the one wi
   const auto runs = [](NodeId member) { return member != id_of(3); };
   const std::string words = availability_of(**view, runs, refusals).to_string();
   CHECK(words.contains("the former n3 is down, and n3 cannot store new values"));
+}
+
+TEST_CASE("availability: a dead newcomer is among the reasons why the cluster is not settled") {
+  EpochChange change;
+  change.joins = {*joined(*founded(), {2, 3, 4})->topology().find("n4")};
+  const auto moving = next_epoch(*joined(*founded(), {2, 3}), change);
+  REQUIRE_MESSAGE(moving, moving.error());
+  MovesBench bench(*ClusterView::build(*moving), 1);
+  bench.set_liveness(id_of(4), pb::DEAD);
+  CHECK(json::parse(status_json(bench.context, {}))["unsettled_because"].back() == "n4 is dead");
 }
 
 TEST_CASE("availability: the status counts what each member says that it refuses") {

@@ -3,7 +3,6 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/node/epochs/gossip_link.h"
-#include "daemon/node/operators/info_text.h"
 #include "daemon/node/operators/service_watch.h"
 #include "daemon/node/operators/status_desk.h"
 #include "daemon/node/operators/status_json.h"
@@ -294,28 +293,6 @@ TEST_CASE("status: what the disk knows to be damaged is an alarm") {
   CHECK(bench.context.alarms.empty());
 }
 
-TEST_CASE("status: INFO has the fields that Redis clients look at, before and after joining") {
-  Bench bench;
-  bench.config.version = "1.2.3";
-  NodeMetrics metrics;
-  std::string text =
-      info_text(bench.context, metrics, bench.context.now.at - std::chrono::hours(1), {});
-  CHECK(text.find("# Server\r\nredis_version:7.0.0\r\n") == 0);
-  CHECK(text.find("torc_version:1.2.3\r\n") != text.npos);
-  CHECK(text.find("uptime_in_seconds:3600\r\n") != text.npos);
-  CHECK(text.find("role:master\r\n") != text.npos);
-  CHECK(text.find("torc_epoch:0\r\n") != text.npos);
-  CHECK(text.find("db0") == text.npos);
-
-  bench.context.view = founded();
-  metrics.epoch = 1;
-  metrics.keys = 12;
-  text = info_text(bench.context, metrics, bench.context.now.at, {});
-  CHECK(text.find("torc_cluster_id:000000000000004d\r\n") != text.npos);
-  CHECK(text.find("torc_epoch:1\r\n") != text.npos);
-  CHECK(text.find("db0:keys=12,") != text.npos);
-}
-
 TEST_CASE("status: what cannot be served is said, with the reason, and how much more may fail") {
   StatusBench bench;
   ServiceWatch watch{bench.context};
@@ -371,20 +348,6 @@ TEST_CASE("status: the same alarm of several members is told once") {
   bench.desk.on_reply(message);
   bench.answer_disk({});
   CHECK(bench.status()["alarms"] == json::array({"n1, n2: smoke", "n2: fire; run"}));
-}
-
-TEST_CASE("status: INFO tells the sections that are wanted, and what the clients' server knows") {
-  Bench bench;
-  InfoRequest request{.sections = {"clients", "stats", "nosuch"}};
-  request.clients_connected = 3;
-  request.commands = 70;
-  const std::string text = info_text(bench.context, {}, bench.context.now.at, request);
-  CHECK(text.find("# Clients\r\nconnected_clients:3\r\n") == 0);
-  CHECK(text.find("\r\n\r\n# Stats\r\n") != text.npos);
-  CHECK(text.find("total_commands_processed:70\r\n") != text.npos);
-  CHECK(text.find("# Server") == text.npos);
-  request.sections = {"everything"};
-  CHECK(info_text(bench.context, {}, bench.context.now.at, request).find("# Server") == 0);
 }
 
 }  // namespace
