@@ -214,7 +214,7 @@ void Node::on_peer_lost(const Address& peer, Now now) {
 void Node::on_seed_moved(const Address& former, const Address& present, Now now) {
   impl_->input(now, [&] { impl_->on_seed_moved(former, present); });
 }
-void Node::on_client_bytes(size_t bytes) {
+void Node::on_client_bytes(ClientBytes bytes) {
   impl_->on_client_bytes(bytes);
 }
 void Node::on_foreign_call(Now now) {

@@ -37,7 +37,7 @@ class Node {
   void on_time(Now now);
   // How much the world holds of answers that clients have not taken. Large records are read only
   // while there is room for their answers.
-  void on_client_bytes(size_t bytes);
+  void on_client_bytes(ClientBytes bytes);
   // The stream to this address broke or cannot be made; what was sent on it may be lost.
   void on_peer_lost(const Address& peer, Now now);
   // A host name in --join has another address now; `former` is none if it had no address.

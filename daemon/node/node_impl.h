@@ -76,7 +76,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     repairer_.on_peer_lost(peer);
   }
   void on_seed_moved(const Address& former, const Address& present);
-  void on_client_bytes(size_t bytes) { context_.client_bytes = bytes; }
+  void on_client_bytes(ClientBytes bytes) { context_.client_bytes = bytes; }
   void on_foreign_call() {
     if (is_member()) service_.on_foreign_call();
   }

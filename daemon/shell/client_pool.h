@@ -5,6 +5,7 @@
 
 #include <uv.h>
 
+#include <algorithm>
 #include <expected>
 #include <memory>
 #include <string>
@@ -32,7 +33,10 @@ class ClientPool {
   void flush();
 
   // Of answers that clients have not taken.
-  size_t answer_bytes() const { return totals_.answer_bytes; }
+  node::ClientBytes answer_bytes() const {
+    const size_t all = totals_.answer_bytes;  // threads change one, and then the other
+    return {all, std::min<size_t>(all, totals_.huge_bytes)};
+  }
   ClientStats stats() const;
 
  private:

@@ -8,6 +8,7 @@
 #include <cstdlib>
 
 #include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/turns.h"
 #include "daemon/shell/stop_signals.h"
 #include "storage/data_dir.h"
 
@@ -152,8 +153,11 @@ void EventLoop::submit(storage::StorageRequest request) {
 
 void EventLoop::answer(node::RequestId request, node::Reply reply) {
   // Other reads of this turn must not take the room that its operation has just given up.
-  const auto* const read = std::get_if<node::GetReply>(&reply);
-  if (read != nullptr) node_->on_client_bytes(client_bytes_ += read->record.size());
+  if (const auto* const read = std::get_if<node::GetReply>(&reply)) {
+    client_bytes_.all += read->record.size();
+    if (node::is_huge(read->record.size())) client_bytes_.huge += read->record.size();
+    node_->on_client_bytes(client_bytes_);
+  }
   answers_.emplace_back(request, std::move(reply));
 }
 

@@ -132,7 +132,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::string stop_reason_;
 
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;
-  size_t client_bytes_ = 0;  // of these, and of answers that clients have not taken
+  node::ClientBytes client_bytes_{};  // of these, and of answers that clients have not taken
   ReportQueue reports_;
   uint64_t disk_bytes_ = 0;    // its size, as last seen
   std::string clients_alarm_;  // empty: none

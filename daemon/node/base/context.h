@@ -85,7 +85,7 @@ class NodeContext {
   Deadlines deadlines{};
   NodeMetrics metrics{};
   std::vector<std::string> alarms{};  // oldest first, each text once
-  size_t client_bytes = 0;            // of answers that clients have not taken yet
+  ClientBytes client_bytes{};
   // Daemons that follow another topology were heard lately. Set by TopologyKeeper.
   bool is_forked = false;
   // Daemons of another cluster have called this one lately. Set by ServiceWatch.

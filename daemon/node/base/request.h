@@ -29,6 +29,12 @@ constexpr RequestId first_request_of(uint32_t connection) {
   return RequestId{connection} << 32;
 }
 
+// Of answers that clients have not taken yet.
+struct ClientBytes {
+  size_t all = 0;
+  size_t huge = 0;  // of these, for connections that read huge values (turns.h)
+};
+
 constexpr size_t kKeyBytesMax = 64 * 1024;
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
 constexpr size_t kSiblingsMax = 100;  // values of a causal key

@@ -17,7 +17,11 @@ namespace torc::node {
 // Classes with larger sizes have larger numbers; 0 is for work that needs no turn.
 constexpr size_t kSizeClasses = 4;
 constexpr size_t size_class(size_t bytes) {
-  return bytes == 0 ? 0 : bytes <= (128 << 10) ? 1 : bytes <= (1 << 20) ? 2 : 3;
+  constexpr size_t kHeadBytes = 1024;  // so that a value of just 1 MiB is not among the huge ones
+  return bytes == 0 ? 0 : bytes <= (128 << 10) ? 1 : bytes <= (1 << 20) + kHeadBytes ? 2 : 3;
+}
+constexpr bool is_huge(size_t bytes) {
+  return size_class(bytes) == kSizeClasses - 1;
 }
 
 // Whether a piece fits beside so many bytes of its class that run. One piece always does.

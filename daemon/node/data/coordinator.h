@@ -135,6 +135,8 @@ class Coordinator final : public ReplicaSink, public Part {
   void take_turn_if_large(size_t slot);  // by the noted size, unless it has one
   // What the first of a line waits for, where nobody has a turn. Others leave that much free.
   size_t room_awaited();
+  // How much of the answers that clients have not taken counts against this operation.
+  size_t client_bytes_before(const OperationEntry& entry) const;
   bool reserve(OperationEntry& entry);
   // Operations that write the record, too, run only as many bytes at once as Turns allows.
   bool keeps_pace(const OperationEntry& entry);

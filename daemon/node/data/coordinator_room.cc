@@ -67,7 +67,7 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
     with_turns += line.turn_bytes;
     if (!is_large(bytes) || line.slots.empty()) continue;
     const size_t awaited = next_in(line).turn_bytes;
-    kept = std::max(kept, awaited + services_.context.client_bytes);
+    kept = std::max(kept, awaited + services_.context.client_bytes.all);
   }
   kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
   // The first of each line may exceed the half that the lines have. Writes keep a quarter even so.
@@ -172,6 +172,19 @@ bool Coordinator::keeps_pace(const OperationEntry& entry) {
   return fits_beside(line_of(entry).turn_bytes / copies, entry.turn_bytes / copies);
 }
 
+// A few dozen slow readers of huge values take all the room. Smaller answers then have an eighth
+// more, which only they can fill.
+size_t Coordinator::client_bytes_before(const OperationEntry& entry) const {
+  const NodeContext& context = services_.context;
+  if (is_huge(entry.turn_bytes)) return context.client_bytes.all;
+  const size_t smaller = context.client_bytes.all - context.client_bytes.huge;
+  size_t with_turns = smaller + entry.turn_bytes;
+  for (size_t i = 0; i < kLines; ++i) {
+    if (i % kSizeClasses != kSizeClasses - 1) with_turns += lines_[i].turn_bytes;
+  }
+  return with_turns <= context.config.operation_bytes_max / 8 ? smaller : context.client_bytes.all;
+}
+
 bool Coordinator::reserve(OperationEntry& entry) {
   const NodeContext& context = services_.context;
   const size_t bytes_max = context.config.operation_bytes_max;
@@ -179,7 +192,8 @@ bool Coordinator::reserve(OperationEntry& entry) {
   Line& line = line_of(entry);
   if (!keeps_pace(entry) || line.fetching_bytes >= kFetchingBytesMax) return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
-  const bool fits = held_bytes() + context.client_bytes + kept + more <= bytes_max;
+  const size_t client_bytes = client_bytes_before(entry);
+  const bool fits = held_bytes() + client_bytes + kept + more <= bytes_max;
   HeldBytes others = held_;
   others.remove(entry.bytes);
   const bool fits_without_clients = others.large() == 0 || held_bytes() + more <= bytes_max;
@@ -192,12 +206,12 @@ bool Coordinator::reserve(OperationEntry& entry) {
       entry.purpose != Purpose::kHeal && entry.purpose != Purpose::kCausal;
   const uint32_t connection = connection_of(entry.operation->request());
   Stuck& stuck = stuck_[connection % stuck_.size()];
-  const bool is_huge = size_class(entry.turn_bytes) == kSizeClasses - 1;
-  const bool is_stuck = !is_huge && stuck.connection == connection && context.now.at < stuck.until;
+  const bool is_stuck =
+      !is_huge(entry.turn_bytes) && stuck.connection == connection && context.now.at < stuck.until;
   const Duration patience = context.now.at < line.moves_until ? kMovingPatience
                             : is_stuck                        ? Duration()
                                                               : kClientPatience;
-  const bool has_waited = !may_return_record || context.client_bytes == 0 || waited >= patience;
+  const bool has_waited = !may_return_record || client_bytes == 0 || waited >= patience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
   size_t with_turns = entry.turn_bytes;
@@ -206,7 +220,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
       line.turn_bytes == 0 ? fits || may_be_first : fits && with_turns <= bytes_max / 2;
   if (!may_begin) return false;
   if (fits && entry.place != 0) line.moves_until = context.now.at + kMovingGapMax;
-  if (!fits && has_waited && may_return_record && !is_huge)
+  if (!fits && has_waited && may_return_record && !is_huge(entry.turn_bytes))
     stuck = {connection, context.now.at + kStuckGapMax};
   hold(entry, entry.bytes + more);
   line.turn_bytes += entry.turn_bytes;

@@ -69,7 +69,7 @@ TEST_CASE("client server: while many requests run, each pipeline gets only a few
   CHECK(daemon.waiting() == 116);
   // Reads wait for room that answers take. If commands behind them counted, that would be for ever.
   REQUIRE(daemon.run_until([&] { return daemon.server->stats().held_bytes > 5000; }));
-  CHECK(daemon.server->answer_bytes() == 0);
+  CHECK(daemon.server->answer_bytes().all == 0);
   daemon.answering = true;
   CHECK(daemon.run_until([&] { return first.received.size() + second.received.size() == 2505; }));
 }
@@ -104,7 +104,7 @@ TEST_CASE("client server: values that wait for the rest of their MGET hold up no
   client.write(set_command("k", std::string(100'000, 'v')) + "MGET k k k k k k k k\r\n");
   REQUIRE(daemon.run_until([&] { return daemon.server->stats().commands > 5; }));
   CHECK(daemon.server->stats().held_bytes > 300'000);
-  CHECK(daemon.server->answer_bytes() < 100'000);
+  CHECK(daemon.server->answer_bytes().all < 100'000);
 }
 
 TEST_CASE("client server: many clients together read only as much at once as the peers can queue") {

@@ -1,4 +1,4 @@
-// How clients share the limit on the bytes of small requests.
+// How clients share the limits on the bytes of small requests, and of answers.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -77,6 +77,23 @@ TEST_CASE("client share: a change of expiry counts with a record like the last o
   CHECK(daemon.begun(client, "EXPIRE") == 3);
   daemon.answer_all(200);
   CHECK(daemon.begun(client, "EXPIRE") == 12);  // tiny ones count 4 KiB
+}
+
+TEST_CASE("client share: untaken answers of huge values are counted apart from others") {
+  Daemon daemon;
+  Client huge(daemon), small(daemon);
+  huge.write(set_command("huge", std::string(12 << 20, 'v')) +
+             set_command("k", std::string(1 << 20, 'v')));
+  REQUIRE(daemon.run_until([&] { return huge.received.size() == 10; }));
+  small.stop_reading();
+  for (int i = 0; i < 20; ++i) small.write("GET k\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.server->answer_bytes().all > 2 << 20; }));
+  CHECK(daemon.server->answer_bytes().huge == 0);
+  huge.stop_reading();
+  huge.write("GET huge\r\n");
+  CHECK(daemon.run_until([&] { return daemon.server->answer_bytes().huge >= 12 << 20; }));
+  huge.read();
+  CHECK(daemon.run_until([&] { return daemon.server->answer_bytes().huge == 0; }));
 }
 
 }  // namespace

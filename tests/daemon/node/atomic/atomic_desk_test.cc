@@ -274,7 +274,7 @@ TEST_CASE("atomic desk: a leader does not wait for answers that its own clients 
                                               .ballot = version_at(100, 2)});
   env.store(key, record);
   env.context.large_records.note(key, record.size());
-  env.context.client_bytes = env.config.operation_bytes_max;
+  env.context.client_bytes.all = env.config.operation_bytes_max;
   const RequestId get = env.get(key);  // it waits, and nobody behind it
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::GET);

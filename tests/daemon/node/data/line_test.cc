@@ -193,11 +193,11 @@ TEST_CASE("line: a read that can do without the large record goes on while it wa
 
 TEST_CASE("line: it waits for answers that clients are taking, but for one second at most") {
   LineEnv env;
-  env.context.client_bytes = env.config.operation_bytes_max;
+  env.context.client_bytes.all = env.config.operation_bytes_max;
   const RequestId get = env.get("k");
   CHECK(env.answer_reads() == 0);
   SUBCASE("they are taken") {
-    env.context.client_bytes = 0;
+    env.context.client_bytes.all = 0;
   }
   SUBCASE("they are not") {
     env.wait_ms(1000);
@@ -217,7 +217,7 @@ TEST_CASE("line: it waits for answers that clients are taking, but for one secon
 
 TEST_CASE("line: that second does not begin again for a newcomer with an earlier round") {
   LineEnv env;
-  env.context.client_bytes = env.config.operation_bytes_max;
+  env.context.client_bytes.all = env.config.operation_bytes_max;
   for (int i = 0; i < 3; ++i) env.get("k");
   env.wait_ms(1000);
   env.coordinator->on_get(kOther, {.key = "k", .level = {}});
@@ -321,8 +321,8 @@ TEST_CASE("line: small requests have a reserve while large ones hold all the roo
 TEST_CASE("line: a long one leaves room for the first of another") {
   LineEnv env;
   env.config.operation_bytes_max = 16 * kLarge;
-  env.context.client_bytes = 10 * kLarge;
-  env.context.large_records.note("huge", 4 * kLarge + 1);
+  env.context.client_bytes.all = 10 * kLarge;
+  env.context.large_records.note("huge", 4 * kLarge + 1025);  // just in the next class
   for (int i = 0; i < 100; ++i) env.get("k");
   env.get("huge");
   CHECK(env.answer_reads() == 5);
@@ -333,7 +333,7 @@ TEST_CASE("line: a long one leaves room for the first of another") {
 TEST_CASE("line: answers that clients do not take stop no read, while small writes run beside it") {
   for (const size_t bytes : {20'000, 60'000, 100'000, 300'000}) {
     LineEnv env(4);
-    env.context.client_bytes = env.config.operation_bytes_max;
+    env.context.client_bytes.all = env.config.operation_bytes_max;
     const std::string key = env.key_owned_by({2, 3, 4});
     env.put("small", "v");
     const RequestId get = env.get(key);

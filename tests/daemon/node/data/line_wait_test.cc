@@ -37,12 +37,12 @@ TEST_CASE("line wait: while clients take their answers, reads keep to the limit 
   const std::string record = large_reads::large_record(200, kBytes);
   env.store("k", record);
   env.context.large_records.note("k", record.size());
-  const size_t full = env.context.client_bytes = env.config.operation_bytes_max = 3 * kBytes;
+  const size_t full = env.context.client_bytes.all = env.config.operation_bytes_max = 3 * kBytes;
   for (int i = 0; i < 20; ++i) env.get("k");
   const auto begins_beside = [&](size_t client_bytes) {
-    env.context.client_bytes = client_bytes;
+    env.context.client_bytes.all = client_bytes;
     env.coordinator->follow_up();
-    env.context.client_bytes = full;
+    env.context.client_bytes.all = full;
     if (env.sent.empty()) return false;
     const uint64_t operation = env.take_read(2).operation();
     env.sent.clear();
@@ -70,7 +70,7 @@ TEST_CASE("line wait: only the first portion of an MGET waits for clients that d
   const std::string record = large_reads::large_record(200, 300'000);
   env.store("k", record);
   env.context.large_records.note("k", record.size());
-  env.context.client_bytes = env.config.operation_bytes_max;
+  env.context.client_bytes.all = env.config.operation_bytes_max;
   for (const int wait_ms : {1000, 0, 0}) {
     const RequestId get = env.get("k");
     env.wait_ms(wait_ms);
@@ -89,6 +89,24 @@ TEST_CASE("line wait: only the first portion of an MGET waits for clients that d
     env.coordinator->on_get(first_request_of(16), {.key = "k", .level = {}});
   }
   CHECK(env.sent.empty());
+}
+
+TEST_CASE("line wait: slow readers of huge values leave room for smaller ones, within a limit") {
+  DataEnv env;
+  const size_t full = env.config.operation_bytes_max = 8 * (4 << 20);
+  env.context.client_bytes = {.all = 2 * full, .huge = 2 * full};
+  env.context.large_records.note("huge", 2 << 20);
+  env.context.large_records.note("k", large_reads::large_record(200, 1 << 20).size());
+  env.get("huge");
+  CHECK(env.sent.empty());
+  int running = 3;
+  SUBCASE("so many fit into an eighth") {}
+  SUBCASE("smaller answers that are not taken count") {
+    env.context.client_bytes.all += 2 << 20;
+    running = 1;
+  }
+  for (int i = 0; i < 10; ++i) env.get("k");
+  CHECK(env.sent_to(2) == running);
 }
 
 }  // namespace
