@@ -10,10 +10,14 @@
 
 #include "storage/checkpoints.h"
 #include "storage/data_dir.h"
+#include "storage/log_holes.h"
 #include "storage/manifest.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_scan.h"
 #include "storage/rocks_status.h"
+#include "storage/store_opening.h"
+#include "storage/synced_mark.h"
+#include "storage/table_damage.h"
 #include "storage/table_footer.h"
 
 namespace torc::storage {
@@ -88,7 +92,8 @@ Status check_tables(const fs::path& dir, Sizes sizes, rocksdb::DB& db) {
 
 class ReadOnlyEngine final : public Engine {
  public:
-  explicit ReadOnlyEngine(std::unique_ptr<rocksdb::DB> db) : db_(std::move(db)) {}
+  ReadOnlyEngine(std::unique_ptr<LogHoles> holes, std::unique_ptr<rocksdb::DB> db)
+      : holes_(std::move(holes)), db_(std::move(db)) {}
 
   std::vector<Result<std::optional<std::string>>> multi_get(
       std::span<const std::string> keys) override {
@@ -113,6 +118,10 @@ class ReadOnlyEngine final : public Engine {
     options.readahead_size = kReadAheadBytes;
     return scan_.run(options, begin, end, visit);
   }
+  std::vector<std::string> keys_in_gap(std::string_view begin, std::string_view end,
+                                       size_t count) override {
+    return keys_table_by_table(*db_, begin, end, count);
+  }
   std::shared_ptr<const Snapshot> snapshot() override { return std::make_shared<Snapshot>(); }
   uint64_t approximate_bytes(std::string_view, std::string_view) override { return 0; }
 
@@ -121,13 +130,28 @@ class ReadOnlyEngine final : public Engine {
   Status delete_range(std::string_view, std::string_view, bool) override { return read_only(); }
 
  private:
+  const std::unique_ptr<LogHoles> holes_;  // the options of the store point to it
   const std::unique_ptr<rocksdb::DB> db_;
   RocksScan scan_{*db_};
 };
 
+// Has the logs replayed as by a daemon's start. An error where that would find writes missing.
+Result<std::unique_ptr<LogHoles>> replay_logs(const std::string& dir, rocksdb::Options& options) {
+  options.env = env_with_checked_footers();
+  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  const auto mark = SyncedMark::read(fs::path(dir) / kSyncedFile);
+  if (!mark) return std::unexpected(mark.error());
+  const auto lost = find_lost_writes(dir, options, mark->value_or(0));
+  if (!lost) return std::unexpected(lost.error());
+  if (*lost) return std::unexpected(Status(StatusCode::kCorruption, (*lost)->words));
+  auto holes = std::make_unique<LogHoles>(mark->value_or(0));
+  options.wal_filter = holes.get();
+  return holes;
+}
+
 }  // namespace
 
-Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
+Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, Logs logs) {
   const auto format = read_format(dir);
   if (!format) return std::unexpected(format.error());
   if (!*format) {
@@ -148,6 +172,9 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
   options.env = &env;
   options.max_open_files = kOpenFilesMax;
   options.info_log = std::make_shared<NoLog>();
+  Result<std::unique_ptr<LogHoles>> holes;
+  if (logs == Logs::kReplay && log_bytes(dir) > 0) holes = replay_logs(dir, options);
+  if (!holes) return std::unexpected(holes.error());
   rocksdb::DB* db = nullptr;
   const rocksdb::Status opened = rocksdb::DB::OpenForReadOnly(options, dir, &db);
   if (!opened.ok()) {
@@ -155,7 +182,8 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir) {
     return std::unexpected(
         Status(status.code(), "the backup in " + dir + " cannot be opened: " + status.message()));
   }
-  auto engine = std::make_unique<ReadOnlyEngine>(std::unique_ptr<rocksdb::DB>(db));
+  auto engine =
+      std::make_unique<ReadOnlyEngine>(*std::move(holes), std::unique_ptr<rocksdb::DB>(db));
   if (Status whole = check_tables(dir, sizes, *db); !whole.ok())
     return std::unexpected(std::move(whole));
   return engine;

@@ -11,9 +11,11 @@ namespace torc::storage {
 
 class CheckpointReader {
  public:
+  // kReplay is for a data directory, in which it needs room for a moment. kInUse: a daemon has it.
+  enum class Logs { kIgnore, kReplay };
   // Writing to this engine fails. kInvalidArgument: no backup is there; kUnsupported: its format is
   // another one.
-  static Result<std::unique_ptr<Engine>> open(const std::string& dir);
+  static Result<std::unique_ptr<Engine>> open(const std::string& dir, Logs logs = Logs::kIgnore);
   // Whether the directory is a backup, sound or not.
   static bool is_backup(const std::string& dir);
   // Whether it is one, and its files have the sizes that they were written with.

@@ -7,27 +7,38 @@ namespace {
 
 constexpr size_t kKeysAtOnce = 256;
 
-// The first key behind the position of `from` at which a scan works again, or the partition's end.
+struct Partitions {
+  uint32_t first;
+  uint32_t last;
+};
+
+// The order of the keys of all partitions, as a number.
+constexpr uint64_t offset_of(uint64_t partition, uint32_t position = 0) {
+  return partition * kPositionsEnd + position;
+}
+
+// The first key behind the position of `from` at which a scan works again, or the partitions' end.
 // An exponential search. It can pass a sound stretch between two gaps only if that is shorter than
 // about a quarter of the first.
-std::string end_of_gap(Engine& engine, const Snapshot* at, uint32_t partition,
+std::string end_of_gap(Engine& engine, const Snapshot* at, Partitions partitions,
                        const std::string& from) {
-  const std::string end = partition_range(partition).end;
-  const auto key_at = [&](uint64_t position) {
-    return position == kPositionsEnd
-               ? end
-               : partition_range(partition, static_cast<uint32_t>(position)).begin;
+  const std::string end = partition_range(partitions.last).end;
+  const uint64_t end_offset = offset_of(partitions.last + 1);
+  const auto key_at = [&](uint64_t offset) {
+    const auto partition = static_cast<uint32_t>(offset / kPositionsEnd);
+    return offset == end_offset ? end
+                                : partition_range(partition, static_cast<uint32_t>(offset)).begin;
   };
-  const auto is_readable = [&](uint64_t position) {
-    return position == kPositionsEnd ||
-           engine.scan(key_at(position), end, [](auto, auto) { return false; }, at).ok();
+  const auto is_readable = [&](uint64_t offset) {
+    return offset == end_offset ||
+           engine.scan(key_at(offset), end, [](auto, auto) { return false; }, at).ok();
   };
   const auto key = decode_data_key(from);
-  uint64_t damaged = key ? key->position : 0;
+  uint64_t damaged = key ? offset_of(key->partition, key->position) : offset_of(partitions.first);
   uint64_t readable = damaged + 1;
   for (uint64_t step = 1; !is_readable(readable); step += step / 4 + 1) {
     damaged = readable;
-    readable = std::min(readable + step, kPositionsEnd);
+    readable = std::min(readable + step, end_offset);
   }
   while (readable - damaged > 1) {
     const uint64_t middle = (damaged + readable) / 2;
@@ -49,9 +60,7 @@ bool visit_gap(Engine& engine, KeyRange gap, const Engine::Visitor& visit) {
   }
 }
 
-}  // namespace
-
-void salvage(Engine& engine, const Snapshot* at, uint32_t partition, const KeyRange& range,
+void salvage(Engine& engine, const Snapshot* at, Partitions partitions, const KeyRange& range,
              const Engine::Visitor& visit, const GapVisitor& on_gap) {
   for (std::string begin = range.begin; begin < range.end;) {
     std::string unread = begin;
@@ -60,10 +69,25 @@ void salvage(Engine& engine, const Snapshot* at, uint32_t partition, const KeyRa
       return visit(key, value);
     };
     if (engine.scan(begin, range.end, follow, at).ok()) return;
-    begin = std::min(end_of_gap(engine, at, partition, unread), range.end);
+    begin = std::min(end_of_gap(engine, at, partitions, unread), range.end);
     on_gap(begin);
     if (!visit_gap(engine, {unread, begin}, visit)) return;
   }
+}
+
+}  // namespace
+
+void salvage(Engine& engine, const Snapshot* at, uint32_t partition, const KeyRange& range,
+             const Engine::Visitor& visit, const GapVisitor& on_gap) {
+  salvage(engine, at, Partitions{partition, partition}, range, visit, on_gap);
+}
+
+size_t salvage_all(Engine& engine, const Engine::Visitor& visit) {
+  const Partitions all{0, kPartitionsMax - 1};
+  const KeyRange range{partition_range(all.first).begin, partition_range(all.last).end};
+  size_t gaps = 0;
+  salvage(engine, nullptr, all, range, visit, [&gaps](const std::string&) { ++gaps; });
+  return gaps;
 }
 
 }  // namespace torc::storage

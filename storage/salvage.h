@@ -1,5 +1,5 @@
-// Salvage: reads what is left of a partition that has bad blocks. A gap is a range of keys that a
-// scan cannot cross; some keys in it can still be read one by one. Any thread.
+// Salvage: reads what is left of a store that has bad blocks. A gap is a range of keys that a scan
+// cannot cross; some keys in it can still be read one by one. Any thread.
 #pragma once
 
 #include <functional>
@@ -17,5 +17,7 @@ using GapVisitor = std::function<void(const std::string& end)>;
 // may be newer than `at`.
 void salvage(Engine& engine, const Snapshot* at, uint32_t partition, const KeyRange& range,
              const Engine::Visitor& visit, const GapVisitor& on_gap);
+// Likewise for all partitions. Returns the number of gaps.
+size_t salvage_all(Engine& engine, const Engine::Visitor& visit);
 
 }  // namespace torc::storage

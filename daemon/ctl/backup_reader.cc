@@ -14,6 +14,7 @@
 #include "storage/data_dir.h"
 #include "storage/key_codec.h"
 #include "storage/loose_tables.h"
+#include "storage/salvage.h"
 
 namespace torc::ctl {
 namespace {
@@ -30,6 +31,12 @@ uint64_t stored_ms(storage::Engine& store, std::string_view name) {
   uint64_t ms = 0;
   if (bytes.size() == sizeof ms) std::memcpy(&ms, bytes.data(), sizeof ms);
   return le64toh(ms);
+}
+
+// Logs beside a backup are not its own.
+Result<std::unique_ptr<storage::Engine>> open_to_salvage(const std::string& dir) {
+  using Reader = storage::CheckpointReader;
+  return Reader::open(dir, Reader::is_backup(dir) ? Reader::Logs::kIgnore : Reader::Logs::kReplay);
 }
 
 std::expected<BackupKey, std::string> key_of(std::string_view key,
@@ -156,7 +163,7 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
 
 uint64_t estimate_lead_ms(const std::string& dir) {
   constexpr uint64_t kUsualMsMax = 12'000;  // as in NodeContext::expiry_lead_ms()
-  const auto store = storage::CheckpointReader::open(dir);
+  const auto store = open_to_salvage(dir);
   if (!store) return 0;
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   const uint64_t now_ms =
@@ -165,29 +172,23 @@ uint64_t estimate_lead_ms(const std::string& dir) {
   return floor_ms > now_ms + kUsualMsMax ? floor_ms - now_ms : 0;
 }
 
-std::expected<void, std::string> visit_store(const std::string& dir, uint64_t lead_ms,
-                                             const BackupReader::Visitor& visitor) {
-  const auto fail = [&dir](const std::string& why) {
-    const char* const sizes =
-        storage::CheckpointReader::has_sizes(dir) ? " without its file SIZES" : "";
-    return std::unexpected(why + ". If no daemon starts on it, copy " + dir + sizes +
-                           ", run `ldb repair --db=COPY`, and salvage the copy. That drops each "
-                           "table with a bad block: docs/OPERATIONS.md has ways that save more");
-  };
+std::expected<size_t, std::string> visit_store(const std::string& dir, uint64_t lead_ms,
+                                               const BackupReader::Visitor& visitor) {
   if (!storage::has_records(dir)) return std::unexpected("there is no store with keys in " + dir);
-  if (storage::log_bytes(dir) > 0) return fail("the store has writes in its logs");
   if (!storage::read_format(dir).value_or(std::nullopt)) {
     return std::unexpected(dir +
                            "/FORMAT is missing or damaged: docs/OPERATIONS.md says what to write "
                            "into it");
   }
-  const auto store = storage::CheckpointReader::open(dir);
-  if (!store) return fail("the store does not open, or is of another version");
+  const auto store = open_to_salvage(dir);
+  if (!store && store.error().code() == StatusCode::kInUse)
+    return std::unexpected("a daemon runs on " + dir + ": use torc export, or stop it");
+  if (!store)
+    return std::unexpected("the store does not open, or is of another version. " + ldb_advice(dir));
   bool is_empty = true;
   const Status first = (*store)->scan({}, {}, [&](auto, auto) { return is_empty = false; });
   const bool are_loose = first.ok() && is_empty;  // after a failed repair the manifest lists none
   std::expected<void, std::string> outcome;
-  const storage::KeyRange range = storage::data_range();
   const auto visit = [&](auto stored_key, auto encoded) {
     const auto key = storage::decode_data_key(stored_key);
     const auto record = storage::RecordView::parse(encoded);
@@ -199,10 +200,22 @@ std::expected<void, std::string> visit_store(const std::string& dir, uint64_t le
     }
     return outcome.has_value();
   };
-  const Status read = are_loose ? storage::scan_loose_tables(dir, visit)
-                                : (*store)->scan(range.begin, range.end, visit);
-  if (read.ok()) return outcome;
-  return are_loose ? std::unexpected(read.message()) : fail(read.message());
+  size_t gaps = 0;
+  if (!are_loose) {
+    gaps = storage::salvage_all(**store, visit);
+  } else if (const Status read = storage::scan_loose_tables(dir, visit); !read.ok()) {
+    return std::unexpected(read.message());
+  }
+  if (!outcome) return std::unexpected(outcome.error());
+  return gaps;
+}
+
+std::string ldb_advice(const std::string& dir) {
+  const char* const sizes =
+      storage::CheckpointReader::has_sizes(dir) ? " without its file SIZES" : "";
+  return "Copy " + dir + sizes +
+         ", run `ldb repair --db=COPY`, and salvage the copy into another file. That drops each "
+         "damaged table as a whole";
 }
 
 std::string dropped_tables_warning(const std::string& dir) {

@@ -61,9 +61,11 @@ class BackupReader {
 // The lead that a daemon would have if it started on this store now; 0 if the store does not open.
 uint64_t estimate_lead_ms(const std::string& dir);
 // Every key that has a value in the store of one daemon, with `lead_ms` taken off its expiry. Needs
-// no topology, and reads only tables: a store whose logs are not empty is refused.
-std::expected<void, std::string> visit_store(const std::string& dir, uint64_t lead_ms,
-                                             const BackupReader::Visitor& visitor);
+// no topology. Returns the number of ranges of keys that it could not read whole.
+std::expected<size_t, std::string> visit_store(const std::string& dir, uint64_t lead_ms,
+                                               const BackupReader::Visitor& visitor);
+// The last resort for a store that visit_store() cannot read.
+std::string ldb_advice(const std::string& dir);
 // A line about the tables that `ldb repair` has taken out of it; empty if there are none.
 std::string dropped_tables_warning(const std::string& dir);
 

@@ -76,8 +76,7 @@ void OfflineCommands::add_user(CLI::App& app) {
 void OfflineCommands::add_salvage(CLI::App& app) {
   CLI::App* salvage =
       app.add_subcommand("salvage", "like `export`, from a store on which no daemon starts");
-  salvage->add_option("DIRECTORY", path_, "a copy of the store, right after `ldb repair`")
-      ->required();
+  salvage->add_option("DIRECTORY", path_, "a copy of the store")->required();
   salvage->add_flag("--ignore-lead", ignores_lead_,
                     "keep the expiries as they are stored: the clocks were behind at the end");
   salvage->callback(

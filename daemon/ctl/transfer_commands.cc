@@ -251,7 +251,7 @@ Outcome export_keys(Client& client) {
 
 Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
   Exported done{.lead_ms = ignores_lead ? 0 : estimate_lead_ms(dir)};
-  const Outcome read = visit_store(dir, done.lead_ms, [&done](const BackupKey& key) -> Outcome {
+  const auto gaps = visit_store(dir, done.lead_ms, [&done](const BackupKey& key) -> Outcome {
     ++(key.is_causal ? done.left_out : done.keys);
     const auto at_ms = key.expires_at_ms == 0 ? -1 : static_cast<long long>(key.expires_at_ms);
     if (!key.is_causal) print(set_command(key.key, key.values.front(), at_ms));
@@ -259,11 +259,15 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
   });
   constexpr const char* kCaveat =
       "a damaged store may lack writes: keys can be missing, old, or deleted since\n";
-  if (!read) return read;
+  if (!gaps) return std::unexpected(gaps.error());
   print(summary_of(done) + kCaveat + dropped_tables_warning(dir) +
             lead_warning(done.lead_ms, "salvage again with --ignore-lead"),
         stderr);
-  return {};
+  if (*gaps == 0) return {};
+  return std::unexpected("damage hides keys in " + counted(*gaps, "place") +
+                         "; the dump has the rest: keep it. If many are missing, a whole table "
+                         "may hide the older ones. " +
+                         ldb_advice(dir));
 }
 
 Outcome import_keys(Client& client) {
