@@ -27,6 +27,12 @@ PutRequest put_of(const std::string& key) {
 
 }  // namespace
 
+ErrorReply large_siblings_error(size_t limit_factor) {
+  return {ErrorReply::kTooBig, "the values of a causal key have at most " +
+                                   std::to_string(kSiblingBytesMax * limit_factor) +
+                                   " bytes together"};
+}
+
 CausalPutOperation::CausalPutOperation(OperationServices& services, RequestId request_id,
                                        uint32_t partition, CausalPutRequest request)
     : PutOperation(services, request_id, partition, put_of(request.key)),
@@ -238,9 +244,7 @@ bool CausalPutOperation::check_room() {
     return false;
   }
   if (bytes > kSiblingBytesMax * limit_factor_) {
-    fail(ErrorReply::kTooBig, "the values of a causal key have at most " +
-                                  std::to_string(kSiblingBytesMax * limit_factor_) +
-                                  " bytes together");
+    fail(large_siblings_error(limit_factor_));
     return false;
   }
   if (unseen > 0 && unseen < kSiblingsWarned && count >= kSiblingsWarned) {

@@ -29,6 +29,7 @@ constexpr size_t kSiblingsWarned = 25;
 // Of all values of one key, for the same writes: what several daemons accept at once must still fit
 // into a record.
 constexpr size_t kSiblingBytesMax = 1024 * 1024;
+ErrorReply large_siblings_error(size_t limit_factor);
 
 class CausalPutOperation final : public PutOperation {
  public:

@@ -55,6 +55,10 @@ void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
   ++services_.context.metrics.puts;
   size_t bytes = request.context.size();
   for (const std::string& value : request.values) bytes += value.size();
+  if (bytes > kValueBytesMax) {
+    return services_.context.env.answer(
+        id, large_siblings_error(request.is_oversize ? kOversizeFactor : 1));
+  }
   if (takes_key(id, request.key)) on_write(id, std::move(request), bytes);
 }
 

@@ -141,7 +141,8 @@ class Coordinator final : public ReplicaSink, public Part {
   // Operations that write the record, too, run only as many bytes at once as Turns allows.
   bool keeps_pace(const OperationEntry& entry);
   Line& line_of(const OperationEntry& entry) {
-    return lines_[size_class(entry.turn_bytes) + kSizeClasses * std::to_underlying(entry.purpose)];
+    return lines_[size_class(entry.record_bytes()) +
+                  kSizeClasses * std::to_underlying(entry.purpose)];
   }
   OperationEntry& next_in(const Line& line) { return *table_.at(line.slots.at(line.slots.next())); }
   void move_lines();

@@ -130,7 +130,8 @@ bool Coordinator::has_room_for(const OperationEntry& entry, size_t bytes) const 
 bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   OperationEntry& entry = *table_.at(slot);
   writes_.end(std::exchange(entry.value_bytes, 0));  // other writes do not wait for this line
-  entry.turn_bytes = record_bytes * entry.operation->copies_of_record();
+  entry.copies = entry.operation->copies_of_record();
+  entry.turn_bytes = record_bytes * entry.copies;
   Line& line = line_of(entry);
   if (line.slots.empty() && reserve(entry)) return true;
   entry.place = ++last_place_;
@@ -168,15 +169,14 @@ bool Coordinator::keeps_pace(const OperationEntry& entry) {
   if (!writes_back(entry) && entry.purpose != Purpose::kHeal &&
       entry.purpose != Purpose::kPacedAtomic)
     return true;
-  const size_t copies = entry.operation->copies_of_record();
-  return fits_beside(line_of(entry).turn_bytes / copies, entry.turn_bytes / copies);
+  return fits_beside(line_of(entry).turn_bytes / entry.copies, entry.record_bytes());
 }
 
 // A few dozen slow readers of huge values take all the room. Smaller answers then have an eighth
 // more, which only they can fill.
 size_t Coordinator::client_bytes_before(const OperationEntry& entry) const {
   const NodeContext& context = services_.context;
-  if (is_huge(entry.turn_bytes)) return context.client_bytes.all;
+  if (is_huge(entry.record_bytes())) return context.client_bytes.all;
   const size_t smaller = context.client_bytes.all - context.client_bytes.huge;
   size_t with_turns = smaller + entry.turn_bytes;
   for (size_t i = 0; i < kLines; ++i) {
@@ -206,8 +206,8 @@ bool Coordinator::reserve(OperationEntry& entry) {
       entry.purpose != Purpose::kHeal && entry.purpose != Purpose::kCausal;
   const uint32_t connection = connection_of(entry.operation->request());
   Stuck& stuck = stuck_[connection % stuck_.size()];
-  const bool is_stuck =
-      !is_huge(entry.turn_bytes) && stuck.connection == connection && context.now.at < stuck.until;
+  const bool is_stuck = !is_huge(entry.record_bytes()) && stuck.connection == connection &&
+                        context.now.at < stuck.until;
   const Duration patience = context.now.at < line.moves_until ? kMovingPatience
                             : is_stuck                        ? Duration()
                                                               : kClientPatience;
@@ -220,7 +220,7 @@ bool Coordinator::reserve(OperationEntry& entry) {
       line.turn_bytes == 0 ? fits || may_be_first : fits && with_turns <= bytes_max / 2;
   if (!may_begin) return false;
   if (fits && entry.place != 0) line.moves_until = context.now.at + kMovingGapMax;
-  if (!fits && has_waited && may_return_record && !is_huge(entry.turn_bytes))
+  if (!fits && has_waited && may_return_record && !is_huge(entry.record_bytes()))
     stuck = {connection, context.now.at + kStuckGapMax};
   hold(entry, entry.bytes + more);
   line.turn_bytes += entry.turn_bytes;

@@ -108,7 +108,10 @@ struct OperationEntry {
   bool has_record = false;   // a whole one, that a replica has sent
   bool is_fetching = false;  // its turn is counted in Line::fetching_bytes
   size_t turn_bytes = 0;     // the room for a large record, which it has or waits for
+  size_t copies = 1;         // of the record in that room
   uint64_t place = 0;        // in the line for that room; 0: it does not wait
+
+  size_t record_bytes() const { return turn_bytes / copies; }
 };
 using OperationTable = SlotTable<OperationEntry, 20>;
 

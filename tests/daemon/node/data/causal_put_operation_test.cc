@@ -24,6 +24,13 @@ Values values_of(const std::string& record) {
   return values;
 }
 
+TEST_CASE("causal put: values that are too large together are refused by the limit of the key") {
+  DataEnv env;
+  env.coordinator->on_causal_put(
+      1, {.key = "k", .values = Values(2, std::string(kValueBytesMax, 'v')), .context = ""});
+  CHECK(env.error(1, ErrorReply::kTooBig).message.contains("1048576 bytes together"));
+}
+
 TEST_CASE("causal put: what was deleted and purged since the key was read is not written again") {
   DataEnv env;
   CausalValue old;

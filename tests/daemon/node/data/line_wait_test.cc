@@ -109,5 +109,14 @@ TEST_CASE("line wait: slow readers of huge values leave room for smaller ones, w
   CHECK(env.sent_to(2) == running);
 }
 
+TEST_CASE("line wait: a causal record is not huge because each owner sends it") {
+  DataEnv env;
+  const size_t full = env.config.operation_bytes_max;
+  env.context.client_bytes = {.all = full, .huge = full};
+  env.context.large_records.note("k", kBytes);
+  env.coordinator->on_get(1, {.key = "k", .level = {}, .wanted = ValueKind::kCausal});
+  CHECK(env.sent_to(2) == 1);
+}
+
 }  // namespace
 }  // namespace torc::node::line_wait_test
