@@ -179,8 +179,8 @@ Outcome accept_loss(Client& client, const std::string& name, bool json) {
 Outcome change(Client& client, const std::vector<std::string>& words, const ChangeFlags& flags) {
   const auto shown = ask_plan(client, words);
   if (!shown) return std::unexpected(shown.error());
-  if (says_something(*shown)) print(plan_text(*shown), flags.json ? stderr : stdout);
   if (std::string refusal = refusal_of(*shown); !refusal.empty()) return std::unexpected(refusal);
+  print(plan_text(*shown), flags.json ? stderr : stdout);
   if (!flags.yes) {
     std::fflush(stdout);
     print("\ncommit this? [y/N] ", stderr);

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "daemon/shell/peer_tls.h"
+#include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
 
 namespace torc::shell {
@@ -30,6 +31,7 @@ IncomingLink::IncomingLink(uint64_t id, uv_loop_t* loop, uv_os_sock_t socket, Re
       owner_(owner),
       socket_(adopt_socket(loop, socket, this)) {
   if (!socket_) return;
+  remote_ = remote_address(socket_.get());
   set_stream_options(socket_.get(), kStalledMsMax);
   open_ = uv_read_start(
               as_stream(socket_.get()),

@@ -15,6 +15,7 @@
 #include "daemon/shell/read_buffer.h"
 #include "daemon/shell/tls_channel.h"
 #include "daemon/shell/uv_handle.h"
+#include "membership/address.h"
 
 namespace torc::shell {
 
@@ -53,7 +54,7 @@ class IncomingLink {
   uint64_t accepted_at_ms() const { return accepted_at_ms_; }
   // Last words to somebody who is no daemon; as much as the socket takes at once.
   void say(std::string_view words);
-  const uv_tcp_t* socket() const { return socket_.get(); }
+  const Address& remote() const { return remote_; }
   // Memory of an incomplete frame, and of a handshake.
   size_t held_bytes() const;
   // The cluster key that the other side has shown; empty without one.
@@ -76,6 +77,7 @@ class IncomingLink {
   const uint64_t accepted_at_ms_;
   ReadBuffer& buffer_;
   Owner& owner_;
+  Address remote_;  // the socket forgets it at a reset
   bool open_ = false;
   bool has_spoken_ = false;
   std::optional<TlsChannel> tls_;  // from the first byte on

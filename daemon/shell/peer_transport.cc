@@ -202,8 +202,8 @@ void PeerTransport::on_link_end(uint64_t id, node::FrameError error) {
     if (error == node::FrameError::kCluster) events_.on_foreign_call();
     if (!at->second->has_spoken()) at->second->say("-ERR " + refusal(error) + "\r\n");
     if (may_warn()) {
-      spdlog::warn("closed a peer stream from {}: {}",
-                   remote_address(at->second->socket()).to_string(), node::to_string(error));
+      spdlog::warn("closed a peer stream from {}: {}", at->second->remote().to_string(),
+                   node::to_string(error));
     }
   }
   close(at);
@@ -221,8 +221,7 @@ void PeerTransport::on_link_mismatch(uint64_t id, KeyMismatch mismatch) {
     at->second->say("-ERR this daemon has no cluster key; start it with --cluster-key\r\n");
   }
   if (may_warn()) {
-    spdlog::warn("closed a peer stream from {}: {}",
-                 remote_address(at->second->socket()).to_string(), reason);
+    spdlog::warn("closed a peer stream from {}: {}", at->second->remote().to_string(), reason);
   }
   close(at);
 }

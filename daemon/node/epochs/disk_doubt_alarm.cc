@@ -73,9 +73,12 @@ std::string DiskDoubt::alarm_words() const {
             " --force, and let it join with an empty directory; keep this one until the data "
             "has moved and torc check passes";
   } else if (!lost_.empty() && !has_other_owners) {
+    const std::string next = context_.view->ring().replication() == 1
+                                 ? "torc leave " + name + ", once there is another member"
+                                 : "let a daemon join; once the data has moved, this alarm says "
+                                   "how to go on";
     words = lost_ + "; no other members have all of its data: " +
-            (context_.skips_damage
-                 ? "to keep the rest, let a daemon join; this alarm then says how to go on"
+            (context_.skips_damage ? "to keep the rest, " + next
              : context_.is_doubtful
                  ? "put the newer directory back (it lacks what was written to this one since the "
                    "copy), or restore a backup into a new cluster"

@@ -89,20 +89,20 @@ class AlarmList {
   void add(const std::string& member, const std::string& alarm) {
     const auto known = std::ranges::find(alarms_, alarm, &Alarm::words);
     if (known == alarms_.end()) {
-      alarms_.push_back({member, alarm});
+      alarms_.push_back({{member}, alarm});
     } else {
-      known->members += ", " + member;
+      known->members.push_back(member);
     }
   }
   ordered_json to_json() const {
     ordered_json list = ordered_json::array();
-    for (const Alarm& alarm : alarms_) list.push_back(alarm.members + ": " + alarm.words);
+    for (const Alarm& alarm : alarms_) list.push_back(list_of(alarm.members) + ": " + alarm.words);
     return list;
   }
 
  private:
   struct Alarm {
-    std::string members;
+    std::vector<std::string> members;
     std::string words;
   };
   std::vector<Alarm> alarms_;

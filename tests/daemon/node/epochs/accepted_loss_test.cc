@@ -40,5 +40,16 @@ TEST_CASE("accepted loss: a stranger and a member that is down are not called so
   CHECK(std::get<ErrorReply>(bench.env.answers.at(2)).message.starts_with("'n2' is down"));
 }
 
+TEST_CASE("accepted loss: with one copy of each key, only a leave moves the rest") {
+  DoubtBench bench;
+  bench.context.view = joined(*founded(77, 1), {2, 3});
+  bench.answer(2, 100);
+  bench.answer(3, 0);
+  bench.doubt.on_damage("a table is damaged");
+  bench.doubt.accept_loss(1, "n1");
+  CHECK(std::ranges::any_of(bench.context.alarms,
+                            [](const auto& alarm) { return alarm.contains("torc leave n1"); }));
+}
+
 }  // namespace
 }  // namespace torc::node::accepted_loss_test
