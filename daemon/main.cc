@@ -324,6 +324,8 @@ int run(const Config& config) {
         ending.error +=
             ". If no other member has the data, docs/OPERATIONS.md says how to repair it";
       }
+      if (config.self_repair && lost.is_place_damaged())
+        ending.error += ". It cannot repair itself, since its file PLACE is damaged, too";
       return fail(ending.exit_code, ending.error);
     }
     // This daemon does now what the advice says.

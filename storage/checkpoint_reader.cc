@@ -152,6 +152,7 @@ Result<std::unique_ptr<LogHoles>> replay_logs(const std::string& dir, rocksdb::O
 }  // namespace
 
 Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, Logs logs) {
+  const std::string called = (logs == Logs::kReplay ? "the store in " : "the backup in ") + dir;
   const auto format = read_format(dir);
   if (!format) return std::unexpected(format.error());
   if (!*format) {
@@ -159,8 +160,8 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
   }
   if (**format != RocksEngine::kFormatVersion) {
     return std::unexpected(
-        Status(StatusCode::kUnsupported, "the backup in " + dir + " has format " +
-                                             std::to_string(**format) + ", this program knows " +
+        Status(StatusCode::kUnsupported, called + " has format " + std::to_string(**format) +
+                                             ", this program knows " +
                                              std::to_string(RocksEngine::kFormatVersion)));
   }
   const Sizes sizes = read_sizes(dir);
@@ -180,7 +181,7 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
   if (!opened.ok()) {
     Status status = from_rocks(opened);
     return std::unexpected(
-        Status(status.code(), "the backup in " + dir + " cannot be opened: " + status.message()));
+        Status(status.code(), called + " cannot be opened: " + status.message()));
   }
   auto engine =
       std::make_unique<ReadOnlyEngine>(*std::move(holes), std::unique_ptr<rocksdb::DB>(db));

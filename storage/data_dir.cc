@@ -136,6 +136,8 @@ Status check_no_special_files(const fs::path& dir) {
     if (is_one_line && at->file_size(gone) > kLineBytesMax && !gone)
       return {StatusCode::kIoError,
               at->path().string() + " is far too large: restore or delete it"};
+    if (at->is_directory(gone) && is_store_file(name) && !name.ends_with("-trial"))
+      return {StatusCode::kIoError, at->path().string() + " is a directory: move it away"};
     if (!at->is_other(gone) || !is_store_file(name)) continue;
     if (at->is_fifo(gone))
       return {StatusCode::kIoError, at->path().string() + " is a named pipe: delete it"};

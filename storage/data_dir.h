@@ -33,9 +33,9 @@ Status write_format(const std::filesystem::path& dir, uint32_t format);
 // log of their own.
 bool is_store_file(std::string_view name);
 
-// Fails if a named pipe, device or socket has the name of a store file: RocksDB would wait for
-// ever, or abort. Also if LOCK or LOG is a broken link, which would count as damage, if links form
-// a loop, or if a file that is read whole could exhaust the memory.
+// Fails if a directory, named pipe, device or socket has the name of a store file: RocksDB would
+// fail, wait for ever, or abort. Also if LOCK or LOG is a broken link, which would count as damage,
+// if links form a loop, or if a file that is read whole could exhaust the memory.
 Status check_no_special_files(const std::filesystem::path& dir);
 
 // A flock(2) on the directory itself, until this is destroyed. Unlike RocksDB's lock, it still

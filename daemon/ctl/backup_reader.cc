@@ -183,8 +183,7 @@ std::expected<size_t, std::string> visit_store(const std::string& dir, uint64_t 
   const auto store = open_to_salvage(dir);
   if (!store && store.error().code() == StatusCode::kInUse)
     return std::unexpected("a daemon runs on " + dir + ": use torc export, or stop it");
-  if (!store)
-    return std::unexpected("the store does not open, or is of another version. " + ldb_advice(dir));
+  if (!store) return std::unexpected(store.error().message() + ". " + ldb_advice(dir));
   bool is_empty = true;
   const Status first = (*store)->scan({}, {}, [&](auto, auto) { return is_empty = false; });
   const bool are_loose = first.ok() && is_empty;  // after a failed repair the manifest lists none
@@ -213,9 +212,9 @@ std::expected<size_t, std::string> visit_store(const std::string& dir, uint64_t 
 std::string ldb_advice(const std::string& dir) {
   const char* const sizes =
       storage::CheckpointReader::has_sizes(dir) ? " without its file SIZES" : "";
-  return "Copy " + dir + sizes +
+  return "If a daemon starts on it, torc export that first. Else copy " + dir + sizes +
          ", run `ldb repair --db=COPY`, and salvage the copy into another file. That drops each "
-         "damaged table as a whole";
+         "damaged table as a whole, so older values can come back";
 }
 
 std::string dropped_tables_warning(const std::string& dir) {

@@ -299,6 +299,10 @@ std::optional<pb::Place> LostStore::place() const {
   return place;
 }
 
+bool LostStore::is_place_damaged() const {
+  return read_text(dir_ / kPlace) && !place();
+}
+
 void LostStore::set_place(const pb::Place& place) {
   if (writing_.valid()) writing_.wait();
   set_place_soon(place);

@@ -62,6 +62,7 @@ class LostStore {
 
   // Nothing when it was never written, or cannot be read.
   std::optional<pb::Place> place() const;
+  bool is_place_damaged() const;
   // Writes the file when it changes. A failure leaves it as it was.
   void set_place(const pb::Place& place);
   // Likewise in a thread of its own, since a file system can hang. Does nothing while that runs.
