@@ -39,7 +39,7 @@ Outcome ring(Client& client, const std::string& svg_file, bool json);
 Outcome check(Client& client, bool json);
 
 // key_commands.cc
-Outcome owners(Client& client, const std::string& key, bool json);
+Outcome owners(Client& client, const std::string& key, const Display& display);
 // Without `json`, prints the value's bytes unchanged, and a line end on a terminal only.
 Outcome get(Client& client, const std::string& key, bool json);
 // The value "-" means standard input.

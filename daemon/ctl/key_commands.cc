@@ -95,15 +95,21 @@ std::optional<Json> read_owners(const redisReply& list) {
   return rows;
 }
 
-std::string owner_table(const Json& rows) {
-  Table table({{"NAME"}, {"LIVENESS"}, {"CLIENT"}, {"ID"}});
-  for (const Json& row : rows) table.add({row["name"], row["liveness"], row["client"], row["id"]});
+std::string owner_table(const Json& rows, bool has_ids) {
+  std::vector<Table::Column> columns{{"NAME"}, {"LIVENESS"}, {"CLIENT"}};
+  if (has_ids) columns.push_back({"ID"});
+  Table table(std::move(columns));
+  for (const Json& row : rows) {
+    std::vector<std::string> cells{row["name"], row["liveness"], row["client"]};
+    if (has_ids) cells.push_back(row["id"]);
+    table.add(std::move(cells));
+  }
   return table.to_string();
 }
 
 }  // namespace
 
-Outcome owners(Client& client, const std::string& key, bool json) {
+Outcome owners(Client& client, const std::string& key, const Display& display) {
   auto reply = client.ask({"TORC.OWNERS", key});
   if (!reply) return std::unexpected(reply.error());
 
@@ -117,14 +123,15 @@ Outcome owners(Client& client, const std::string& key, bool json) {
   const auto rows = read_owners(*list);
   if (!rows) return strange("TORC.OWNERS");
   Json out = {{"partition", partition->integer}, {"owners", *rows}};
-  std::string text = "partition " + std::to_string(partition->integer) + "\n" + owner_table(*rows);
+  std::string text = "partition " + std::to_string(partition->integer) + "\n" +
+                     owner_table(*rows, display.verbose);
   if (const redisReply* next = field_of(**reply, "moves_to")) {
     const auto next_rows = read_owners(*next);
     if (!next_rows) return strange("TORC.OWNERS");
     out["moves_to"] = *next_rows;
-    text += "\nits data moves to\n" + owner_table(*next_rows);
+    text += "\nits data moves to\n" + owner_table(*next_rows, display.verbose);
   }
-  json ? print_json(out) : print(text);
+  display.json ? print_json(out) : print(text);
   return {};
 }
 

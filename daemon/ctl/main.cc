@@ -235,7 +235,7 @@ int main(int argc, char** argv) {
   command("check", "check that all daemons agree on one correct ring",
           [&](Client& client) { return torc::ctl::check(client, json); });
   command("owners", "the daemons that store a key",
-          [&](Client& client) { return owners(client, key, json); })
+          [&](Client& client) { return owners(client, key, {json, verbose}); })
       ->add_option("KEY", key)
       ->required();
   command("get", "print a key's value", [&](Client& client) { return get(client, key, json); })

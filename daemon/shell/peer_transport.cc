@@ -217,7 +217,9 @@ void PeerTransport::on_link_mismatch(uint64_t id, KeyMismatch mismatch) {
     reason = "it has no cluster key; start it with --cluster-key";
     at->second->say("-ERR this daemon has a cluster key; start yours with --cluster-key\r\n");
   } else if (mismatch == KeyMismatch::kNoneHere) {
-    reason = "it has a cluster key and this daemon has none; start this one with --cluster-key";
+    reason =
+        "it speaks TLS: a client at the wrong port, or a daemon that has a cluster key; if all "
+        "others have one, start this one with --cluster-key";
     at->second->say("-ERR this daemon has no cluster key; start it with --cluster-key\r\n");
   }
   if (may_warn()) {

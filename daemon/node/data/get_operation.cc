@@ -159,7 +159,7 @@ void GetOperation::give_up() {
   if (stage_ == Stage::kExpiring) {
     return fail(ErrorReply::kTimeout,
                 "too few replicas have confirmed whether the lifetime of the value is over: " +
-                    who_answered(replies_.agreed_set(), replies_.failed_set()));
+                    who_answered(replies_.agreed_set(), replies_.failed_set(), compared()));
   }
   if (no_room_) return fail(ErrorReply::kUnavailable, kNoRoomWords);
   const QuorumTally& tally = stage_ == Stage::kPlacing ? placed_ : replies_;
@@ -167,7 +167,8 @@ void GetOperation::give_up() {
   for (const auto& [index, summary] : summaries_) {
     if (stage_ == Stage::kReading && index != source_) answered |= 1u << index;
   }
-  std::string who = who_answered(answered & ~tally.failed_set(), tally.failed_set());
+  std::string who =
+      who_answered(answered & ~tally.failed_set(), tally.failed_set(), tally.quorum().members());
   if (tally.state() == QuorumTally::State::kLost) {
     fail(ErrorReply::kError, "storage failed: " + who);
   } else {

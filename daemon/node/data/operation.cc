@@ -307,10 +307,11 @@ bool Operation::are_silent_for(Duration time) const {
   return true;
 }
 
-std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed) const {
+std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,
+                                    ReplicaSet wanted) const {
   // Before the deadline, the answers of others may be on their way.
   const ReplicaSet coming = context().now.at < deadline_ ? expected() & reachable() : 0;
-  const ReplicaSet silent = (from_ | to_) & ~coming & ~answered & ~failed;
+  const ReplicaSet silent = (from_ | to_) & wanted & ~coming & ~answered & ~failed;
   std::string text;
   const auto add = [&](ReplicaSet owners, const char* did) {
     if (owners == 0) return;

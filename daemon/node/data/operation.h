@@ -298,8 +298,9 @@ class Operation {
     question.set_age_ms(static_cast<uint32_t>((time_limit() - time_for_message()) / kMs));
   }
 
-  // "n2 n3 answered, n1 failed, n4 did not".
-  std::string who_answered(ReplicaSet answered, ReplicaSet failed) const;
+  // "n2 n3 answered, n1 failed, n4 did not". Only those of `wanted` count as silent.
+  std::string who_answered(ReplicaSet answered, ReplicaSet failed,
+                           ReplicaSet wanted = ~ReplicaSet{0}) const;
   std::string names(ReplicaSet owners) const;
 
   // These have no room on their disks for the record of this attempt.

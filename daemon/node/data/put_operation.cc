@@ -158,8 +158,11 @@ void PutOperation::give_up() {
   }
   note_missed();
   const std::string who = who_answered(tally_.agreed_set() | stale_, tally_.failed_set() & ~stale_);
-  fail(ErrorReply::kTimeout,
-       "outcome unknown: " + who + (met_causal_ ? "; the key is causal at some owners" : ""));
+  const char* const why = met_causal_ ? "; the key is causal at some owners"
+                          : (tally_.failed_set() & ~stale_) != 0
+                              ? "; torc status tells if a store is damaged"
+                              : "";
+  fail(ErrorReply::kTimeout, "outcome unknown: " + who + why);
 }
 
 bool PutOperation::choose_owners() {

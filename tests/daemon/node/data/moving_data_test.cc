@@ -119,6 +119,12 @@ TEST_CASE("moving data: a new owner is not read while the others are enough") {
     answer(3);
     CHECK(env.told(get) == "v");
   }
+  SUBCASE("two are silent, and only they are blamed") {
+    const RequestId get = env.get(key);
+    env.run_storage();
+    env.wait_ms(6000);
+    CHECK(env.error(get, ErrorReply::kTimeout).message == "n1 answered, n2 n4 did not");
+  }
   SUBCASE("one is dead") {
     env.set_liveness(2, pb::DEAD);
     const RequestId get = env.get(key);

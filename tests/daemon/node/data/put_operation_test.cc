@@ -165,6 +165,7 @@ TEST_CASE("put: replicas whose storage fails make the outcome unknown without wa
   env.reply_merge(2, operation, pb::STORAGE_ERROR);
   const ErrorReply& error = env.error(put, ErrorReply::kTimeout);
   CHECK(error.message.find("failed") != std::string::npos);
+  CHECK(error.message.contains("if a store is damaged"));
   CHECK_FALSE(error.message.contains("n3"));  // it may yet answer
 }
 
