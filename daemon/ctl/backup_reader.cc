@@ -92,6 +92,7 @@ std::expected<BackupReader, std::string> BackupReader::open(const std::vector<st
 
 std::expected<void, std::string> BackupReader::check_parts() const {
   std::vector<std::string> present;
+  present.reserve(parts_.size());
   for (const Part& part : parts_) present.push_back(part.ring.me);
   const std::string missing = missing_parts(parts_.front().ring.saved.table, present);
   if (missing.empty()) return {};

@@ -48,7 +48,7 @@ struct Exported {
 };
 
 std::string summary_of(const Exported& done) {
-  const std::string words = "exported " + std::to_string(done.keys) + " keys\n";
+  std::string words = "exported " + std::to_string(done.keys) + " keys\n";
   if (done.left_out == 0) return words;
   return words + "left out " + std::to_string(done.left_out) + " keys that hold no plain value\n";
 }

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <set>
@@ -37,8 +38,8 @@ class FairQueue {
   // In which round a new piece of this client would have its turn.
   uint64_t round_for(Client client) const {
     if (!client) return kHungUp;
-    auto last = by_client_.upper_bound({*client, kHungUp, 0});
-    const bool waits = last != by_client_.begin() && std::get<0>(*--last) == *client;
+    const auto last = std::make_reverse_iterator(by_client_.upper_bound({*client, kHungUp, 0}));
+    const bool waits = last != by_client_.rend() && std::get<0>(*last) == *client;
     return std::max(present_, waits ? std::get<1>(*last) : 0) + 1;
   }
 

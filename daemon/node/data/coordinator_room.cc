@@ -1,5 +1,6 @@
 // How a Coordinator shares its memory: what it refuses, and the lines for large records.
 #include <algorithm>
+#include <cassert>
 #include <span>
 #include <utility>
 
@@ -198,9 +199,10 @@ bool Coordinator::reserve(OperationEntry& entry) {
   others.remove(entry.bytes);
   const bool fits_without_clients = others.large() == 0 || held_bytes() + more <= bytes_max;
   // It can be next although others have waited longer.
-  const OperationEntry& first =
-      line.slots.empty() ? entry : *table_.at(line.slots.at(line.slots.oldest()));
-  const Duration waited = std::max(entry.operation->age(), first.operation->age());
+  const OperationEntry* const first =
+      line.slots.empty() ? &entry : table_.at(line.slots.at(line.slots.oldest()));
+  assert(first != nullptr);
+  const Duration waited = std::max(entry.operation->age(), first->operation->age());
   const bool may_return_record =
       entry.purpose != Purpose::kAtomic && entry.purpose != Purpose::kPacedAtomic &&
       entry.purpose != Purpose::kHeal && entry.purpose != Purpose::kCausal;

@@ -1,6 +1,7 @@
 #include "daemon/node/data/scanner.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "daemon/node/data/request_rules.h"
@@ -153,6 +154,7 @@ uint32_t Scanner::share_of(const Call& call) const {
     if (one.is_strict && &one != &call)
       strict_left -= std::min(strict_left - 1, static_cast<uint32_t>(one.pages.size()));
   }
+  assert(open + hung_up > 0);  // `call` is among them
   uint32_t share = kPagesAtOnce / (open + std::min(hung_up, 1u));
   // The oldest KEYS gets half of each other's share. With equal shares, many would all be too late.
   if (is_in_line(call)) share = &call == first ? share * (in_line + 1) / 2 : share / 2;
@@ -288,8 +290,8 @@ std::optional<uint64_t> Scanner::take_keys(Call& call, std::vector<std::string>&
     const bool is_visible = !call.visible || any_matches(*call.visible, key, user_steps);
     if (user_steps > kUserStepsMax) return std::nullopt;
     if (!is_visible || !call.glob->matches(key, steps)) continue;
-    call.found_bytes += key.size() + sizeof(key);
-    found_bytes_ += key.size() + sizeof(key);
+    call.found_bytes += key.size() + sizeof(std::string);
+    found_bytes_ += key.size() + sizeof(std::string);
     call.keys.push_back(std::move(key));
   }
   return steps + user_steps;
