@@ -88,8 +88,8 @@ class ClientConnection : private resp::SessionEnv {
   // Both as its owner last counted them.
   size_t counted_bytes = 0;
   size_t counted_answer_bytes = 0;
-  size_t counted_huge_bytes = 0;  // all of these, if it reads huge values
-  bool reads_huge = false;        // the last large one was
+  size_t counted_huge_bytes = 0;  // counted_answer_bytes if reads_huge, else 0
+  bool reads_huge = false;        // its last large value was huge (node::is_huge)
 
   // It must log in, or begin TLS, before anything else.
   bool is_stranger() const {

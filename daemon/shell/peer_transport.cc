@@ -8,7 +8,6 @@
 
 #include "daemon/node/base/text.h"
 #include "daemon/shell/peer_tls.h"
-#include "daemon/shell/socket_address.h"
 
 namespace torc::shell {
 namespace {
