@@ -33,12 +33,6 @@ uint64_t stored_ms(storage::Engine& store, std::string_view name) {
   return le64toh(ms);
 }
 
-// Logs beside a backup are not its own.
-Result<std::unique_ptr<storage::Engine>> open_to_salvage(const std::string& dir) {
-  using Reader = storage::CheckpointReader;
-  return Reader::open(dir, Reader::is_backup(dir) ? Reader::Logs::kIgnore : Reader::Logs::kReplay);
-}
-
 std::expected<BackupKey, std::string> key_of(std::string_view key,
                                              const storage::RecordView& record, uint64_t lead_ms) {
   BackupKey found{.key = key, .is_causal = record.has_siblings()};
@@ -162,31 +156,38 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
   return {};
 }
 
-uint64_t estimate_lead_ms(const std::string& dir) {
-  constexpr uint64_t kUsualMsMax = 12'000;  // as in NodeContext::expiry_lead_ms()
-  const auto store = open_to_salvage(dir);
-  if (!store) return 0;
-  const auto wall = std::chrono::system_clock::now().time_since_epoch();
-  const uint64_t now_ms =
-      std::max<uint64_t>(wall / std::chrono::milliseconds(1), stored_ms(**store, kTimeName));
-  const uint64_t floor_ms = stored_ms(**store, kFloorName);
-  return floor_ms > now_ms + kUsualMsMax ? floor_ms - now_ms : 0;
-}
-
-std::expected<size_t, std::string> visit_store(const std::string& dir, uint64_t lead_ms,
-                                               const BackupReader::Visitor& visitor) {
+std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
+    const std::string& dir) {
   if (!storage::has_records(dir)) return std::unexpected("there is no store with keys in " + dir);
   if (!storage::read_format(dir).value_or(std::nullopt)) {
     return std::unexpected(dir +
                            "/FORMAT is missing or damaged: docs/OPERATIONS.md says what to write "
                            "into it");
   }
-  const auto store = open_to_salvage(dir);
-  if (!store && store.error().code() == StatusCode::kInUse)
+  using Reader = storage::CheckpointReader;
+  // Logs beside a backup are not its own.
+  auto store =
+      Reader::open(dir, Reader::is_backup(dir) ? Reader::Logs::kIgnore : Reader::Logs::kReplay);
+  if (store) return *std::move(store);
+  if (store.error().code() == StatusCode::kInUse)
     return std::unexpected("a daemon runs on " + dir + ": use torc export, or stop it");
-  if (!store) return std::unexpected(store.error().message() + ". " + ldb_advice(dir));
+  return std::unexpected(store.error().message() + ". " + ldb_advice(dir));
+}
+
+uint64_t estimate_lead_ms(storage::Engine& store) {
+  constexpr uint64_t kUsualMsMax = 12'000;  // as in NodeContext::expiry_lead_ms()
+  const auto wall = std::chrono::system_clock::now().time_since_epoch();
+  const uint64_t now_ms =
+      std::max<uint64_t>(wall / std::chrono::milliseconds(1), stored_ms(store, kTimeName));
+  const uint64_t floor_ms = stored_ms(store, kFloorName);
+  return floor_ms > now_ms + kUsualMsMax ? floor_ms - now_ms : 0;
+}
+
+std::expected<size_t, std::string> visit_store(storage::Engine& store, const std::string& dir,
+                                               uint64_t lead_ms,
+                                               const BackupReader::Visitor& visitor) {
   bool is_empty = true;
-  const Status first = (*store)->scan({}, {}, [&](auto, auto) { return is_empty = false; });
+  const Status first = store.scan({}, {}, [&](auto, auto) { return is_empty = false; });
   const bool are_loose = first.ok() && is_empty;  // after a failed repair the manifest lists none
   std::expected<void, std::string> outcome;
   const auto visit = [&](auto stored_key, auto encoded) {
@@ -202,7 +203,7 @@ std::expected<size_t, std::string> visit_store(const std::string& dir, uint64_t 
   };
   size_t gaps = 0;
   if (!are_loose) {
-    gaps = storage::salvage_all(**store, visit);
+    gaps = storage::salvage_all(store, visit);
   } else if (const Status read = storage::scan_loose_tables(dir, visit); !read.ok()) {
     return std::unexpected(read.message());
   }

@@ -58,13 +58,17 @@ class BackupReader {
   storage::LooseRecords kept_;
 };
 
-// The lead that a daemon would have if it started on this store now; 0 if the store does not open.
-uint64_t estimate_lead_ms(const std::string& dir);
-// Every key that has a value in the store of one daemon, with `lead_ms` taken off its expiry. Needs
-// no topology. Returns the number of ranges of keys that it could not read whole.
-std::expected<size_t, std::string> visit_store(const std::string& dir, uint64_t lead_ms,
+// The store of one daemon, or one part of a backup, only to be read. Needs no topology.
+std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
+    const std::string& dir);
+// The lead that a daemon would have if it started on this store now.
+uint64_t estimate_lead_ms(storage::Engine& store);
+// Every key that has a value in the store in `dir`, with `lead_ms` taken off its expiry. Returns
+// the number of ranges of keys that it could not read whole.
+std::expected<size_t, std::string> visit_store(storage::Engine& store, const std::string& dir,
+                                               uint64_t lead_ms,
                                                const BackupReader::Visitor& visitor);
-// The last resort for a store that visit_store() cannot read.
+// The last resort for a store that these cannot read.
 std::string ldb_advice(const std::string& dir);
 // A line about the tables that `ldb repair` has taken out of it; empty if there are none.
 std::string dropped_tables_warning(const std::string& dir);

@@ -250,13 +250,16 @@ Outcome export_keys(Client& client) {
 }
 
 Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
-  Exported done{.lead_ms = ignores_lead ? 0 : estimate_lead_ms(dir)};
-  const auto gaps = visit_store(dir, done.lead_ms, [&done](const BackupKey& key) -> Outcome {
-    ++(key.is_causal ? done.left_out : done.keys);
-    const auto at_ms = key.expires_at_ms == 0 ? -1 : static_cast<long long>(key.expires_at_ms);
-    if (!key.is_causal) print(set_command(key.key, key.values.front(), at_ms));
-    return {};
-  });
+  const auto store = open_to_salvage(dir);
+  if (!store) return std::unexpected(store.error());
+  Exported done{.lead_ms = ignores_lead ? 0 : estimate_lead_ms(**store)};
+  const auto gaps =
+      visit_store(**store, dir, done.lead_ms, [&done](const BackupKey& key) -> Outcome {
+        ++(key.is_causal ? done.left_out : done.keys);
+        const auto at_ms = key.expires_at_ms == 0 ? -1 : static_cast<long long>(key.expires_at_ms);
+        if (!key.is_causal) print(set_command(key.key, key.values.front(), at_ms));
+        return {};
+      });
   constexpr const char* kCaveat =
       "a damaged store may lack writes: keys can be missing, old, or deleted since\n";
   if (!gaps) return std::unexpected(gaps.error());
