@@ -11,6 +11,7 @@
 
 #include "daemon/node/epochs/disk_doubt.h"
 #include "daemon/node/epochs/durable_state.h"
+#include "storage/batch_executor.h"
 #include "storage/data_dir.h"
 #include "storage/key_codec.h"
 #include "storage/purge.h"
@@ -24,6 +25,17 @@ Result<std::optional<std::string>> read_meta(storage::Engine& engine, std::strin
   auto stored = engine.get(storage::meta_key(name));
   if (!stored) return std::unexpected(node::DurableState::explain(stored.error()));
   return stored;
+}
+
+// What a daemon reads as it starts, and cannot do without.
+std::vector<std::string> start_keys() {
+  std::vector<std::string> keys = node::DurableState::names();
+  keys.emplace_back(node::DiskDoubt::kName);
+  keys.emplace_back(node::DiskMarks::kName);
+  keys.emplace_back(storage::BatchExecutor::kDiskMarkName);
+  for (std::string& key : keys) key = storage::meta_key(key);
+  keys.push_back(storage::summary_key());
+  return keys;
 }
 
 // Another member's log brings its identity along, and the daemon would serve this member's tables
@@ -103,6 +115,12 @@ Status unmarked_store(const fs::path& dir) {
               std::string(storage::kDamageAdvice) + ". " + storage::accept_loss_advice(dir)};
 }
 
+Status store_without_oldest(const fs::path& dir) {
+  return {StatusCode::kCorruption, "the store in " + dir.string() + " has lost its oldest data. " +
+                                       std::string(storage::kDamageAdvice) + ". " +
+                                       storage::accept_loss_advice(dir)};
+}
+
 // Opens a store whose log has lost acknowledged writes. Whether the others can make up for that is
 // known once this daemon has asked them: they may have lost theirs at the same time.
 Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
@@ -145,6 +163,8 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
     if (engine) spdlog::error("{}: opens with what is left", facts);
   }
   if (!engine) return engine;
+  if (!(*engine)->repeat_in_logs(start_keys()) && !is_accepted && !*is_repaired)
+    return std::unexpected(store_without_oldest(dir));
   const auto identity = read_meta(**engine, node::DurableState::kIdentityName);
   if (!identity) return std::unexpected(identity.error());
   if (past.is_known && !*identity) {

@@ -44,7 +44,6 @@ constexpr uint64_t kCountedBytesMax = 4 << 20;
 constexpr uint64_t kDeletedBytesMin = 16 << 20;
 constexpr uint64_t kDeletedShare = 8;
 constexpr uint64_t kEndOfTime = std::numeric_limits<uint64_t>::max();
-constexpr std::string_view kDiskMarkName = "disk_mark";
 
 std::string encode_summary(const Overview& overview, const KeyCount& keys) {
   pb::StoreSummary summary;
@@ -69,7 +68,7 @@ Overview read_overview(Engine& engine) {
   if (stored && !*stored && !holds_records(engine)) return {};
   pb::StoreSummary summary;
   auto typed = TypedKeys::load(engine);
-  const bool is_sound = typed && stored && *stored && summary.ParseFromString(**stored) &&
+  const bool is_sound = stored && *stored && summary.ParseFromString(**stored) && typed &&
                         summary.version_bound() != 0;
   // Where nothing is known, every write reads.
   if (!is_sound) summary.set_version_bound(kEndOfTime);

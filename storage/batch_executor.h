@@ -26,6 +26,9 @@ namespace torc::storage {
 
 class BatchExecutor {
  public:
+  // The number under this name is written with each batch (stored_number.h).
+  static constexpr std::string_view kDiskMarkName = "disk_mark";
+
   // Reads the summary that the last write has left behind, whatever the engine holds. `engine` must
   // outlive the executor. Of the values that one call reads, about `value_bytes_max` are in memory
   // at once (see Batch::load).

@@ -263,8 +263,9 @@ fs::path find_denied(const fs::path& dir) {
   int left = 256;
   for (fs::directory_iterator at(dir, error), end; !error && at != end && left-- > 0;
        at.increment(error)) {
-    if (is_store_file(at->path().filename().string()) && is_denied(at->path(), R_OK))
-      return at->path();
+    const std::string name = at->path().filename();
+    const bool is_read = !name.starts_with("LOG") && !name.starts_with("OPTIONS-");
+    if (is_store_file(name) && is_read && is_denied(at->path(), R_OK)) return at->path();
   }
   return {};
 }

@@ -14,6 +14,7 @@
 #include "storage/log_holes.h"
 #include "storage/log_scrubber.h"
 #include "storage/log_stamp.h"
+#include "storage/logged_keys.h"
 #include "storage/memtables.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_scan.h"
@@ -80,6 +81,7 @@ struct RocksEngine::Impl {
   const std::optional<uint64_t> manifest = manifest_inode();  // the same if only LOCK is deleted
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
+  std::shared_ptr<LoggedKeys> logged;
   std::once_flag first_write;
   bool is_finished = false;
   RocksScan scan{*db};
@@ -97,6 +99,9 @@ struct RocksEngine::Impl {
     return inode_of(fs::path(db->GetName()) / manifest_of(db->GetName()));
   }
   bool is_replaced() const { return lock_inode(db->GetName()) != lock; }
+  bool takes_last_write() const {
+    return !is_replaced() && can_create_files(db->GetName()) && !jobs->figures().is_stalled;
+  }
   rocksdb::WriteBatch new_batch(size_t bytes = 0) const {
     rocksdb::WriteBatch batch(bytes);
     batch.PutLogData(log_stamp);
@@ -127,9 +132,16 @@ RocksEngine::~RocksEngine() {
 }
 
 bool RocksEngine::finish() {
-  impl_->is_finished = true;
+  if (!std::exchange(impl_->is_finished, true) && impl_->takes_last_write()) {
+    rocksdb::WriteBatch batch = impl_->new_batch();
+    if (impl_->logged->add_if_due(*this, batch)) static_cast<void>(impl_->write(batch, true));
+  }
   const bool is_gone = impl_->is_replaced() && impl_->manifest_inode() != impl_->manifest;
   return is_gone || impl_->logs.save_writes();
+}
+
+bool RocksEngine::repeat_in_logs(std::vector<std::string> keys) {
+  return impl_->logged->start(*this, std::move(keys));
 }
 
 bool RocksEngine::is_new(const std::string& dir) {
@@ -178,7 +190,8 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const auto damage = std::make_shared<TableDamage>();
   const auto jobs = std::make_shared<BackgroundJobs>();
   const auto new_logs = std::make_shared<NewLogs>();
-  options.listeners.push_back(new_logs);  // the store keeps it
+  const auto logged = std::make_shared<LoggedKeys>();
+  options.listeners.insert(options.listeners.end(), {new_logs, logged});  // the store keeps them
   auto opened = open_db(options, dir, *holes, damage, jobs);
   if (!opened) return std::unexpected(opened.error());
 
@@ -194,6 +207,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::make_unique<Impl>(
       dir, std::move(holes), std::move(store), damage, jobs, *new_logs, *std::move(mark), memory)));
   engine->impl_->dir_lock = std::move(dir_lock);
+  engine->impl_->logged = logged;
   if (!*format) {
     // Either new, or its creation was cut short before the format was written; nothing was stored
     // then.
@@ -277,12 +291,14 @@ Status RocksEngine::write(std::span<const Mutation> mutations, bool sync) {
         kBytesPerMutation + mutation.key.size() + (mutation.value ? mutation.value->size() : 0);
   }
   rocksdb::WriteBatch batch = impl_->new_batch(bytes);
+  impl_->logged->add_if_due(*this, batch);
   for (const Mutation& mutation : mutations) {
     const rocksdb::Status added =
         mutation.value ? batch.Put(mutation.key, *mutation.value) : batch.Delete(mutation.key);
     if (!added.ok()) return from_rocks(added);
   }
   const Status written = impl_->write(batch, sync);
+  impl_->logged->note_write(written);
   for (const Mutation& mutation : mutations) impl_->values.prefetch(mutation.key);
   for (const Mutation& mutation : mutations) {
     // After a failed write, only the map knows what is stored.

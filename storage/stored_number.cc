@@ -14,6 +14,11 @@ uint64_t parse_number(std::string_view stored) {
 
 Result<uint64_t> read_number(Engine& engine, std::string_view name, const Snapshot* at) {
   const std::string key = meta_key(name);
+  if (at == nullptr) {  // unlike a scan, this needs no table behind the newest one with the key
+    const auto text = engine.get(key);
+    if (!text) return std::unexpected(text.error());
+    return parse_number(text->value_or(""));
+  }
   uint64_t number = 0;
   const Status scanned = engine.scan(
       key, key + '\0',

@@ -27,7 +27,7 @@ namespace {
 namespace fs = std::filesystem;
 
 // The open store reads on from files that are gone.
-constexpr const char* kLastChance = ", so the store may not open again";
+constexpr const char* kLastChance = ", so the store, or a part of it, may not open again";
 
 std::set<fs::path> needed_files(rocksdb::DB& db) {
   std::set<fs::path> names = tables_of(db);
@@ -196,7 +196,7 @@ void TableDamage::open_next_tables(rocksdb::DB& db) {
       return note(std::string(kBadSectorWords) + " of " + path + kLastChance);
     if (opened.ok() ? is_another_table(db, *table, *reader.GetTableProperties())
                     : opened.IsCorruption())
-      return note(path + " was changed" + kLastChance);
+      return note(path + " was changed or damaged" + kLastChance);
   }
 }
 

@@ -233,7 +233,7 @@ TEST_CASE("rocks: a small file that is changed under the open store is damage") 
   }
   for (const auto& engine : engines) {
     for (int tries = 0; tries < 1000 && engine->damage().empty(); ++tries) usleep(100'000);
-    CHECK(engine->damage().ends_with("the store may not open again"));
+    CHECK(engine->damage().ends_with("may not open again"));
   }
 }
 
@@ -245,7 +245,7 @@ TEST_CASE("rocks: records that are appended to the manifest of the open store ar
   fs::copy_file(manifest, dir.path() / "copy");
   std::ofstream(manifest, std::ios::app) << std::ifstream(dir.path() / "copy").rdbuf();
   for (int tries = 0; tries < 600 && engine->damage().empty(); ++tries) usleep(100'000);
-  CHECK(engine->damage().ends_with("the store may not open again"));
+  CHECK(engine->damage().ends_with("may not open again"));
 }
 
 TEST_CASE("rocks: a CURRENT that loses its newline under the open store is damage") {
@@ -254,7 +254,7 @@ TEST_CASE("rocks: a CURRENT that loses its newline under the open store is damag
   const fs::path current = fs::path(dir.data()) / "CURRENT";
   fs::resize_file(current, fs::file_size(current) - 1);
   for (int tries = 0; tries < 1000 && engine->damage().empty(); ++tries) usleep(100'000);
-  CHECK(engine->damage().ends_with("the store may not open again"));
+  CHECK(engine->damage().ends_with("may not open again"));
 }
 
 TEST_CASE("rocks: a changed byte that the next start would find in a table is found before") {

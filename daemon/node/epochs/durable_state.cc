@@ -24,15 +24,21 @@ void DurableState::fail(const std::string& why, bool is_damaged) {
   is_damaged ? context_.stop_damaged(why) : context_.env.stop(ExitCode::kFailed, why);
 }
 
+std::vector<std::string> DurableState::names() {
+  return {std::string(kIdentityName),
+          std::string(kRestartsName),
+          std::string(kTopologyName),
+          std::string(ClockKeeper::kCeilingName),
+          std::string(kAgreementName),
+          std::string(ExpiryClock::kFloorName),
+          std::string(PurgeFence::kName),
+          std::string(ClearedPartitions::kName),
+          std::string(ExpiryClock::kMajorityFloorName),
+          std::string(AddressBook::kName)};
+}
+
 void DurableState::start() {
-  context_.submit(
-      *this, 0,
-      storage::ReadMeta{{std::string(kIdentityName), std::string(kRestartsName),
-                         std::string(kTopologyName), std::string(ClockKeeper::kCeilingName),
-                         std::string(kAgreementName), std::string(ExpiryClock::kFloorName),
-                         std::string(PurgeFence::kName), std::string(ClearedPartitions::kName),
-                         std::string(ExpiryClock::kMajorityFloorName),
-                         std::string(AddressBook::kName)}});
+  context_.submit(*this, 0, storage::ReadMeta{names()});
 }
 
 Status DurableState::explain(const Status& error) {

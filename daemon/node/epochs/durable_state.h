@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "daemon/node/base/context.h"
 #include "membership/topology.pb.h"
@@ -24,6 +25,8 @@ class DurableState final : public Part {
 
   explicit DurableState(NodeContext& context) : context_(context) {}
 
+  // Of the values without which a daemon cannot start.
+  static std::vector<std::string> names();
   // The bytes stored under kIdentityName.
   static std::string encode_identity(NodeId id, uint64_t cluster_id, const std::string& name);
   // An error of the store about this state, in words for the operator.

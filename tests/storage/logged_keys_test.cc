@@ -1,0 +1,83 @@
+#include <doctest/doctest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+#include "storage/key_codec.h"
+#include "storage/rocks_engine.h"
+#include "storage/store_files.h"
+#include "tests/storage/temp_dir.h"
+
+namespace torc::storage::logged_keys_test {
+namespace {
+
+namespace fs = std::filesystem;
+
+void write(Engine& engine, const std::string& key, const std::string& value) {
+  const Mutation mutation{key, value};
+  REQUIRE(engine.write(std::span(&mutation, 1), true).ok());
+}
+
+// A backup puts all that was written into a table, and begins a new log.
+void flush(Engine& engine) {
+  REQUIRE(engine.backup({.kind = BackupStep::kCreate, .name = "flush"}));
+}
+
+void damage_footers(const fs::path& dir) {
+  const auto tables = files_of(dir, ".sst");
+  REQUIRE(!tables.empty());
+  for (const fs::path& table : tables) {
+    std::fstream file(table, std::ios::in | std::ios::out | std::ios::binary);
+    file.seekp(-1, std::ios::end);
+    file.put('!');
+  }
+}
+
+TEST_CASE("logged keys: no damaged table hides their last values, nor that one is absent") {
+  const TempDir temp;
+  {
+    const auto engine = RocksEngine::open(temp.data());
+    REQUIRE(engine);
+    REQUIRE((*engine)->repeat_in_logs({"changed", "gone", "kept"}));
+    for (const char* key : {"a", "changed", "kept", "z"}) write(**engine, key, "old");
+    SUBCASE("the next write repeats them") {
+      flush(**engine);
+      write(**engine, "changed", "new");
+    }
+    SUBCASE("or else the stop") {
+      write(**engine, "changed", "new");
+      flush(**engine);
+    }
+  }
+  damage_footers(temp.data());
+
+  const auto engine = RocksEngine::open(temp.data());
+  REQUIRE(engine);
+  CHECK((*engine)->get("changed").value_or("unreadable") == "new");
+  CHECK((*engine)->get("kept").value_or("unreadable") == "old");
+  CHECK((*engine)->get("gone").value_or("unreadable") == std::nullopt);
+  CHECK_FALSE((*engine)->get("a"));
+  CHECK((*engine)->repeat_in_logs({}));  // the table is damaged, and not lost
+}
+
+TEST_CASE("logged keys: they do not hide that the oldest data is gone") {
+  const TempDir temp;
+  const auto opens_whole = [&](bool loses_oldest) {
+    const auto engine = RocksEngine::open(temp.data());
+    REQUIRE(engine);
+    const bool is_whole = (*engine)->repeat_in_logs({"kept"});
+    write(**engine, "kept", "v");
+    // As if a manifest no longer listed the table with the first write.
+    const std::string anchor = meta_key("anchor");
+    if (loses_oldest) REQUIRE((*engine)->delete_range(anchor, anchor + '\0', true).ok());
+    return is_whole;
+  };
+  CHECK(opens_whole(false));
+  CHECK(opens_whole(true));
+  CHECK_FALSE(opens_whole(false));
+  CHECK(opens_whole(false));
+}
+
+}  // namespace
+}  // namespace torc::storage::logged_keys_test
