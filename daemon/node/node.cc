@@ -127,6 +127,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     seeds_.start();
     service_.start();
     streams_.start();
+    flaps_.start(state_.restarts());
   } else {
     service_.look();
   }
@@ -172,6 +173,7 @@ std::string_view Node::Impl::unready() const {
   if (context_.clock_lead_ms) return "the clock is too far ahead to coordinate writes";
   if (context_.reports_no_time()) return kNoClocksWords;
   if (!clock_ready_) return "the daemon is starting";
+  if (flaps_.serves_nothing()) return "the last requests through this daemon have all timed out";
   return {};
 }
 

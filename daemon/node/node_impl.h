@@ -39,6 +39,7 @@
 #include "daemon/node/moves/move_log.h"
 #include "daemon/node/operators/backup_desk.h"
 #include "daemon/node/operators/change_desk.h"
+#include "daemon/node/operators/flap_watch.h"
 #include "daemon/node/operators/info_text.h"
 #include "daemon/node/operators/owners_reply.h"
 #include "daemon/node/operators/ring_json.h"
@@ -191,6 +192,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   TimeDesk time_{context_, clock_watch_};
   ServiceWatch service_{context_};
   StreamWatch streams_{context_};
+  FlapWatch flaps_{context_};
 };
 
 }  // namespace torc::node

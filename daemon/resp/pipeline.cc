@@ -66,7 +66,7 @@ Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv&
       read_bytes_expected_(kReadBytesExpectedFirst) {}
 
 bool Pipeline::has_room_for_part() const {
-  if (overflowed_ || count_ >= limits_.pipeline_max) return false;
+  if (overflowed_ || waits_for_output_ || count_ >= limits_.pipeline_max) return false;
   if (count_ == ring_.size() && !may_grow_) return false;
   if (running_bytes_ + value_bytes_ >= limits_.running_bytes_pause) return false;
   if (small_bytes_ >= limits_.small_bytes_pause || atomic_reads_ >= kAtomicReadsMax) return false;
@@ -218,6 +218,11 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   read_bytes_expected_ = std::max(bytes, read_bytes_expected_);
   read_again();
   return true;
+}
+
+void Pipeline::on_output_taken(bool waits) {
+  waits_for_output_ = waits;
+  read_again();
 }
 
 void Pipeline::read_again() {

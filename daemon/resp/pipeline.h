@@ -68,8 +68,8 @@ class Pipeline {
   // Reads run ahead of the client on a guess of their size. True: there is no room for the value in
   // this reply, which is to be dropped. The key is read again when its answer is the next one.
   bool postpone(node::RequestId id, const node::Reply& reply);
-  // Submits such a read, or one of all keys, if its turn has come and the output has room.
-  void read_again();
+  // As in Session.
+  void on_output_taken(bool waits);
   void on_reply(node::RequestId id, node::Reply reply);
 
   std::string& output() { return output_; }
@@ -118,9 +118,12 @@ class Pipeline {
   void enqueue(Entry& added, node::Request request);
   void submit(uint32_t sequence);
   void complete(uint32_t sequence, node::Reply reply);
+  // Submits a read that was postponed, or one of all keys, if its turn has come and the output has
+  // room.
+  void read_again();
   // Whether the client waits for this answer, and for no other before it.
   bool is_next(uint32_t sequence) const {
-    return sequence == head_ && output_.size() < limits_.output_bytes_pause;
+    return sequence == head_ && !waits_for_output_ && output_.size() < limits_.output_bytes_pause;
   }
   // Writes all answers that are next in order.
   void flush();
@@ -160,6 +163,7 @@ class Pipeline {
   size_t atomic_reads_ = 0;     // of them
   size_t read_bytes_expected_;
   RecordGuess record_guess_;
+  bool waits_for_output_ = false;  // that was taken, and is not sent yet
   bool overflowed_ = false;
 };
 

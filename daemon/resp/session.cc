@@ -117,7 +117,7 @@ class Session::Impl {
   }
 
   std::string& output() { return pipeline_.output(); }
-  void on_output_taken() { pipeline_.read_again(); }
+  void on_output_taken(bool waits) { pipeline_.on_output_taken(waits); }
   CommandNumber command_of(node::RequestId id) const { return pipeline_.command_of(id); }
 
   bool wants_bytes() const {
@@ -323,8 +323,8 @@ std::string& Session::output() {
   return impl_->output();
 }
 
-void Session::on_output_taken() {
-  impl_->on_output_taken();
+void Session::on_output_taken(bool waits) {
+  impl_->on_output_taken(waits);
 }
 
 CommandNumber Session::command_of(node::RequestId id) const {

@@ -87,8 +87,9 @@ class Session {
   bool set_user(UserPtr user);
 
   // Bytes ready for the socket, in order; the caller removes what it has taken, and says so.
+  // `waits`: no command begins until it says so again.
   std::string& output();
-  void on_output_taken();
+  void on_output_taken(bool waits = false);
   // Of a request that is submitted or running.
   CommandNumber command_of(node::RequestId id) const;
   // False while the pipeline or the output is full: stop reading from the socket. When it turns

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/turns.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
 
@@ -26,6 +28,10 @@ constexpr uint64_t kUnreadMs = 200;
 constexpr size_t kInputBytesFirst = 2 * 1024 * 1024;
 // The most bytes accepted from a client after its connection was closed for writing.
 constexpr size_t kThrownAwayBytesMax = 16 * 1024 * 1024;
+// A prompt client has taken more than the buffers of its socket usually hold, and takes each write
+// within so long.
+constexpr uint64_t kPromptBytesMin = 1'000'000;
+constexpr uint64_t kPromptMs = 500;
 // An unfinished command or transaction of this size has stalled, until so much more of it has come.
 constexpr size_t kUnfinishedBytesMin = 2 * 1024;
 constexpr size_t kProgressBytes = 64 * 1024;
@@ -88,6 +94,7 @@ void ClientConnection::break_off(int error) {
 void ClientConnection::submit(node::RequestId id, node::Request request) {
   ++running_;
   is_hang_up_told_ = false;
+  if (auto* const get = std::get_if<node::GetRequest>(&request)) get->is_prompt = is_prompt();
   owner_.on_client_command(id, std::move(request));
 }
 
@@ -102,6 +109,9 @@ bool ClientConnection::has_had_its_share() const {
 void ClientConnection::on_reply(node::RequestId id, node::Reply reply) {
   assert(running_ > 0);
   --running_;
+  const auto* const read = std::get_if<node::GetReply>(&reply);
+  if (read != nullptr && read->record.size() > node::kSmallBytesMax)
+    reads_huge_ = node::is_huge(read->record.size());
   session_.on_reply(id, std::move(reply));
   mark_dirty();
 }
@@ -199,12 +209,22 @@ std::string_view ClientConnection::decrypt(std::string_view bytes) {
   return {};
 }
 
+bool ClientConnection::is_prompt() const {
+  return writer_.sent_bytes() >= kPromptBytesMin && writer_.delay_ms() <= kPromptMs;
+}
+
+node::ClientBytes ClientConnection::answer_bytes_by_kind() {
+  const size_t bytes = answer_bytes();
+  return {bytes, reads_huge_ ? bytes : 0, is_prompt() ? bytes : 0};
+}
+
 bool ClientConnection::write_output() {
   if (!session_.output().empty()) unanswered_since_ms_ = input_since_ms_ = 0;
   if (writer_.busy()) return true;
   if (tls_ && !tls_failed_ && !session_.output().empty()) tls_->send(session_.output());
   if (!writer_.write(tls_ ? tls_->output() : session_.output())) return false;
-  session_.on_output_taken();
+  // While memory is tight, a client with more than its share gets no second value to hold.
+  session_.on_output_taken(writer_.busy() && !owner_.has_room_to_hold(writer_.held_bytes()));
   return true;
 }
 

@@ -75,7 +75,7 @@ class ClientConnection : private resp::SessionEnv {
   bool has_bulk_output();
   // Its commands wait: for EXEC, or while it has yet to get answers to earlier ones.
   bool asks_ahead() const {
-    return session_.is_in_transaction() || (paused_ && (running_ > 0 || counted_answer_bytes > 0));
+    return session_.is_in_transaction() || (paused_ && (running_ > 0 || counted_answers.all > 0));
   }
   // As in resp::SessionEnv::on_submitted_bytes.
   size_t submitted_bytes() const { return submitted_bytes_; }
@@ -85,11 +85,10 @@ class ClientConnection : private resp::SessionEnv {
   size_t held_bytes();
   // Of these, answers that wait for nothing but the client.
   size_t answer_bytes() { return session_.output().size() + writer_.held_bytes(); }
+  node::ClientBytes answer_bytes_by_kind();
   // Both as its owner last counted them.
   size_t counted_bytes = 0;
-  size_t counted_answer_bytes = 0;
-  size_t counted_huge_bytes = 0;  // counted_answer_bytes if reads_huge, else 0
-  bool reads_huge = false;        // its last large value was huge (node::is_huge)
+  node::ClientBytes counted_answers{};
 
   // It must log in, or begin TLS, before anything else.
   bool is_stranger() const {
@@ -144,6 +143,8 @@ class ClientConnection : private resp::SessionEnv {
   // Many clients send a whole pipeline before they read the first answer. If nothing was read from
   // them until they do, both sides would wait for ever.
   bool sends_before_it_reads() const;
+  // As node::GetRequest::is_prompt.
+  bool is_prompt() const;
   // False: the connection is broken.
   bool write_output();
   void note_unfinished();
@@ -165,6 +166,7 @@ class ClientConnection : private resp::SessionEnv {
   bool has_one_command_ = false;  // a long one, that was kept for lack of time
   bool is_hang_up_told_ = true;   // no request was sent since
   bool is_logging_in_ = false;
+  bool reads_huge_ = false;  // its last large value was huge (node::is_huge)
   size_t submitted_bytes_ = 0;
   uint32_t running_ = 0;    // requests and logins without a reply
   size_t thrown_away_ = 0;  // bytes, while draining

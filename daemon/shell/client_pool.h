@@ -35,7 +35,8 @@ class ClientPool {
   // Of answers that clients have not taken.
   node::ClientBytes answer_bytes() const {
     const size_t all = totals_.answer_bytes;  // threads change one, and then the other
-    return {all, std::min<size_t>(all, totals_.huge_bytes)};
+    return {all, std::min<size_t>(all, totals_.huge_bytes),
+            std::min<size_t>(all, totals_.prompt_bytes)};
   }
   ClientStats stats() const;
 

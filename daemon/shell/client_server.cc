@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "daemon/node/base/node_config.h"
-#include "daemon/node/base/turns.h"
 #include "daemon/resp/held_bytes.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
@@ -213,7 +212,6 @@ void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
   // A large value is counted at once, not at the end of the turn.
   const bool is_large = read != nullptr && read->record.size() > node::kSmallBytesMax;
   reply_bytes_ = (reply_bytes_ * 63 + resp::replica_bytes_of(reply)) / 64;
-  if (is_large) at->second->reads_huge = node::is_huge(read->record.size());
   at->second->on_reply(id, std::move(reply));
   if (is_large) count_held(*at->second);
 }
@@ -272,10 +270,11 @@ void ClientServer::flush() {
 }
 
 void ClientServer::count_held(ClientConnection& connection, bool is_open) {
-  const size_t answers = is_open ? connection.answer_bytes() : 0;
-  totals_.answer_bytes += answers - std::exchange(connection.counted_answer_bytes, answers);
-  const size_t huge = connection.reads_huge ? answers : 0;
-  totals_.huge_bytes += huge - std::exchange(connection.counted_huge_bytes, huge);
+  const node::ClientBytes now = is_open ? connection.answer_bytes_by_kind() : node::ClientBytes();
+  const node::ClientBytes before = std::exchange(connection.counted_answers, now);
+  totals_.answer_bytes += now.all - before.all;
+  totals_.huge_bytes += now.huge - before.huge;
+  totals_.prompt_bytes += now.prompt - before.prompt;
   const size_t bytes = is_open ? connection.held_bytes() : 0;
   held_bytes_ += bytes - connection.counted_bytes;
   totals_.held_bytes += bytes - connection.counted_bytes;

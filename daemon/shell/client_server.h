@@ -81,6 +81,7 @@ struct ClientTotals {
   std::atomic<size_t> held_bytes = 0;     // as last counted
   std::atomic<size_t> answer_bytes = 0;   // of these
   std::atomic<size_t> huge_bytes = 0;     // of those, as in node::ClientBytes
+  std::atomic<size_t> prompt_bytes = 0;   // likewise
   std::atomic<size_t> passing_bytes = 0;  // of replies on their way to a thread
   LoginQueue logins;
 };

@@ -165,11 +165,11 @@ TEST_CASE("expiry: the errors of suspensions that follow each other do not add u
 TEST_CASE("expiry: nor do they pass to the other members during a guess") {
   ExpiryStory story;
   story.run_for(seconds(12));
+  story.set_for(0, "k", 70'000);
   for (size_t i = 0; i < 3; ++i) story.crash(i);
   story.node(1).wall().jump(kHourMs);
   for (const size_t i : {0, 1}) story.start(i);
   story.run_for(seconds(10));
-  story.set_for(0, "k", 60'000);
   for (int times = 0; times < 5; ++times) {
     suspend_too_long(story, 1);
     story.run_for(seconds(8));

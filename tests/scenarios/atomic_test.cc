@@ -272,7 +272,8 @@ size_t lost_after_read(node::RuleSet rules, uint64_t seed) {
 
 TEST_CASE("rules: a repair would hide from the leader of an atomic key what was read") {
   size_t lost = 0;
-  for (uint64_t seed = 1; seed <= 8; ++seed) {
+  // Few seeds hit the race.
+  for (uint64_t seed = 1; seed <= 8 || (lost == 0 && seed <= 64); ++seed) {
     CHECK(lost_after_read({}, seed) == 0);
     lost += lost_after_read(node::RuleSet::all_but(node::Rule::kPromiseRepairs), seed);
   }

@@ -57,7 +57,11 @@ TEST_CASE("clocks: a member that guesses does not fall back on its own clock aft
   story.run_for(milliseconds(2200));
   story.node(1).resume();
   story.run_for(milliseconds(200));
-  story.check_lifetime(1, 10'000);  // the write waits for n3 (ReturnCheck)
+  const auto time_at = [&](size_t i) {
+    return std::get<node::IntegerReply>(*story.call(i, node::TimeRequest{})).value;
+  };
+  const int64_t after_pause_ms = time_at(1);
+  CHECK(after_pause_ms <= time_at(0) + 1000);
 }
 
 TEST_CASE("clocks: two of five that are ahead, and among the first three up, end no key") {

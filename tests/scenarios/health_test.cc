@@ -76,5 +76,105 @@ TEST_CASE("health: a member that is heard only through others counts as down aft
   CHECK(status.text.contains("no TCP passes to and from n2,"));
 }
 
+std::string status_at(Story& story, size_t i) {
+  return std::get<node::TextReply>(*story.call(i, node::StatusRequest{})).text;
+}
+
+TEST_CASE("health: a member that keeps restarting raises an alarm, a rolling restart none") {
+  Story story(3);
+  story.form();
+  const auto restart = [&](size_t i) {
+    story.crash(i);
+    story.run_for(seconds(1));
+    story.start(i);
+    story.run_for(seconds(3));
+  };
+  for (const size_t i : {1, 2, 1, 2}) restart(i);
+  CHECK(story.node(0).metrics().alarms == 0);
+  restart(1);
+  CHECK(status_at(story, 0).contains("falling silent; see its log: n2\""));
+  CHECK(status_at(story, 0).contains("n2 keeps failing, but all keys"));
+  CHECK(story.node(0).metrics().failures_survived == 0);
+  story.run_for(seconds(30));
+  CHECK(story.node(0).metrics().alarms == 0);
+}
+
+TEST_CASE("health: so does a daemon of itself, when nobody is left to count its restarts") {
+  Story story(1);
+  story.form();
+  story.run_for(seconds(1));
+  for (int restarts = 1; restarts <= 3; ++restarts) {
+    story.crash(0);
+    story.start(0);
+    story.run_for(seconds(5));
+    CHECK(status_at(story, 0).contains("keeps restarting") == (restarts == 3));
+  }
+  story.run_for(seconds(30));
+  story.crash(0);
+  story.start(0);
+  story.run_for(seconds(5));
+  CHECK(story.node(0).metrics().alarms == 0);
+}
+
+TEST_CASE("health: so does a member that is paused most of the time") {
+  Story story(3);
+  story.form();
+  for (int times = 0; times < 4; ++times) {
+    story.node(1).pause();
+    story.run_for(seconds(7));
+    story.node(1).resume();
+    story.run_for(seconds(2));
+  }
+  CHECK(status_at(story, 0).contains("falling silent; see its log: n2\""));
+}
+
+TEST_CASE("health: streams that keep stalling raise an alarm, also in between") {
+  Story story(3);
+  story.form();
+  for (const bool is_again : {false, true}) {
+    story.network().config().stream_loss = 1'000'000;
+    story.run_for(seconds(8));
+    story.network().config().stream_loss = 0;
+    story.run_for(seconds(6));
+    CHECK(status_at(story, 0).contains("messages take over a second") == is_again);
+  }
+  story.run_for(seconds(30));
+  CHECK(story.node(0).metrics().alarms == 0);
+}
+
+TEST_CASE("health: requests that keep timing out raise an alarm, though all keys have a quorum") {
+  Story story(3);
+  story.form();
+  for (int k = 0; k < 5; ++k) {
+    CHECK_FALSE(status_at(story, 0).contains("keep timing out"));
+    story.node(2).pause();
+    auto put = std::get<node::PutRequest>(put_request("k", "v"));
+    put.level = {node::Level::kAll};
+    REQUIRE(heard(story.call(0, std::move(put))) == "TIMEOUT");
+    story.node(2).resume();
+    story.run_for(seconds(2));
+  }
+  CHECK(status_at(story, 0).contains("requests through this daemon keep timing out"));
+  CHECK(story.node(0).metrics().unready.contains("have all timed out"));
+  CHECK(heard(story.call(0, put_request("k", "v"))) == "OK");
+  story.run_for(seconds(1));
+  CHECK(story.node(0).metrics().ready);
+  story.run_for(seconds(10));
+  CHECK_FALSE(status_at(story, 0).contains("keep timing out"));
+}
+
+TEST_CASE("health: beside a cut between two others, a member promises no spare failure") {
+  Story story(3);
+  story.form();
+  story.network().cut(0, 2);
+  story.run_for(seconds(30));
+  CHECK(story.node(1).metrics().failures_survived == 0);
+  CHECK(story.node(1).metrics().partitions_unavailable == 0);
+  CHECK(status_at(story, 1).contains("n1, n3 are cut off from some members, but all keys"));
+  story.heal_network();
+  story.run_for(seconds(10));
+  CHECK(story.node(1).metrics().failures_survived == 1);
+}
+
 }  // namespace
 }  // namespace torc::sim::health_test

@@ -84,7 +84,7 @@ TEST_CASE("returned member: an alarm advises an abort, after which it keeps its 
   story.begin_replacement();
   story.return_disk();
   story.run_for(seconds(20));
-  CHECK(story.alarms().contains("is down: torc abort"));
+  CHECK(story.alarms().contains("then torc abort"));
   CHECK(story.alarms().contains("the new n2 is down"));
   const std::string next = story.abort();
   REQUIRE(next.starts_with("remove n2-"));
@@ -108,7 +108,7 @@ TEST_CASE("returned member: alarm and advice hold after a second replacement has
   story.return_disk();
   story.run_for(seconds(60));
   REQUIRE(story.members(0).contains("n2-"));
-  CHECK(story.alarms().contains("is down: torc abort"));
+  CHECK(story.alarms().contains("then torc abort"));
   const std::string next = story.abort() + " ";
   CHECK(next.contains("remove n2 "));
   CHECK_FALSE(next.contains("n2-"));

@@ -80,9 +80,11 @@ void AtomicDesk::answer(Command& command, Reply reply) {
   // Both tell a client that nothing was written.
   if (error != nullptr && command.may_be_done &&
       (error->code == ErrorReply::kUnavailable || error->code == ErrorReply::kWrongType)) {
-    *error = {ErrorReply::kTimeout, "outcome unknown: " + error->message};
+    const bool has_raced = error->code == ErrorReply::kWrongType;
+    const std::string race = has_raced ? "the write met an atomic command on its key, and " : "";
+    *error = {ErrorReply::kTimeout, "outcome unknown: " + race + error->message};
   }
-  context_.env.answer(command.request, std::move(reply));
+  context_.answer(command.request, std::move(reply));
 }
 
 void AtomicDesk::answer_all(std::vector<Command>& commands, ErrorReply::Code code,

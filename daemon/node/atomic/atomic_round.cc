@@ -24,7 +24,8 @@ bool has_removed(const RecordView& record, const std::vector<Replaced>& plain) {
 bool begins_lifetime(const KeyWork& work) {
   for (const Bundle& bundle : work.bundles) {
     for (const pb::AtomicCommand& command : bundle.commands.commands()) {
-      if (std::ranges::any_of(command.steps(), &pb::AtomicStep::has_expires_in_ms)) return true;
+      const auto begins = [](const pb::AtomicStep& step) { return step.expires_in_ms() > 0; };
+      if (std::ranges::any_of(command.steps(), begins)) return true;
     }
   }
   return false;
@@ -144,7 +145,10 @@ bool AtomicRound::decide() {
     deliver();
     return false;
   }
-  if (services().expiry.may_be_behind(partition()) && begins_lifetime(work_)) return false;
+  if (services().expiry.may_be_behind(partition()) && begins_lifetime(work_)) {
+    if (services().expiry.refuses_lifetimes()) give_up();
+    return false;
+  }
   if (!may_be_done_) decided_at_ms_ = *now_ms;
   AtomicLog log(*base, work_.lead->purged, has_removed(*base, work_.lead->plain));
   AtomicState state;
@@ -353,7 +357,7 @@ void AtomicRound::resend() {
 
 void AtomicRound::give_up() {
   if (stage_ == Stage::kDeciding && services().expiry.may_be_behind(partition())) {
-    return fail(ErrorReply::kTimeout, kUntoldFloorWords);
+    return fail(ErrorReply::kTimeout, services().expiry.behind_words());
   }
   if (!services().expiry.may_end_keys()) {
     return fail(ErrorReply::kTimeout,

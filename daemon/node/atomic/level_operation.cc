@@ -71,7 +71,7 @@ void LevelOperation::advance() {
   }
   if (!wanted_) return;
   if (quorum_->is_met_by(holders()) || has_written_nothing()) {
-    for (auto& [id, reply] : decided_.answers) context().env.answer(id, std::move(reply));
+    for (auto& [id, reply] : decided_.answers) context().answer(id, std::move(reply));
     return finish();
   }
   // Mostly the leader's write is about to be synced there.
@@ -113,7 +113,7 @@ void LevelOperation::give_up() {
 }
 
 void LevelOperation::answer(Reply reply) {
-  for (const auto& decided : decided_.answers) context().env.answer(decided.first, reply);
+  for (const auto& decided : decided_.answers) context().answer(decided.first, reply);
 }
 
 // A change makes the key atomic. But a plain write may have been found done as it was.

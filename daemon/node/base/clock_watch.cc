@@ -62,7 +62,7 @@ void ClockWatch::doubt_time() {
   context_.cluster_ahead_ms.reset();
   context_.is_time_sure = false;
   guessed_from_ = 0;
-  is_guess_backed_ = false;
+  is_guess_backed_ = context_.is_guess_low = false;
   samples_.clear();
   disagrees_since_.reset();
   doubted_at_ = context_.now.at;
@@ -169,7 +169,8 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   context_.is_stalling = context_.now.at < stalls_until_;
   const bool is_guess = !context_.is_time_sure && may_end_keys();
   context_.restate(guess_alarm_,
-                   is_guess
+                   context_.is_guess_low && is_guess ? kLowGuessWords
+                   : is_guess
                        ? "the time by which keys expire is a guess: too few clocks of members agree"
                    : context_.reports_no_time() ? kNoClocksWords
                    : is_deaf && may_end_keys()
@@ -204,7 +205,7 @@ void ClockWatch::compare_times() {
 
 void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
   context_.metrics.clock_ahead_ms =
-      context_.is_time_sure ? own_ahead_ms() - *context_.cluster_ahead_ms : ahead.value_or(0);
+      may_end_keys() ? own_ahead_ms() - *context_.cluster_ahead_ms : ahead.value_or(0);
   // After a pause, until it hears clocks again, a verdict stays while the cluster's time agrees.
   if (!ahead && context_.clock_lead_ms && context_.now.at < deaf_until_ + kPatience)
     ahead = context_.metrics.clock_ahead_ms;

@@ -36,6 +36,11 @@ inline constexpr const char* kNoClocksWords =
     "are they down, is UDP blocked on the peer port, does this machine stall, or do clocks keep "
     "jumping?";
 
+inline constexpr const char* kLowGuessWords =
+    "the time by which keys expire is a guess, and may be far behind, so no lifetime can begin: "
+    "compare the members' clocks with a right one and correct them, or start the members that are "
+    "down";
+
 class ClockWatch final : public Part {
  public:
   static constexpr int64_t kLeadMsMax = WallJumps::kJumpMs;

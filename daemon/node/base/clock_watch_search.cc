@@ -78,7 +78,7 @@ void ClockWatch::find_time() {
     disagrees_since_.reset();
     context_.cluster_ahead_ms = known;
     context_.is_time_sure = true;
-    context_.is_time_weak = false;
+    context_.is_time_weak = context_.is_guess_low = false;
   } else if (may_move && !before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {
     // The clocks of a minority may all be wrong.
     guess_time(clocks, median, median || are_most_voters(peers));
@@ -104,10 +104,15 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
   context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
   // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
   if (was_backed && !is_backed) return;
-  if (was_backed == is_backed && clocks.size() < guessed_from_) return;
-  guessed_from_ = clocks.size();
   const auto [earliest, latest] = std::ranges::minmax(clocks);
   const MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
+  const auto is_low = [&] { return bounds.high - *context_.cluster_ahead_ms > kLeadMsMax; };
+  if (was_backed == is_backed && clocks.size() < guessed_from_) {
+    // Fewer clocks do not move the guess, but a majority of them can vouch for it.
+    if (is_backed && !is_low()) context_.is_guess_low = false;
+    return;
+  }
+  guessed_from_ = clocks.size();
   const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
   int64_t closest = bounds.low;
   for (const int64_t clock : clocks) {
@@ -116,6 +121,7 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
   }
   if (closest - reached > kGuessStepMsMax) closest = bounds.low;
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
+  context_.is_guess_low = is_low();
   // Keys expire by it, so later guesses go on from here, also those of the others.
   if (is_backed) on_reached(*context_.cluster_ms());
 }

@@ -69,6 +69,23 @@ bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message
   return env.send(to, channel, message);
 }
 
+void NodeContext::answer(RequestId id, Reply reply) {
+  const auto* const error = std::get_if<ErrorReply>(&reply);
+  if (error == nullptr) {
+    outcomes.has_served = true;
+  } else {
+    outcomes.has_timeout |= error->code == ErrorReply::kTimeout;
+    count_error(reply);
+  }
+  env.answer(id, std::move(reply));
+}
+
+void NodeContext::count_error(const Reply& reply) {
+  const auto* const error = std::get_if<ErrorReply>(&reply);
+  metrics.unavailable += error != nullptr && error->code == ErrorReply::kUnavailable;
+  metrics.timeouts += error != nullptr && error->code == ErrorReply::kTimeout;
+}
+
 Channel NodeContext::stream_for(size_t value_bytes) const {
   if (value_bytes > config.summary_bytes_min) return Channel::kBulk;
   return value_bytes > kTinyBytesMax ? Channel::kMedium : Channel::kStream;

@@ -71,6 +71,12 @@ constexpr int64_t kClockMsMax = int64_t{7'258'118'400} * 1000;
 // Of the keys, records or atomic commands in a message.
 size_t value_bytes(const pb::Envelope& message);
 
+// How requests for keys have ended.
+struct Outcomes {
+  bool has_served = false;  // one at least, without an error
+  bool has_timeout = false;
+};
+
 class NodeContext {
  public:
   NodeContext(Env& world, const NodeConfig& settings) : env(world), config(settings) {}
@@ -109,6 +115,9 @@ class NodeContext {
   bool is_time_sure = false;
   // It is a guess from the clocks of a minority of the members. Set by ClockWatch.
   bool is_time_weak = false;
+  // It is a guess, and the median may turn out to be later by more than ClockWatch::kLeadMsMax.
+  // Set by ClockWatch.
+  bool is_guess_low = false;
   // So much of it has passed in sleeps since other members last told the same. Set by ClockWatch.
   int64_t unconfirmed_ms = 0;
   WallJumps wall_jumps{};  // Node lets it look before each input
@@ -129,6 +138,9 @@ class NodeContext {
   std::set<NodeId> without_streams{};
   // The same of other members, as their probes have told. No set is empty. Set by StreamWatch.
   std::map<NodeId, std::set<NodeId>> others_without_streams{};
+  // Members that keep restarting or falling silent. Set by FlapWatch.
+  std::set<NodeId> flapping{};
+  Outcomes outcomes{};  // since FlapWatch last took them
   // When the streams to members last broke or were refused. Kept by the AtomicDesk.
   std::map<NodeId, Instant> streams_lost_at{};
   // How long requests of clients wait for this daemon's disk, smoothed over the last few dozen, and
@@ -227,6 +239,11 @@ class NodeContext {
   // Logs a warning that any client can cause: one a second, so that other warnings keep their room.
   void warn_of_client(std::string_view text);
   Instant next_client_warning{};
+
+  // Answers a client's request for a key, and counts the outcome.
+  void answer(RequestId id, Reply reply);
+  // Counts the reply in the metrics, if it is an error.
+  void count_error(const Reply& reply);
 
   // Raises an alarm for the operator: logged, counted, and shown by `torc status` until it is
   // withdrawn. Raising the same text again has no effect; beyond kAlarmsMax alarms are only logged.

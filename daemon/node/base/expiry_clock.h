@@ -57,11 +57,6 @@ uint64_t expiry_at(int64_t ms);
 // slightly behind still finds the key.
 uint64_t expiry_in(int64_t in_ms, uint64_t now_ms);
 
-// Why no lifetime begins while ExpiryClock::may_be_behind().
-inline constexpr const char* kUntoldFloorWords =
-    "a member expires keys ahead of the clocks, and no lifetime can begin until all owners of the "
-    "key, and most members, are heard: are they down, or has this daemon stalled? See torc status";
-
 // All times are milliseconds since the Unix epoch, as in the records.
 class ExpiryClock final : public Part {
  public:
@@ -94,8 +89,13 @@ class ExpiryClock final : public Part {
   std::optional<uint64_t> now_for(uint32_t partition) const;
   // Whether that may be far too early for a lifetime to count from: owners that have not told their
   // floors may have the highest of the others, or that of this daemon; or too few were heard
-  // since a sleep or start. False unless may_end_keys().
+  // since a sleep or start; or the time is a guess that may jump ahead. False unless
+  // may_end_keys().
   bool may_be_behind(uint32_t partition) const;
+  // That guess is the reason, which lasts until an operator acts: no request waits for its end.
+  bool refuses_lifetimes() const { return may_end_keys() && context_.is_guess_low; }
+  // Why no lifetime begins meanwhile.
+  const char* behind_words() const;
   // Whether a time that now_for() gave, at most so long ago, has turned out to be too early. A
   // daemon that was cut off learns that from the first reply.
   bool was_behind(uint64_t time, Duration ago) const;

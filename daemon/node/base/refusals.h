@@ -17,6 +17,15 @@ struct Refusals {
   Time time = Time::kRight;
   // Its store. It may still serve everything, but not after its next start.
   bool is_damaged = false;
+  // No stream works between it and some member other than this daemon, which cannot count on it.
+  bool is_cut = false;
+  bool is_flapping = false;  // as in NodeContext
+  bool lifetimes = false;    // new ones: NodeContext::is_guess_low. Others do not tell it
+
+  // Whether it can be counted on when another member fails.
+  bool is_reliable() const {
+    return !is_damaged && !is_cut && !is_flapping && pace == DiskPace::kSound;
+  }
 };
 
 }  // namespace torc::node

@@ -32,7 +32,8 @@ constexpr RequestId first_request_of(uint32_t connection) {
 // Of answers that clients have not taken yet.
 struct ClientBytes {
   size_t all = 0;
-  size_t huge = 0;  // of these, for connections that read huge values (turns.h)
+  size_t huge = 0;    // of these, for connections that read huge values (turns.h)
+  size_t prompt = 0;  // of all, for connections as in GetRequest::is_prompt
 };
 
 constexpr size_t kKeyBytesMax = 64 * 1024;
@@ -65,6 +66,9 @@ struct GetRequest {
   // A PutRequest with `expiry_of` may follow. Of a large value, the read waits for earlier ones of
   // these, so that short commands cannot fill the memory and the line of writes.
   bool is_rewrite = false;
+  // Its connection has shown that it takes its answers without delay. Such reads do not wait for
+  // the memory that other clients hold.
+  bool is_prompt = false;
 };
 
 struct PutRequest {

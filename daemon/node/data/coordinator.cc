@@ -42,7 +42,8 @@ Coordinator::~Coordinator() = default;
 void Coordinator::on_get(RequestId id, GetRequest request) {
   ++services_.context.metrics.gets;
   const Purpose purpose = purpose_of(request, *services_.context.view);
-  if (takes_key(id, request.key)) run<GetOperation>(id, std::move(request), {.purpose = purpose});
+  OperationEntry entry{.purpose = purpose, .is_prompt = request.is_prompt};
+  if (takes_key(id, request.key)) run<GetOperation>(id, std::move(request), std::move(entry));
 }
 
 void Coordinator::on_put(RequestId id, PutRequest request) {
@@ -56,7 +57,7 @@ void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
   size_t bytes = request.context.size();
   for (const std::string& value : request.values) bytes += value.size();
   if (bytes > kValueBytesMax) {
-    return services_.context.env.answer(
+    return services_.context.answer(
         id, large_siblings_error(request.is_oversize ? kOversizeFactor : 1));
   }
   if (takes_key(id, request.key)) on_write(id, std::move(request), bytes);
@@ -111,10 +112,9 @@ void Coordinator::refuse_waiting(size_t bytes) {
   while (auto write = writes_.take_first(bytes)) {
     end_wait(*write);
     end_turn(write->entry);
-    ++services_.context.metrics.unavailable;
-    services_.context.env.answer(
-        write->id, ErrorReply{ErrorReply::kUnavailable,
-                              "nothing was written: earlier large writes took too long"});
+    services_.context.answer(write->id,
+                             ErrorReply{ErrorReply::kUnavailable,
+                                        "nothing was written: earlier large writes took too long"});
   }
 }
 

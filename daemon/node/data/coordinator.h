@@ -7,6 +7,8 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -103,8 +105,16 @@ class Coordinator final : public ReplicaSink, public Part {
   struct Line {
     size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
     size_t fetching_bytes = 0;  // of these, those whose record is being read or sent
+    size_t prompt_bytes = 0;    // of turn_bytes, those of prompt operations
     Instant moves_until{};      // one that had waited has found room shortly before
     FairQueue<size_t> slots{};  // of those that wait for their turn
+    std::set<Place> prompt{};   // of these
+
+    // The slot of one that waits no longer, without a turn in `slots`.
+    size_t take_out(Place place) {
+      prompt.erase(place);
+      return slots.remove(place).value_or(0);
+    }
   };
 
   void on_write(RequestId id, Write request, size_t bytes);
@@ -135,6 +145,8 @@ class Coordinator final : public ReplicaSink, public Part {
   void take_turn_if_large(size_t slot);  // by the noted size, unless it has one
   // What the first of a line waits for, where nobody has a turn. Others leave that much free.
   size_t room_awaited();
+  // Whether the operation is prompt, and such ones have room of their own for it.
+  bool has_prompt_room(const OperationEntry& entry) const;
   // How much of the answers that clients have not taken counts against this operation.
   size_t client_bytes_before(const OperationEntry& entry) const;
   bool reserve(OperationEntry& entry);
@@ -147,6 +159,8 @@ class Coordinator final : public ReplicaSink, public Part {
   OperationEntry& next_in(const Line& line) { return *table_.at(line.slots.at(line.slots.next())); }
   void move_lines();
   void move_line(Line& line);
+  // Gives its room to the oldest prompt one of the line, or else to the next. Returns its slot.
+  std::optional<size_t> admit_one(Line& line);
   void set_fetching(OperationEntry& entry, bool is_fetching);
   void end_turn(OperationEntry& entry);
   void on_merge_outcome(NodeId from, OperationId id, const MergeOutcome& outcome);

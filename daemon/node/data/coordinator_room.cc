@@ -42,20 +42,20 @@ size_t turn_bytes_min(const OperationEntry& entry) {
 bool Coordinator::takes_key(RequestId id, const std::string& key) {
   NodeContext& context = services_.context;
   if (key.size() > kKeyBytesMax) {
-    context.env.answer(id, long_key_error());
+    context.answer(id, long_key_error());
     return false;
   }
   if (key.size() <= kShortKeyBytesMax || key_bytes_ < context.config.operation_bytes_max)
     return true;
-  context.env.answer(id, ErrorReply{ErrorReply::kUnavailable,
-                                    "this daemon already holds " + std::to_string(key_bytes_) +
-                                        " bytes of keys of running requests"});
+  context.answer(id, ErrorReply{ErrorReply::kUnavailable,
+                                "this daemon already holds " + std::to_string(key_bytes_) +
+                                    " bytes of keys of running requests"});
   return false;
 }
 
 bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
   if (bytes > kValueBytesMax) {
-    services_.context.env.answer(
+    services_.context.answer(
         id, ErrorReply{ErrorReply::kTooBig,
                        "a value has at most " + std::to_string(kValueBytesMax) + " bytes"});
     return false;
@@ -74,7 +74,7 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
   // The first of each line may exceed the half that the lines have. Writes keep a quarter even so.
   const bool has_reserve = held_bytes() + bytes <= with_turns + bytes_max / 4;
   if (!has_reserve && !held_.has_room(bytes, bytes_max - kept)) {
-    services_.context.env.answer(
+    services_.context.answer(
         id, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
                                                      std::to_string(held_bytes()) +
                                                      " bytes of running requests"});
@@ -138,6 +138,7 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   entry.place = ++last_place_;
   are_lines_empty_ = false;
   line.slots.push(entry.place, slot, connection_of(entry.operation->request()));
+  if (entry.is_prompt) line.prompt.insert(entry.place);
   entry.operation->wait_for_room();
   return false;
 }
@@ -173,10 +174,19 @@ bool Coordinator::keeps_pace(const OperationEntry& entry) {
   return fits_beside(line_of(entry).turn_bytes / entry.copies, entry.record_bytes());
 }
 
-// A few dozen slow readers of huge values take all the room. Smaller answers then have an eighth
-// more, which only they can fill.
+bool Coordinator::has_prompt_room(const OperationEntry& entry) const {
+  if (!entry.is_prompt) return false;
+  const NodeContext& context = services_.context;
+  size_t others = context.client_bytes.prompt;
+  for (const Line& line : lines_) others += line.prompt_bytes;
+  return others == 0 || others + entry.turn_bytes <= context.config.operation_bytes_max / 8;
+}
+
+// A few dozen slow readers of huge values take all the room, or a few hundred of smaller ones.
+// Prompt readers then have an eighth more, which only they can fill; and so have smaller answers.
 size_t Coordinator::client_bytes_before(const OperationEntry& entry) const {
   const NodeContext& context = services_.context;
+  if (has_prompt_room(entry)) return context.client_bytes.prompt;
   if (is_huge(entry.record_bytes())) return context.client_bytes.all;
   const size_t smaller = context.client_bytes.all - context.client_bytes.huge;
   size_t with_turns = smaller + entry.turn_bytes;
@@ -191,7 +201,9 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const size_t bytes_max = context.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
   Line& line = line_of(entry);
-  if (!keeps_pace(entry) || line.fetching_bytes >= kFetchingBytesMax) return false;
+  const bool has_own_room = has_prompt_room(entry);
+  if (!keeps_pace(entry) || (line.fetching_bytes >= kFetchingBytesMax && !has_own_room))
+    return false;
   const size_t kept = line.turn_bytes == 0 ? 0 : room_awaited();
   const size_t client_bytes = client_bytes_before(entry);
   const bool fits = held_bytes() + client_bytes + kept + more <= bytes_max;
@@ -218,14 +230,18 @@ bool Coordinator::reserve(OperationEntry& entry) {
   // The other half is for writes and small records.
   size_t with_turns = entry.turn_bytes;
   for (const Line& one : lines_) with_turns += one.turn_bytes;
-  const bool may_begin =
-      line.turn_bytes == 0 ? fits || may_be_first : fits && with_turns <= bytes_max / 2;
+  // Prompt ones that keep passing must not stop the others.
+  const bool is_first = line.turn_bytes == (entry.is_prompt ? 0 : line.prompt_bytes) &&
+                        (line.turn_bytes == 0 || with_turns <= bytes_max / 2);
+  const bool may_begin = is_first ? fits || may_be_first : fits && with_turns <= bytes_max / 2;
   if (!may_begin) return false;
-  if (fits && entry.place != 0) line.moves_until = context.now.at + kMovingGapMax;
+  // Only room that clients have given back shows that they read.
+  if (fits && entry.place != 0 && !has_own_room) line.moves_until = context.now.at + kMovingGapMax;
   if (!fits && has_waited && may_return_record && !is_huge(entry.record_bytes()))
     stuck = {connection, context.now.at + kStuckGapMax};
   hold(entry, entry.bytes + more);
   line.turn_bytes += entry.turn_bytes;
+  if (entry.is_prompt) line.prompt_bytes += entry.turn_bytes;
   return true;
 }
 
@@ -244,19 +260,27 @@ void Coordinator::move_lines() {
 }
 
 void Coordinator::move_line(Line& line) {
-  while (!line.slots.empty()) {
-    OperationEntry& entry = next_in(line);
-    // Else in a long line each would begin at its deadline, and none would end.
-    if (entry.operation->is_late()) {
-      line.slots.remove(entry.place);
-      continue;
-    }
-    if (!reserve(entry)) return;
-    const size_t slot = line.slots.pop();
+  while (const auto slot = admit_one(line)) {
+    OperationEntry& entry = *table_.at(*slot);
     entry.place = 0;
     entry.operation->on_room();
-    settle(slot);
+    settle(*slot);
   }
+}
+
+std::optional<size_t> Coordinator::admit_one(Line& line) {
+  for (const Place place : line.prompt) {
+    OperationEntry& prompt = *table_.at(line.slots.at(place));
+    if (prompt.operation->is_late()) continue;
+    if (has_prompt_room(prompt) && reserve(prompt)) return line.take_out(place);
+    break;
+  }
+  // Else in a long line each would begin at its deadline, and none would end.
+  while (!line.slots.empty() && next_in(line).operation->is_late())
+    line.take_out(next_in(line).place);
+  if (line.slots.empty() || !reserve(next_in(line))) return std::nullopt;
+  line.prompt.erase(line.slots.next());
+  return line.slots.pop();
 }
 
 void Coordinator::set_fetching(OperationEntry& entry, bool is_fetching) {
@@ -269,8 +293,9 @@ void Coordinator::end_turn(OperationEntry& entry) {
   set_fetching(entry, false);
   if (entry.place == 0) {
     line_of(entry).turn_bytes -= entry.turn_bytes;
+    if (entry.is_prompt) line_of(entry).prompt_bytes -= entry.turn_bytes;
   } else {
-    line_of(entry).slots.remove(entry.place);
+    line_of(entry).take_out(entry.place);
   }
   entry.turn_bytes = entry.place = 0;
 }

@@ -172,6 +172,7 @@ void GetOperation::give_up() {
   if (tally.state() == QuorumTally::State::kLost) {
     fail(ErrorReply::kError, "storage failed: " + who);
   } else {
+    if (answered != tally.agreed_set()) who += "; the large value itself has not come";
     fail(ErrorReply::kTimeout, std::move(who));
   }
 }

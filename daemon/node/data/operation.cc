@@ -336,12 +336,10 @@ void Operation::go_on_as(AtomicTurn::As as, std::string key, pb::AtomicCommand c
 }
 
 void Operation::answer(Reply reply) {
-  context().env.answer(request_, std::move(reply));
+  context().answer(request_, std::move(reply));
 }
 
 void Operation::fail(ErrorReply error) {
-  if (error.code == ErrorReply::kUnavailable) ++context().metrics.unavailable;
-  if (error.code == ErrorReply::kTimeout) ++context().metrics.timeouts;
   answer(std::move(error));
   finish();
 }

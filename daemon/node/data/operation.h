@@ -105,6 +105,7 @@ struct OperationEntry {
   size_t value_bytes = 0;  // its turn among large writes: the size of its value or key
   size_t key_bytes = 0;
   Purpose purpose = Purpose::kOrdinary;
+  bool is_prompt = false;    // as in GetRequest
   bool has_record = false;   // a whole one, that a replica has sent
   bool is_fetching = false;  // its turn is counted in Line::fetching_bytes
   size_t turn_bytes = 0;     // the room for a large record, which it has or waits for

@@ -5,7 +5,15 @@ namespace torc::node {
 
 bool PutOperation::prepare() {
   if (!expires_in_ms_ || counted_from_ != 0) return true;
+  if (*expires_in_ms_ <= 0) {  // it only ends the key, whatever the time is
+    expires_at_ = expiry_in(*expires_in_ms_, 0);
+    return true;
+  }
   const ExpiryClock& expiry = services().expiry;
+  if (expiry.refuses_lifetimes()) {
+    give_up();
+    return false;
+  }
   const auto now = expiry.now_for(partition());
   if (!now || expiry.has_just_woken() || expiry.may_be_behind(partition())) return false;
   counted_from_ = *now;

@@ -147,9 +147,9 @@ void PutOperation::give_up() {
   }
   if (sent_.empty()) {
     if (context().is_doubtful) return fail(ErrorReply::kUnavailable, kDoubtWords);
-    const bool lacks_time = expires_in_ms_ && counted_from_ == 0;
+    const bool lacks_time = expires_in_ms_ > 0 && counted_from_ == 0;
     if (lacks_time && services().expiry.may_be_behind(partition())) {
-      return fail(ErrorReply::kUnavailable, kUntoldFloorWords);
+      return fail(ErrorReply::kUnavailable, services().expiry.behind_words());
     }
     if (lacks_time || services().clock.may_lag())
       return fail(ErrorReply::kUnavailable, kNoClocksWords);

@@ -332,6 +332,7 @@ Scanner::Next Scanner::finish(Call& call, Reply reply) {
   call.is_answered = true;
   context_.deadlines.cancel(std::exchange(call.timer, 0));
   found_bytes_ -= call.found_bytes;
+  context_.count_error(reply);
   context_.env.answer(call.client, std::move(reply));
   return Next::kNothing;
 }

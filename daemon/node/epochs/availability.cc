@@ -29,10 +29,21 @@ PartitionSet all_partitions(const ClusterView& view) {
 Refusals refusals_of(const NodeContext& context) {
   Refusals refusals{context.unreadable, context.is_disk_low, context.disk_pace};
   refusals.is_damaged = context.is_damaged;
+  refusals.lifetimes = context.is_guess_low && !context.is_time_weak;
   if (context.is_time_ahead) refusals.time = Time::kAhead;
   if (context.reports_no_time()) refusals.time = Time::kUnknown;
   if (context.is_doubtful) refusals.reads = all_partitions(*context.view);
   return refusals;
+}
+
+void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& refusals) {
+  for (const NodeId member : context.flapping) refusals[member].is_flapping = true;
+  for (const auto& [member, cuts] : context.others_without_streams) {
+    if (context.without_streams.contains(member)) continue;  // what it said last is old
+    for (const NodeId other : cuts) {
+      if (other != context.self) refusals[other].is_cut = true;
+    }
+  }
 }
 
 Availability availability_of(const ClusterView& view, const std::function<bool(NodeId)>& runs,
@@ -51,12 +62,17 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     running[id] = refused == refusals.end() ? &none : &refused->second;
     if (const uint32_t refused_reads = running[id]->reads.size(); refused_reads > 0) {
       if (refused_reads == view.partitions()) in_doubt.insert(id);
-      (in_doubt.contains(id) ? result.in_doubt : result.unable_to_read).push_back(member.name());
+      // A table that does not open spans all partitions, too.
+      const bool is_doubted = in_doubt.contains(id) && !running[id]->is_damaged;
+      (is_doubted ? result.in_doubt : result.unable_to_read).push_back(member.name());
     } else if (running[id]->is_damaged) {
       result.damaged.push_back(member.name());
     }
     if (running[id]->pace == DiskPace::kStuck) result.stuck.push_back(member.name());
     if (running[id]->pace == DiskPace::kSlow) result.slow.push_back(member.name());
+    if (running[id]->is_cut) result.cut.push_back(member.name());
+    if (running[id]->is_flapping) result.flapping.push_back(member.name());
+    if (running[id]->lifetimes) result.without_lifetimes.push_back(member.name());
     if (running[id]->values) result.without_room.push_back(member.name());
     if (running[id]->time == Time::kUnknown) result.time_unknown.push_back(member.name());
     if (running[id]->time == Time::kAhead) result.time_ahead.push_back(member.name());
@@ -88,7 +104,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         ++up;
         const bool reads = !member->second->reads.contains(partition);
         read += reads;
-        sound += reads && !member->second->is_damaged && member->second->pace == DiskPace::kSound;
+        sound += reads && member->second->is_reliable();
         const bool is_stuck = member->second->pace == DiskPace::kStuck;
         const bool takes_values = !member->second->values && !is_stuck;
         has_odd_disk |= !takes_values;
@@ -149,6 +165,9 @@ std::string Availability::to_string() const {
   for (const std::string& name : without_streams) std::erase(silent, name);
   add(silent, " is down", " are down");
   add(without_streams, " cannot be reached by TCP", " cannot be reached by TCP");
+  add(cut, " is cut off from some members", " are cut off from some members");
+  add(flapping, " keeps failing", " keep failing");
+  add(without_lifetimes, " refuses new lifetimes", " refuse new lifetimes");
   add(stuck, " waits for its disk", " wait for their disks");
   add(slow, " has a disk so slow that writes can time out",
       " have disks so slow that writes can time out");

@@ -23,6 +23,9 @@ PartitionSet all_partitions(const ClusterView& view);
 // Of this daemon. REQUIRES: the view is set.
 Refusals refusals_of(const NodeContext& context);
 
+// Sets Refusals::is_cut, as the other members have told, and Refusals::is_flapping.
+void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& refusals);
+
 // Gossip packets (pb::Envelope) and pb::StatusReply tell the same of their sender, all but `reads`.
 template <typename Message>
 void tell_refusals(const NodeContext& context, Message& message) {
@@ -60,7 +63,10 @@ struct Availability {
   // Names of members that run, and refuse reads or values.
   std::vector<std::string> in_doubt{};  // all reads
   std::vector<std::string> unable_to_read{};
-  std::vector<std::string> damaged{};  // these refuse nothing yet, but may after a restart
+  std::vector<std::string> damaged{};   // these refuse nothing yet, but may after a restart
+  std::vector<std::string> cut{};       // these refuse nothing, but not all others reach them
+  std::vector<std::string> flapping{};  // these may be gone again at any moment
+  std::vector<std::string> without_lifetimes{};
   std::vector<std::string> without_room{};
   std::vector<std::string> stuck{};
   std::vector<std::string> slow{};

@@ -68,6 +68,7 @@ void ServiceWatch::look() {
   for (const NodeId member : context_.doubtful_members)
     refusals[member].reads = all_partitions(*context_.view);
   refusals[context_.self] = refusals_of(context_);
+  note_unreliable(context_, refusals);
   // Where no majority is left to confirm a suspicion, it takes half a minute to become a verdict.
   const auto& members = context_.view->topology().body().members();
   const auto is_alive = [this](NodeId member) {
@@ -117,7 +118,8 @@ void ServiceWatch::show_returned() {
     if (context_.liveness_of({member.id()}) == membership::Liveness::kAlive &&
         std::ranges::any_of(members, is_dead_heir)) {
       words = member.name() +
-              " runs again, and the daemon that was to take its place is down: torc abort";
+              " runs again, and the daemon that was to take its place is down: first torc "
+              "accept-loss, if another alarm offers it; then torc abort";
     }
   }
   returned_for_ = words.empty() ? Duration() : returned_for_ + kInterval;

@@ -154,7 +154,9 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
         {"epoch", answered ? reply->second.epoch() : 0},
         {"digest", answered ? hex(reply->second.digest()) : ""},
     });
-    if (member.role() != pb::LEAVING) {
+    // A leaver that is down holds up no epoch, but may be why its data does not move.
+    const bool is_down = liveness != membership::Liveness::kAlive;
+    if (member.role() != pb::LEAVING || (is_down && view.transition_id() != 0)) {
       const std::string why = unsettled(context, member, answered ? &reply->second : nullptr);
       if (!why.empty()) unsettled_because.push_back(why);
     }

@@ -70,6 +70,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   });
   const auto is_unprobed = [this](const auto& of) { return limit_of(of.first) == 0; };
   std::erase_if(unanswered_, is_unprobed);
+  std::erase_if(stalls_, is_unprobed);
   std::erase_if(context_.others_without_streams, is_unprobed);
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     if (limit_of({member.id()}) != 0) unanswered_.try_emplace({member.id()});
@@ -86,7 +87,8 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     if (unanswered.in_time >= limit_of(member)) {
       context_.without_streams.insert(member);
       names.push_back(context_.name_of(member));
-    } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax) {
+    } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax ||
+               stalls_[member].recurs(context_.now.at)) {
       slow.push_back(context_.name_of(member));
     }
   }
@@ -114,6 +116,8 @@ void StreamWatch::probe(NodeId member, Unanswered& unanswered) {
   const bool has_turn = member == last_;
   if (!has_turn && unanswered.in_time == 0 && std::ranges::max(unanswered.promptly) == 0) return;
   const bool counts = unanswered.in_time++ == 0;
+  // Heavy loss stalls a stream again and again, with answers in between.
+  if (unanswered.in_time == kAnswerMax / kInterval + 1) stalls_[member].note(context_.now.at);
   const bool probes_all = has_turn && round_ % kRoundsPerLarge == 0;
   for (uint32_t stream = 0; stream < kStreams; ++stream) {
     if (stream != 0 && !probes_all && unanswered.promptly[stream] == 0) continue;

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "daemon/node/base/context.h"
+#include "daemon/node/base/recurrence.h"
 
 namespace torc::node {
 
@@ -41,6 +42,9 @@ class StreamWatch final : public Part {
     std::array<uint32_t, kStreams> promptly{};
   };
 
+  // Of a member: how often its answers began to take longer than kAnswerMax.
+  using Stalls = Recurrence<2, 30>;
+
   // How many probes in a row this member may leave unanswered; 0 when it is not to be probed.
   size_t limit_of(NodeId member) const;
   void probe(NodeId member, Unanswered& unanswered);
@@ -52,6 +56,7 @@ class StreamWatch final : public Part {
   NodeContext& context_;
   std::map<NodeId, bool> answers_probes_;    // as its last gossip said; older versions do not
   std::map<NodeId, Unanswered> unanswered_;  // of the members that are probed
+  std::map<NodeId, Stalls> stalls_;          // likewise
   NodeId last_;                              // whose turn it was
   uint32_t round_ = 0;
   std::string alarm_;

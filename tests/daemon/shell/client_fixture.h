@@ -54,6 +54,7 @@ class Daemon : public CommandSink {
       values_[put->key] = put->value;
       answers_.emplace_back(id, node::PutReply{});
     } else if (const auto* get = std::get_if<node::GetRequest>(&request)) {
+      prompt_reads += get->is_prompt ? 1 : 0;
       node::GetReply reply;
       const auto at = values_.find(get->key);
       reply.found = at != values_.end();
@@ -85,6 +86,7 @@ class Daemon : public CommandSink {
   size_t waiting() const { return answers_.size(); }
 
   bool answering = true;
+  int prompt_reads = 0;
   std::vector<node::RequestId> hang_ups;
   std::function<void()> on_each_command;
   std::unique_ptr<ClientPool> server;

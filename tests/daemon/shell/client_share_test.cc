@@ -96,5 +96,36 @@ TEST_CASE("client share: untaken answers of huge values are counted apart from o
   CHECK(daemon.run_until([&] { return daemon.server->answer_bytes().huge == 0; }));
 }
 
+TEST_CASE("client share: a client is prompt once it has taken answers, until it stalls") {
+  Daemon daemon;
+  Client client(daemon);
+  client.write(set_command("huge", std::string(12 << 20, 'v')) +
+               set_command("k", std::string(200'000, 'v')));
+  for (size_t reads = 1; reads <= 6; ++reads) {
+    client.write("GET k\r\n");
+    REQUIRE(daemon.run_until([&] { return client.received.size() > reads * 200'000; }));
+    CHECK(daemon.prompt_reads == (reads == 6 ? 1 : 0));
+  }
+  client.stop_reading();
+  client.write("GET huge\r\n");
+  REQUIRE(daemon.run_until([&] { return daemon.server->answer_bytes().all >= 12 << 20; }));
+  CHECK(daemon.prompt_reads == 2);
+  CHECK(daemon.run_until([&] { return daemon.server->answer_bytes().prompt == 0; }));
+}
+
+TEST_CASE("client share: while memory is tight, one that does not read holds only one value") {
+  Daemon daemon({.held_bytes_tight = 20 << 20});
+  Client client(daemon);
+  client.write(set_command("huge", std::string(12 << 20, 'v')) + "GET huge\r\n");
+  REQUIRE(daemon.run_until([&] { return client.received.size() > 12 << 20; }));
+  client.stop_reading();
+  client.write("GET huge\r\nGET huge\r\nGET huge\r\n");
+  int turns = 0;
+  REQUIRE(daemon.run_until([&] { return daemon.server->answer_bytes().all > 0 && ++turns == 5; }));
+  CHECK(daemon.server->answer_bytes().all < 13 << 20);
+  client.read();
+  CHECK(daemon.run_until([&] { return client.received.size() > 48 << 20; }));
+}
+
 }  // namespace
 }  // namespace torc::shell::client_share_test

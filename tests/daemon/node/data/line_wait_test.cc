@@ -109,6 +109,46 @@ TEST_CASE("line wait: slow readers of huge values leave room for smaller ones, w
   CHECK(env.sent_to(2) == running);
 }
 
+TEST_CASE("line wait: prompt readers pass those that wait for slow clients, within a limit") {
+  DataEnv env;
+  const size_t full = env.config.operation_bytes_max = 8 * (5 << 20);
+  env.context.client_bytes = {.all = full, .huge = full};
+  env.context.large_records.note("k", 2 << 20);
+  env.get("k");
+  REQUIRE(env.sent.empty());
+  int running = 2;
+  SUBCASE("so many fit into an eighth") {}
+  SUBCASE("their answers that are not taken count") {
+    env.context.client_bytes.prompt = 2 << 20;
+    running = 1;
+  }
+  SUBCASE("one always runs") {
+    env.context.large_records.note("k", 8 << 20);
+    running = 1;
+  }
+  for (uint32_t connection = 1; connection < 10; ++connection) {
+    env.coordinator->on_get(first_request_of(connection),
+                            {.key = "k", .level = {}, .is_prompt = true});
+  }
+  env.coordinator->follow_up();
+  CHECK(env.sent_to(2) == running);
+  env.sent.clear();
+  env.wait_ms(1000);
+  env.coordinator->follow_up();
+  CHECK(env.sent_to(2) > 0);  // the first, which they have not stopped
+}
+
+TEST_CASE("line wait: nor does a prompt reader wait until the records of others are fetched") {
+  DataEnv env;
+  env.context.large_records.note("k", 16 << 20);
+  for (int i = 0; i < 20; ++i) env.get("k");
+  const auto fetched = env.sent_to(2);
+  REQUIRE(fetched < 20);
+  env.coordinator->on_get(first_request_of(1), {.key = "k", .level = {}, .is_prompt = true});
+  env.coordinator->follow_up();
+  CHECK(env.sent_to(2) == fetched + 1);
+}
+
 TEST_CASE("line wait: a causal record is not huge because each owner sends it") {
   DataEnv env;
   const size_t full = env.config.operation_bytes_max;

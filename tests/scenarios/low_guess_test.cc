@@ -1,0 +1,78 @@
+// After a blackout two of three members start, and their clocks differ by much.
+#include <optional>
+#include <utility>
+
+#include "daemon/node/base/clock_watch.h"
+#include "tests/scenarios/expiry_story.h"
+
+namespace torc::sim::low_guess_test {
+namespace {
+
+using std::chrono::seconds;
+
+node::AtomicRequest lock_request(int64_t ms) {
+  node::AtomicRequest request{.key = "lock", .command = {}};
+  pb::AtomicStep& step = *request.command.add_steps();
+  step.set_kind(pb::AtomicStep::SET);
+  step.set_condition(pb::AtomicStep::ABSENT);
+  step.set_expires_in_ms(ms);
+  return request;
+}
+
+bool is_refused(const std::optional<node::Reply>& reply) {
+  const auto* const error = std::get_if<node::ErrorReply>(&reply.value());
+  return error != nullptr && error->code == node::ErrorReply::kUnavailable &&
+         error->message.contains(node::kLowGuessWords);
+}
+
+TEST_CASE("expiry: no lifetime begins during a guess that may be far behind") {
+  for (const auto& [off_ms, is_corrected] : {std::pair<int64_t, bool>(-28'000, false),
+                                             {-28'000, true},
+                                             {kHourMs, false},
+                                             {kHourMs, true}}) {
+    ExpiryStory story;
+    story.run_for(seconds(12));
+    for (size_t i = 0; i < 3; ++i) story.crash(i);
+    story.node(1).wall().jump(off_ms);
+    story.run_for(seconds(30));
+    for (const size_t i : {0, 1}) story.start(i);
+    story.run_for(seconds(7));
+    for (const size_t i : {0, 1}) {
+      const Instant began = story.now();
+      CHECK(is_refused(story.call(i, put_request("k", "v", 20'000))));
+      CHECK(is_refused(story.call(i, lock_request(20'000))));
+      CHECK(story.now() - began < seconds(1));
+      CHECK(heard(story.call(i, put_request("plain", "v"))) == "OK");
+      CHECK(heard(story.call(i, put_request("ends", "v", 0))) == "OK");
+    }
+    CHECK(story.node(0).metrics().service.contains("n1 refuses new lifetimes"));
+    const auto status = story.call(0, node::StatusRequest{});
+    CHECK(std::get<node::TextReply>(*status).text.contains("no lifetime can begin"));
+
+    is_corrected ? story.node(1).wall().correct() : story.start(2);
+    story.run_for(seconds(10));
+    story.set_for(0, "k", 20'000);
+    story.run_for(seconds(18));
+    CHECK(story.read(0, "k") == "v");
+    story.run_for(seconds(4));
+    CHECK(story.read(0, "k") == "(nothing)");
+  }
+}
+
+TEST_CASE("expiry: lifetimes begin again when one wrong clock is corrected, and one stopped") {
+  ExpiryStory story(4);
+  story.run_for(seconds(12));
+  for (size_t i = 0; i < 4; ++i) story.crash(i);
+  story.node(1).wall().jump(3000);
+  for (const size_t i : {2, 3}) story.node(i).wall().jump(kHourMs);
+  for (size_t i = 0; i < 4; ++i) story.start(i);
+  story.run_for(seconds(10));
+  REQUIRE(is_refused(story.call(0, put_request("k", "v", 20'000))));
+  story.crash(3);
+  story.node(2).wall().correct();
+  story.run_for(seconds(20));
+  for (size_t i = 0; i < 3; ++i) story.set_for(i, "k", 20'000);
+}
+
+}  // namespace
+}  // namespace torc::sim::low_guess_test
