@@ -163,7 +163,7 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
     if (engine) spdlog::error("{}: opens with what is left", facts);
   }
   if (!engine) return engine;
-  if (!(*engine)->repeat_in_logs(start_keys()) && !is_accepted && !*is_repaired)
+  if (!(*engine)->repeat_in_logs(start_keys(), is_accepted || *is_repaired))
     return std::unexpected(store_without_oldest(dir));
   const auto identity = read_meta(**engine, node::DurableState::kIdentityName);
   if (!identity) return std::unexpected(identity.error());

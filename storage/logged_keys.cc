@@ -14,12 +14,15 @@ constexpr std::string_view kAnchoredName = "anchored";
 
 }  // namespace
 
-bool LoggedKeys::start(Engine& engine, std::vector<std::string> keys) {
+bool LoggedKeys::start(Engine& engine, std::vector<std::string> keys, bool accepts_loss) {
+  if (const auto anchor = engine.get(meta_key(kAnchorName))) {
+    const bool is_lost = !*anchor && engine.get(meta_key(kAnchoredName)).value_or(std::nullopt);
+    if (is_lost && !accepts_loss) return false;
+    anchor_ = *anchor ? Anchor::kThere : Anchor::kMissing;
+  }
   keys_ = std::move(keys);
   is_due_ = true;
-  if (const auto anchor = engine.get(meta_key(kAnchorName)))
-    anchor_ = *anchor ? Anchor::kThere : Anchor::kMissing;
-  return anchor_ != Anchor::kMissing || !engine.get(meta_key(kAnchoredName)).value_or(std::nullopt);
+  return true;
 }
 
 bool LoggedKeys::add_if_due(Engine& engine, rocksdb::WriteBatch& batch) {

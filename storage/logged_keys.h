@@ -19,8 +19,9 @@ namespace torc::storage {
 
 class LoggedKeys : public rocksdb::EventListener {
  public:
-  // False: the store has lost its anchor. The next write gives it a new one.
-  bool start(Engine& engine, std::vector<std::string> keys);
+  // False: the store has lost its anchor, and nothing will be added. If it `accepts_loss`, the next
+  // write gives it a new one instead.
+  bool start(Engine& engine, std::vector<std::string> keys, bool accepts_loss);
   void OnMemTableSealed(const rocksdb::MemTableInfo& /*memtable*/) override { is_due_ = true; }
 
   // Adds the keys as `engine` holds them, if the present log may lack them; a key that cannot be

@@ -61,22 +61,26 @@ TEST_CASE("logged keys: no damaged table hides their last values, nor that one i
   CHECK((*engine)->repeat_in_logs({}));  // the table is damaged, and not lost
 }
 
-TEST_CASE("logged keys: they do not hide that the oldest data is gone") {
+TEST_CASE("logged keys: each opening tells that the oldest data is gone, until that is accepted") {
   const TempDir temp;
-  const auto opens_whole = [&](bool loses_oldest) {
+  {
     const auto engine = RocksEngine::open(temp.data());
     REQUIRE(engine);
-    const bool is_whole = (*engine)->repeat_in_logs({"kept"});
+    REQUIRE((*engine)->repeat_in_logs({"kept"}));
     write(**engine, "kept", "v");
     // As if a manifest no longer listed the table with the first write.
     const std::string anchor = meta_key("anchor");
-    if (loses_oldest) REQUIRE((*engine)->delete_range(anchor, anchor + '\0', true).ok());
-    return is_whole;
+    REQUIRE((*engine)->delete_range(anchor, anchor + '\0', true).ok());
+  }
+  const auto opens = [&](bool accepts_loss) {
+    const auto engine = RocksEngine::open(temp.data());
+    REQUIRE(engine);
+    return (*engine)->repeat_in_logs({"kept"}, accepts_loss);
   };
-  CHECK(opens_whole(false));
-  CHECK(opens_whole(true));
-  CHECK_FALSE(opens_whole(false));
-  CHECK(opens_whole(false));
+  CHECK_FALSE(opens(false));
+  CHECK_FALSE(opens(false));
+  CHECK(opens(true));
+  CHECK(opens(false));
 }
 
 }  // namespace
