@@ -155,12 +155,26 @@ TEST_CASE("health: requests that keep timing out raise an alarm, though all keys
     story.run_for(seconds(2));
   }
   CHECK(status_at(story, 0).contains("requests through this daemon keep timing out"));
+  CHECK(story.node(0).metrics().ready);  // for requests at quorum
+  story.run_for(seconds(10));
+  CHECK_FALSE(status_at(story, 0).contains("keep timing out"));
+}
+
+TEST_CASE(
+    "health: a daemon whose requests at quorum all time out is not ready, until one is served") {
+  Story story(3);
+  story.form();
+  for (int k = 0; k < 5; ++k) {
+    CHECK(story.node(0).metrics().ready);
+    for (const size_t i : {1, 2}) story.network().clog(0, i, seconds(6));
+    REQUIRE(heard(story.call(0, put_request("k", "v"))) == "TIMEOUT");
+    story.heal_network();
+    story.run_for(seconds(3));
+  }
   CHECK(story.node(0).metrics().unready.contains("have all timed out"));
   CHECK(heard(story.call(0, put_request("k", "v"))) == "OK");
   story.run_for(seconds(1));
   CHECK(story.node(0).metrics().ready);
-  story.run_for(seconds(10));
-  CHECK_FALSE(status_at(story, 0).contains("keep timing out"));
 }
 
 TEST_CASE("health: beside a cut between two others, a member promises no spare failure") {

@@ -74,5 +74,25 @@ TEST_CASE("expiry: lifetimes begin again when one wrong clock is corrected, and 
   for (size_t i = 0; i < 3; ++i) story.set_for(i, "k", 20'000);
 }
 
+TEST_CASE("expiry: a guess follows a majority of corrected clocks, though a member has stopped") {
+  ExpiryStory story(4);
+  story.run_for(seconds(12));
+  for (size_t i = 0; i < 4; ++i) story.crash(i);
+  story.run_for(std::chrono::hours(2));
+  for (size_t i = 0; i < 4; ++i) {
+    story.node(i).wall().jump(3000 * static_cast<int64_t>(i) - kHourMs);
+    story.start(i);
+  }
+  story.run_for(seconds(10));
+  story.crash(3);
+  for (size_t i = 0; i < 4; ++i) story.node(i).wall().correct();
+  story.node(2).wall().jump(2000);
+  story.run_for(seconds(30));
+  story.set_for(0, "k", 600'000);
+  story.start(3);
+  story.run_for(seconds(30));
+  story.check_all("k", "v");
+}
+
 }  // namespace
 }  // namespace torc::sim::low_guess_test

@@ -84,7 +84,7 @@ void AtomicDesk::answer(Command& command, Reply reply) {
     const std::string race = has_raced ? "the write met an atomic command on its key, and " : "";
     *error = {ErrorReply::kTimeout, "outcome unknown: " + race + error->message};
   }
-  context_.answer(command.request, std::move(reply));
+  context_.answer(command.request, std::move(reply), command.deadline);
 }
 
 void AtomicDesk::answer_all(std::vector<Command>& commands, ErrorReply::Code code,

@@ -106,22 +106,21 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
   if (was_backed && !is_backed) return;
   const auto [earliest, latest] = std::ranges::minmax(clocks);
   const MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
-  const auto is_low = [&] { return bounds.high - *context_.cluster_ahead_ms > kLeadMsMax; };
-  if (was_backed == is_backed && clocks.size() < guessed_from_) {
-    // Fewer clocks do not move the guess, but a majority of them can vouch for it.
-    if (is_backed && !is_low()) context_.is_guess_low = false;
-    return;
-  }
-  guessed_from_ = clocks.size();
   const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
   int64_t closest = bounds.low;
-  for (const int64_t clock : clocks) {
-    const int64_t candidate = std::clamp(clock, bounds.low, bounds.high);
-    if (std::abs(candidate - reached) < std::abs(closest - reached)) closest = candidate;
+  if (was_backed == is_backed && clocks.size() < guessed_from_) {
+    // Likewise. But clocks that still bound the median keep the guess within these bounds.
+    if (!median) return;
+  } else {
+    guessed_from_ = clocks.size();
+    for (const int64_t clock : clocks) {
+      const int64_t candidate = std::clamp(clock, bounds.low, bounds.high);
+      if (std::abs(candidate - reached) < std::abs(closest - reached)) closest = candidate;
+    }
+    if (closest - reached > kGuessStepMsMax) closest = bounds.low;
   }
-  if (closest - reached > kGuessStepMsMax) closest = bounds.low;
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
-  context_.is_guess_low = is_low();
+  context_.is_guess_low = bounds.high - *context_.cluster_ahead_ms > kLeadMsMax;
   // Keys expire by it, so later guesses go on from here, also those of the others.
   if (is_backed) on_reached(*context_.cluster_ms());
 }

@@ -69,14 +69,16 @@ bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message
   return env.send(to, channel, message);
 }
 
-void NodeContext::answer(RequestId id, Reply reply) {
+void NodeContext::answer(RequestId id, Reply reply, Instant deadline, bool is_strict) {
+  constexpr Duration kNear = std::chrono::seconds(2);
   const auto* const error = std::get_if<ErrorReply>(&reply);
   if (error == nullptr) {
     outcomes.has_served = true;
-  } else {
-    outcomes.has_timeout |= error->code == ErrorReply::kTimeout;
-    count_error(reply);
+  } else if (error->code == ErrorReply::kTimeout && now.at + kNear >= deadline) {
+    outcomes.has_timeout = true;
+    outcomes.has_quorum_timeout |= !is_strict;
   }
+  count_error(reply);
   env.answer(id, std::move(reply));
 }
 

@@ -75,6 +75,7 @@ size_t value_bytes(const pb::Envelope& message);
 struct Outcomes {
   bool has_served = false;  // one at least, without an error
   bool has_timeout = false;
+  bool has_quorum_timeout = false;  // of a request that needs no more than a majority
 };
 
 class NodeContext {
@@ -240,8 +241,10 @@ class NodeContext {
   void warn_of_client(std::string_view text);
   Instant next_client_warning{};
 
-  // Answers a client's request for a key, and counts the outcome.
-  void answer(RequestId id, Reply reply);
+  // Answers a client's request for a key, and counts the outcome. A TIMEOUT counts in `outcomes`
+  // only near the request's `deadline`: a race of clients can give one at once. `is_strict`: the
+  // request needs more than a majority of the owners.
+  void answer(RequestId id, Reply reply, Instant deadline = kNever, bool is_strict = false);
   // Counts the reply in the metrics, if it is an error.
   void count_error(const Reply& reply);
 

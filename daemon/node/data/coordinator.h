@@ -159,7 +159,9 @@ class Coordinator final : public ReplicaSink, public Part {
   OperationEntry& next_in(const Line& line) { return *table_.at(line.slots.at(line.slots.next())); }
   void move_lines();
   void move_line(Line& line);
-  // Gives its room to the oldest prompt one of the line, or else to the next. Returns its slot.
+  bool may_pass(const OperationEntry& entry, const OperationEntry& next) const;
+  // Gives its room to the oldest prompt one of the line if that may pass, or else to the next.
+  // Returns its slot.
   std::optional<size_t> admit_one(Line& line);
   void set_fetching(OperationEntry& entry, bool is_fetching);
   void end_turn(OperationEntry& entry);

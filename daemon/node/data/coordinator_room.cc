@@ -268,11 +268,20 @@ void Coordinator::move_line(Line& line) {
   }
 }
 
+// Among readers that are all alike, those that were served first must not stay ahead for good.
+bool Coordinator::may_pass(const OperationEntry& entry, const OperationEntry& next) const {
+  const NodeContext& context = services_.context;
+  const size_t of_slower = context.client_bytes.all - context.client_bytes.prompt;
+  const bool has_reason = of_slower >= context.config.operation_bytes_max / 2 ||
+                          2 * entry.record_bytes() < next.record_bytes();
+  return has_reason && has_prompt_room(entry);
+}
+
 std::optional<size_t> Coordinator::admit_one(Line& line) {
   for (const Place place : line.prompt) {
     OperationEntry& prompt = *table_.at(line.slots.at(place));
     if (prompt.operation->is_late()) continue;
-    if (has_prompt_room(prompt) && reserve(prompt)) return line.take_out(place);
+    if (may_pass(prompt, next_in(line)) && reserve(prompt)) return line.take_out(place);
     break;
   }
   // Else in a long line each would begin at its deadline, and none would end.

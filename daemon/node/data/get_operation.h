@@ -46,6 +46,7 @@ class GetOperation final : public Operation {
   void restart() override;
   void resend() override;
   void give_up() override;
+  Level asked_level() const override { return level_; }
 
   // The owners whose records make up the result; the others only have to store it.
   ReplicaSet compared() const { return replies_.quorum().members(); }

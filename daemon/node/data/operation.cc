@@ -336,7 +336,9 @@ void Operation::go_on_as(AtomicTurn::As as, std::string key, pb::AtomicCommand c
 }
 
 void Operation::answer(Reply reply) {
-  context().answer(request_, std::move(reply));
+  const bool is_strict =
+      std::holds_alternative<ErrorReply>(reply) && exceeds_majority(asked_level(), view());
+  context().answer(request_, std::move(reply), deadline_, is_strict);
 }
 
 void Operation::fail(ErrorReply error) {

@@ -322,6 +322,7 @@ class Operation {
 
   // Answers the client. Called once.
   virtual void answer(Reply reply);
+  virtual Level asked_level() const { return {}; }
   void fail(ErrorReply error);
   void fail(ErrorReply::Code code, std::string message) { fail({code, std::move(message)}); }
   // Continues in the background with so many bytes; false when the repair budget does not allow it.

@@ -30,6 +30,7 @@ class PutOperation : public Operation {
   void resend() override;
   void give_up() override;
   void answer(Reply reply) override;
+  Level asked_level() const override { return level_; }
 
   // Whether all is known that the record needs; called until it is. False as well when the
   // operation has ended in an error.

@@ -167,7 +167,7 @@ std::string Availability::to_string() const {
   add(without_streams, " cannot be reached by TCP", " cannot be reached by TCP");
   add(cut, " is cut off from some members", " are cut off from some members");
   add(flapping, " keeps failing", " keep failing");
-  add(without_lifetimes, " refuses new lifetimes", " refuse new lifetimes");
+  add(without_lifetimes, " refuses new lifetimes, as others may", " refuse new lifetimes");
   add(stuck, " waits for its disk", " wait for their disks");
   add(slow, " has a disk so slow that writes can time out",
       " have disks so slow that writes can time out");

@@ -66,7 +66,7 @@ void FlapWatch::show_timeouts() {
   // Else the alarm about the service tells of it.
   if (outcomes.has_timeout && context_.metrics.partitions_unavailable == 0) {
     timeouts_.note(context_.now.at);
-    only_timeouts_.note(context_.now.at);
+    if (outcomes.has_quorum_timeout) only_timeouts_.note(context_.now.at);
   }
   if (outcomes.has_served) only_timeouts_ = {};
   context_.restate(timeouts_alarm_,

@@ -30,7 +30,7 @@ class FlapWatch final : public Part {
   void on_deadline(uint64_t cookie) override;
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
-  // For some seconds requests have timed out, and none has been served.
+  // For some seconds requests at quorum have timed out, and none has been served.
   bool serves_nothing() const { return only_timeouts_.recurs(context_.now.at); }
 
  private:

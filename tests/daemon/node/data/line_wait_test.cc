@@ -138,15 +138,21 @@ TEST_CASE("line wait: prompt readers pass those that wait for slow clients, with
   CHECK(env.sent_to(2) > 0);  // the first, which they have not stopped
 }
 
-TEST_CASE("line wait: nor does a prompt reader wait until the records of others are fetched") {
+TEST_CASE("line wait: a prompt reader passes those that fetch larger records, but not its like") {
   DataEnv env;
   env.context.large_records.note("k", 16 << 20);
   for (int i = 0; i < 20; ++i) env.get("k");
   const auto fetched = env.sent_to(2);
   REQUIRE(fetched < 20);
+  bool passes = false;
+  SUBCASE("of the same size") {}
+  SUBCASE("smaller") {
+    env.context.large_records.note("k", 2 << 20);
+    passes = true;
+  }
   env.coordinator->on_get(first_request_of(1), {.key = "k", .level = {}, .is_prompt = true});
   env.coordinator->follow_up();
-  CHECK(env.sent_to(2) == fetched + 1);
+  CHECK(env.sent_to(2) == fetched + (passes ? 1 : 0));
 }
 
 TEST_CASE("line wait: a causal record is not huge because each owner sends it") {

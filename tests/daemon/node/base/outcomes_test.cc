@@ -1,0 +1,19 @@
+#include <doctest/doctest.h>
+
+#include "tests/daemon/node/data/data_env.h"
+
+namespace torc::node::outcomes_test {
+namespace {
+
+TEST_CASE("outcomes: a TIMEOUT that comes at once, as in a race of clients, tells of no trouble") {
+  DataEnv env;
+  const ErrorReply timeout{ErrorReply::kTimeout, "outcome unknown"};
+  env.context.answer(1, timeout, env.context.now.at + std::chrono::seconds(5));
+  CHECK(env.context.metrics.timeouts == 1);
+  CHECK_FALSE(env.context.outcomes.has_timeout);
+  env.context.answer(2, timeout, env.context.now.at);
+  CHECK(env.context.outcomes.has_quorum_timeout);
+}
+
+}  // namespace
+}  // namespace torc::node::outcomes_test
