@@ -15,10 +15,12 @@ constexpr std::string_view kAnchoredName = "anchored";
 }  // namespace
 
 bool LoggedKeys::start(Engine& engine, std::vector<std::string> keys, bool accepts_loss) {
+  const bool is_anchored = engine.get(meta_key(kAnchoredName)).value_or(std::nullopt).has_value();
   if (const auto anchor = engine.get(meta_key(kAnchorName))) {
-    const bool is_lost = !*anchor && engine.get(meta_key(kAnchoredName)).value_or(std::nullopt);
-    if (is_lost && !accepts_loss) return false;
+    if (!*anchor && is_anchored && !accepts_loss) return false;
     anchor_ = *anchor ? Anchor::kThere : Anchor::kMissing;
+  } else if (is_anchored) {
+    anchor_ = Anchor::kThere;  // in a damaged table
   }
   keys_ = std::move(keys);
   is_due_ = true;

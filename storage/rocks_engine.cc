@@ -83,6 +83,7 @@ struct RocksEngine::Impl {
   std::shared_ptr<BackgroundJobs> jobs;
   std::shared_ptr<LoggedKeys> logged;
   std::once_flag first_write;
+  bool has_written = false;  // else its start may have been refused, and must leave it as it is
   bool is_finished = false;
   RocksScan scan{*db};
   TornLog torn{*db};
@@ -100,7 +101,8 @@ struct RocksEngine::Impl {
   }
   bool is_replaced() const { return lock_inode(db->GetName()) != lock; }
   bool takes_last_write() const {
-    return !is_replaced() && can_create_files(db->GetName()) && !jobs->figures().is_stalled;
+    return has_written && !is_replaced() && can_create_files(db->GetName()) &&
+           !jobs->figures().is_stalled;
   }
   rocksdb::WriteBatch new_batch(size_t bytes = 0) const {
     rocksdb::WriteBatch batch(bytes);
@@ -114,6 +116,7 @@ struct RocksEngine::Impl {
     rocksdb::WriteOptions options;
     options.sync = sync;
     const rocksdb::Status written = db->Write(options, &batch);
+    has_written = true;
     if (sync && written.ok()) mark_synced();
     return torn.note_write(written);
   }

@@ -1,9 +1,12 @@
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <string>
 
+#include "storage/data_dir.h"
 #include "storage/key_codec.h"
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
@@ -59,6 +62,21 @@ TEST_CASE("logged keys: no damaged table hides their last values, nor that one i
   CHECK((*engine)->get("gone").value_or("unreadable") == std::nullopt);
   CHECK_FALSE((*engine)->get("a"));
   CHECK((*engine)->repeat_in_logs({}));  // the table is damaged, and not lost
+  write(**engine, "kept", "v");
+  std::ifstream log(std::ranges::max(files_of(temp.data(), ".log")));
+  CHECK(std::string(std::istreambuf_iterator<char>(log), {}).contains(meta_key("anchored")));
+}
+
+TEST_CASE("logged keys: a start that ends before it writes leaves the signs of a loss") {
+  const TempDir temp;
+  REQUIRE(RocksEngine::open(temp.data()));
+  REQUIRE(fs::remove(fs::path(temp.data()) / kSyncedFile));
+  {
+    const auto engine = RocksEngine::open(temp.data());
+    REQUIRE(engine);
+    REQUIRE((*engine)->repeat_in_logs({"kept"}));
+  }
+  CHECK(has_lost_synced_file(temp.data()).value_or(false));
 }
 
 TEST_CASE("logged keys: each opening tells that the oldest data is gone, until that is accepted") {
@@ -75,7 +93,9 @@ TEST_CASE("logged keys: each opening tells that the oldest data is gone, until t
   const auto opens = [&](bool accepts_loss) {
     const auto engine = RocksEngine::open(temp.data());
     REQUIRE(engine);
-    return (*engine)->repeat_in_logs({"kept"}, accepts_loss);
+    const bool is_accepted = (*engine)->repeat_in_logs({"kept"}, accepts_loss);
+    if (is_accepted) write(**engine, "kept", "v");
+    return is_accepted;
   };
   CHECK_FALSE(opens(false));
   CHECK_FALSE(opens(false));
