@@ -1,5 +1,6 @@
 // After a blackout two of three members start, and their clocks differ by much.
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "daemon/node/base/clock_watch.h"
@@ -92,6 +93,56 @@ TEST_CASE("expiry: a guess follows a majority of corrected clocks, though a memb
   story.start(3);
   story.run_for(seconds(30));
   story.check_all("k", "v");
+}
+
+// After a blackout only n1 and n2 start, with their clocks so far ahead.
+struct PairStory : ExpiryStory {
+  PairStory(int64_t first_ms, int64_t second_ms) {
+    run_for(seconds(12));
+    for (size_t i = 0; i < 3; ++i) crash(i);
+    node(0).wall().jump(first_ms);
+    node(1).wall().jump(second_ms);
+    for (const size_t i : {0, 1}) start(i);
+    run_for(seconds(10));
+  }
+};
+
+TEST_CASE("expiry: one clock does not bring back a guess that both have taken back") {
+  PairStory story(kHourMs, kHourMs + 3000);
+  for (const size_t i : {0, 1}) story.node(i).wall().jump(-kHourMs);
+  story.run_for(seconds(20));
+  story.set_for(0, "k", 600'000);
+  story.node(1).wall().jump(kHourMs);
+  story.run_for(seconds(10));
+  CHECK(story.read(0, "k") == "v");
+}
+
+TEST_CASE("expiry: nor does it pull a guess ahead step by step") {
+  PairStory story(-30'000, 0);
+  story.set_for(0, "k", 600'000);
+  for (const int64_t step_s : {15, 25, 30, 60, 120, 230, 240, 240}) {
+    story.node(1).wall().jump(step_s * 1000);
+    story.run_for(seconds(4));
+  }
+  CHECK(story.read(0, "k") == "v");
+}
+
+TEST_CASE("expiry: no lifetime begins on a guess that the few clocks which are left have passed") {
+  ExpiryStory story(4);
+  story.run_for(seconds(12));
+  for (size_t i = 0; i < 4; ++i) story.crash(i);
+  story.run_for(std::chrono::hours(2));
+  for (size_t i = 0; i < 4; ++i) {
+    story.node(i).wall().jump(3000 * static_cast<int64_t>(i) - kHourMs);
+    story.start(i);
+  }
+  story.run_for(seconds(10));
+  for (const size_t i : {2, 3}) story.crash(i);
+  story.run_for(seconds(35));
+  for (const size_t i : {0, 1}) story.node(i).wall().correct();
+  story.run_for(seconds(10));
+  for (int k = 0; k < 20; ++k)
+    CHECK(heard(story.call(0, put_request(std::to_string(k), "v", 600'000))) != "OK");
 }
 
 }  // namespace

@@ -102,16 +102,19 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
   const bool was_backed = is_guess_backed_;
   is_guess_backed_ |= is_backed;
   context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
-  // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
-  if (was_backed && !is_backed) return;
   const auto [earliest, latest] = std::ranges::minmax(clocks);
   const MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
+  const auto is_low = [&] { return bounds.high - *context_.cluster_ahead_ms > kLeadMsMax; };
+  // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
+  const bool has_fewer = was_backed == is_backed ? clocks.size() < guessed_from_ : was_backed;
+  if (has_fewer && !median) {
+    if (was_backed) context_.is_guess_low = is_low() || (context_.is_guess_low && !is_backed);
+    return;
+  }
   const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
   int64_t closest = bounds.low;
-  if (was_backed == is_backed && clocks.size() < guessed_from_) {
-    // Likewise. But clocks that still bound the median keep the guess within these bounds.
-    if (!median) return;
-  } else {
+  // Only more clocks choose anew, or one could pull the guess along step by step.
+  if (!was_backed || clocks.size() > guessed_from_) {
     guessed_from_ = clocks.size();
     for (const int64_t clock : clocks) {
       const int64_t candidate = std::clamp(clock, bounds.low, bounds.high);
@@ -120,9 +123,10 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
     if (closest - reached > kGuessStepMsMax) closest = bounds.low;
   }
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
-  context_.is_guess_low = bounds.high - *context_.cluster_ahead_ms > kLeadMsMax;
-  // Keys expire by it, so later guesses go on from here, also those of the others.
-  if (is_backed) on_reached(*context_.cluster_ms());
+  context_.is_guess_low = is_low();
+  // Keys expire by it, so later guesses go on from here, also those of the others. What a majority
+  // has taken back does not count any more, or one clock could bring it back.
+  if (is_backed) context_.reached_ahead_ms = context_.cluster_ahead_ms;
 }
 
 bool ClockWatch::are_most_voters(const std::vector<NodeId>& peers) const {
