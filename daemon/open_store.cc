@@ -201,6 +201,9 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
                  is_accepted ? "ACCEPT-LOSS is there" : "SYNCED is missing or damaged");
     if (has_copies) noted = note_loss(**engine);
   }
+  // This start may end before it writes, as on a port in use; the log needs the start_keys() even
+  // so.
+  if (noted.ok() && *identity) static_cast<void>((*engine)->write({}, false));
   if (noted.ok()) noted = use_up_accept_loss(**engine, dir);
   if (!noted.ok()) return std::unexpected(Status(StatusCode::kIoError, noted.message()));
   // Such a daemon would ask nobody, and lose the writes that it takes when it meets the others.
