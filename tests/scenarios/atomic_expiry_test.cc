@@ -11,16 +11,6 @@ using std::chrono::seconds;
 
 constexpr int kLocks = 9;  // each member leads some
 
-node::AtomicRequest take_lock(int lock, pb::AtomicStep::Condition condition, int64_t ms) {
-  node::AtomicRequest request{.key = "lock" + std::to_string(lock), .command = {}};
-  pb::AtomicStep& step = *request.command.add_steps();
-  step.set_kind(pb::AtomicStep::SET);
-  step.set_condition(condition);
-  step.set_value("mine");
-  step.set_expires_in_ms(ms);
-  return request;
-}
-
 // n1 is cut off while it renews locks: only its own disk has that. The others find them expired.
 int locks_that_come_back(node::RuleSet rules) {
   Story story(ClusterOptions{.seed = 1, .rules = rules});

@@ -9,6 +9,16 @@ namespace torc::sim {
 
 constexpr int64_t kHourMs = 3'600'000;
 
+inline node::AtomicRequest take_lock(int lock, pb::AtomicStep::Condition condition, int64_t ms) {
+  node::AtomicRequest request{.key = "lock" + std::to_string(lock), .command = {}};
+  pb::AtomicStep& step = *request.command.add_steps();
+  step.set_kind(pb::AtomicStep::SET);
+  step.set_condition(condition);
+  step.set_value("mine");
+  step.set_expires_in_ms(ms);
+  return request;
+}
+
 struct ExpiryStory : Story {
   explicit ExpiryStory(size_t nodes = 3) : Story(nodes) { form(); }
   explicit ExpiryStory(const ClusterOptions& options) : Story(options) { form(); }

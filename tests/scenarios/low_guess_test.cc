@@ -1,4 +1,4 @@
-// After a blackout two of three members start, and their clocks differ by much.
+// After a blackout the clocks of the members that start differ, and the time is a guess.
 #include <optional>
 #include <string>
 #include <utility>
@@ -11,14 +11,25 @@ namespace {
 
 using std::chrono::seconds;
 
-node::AtomicRequest lock_request(int64_t ms) {
-  node::AtomicRequest request{.key = "lock", .command = {}};
-  pb::AtomicStep& step = *request.command.add_steps();
-  step.set_kind(pb::AtomicStep::SET);
-  step.set_condition(pb::AtomicStep::ABSENT);
-  step.set_expires_in_ms(ms);
-  return request;
-}
+// All members have stored the time, and have just crashed.
+struct DarkStory : ExpiryStory {
+  explicit DarkStory(size_t nodes) : ExpiryStory(nodes) {
+    run_for(seconds(12));
+    for (size_t i = 0; i < size(); ++i) crash(i);
+  }
+};
+
+// Two hours later four members start, with clocks that are an hour behind and 3 s apart.
+struct BehindStory : DarkStory {
+  BehindStory() : DarkStory(4) {
+    run_for(std::chrono::hours(2));
+    for (size_t i = 0; i < size(); ++i) {
+      node(i).wall().jump(3000 * static_cast<int64_t>(i) - kHourMs);
+      start(i);
+    }
+    run_for(seconds(10));
+  }
+};
 
 bool is_refused(const std::optional<node::Reply>& reply) {
   const auto* const error = std::get_if<node::ErrorReply>(&reply.value());
@@ -31,9 +42,7 @@ TEST_CASE("expiry: no lifetime begins during a guess that may be far behind") {
                                              {-28'000, true},
                                              {kHourMs, false},
                                              {kHourMs, true}}) {
-    ExpiryStory story;
-    story.run_for(seconds(12));
-    for (size_t i = 0; i < 3; ++i) story.crash(i);
+    DarkStory story(3);
     story.node(1).wall().jump(off_ms);
     story.run_for(seconds(30));
     for (const size_t i : {0, 1}) story.start(i);
@@ -41,7 +50,7 @@ TEST_CASE("expiry: no lifetime begins during a guess that may be far behind") {
     for (const size_t i : {0, 1}) {
       const Instant began = story.now();
       CHECK(is_refused(story.call(i, put_request("k", "v", 20'000))));
-      CHECK(is_refused(story.call(i, lock_request(20'000))));
+      CHECK(is_refused(story.call(i, take_lock(0, pb::AtomicStep::ABSENT, 20'000))));
       CHECK(story.now() - began < seconds(1));
       CHECK(heard(story.call(i, put_request("plain", "v"))) == "OK");
       CHECK(heard(story.call(i, put_request("ends", "v", 0))) == "OK");
@@ -61,9 +70,7 @@ TEST_CASE("expiry: no lifetime begins during a guess that may be far behind") {
 }
 
 TEST_CASE("expiry: lifetimes begin again when one wrong clock is corrected, and one stopped") {
-  ExpiryStory story(4);
-  story.run_for(seconds(12));
-  for (size_t i = 0; i < 4; ++i) story.crash(i);
+  DarkStory story(4);
   story.node(1).wall().jump(3000);
   for (const size_t i : {2, 3}) story.node(i).wall().jump(kHourMs);
   for (size_t i = 0; i < 4; ++i) story.start(i);
@@ -76,15 +83,7 @@ TEST_CASE("expiry: lifetimes begin again when one wrong clock is corrected, and 
 }
 
 TEST_CASE("expiry: a guess follows a majority of corrected clocks, though a member has stopped") {
-  ExpiryStory story(4);
-  story.run_for(seconds(12));
-  for (size_t i = 0; i < 4; ++i) story.crash(i);
-  story.run_for(std::chrono::hours(2));
-  for (size_t i = 0; i < 4; ++i) {
-    story.node(i).wall().jump(3000 * static_cast<int64_t>(i) - kHourMs);
-    story.start(i);
-  }
-  story.run_for(seconds(10));
+  BehindStory story;
   story.crash(3);
   for (size_t i = 0; i < 4; ++i) story.node(i).wall().correct();
   story.node(2).wall().jump(2000);
@@ -96,10 +95,8 @@ TEST_CASE("expiry: a guess follows a majority of corrected clocks, though a memb
 }
 
 // After a blackout only n1 and n2 start, with their clocks so far ahead.
-struct PairStory : ExpiryStory {
-  PairStory(int64_t first_ms, int64_t second_ms) {
-    run_for(seconds(12));
-    for (size_t i = 0; i < 3; ++i) crash(i);
+struct PairStory : DarkStory {
+  PairStory(int64_t first_ms, int64_t second_ms) : DarkStory(3) {
     node(0).wall().jump(first_ms);
     node(1).wall().jump(second_ms);
     for (const size_t i : {0, 1}) start(i);
@@ -128,15 +125,7 @@ TEST_CASE("expiry: nor does it pull a guess ahead step by step") {
 }
 
 TEST_CASE("expiry: no lifetime begins on a guess that the few clocks which are left have passed") {
-  ExpiryStory story(4);
-  story.run_for(seconds(12));
-  for (size_t i = 0; i < 4; ++i) story.crash(i);
-  story.run_for(std::chrono::hours(2));
-  for (size_t i = 0; i < 4; ++i) {
-    story.node(i).wall().jump(3000 * static_cast<int64_t>(i) - kHourMs);
-    story.start(i);
-  }
-  story.run_for(seconds(10));
+  BehindStory story;
   for (const size_t i : {2, 3}) story.crash(i);
   story.run_for(seconds(35));
   for (const size_t i : {0, 1}) story.node(i).wall().correct();

@@ -74,11 +74,12 @@ void NodeContext::answer(RequestId id, Reply reply, Instant deadline, bool is_st
   const auto* const error = std::get_if<ErrorReply>(&reply);
   if (error == nullptr) {
     outcomes.has_served = true;
-  } else if (error->code == ErrorReply::kTimeout && now.at + kNear >= deadline) {
-    outcomes.has_timeout = true;
-    outcomes.has_quorum_timeout |= !is_strict;
+  } else {
+    const bool is_out_of_time = error->code == ErrorReply::kTimeout && now.at + kNear >= deadline;
+    outcomes.has_timeout |= is_out_of_time;
+    outcomes.has_quorum_timeout |= is_out_of_time && !is_strict;
+    count_error(reply);
   }
-  count_error(reply);
   env.answer(id, std::move(reply));
 }
 
