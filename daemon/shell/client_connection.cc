@@ -106,14 +106,15 @@ bool ClientConnection::has_had_its_share() const {
   return running_ > 0 && owner_.is_crowded(running_, submitted_bytes_);
 }
 
-void ClientConnection::on_reply(node::RequestId id, node::Reply reply) {
+bool ClientConnection::on_reply(node::RequestId id, node::Reply reply) {
   assert(running_ > 0);
   --running_;
   const auto* const read = std::get_if<node::GetReply>(&reply);
-  if (read != nullptr && read->record.size() > node::kSmallBytesMax)
-    reads_huge_ = node::is_huge(read->record.size());
+  const bool is_large = read != nullptr && read->record.size() > node::kSmallBytesMax;
+  if (is_large) reads_huge_ = node::is_huge(read->record.size());
   session_.on_reply(id, std::move(reply));
   mark_dirty();
+  return is_large;
 }
 
 std::optional<resp::LoginResult> ClientConnection::log_in(const std::string& user,

@@ -56,7 +56,8 @@ class ClientConnection : private resp::SessionEnv {
                    Owner& owner, resp::CommandCounts& counts);
 
   bool start_reading();
-  void on_reply(node::RequestId id, node::Reply reply);
+  // Returns whether it is a large value.
+  bool on_reply(node::RequestId id, node::Reply reply);
   void on_login(resp::LoginResult result);
   bool is_logging_in() const { return is_logging_in_; }  // it waits for that
   // Gives back memory that is not in use.

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/node_config.h"
 #include "daemon/resp/held_bytes.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
@@ -208,12 +207,9 @@ void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
   }
   const auto at = connections_.find(node::connection_of(id));
   if (at == connections_.end()) return;
-  const auto* read = std::get_if<node::GetReply>(&reply);
-  // A large value is counted at once, not at the end of the turn.
-  const bool is_large = read != nullptr && read->record.size() > node::kSmallBytesMax;
   reply_bytes_ = (reply_bytes_ * 63 + resp::replica_bytes_of(reply)) / 64;
-  at->second->on_reply(id, std::move(reply));
-  if (is_large) count_held(*at->second);
+  const bool is_large = at->second->on_reply(id, std::move(reply));
+  if (is_large) count_held(*at->second);  // at once, not at the end of the turn
 }
 
 bool ClientServer::has_time() {

@@ -146,7 +146,7 @@ bool AtomicRound::decide() {
     return false;
   }
   if (services().expiry.may_be_behind(partition()) && begins_lifetime(work_)) {
-    if (services().expiry.refuses_lifetimes()) give_up();
+    if (context().refuses_lifetimes()) give_up();
     return false;
   }
   if (!may_be_done_) decided_at_ms_ = *now_ms;

@@ -169,7 +169,7 @@ void ClockWatch::on_deadline(uint64_t /*cookie*/) {
   context_.is_stalling = context_.now.at < stalls_until_;
   const bool is_guess = !context_.is_time_sure && may_end_keys();
   context_.restate(guess_alarm_,
-                   context_.is_guess_low && is_guess ? kLowGuessWords
+                   context_.refuses_lifetimes() ? kLowGuessWords
                    : is_guess
                        ? "the time by which keys expire is a guess: too few clocks of members agree"
                    : context_.reports_no_time() ? kNoClocksWords

@@ -182,6 +182,9 @@ class NodeContext {
   const std::set<NodeId>& cuts_of(NodeId id) const;
   // For the alarm, readiness and the other members. Requests go by `has_no_time`.
   bool reports_no_time() const { return has_no_time || is_stalling; }
+  // No lifetime begins until an operator acts, so no request waits for that. A weak guess ends no
+  // key, and may soon be replaced.
+  bool refuses_lifetimes() const { return is_guess_low && !is_time_weak; }
   // It is the only member, and another cluster calls it: it may run on the wrong directory.
   bool is_stray() const { return is_called_by_others && view->has_one_member(); }
 

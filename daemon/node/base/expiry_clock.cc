@@ -233,7 +233,7 @@ uint64_t ExpiryClock::past_by(uint64_t floor, uint32_t partition) const {
 
 bool ExpiryClock::may_be_behind(uint32_t partition) const {
   if (!may_end_keys()) return false;
-  if (refuses_lifetimes()) return true;
+  if (context_.refuses_lifetimes()) return true;
   uint64_t highest = ahead_ms();
   for (const NodeId owner : context_.view->owners(partition)) {
     if (owner != context_.self && lags()) return true;
@@ -244,7 +244,7 @@ bool ExpiryClock::may_be_behind(uint32_t partition) const {
 }
 
 const char* ExpiryClock::behind_words() const {
-  if (refuses_lifetimes()) return kLowGuessWords;
+  if (context_.refuses_lifetimes()) return kLowGuessWords;
   return "a member expires keys ahead of the clocks, and no lifetime can begin until all owners of "
          "the key, and most members, are heard: are they down, or has this daemon stalled? See "
          "torc status";

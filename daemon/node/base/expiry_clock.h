@@ -92,8 +92,6 @@ class ExpiryClock final : public Part {
   // since a sleep or start; or the time is a guess that may jump ahead. False unless
   // may_end_keys().
   bool may_be_behind(uint32_t partition) const;
-  // That guess is the reason, which lasts until an operator acts: no request waits for its end.
-  bool refuses_lifetimes() const { return may_end_keys() && context_.is_guess_low; }
   // Why no lifetime begins meanwhile.
   const char* behind_words() const;
   // Whether a time that now_for() gave, at most so long ago, has turned out to be too early. A

@@ -20,7 +20,7 @@ struct Refusals {
   // No stream works between it and some member other than this daemon, which cannot count on it.
   bool is_cut = false;
   bool is_flapping = false;  // as in NodeContext
-  bool lifetimes = false;    // new ones: NodeContext::is_guess_low. Others do not tell it
+  bool lifetimes = false;    // new ones: NodeContext::refuses_lifetimes. Others do not tell it
 
   // Whether it can be counted on when another member fails.
   bool is_reliable() const {

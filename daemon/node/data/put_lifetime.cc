@@ -9,11 +9,11 @@ bool PutOperation::prepare() {
     expires_at_ = expiry_in(*expires_in_ms_, 0);
     return true;
   }
-  const ExpiryClock& expiry = services().expiry;
-  if (expiry.refuses_lifetimes()) {
+  if (context().refuses_lifetimes()) {
     give_up();
     return false;
   }
+  const ExpiryClock& expiry = services().expiry;
   const auto now = expiry.now_for(partition());
   if (!now || expiry.has_just_woken() || expiry.may_be_behind(partition())) return false;
   counted_from_ = *now;

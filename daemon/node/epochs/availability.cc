@@ -29,7 +29,7 @@ PartitionSet all_partitions(const ClusterView& view) {
 Refusals refusals_of(const NodeContext& context) {
   Refusals refusals{context.unreadable, context.is_disk_low, context.disk_pace};
   refusals.is_damaged = context.is_damaged;
-  refusals.lifetimes = context.is_guess_low && !context.is_time_weak;
+  refusals.lifetimes = context.refuses_lifetimes();
   if (context.is_time_ahead) refusals.time = Time::kAhead;
   if (context.reports_no_time()) refusals.time = Time::kUnknown;
   if (context.is_doubtful) refusals.reads = all_partitions(*context.view);

@@ -56,7 +56,7 @@ void StreamWatch::on_probe(const pb::Envelope& message) {
     return probe.sent_ms() >= context_.monotonic_ms() - limit / std::chrono::milliseconds(1);
   };
   if (!probe.has_sent_ms()) {
-    unanswered = {};
+    unanswered = {.stalls = unanswered.stalls};
   } else if (took_at_most(kAnswerMax)) {
     if (probe.stream() == 0) unanswered.in_time = 0;
     if (took_at_most(kInterval)) unanswered.promptly[probe.stream()] = 0;
@@ -70,7 +70,6 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   });
   const auto is_unprobed = [this](const auto& of) { return limit_of(of.first) == 0; };
   std::erase_if(unanswered_, is_unprobed);
-  std::erase_if(stalls_, is_unprobed);
   std::erase_if(context_.others_without_streams, is_unprobed);
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     if (limit_of({member.id()}) != 0) unanswered_.try_emplace({member.id()});
@@ -88,7 +87,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
       context_.without_streams.insert(member);
       names.push_back(context_.name_of(member));
     } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax ||
-               stalls_[member].recurs(context_.now.at)) {
+               unanswered.stalls.recurs(context_.now.at)) {
       slow.push_back(context_.name_of(member));
     }
   }
@@ -117,7 +116,7 @@ void StreamWatch::probe(NodeId member, Unanswered& unanswered) {
   if (!has_turn && unanswered.in_time == 0 && std::ranges::max(unanswered.promptly) == 0) return;
   const bool counts = unanswered.in_time++ == 0;
   // Heavy loss stalls a stream again and again, with answers in between.
-  if (unanswered.in_time == kAnswerMax / kInterval + 1) stalls_[member].note(context_.now.at);
+  if (unanswered.in_time == kAnswerMax / kInterval + 1) unanswered.stalls.note(context_.now.at);
   const bool probes_all = has_turn && round_ % kRoundsPerLarge == 0;
   for (uint32_t stream = 0; stream < kStreams; ++stream) {
     if (stream != 0 && !probes_all && unanswered.promptly[stream] == 0) continue;

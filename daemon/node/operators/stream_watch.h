@@ -40,10 +40,9 @@ class StreamWatch final : public Part {
     uint32_t in_time = 0;  // within kAnswerMax, on the first stream
     // Within an interval, by stream. These count only while answers come in time.
     std::array<uint32_t, kStreams> promptly{};
+    // How often answers began to take longer than kAnswerMax.
+    Recurrence<2, 30> stalls{};
   };
-
-  // Of a member: how often its answers began to take longer than kAnswerMax.
-  using Stalls = Recurrence<2, 30>;
 
   // How many probes in a row this member may leave unanswered; 0 when it is not to be probed.
   size_t limit_of(NodeId member) const;
@@ -56,7 +55,6 @@ class StreamWatch final : public Part {
   NodeContext& context_;
   std::map<NodeId, bool> answers_probes_;    // as its last gossip said; older versions do not
   std::map<NodeId, Unanswered> unanswered_;  // of the members that are probed
-  std::map<NodeId, Stalls> stalls_;          // likewise
   NodeId last_;                              // whose turn it was
   uint32_t round_ = 0;
   std::string alarm_;
