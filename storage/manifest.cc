@@ -1,20 +1,26 @@
 #include "storage/manifest.h"
 
 #include <google/protobuf/io/coded_stream.h>
+#include <xxhash.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <fstream>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "storage/log_format.h"
 #include "storage/store_files.h"
 
 namespace torc::storage {
 namespace {
+
+constexpr std::string_view kManifestPrefix = "MANIFEST-";
 
 // Nullopt at the end of the file, and at damage.
 std::optional<std::string> next_record(std::istream& file, uint64_t& offset) {
@@ -51,12 +57,31 @@ std::map<uint32_t, uint64_t> numbers_of(const std::string& record) {
   return numbers;
 }
 
+// 0: the file is no manifest.
+uint64_t number_of_manifest(const std::filesystem::path& file) {
+  const std::string name = file.filename();
+  if (!name.starts_with(kManifestPrefix)) return 0;
+  return std::strtoull(name.c_str() + kManifestPrefix.size(), nullptr, 10);
+}
+
+// Of the last bytes before `end`, which a cut anywhere before them shifts. Nullopt: the file is
+// shorter.
+Result<std::optional<uint64_t>> hash_before(const std::filesystem::path& path, uint64_t end) {
+  constexpr uint64_t kHashedBytesMax = 4096;
+  std::ifstream file(path, std::ios::binary);
+  std::string bytes(std::min(end, kHashedBytesMax), '\0');
+  file.seekg(static_cast<std::streamoff>(end - bytes.size()));
+  if (file.read(bytes.data(), std::ssize(bytes))) return XXH3_64bits(bytes.data(), bytes.size());
+  if (file.eof()) return std::nullopt;
+  return std::unexpected(read_error(path));
+}
+
 }  // namespace
 
 Status check_manifest(const std::filesystem::path& dir) {
   const auto name = read_current(dir);
   if (!name) return errno == ENOENT ? Status() : read_error(dir / "CURRENT");
-  if (!name->starts_with("MANIFEST-")) return {};
+  if (!name->starts_with(kManifestPrefix)) return {};
   const std::filesystem::path path = dir / *name;
   std::ifstream file(path, std::ios::binary);
   if (!file) return errno == ENOENT ? Status() : read_error(path);
@@ -76,6 +101,25 @@ Status check_manifest(const std::filesystem::path& dir) {
       return {StatusCode::kCorruption, path.string() + " has lost a record that lists a table"};
   }
   return file.bad() ? read_error(path) : Status();
+}
+
+void mark_manifest(rocksdb::DB& db, SyncedMark& mark) {
+  std::vector<std::string> files;  // as "/MANIFEST-000005"
+  uint64_t bytes = 0;
+  if (!db.GetLiveFiles(files, &bytes, /*flush_memtable=*/false).ok()) return;
+  for (const std::string& file : files) {
+    const uint64_t number = number_of_manifest(file);
+    if (number == 0) continue;
+    if (const auto hash = hash_before(db.GetName() + file, bytes).value_or(std::nullopt))
+      mark.note({number, bytes, *hash});
+  }
+}
+
+Result<bool> has_lost_records(const std::filesystem::path& manifest, const ManifestMark& mark) {
+  if (mark.number != number_of_manifest(manifest)) return false;
+  const auto hash = hash_before(manifest, mark.bytes);
+  if (!hash) return std::unexpected(hash.error());
+  return *hash != mark.hash;
 }
 
 }  // namespace torc::storage

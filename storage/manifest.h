@@ -1,10 +1,14 @@
-// Checks the order of the records in a manifest, RocksDB's list of its tables. RocksDB checks only
-// each record by itself. Called before RocksDB reads a store or a backup.
+// Checks that a manifest, RocksDB's list of its tables, has all its records, and in order. RocksDB
+// checks only each record by itself. The checks run before RocksDB changes a store or reads a
+// backup.
 #pragma once
+
+#include <rocksdb/db.h>
 
 #include <filesystem>
 
 #include "storage/status.h"
+#include "storage/synced_mark.h"
 
 namespace torc::storage {
 
@@ -13,5 +17,11 @@ namespace torc::storage {
 // that is torn or has a wrong checksum; RocksDB reports such damage, and a missing file, itself.
 // kIoError: it cannot be read.
 Status check_manifest(const std::filesystem::path& dir);
+
+// Notes how far this store has synced its manifest. If that cannot be read, the mark stays behind.
+void mark_manifest(rocksdb::DB& db, SyncedMark& mark);
+// Whether records before the mark were cut out of this file, or off its end. False if the mark is
+// of another manifest. kIoError: it cannot be read.
+Result<bool> has_lost_records(const std::filesystem::path& manifest, const ManifestMark& mark);
 
 }  // namespace torc::storage

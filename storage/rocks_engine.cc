@@ -15,6 +15,7 @@
 #include "storage/log_scrubber.h"
 #include "storage/log_stamp.h"
 #include "storage/logged_keys.h"
+#include "storage/manifest.h"
 #include "storage/memtables.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_scan.h"
@@ -38,19 +39,6 @@ constexpr size_t kLargeBatchBytes = 1 << 20;
 std::string_view view(const rocksdb::Slice& bytes) {
   return {bytes.data(), bytes.size()};
 }
-
-class RocksSnapshot : public Snapshot {
- public:
-  explicit RocksSnapshot(rocksdb::DB& db) : db_(db), held_(db.GetSnapshot()) {}
-  ~RocksSnapshot() override { db_.ReleaseSnapshot(held_); }
-  RocksSnapshot(const RocksSnapshot&) = delete;
-  RocksSnapshot& operator=(const RocksSnapshot&) = delete;
-  const rocksdb::Snapshot* get() const { return held_; }
-
- private:
-  rocksdb::DB& db_;
-  const rocksdb::Snapshot* const held_;
-};
 
 }  // namespace
 
@@ -90,6 +78,7 @@ struct RocksEngine::Impl {
   LogScrubber logs;
   const std::string log_stamp = log_stamp_of(*db);
   SyncedMark mark;
+  uint64_t marked_flushes = 0;
   const size_t memtable_bytes;
   // RocksDB finds a record by twenty reads of memory, one after the other; this one by two.
   ValueCache values;
@@ -122,6 +111,10 @@ struct RocksEngine::Impl {
   }
   // REQUIRES: everything written is durable, and this is the one thread that writes.
   void mark_synced() {
+    // The record of a compaction needs no mark: without it, its inputs are missed.
+    if (const uint64_t flushes = jobs->figures().flushes;
+        std::exchange(marked_flushes, flushes) != flushes)
+      mark_manifest(*db, mark);
     if (mark.set(db->GetLatestSequenceNumber())) return;
     damage->note_overwritten(*db);
     flush_memtables(*db, true);  // saves what the log held
@@ -143,8 +136,8 @@ bool RocksEngine::finish() {
   return is_gone || impl_->logs.save_writes();
 }
 
-bool RocksEngine::repeat_in_logs(std::vector<std::string> keys, bool accepts_loss) {
-  return impl_->logged->start(*this, std::move(keys), accepts_loss);
+void RocksEngine::repeat_in_logs(std::vector<std::string> keys) {
+  impl_->logged->start(std::move(keys));
 }
 
 bool RocksEngine::is_new(const std::string& dir) {
@@ -207,6 +200,8 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
         Status(StatusCode::kCorruption, short_log_words(dir, last, synced) + ". " + advice));
   }
   delete_replayed_logs(*store);
+  mark_manifest(*store, *mark);
+  if (const auto found = mark->found()) mark->set(*found);  // this start may never sync
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::make_unique<Impl>(
       dir, std::move(holes), std::move(store), damage, jobs, *new_logs, *std::move(mark), memory)));
   engine->impl_->dir_lock = std::move(dir_lock);

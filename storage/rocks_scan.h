@@ -15,6 +15,20 @@
 
 namespace torc::storage {
 
+// The state that several scans share.
+class RocksSnapshot : public Snapshot {
+ public:
+  explicit RocksSnapshot(rocksdb::DB& db) : db_(db), held_(db.GetSnapshot()) {}
+  ~RocksSnapshot() override { db_.ReleaseSnapshot(held_); }
+  RocksSnapshot(const RocksSnapshot&) = delete;
+  RocksSnapshot& operator=(const RocksSnapshot&) = delete;
+  const rocksdb::Snapshot* get() const { return held_; }
+
+ private:
+  rocksdb::DB& db_;
+  const rocksdb::Snapshot* const held_;
+};
+
 class RocksScan {
  public:
   explicit RocksScan(rocksdb::DB& db) : db_(db) {}

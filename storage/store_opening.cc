@@ -129,6 +129,14 @@ Result<bool> has_lost_writes(const fs::path& dir, rocksdb::DB& db, const TableDi
   return has_unlisted && mark->value_or(UINT64_MAX) > last;
 }
 
+// A crash can leave tables that are not listed, but never a manifest that falls short of its mark.
+Result<bool> has_forgotten_tables(const fs::path& manifest, const TableDifference& tables) {
+  if (tables.unlisted.empty()) return false;
+  const auto mark = SyncedMark::read_manifest(manifest.parent_path() / kSyncedFile);
+  if (!mark) return std::unexpected(mark.error());
+  return has_lost_records(manifest, *mark);
+}
+
 struct ReplayedTables : rocksdb::EventListener {
   void OnTableFileCreated(const rocksdb::TableFileCreationInfo& table) override {
     if (table.reason == rocksdb::TableFileCreationReason::kRecovery && table.status.ok())
@@ -226,6 +234,14 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
     if (std::string name; !are_logs_whole(dir, options, &name).value_or(true) && !name.empty())
       lost.words = (dir / name).string() + " is damaged: acknowledged writes are missing";
     return lost;
+  }
+  const Result<bool> has_forgotten = has_forgotten_tables(dir / *manifest, *tables);
+  if (!has_forgotten) return std::unexpected(has_forgotten.error());
+  if (*has_forgotten) {
+    return LostWrites{(dir / *manifest).string() +
+                          " has lost records. Opening would delete unlisted tables, as " +
+                          tables->unlisted.front().string(),
+                      LostWrites::kInTables};
   }
   const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
   if (last >= synced) return {};

@@ -34,10 +34,11 @@ Result<std::unique_ptr<rocksdb::DB>> open_db(rocksdb::Options options, const std
 void delete_replayed_logs(rocksdb::DB& db);
 
 // RocksDB takes a manifest that has lost its end for one whose last entry was torn by a crash. It
-// would open without the newest tables, and delete them. Nor does it miss the oldest log. This says
-// so, before a store is opened, which would retire its logs: a whole one that is put back later
-// would be deleted. Nullopt when the logs begin where the listed tables end, and reach `synced`;
-// also at damage that opening will name. An error: it cannot tell, so the store must not be opened.
+// would open without the newest tables, and delete them. Nor does it miss the oldest log, or
+// records from the middle of a manifest. This says so, before a store is opened, which would retire
+// its logs: a whole one that is put back later would be deleted. Nullopt when the logs begin where
+// the listed tables end, and reach `synced`; also at damage that opening will name. An error: it
+// cannot tell, so the store must not be opened.
 struct LostWrites {
   enum Kind {
     kGone,

@@ -5,7 +5,6 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -17,11 +16,16 @@
 namespace torc::storage {
 namespace {
 
-// The sequence number and its hash, in the machine's byte order: the file never leaves its store.
-using Content = std::array<uint64_t, 2>;
+// In the machine's byte order: the file never leaves its store.
+struct Content {
+  uint64_t sequence = 0;
+  uint64_t sequence_hash = 0;  // the file of older versions ends here
+  ManifestMark manifest;
+  uint64_t manifest_hash = 0;
+};
 
-uint64_t hash_of(uint64_t sequence) {
-  return XXH3_64bits(&sequence, sizeof sequence);
+uint64_t hash_of(const auto& field) {
+  return XXH3_64bits(&field, sizeof field);
 }
 
 }  // namespace
@@ -33,10 +37,17 @@ Result<std::optional<uint64_t>> SyncedMark::read(const std::string& path) {
   return mark->found();
 }
 
+Result<ManifestMark> SyncedMark::read_manifest(const std::string& path) {
+  if (is_missing(path)) return {};
+  const auto mark = open(path);
+  if (!mark) return std::unexpected(mark.error());
+  return mark->manifest_;
+}
+
 Result<SyncedMark> SyncedMark::open(const std::string& path) {
   const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   Content content{};
-  const ssize_t bytes = fd < 0 ? -1 : ::pread(fd, content.data(), sizeof content, 0);
+  const ssize_t bytes = fd < 0 ? -1 : ::pread(fd, &content, sizeof content, 0);
   if (bytes < 0) {
     Status error(StatusCode::kIoError,
                  "cannot read or write " + path + ": " + std::strerror(errno));
@@ -44,8 +55,8 @@ Result<SyncedMark> SyncedMark::open(const std::string& path) {
     return std::unexpected(std::move(error));
   }
   SyncedMark mark(path, fd);
-  const auto [sequence, hash] = content;
-  if (bytes == sizeof content && hash == hash_of(sequence)) mark.found_ = sequence;
+  if (content.sequence_hash == hash_of(content.sequence)) mark.found_ = content.sequence;
+  if (content.manifest_hash == hash_of(content.manifest)) mark.manifest_ = content.manifest;
   return mark;
 }
 
@@ -61,7 +72,8 @@ SyncedMark::SyncedMark(SyncedMark&& other) noexcept
       fd_(std::exchange(other.fd_, -1)),
       lock_(other.lock_),
       found_(other.found_),
-      written_(other.written_) {}
+      written_(other.written_),
+      manifest_(other.manifest_) {}
 
 SyncedMark& SyncedMark::operator=(SyncedMark&& other) noexcept {
   std::swap(path_, other.path_);
@@ -69,6 +81,7 @@ SyncedMark& SyncedMark::operator=(SyncedMark&& other) noexcept {
   std::swap(lock_, other.lock_);
   std::swap(found_, other.found_);
   std::swap(written_, other.written_);
+  std::swap(manifest_, other.manifest_);
   return *this;
 }
 
@@ -96,9 +109,9 @@ bool SyncedMark::set(uint64_t sequence) {
   keep_file();
   Content content{};
   const bool is_own =
-      !written_ || ::pread(fd_, content.data(), sizeof content, 0) < 0 || content[0] == *written_;
-  content = {sequence, hash_of(sequence)};
-  const bool is_written = ::pwrite(fd_, content.data(), sizeof content, 0) == sizeof content;
+      !written_ || ::pread(fd_, &content, sizeof content, 0) < 0 || content.sequence == *written_;
+  content = {sequence, hash_of(sequence), manifest_, hash_of(manifest_)};
+  const bool is_written = ::pwrite(fd_, &content, sizeof content, 0) == sizeof content;
   // Else a power cut could leave the file empty, which looks like damage.
   if (!found_ && !written_) ::fdatasync(fd_);
   written_ = is_written ? std::optional(sequence) : std::nullopt;

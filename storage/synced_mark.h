@@ -1,7 +1,7 @@
 // SyncedMark: a small file beside a store with the sequence number up to which the store was
 // synced. It is written after each sync and synced itself only the first time: it can be behind, is
 // exact after kill -9, and is never ahead. A store that ends before its mark has lost acknowledged
-// writes. Used by the engine's one writer.
+// writes. The file also has the ManifestMark. Used by the engine's one writer.
 #pragma once
 
 #include <chrono>
@@ -14,12 +14,21 @@
 
 namespace torc::storage {
 
+// How far a manifest was synced (manifest.h).
+struct ManifestMark {
+  uint64_t number = 0;  // in its name; 0: there is no mark
+  uint64_t bytes = 0;
+  uint64_t hash = 0;  // of the last of these bytes
+};
+
 class SyncedMark {
  public:
   // Creates the file when it is missing. An error when it cannot be read or written.
   static Result<SyncedMark> open(const std::string& path);
   // The mark in the file; nullopt when there is none.
   static Result<std::optional<uint64_t>> read(const std::string& path);
+  // Likewise. Older versions write none.
+  static Result<ManifestMark> read_manifest(const std::string& path);
   SyncedMark(SyncedMark&& other) noexcept;
   SyncedMark& operator=(SyncedMark&& other) noexcept;
   ~SyncedMark();
@@ -30,6 +39,8 @@ class SyncedMark {
   // Everything up to `sequence` is durable. A mark that cannot be written stays behind.
   // False: somebody else has written the file since the last call, as by copying an old store here.
   bool set(uint64_t sequence);
+  // Each later set() writes it, too.
+  void note(const ManifestMark& manifest) { manifest_ = manifest; }
 
  private:
   SyncedMark(std::string path, int fd);
@@ -44,6 +55,7 @@ class SyncedMark {
   std::chrono::steady_clock::time_point look_at_;
   std::optional<uint64_t> found_;
   std::optional<uint64_t> written_;
+  ManifestMark manifest_;
 };
 
 }  // namespace torc::storage

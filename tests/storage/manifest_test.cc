@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "storage/checkpoint_reader.h"
+#include "storage/data_dir.h"
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
@@ -24,11 +25,19 @@ class Store {
     {
       const auto engine = RocksEngine::open(dir()).value();
       for (const char* name : {"one", "two"}) {
-        REQUIRE(engine->write(std::vector<Mutation>{{key_, name}}, true).ok());
+        REQUIRE(engine->write(std::vector<Mutation>{{key_, name}, {key_ + name, "v"}}, true).ok());
         REQUIRE(engine->backup({BackupStep::kCreate, name, ""}));
       }
       REQUIRE(engine->write(std::vector<Mutation>{{"last", "write"}}, true).ok());
     }
+    read_manifest();
+  }
+  // A start, which writes nothing, lists the tables in a new manifest.
+  void restart() {
+    REQUIRE(open());
+    read_manifest();
+  }
+  void read_manifest() {
     path_ = fs::path(dir()) / manifest_of(dir());
     std::ifstream file(path_, std::ios::binary);
     manifest.assign(std::istreambuf_iterator<char>(file), {});
@@ -83,6 +92,50 @@ TEST_CASE("manifest: in that of a first start, no single missing record costs a 
     refused += !engine && engine.error().message().contains("has lost a record");
   }
   CHECK(refused >= 2);
+}
+
+TEST_CASE("manifest: no run of missing records costs a table, even if losses are accepted") {
+  Store store;
+  SUBCASE("of a first start") {}
+  SUBCASE("of a later one") {
+    store.restart();
+  }
+  const std::vector<size_t> at = store.bounds();
+  for (size_t first = 0; first < at.size(); ++first) {
+    for (size_t end = first + 1; end < at.size(); ++end) {
+      CAPTURE(first);
+      CAPTURE(end);
+      const TempDir temp;
+      const fs::path copy = temp.data();
+      fs::copy(store.dir(), copy);
+      std::ofstream(copy / manifest_of(copy), std::ios::binary)
+          << store.manifest.substr(0, at[first]) << store.manifest.substr(at[end]);
+      if (const auto engine = RocksEngine::open(copy, {}, LogLoss::kGiveUp)) {
+        for (const char* key : {"kone", "ktwo", "last"}) CHECK((*engine)->get(key).value());
+      } else {
+        CHECK(files_of(copy, ".sst").size() == files_of(store.dir(), ".sst").size());
+      }
+    }
+  }
+}
+
+TEST_CASE("manifest: a table that a crash has left unlisted is no damage") {
+  Store store;
+  const fs::path dir = store.dir();
+  SUBCASE("with the mark") {}
+  SUBCASE("with the file SYNCED of an older version") {
+    fs::resize_file(dir / kSyncedFile, 16);
+  }
+  SUBCASE("with a torn mark") {
+    fs::resize_file(dir / kSyncedFile, 32);
+  }
+  SUBCASE("with the mark of an earlier manifest") {
+    fs::copy(dir / kSyncedFile, dir / "earlier");
+    store.restart();
+    fs::rename(dir / "earlier", dir / kSyncedFile);
+  }
+  fs::copy(files_of(dir, ".sst").front(), dir / "000999.sst");
+  CHECK(store.value(*store.open().value()) == "two");
 }
 
 TEST_CASE("manifest: records of several blocks are read, and a torn end is no damage") {
