@@ -51,11 +51,11 @@ endif()
 file(GLOB ctl_placement_sources CONFIGURE_DEPENDS ctl/placement_*.cc)
 torc_library(torc_ctl_placement
              SOURCES ${ctl_placement_sources} ctl/backup_parts.cc ctl/files.cc ctl/migration_text.cc ctl/plan_words.cc ctl/ring_check.cc
-                     ctl/table.cc ctl/top_text.cc
+                     ctl/table.cc ctl/terminal.cc ctl/top_text.cc
              LINK torc_placement nlohmann_json::nlohmann_json)
 
 file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
-list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|files|migration_text|plan_words|ring_check|table|top_text)\\.cc$")
+list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|files|migration_text|plan_words|ring_check|table|terminal|top_text)\\.cc$")
 if(ctl_sources)
   add_executable(torc ${ctl_sources})
   torc_unit_per_folder(torc)

@@ -8,6 +8,7 @@
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/table.h"
+#include "daemon/ctl/terminal.h"
 
 namespace torc::ctl {
 namespace {
@@ -120,18 +121,19 @@ Outcome status(Client& client, const Display& display) {
   }
   const bool is_moving = status->value("transition", Json()).is_object();
   const char* const unplaced = is_moving ? " without a place yet; " : " without a place; ";
-  print("cluster    " + cell(*status, "cluster_id") + "\n" +  //
-        "epoch      " + cell(*status, "epoch") + " (digest " + cell(*status, "digest") + ")\n" +
-        "placement  " + cell(*status, "policy") + ", " + cell(*status, "partitions") +
-        " partitions, replication " + cell(*status, "replication") + "\n" +  //
-        "service    " + cell(*status, "service") + "\n" +                    //
-        "copies     " + cell(*status, "copies_missing") + " missing now, " +
-        cell(*status, "shortfall") + unplaced + repair_text(*status) + "\n" +  //
-        "settled    " + settled_text(*status) + "\n" +                         //
-        "answered   by " + cell(*status, "me") + "\n");
-  if (is_moving) print("moving     " + migration_line(*status) + "\n");
+  const auto say = [](const std::string& line) { print(fit_to_terminal(line + "\n")); };
+  say("cluster    " + cell(*status, "cluster_id"));
+  say("epoch      " + cell(*status, "epoch") + " (digest " + cell(*status, "digest") + ")");
+  say("placement  " + cell(*status, "policy") + ", " + cell(*status, "partitions") +
+      " partitions, replication " + cell(*status, "replication"));
+  say("service    " + cell(*status, "service"));
+  say("copies     " + cell(*status, "copies_missing") + " missing now, " +
+      cell(*status, "shortfall") + unplaced + repair_text(*status));
+  say("settled    " + settled_text(*status));
+  say("answered   by " + cell(*status, "me"));
+  if (is_moving) say("moving     " + migration_line(*status));
   for (const Json& alarm : status->value("alarms", Json::array())) {
-    print("ALARM      " + (alarm.is_string() ? alarm.get<std::string>() : alarm.dump()) + "\n");
+    say("ALARM      " + (alarm.is_string() ? alarm.get<std::string>() : alarm.dump()));
   }
   print("\n" + member_table(*status, kHoldings, display.verbose));
   return service_of(*status);

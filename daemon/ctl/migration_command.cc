@@ -10,6 +10,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/migration_text.h"
+#include "daemon/ctl/terminal.h"
 
 namespace torc::ctl {
 namespace {
@@ -39,7 +40,7 @@ Outcome watch(Client& client, bool json) {
     const auto migration = fetch_migration(client);
     if (!migration) return std::unexpected(migration.error());
     std::string now = json       ? migration->dump(-1, ' ', false, Json::error_handler_t::replace)
-                      : in_place ? migration_picture(*migration)
+                      : in_place ? fit_to_terminal(migration_picture(*migration))
                                  : migration_line(*migration);
     if (now != shown) {
       if (in_place && !shown.empty()) {
@@ -71,7 +72,7 @@ Outcome migration(Client& client, const MigrationFlags& flags, bool json) {
   if (json) {
     print_json(*migration);
   } else {
-    print(isatty(STDOUT_FILENO) != 0 ? migration_picture(*migration)
+    print(isatty(STDOUT_FILENO) != 0 ? fit_to_terminal(migration_picture(*migration))
                                      : migration_line(*migration) + "\n");
   }
   return {};

@@ -10,6 +10,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/terminal.h"
 #include "daemon/ctl/top_text.h"
 
 namespace torc::ctl {
@@ -90,7 +91,7 @@ Outcome top(Client& client, std::optional<uint32_t> looks) {
     const double seconds = std::chrono::duration<double>(at - asked_at).count();
     const TrafficByMember traffic = since(now, before);
     // From the upper left corner; what was below it is cleared.
-    print(in_place ? "\x1b[H\x1b[J" + top_picture(*status, traffic, seconds)
+    print(in_place ? "\x1b[H\x1b[J" + fit_to_terminal(top_picture(*status, traffic, seconds))
                    : top_line(*status, traffic, seconds));
     if (Outcome written = flush_output(); !written) return written;
     before = std::move(now);

@@ -1,0 +1,18 @@
+// Fits text to the width of a terminal. Pipes and files get each sentence in one line, for grep.
+// Plain functions.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+namespace torc::ctl {
+
+// Breaks each line of more than `columns` bytes at blanks; a longer word stays whole. If a line
+// begins with a label, which ends in two blanks, its rest is indented behind that.
+std::string wrap_lines(std::string_view text, size_t columns);
+
+// Wrapped if standard output is a terminal that tells its width.
+std::string fit_to_terminal(std::string_view text);
+
+}  // namespace torc::ctl
