@@ -77,6 +77,10 @@ void Gossip::Impl::leave(Instant now) {
   self_.member.liveness = Liveness::kLeft;
   self_.member.since = now;
   left_ = true;
+  announce();
+}
+
+void Gossip::Impl::announce() {
   for (const MemberInfo& member : table_.list()) {
     if (!table_.is_live(member.id)) continue;
     pb::GossipPacket packet = new_packet();

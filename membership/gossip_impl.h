@@ -79,13 +79,15 @@ class Gossip::Impl : public ProbeHost {
   // for what it says of itself.
   bool is_elsewhere(NodeId from, const Address& sender) const;
   bool is_doubtful_move(const MemberInfo& rumor, const MemberInfo* known) const;
-  void doubt_move(const Rumor& rumor, const Address& old_address, Instant now);
+  void doubt_move(const Rumor& rumor, const MemberInfo& known, Instant now);
   void believe_moves(Instant now);
   // The table has changed the state of `id`; `before` was its liveness.
   void follow_change(NodeId id, Liveness before, bool is_new, Instant now);
   // With a member that may have missed rumors. Only a few of all who notice that do.
   void want_push_pull(NodeId id, Instant now);
   void spread(const Rumor& rumor, Instant now);
+  // Sends this daemon's state to each living member: gossip would take too long.
+  void announce();
   bool handle_probe(const pb::GossipPacket& packet, NodeId from, const Address& sender, Instant now,
                     pb::GossipPacket& answer);
   bool may_hear(NodeId from, const Address& sender);

@@ -159,12 +159,12 @@ bool Gossip::Impl::hear(Rumor rumor, Source source, Instant now) {
 
   const MemberInfo* known = table_.find(id);
   const Liveness before = known ? known->liveness : Liveness::kDead;
-  if (source != Source::kOwnVerdict && is_doubtful_move(rumor.member, known)) {
-    doubt_move(rumor, known->peer, now);
-    return false;
-  }
   if (rumor.member.liveness == Liveness::kDead && is_live(before) && is_hasty(id, source, now)) {
     rumor.member.liveness = Liveness::kSuspect;
+  }
+  if (source != Source::kOwnVerdict && is_doubtful_move(rumor.member, known)) {
+    doubt_move(rumor, *known, now);
+    return false;
   }
   // The rumors that were sent to it meanwhile went to its old address.
   const bool has_moved = known && is_live(before) && known->peer != rumor.member.peer;
@@ -236,7 +236,7 @@ void Gossip::Impl::outbid(Instant now) {
   if (left_ || rival_incarnation_ < self_.member.incarnation) return;
   self_.member.incarnation = rival_incarnation_ + 1;
   spread(self_, now);
-  gossip_at_ = std::min(gossip_at_, std::max(now, gossiped_at_ + kGossipGap));
+  announce();  // within kObjectionTime
 }
 
 bool Gossip::Impl::is_elsewhere(NodeId from, const Address& sender) const {
@@ -245,18 +245,21 @@ bool Gossip::Impl::is_elsewhere(NodeId from, const Address& sender) const {
 }
 
 // A daemon that was restarted at another address says so, and so does a copy of one that runs on.
+// That such a copy has ended says nothing of its original.
 bool Gossip::Impl::is_doubtful_move(const MemberInfo& rumor, const MemberInfo* known) const {
-  return known && is_live(known->liveness) && is_live(rumor.liveness) &&
-         rumor.start != known->start && rumor.peer != known->peer && supersedes(rumor, *known);
+  return known && is_live(known->liveness) && rumor.start != known->start &&
+         rumor.peer != known->peer && supersedes(rumor, *known);
 }
 
 // Whoever still runs at the old address hears of it first, and outbids it.
-void Gossip::Impl::doubt_move(const Rumor& rumor, const Address& old_address, Instant now) {
+void Gossip::Impl::doubt_move(const Rumor& rumor, const MemberInfo& known, Instant now) {
   Move& move = moves_.try_emplace(rumor.member.id, rumor, now + kObjectionTime).first->second;
+  const bool was_outbid = !supersedes(move.rumor.member, known);
+  if (was_outbid) move.believed_at = now + kObjectionTime;
   if (supersedes(rumor.member, move.rumor.member)) move.rumor = rumor;
   pb::GossipPacket packet = new_packet();
   encode(rumor, packet.add_rumors());
-  env_.send_packet(old_address, packet);
+  env_.send_packet(known.peer, packet);
 }
 
 void Gossip::Impl::believe_moves(Instant now) {

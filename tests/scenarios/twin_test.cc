@@ -32,6 +32,38 @@ TEST_CASE("twin: a copy of a running daemon's directory is refused, and no read 
   }
 }
 
+TEST_CASE("twin: a copy that ends at once, however often, never takes the place of its original") {
+  for (uint64_t seed = 1; seed <= 30; ++seed) {
+    CAPTURE(seed);
+    TwinStory story(seed);
+    story.copy_disk(kOriginal, kCopy);
+    story.node(2).stop();  // so each request needs the original
+    story.run_for(seconds(10));
+    enum End { kRefused, kKilled, kStopped };
+    const auto end = static_cast<End>(seed % 3);
+    if (end != kRefused) story.network().cut(kOriginal, kCopy);
+    Duration slowest{};
+    const auto write_for = [&](Duration time) {
+      for (const Instant until = story.now() + time; story.now() < until;) {
+        const Instant began = story.now();
+        REQUIRE(heard(story.put(0, "k", "v")) == "OK");
+        slowest = std::max(slowest, story.now() - began);
+        REQUIRE(story.node(0).metrics().members_alive == 2);
+        story.run_for(milliseconds(10));
+      }
+    };
+    for (int start = 0; start < 10; ++start) {  // each raises its incarnation
+      story.start(kCopy);
+      write_for(milliseconds(300));
+      if (end == kKilled) story.crash(kCopy);
+      if (end == kStopped) story.node(kCopy).stop();
+      write_for(milliseconds(seed * 50));
+      REQUIRE_FALSE(story.node(kCopy).running());
+    }
+    CHECK(slowest < milliseconds(200));
+  }
+}
+
 TEST_CASE("twin: a copy from before the admission stops at once, whichever member it asks") {
   constexpr size_t kNewcomer = 3;
   constexpr size_t kEarlyCopy = 4;

@@ -15,6 +15,8 @@ std::string words_of(const Address& other) {
 }
 
 constexpr uint64_t kFreshUs = 1'000'000;
+// Well within the half second after which members believe that a daemon has moved.
+constexpr Duration kObjectionDelay = std::chrono::milliseconds(50);
 
 // The greater claim stays. One that members have confirmed may hold writes that the other lacks. Of
 // two such, either may have served while the other was paused or cut off. Of two others, the
@@ -53,7 +55,11 @@ void Twin::heard_of(const membership::MemberInfo& other) {
     if (std::exchange(silent_, other.start) != other.start) contradictions_ = 0;
     ++contradictions_;
     if (gives_way_to(other)) return stop(other.peer);
-    timer_ = context_.deadlines.set(context_.now.at + kSilence, *this, kNoAnswer);
+    // The other may have ended already. One that insists gets time to be heard by the members,
+    // which tell it whether its disk is old.
+    const bool objects = contradictions_ == 1 && !context_.is_doubtful;
+    const Duration wait = objects ? kObjectionDelay : kSilence;
+    timer_ = context_.deadlines.set(context_.now.at + wait, *this, kNoAnswer);
   }
   if (take_call(call_at_)) say(other.peer, other.start);
 }
