@@ -103,6 +103,8 @@ std::string DiskDoubt::alarm_words() const {
       words += "; its address has changed, and they must reach it at " +
                context_.config.peer.to_string() +
                ". If theirs have, too, name all of them in its --join";
+    } else {
+      words += "; start them, and name them in its --join if their addresses have changed";
     }
   }
   if (!is_confirmed_ && context_.is_called_by_others) {
