@@ -369,14 +369,14 @@ Outcome list_backups(Client& client, bool json) {
   return {};
 }
 
-Outcome delete_backup(Client& client, const std::string& name) {
+Outcome delete_backup(Client& client, const std::string& name, bool json) {
   auto holders = survey(client);
   if (!holders) return std::unexpected(holders.error());
   const auto held = std::ranges::count_if(*holders, [&](const Holder& h) { return h.has(name); });
   if (held == 0) return std::unexpected("no member has a backup '" + name + "'");
   const std::string failures = delete_everywhere(client, *holders, name) + untold(*holders);
   if (!failures.empty()) return std::unexpected("not deleted everywhere" + failures);
-  print("deleted " + counted(held, "part") + "\n");
+  json ? print_json({{"deleted_parts", held}}) : print("deleted " + counted(held, "part") + "\n");
   return {};
 }
 

@@ -59,7 +59,7 @@ Outcome import_keys(Client& client);
 // `keep` of those that are named after the time.
 Outcome backup(Client& client, std::string name, std::optional<size_t> keep, bool json);
 Outcome list_backups(Client& client, bool json);
-Outcome delete_backup(Client& client, const std::string& name);
+Outcome delete_backup(Client& client, const std::string& name, bool json);
 
 // restore_command.cc: writes the keys of a backup, whose parts lie in `dirs`, to a cluster of any
 // size. Keys that the cluster has stay as they are.

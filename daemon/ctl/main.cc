@@ -119,7 +119,8 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
 
   command("repair", "compare all copies now, and wait until they are equal",
           [&given, &json](Client& client) { return repair(client, given.partition, json); })
-      ->add_option("--partition", given.partition, "only this one")
+      ->add_option("--partition", given.partition,
+                   "only this one; it also waits for other comparisons that are due")
       ->check(at_least(0));
 
   CLI::App* leave = command(
@@ -261,7 +262,7 @@ int main(int argc, char** argv) {
       command("backup", "copy all data, on the disk of each member, while the cluster runs",
               [&](Client& client) {
                 if (lists) return list_backups(client, json);
-                if (deletes) return delete_backup(client, backup_name);
+                if (deletes) return delete_backup(client, backup_name, json);
                 return backup(client, backup_name, keep, json);
               });
   CLI::Option* const name_option = backup_command->add_option("NAME", backup_name, "[the time]");
@@ -305,6 +306,9 @@ int main(int argc, char** argv) {
       return fail("unknown " + what + " '" + words.front() + "' (torc --help)", kUsage);
     }
     return fail(std::string(error.what()) + " (torc --help)", kUsage);
+  }
+  for (const std::string name : {"top", "export", "import", "restore", "salvage", "user"}) {
+    if (json && app.got_subcommand(name)) return fail(name + " has no --json", kUsage);
   }
   if (offline.is_chosen()) {
     const PlacementResult result = offline.run();

@@ -1,6 +1,5 @@
 #include <unistd.h>
 
-#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <nlohmann/json.hpp>
@@ -43,10 +42,7 @@ Outcome watch(Client& client, bool json) {
                       : in_place ? fit_to_terminal(migration_picture(*migration))
                                  : migration_line(*migration);
     if (now != shown) {
-      if (in_place && !shown.empty()) {
-        print("\x1b[" + std::to_string(std::ranges::count(shown, '\n')) + "A\x1b[J");
-      }
-      print(in_place ? now : now + "\n");
+      print(in_place ? erasure_of(shown) + now : now + "\n");
       std::fflush(stdout);
       shown = std::move(now);
     }

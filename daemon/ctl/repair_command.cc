@@ -1,5 +1,6 @@
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <nlohmann/json.hpp>
@@ -10,6 +11,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/terminal.h"
 
 namespace torc::ctl {
 
@@ -24,11 +26,21 @@ constexpr int kStalledPolls = 20;  // without a change
 // cannot be compared.
 std::string wait_words(uint64_t left, const Json& down) {
   if (left > 0) return std::to_string(left) + " partitions to compare";
-  std::string names;
-  for (const Json& name : down) {
-    names += (names.empty() ? "" : ", ") + name.get<std::string>();
+  return down.empty() ? "" : "waits for the copies of members that are down: " + names_in(down);
+}
+
+// Those of the `members` that own the partition.
+std::expected<Json, std::string> owners_among(Client& client, const Json& members,
+                                              uint32_t partition) {
+  const auto text = fetch_document(client, "TORC.RING");
+  if (!text) return std::unexpected(text.error());
+  const Json ring = Json::parse(*text);
+  Json owners = Json::array();
+  for (const size_t owner : ring.at("owners").at(partition)) {
+    const Json& name = ring.at("members").at(owner).at("name");
+    if (std::ranges::count(members, name) > 0) owners.push_back(name);
   }
-  return names.empty() ? "" : "waits for the copies of members that are down: " + names;
+  return owners;
 }
 
 }  // namespace
@@ -40,6 +52,7 @@ Outcome repair(Client& client, std::optional<uint32_t> partition, bool json) {
   if (!asked) return std::unexpected(asked.error());
 
   const bool in_place = !json && isatty(STDOUT_FILENO) != 0;
+  const std::string scope = partition ? " of partition " + std::to_string(*partition) : "";
   std::string shown;
   std::string waited;
   int same = 0;
@@ -50,9 +63,14 @@ Outcome repair(Client& client, std::optional<uint32_t> partition, bool json) {
     const Json left = status->value("to_compare", Json());
     if (!left.is_number_unsigned())
       return std::unexpected("TORC.STATUS does not tell what is left");
-    const std::string waits =
-        wait_words(left.get<uint64_t>(), status->value("purge_waits_for", Json::array()));
-    std::string now = waits.empty() ? "all copies are equal" : waits;
+    Json down = status->value("purge_waits_for", Json::array());
+    if (partition && left == 0 && !down.empty()) {
+      const auto owners = owners_among(client, down, *partition);
+      if (!owners) return std::unexpected(owners.error());
+      down = *owners;
+    }
+    const std::string waits = wait_words(left.get<uint64_t>(), down);
+    std::string now = waits.empty() ? "all copies" + scope + " are equal" : waits;
     same = std::exchange(waited, waits) == waits ? same + 1 : 0;
     if (!waits.empty() && status->value("transition", Json()).is_object()) {
       now += "; data moves, see torc migration";
@@ -60,8 +78,9 @@ Outcome repair(Client& client, std::optional<uint32_t> partition, bool json) {
     if (same >= kStalledPolls && !status->value("alarms", Json::array()).empty()) {
       now += "; no progress, see the alarms of torc status";
     }
+    now = fit_to_terminal(now + "\n");
     if (!json && now != shown) {
-      print((in_place && !shown.empty() ? "\x1b[1A\x1b[K" : "") + now + "\n");
+      print((in_place ? erasure_of(shown) : "") + now);
       std::fflush(stdout);
       shown = std::move(now);
     }

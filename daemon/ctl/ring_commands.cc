@@ -13,6 +13,7 @@
 #include "daemon/ctl/placement_svg.h"
 #include "daemon/ctl/ring_check.h"
 #include "daemon/ctl/table.h"
+#include "daemon/ctl/terminal.h"
 
 namespace torc::ctl {
 namespace {
@@ -160,7 +161,7 @@ Outcome ring(Client& client, const std::string& svg_file, bool json) {
 Outcome check(Client& client, bool json) {
   RingCheck found;
   std::string service_words;
-  std::string alarms;
+  std::vector<std::string> alarms;
   const auto began = std::chrono::steady_clock::now();
   for (int tries = 0; tries < kCheckTries; ++tries) {
     const auto status = fetch_status(client);
@@ -173,12 +174,12 @@ Outcome check(Client& client, bool json) {
     service_words = field(*status, "service");
     alarms.clear();
     for (const Json& alarm : status->value("alarms", Json::array())) {
-      if (alarm.is_string()) alarms += "ALARM " + alarm.get<std::string>() + "\n";
+      if (alarm.is_string()) alarms.push_back(alarm);
     }
     for (const Json& member : (*status)["members"]) {
       if (field(member, "liveness") == "alive" && member.value("keys", Json()).is_null())
-        alarms += "ALARM " + field(member, "name") +
-                  ": its alarms are unknown, since it has not answered\n";
+        alarms.push_back(field(member, "name") +
+                         ": its alarms are unknown, since it has not answered");
     }
     // A member that misses copies raises an alarm. It may be about to hear of a restart.
     const bool asks_others = found.violations.empty() && !alarms.empty();
@@ -192,12 +193,16 @@ Outcome check(Client& client, bool json) {
   }
   const bool is_ok = found.violations.empty();
   if (json) {
-    print_json({{"ok", is_ok}, {"daemons", found.daemons}, {"violations", found.violations}});
-  } else if (is_ok) {
-    print("OK: " + found.summary + "\n" + service_words + "\n" + alarms);
+    print_json({{"ok", is_ok},
+                {"daemons", found.daemons},
+                {"violations", found.violations},
+                {"service", service_words},
+                {"alarms", alarms}});
   } else {
-    for (const std::string& violation : found.violations) print(violation + "\n");
-    print(alarms);
+    std::string text = is_ok ? "OK: " + found.summary + "\n" + service_words + "\n" : "";
+    for (const std::string& violation : found.violations) text += violation + "\n";
+    for (const std::string& alarm : alarms) text += "ALARM " + alarm + "\n";
+    print(fit_to_terminal(text));
   }
   if (is_ok) return {};
   const size_t count = found.violations.size();

@@ -43,4 +43,9 @@ std::string fit_to_terminal(std::string_view text) {
   return has_width ? wrap_lines(text, size.ws_col) : std::string(text);
 }
 
+std::string erasure_of(std::string_view lines) {
+  const auto count = std::ranges::count(lines, '\n');
+  return count == 0 ? "" : "\x1b[" + std::to_string(count) + "A\x1b[J";
+}
+
 }  // namespace torc::ctl

@@ -14,5 +14,7 @@ std::string wrap_lines(std::string_view text, size_t columns);
 
 // Wrapped if standard output is a terminal that tells its width.
 std::string fit_to_terminal(std::string_view text);
+// What takes these lines off a terminal again. REQUIRES: they fit, and were printed last.
+std::string erasure_of(std::string_view lines);
 
 }  // namespace torc::ctl

@@ -179,11 +179,12 @@ std::string Availability::to_string() const {
   add(time_unknown, " does not know the time", " do not know the time");
   add(time_ahead, " expires keys ahead of the clocks", " expire keys ahead of the clocks");
   if (unavailable > unreadable.size()) {
+    const std::string failing = in_doubt.empty() ? "reads" : "reads and writes can";
     return std::to_string(unavailable - unreadable.size()) + " of " + std::to_string(partitions) +
            " partitions can be neither read nor written at quorum" +
            (unreadable.empty()
                 ? ""
-                : ", and reads fail in " + std::to_string(unreadable.size()) + " more") +
+                : ", and " + failing + " fail in " + std::to_string(unreadable.size()) + " more") +
            ": " + who;
   }
   if (unavailable > 0) {
@@ -199,6 +200,8 @@ std::string Availability::to_string() const {
     return std::to_string(without_time) + " of " + std::to_string(partitions) +
            " partitions cannot decide which keys have expired: " + who;
   }
+  if (!without_lifetimes.empty())
+    return "keys can be read, but written only without a new lifetime: " + who;
   const std::string next = failures_survived == 0 ? "the next failure may end that"
                            : failures_survived == 1
                                ? "one more member may fail"

@@ -232,6 +232,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},
       {"partitions_without_time", service.without_time},
+      {"refuses_lifetimes", context.refuses_lifetimes()},
       {"failures_survived", service.failures_survived},
       {"copies_missing", service.copies_missing},
       {"waiting_for_disks", service.stuck},

@@ -51,6 +51,14 @@ TEST_CASE("availability: a copy that cannot be read counts as one that is missin
                 "n2 serves no reads until its disk is confirmed after a start, or repaired, but"));
 }
 
+TEST_CASE("availability: disks in doubt stop the writes that members which are down have left") {
+  const auto view = joined(*founded(), {2, 3, 4, 5});
+  const Refusals in_doubt{.reads = all_partitions(*view)};
+  const std::map<NodeId, Refusals> two{{id_of(1), in_doubt}, {id_of(2), in_doubt}};
+  const auto runs = [&](NodeId member) { return two.contains(member); };
+  CHECK(availability_of(*view, runs, two).to_string().contains("reads and writes can fail in"));
+}
+
 TEST_CASE("availability: a full disk counts as well") {
   const auto view = joined(*founded(), {2, 3});
   const std::map<NodeId, Refusals> refusals{{id_of(2), {.reads = {}, .values = true}}};
