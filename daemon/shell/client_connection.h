@@ -76,7 +76,9 @@ class ClientConnection : private resp::SessionEnv {
   bool has_bulk_output();
   // Its commands wait: for EXEC, or while it has yet to get answers to earlier ones.
   bool asks_ahead() const {
-    return session_.is_in_transaction() || (paused_ && (running_ > 0 || counted_answers.all > 0));
+    // One large answer pauses it, too, though it has asked for nothing else.
+    const size_t asked = running_ + (counted_answers.all > 0) + (session_.input_bytes() > 0);
+    return session_.is_in_transaction() || (paused_ && asked > 1);
   }
   // As in resp::SessionEnv::on_submitted_bytes.
   size_t submitted_bytes() const { return submitted_bytes_; }

@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include <chrono>
 #include <csignal>
 #include <functional>
 #include <map>
@@ -167,5 +168,16 @@ class Client {
   uv_shutdown_t shutdown_{};
   UvHandle<uv_tcp_t> socket_;
 };
+
+inline std::string times(int count, const std::string& text) {
+  std::string all;
+  for (int i = 0; i < count; ++i) all += text;
+  return all;
+}
+
+inline void run_for(Daemon& daemon, std::chrono::milliseconds time) {
+  const auto later = std::chrono::steady_clock::now() + time;
+  REQUIRE(daemon.run_until([&] { return std::chrono::steady_clock::now() > later; }));
+}
 
 }  // namespace torc::shell
