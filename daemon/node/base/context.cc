@@ -50,8 +50,11 @@ int64_t NodeContext::time_ms() const {
 }
 
 bool NodeContext::observe(uint64_t seen) {
-  const uint64_t own = std::max(clock(), storage::Hlc::from_ms(kClockMsMax));
-  if (seen > own && seen - own > storage::Hlc::from_ms(kClockLeadMsMax)) return false;
+  // A cluster that has reached the limit goes on, but steps of a century would use up the range.
+  constexpr int64_t kStepMsMax = 3'600'000;
+  const bool is_plausible = seen <= storage::Hlc::from_ms(kClockMsMax + kClockLeadMsMax);
+  if (!is_plausible && storage::Hlc::to_ms(seen) - storage::Hlc::to_ms(clock()) > kStepMsMax)
+    return false;
   hlc.observe(seen);
   return true;
 }

@@ -18,6 +18,8 @@ constexpr size_t kVarintBytesMax = 5;  // of a 32-bit length
 // It may come into a frame that is not full yet.
 constexpr size_t kMessageBytesMax =
     kFrameBytesMax - kFrameBytesTarget - kFrameHeaderBytes - kVarintBytesMax;
+// Of a frame whose last message may stay decoded. That can take a hundred times as much.
+constexpr size_t kReusedBytesMax = 1024;
 
 template <typename T>
 void store(char* to, T value) {
@@ -39,7 +41,7 @@ struct Header {
   uint64_t checksum = 0;
 };
 
-// Checks as much of a frame's header as has arrived, so that a foreign connection is refused at its
+// Checks as much of a frame as has arrived, so that a foreign connection is refused at its
 // first wrong byte. `needed` is the length of the whole frame, or of the header while that is
 // incomplete.
 FrameError inspect(std::string_view bytes, uint64_t own_cluster, Header& header, size_t& needed) {
@@ -54,18 +56,20 @@ FrameError inspect(std::string_view bytes, uint64_t own_cluster, Header& header,
   header.payload_bytes = load<uint32_t>(bytes.data() + kLengthAt);
   header.cluster_id = load<uint64_t>(bytes.data() + kClusterAt);
   header.checksum = load<uint64_t>(bytes.data() + kChecksumAt);
-  if (header.cluster_id != 0 && own_cluster != 0 && header.cluster_id != own_cluster) {
-    return FrameError::kCluster;
-  }
   const size_t cap = header.cluster_id == 0 ? kNewcomerFrameBytesMax : kFrameBytesMax;
   if (header.payload_bytes > cap - kFrameHeaderBytes) return FrameError::kTooLong;
   needed += header.payload_bytes;
-  return FrameError::kNone;
+  if (bytes.size() >= needed &&
+      XXH3_64bits(bytes.data() + kFrameHeaderBytes, header.payload_bytes) != header.checksum)
+    return FrameError::kChecksum;
+  // Last, since another cluster raises an alarm, and junk must not.
+  const bool is_foreign =
+      header.cluster_id != 0 && own_cluster != 0 && header.cluster_id != own_cluster;
+  return is_foreign ? FrameError::kCluster : FrameError::kNone;
 }
 
 FrameError read_payload(std::string_view payload, const Header& header, pb::Envelope& envelope,
                         const FrameReader::Sink& sink) {
-  if (XXH3_64bits(payload.data(), payload.size()) != header.checksum) return FrameError::kChecksum;
   if (payload.empty()) return FrameError::kMalformed;
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(payload.data()),
                                             static_cast<int>(payload.size()));
@@ -200,9 +204,10 @@ FrameError FrameReader::feed(std::string_view bytes, uint64_t cluster_id, const 
         beginning.substr(kFrameHeaderBytes, needed - kFrameHeaderBytes);
     error = read_payload(payload, header, envelope_, sink);
     if (error != FrameError::kNone) return error;
+    // Release the memory of a large frame; the connection may stay idle for long.
+    if (needed > kReusedBytesMax) envelope_ = pb::Envelope();
     if (cut) {
       pending_.clear();
-      // Release the memory of a large frame; the connection may stay idle for long.
       if (pending_.capacity() > kKeptBytesMax) std::string().swap(pending_);
     } else {
       bytes.remove_prefix(needed);
@@ -215,7 +220,9 @@ FrameError FrameReader::read_datagram(std::string_view bytes, uint64_t cluster_i
   const FrameError error = read_single_frame(bytes, cluster_id, sink);
   if (error != FrameError::kCluster) return error;
   bool is_search = false;
-  read_single_frame(bytes, 0, [&](pb::Envelope& message) { is_search = is_twin_search(message); });
+  const FrameError junk = read_single_frame(
+      bytes, 0, [&](pb::Envelope& message) { is_search = is_twin_search(message); });
+  if (junk != FrameError::kNone) return junk;
   return is_search ? FrameError::kNone : error;
 }
 

@@ -75,8 +75,9 @@ TEST_CASE("context: other clocks are followed, except those that are too far ahe
   CHECK(bench.context.observe(own + lead_max));
   CHECK(bench.context.hlc.read(bench.context.now.wall_ms) == own + lead_max);
   CHECK(!bench.context.observe(~uint64_t{0}));
-  CHECK(!bench.context.observe(own + 2 * lead_max + 1));
+  CHECK(!bench.context.observe(own + lead_max + lead_max / 100));  // nor step by step
   CHECK(bench.context.hlc.read(bench.context.now.wall_ms) == own + lead_max);
+  CHECK(bench.context.observe(own + lead_max + storage::Hlc::from_ms(60'000)));
 }
 
 TEST_CASE("context: an alarm is raised once, and their number is bounded") {

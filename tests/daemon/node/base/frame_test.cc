@@ -162,6 +162,23 @@ TEST_CASE("frame: a stranger is refused with the first bytes that give him away"
         FrameError::kCluster);
 }
 
+TEST_CASE("frame: junk behind the magic is not taken for another cluster") {
+  std::string bytes = framed({merge("a")}, kCluster + 1);
+  CHECK(Reading().feed(bytes.substr(0, 6) + std::string(22, 'A')) == FrameError::kTooLong);
+  CHECK(FrameReader::read_datagram(bytes.substr(0, kFrameHeaderBytes), kCluster, {}) ==
+        FrameError::kMalformed);
+  bytes.back() ^= 1;
+  CHECK(Reading().feed(bytes) == FrameError::kChecksum);
+}
+
+TEST_CASE("frame: an idle reader does not keep a large message") {
+  FrameReader reader;
+  const pb::Envelope* last = nullptr;  // the reader's own
+  REQUIRE(reader.feed(framed({merge(std::string(1 << 20, 'v'))}), kCluster,
+                      [&](pb::Envelope& message) { last = &message; }) == FrameError::kNone);
+  CHECK(last->SpaceUsedLong() < FrameReader::kKeptBytesMax);
+}
+
 TEST_CASE("frame: a minor version may differ") {
   std::string bytes = framed({merge("a")});
   bytes[6] = 9;
