@@ -115,6 +115,12 @@ Status unmarked_store(const fs::path& dir) {
               std::string(storage::kDamageAdvice) + ". " + storage::accept_loss_advice(dir)};
 }
 
+Status store_without_oldest(const fs::path& dir) {
+  return {StatusCode::kCorruption, "the store in " + dir.string() + " has lost its oldest data. " +
+                                       std::string(storage::kDamageAdvice) + ". " +
+                                       storage::accept_loss_advice(dir)};
+}
+
 // Opens a store whose log has lost acknowledged writes. Whether the others can make up for that is
 // known once this daemon has asked them: they may have lost theirs at the same time.
 Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
@@ -157,7 +163,8 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
     if (engine) spdlog::error("{}: opens with what is left", facts);
   }
   if (!engine) return engine;
-  (*engine)->repeat_in_logs(start_keys());
+  if (!(*engine)->repeat_in_logs(start_keys(), is_accepted || *is_repaired))
+    return std::unexpected(store_without_oldest(dir));
   const auto identity = read_meta(**engine, node::DurableState::kIdentityName);
   if (!identity) return std::unexpected(identity.error());
   if (past.is_known && !*identity) {

@@ -1,6 +1,9 @@
 // LoggedKeys: a few keys whose values are written again into each new log. A store that opens finds
 // them there, so a damaged table cannot hide them. Used by RocksEngine on the thread that writes;
 // RocksDB tells it of new logs from any thread.
+//
+// So their absence does not show that old tables are lost. The *anchor* does: a key that is written
+// only once, while each log repeats that it exists. It matters where the store has no ManifestMark.
 #pragma once
 
 #include <rocksdb/listener.h>
@@ -16,7 +19,9 @@ namespace torc::storage {
 
 class LoggedKeys : public rocksdb::EventListener {
  public:
-  void start(std::vector<std::string> keys);
+  // False: the store has lost its anchor, and nothing will be added. If it `accepts_loss`, the next
+  // write gives it a new one instead.
+  bool start(Engine& engine, std::vector<std::string> keys, bool accepts_loss);
   void OnMemTableSealed(const rocksdb::MemTableInfo& /*memtable*/) override { is_due_ = true; }
 
   // Adds the keys as `engine` holds them, if the present log may lack them; a key that cannot be
@@ -26,7 +31,10 @@ class LoggedKeys : public rocksdb::EventListener {
   void note_write(const Status& written);
 
  private:
+  enum class Anchor { kUnknown, kMissing, kThere };
+
   std::vector<std::string> keys_;
+  Anchor anchor_ = Anchor::kUnknown;
   std::atomic<bool> is_due_ = false;
 };
 

@@ -136,8 +136,8 @@ bool RocksEngine::finish() {
   return is_gone || impl_->logs.save_writes();
 }
 
-void RocksEngine::repeat_in_logs(std::vector<std::string> keys) {
-  impl_->logged->start(std::move(keys));
+bool RocksEngine::repeat_in_logs(std::vector<std::string> keys, bool accepts_loss) {
+  return impl_->logged->start(*this, std::move(keys), accepts_loss);
 }
 
 bool RocksEngine::is_new(const std::string& dir) {

@@ -46,8 +46,9 @@ class RocksEngine : public Engine {
   // After the last write; else the destructor calls it. Saves the writes of damaged logs. False:
   // the disk has not taken them, and they may be lost unless a later call succeeds.
   bool finish();
-  // From the next write on, each log repeats these few keys (logged_keys.h).
-  void repeat_in_logs(std::vector<std::string> keys);
+  // From the next write on, each log repeats these few keys (logged_keys.h). False: the store has
+  // lost its oldest table or its first log, now or before, and that was never accepted.
+  [[nodiscard]] bool repeat_in_logs(std::vector<std::string> keys, bool accepts_loss = false);
 
   std::vector<Result<std::optional<std::string>>> multi_get(
       std::span<const std::string> keys) override;

@@ -130,11 +130,20 @@ Result<bool> has_lost_writes(const fs::path& dir, rocksdb::DB& db, const TableDi
 }
 
 // A crash can leave tables that are not listed, but never a manifest that falls short of its mark.
-Result<bool> has_forgotten_tables(const fs::path& manifest, const TableDifference& tables) {
-  if (tables.unlisted.empty()) return false;
-  const auto mark = SyncedMark::read_manifest(manifest.parent_path() / kSyncedFile);
+Result<std::optional<LostWrites>> find_lost_records(const fs::path& manifest,
+                                                    const TableDifference& tables) {
+  const fs::path dir = manifest.parent_path();
+  const auto mark = SyncedMark::read_manifest(dir / kSyncedFile);
   if (!mark) return std::unexpected(mark.error());
-  return has_lost_records(manifest, *mark);
+  const Result<bool> has_lost = has_lost_records(manifest, *mark);
+  if (!has_lost) return std::unexpected(has_lost.error());
+  // `ldb repair` numbers its manifests anew.
+  if (!*has_lost || is_repaired_by_hand(dir).value_or(false)) return {};
+  const std::string words = manifest.string() + " has lost records";
+  if (tables.unlisted.empty()) return LostWrites{words + ": tables may be missing"};
+  return LostWrites{
+      words + ". Opening would delete unlisted tables, as " + tables.unlisted.front().string(),
+      LostWrites::kInTables};
 }
 
 struct ReplayedTables : rocksdb::EventListener {
@@ -235,14 +244,7 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
       lost.words = (dir / name).string() + " is damaged: acknowledged writes are missing";
     return lost;
   }
-  const Result<bool> has_forgotten = has_forgotten_tables(dir / *manifest, *tables);
-  if (!has_forgotten) return std::unexpected(has_forgotten.error());
-  if (*has_forgotten) {
-    return LostWrites{(dir / *manifest).string() +
-                          " has lost records. Opening would delete unlisted tables, as " +
-                          tables->unlisted.front().string(),
-                      LostWrites::kInTables};
-  }
+  if (auto lost = find_lost_records(dir / *manifest, *tables); !lost || *lost) return lost;
   const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
   if (last >= synced) return {};
   const Result<bool> are_whole = are_logs_whole(dir, options);

@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include <cerrno>
+#include <cstddef>
 #include <cstring>
 #include <filesystem>
 #include <utility>
@@ -56,7 +57,11 @@ Result<SyncedMark> SyncedMark::open(const std::string& path) {
   }
   SyncedMark mark(path, fd);
   if (content.sequence_hash == hash_of(content.sequence)) mark.found_ = content.sequence;
-  if (content.manifest_hash == hash_of(content.manifest)) mark.manifest_ = content.manifest;
+  if (content.manifest_hash == hash_of(content.manifest)) {
+    mark.manifest_ = content.manifest;
+  } else if (bytes != offsetof(Content, manifest)) {
+    mark.found_.reset();
+  }
   return mark;
 }
 

@@ -1,10 +1,13 @@
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <string>
 
 #include "storage/data_dir.h"
+#include "storage/key_codec.h"
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
@@ -39,7 +42,7 @@ TEST_CASE("logged keys: no damaged table hides their last values, nor that one i
   {
     const auto engine = RocksEngine::open(temp.data());
     REQUIRE(engine);
-    (*engine)->repeat_in_logs({"changed", "gone", "kept"});
+    REQUIRE((*engine)->repeat_in_logs({"changed", "gone", "kept"}));
     for (const char* key : {"a", "changed", "kept", "z"}) write(**engine, key, "old");
     SUBCASE("the next write repeats them") {
       flush(**engine);
@@ -58,6 +61,10 @@ TEST_CASE("logged keys: no damaged table hides their last values, nor that one i
   CHECK((*engine)->get("kept").value_or("unreadable") == "old");
   CHECK((*engine)->get("gone").value_or("unreadable") == std::nullopt);
   CHECK_FALSE((*engine)->get("a"));
+  CHECK((*engine)->repeat_in_logs({}));  // the table is damaged, and not lost
+  write(**engine, "kept", "v");
+  std::ifstream log(std::ranges::max(files_of(temp.data(), ".log")));
+  CHECK(std::string(std::istreambuf_iterator<char>(log), {}).contains(meta_key("anchored")));
 }
 
 TEST_CASE("logged keys: a start that ends before it writes leaves the signs of a loss") {
@@ -67,9 +74,33 @@ TEST_CASE("logged keys: a start that ends before it writes leaves the signs of a
   {
     const auto engine = RocksEngine::open(temp.data());
     REQUIRE(engine);
-    (*engine)->repeat_in_logs({"kept"});
+    REQUIRE((*engine)->repeat_in_logs({"kept"}));
   }
   CHECK(has_lost_synced_file(temp.data()).value_or(false));
+}
+
+TEST_CASE("logged keys: each opening tells that the oldest data is gone, until that is accepted") {
+  const TempDir temp;
+  {
+    const auto engine = RocksEngine::open(temp.data());
+    REQUIRE(engine);
+    REQUIRE((*engine)->repeat_in_logs({"kept"}));
+    write(**engine, "kept", "v");
+    // As if a manifest no longer listed the table with the first write.
+    const std::string anchor = meta_key("anchor");
+    REQUIRE((*engine)->delete_range(anchor, anchor + '\0', true).ok());
+  }
+  const auto opens = [&](bool accepts_loss) {
+    const auto engine = RocksEngine::open(temp.data());
+    REQUIRE(engine);
+    const bool is_accepted = (*engine)->repeat_in_logs({"kept"}, accepts_loss);
+    if (is_accepted) write(**engine, "kept", "v");
+    return is_accepted;
+  };
+  CHECK_FALSE(opens(false));
+  CHECK_FALSE(opens(false));
+  CHECK(opens(true));
+  CHECK(opens(false));
 }
 
 }  // namespace

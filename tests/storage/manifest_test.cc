@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -119,15 +120,33 @@ TEST_CASE("manifest: no run of missing records costs a table, even if losses are
   }
 }
 
+TEST_CASE(
+    "manifest: lost records are refused also when their table is gone, until that is accepted") {
+  Store store;
+  const std::vector<size_t> at = store.bounds();
+  // The two records of the first flush.
+  const auto first = std::ranges::upper_bound(at, store.manifest.find("kone")) - 1;
+  store.manifest.erase(first[0], first[2] - first[0]);
+  fs::remove(std::ranges::min(files_of(store.dir(), ".sst")));
+  const auto engine = store.open();
+  REQUIRE_FALSE(engine);
+  CHECK(engine.error().message().contains("has lost records"));
+  CHECK(RocksEngine::open(store.dir(), {}, LogLoss::kGiveUp));
+  CHECK(RocksEngine::open(store.dir()));
+}
+
+TEST_CASE("manifest: damage to its mark is damage to the file SYNCED") {
+  const Store store;
+  std::fstream(fs::path(store.dir()) / kSyncedFile).seekp(30).put('!');
+  CHECK(has_lost_synced_file(store.dir()).value());
+}
+
 TEST_CASE("manifest: a table that a crash has left unlisted is no damage") {
   Store store;
   const fs::path dir = store.dir();
   SUBCASE("with the mark") {}
   SUBCASE("with the file SYNCED of an older version") {
     fs::resize_file(dir / kSyncedFile, 16);
-  }
-  SUBCASE("with a torn mark") {
-    fs::resize_file(dir / kSyncedFile, 32);
   }
   SUBCASE("with the mark of an earlier manifest") {
     fs::copy(dir / kSyncedFile, dir / "earlier");
