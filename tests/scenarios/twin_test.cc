@@ -217,6 +217,37 @@ TEST_CASE("twin: two that reach others but not each other learn it from them, an
   }
 }
 
+TEST_CASE("twin: of two that cannot reach each other, the one that has served stays and goes on") {
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    TwinStory story(seed);
+    story.network().cut(kOriginal, kCopy);
+    story.network().cut(kCopy, kOriginal);
+    story.node(2).stop();  // so each request needs one of the two
+    story.run_for(seconds(10));
+    const bool is_frozen = seed % 2 == 0;
+    if (is_frozen) story.node(kOriginal).pause();
+    story.run_for(milliseconds(100));
+    story.copy_disk(kOriginal, kCopy);
+    story.start(kCopy);
+    if (is_frozen) {
+      story.run_for(seconds(10));
+      REQUIRE(heard(story.put(0, "k", "the original lacks it")) == "OK");
+      story.node(kOriginal).resume();
+    }
+    Duration slowest{};
+    for (const Instant until = story.now() + seconds(30); story.now() < until;) {
+      const Instant began = story.now();
+      REQUIRE(heard(story.put(0, "k", "v")) == "OK");
+      slowest = std::max(slowest, story.now() - began);
+      story.run_for(milliseconds(50));
+    }
+    CHECK(slowest < milliseconds(200));
+    CHECK(story.running() == 1);
+    CHECK(story.node(is_frozen ? kCopy : kOriginal).running());
+  }
+}
+
 TEST_CASE("twin: an old directory at the old address does not stop a member that has moved") {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     CAPTURE(seed);

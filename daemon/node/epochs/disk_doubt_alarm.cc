@@ -52,6 +52,10 @@ std::string DiskDoubt::alarm_words() const {
            "; its topology was decided on this old disk: stop it, and start it with an empty "
            "directory, --replace, and --join to a daemon of the other topology";
   }
+  if (lost_.empty() && !is_confirmed_ && twin_.is_contested()) {
+    return "this daemon serves no reads or writes while another process may run with its identity: "
+           "is a data directory a copy?";
+  }
   const auto can_give = [this](NodeId member) {
     const auto answer = answers_.find(member);
     return answer != answers_.end() && answer->second.is_sound &&

@@ -15,6 +15,8 @@ std::string words_of(const Address& other) {
 }
 
 constexpr uint64_t kFreshUs = 1'000'000;
+// Two that hear of each other only through others have decided by then.
+constexpr uint64_t kContestUsMax = 30'000'000;
 // Well within the half second after which members believe that a daemon has moved.
 constexpr Duration kObjectionDelay = std::chrono::milliseconds(50);
 
@@ -55,9 +57,9 @@ void Twin::heard_of(const membership::MemberInfo& other) {
     if (std::exchange(silent_, other.start) != other.start) contradictions_ = 0;
     ++contradictions_;
     if (gives_way_to(other)) return stop(other.peer);
-    // The other may have ended already. One that insists gets time to be heard by the members,
-    // which tell it whether its disk is old.
-    const bool objects = contradictions_ == 1 && !context_.is_doubtful;
+    // Unless this one has served all along, the members must hear the other if it insists: they
+    // tell it whether its disk is old.
+    const bool objects = has_served_all_along() || (contradictions_ == 1 && !context_.is_doubtful);
     const Duration wait = objects ? kObjectionDelay : kSilence;
     timer_ = context_.deadlines.set(context_.now.at + wait, *this, kNoAnswer);
   }
@@ -106,10 +108,17 @@ void Twin::on_deadline(uint64_t cookie) {
 bool Twin::gives_way_to(const membership::MemberInfo& other) const {
   // The weaker its claim, the sooner a process stops, and so ends the contradictions.
   const bool is_second = is_second_to(other);
-  if (!is_second && !context_.is_behind) return false;
+  const bool has_served = has_served_all_along();
+  if (has_served && !is_second) return false;
   constexpr int kMargin = 2;  // the two count in turn, so their counts can differ by one
-  const int claim = !context_.is_behind ? 2 : is_second ? 0 : 1;
+  const int claim = (context_.is_behind ? 0 : has_served ? 4 : 2) + (is_second ? 0 : 1);
   return contradictions_ > kContradictionsMax + claim * kMargin;
+}
+
+bool Twin::has_served_all_along() const {
+  const bool was_away =
+      is_away() || (away_until_us_ != 0 && age_us() - away_until_us_ < kContestUsMax);
+  return is_confirmed() && !was_away;
 }
 
 bool Twin::is_second_to(const membership::MemberInfo& other) const {

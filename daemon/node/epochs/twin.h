@@ -2,8 +2,9 @@
 // both copies run. The one whose disk the members have confirmed stays, or else the one with the
 // newer epoch, or else the one that has run for longer without a pause or a cut. The one whose
 // start has the greater number compares, so that exactly one is left. Two that hear of each other
-// only through others cannot compare; then one that has started on an old disk stops, or else the
-// one that is not at the address which the topology records. Driven by its Node.
+// only through others cannot compare; then one that has started on an old disk stops, or else one
+// that is not confirmed or was away, or else the one that is not at the address which the topology
+// records. Driven by its Node.
 #pragma once
 
 #include <utility>
@@ -75,6 +76,8 @@ class Twin final : public Part {
   // By their addresses, or else their starts; true for exactly one of the two.
   bool is_second_to(const membership::MemberInfo& other) const;
   bool is_confirmed() const;  // by other members
+  // It is confirmed, and was not away lately, so no other process has served in its place.
+  bool has_served_all_along() const;
   // Never 0.
   uint64_t age_us() const { return static_cast<uint64_t>((context_.now.at - since_).count()) + 1; }
 
