@@ -96,8 +96,9 @@ FrameError read_single_frame(std::string_view bytes, uint64_t cluster_id,
   Header header;
   size_t needed = 0;
   const FrameError error = inspect(bytes, cluster_id, header, needed);
+  const bool has_length = error == FrameError::kNone || error == FrameError::kCluster;
+  if (has_length && bytes.size() != needed) return FrameError::kMalformed;
   if (error != FrameError::kNone) return error;
-  if (bytes.size() != needed) return FrameError::kMalformed;
   pb::Envelope envelope;
   bool is_allowed = true;
   const FrameError wrong =
@@ -220,9 +221,7 @@ FrameError FrameReader::read_datagram(std::string_view bytes, uint64_t cluster_i
   const FrameError error = read_single_frame(bytes, cluster_id, sink);
   if (error != FrameError::kCluster) return error;
   bool is_search = false;
-  const FrameError junk = read_single_frame(
-      bytes, 0, [&](pb::Envelope& message) { is_search = is_twin_search(message); });
-  if (junk != FrameError::kNone) return junk;
+  read_single_frame(bytes, 0, [&](pb::Envelope& message) { is_search = is_twin_search(message); });
   return is_search ? FrameError::kNone : error;
 }
 
