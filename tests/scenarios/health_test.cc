@@ -106,8 +106,10 @@ TEST_CASE("health: so does a daemon of itself, when nobody is left to count its 
   for (int restarts = 1; restarts <= 3; ++restarts) {
     story.crash(0);
     story.start(0);
-    story.run_for(seconds(5));
-    CHECK(status_at(story, 0).contains("keeps restarting") == (restarts == 3));
+    for (const int ms : {300, 5000}) {
+      story.run_for(std::chrono::milliseconds(ms));
+      CHECK(status_at(story, 0).contains("keeps restarting") == (restarts == 3));
+    }
   }
   story.run_for(seconds(30));
   story.crash(0);

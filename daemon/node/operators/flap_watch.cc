@@ -21,6 +21,7 @@ void FlapWatch::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& res
   const auto steady = decode_counter(read->values[0].value_or(""));
   if (!steady) return store_steady();
   keeps_restarting_ = restarts_ >= *steady + kReturnsMin;
+  show_members();  // it may not run until the next look
 }
 
 void FlapWatch::store_steady() {
