@@ -191,7 +191,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   BackupDesk backups_{context_, ring_};
   TimeDesk time_{context_, clock_watch_};
   ServiceWatch service_{context_};
-  StreamWatch streams_{context_};
+  StreamWatch streams_{context_, twin_};
   FlapWatch flaps_{context_};
 };
 

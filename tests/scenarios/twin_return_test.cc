@@ -40,6 +40,42 @@ TEST_CASE("twin: a daemon that was frozen while a copy served for it gives no ol
   }
 }
 
+TEST_CASE("twin: an old copy that starts just before its original does not stop it") {
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    TwinStory story(seed);
+    story.copy_disk(kOriginal, kCopy);
+    story.node(2).stop();  // so nobody can give the copy what it lacks
+    for (int i = 0; i < 10; ++i) REQUIRE(heard(story.put(0, "k", "new")) == "OK");
+    story.crash(kOriginal);
+    story.start(kCopy);
+    story.run_for(milliseconds(seed * 20));
+    story.start(kOriginal);
+    story.run_for(seconds(10));
+    CHECK_FALSE(story.node(kCopy).running());
+    CHECK(heard(story.get(0, "k")) == "new");
+  }
+}
+
+TEST_CASE("twin: a copy that has served during a short pause of its original stays") {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    TwinStory story(seed);
+    story.node(2).stop();
+    story.run_for(seconds(10));
+    REQUIRE(heard(story.put(0, "k", "old")) == "OK");
+    story.node(kOriginal).pause();
+    story.run_for(milliseconds(50));
+    story.copy_disk(kOriginal, kCopy);
+    story.start(kCopy);
+    REQUIRE(heard(story.put(0, "k", "new")) == "OK");
+    story.node(kOriginal).resume();
+    story.run_for(seconds(10));
+    CHECK_FALSE(story.node(kOriginal).running());
+    CHECK(heard(story.get(0, "k")) == "new");
+  }
+}
+
 TEST_CASE("twin: a daemon that was away while a copy served for it is not counted on its return") {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);

@@ -89,6 +89,7 @@ std::string DiskDoubt::alarm_words() const {
                  : "torc export while it runs, or restore a backup into a new cluster");
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
+    if (context_.has_lost_writes) words += "; if there is a newer copy of this directory, run that";
     if (are_two && context_.skips_damage) words += "; that takes a third member: let a daemon join";
   } else if (is_confirmed_) {
     words = "this daemon serves no reads or writes until it has caught up with the deletions of " +

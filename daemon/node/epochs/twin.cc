@@ -20,13 +20,19 @@ constexpr uint64_t kContestUsMax = 30'000'000;
 // Well within the half second after which members believe that a daemon has moved.
 constexpr Duration kObjectionDelay = std::chrono::milliseconds(50);
 
+// For how long the sender has not been away, up to kContestUsMax; that much if it never was.
+uint64_t present_us(const pb::DuplicateIdentity& word) {
+  if (word.away_until_us() == 0) return kContestUsMax;
+  return std::min(word.age_us() - word.away_until_us(), kContestUsMax);
+}
+
 // The greater claim stays. One that members have confirmed may hold writes that the other lacks. Of
 // two such, either may have served while the other was paused or cut off. Of two others, the
-// one with the older epoch is out of date.
-auto claim_of(const pb::DuplicateIdentity& word) {
+// one with the older epoch is out of date. Else the disk that has stored less most likely is.
+auto claim_of(const pb::DuplicateIdentity& word, const pb::DuplicateIdentity& rival) {
   return std::tuple(!word.has_lost_writes(), word.is_confirmed(),
-                    word.is_confirmed() ? 0 : word.epoch(),
-                    word.age_us() - (word.is_confirmed() ? word.away_until_us() : 0));
+                    word.is_confirmed() ? present_us(word) : word.epoch(),
+                    rival.disk_mark() != 0 ? word.disk_mark() : 0, word.age_us());
 }
 
 }  // namespace
@@ -93,7 +99,8 @@ void Twin::on_message(const pb::Envelope& message) {
   if (word.to() == 0 || word.start() > own || !is_answer) {
     return say(other, word.start(), 0, word.age_us());
   }
-  const bool loses = claim_of(word) > claim_of(introduction().duplicate_identity());
+  const pb::DuplicateIdentity mine = introduction().duplicate_identity();
+  const bool loses = claim_of(word, mine) > claim_of(mine, word);
   say(other, word.start(), loses ? own : word.start());
   if (loses) return stop(other);
   stay(other, word.start());
@@ -116,9 +123,7 @@ bool Twin::gives_way_to(const membership::MemberInfo& other) const {
 }
 
 bool Twin::has_served_all_along() const {
-  const bool was_away =
-      is_away() || (away_until_us_ != 0 && age_us() - away_until_us_ < kContestUsMax);
-  return is_confirmed() && !was_away;
+  return is_confirmed() && present_us(introduction().duplicate_identity()) == kContestUsMax;
 }
 
 bool Twin::is_second_to(const membership::MemberInfo& other) const {
@@ -128,10 +133,8 @@ bool Twin::is_second_to(const membership::MemberInfo& other) const {
   return recorded != context_.config.peer && other.start < context_.gossip->self().start;
 }
 
-bool Twin::is_confirmed() const {
-  // The only voter confirms itself, and so would its copy.
-  return !context_.is_doubtful &&
-         membership::voters(context_.view->topology()) != std::vector{context_.self};
+bool Twin::is_only_voter() const {
+  return membership::voters(context_.view->topology()) == std::vector{context_.self};
 }
 
 pb::Envelope Twin::introduction() const {
@@ -143,6 +146,9 @@ pb::Envelope Twin::introduction() const {
   word.set_epoch(context_.view->epoch());
   word.set_is_confirmed(is_confirmed());
   word.set_has_lost_writes(context_.has_lost_writes);
+  // The only voter serves unconfirmed, and the writes of a start would put a fresh copy ahead of
+  // it.
+  if (!is_only_voter()) word.set_disk_mark(context_.disk_mark.stored);
   if (context_.view->has_one_member()) word.set_lone_epoch(context_.view->epoch());
   return message;
 }

@@ -1,10 +1,10 @@
 // Twin: another live process with this daemon's node id, as when a data directory was copied and
 // both copies run. The one whose disk the members have confirmed stays, or else the one with the
-// newer epoch, or else the one that has run for longer without a pause or a cut. The one whose
-// start has the greater number compares, so that exactly one is left. Two that hear of each other
-// only through others cannot compare; then one that has started on an old disk stops, or else one
-// that is not confirmed or was away, or else the one that is not at the address which the topology
-// records. Driven by its Node.
+// newer epoch, or without a recent pause or cut, or else the one that has stored more, or else the
+// older one. The one whose start has the greater number compares, so that exactly one is left. Two
+// that hear of each other only through others cannot compare; then one that has started on an old
+// disk stops, or else one that is not confirmed or was away, or else the one that is not at the
+// address which the topology records. Driven by its Node.
 #pragma once
 
 #include <utility>
@@ -75,7 +75,9 @@ class Twin final : public Part {
   bool gives_way_to(const membership::MemberInfo& other) const;
   // By their addresses, or else their starts; true for exactly one of the two.
   bool is_second_to(const membership::MemberInfo& other) const;
-  bool is_confirmed() const;  // by other members
+  bool is_only_voter() const;
+  // By other members. The only voter confirms itself, and so would its copy.
+  bool is_confirmed() const { return !context_.is_doubtful && !is_only_voter(); }
   // It is confirmed, and was not away lately, so no other process has served in its place.
   bool has_served_all_along() const;
   // Never 0.

@@ -96,9 +96,10 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     // Of a suspect, gossip will tell.
     if (context_.liveness_of(member) == membership::Liveness::kAlive) probe(member, unanswered);
   }
+  // Members do not answer the one of two twins that they do not count.
   context_.restate(
       alarm_,
-      names.empty()
+      names.empty() || twin_.is_contested()
           ? ""
           : "no TCP passes to and from " + list_of(std::move(names)) +
                 ", although gossip does: is the peer port blocked, or the link overloaded?");

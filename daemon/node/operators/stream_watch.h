@@ -11,6 +11,7 @@
 
 #include "daemon/node/base/context.h"
 #include "daemon/node/base/recurrence.h"
+#include "daemon/node/epochs/twin.h"
 
 namespace torc::node {
 
@@ -26,7 +27,7 @@ class StreamWatch final : public Part {
   static constexpr uint32_t kRoundsPerLarge = 5;
   static constexpr size_t kPaddingBytes = 10'000;
 
-  explicit StreamWatch(NodeContext& context) : context_(context) {}
+  StreamWatch(NodeContext& context, const Twin& twin) : context_(context), twin_(twin) {}
 
   // REQUIRES, as the others: the view is set.
   void start() { on_deadline(0); }
@@ -53,6 +54,7 @@ class StreamWatch final : public Part {
   void take_cuts(NodeId member, const pb::StreamProbe& probe);
 
   NodeContext& context_;
+  const Twin& twin_;
   std::map<NodeId, bool> answers_probes_;    // as its last gossip said; older versions do not
   std::map<NodeId, Unanswered> unanswered_;  // of the members that are probed
   NodeId last_;                              // whose turn it was
