@@ -41,7 +41,7 @@ std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t 
   } while (find(id) != nullptr);
   pb::Plan& plan = *plans_.add_plans();
   plan.set_id(id);
-  plan.set_made_ms(context_.best_time_ms());
+  if (context_.is_time_sure) plan.set_made_ms(context_.best_time_ms());
   *plan.mutable_steps() = steps;
   plan.set_pin(pin);
   store(cookie);
@@ -51,7 +51,7 @@ std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t 
 const pb::Plan* PlanShelf::find(const std::string& id) const {
   const auto at = std::ranges::find(plans_.plans(), id, &pb::Plan::id);
   if (at == plans_.plans().end()) return nullptr;
-  const bool is_old = context_.best_time_ms() - at->made_ms() > kPlanAgeMsMax;
+  const bool is_old = at->made_ms() != 0 && context_.best_time_ms() - at->made_ms() > kPlanAgeMsMax;
   return is_old && context_.is_time_sure ? nullptr : &*at;  // its own clock may be days ahead
 }
 

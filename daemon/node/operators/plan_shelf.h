@@ -1,6 +1,6 @@
 // PlanShelf: the plans made on this daemon that wait to be committed. A plan is durable before its
-// id is shown. At most kPlansMax plans are kept, the newest ones, and each for a day. Driven by the
-// ChangeDesk.
+// id is shown. At most kPlansMax plans are kept, the newest ones, and each for a day, unless the
+// time was not known when it was made. Driven by the ChangeDesk.
 #pragma once
 
 #include <cstdint>

@@ -274,6 +274,7 @@ TEST_CASE("change desk: plans are lent to members only") {
 
 TEST_CASE("change desk: plans survive a restart, for a day") {
   DeskBench before;
+  before.context.is_time_sure = true;
   const std::string id = before.make_plan({.weights = {{"n2", 5}}});
 
   DeskBench after;
@@ -296,6 +297,15 @@ TEST_CASE("change desk: plans survive a restart, for a day") {
   damaged.load("\xff\xff");
   CHECK(damaged.context.alarms.size() == 1);
   CHECK(!damaged.make_plan({.weights = {{"n2", 5}}}).empty());
+}
+
+TEST_CASE("change desk: a plan does not age by a clock that turns out to be days behind") {
+  DeskBench bench;
+  const std::string id = bench.make_plan({.weights = {{"n2", 5}}});
+  bench.context.now.wall_ms += 2 * PlanShelf::kPlanAgeMsMax;
+  bench.context.is_time_sure = true;
+  bench.commit(id);
+  CHECK(bench.proposals.size() == 1);
 }
 
 TEST_CASE("change desk: the oldest plan makes room") {
