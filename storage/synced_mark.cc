@@ -106,7 +106,6 @@ void SyncedMark::keep_file() {
   if (fd < 0) return;
   ::close(std::exchange(fd_, fd));
   if (::lseek(fd_, 0, SEEK_END) > 0) return;  // set() tells whether it is an old copy
-  found_.reset();
   written_.reset();
 }
 
@@ -117,8 +116,8 @@ bool SyncedMark::set(uint64_t sequence) {
       !written_ || ::pread(fd_, &content, sizeof content, 0) < 0 || content.sequence == *written_;
   content = {sequence, hash_of(sequence), manifest_, hash_of(manifest_)};
   const bool is_written = ::pwrite(fd_, &content, sizeof content, 0) == sizeof content;
-  // Else a power cut could leave the file empty, which looks like damage.
-  if (!found_ && !written_) ::fdatasync(fd_);
+  // Else a power cut could leave the file empty or half grown, which looks like damage.
+  if (!written_) ::fdatasync(fd_);
   written_ = is_written ? std::optional(sequence) : std::nullopt;
   return is_own;
 }
