@@ -20,6 +20,14 @@ constexpr uint64_t kContestUsMax = 30'000'000;
 // Well within the half second after which members believe that a daemon has moved.
 constexpr Duration kObjectionDelay = std::chrono::milliseconds(50);
 
+// Of two that cannot reach each other; one more for the one that is not second by its address.
+enum Rank { kBehind = 0, kUnproven = 2, kAboveUnproven = 4, kServed = 6 };
+// How many contradictions a process of this rank bears.
+constexpr int patience_of(int rank) {
+  constexpr int kMargin = 2;  // the two count in turn, so their counts can differ by one
+  return Twin::kContradictionsMax + rank * kMargin;
+}
+
 // For how long the sender has not been away, up to kContestUsMax; that much if it never was.
 uint64_t present_us(const pb::DuplicateIdentity& word) {
   if (word.away_until_us() == 0) return kContestUsMax;
@@ -63,9 +71,11 @@ void Twin::heard_of(const membership::MemberInfo& other) {
     if (std::exchange(silent_, other.start) != other.start) contradictions_ = 0;
     ++contradictions_;
     if (gives_way_to(other)) return stop(other.peer);
-    // Unless this one has served all along, the members must hear the other if it insists: they
-    // tell it whether its disk is old.
-    const bool objects = has_served_all_along() || (contradictions_ == 1 && !context_.is_doubtful);
+    // The members must hear another that insists: they tell it whether its disk is old. One that
+    // has served all along first waits for a weaker one to stop by itself; older versions do not.
+    const int objections =
+        has_served_all_along() ? patience_of(kAboveUnproven) : !context_.is_doubtful;
+    const bool objects = contradictions_ <= objections;
     const Duration wait = objects ? kObjectionDelay : kSilence;
     timer_ = context_.deadlines.set(context_.now.at + wait, *this, kNoAnswer);
   }
@@ -117,9 +127,8 @@ bool Twin::gives_way_to(const membership::MemberInfo& other) const {
   const bool is_second = is_second_to(other);
   const bool has_served = has_served_all_along();
   if (has_served && !is_second) return false;
-  constexpr int kMargin = 2;  // the two count in turn, so their counts can differ by one
-  const int claim = (context_.is_behind ? 0 : has_served ? 4 : 2) + (is_second ? 0 : 1);
-  return contradictions_ > kContradictionsMax + claim * kMargin;
+  const int rank = context_.is_behind ? kBehind : has_served ? kServed : kUnproven;
+  return contradictions_ > patience_of(rank + (is_second ? 0 : 1));
 }
 
 bool Twin::has_served_all_along() const {
@@ -146,8 +155,7 @@ pb::Envelope Twin::introduction() const {
   word.set_epoch(context_.view->epoch());
   word.set_is_confirmed(is_confirmed());
   word.set_has_lost_writes(context_.has_lost_writes);
-  // The only voter serves unconfirmed, and the writes of a start would put a fresh copy ahead of
-  // it.
+  // The only voter serves unconfirmed, and a start's writes would put a fresh copy ahead of it.
   if (!is_only_voter()) word.set_disk_mark(context_.disk_mark.stored);
   if (context_.view->has_one_member()) word.set_lone_epoch(context_.view->epoch());
   return message;
