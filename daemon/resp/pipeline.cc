@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "daemon/node/base/no_room.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/resp/atomic_form.h"
 #include "daemon/resp/held_bytes.h"
@@ -204,6 +205,10 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   size_t bytes = 0;  // for which there is no room
   if (const auto* atomic = std::get_if<node::AtomicReply>(&reply)) {
     bytes = atomic->outcome.refused_bytes();
+  } else if (node::had_no_room(reply)) {
+    // It has spent its time behind the other reads of a guess that was too low.
+    const auto& request = std::get<node::Request>(running.content);
+    if (std::holds_alternative<node::GetRequest>(request)) bytes = limits_.output_bytes_pause;
   } else if (!is_next(sequence)) {
     // The value of a ReadThenWrite goes on as a request.
     const size_t held =

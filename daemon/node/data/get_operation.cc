@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "daemon/node/base/no_room.h"
 #include "daemon/node/data/causal_context.h"
 #include "storage/reconcile.h"
 

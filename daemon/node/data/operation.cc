@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "daemon/node/base/no_room.h"
 #include "daemon/node/base/owners.h"
 #include "storage/record.h"
 

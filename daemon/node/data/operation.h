@@ -81,10 +81,6 @@ struct AtomicTurn {
   Instant deadline{};  // for the answer; the default: as long from now as any request has
 };
 
-constexpr const char* kNoRoomWords =
-    "this daemon had no room for the value: other large "
-    "requests, or answers that clients have not taken, hold all of it";
-
 class Operation;
 // An operation, and what the Coordinator counts for it.
 struct OperationEntry {

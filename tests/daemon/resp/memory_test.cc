@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "daemon/node/base/no_room.h"
 #include "tests/daemon/resp/fixture.h"
 #include "tests/heap.h"
 
@@ -44,6 +45,25 @@ TEST_CASE("session memory: the value that EXPIRE writes again does not count aga
   talk.answer(0);
   REQUIRE(talk.node.running.size() == 1);
   CHECK(talk.session.held_bytes() < kMib);
+}
+
+TEST_CASE(
+    "session memory: a read that began ahead and found no room runs once more, when it is next") {
+  Talk talk;
+  const auto refuse_last = [&] {
+    const node::RequestId id = talk.node.running.back().id;
+    talk.node.running.pop_back();
+    talk.session.on_reply(id, node::ErrorReply{node::ErrorReply::kUnavailable, node::kNoRoomWords});
+  };
+  talk.session.on_bytes(command({"GET", "a"}) + command({"GET", "b"}));
+  REQUIRE(talk.node.running.size() == 2);
+  refuse_last();
+  REQUIRE(talk.node.running.size() == 1);
+  talk.answer(0);
+  REQUIRE(talk.node.running.size() == 1);
+  refuse_last();
+  CHECK(talk.node.running.empty());
+  CHECK(talk.session.output().contains("-UNAVAILABLE"));
 }
 
 TEST_CASE("session memory: nothing stays of a large MGET") {
