@@ -269,6 +269,30 @@ TEST_CASE("twin: an old directory at the old address does not stop a member that
   }
 }
 
+TEST_CASE("twin: ... nor after a pause at any time of their contest") {
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    CAPTURE(seed);
+    TwinStory story(seed);
+    story.network().cut(kOriginal, kCopy);
+    story.network().cut(kCopy, kOriginal);
+    story.crash(kOriginal);
+    story.copy_disk(kOriginal, kCopy);
+    story.start(kCopy);
+    story.run_for(seconds(10));
+    story.node(2).stop();
+    REQUIRE(heard(story.put(kCopy, "k", "new")) == "OK");
+    story.start(kOriginal);
+    story.run_for(milliseconds(seed * 200));
+    SimNode& paused = story.node(seed % 2 == 0 ? kCopy : 0);
+    paused.pause();
+    story.run_for(milliseconds(seed % 3 == 0 ? 6000 : 2300));
+    paused.resume();
+    story.run_for(seconds(40));
+    CHECK(story.node(kCopy).running());
+    CHECK_FALSE(story.node(kOriginal).running());
+  }
+}
+
 TEST_CASE("twin: a copy that was paused for long does not take itself for the elder") {
   TwinStory story;
   story.run_for(seconds(10));

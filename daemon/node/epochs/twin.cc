@@ -69,12 +69,14 @@ void Twin::heard_of(const membership::MemberInfo& other) {
   contested_until_ = context_.now.at + kContested;
   if (timer_ == 0) {
     if (std::exchange(silent_, other.start) != other.start) contradictions_ = 0;
+    // What it has borne in one rank must not stop it at once in another.
+    const bool has_served = has_served_all_along();
+    if (std::exchange(had_served_, has_served) != has_served && is_confirmed()) contradictions_ = 0;
     ++contradictions_;
     if (gives_way_to(other)) return stop(other.peer);
     // The members must hear another that insists: they tell it whether its disk is old. One that
     // has served all along first waits for a weaker one to stop by itself; older versions do not.
-    const int objections =
-        has_served_all_along() ? patience_of(kAboveUnproven) : !context_.is_doubtful;
+    const int objections = has_served ? patience_of(kAboveUnproven) : !context_.is_doubtful;
     const bool objects = contradictions_ <= objections;
     const Duration wait = objects ? kObjectionDelay : kSilence;
     timer_ = context_.deadlines.set(context_.now.at + wait, *this, kNoAnswer);

@@ -95,6 +95,7 @@ class Twin final : public Part {
   uint64_t silent_ = 0;          // the start of the one that was last taken for gone
   uint64_t beaten_ = 0;          // the start that was last told to stop
   int contradictions_ = 0;       // of that one, since
+  bool had_served_ = false;      // has_served_all_along(), at the last contradiction
   bool has_won_ = false;         // another process has answered, and stops
 };
 
