@@ -208,7 +208,8 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   } else if (node::had_no_room(reply)) {
     // It has spent its time behind the other reads of a guess that was too low.
     const auto& request = std::get<node::Request>(running.content);
-    if (std::holds_alternative<node::GetRequest>(request)) bytes = limits_.output_bytes_pause;
+    running.had_no_room = std::holds_alternative<node::GetRequest>(request);
+    if (running.had_no_room) bytes = limits_.output_bytes_pause;
   } else if (!is_next(sequence)) {
     // The value of a ReadThenWrite goes on as a request.
     const size_t held =
@@ -234,6 +235,15 @@ void Pipeline::read_again() {
   if (count_ > 0 && entry(head_).state == State::kPostponed && is_next(head_)) submit(head_);
 }
 
+void Pipeline::refuse_second_tries(const node::Reply& refusal) {
+  for (uint32_t i = 1; i < count_; ++i) {
+    const Entry& waiting = entry(head_ + i);
+    if (waiting.state != State::kPostponed || !waiting.had_no_room) continue;
+    submitted_bytes_ += waiting.shared_bytes;  // as if it ran
+    complete(head_ + i, refusal);
+  }
+}
+
 void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   if (overflowed_) return;  // the connection is closed; running requests may still end
   assert(node::connection_of(id) == session_id_);
@@ -241,6 +251,7 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   assert(sequence - head_ < count_);
   Entry& running = entry(sequence);
   assert(running.state == State::kRunning);
+  if (sequence == head_ && node::had_no_room(reply)) refuse_second_tries(reply);
   // The write that follows a read does not show how large values are.
   if (running.reads && !std::holds_alternative<node::PutReply>(reply)) {
     read_bytes_expected_ =
@@ -307,66 +318,6 @@ void Pipeline::complete(uint32_t sequence, node::Reply reply) {
   key_order_.leave(done.key_hash, sequence);
   if (done.has_follower) submit(done.follower);
   flush();
-}
-
-void Pipeline::flush() {
-  while (count_ > 0 && entry(head_).state == State::kDone) {
-    Entry& front = entry(head_);
-    write(front);
-    front.content = std::monostate();
-    ++head_;
-    --count_;
-  }
-  check_output();
-  read_again();
-}
-
-void Pipeline::write(Entry& front) {
-  if (const auto* text = std::get_if<std::string>(&front.content)) {
-    waiting_bytes_ -= text->size();
-    count(front.command, text->starts_with('-'));
-    output_.append(*text);
-    return;
-  }
-  if (is_end(front.rendering)) {
-    --ends_;
-    count(front.command, gather_.failed());
-    return gather_.finish(front.rendering, output_, front.protocol);
-  }
-  auto& reply = std::get<node::Reply>(front.content);
-  waiting_bytes_ -= bytes_of(reply);
-  count_key(front.command, reply);
-  if (is_part(front.rendering)) return write_part(front, reply);
-  count(front.command, std::holds_alternative<node::ErrorReply>(reply));
-  if (front.rendering == Rendering::kTransaction) {
-    render_transaction(transactions_.front(), reply, ReplyWriter(output_, front.protocol));
-    transactions_.pop_front();
-  } else {
-    render(front.rendering, reply, ReplyWriter(output_, front.protocol));
-  }
-}
-
-void Pipeline::write_part(const Entry& front, node::Reply& reply) {
-  const size_t more = front.rendering == Rendering::kPartValue ? bytes_of(reply) : 0;
-  const size_t gathered = gather_.bytes() + more;
-  if (more > 0 && gathered > node::kSmallBytesMax &&
-      (gathered > limits_.output_bytes_pause || !may_hold(more))) {
-    gather_.stream(front.arguments, output_, front.protocol);
-  }
-  gather_.take(front.rendering, reply, output_, front.protocol);
-}
-
-void Pipeline::count(CommandNumber command, bool failed) {
-  if (counts_ == nullptr) return;
-  CommandCount& counted = (*counts_)[command];
-  ++counted.requests;
-  counted.errors += failed ? 1 : 0;
-}
-
-void Pipeline::count_key(CommandNumber command, const node::Reply& reply) {
-  const auto* read = std::get_if<node::GetReply>(&reply);
-  if (counts_ == nullptr || read == nullptr) return;
-  ++(read->found ? (*counts_)[command].hits : (*counts_)[command].misses);
 }
 
 void Pipeline::trim() {

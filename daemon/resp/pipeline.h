@@ -95,6 +95,7 @@ class Pipeline {
     bool reads = false;             // counted in reads_ until done
     bool reads_atomically = false;  // and in atomic_reads_
     bool read_first = false;        // a ReadThenWrite that has not read yet
+    bool had_no_room = false;       // at the Node, so it was postponed
     ExpiryRule expiry_rule;
     bool has_follower = false;
     node::Level read_level;
@@ -121,6 +122,9 @@ class Pipeline {
   // Submits a read that was postponed, or one of all keys, if its turn has come and the output has
   // room.
   void read_again();
+  // The next read has found no room, so no guess was to blame. Those that wait for a second try
+  // fail with it, and not each after a wait of its own.
+  void refuse_second_tries(const node::Reply& refusal);
   // Whether the client waits for this answer, and for no other before it.
   bool is_next(uint32_t sequence) const {
     return sequence == head_ && !waits_for_output_ && output_.size() < limits_.output_bytes_pause;

@@ -55,15 +55,18 @@ TEST_CASE(
     talk.node.running.pop_back();
     talk.session.on_reply(id, node::ErrorReply{node::ErrorReply::kUnavailable, node::kNoRoomWords});
   };
-  talk.session.on_bytes(command({"GET", "a"}) + command({"GET", "b"}));
-  REQUIRE(talk.node.running.size() == 2);
+  talk.session.on_bytes(command({"GET", "a"}) + command({"GET", "b"}) + command({"GET", "c"}));
+  REQUIRE(talk.node.running.size() == 3);
+  refuse_last();
   refuse_last();
   REQUIRE(talk.node.running.size() == 1);
   talk.answer(0);
   REQUIRE(talk.node.running.size() == 1);
   refuse_last();
-  CHECK(talk.node.running.empty());
-  CHECK(talk.session.output().contains("-UNAVAILABLE"));
+  CHECK(talk.node.running.empty());  // the third has failed with the second
+  const std::string refusal = std::string("-UNAVAILABLE ") + node::kNoRoomWords + "\r\n";
+  CHECK(talk.take() == "$-1\r\n" + refusal + refusal);
+  CHECK(talk.node.submitted_bytes == 0);
 }
 
 TEST_CASE("session memory: nothing stays of a large MGET") {
