@@ -31,8 +31,7 @@ void BackgroundJobs::OnCompactionCompleted(rocksdb::DB* /*db*/,
 }
 
 void BackgroundJobs::OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*job*/) {
-  const std::lock_guard lock(mutex_);
-  ++figures_.flushes;
+  ++flushes_;
 }
 
 void BackgroundJobs::OnStallConditionsChanged(const rocksdb::WriteStallInfo& stall) {
@@ -43,7 +42,9 @@ void BackgroundJobs::OnStallConditionsChanged(const rocksdb::WriteStallInfo& sta
 
 EngineFigures BackgroundJobs::figures() const {
   const std::lock_guard lock(mutex_);
-  return figures_;
+  EngineFigures figures = figures_;
+  figures.flushes = flushes_;
+  return figures;
 }
 
 // A full disk is not final, unless a new log cannot be created or an older one synced: RocksDB goes

@@ -4,6 +4,7 @@
 
 #include <rocksdb/listener.h>
 
+#include <atomic>
 #include <mutex>
 
 #include "storage/engine.h"
@@ -20,10 +21,13 @@ class BackgroundJobs : public rocksdb::EventListener {
 
   // Without the bytes that are pending.
   EngineFigures figures() const;
+  // Takes no lock.
+  uint64_t flushes() const { return flushes_; }
 
  private:
   mutable std::mutex mutex_;
-  EngineFigures figures_;
+  EngineFigures figures_;  // but for the flushes
+  std::atomic<uint64_t> flushes_ = 0;
 };
 
 // After some errors, as when it could not open a file or read a new table back, a store takes no

@@ -27,9 +27,9 @@ bool LoggedKeys::start(Engine& engine, std::vector<std::string> keys, bool accep
   return true;
 }
 
-bool LoggedKeys::add_if_due(Engine& engine, rocksdb::WriteBatch& batch) {
+void LoggedKeys::add_if_due(Engine& engine, rocksdb::WriteBatch& batch) {
   assert(batch.Count() == 0);
-  if (!is_due_ || !is_due_.exchange(false)) return false;
+  if (!is_due_ || !is_due_.exchange(false)) return;
   if (anchor_ == Anchor::kMissing) batch.Put(meta_key(kAnchorName), {});
   if (anchor_ != Anchor::kUnknown) batch.Put(meta_key(kAnchoredName), {});
   const auto values = engine.multi_get(keys_);
@@ -38,7 +38,6 @@ bool LoggedKeys::add_if_due(Engine& engine, rocksdb::WriteBatch& batch) {
     // Without the deletion, a read of an absent key would look into every table.
     *values[i] ? batch.Put(keys_[i], **values[i]) : batch.Delete(keys_[i]);
   }
-  return batch.Count() > 0;
 }
 
 void LoggedKeys::note_write(const Status& written) {

@@ -24,9 +24,11 @@ class LoggedKeys : public rocksdb::EventListener {
   bool start(Engine& engine, std::vector<std::string> keys, bool accepts_loss);
   void OnMemTableSealed(const rocksdb::MemTableInfo& /*memtable*/) override { is_due_ = true; }
 
-  // Adds the keys as `engine` holds them, if the present log may lack them; a key that cannot be
-  // read is left out. Returns whether it has added any. REQUIRES: `batch` has no mutations yet.
-  bool add_if_due(Engine& engine, rocksdb::WriteBatch& batch);
+  // The present log may lack the keys.
+  bool is_due() const { return is_due_ && !keys_.empty(); }
+  // Adds the keys as `engine` holds them; one that cannot be read is left out. REQUIRES: `batch`
+  // has no mutations yet.
+  void add_if_due(Engine& engine, rocksdb::WriteBatch& batch);
   // Of each batch that add_if_due() has seen.
   void note_write(const Status& written);
 

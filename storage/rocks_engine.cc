@@ -112,8 +112,7 @@ struct RocksEngine::Impl {
   // REQUIRES: everything written is durable, and this is the one thread that writes.
   void mark_synced() {
     // The record of a compaction needs no mark: without it, its inputs are missed.
-    if (const uint64_t flushes = jobs->figures().flushes;
-        std::exchange(marked_flushes, flushes) != flushes)
+    if (const uint64_t flushes = jobs->flushes(); std::exchange(marked_flushes, flushes) != flushes)
       mark_manifest(*db, mark);
     if (mark.set(db->GetLatestSequenceNumber())) return;
     damage->note_overwritten(*db);
@@ -128,12 +127,13 @@ RocksEngine::~RocksEngine() {
 }
 
 bool RocksEngine::finish() {
-  if (!std::exchange(impl_->is_finished, true) && impl_->takes_last_write()) {
-    rocksdb::WriteBatch batch = impl_->new_batch();
-    if (impl_->logged->add_if_due(*this, batch)) static_cast<void>(impl_->write(batch, true));
-  }
+  if (!std::exchange(impl_->is_finished, true) && impl_->takes_last_write()) log_keys_if_due();
   const bool is_gone = impl_->is_replaced() && impl_->manifest_inode() != impl_->manifest;
   return is_gone || impl_->logs.save_writes();
+}
+
+void RocksEngine::log_keys_if_due() {
+  if (impl_->logged->is_due()) static_cast<void>(write({}, true));
 }
 
 bool RocksEngine::repeat_in_logs(std::vector<std::string> keys, bool accepts_loss) {
@@ -306,6 +306,7 @@ Status RocksEngine::write(std::span<const Mutation> mutations, bool sync) {
       impl_->values.erase(mutation.key);
     }
   }
+  if (written.ok() && !mutations.empty()) log_keys_if_due();  // this write may have begun a log
   return written;
 }
 

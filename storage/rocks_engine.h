@@ -71,6 +71,7 @@ class RocksEngine : public Engine {
  private:
   struct Impl;  // keeps RocksDB's headers out of this one
   explicit RocksEngine(std::unique_ptr<Impl> impl);
+  void log_keys_if_due();
 
   std::unique_ptr<Impl> impl_;
 };

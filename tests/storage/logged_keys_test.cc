@@ -67,6 +67,21 @@ TEST_CASE("logged keys: no damaged table hides their last values, nor that one i
   CHECK(std::string(std::istreambuf_iterator<char>(log), {}).contains(meta_key("anchored")));
 }
 
+TEST_CASE("logged keys: a log that a write has begun has them before the next write") {
+  const TempDir temp;
+  const auto engine = RocksEngine::open(temp.data(), {.memtable_bytes = 1 << 20});
+  REQUIRE(engine);
+  REQUIRE((*engine)->repeat_in_logs({"kept"}));
+  write(**engine, "kept", "needed to start");
+  const auto newest_log = [&] { return std::ranges::max(files_of(temp.data(), ".log")); };
+  const fs::path first = newest_log();
+  for (int i = 0; i < 100 && newest_log() == first; ++i)
+    write(**engine, std::to_string(i), std::string(100'000, 'v'));
+  REQUIRE(newest_log() != first);
+  std::ifstream log(newest_log());
+  CHECK(std::string(std::istreambuf_iterator<char>(log), {}).contains("needed to start"));
+}
+
 TEST_CASE("logged keys: a start that ends before it writes leaves the signs of a loss") {
   const TempDir temp;
   REQUIRE(RocksEngine::open(temp.data()));

@@ -14,7 +14,8 @@ void BackupDesk::on_request(RequestId id, BackupRequest request) {
     context_.env.answer(id, ErrorReply{ErrorReply::kBusy, why});
   };
   if (running_.size() == kRunningMax) return refuse("too many requests about backups are running");
-  if (request.step.kind == storage::BackupStep::kCreate) {
+  const bool creates = request.step.kind == storage::BackupStep::kCreate;
+  if (creates) {
     // The owners that the backup names must have all data of their partitions.
     if (context_.view->unsettled_count() > 0) {
       return refuse("data is moving between members (torc migration); back up when it has moved");
@@ -27,12 +28,15 @@ void BackupDesk::on_request(RequestId id, BackupRequest request) {
                          ",\"knows_time\":" + (context_.is_time_sure ? "1," : "0,") +
                          ring_.text().substr(1);
   }
-  running_.emplace(++last_cookie_, id);
+  running_.emplace(++last_cookie_, Running{id, creates});
   context_.submit(*this, last_cookie_, std::move(request.step));
 }
 
 void BackupDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  const RequestId id = running_.extract(cookie).mapped();
+  if (cookie == 0) return;
+  const auto [id, creates] = running_.extract(cookie).mapped();
+  // A backup begins a new log, which lacks what a start needs until any write (logged_keys.h).
+  if (creates) context_.submit(*this, 0, storage::WriteMeta{{}, {"backup"}});
   if (!result.status.ok()) {
     const bool is_full = result.status.code() == StatusCode::kDiskFull;
     return context_.env.answer(id, ErrorReply{is_full ? ErrorReply::kDiskFull : ErrorReply::kError,

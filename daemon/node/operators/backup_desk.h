@@ -25,9 +25,14 @@ class BackupDesk final : public Part {
   size_t running() const { return running_.size(); }
 
  private:
+  struct Running {
+    RequestId id;
+    bool creates;
+  };
+
   NodeContext& context_;
   RingJson& ring_;
-  std::map<uint64_t, RequestId> running_;  // by cookie
+  std::map<uint64_t, Running> running_;  // by cookie, from 1
   uint64_t last_cookie_ = 0;
 };
 

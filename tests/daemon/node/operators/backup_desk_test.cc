@@ -21,5 +21,18 @@ TEST_CASE("backup desk: a daemon that cannot read all of its data says so") {
   }
 }
 
+TEST_CASE("backup desk: a write follows a backup, so that the new log has what a start needs") {
+  Bench bench;
+  bench.context.view = founded();
+  RingJson ring(bench.context);
+  BackupDesk desk(bench.context, ring);
+  desk.on_request(1, {.step = {.kind = storage::BackupStep::kCreate, .name = "now"}});
+  bench.complete({bench.take_request().tag, {}, storage::BackupList{}});
+  const storage::StorageRequest write = bench.take_request();
+  CHECK(std::holds_alternative<storage::WriteMeta>(write.op));
+  bench.complete({write.tag, {}, storage::WriteMetaResult{}});
+  CHECK(bench.env.answers.size() == 1);
+}
+
 }  // namespace
 }  // namespace torc::node::backup_desk_test
