@@ -5,7 +5,6 @@
 #include <functional>
 #include <utility>
 
-#include "daemon/node/base/no_room.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/resp/atomic_form.h"
 #include "daemon/resp/held_bytes.h"
@@ -54,6 +53,11 @@ bool returns_value(const node::Request& request) {
   return std::ranges::any_of(atomic->command.steps(), [](const pb::AtomicStep& step) {
     return step.wants_value() || step.kind() == pb::AtomicStep::GET;
   });
+}
+
+bool had_no_room(const node::Reply& reply) {
+  const auto* const error = std::get_if<node::ErrorReply>(&reply);
+  return error != nullptr && error->had_no_room;
 }
 
 }  // namespace
@@ -191,6 +195,10 @@ void Pipeline::submit(uint32_t sequence) {
   if (parked.reads_atomically) {
     std::get<node::AtomicRequest>(request).command.set_returned_bytes_max(
         may_be_postponed ? limits_.output_bytes_max / 2 / kAtomicReadsMax : 0);
+  } else if (auto* const get = std::get_if<node::GetRequest>(&request)) {
+    // If the values before it are as large, a larger one would only be dropped.
+    const size_t share = ahead_bytes_max() / (sequence - head_ + 1);
+    get->record_bytes_max = may_be_postponed ? static_cast<uint32_t>(share) : UINT32_MAX;
   }
   if (may_be_postponed) return env_.submit(id, request);
   node::Request moved = std::move(request);
@@ -205,8 +213,8 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
   size_t bytes = 0;  // for which there is no room
   if (const auto* atomic = std::get_if<node::AtomicReply>(&reply)) {
     bytes = atomic->outcome.refused_bytes();
-  } else if (node::had_no_room(reply)) {
-    // It has spent its time behind the other reads of a guess that was too low.
+  } else if (had_no_room(reply)) {
+    // The guess was too low: it is too far ahead, or has spent its time behind the other reads.
     const auto& request = std::get<node::Request>(running.content);
     running.had_no_room = std::holds_alternative<node::GetRequest>(request);
     if (running.had_no_room) bytes = limits_.output_bytes_pause;
@@ -216,7 +224,8 @@ bool Pipeline::postpone(node::RequestId id, const node::Reply& reply) {
         output_.size() + waiting_bytes_ + (running.read_first ? running_bytes_ + value_bytes_ : 0);
     const size_t more = bytes_of(reply);
     const bool is_tight = more > node::kSmallBytesMax && !may_hold(more);
-    if (is_tight || held + more > limits_.output_bytes_max / 4) bytes = more;
+    running.had_no_room = false;
+    if (is_tight || held + more > ahead_bytes_max()) bytes = more;
   }
   if (bytes == 0) return false;
   running.state = State::kPostponed;
@@ -232,13 +241,19 @@ void Pipeline::on_output_taken(bool waits) {
 }
 
 void Pipeline::read_again() {
-  if (count_ > 0 && entry(head_).state == State::kPostponed && is_next(head_)) submit(head_);
+  if (count_ == 0 || entry(head_).state != State::kPostponed || !is_next(head_)) return;
+  submit(head_);
+  // About as many begin with it as would without the wrong guess.
+  for (uint32_t i = 1; i < std::min<size_t>(count_, kEntriesMin); ++i) {
+    if (output_.size() + (i + 1) * read_bytes_expected_ > limits_.output_bytes_pause) return;
+    if (entry(head_ + i).awaits_second_try()) submit(head_ + i);
+  }
 }
 
 void Pipeline::refuse_second_tries(const node::Reply& refusal) {
   for (uint32_t i = 1; i < count_; ++i) {
     const Entry& waiting = entry(head_ + i);
-    if (waiting.state != State::kPostponed || !waiting.had_no_room) continue;
+    if (!waiting.awaits_second_try()) continue;
     submitted_bytes_ += waiting.shared_bytes;  // as if it ran
     complete(head_ + i, refusal);
   }
@@ -251,7 +266,7 @@ void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   assert(sequence - head_ < count_);
   Entry& running = entry(sequence);
   assert(running.state == State::kRunning);
-  if (sequence == head_ && node::had_no_room(reply)) refuse_second_tries(reply);
+  if (sequence == head_ && had_no_room(reply)) refuse_second_tries(reply);
   // The write that follows a read does not show how large values are.
   if (running.reads && !std::holds_alternative<node::PutReply>(reply)) {
     read_bytes_expected_ =

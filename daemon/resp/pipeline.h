@@ -108,6 +108,8 @@ class Pipeline {
     uint64_t key_hash = 0;
     // Nothing, or what may be submitted yet, or the answer (a Reply, or its text).
     std::variant<std::monostate, node::Request, node::Reply, std::string> content;
+
+    bool awaits_second_try() const { return state == State::kPostponed && had_no_room; }
   };
 
   // Whether a value of this size may wait for the answers before it, or the rest of its MGET.
@@ -129,6 +131,8 @@ class Pipeline {
   bool is_next(uint32_t sequence) const {
     return sequence == head_ && !waits_for_output_ && output_.size() < limits_.output_bytes_pause;
   }
+  // Of values that were read ahead of the client.
+  size_t ahead_bytes_max() const { return limits_.output_bytes_max / 4; }
   // Writes all answers that are next in order.
   void flush();
   void write(Entry& front);

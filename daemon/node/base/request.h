@@ -69,6 +69,9 @@ struct GetRequest {
   // Its connection has shown that it takes its answers without delay. Such reads do not wait for
   // the memory that other clients hold.
   bool is_prompt = false;
+  // Of a read that begins ahead of earlier answers. A larger record is not fetched if it would need
+  // a turn: the answer is no_room_error() at once.
+  uint32_t record_bytes_max = UINT32_MAX;
 };
 
 struct PutRequest {
@@ -271,11 +274,20 @@ struct ErrorReply {
     kBusy,
   };
   Code code = kError;
-  std::string message;  // without the code
+  std::string message;       // without the code
+  bool had_no_room = false;  // in memory; the request may be sent again
 };
 
 inline ErrorReply long_key_error() {
   return {ErrorReply::kTooBig, "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"};
+}
+
+inline ErrorReply no_room_error() {
+  return {.code = ErrorReply::kUnavailable,
+          .message =
+              "this daemon had no room for the value: other large requests, or answers that "
+              "clients have not taken, hold all of it",
+          .had_no_room = true};
 }
 
 inline ErrorReply no_time_error() {

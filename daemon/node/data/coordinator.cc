@@ -25,6 +25,10 @@ OperationEntry::Purpose purpose_of(const PutRequest& request, const ClusterView&
   return exceeds_majority(request.read_level, view) ? kStrictRewrite : kRewrite;
 }
 
+bool is_too_far_ahead(size_t record_bytes, size_t record_bytes_max) {
+  return record_bytes > record_bytes_max && record_bytes >= LargeRecords::kReadTurnBytesMin;
+}
+
 }  // namespace
 
 // Ids start at a random generation, so that a reply to a request from before a restart matches no
@@ -40,9 +44,13 @@ Coordinator::Coordinator(NodeContext& context, ClockKeeper& clock, const ExpiryC
 Coordinator::~Coordinator() = default;
 
 void Coordinator::on_get(RequestId id, GetRequest request) {
-  ++services_.context.metrics.gets;
-  const Purpose purpose = purpose_of(request, *services_.context.view);
-  OperationEntry entry{.purpose = purpose, .is_prompt = request.is_prompt};
+  NodeContext& context = services_.context;
+  if (is_too_far_ahead(context.large_records.noted_bytes_of(request.key), request.record_bytes_max))
+    return context.env.answer(id, no_room_error());
+  ++context.metrics.gets;
+  OperationEntry entry{.purpose = purpose_of(request, *context.view),
+                       .is_prompt = request.is_prompt,
+                       .record_bytes_max = request.record_bytes_max};
   if (takes_key(id, request.key)) run<GetOperation>(id, std::move(request), std::move(entry));
 }
 
@@ -246,6 +254,11 @@ void Coordinator::on_read_outcome(NodeId from, OperationId id, ReadOutcome outco
   OperationEntry* entry = table_.find(id);
   if (entry == nullptr) return;
   note_size(*entry, outcome);
+  if (entry->running &&
+      is_too_far_ahead(outcome.record.size() + outcome.left_out, entry->record_bytes_max)) {
+    entry->operation->put_off();
+    return settle(OperationTable::slot_of(id));
+  }
   // The size may be known by now. A record that is read without a turn is likely to be read twice.
   // But one that holds a record must not wait for the room that it takes.
   if ((outcome.left_out > 0 || outcome.status == pb::BUSY) && entry->bytes <= kSmallBytesMax)

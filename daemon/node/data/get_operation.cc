@@ -4,7 +4,6 @@
 #include <cassert>
 #include <utility>
 
-#include "daemon/node/base/no_room.h"
 #include "daemon/node/data/causal_context.h"
 #include "storage/reconcile.h"
 
@@ -162,7 +161,7 @@ void GetOperation::give_up() {
                 "too few replicas have confirmed whether the lifetime of the value is over: " +
                     who_answered(replies_.agreed_set(), replies_.failed_set(), compared()));
   }
-  if (no_room_) return fail(ErrorReply::kUnavailable, kNoRoomWords);
+  if (no_room_) return fail(no_room_error());
   const QuorumTally& tally = stage_ == Stage::kPlacing ? placed_ : replies_;
   ReplicaSet answered = tally.agreed_set();
   for (const auto& [index, summary] : summaries_) {

@@ -6,7 +6,6 @@
 #include <span>
 #include <utility>
 
-#include "daemon/node/base/no_room.h"
 #include "daemon/node/base/owners.h"
 #include "storage/record.h"
 
@@ -30,6 +29,11 @@ void Operation::go_on() {
   if (!finished_ && (epoch_ != 0 || !waits_for_room_)) advance();
 }
 
+void Operation::put_off() {
+  context().env.answer(request_, no_room_error());
+  finish();
+}
+
 void Operation::on_room() {
   waits_for_room_ = false;
   retry_delay_ = kRetryDelayFirst;
@@ -45,7 +49,7 @@ void Operation::on_timer() {
     if (redialled_for_) {
       fail_unreachable();
     } else if (waits_for_room_ && epoch_ == 0) {
-      fail(ErrorReply::kUnavailable, kNoRoomWords);
+      fail(no_room_error());
     } else {
       give_up();
     }

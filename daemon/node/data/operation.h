@@ -104,9 +104,12 @@ struct OperationEntry {
   bool is_prompt = false;    // as in GetRequest
   bool has_record = false;   // a whole one, that a replica has sent
   bool is_fetching = false;  // its turn is counted in Line::fetching_bytes
-  size_t turn_bytes = 0;     // the room for a large record, which it has or waits for
-  size_t copies = 1;         // of the record in that room
-  uint64_t place = 0;        // in the line for that room; 0: it does not wait
+
+  uint32_t record_bytes_max = UINT32_MAX;  // as in GetRequest
+
+  size_t turn_bytes = 0;  // the room for a large record, which it has or waits for
+  size_t copies = 1;      // of the record in that room
+  uint64_t place = 0;     // in the line for that room; 0: it does not wait
 
   size_t record_bytes() const { return turn_bytes / copies; }
 };
@@ -163,6 +166,8 @@ class Operation {
   // does not begin until then.
   void wait_for_room() { waits_for_room_ = true; }
   void on_room();
+  // Ends it for GetRequest::record_bytes_max. That counts as no error: no client will see it.
+  void put_off();
   // How long it has run; 0 before start().
   Duration age() const {
     return deadline_ == Instant{} ? Duration()

@@ -4,7 +4,6 @@
 #include <memory>
 #include <string>
 
-#include "daemon/node/base/no_room.h"
 #include "tests/daemon/resp/fixture.h"
 #include "tests/heap.h"
 
@@ -38,6 +37,40 @@ TEST_CASE(
   }
 }
 
+TEST_CASE(
+    "session memory: after small values, large ones are fetched once, and several at a time") {
+  constexpr size_t kBytes = 100'000;
+  constexpr size_t kReads = 600;
+  Talk talk;
+  for (int i = 0; i < 100; ++i) talk.say({"GET", "absent"});
+  std::string commands;
+  for (size_t i = 0; i < kReads; ++i) {
+    talk.node.store[std::to_string(i)].value.resize(kBytes);
+    commands += command({"GET", std::to_string(i)});
+  }
+  talk.session.on_bytes(commands);
+  REQUIRE(talk.node.running.size() == kReads);
+  size_t fetched = 0;
+  size_t rounds = 0;
+  size_t said = 0;
+  for (; !talk.node.running.empty(); ++rounds) {
+    for (size_t left = talk.node.running.size(); left > 0; --left) {
+      const auto first = talk.node.running.front();
+      if (std::get<node::GetRequest>(first.request).record_bytes_max >= kBytes) {
+        talk.answer(0);
+        ++fetched;
+        continue;
+      }
+      talk.node.running.erase(talk.node.running.begin());
+      talk.session.on_reply(first.id, node::no_room_error());
+    }
+    said += talk.take().size();
+  }
+  CHECK(said / kBytes == kReads);
+  CHECK(fetched == kReads);
+  CHECK(rounds < kReads / 4);
+}
+
 TEST_CASE("session memory: the value that EXPIRE writes again does not count against its client") {
   Talk talk;
   talk.node.store["k"].value = std::string(4 * kMib, 'v');
@@ -53,7 +86,7 @@ TEST_CASE(
   const auto refuse_last = [&] {
     const node::RequestId id = talk.node.running.back().id;
     talk.node.running.pop_back();
-    talk.session.on_reply(id, node::ErrorReply{node::ErrorReply::kUnavailable, node::kNoRoomWords});
+    talk.session.on_reply(id, node::no_room_error());
   };
   talk.session.on_bytes(command({"GET", "a"}) + command({"GET", "b"}) + command({"GET", "c"}));
   REQUIRE(talk.node.running.size() == 3);
@@ -64,7 +97,7 @@ TEST_CASE(
   REQUIRE(talk.node.running.size() == 1);
   refuse_last();
   CHECK(talk.node.running.empty());  // the third has failed with the second
-  const std::string refusal = std::string("-UNAVAILABLE ") + node::kNoRoomWords + "\r\n";
+  const std::string refusal = "-UNAVAILABLE " + node::no_room_error().message + "\r\n";
   CHECK(talk.take() == "$-1\r\n" + refusal + refusal);
   CHECK(talk.node.submitted_bytes == 0);
 }

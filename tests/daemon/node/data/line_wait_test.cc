@@ -32,6 +32,23 @@ TEST_CASE("line wait: they wait for their own writes, and not for rewrites at qu
   CHECK(env.sent_to(2) == 7);
 }
 
+TEST_CASE("line wait: a read that is too far ahead of its client takes no turn") {
+  DataEnv env;
+  env.store("k", large_reads::large_record(200, kBytes));
+  const GetRequest ahead{.key = "k", .level = {}, .record_bytes_max = kBytes / 2};
+  env.coordinator->on_get(1, ahead);
+  env.run_storage();
+  env.sent.clear();
+  env.coordinator->on_get(2, ahead);
+  CHECK(env.sent.empty());  // the size is known by now
+  for (const RequestId id : {1, 2}) {
+    REQUIRE(env.reply<ErrorReply>(id) != nullptr);
+    CHECK(env.reply<ErrorReply>(id)->had_no_room);
+  }
+  CHECK(env.coordinator->held_bytes() == 0);
+  CHECK(env.context.metrics.unavailable == 0);
+}
+
 TEST_CASE("line wait: while clients take their answers, reads keep to the limit for 3 s") {
   DataEnv env;
   const std::string record = large_reads::large_record(200, kBytes);
