@@ -136,13 +136,13 @@ Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
   }
   shell::LostStore lost(config.data_dir);
   const bool gets_copy = lost.has_copy();
-  const auto engine = open_store(config, past, memory);
-  if (!engine) {
-    const Status& error = engine.error();
+  const auto store = open_store(config, past, memory);
+  if (!store) {
+    const Status& error = store.error();
     return {exit_code_of(error), error.message(), error.code() == StatusCode::kCorruption};
   }
   if (gets_copy) lost.note_copy();
-  storage::BatchExecutor executor(**engine, value_bytes_max);
+  storage::BatchExecutor executor(*store->engine, value_bytes_max);
 
   settings.node.repairs = past.repairs;
   settings.node.former_cluster = past.place.cluster_id();
@@ -160,11 +160,12 @@ Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
   secrets.peers = (*loop)->cluster_key();  // its keys may have changed
   if ((*loop)->reopens()) return {.error = {}, .reopens = true};
   if ((*loop)->is_store_lost()) {
-    return {kFailed, (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};
+    const std::string cause = store->damage.empty() ? "" : "at its start, " + store->damage + "; ";
+    return {kFailed, cause + (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};
   }
   shell::ignore_stop_signals();
   loop->reset();  // its threads may log and write until they have ended
-  if (!finish_store(**engine)) {
+  if (!finish_store(*store->engine)) {
     return {kFailed, fmt::format("a write-ahead log in {} is damaged, and the disk is full or "
                                  "read-only: its writes may be lost here",
                                  config.data_dir)};

@@ -140,9 +140,8 @@ std::string facts_of(const std::string& error) {
   return facts;
 }
 
-Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
-                                                         const StorePast& past,
-                                                         const storage::StoreMemory& memory) {
+Result<OpenedStore> open_store(const Config& config, const StorePast& past,
+                               const storage::StoreMemory& memory) {
   const fs::path dir = config.data_dir;
   std::error_code error;
   const bool is_accepted =
@@ -157,12 +156,13 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
   auto engine = storage::RocksEngine::open(
       dir, memory, is_accepted ? storage::LogLoss::kGiveUp : storage::LogLoss::kRefuse);
   const bool is_damaged = !engine && engine.error().code() == StatusCode::kCorruption;
+  std::string damage;
   if (is_damaged && past.has_copies && config.self_repair) {
-    const std::string facts = facts_of(engine.error().message());
+    damage = facts_of(engine.error().message());
     engine = open_rest(config.data_dir, memory);
-    if (engine) spdlog::error("{}: opens with what is left", facts);
+    if (engine) spdlog::error("{}: opens with what is left", damage);
   }
-  if (!engine) return engine;
+  if (!engine) return std::unexpected(engine.error());
   if (!(*engine)->repeat_in_logs(start_keys(), is_accepted || *is_repaired))
     return std::unexpected(store_without_oldest(dir));
   const auto identity = read_meta(**engine, node::DurableState::kIdentityName);
@@ -208,15 +208,15 @@ Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
   if (!noted.ok()) return std::unexpected(Status(StatusCode::kIoError, noted.message()));
   // Such a daemon would ask nobody, and lose the writes that it takes when it meets the others.
   const bool asks_nobody = cluster.is_there ? cluster.is_alone : config.bootstrap;
-  if (!past.is_known || !past.has_copies || !asks_nobody) return engine;
-  const Result<bool> has_lost = has_noted_loss(**engine);
+  const Result<bool> has_lost =
+      past.is_known && past.has_copies && asks_nobody ? has_noted_loss(**engine) : false;
   if (!has_lost) return std::unexpected(has_lost.error());
   if (*has_lost) {
     return std::unexpected(Status(StatusCode::kCorruption,
                                   "the store in " + config.data_dir +
                                       " has lost all epochs in which there were other members"));
   }
-  return engine;
+  return OpenedStore{*std::move(engine), std::move(damage)};
 }
 
 }  // namespace torc

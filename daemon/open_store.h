@@ -19,10 +19,14 @@ struct StorePast {
   bool has_copies = false;  // others had all of its data
 };
 
+struct OpenedStore {
+  std::unique_ptr<storage::RocksEngine> engine;
+  std::string damage;  // of a log that was opened with what is left; else empty
+};
+
 // kCorruption: the store lacks data that others may have.
-Result<std::unique_ptr<storage::RocksEngine>> open_store(const Config& config,
-                                                         const StorePast& past,
-                                                         const storage::StoreMemory& memory);
+Result<OpenedStore> open_store(const Config& config, const StorePast& past,
+                               const storage::StoreMemory& memory);
 
 // What the words of an error say without the advice that follows.
 std::string facts_of(const std::string& error);
