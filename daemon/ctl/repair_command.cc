@@ -11,6 +11,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/placement_table.h"
 #include "daemon/ctl/terminal.h"
 
 namespace torc::ctl {
@@ -34,10 +35,13 @@ std::expected<Json, std::string> owners_among(Client& client, const Json& member
                                               uint32_t partition) {
   const auto text = fetch_document(client, "TORC.RING");
   if (!text) return std::unexpected(text.error());
-  const Json ring = Json::parse(*text);
+  const auto ring = read_table(*text);
+  if (!ring) return std::unexpected(ring.error());
+  if (partition >= ring->table.partitions())
+    return std::unexpected("TORC.RING lacks the partition");
   Json owners = Json::array();
-  for (const size_t owner : ring.at("owners").at(partition)) {
-    const Json& name = ring.at("members").at(owner).at("name");
+  for (const placement::MemberIndex owner : ring->table.owners(partition)) {
+    const Json name = ring->table.members()[owner];
     if (std::ranges::count(members, name) > 0) owners.push_back(name);
   }
   return owners;

@@ -28,19 +28,19 @@ constexpr int patience_of(int rank) {
   return Twin::kContradictionsMax + rank * kMargin;
 }
 
-// For how long the sender has not been away, up to kContestUsMax; that much if it never was.
-uint64_t present_us(const pb::DuplicateIdentity& word) {
-  if (word.away_until_us() == 0) return kContestUsMax;
-  return std::min(word.age_us() - word.away_until_us(), kContestUsMax);
+// For how long a process has not been away, up to kContestUsMax; that much if it never was.
+uint64_t present_us(uint64_t age_us, uint64_t away_until_us) {
+  return away_until_us == 0 ? kContestUsMax : std::min(age_us - away_until_us, kContestUsMax);
 }
 
 // The greater claim stays. One that members have confirmed may hold writes that the other lacks. Of
 // two such, either may have served while the other was paused or cut off. Of two others, the
 // one with the older epoch is out of date. Else the disk that has stored less most likely is.
 auto claim_of(const pb::DuplicateIdentity& word, const pb::DuplicateIdentity& rival) {
-  return std::tuple(!word.has_lost_writes(), word.is_confirmed(),
-                    word.is_confirmed() ? present_us(word) : word.epoch(),
-                    rival.disk_mark() != 0 ? word.disk_mark() : 0, word.age_us());
+  return std::tuple(
+      !word.has_lost_writes(), word.is_confirmed(),
+      word.is_confirmed() ? present_us(word.age_us(), word.away_until_us()) : word.epoch(),
+      rival.disk_mark() != 0 ? word.disk_mark() : 0, word.age_us());
 }
 
 }  // namespace
@@ -134,7 +134,7 @@ bool Twin::gives_way_to(const membership::MemberInfo& other) const {
 }
 
 bool Twin::has_served_all_along() const {
-  return is_confirmed() && present_us(introduction().duplicate_identity()) == kContestUsMax;
+  return is_confirmed() && !is_away() && present_us(age_us(), away_until_us_) == kContestUsMax;
 }
 
 bool Twin::is_second_to(const membership::MemberInfo& other) const {
