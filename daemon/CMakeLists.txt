@@ -1,6 +1,7 @@
 # The core: pure protocol logic. It links neither libuv nor RocksDB.
 file(GLOB_RECURSE node_sources CONFIGURE_DEPENDS node/*.cc)
-torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.proto node/base/peer.proto node/base/plan.proto
+torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.proto node/base/health.proto
+                      node/base/peer.proto node/base/plan.proto
                       node/base/transition.proto node/epochs/identity.proto node/moves/copy_state.proto node/repair/hints.proto
                LINK torc_membership_proto)
 torc_library(torc_node SOURCES ${node_sources}

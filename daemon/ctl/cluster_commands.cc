@@ -100,10 +100,12 @@ std::string settled_text(const Json& status) {
 std::string repair_text(const Json& status) {
   const std::string partitions = cell(status, "to_compare");
   const std::string hints = cell(status.value("hints", Json::object()), "count");
-  std::string text = partitions == "0" ? "all compared" : partitions + " partitions to compare";
+  const Json waits = status.value("purge_waits_for", Json::array());
+  std::string text = partitions != "0" ? partitions + " partitions to compare"
+                     : waits.empty()   ? "all compared"
+                                       : "not compared with " + names_in(waits);
   if (hints != "0" && hints != "-")
     text += ", " + hints + " writes kept for members that missed them";
-  const Json waits = status.value("purge_waits_for", Json::array());
   if (!waits.empty())
     text += "; deleted records are kept until " + names_in(waits) +
             (waits.size() == 1 ? " is" : " are") + " back or removed";

@@ -73,7 +73,8 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
                    node.compared_bytes);
   families.counter("torc_purged_records_total", "Deleted and expired records that were dropped.",
                    node.purged_records);
-  families.gauge("torc_partitions_to_compare", "Partitions whose copies are not known to be equal.",
+  families.gauge("torc_partitions_to_compare",
+                 "Partitions whose copies on running members are not known to be equal.",
                  node.partitions_to_compare);
   families.gauge("torc_closed_timestamp_seconds",
                  "Older writes are refused, since deletions up to then may be purged.",

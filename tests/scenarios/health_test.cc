@@ -95,7 +95,10 @@ TEST_CASE("health: a member that keeps restarting raises an alarm, a rolling res
   CHECK(status_at(story, 0).contains("falling silent; see its log: n2\""));
   CHECK(status_at(story, 0).contains("n2 keeps failing, but all keys"));
   CHECK(story.node(0).metrics().failures_survived == 0);
-  story.run_for(seconds(30));
+  restart(0);  // it forgets what it has counted
+  CHECK(status_at(story, 0).contains("n2 keeps failing, but all keys"));
+  story.run_for(seconds(35));
+  CHECK(story.node(0).metrics().failures_survived == 1);
   CHECK(story.node(0).metrics().alarms == 0);
 }
 
@@ -128,6 +131,20 @@ TEST_CASE("health: so does a member that is paused most of the time") {
     story.run_for(seconds(2));
   }
   CHECK(status_at(story, 0).contains("falling silent; see its log: n2\""));
+  CHECK(status_at(story, 1).contains("n2 keeps failing, but all keys"));
+  CHECK(story.node(1).metrics().failures_survived == 0);
+}
+
+TEST_CASE("health: a member that hears nobody, and accuses all, makes nobody report an outage") {
+  Story story(3);
+  story.form();
+  for (const size_t i : {0, 1}) story.network().cut(i, 2);
+  uint32_t unavailable = 0;
+  for (int step = 0; step < 60'000; ++step) {
+    story.run_for(std::chrono::milliseconds(1));
+    for (const size_t i : {0, 1}) unavailable += story.node(i).metrics().partitions_unavailable;
+  }
+  CHECK(unavailable == 0);
 }
 
 TEST_CASE("health: streams that keep stalling raise an alarm, also in between") {

@@ -141,6 +141,8 @@ class NodeContext {
   std::map<NodeId, std::set<NodeId>> others_without_streams{};
   // Members that keep restarting or falling silent. Set by FlapWatch.
   std::set<NodeId> flapping{};
+  // The same as other members find it. Set by StreamWatch.
+  std::map<NodeId, std::set<NodeId>> others_flapping{};
   Outcomes outcomes{};  // since FlapWatch last took them
   // When the streams to members last broke or were refused. Kept by the AtomicDesk.
   std::map<NodeId, Instant> streams_lost_at{};

@@ -36,10 +36,20 @@ Refusals refusals_of(const NodeContext& context) {
   return refusals;
 }
 
+void note_flapping(const NodeContext& context, NodeId teller, NodeId member,
+                   std::map<NodeId, Refusals>& refusals) {
+  // To one that keeps losing its connection, all others seem to.
+  if (!context.flapping.contains(teller)) refusals[member].is_flapping = true;
+}
+
 void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& refusals) {
   for (const NodeId member : context.flapping) refusals[member].is_flapping = true;
+  for (const auto& [teller, members] : context.others_flapping) {
+    if (context.without_streams.contains(teller)) continue;  // what it said last is old
+    for (const NodeId member : members) note_flapping(context, teller, member, refusals);
+  }
   for (const auto& [member, cuts] : context.others_without_streams) {
-    if (context.without_streams.contains(member)) continue;  // what it said last is old
+    if (context.without_streams.contains(member)) continue;  // likewise
     for (const NodeId other : cuts) {
       if (other != context.self) refusals[other].is_cut = true;
     }

@@ -23,7 +23,11 @@ PartitionSet all_partitions(const ClusterView& view);
 // Of this daemon. REQUIRES: the view is set.
 Refusals refusals_of(const NodeContext& context);
 
-// Sets Refusals::is_cut, as the other members have told, and Refusals::is_flapping.
+// `teller` finds that `member` keeps failing. A daemon does not count its own stalls, and forgets
+// those of others when it restarts.
+void note_flapping(const NodeContext& context, NodeId teller, NodeId member,
+                   std::map<NodeId, Refusals>& refusals);
+// Sets Refusals::is_cut and Refusals::is_flapping, also as the other members have told.
 void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& refusals);
 
 // Gossip packets (pb::Envelope) and pb::StatusReply tell the same of their sender, all but `reads`.

@@ -77,13 +77,18 @@ void ServiceWatch::look() {
   const auto alive =
       std::ranges::count_if(members, [&](const auto& one) { return is_alive({one.id()}); });
   const bool are_few = 2 * alive <= members.size();
-  Availability found = availability_of(
-      *context_.view,
-      [&](NodeId member) {
-        return (are_few ? is_alive(member) : context_.is_live(member)) &&
-               !context_.without_streams.contains(member);
-      },
-      refusals);
+  Instant again_at = kNever;
+  const auto runs = [&](NodeId member) {
+    if (!context_.is_live(member) || context_.without_streams.contains(member)) return false;
+    if (!are_few || is_alive(member)) return true;
+    const Instant refuted_by = context_.heard_of(member)->since + kRefutation;
+    if (context_.now.at >= refuted_by) return false;
+    again_at = std::min(again_at, refuted_by);
+    return true;
+  };
+  Availability found = availability_of(*context_.view, runs, refusals);
+  context_.deadlines.cancel(std::exchange(again_, 0));
+  if (again_at != kNever) again_ = context_.deadlines.set(again_at, *this, kAgain);
   found.note_streams(context_);
   context_.metrics.partitions = found.partitions;
   context_.metrics.partitions_unavailable = found.unavailable;
@@ -206,7 +211,11 @@ void ServiceWatch::on_foreign_call() {
                    "data directory");
 }
 
-void ServiceWatch::on_deadline(uint64_t /*cookie*/) {
+void ServiceWatch::on_deadline(uint64_t cookie) {
+  if (cookie == kAgain) {
+    again_ = 0;
+    return look();
+  }
   look();
   show_returned();
   show_heirs();
@@ -214,7 +223,7 @@ void ServiceWatch::on_deadline(uint64_t /*cookie*/) {
   show_lost_datagrams();
   if (context_.now.at - foreign_at_ > kForeignMax) context_.restate(foreign_, {});
   context_.is_called_by_others = !foreign_.empty();
-  context_.deadlines.set(context_.now.at + kInterval, *this, 0);
+  context_.deadlines.set(context_.now.at + kInterval, *this, kTick);
 }
 
 }  // namespace torc::node

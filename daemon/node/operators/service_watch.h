@@ -17,6 +17,8 @@ class ServiceWatch final : public Part {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(1);
   static constexpr Duration kPatience = std::chrono::seconds(5);
+  // A suspect that runs has said so by then. A member that hears nobody accuses all others.
+  static constexpr Duration kRefutation = std::chrono::milliseconds(600);
   // Without a further call. Members call a dead one at least so often.
   static constexpr Duration kForeignMax = std::chrono::minutes(2);
   static constexpr Duration kStartMax = std::chrono::minutes(1);  // see is_misplaced()
@@ -29,7 +31,7 @@ class ServiceWatch final : public Part {
   // REQUIRES, as the next: the view is set.
   void start() {
     started_at_ = context_.now.at;
-    on_deadline(0);
+    on_deadline(kTick);
   }
   // The view, or who lives, has changed.
   void look();
@@ -47,6 +49,8 @@ class ServiceWatch final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
+  enum Timer : uint64_t { kTick, kAgain };
+
   // A member runs again, and the move waits for a daemon that was taking its place.
   void show_returned();
   // Daemons that have lost their stores are not let in.
@@ -59,6 +63,7 @@ class ServiceWatch final : public Part {
   NodeContext& context_;
   std::map<NodeId, Refusals> refusals_;  // of the others
   Instant doubted_at_;                   // when the last of them became doubtful
+  Deadlines::Handle again_ = 0;          // until a suspect counts as down
   std::optional<Instant> missing_since_;
   std::string raised_;
   std::string pace_;     // likewise an alarm; empty: none

@@ -122,6 +122,7 @@ pb::StatusReply StatusDesk::own_reply() {
   reply.set_bytes(context_.metrics.bytes);
   reply.set_unreadable(refusals_of(context_).reads.bytes());
   tell_refusals(context_, reply);
+  for (const NodeId member : context_.flapping) reply.add_flapping(member.value);
   reply.set_is_clock_wrong(std::abs(context_.now.wall_ms - context_.best_time_ms()) >
                            ClockWatch::kLeadMsMax);
   context_.is_time_sure ? reply.set_cluster_ms(*context_.cluster_ms())

@@ -171,6 +171,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
   for (const auto& [id, reply] : replies) {
     refusals[id].reads = PartitionSet(reply.unreadable(), view.partitions());
     take_refusals(reply, refusals[id]);
+    for (const uint64_t member : reply.flapping()) note_flapping(context, id, {member}, refusals);
   }
   // Members may just be slow to answer. But where half are silent, a verdict on each can take half
   // a minute, so the first suspicion counts for all. So do probes that failed lately: they delay

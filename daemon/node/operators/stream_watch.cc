@@ -24,28 +24,32 @@ size_t StreamWatch::limit_of(NodeId member) const {
   return kUnansweredMax + 2 * context_.view->topology().body().members().size();
 }
 
-void StreamWatch::tell_cuts(pb::StreamProbe& probe) const {
+void StreamWatch::tell_findings(pb::StreamProbe& probe) const {
   for (const NodeId member : context_.without_streams) probe.add_without_streams(member.value);
+  for (const NodeId member : context_.flapping) probe.add_flapping(member.value);
 }
 
-void StreamWatch::take_cuts(NodeId member, const pb::StreamProbe& probe) {
-  context_.others_without_streams.erase(member);
-  if (limit_of(member) == 0) return;
-  for (const uint64_t id : probe.without_streams()) {
-    if (context_.named_in_topology({id}) != nullptr)
-      context_.others_without_streams[member].insert({id});
-  }
+void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
+  const auto take = [&](const auto& ids, std::map<NodeId, std::set<NodeId>>& told) {
+    told.erase(member);
+    if (limit_of(member) == 0) return;
+    for (const uint64_t id : ids) {
+      if (context_.named_in_topology({id}) != nullptr) told[member].insert({id});
+    }
+  };
+  take(probe.without_streams(), context_.others_without_streams);
+  take(probe.flapping(), context_.others_flapping);
 }
 
 void StreamWatch::on_probe(const pb::Envelope& message) {
   const pb::StreamProbe& probe = message.stream_probe();
-  take_cuts({message.from()}, probe);
+  take_findings({message.from()}, probe);
   if (!probe.is_answer()) {
     pb::Envelope answer;
     answer.mutable_stream_probe()->set_is_answer(true);
     answer.mutable_stream_probe()->set_stream(probe.stream());
     if (probe.has_sent_ms()) answer.mutable_stream_probe()->set_sent_ms(probe.sent_ms());
-    tell_cuts(*answer.mutable_stream_probe());
+    tell_findings(*answer.mutable_stream_probe());
     context_.send(Address::from_bytes(message.sender()), Channel::kStream, answer);
     return;
   }
@@ -71,6 +75,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   const auto is_unprobed = [this](const auto& of) { return limit_of(of.first) == 0; };
   std::erase_if(unanswered_, is_unprobed);
   std::erase_if(context_.others_without_streams, is_unprobed);
+  std::erase_if(context_.others_flapping, is_unprobed);
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     if (limit_of({member.id()}) != 0) unanswered_.try_emplace({member.id()});
   }
@@ -131,7 +136,7 @@ void StreamWatch::send(NodeId member, uint32_t stream) {
   pb::StreamProbe& probe = *message.mutable_stream_probe();
   probe.set_sent_ms(context_.monotonic_ms());
   probe.set_stream(stream);
-  tell_cuts(probe);
+  tell_findings(probe);
   if (stream != 0) probe.mutable_padding()->resize(kPaddingBytes);
   context_.send(context_.address_of(member), static_cast<Channel>(stream), message);
 }

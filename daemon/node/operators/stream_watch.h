@@ -49,9 +49,9 @@ class StreamWatch final : public Part {
   size_t limit_of(NodeId member) const;
   void probe(NodeId member, Unanswered& unanswered);
   void send(NodeId member, uint32_t stream);
-  // Each probe and each answer says whom its sender does not reach.
-  void tell_cuts(pb::StreamProbe& probe) const;
-  void take_cuts(NodeId member, const pb::StreamProbe& probe);
+  // Each probe and each answer says whom its sender does not reach, and who keeps failing.
+  void tell_findings(pb::StreamProbe& probe) const;
+  void take_findings(NodeId member, const pb::StreamProbe& probe);
 
   NodeContext& context_;
   const Twin& twin_;

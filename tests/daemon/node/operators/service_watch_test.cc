@@ -227,6 +227,8 @@ TEST_CASE("service watch: suspects count as down when they and the dead are most
   CHECK(env.context.metrics.copies_missing == 0);
   env.set_liveness(3, pb::SUSPECT);
   watch.look();
+  CHECK(env.context.metrics.partitions_unavailable == 0);  // they may yet refute it
+  env.wait_ms(ServiceWatch::kRefutation / std::chrono::milliseconds(1));
   CHECK(env.context.metrics.partitions_unavailable == env.context.metrics.partitions);
 }
 
@@ -235,6 +237,7 @@ TEST_CASE("service watch: suspects count as down when they are half of the membe
   ServiceWatch watch(env.context);
   for (const int member : {2, 3}) env.set_liveness(member, pb::SUSPECT);
   watch.look();
+  env.wait_ms(ServiceWatch::kRefutation / std::chrono::milliseconds(1));
   CHECK(env.context.metrics.partitions_unavailable > 0);
 }
 
