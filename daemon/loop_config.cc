@@ -17,6 +17,8 @@ shell::EventLoopConfig loop_config(const Config& config) {
     loop.node.listens = shell::address_towards(config.join.front());
     loop.node.listens.port = config.peer.port;
   }
+  if (loop.node.listens == loop.node.peer || loop.node.listens.is_unspecified())
+    loop.node.listens = {};
   loop.node.weight = config.weight;
   loop.node.rack = config.rack;
   loop.node.bootstrap = config.bootstrap;

@@ -20,6 +20,28 @@ TEST_CASE("twin: a cluster of one finds its copy at the address that it was foun
   CHECK_FALSE(story.node(1).running());
 }
 
+TEST_CASE("twin: a copy that advertises the address of its original stops") {
+  for (const size_t members : {1, 3}) {
+    for (const int lead_ms : {-3000, -50, 0, 50, 3000}) {
+      if (members == 1 && lead_ms > 50) continue;  // such a copy calls only once
+      CAPTURE(members);
+      CAPTURE(lead_ms);
+      const size_t copy = members;
+      Cluster story(ClusterOptions{.nodes = members, .spares = 1});
+      story.form();
+      story.crash(0);
+      story.copy_disk(0, copy);
+      story.node(copy).advertise(story.node(0).peer());
+      story.start(lead_ms > 0 ? copy : 0);
+      story.run_for(milliseconds(std::abs(lead_ms)));
+      story.start(lead_ms > 0 ? 0 : copy);
+      story.run_for(seconds(2));
+      CHECK(story.node(0).running());
+      CHECK_FALSE(story.node(copy).running());
+    }
+  }
+}
+
 TEST_CASE("twin: a cluster of one that has moved stops a later start of its old directory") {
   uint64_t seed = 0;
   for (const int ms : {0, 20, 100, 500, 3000, 600'000}) {

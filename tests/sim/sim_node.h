@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/base/env.h"
@@ -116,6 +117,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   node::NodeMetrics metrics() const { return node_->metrics(); }
   pb::Place place() const { return node_->place(); }
 
+  // From its next start on it gives this address, and listens where it did.
+  void advertise(const Address& peer) { config_.listens = std::exchange(config_.peer, peer); }
   const Address& peer() const { return config_.peer; }
   size_t index() const { return index_; }
   Disk& disk() { return disk_; }

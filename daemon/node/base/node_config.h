@@ -34,7 +34,7 @@ struct NodeConfig {
   std::string name;
   Address peer;     // as others reach it
   Address client;   // as clients reach it
-  Address listens;  // for peers; where `peer` is forwarded to
+  Address listens;  // for peers, where `peer` is forwarded to; empty: the same, or unknown
   uint32_t weight = 1;
   std::string rack;
 

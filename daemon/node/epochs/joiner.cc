@@ -70,10 +70,7 @@ void Joiner::request(const Address& member) {
   join.set_replace(context_.config.replace);
   join.set_cluster_id(cluster_id_);
   join.set_former_id(context_.config.former_id.value);
-  const Address& listens = context_.config.listens;
-  if (listens && listens != context_.config.peer && !listens.is_unspecified()) {
-    join.set_listens(listens.to_bytes());
-  }
+  if (context_.config.listens) join.set_listens(context_.config.listens.to_bytes());
   std::erase_if(callers_, [this](const auto& caller) {
     return context_.now.at - caller.second > kCallerKeptMax;
   });

@@ -47,6 +47,7 @@ auto claim_of(const pb::DuplicateIdentity& word, const pb::DuplicateIdentity& ri
 
 void Twin::start() {
   since_ = heard_at_ = context_.now.at;
+  if (context_.config.listens) context_.deadlines.set(since_ + kSearchInterval, *this, kUnheard);
   if (context_.view->has_one_member()) return search();
   if (has_moved()) say(context_.last_address_of(context_.self), 0);
 }
@@ -57,6 +58,16 @@ void Twin::search() {
   pb::Envelope message = introduction();
   for (const Address& address : former_) context_.send(address, Channel::kDatagram, message);
   context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
+}
+
+void Twin::call_own_address() {
+  if (heard_at_ != since_) return;
+  pb::Envelope message = introduction();
+  message.mutable_duplicate_identity()->set_to(context_.gossip->self().start);
+  message.mutable_duplicate_identity()->set_listens(context_.config.listens.to_bytes());
+  context_.send(context_.config.peer, Channel::kStream, message);
+  if (context_.is_doubtful)
+    context_.deadlines.set(context_.now.at + kSearchInterval, *this, kUnheard);
 }
 
 bool Twin::take_call(Instant& next) const {
@@ -93,6 +104,11 @@ void Twin::on_message(const pb::Envelope& message) {
   }
   const pb::DuplicateIdentity& word = message.duplicate_identity();
   const uint64_t own = context_.gossip->self().start;
+  if (const Address listens = Address::from_bytes(word.listens())) {
+    const bool stays = word.start() != own && !context_.is_doubtful;
+    if (stays) say(listens, word.start(), word.start());
+    return;
+  }
   // What was meant for an earlier process at this address is none of this one's.
   const bool is_for_another = word.to() != 0 && word.to() != own;
   if (word.start() == 0 || word.start() == own || is_for_another) return;
@@ -120,6 +136,7 @@ void Twin::on_message(const pb::Envelope& message) {
 
 void Twin::on_deadline(uint64_t cookie) {
   if (cookie == kSearch) return search();
+  if (cookie == kUnheard) return call_own_address();
   timer_ = 0;
   context_.gossip->outbid(context_.now.at);
 }

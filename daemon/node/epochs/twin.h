@@ -62,9 +62,11 @@ class Twin final : public Part {
   bool may_be_copy() const { return has_moved() && !has_won_; }
 
  private:
-  enum Cookie : uint64_t { kNoAnswer, kSearch };
+  enum Cookie : uint64_t { kNoAnswer, kSearch, kUnheard };
 
   void search();
+  // Until it hears a member: their answers may go to its original, whose address it advertises.
+  void call_own_address();
   // True once in kCallInterval: a forged datagram can ask for a call.
   bool take_call(Instant& next) const;
   pb::Envelope introduction() const;
