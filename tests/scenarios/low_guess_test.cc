@@ -69,6 +69,21 @@ TEST_CASE("expiry: no lifetime begins during a guess that may be far behind") {
   }
 }
 
+TEST_CASE("expiry: a lock does not end early when a guess turns out to be some seconds behind") {
+  DarkStory story(3);
+  story.node(1).wall().jump(-8000);
+  story.run_for(seconds(9));
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(7));
+  story.call(0, take_lock(0, pb::AtomicStep::ABSENT, 10'000));
+  story.start(2);
+  story.run_for(seconds(9));
+  CHECK(story.read(0, "lock0") == "mine");
+  story.call(0, take_lock(1, pb::AtomicStep::ABSENT, 1000));  // the time is known again
+  story.run_for(seconds(2));
+  for (const char* lock : {"lock0", "lock1"}) CHECK(story.read(0, lock) == "(nothing)");
+}
+
 TEST_CASE("expiry: lifetimes begin again when one wrong clock is corrected, and one stopped") {
   DarkStory story(4);
   story.node(1).wall().jump(3000);

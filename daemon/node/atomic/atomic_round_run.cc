@@ -87,7 +87,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
       const bool has_removed = !is_late && command.expiry_of() == 0 && log.has_plain_removed();
       outcome.mutable_steps(0)->set_existed(has_removed);
     } else {
-      outcome = apply(command, state, now_ms);
+      outcome = apply(command, state, now_ms, static_cast<uint64_t>(context().guess_margin_ms));
       if (only_reads(command) && last.stored != kThisRound && version != storage::kNeverWritten) {
         outcome.set_hlc(version.hlc);
         outcome.set_node(version.node.value);

@@ -97,10 +97,10 @@ bool holds(const pb::AtomicStep& step, const AtomicState& state) {
 }
 
 // When the step has the key expire; 0: never.
-uint64_t expiry_of(const pb::AtomicStep& step, const AtomicState& state, uint64_t now_ms) {
+uint64_t expiry_of(const pb::AtomicStep& step, const AtomicState& state, uint64_t from_ms) {
   switch (step.expiry_case()) {
     case pb::AtomicStep::kExpiresInMs:
-      return expiry_in(step.expires_in_ms(), now_ms);
+      return expiry_in(step.expires_in_ms(), from_ms);
     case pb::AtomicStep::kExpiresAtMs:
       return expiry_at(step.expires_at_ms());
     case pb::AtomicStep::kKeepsExpiry:
@@ -163,15 +163,15 @@ void append(const pb::AtomicStep& step, AtomicState& state, pb::StepOutcome& out
   outcome.set_number(static_cast<int64_t>(bytes));
 }
 
-void expire(const pb::AtomicStep& step, AtomicState& state, uint64_t now_ms,
+void expire(const pb::AtomicStep& step, AtomicState& state, uint64_t from_ms,
             pb::StepOutcome& outcome) {
-  const uint64_t at = expiry_of(step, state, now_ms);
+  const uint64_t at = expiry_of(step, state, from_ms);
   outcome.set_is_done(state.value && may_expire(step, state.expires_at_ms, at));
   if (outcome.is_done()) state.expires_at_ms = at;
 }
 
-// `room` is for the bytes of values in the outcome.
-pb::StepOutcome run(const pb::AtomicStep& step, AtomicState& state, uint64_t now_ms, size_t room) {
+// Durations count `from_ms`. `room` is for the bytes of values in the outcome.
+pb::StepOutcome run(const pb::AtomicStep& step, AtomicState& state, uint64_t from_ms, size_t room) {
   pb::StepOutcome outcome;
   outcome.set_existed(state.value.has_value());
   outcome.set_is_done(holds(step, state));
@@ -190,7 +190,7 @@ pb::StepOutcome run(const pb::AtomicStep& step, AtomicState& state, uint64_t now
   switch (step.kind()) {
     case pb::AtomicStep::SET:
       if (!check_bytes(step.value().size(), outcome)) break;
-      state.expires_at_ms = expiry_of(step, state, now_ms);
+      state.expires_at_ms = expiry_of(step, state, from_ms);
       state.value = step.value();
       break;
     case pb::AtomicStep::DELETE:
@@ -206,13 +206,12 @@ pb::StepOutcome run(const pb::AtomicStep& step, AtomicState& state, uint64_t now
       append(step, state, outcome);
       break;
     case pb::AtomicStep::EXPIRE:
-      expire(step, state, now_ms, outcome);
+      expire(step, state, from_ms, outcome);
       break;
     default:
       outcome.set_expires_at_ms(static_cast<int64_t>(state.expires_at_ms));
   }
   if (!outcome.error().empty()) outcome.set_is_done(false);
-  if (state.expires_at_ms != 0 && state.expires_at_ms <= now_ms) state = {};
   return outcome;
 }
 
@@ -235,13 +234,15 @@ bool returns_value(const pb::AtomicStep& step) {
   return step.wants_value() || (step.kind() == pb::AtomicStep::GET && !step.omits_value());
 }
 
-pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms) {
+pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms,
+                        uint64_t margin_ms) {
   pb::AtomicOutcome outcome;
   outcome.set_refused_bytes(refused_bytes(command, state));
   if (outcome.refused_bytes() > 0) return outcome;
   size_t room = kValueBytesMax;
   for (const pb::AtomicStep& step : command.steps()) {
-    *outcome.add_steps() = run(step, state, now_ms, room);
+    *outcome.add_steps() = run(step, state, now_ms + margin_ms, room);
+    if (state.expires_at_ms != 0 && state.expires_at_ms <= now_ms) state = {};
     room -= outcome.steps().rbegin()->value().size();
   }
   return outcome;

@@ -24,7 +24,8 @@ bool returns_value(const pb::AtomicStep& step);
 // Runs all steps of the command in order. A step that ends in an error changes nothing, and the
 // others still count. The values in the outcome have at most kValueBytesMax together. `now_ms`,
 // since the Unix epoch, is what durations count from; an expiry that is not after it deletes the
-// value.
-pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms);
+// value. Positive durations are longer by `margin_ms`.
+pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms,
+                        uint64_t margin_ms = 0);
 
 }  // namespace torc::node

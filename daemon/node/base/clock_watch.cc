@@ -61,6 +61,7 @@ void ClockWatch::doubt_time() {
   if (context_.is_time_sure) before_doubt_ms_ = context_.cluster_ahead_ms;
   context_.cluster_ahead_ms.reset();
   context_.is_time_sure = false;
+  context_.guess_margin_ms = 0;
   guessed_from_ = 0;
   is_guess_backed_ = context_.is_guess_low = false;
   samples_.clear();
