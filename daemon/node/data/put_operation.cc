@@ -85,7 +85,8 @@ void PutOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
   heard_from(*index);
   note_before(outcome);
   const bool is_void = outcome.status == pb::OUTDATED && is_handoff_ && !written_at_ms_;
-  if (outcome.status == pb::OK || (stale_is_stored_ && outcome.status == pb::STALE) || is_void) {
+  const bool is_covered = outcome.status == pb::STALE && (stale_is_stored_ || is_above_earlier_);
+  if (outcome.status == pb::OK || is_covered || is_void) {
     met_newer_ |= outcome.status == pb::STALE;
     tally_.agree(*index);
   } else if (outcome.status == pb::STALE || (outcome.status == pb::CLOSED && may_get_newer()) ||
@@ -94,6 +95,7 @@ void PutOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
     if (outcome.status == pb::OUTDATED) purged_hlc_ = std::max(purged_hlc_, outcome.stale.hlc);
     // The next version will be above it.
     if (context().observe(outcome.stale.hlc) && tally_.failed(*index)) stale_ |= 1u << *index;
+    if (outcome.status == pb::STALE) told_version_ |= stale_ & 1u << *index;
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     tally_.fail(*index);
     met_causal_ |= outcome.status == pb::WRONG_TYPE;
@@ -256,7 +258,7 @@ void PutOperation::keep_version(const storage::Version& version) {
 
 void PutOperation::place() {
   tally_ = QuorumTally(quorum_);
-  stale_ = 0;
+  stale_ = told_version_ = 0;
   met_causal_ = false;
   pb::MergeRequest& merge = *merge_.mutable_merge();
   merge.set_operation(id());
@@ -367,6 +369,9 @@ void PutOperation::note_missed() {
 
 void PutOperation::try_a_newer_version() {
   ++context().metrics.stale_retries;
+  const ReplicaSet known = tally_.agreed_set() | told_version_;
+  is_above_earlier_ |=
+      asked_to_keep_.empty() && majority().is_met_by(known) && quorum_.is_met_by(known);
   is_kept_version_ = false;
   make_anew();
 }

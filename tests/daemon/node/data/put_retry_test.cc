@@ -60,6 +60,26 @@ TEST_CASE("put: a replica that comes back in time is sent the write") {
   CHECK(env.reply<PutReply>(put) != nullptr);
 }
 
+TEST_CASE("put: once a majority has told its versions, faster writers do not starve it") {
+  for (const pb::ReplicaStatus first : {pb::STALE, pb::CLOSED}) {
+    DataEnv env;
+    const RequestId put = env.put("k", "v");
+    const auto overtake = [&](pb::ReplicaStatus status) {
+      const pb::MergeRequest merge = env.take_merge(2);
+      env.sent.clear();
+      env.run_storage();
+      for (const int member : {2, 3})
+        env.reply_merge(member, merge.operation(), status,
+                        version_at(version_of(merge).hlc + 1, 3));
+    };
+    overtake(first);
+    if (first == pb::CLOSED) overtake(pb::STALE);  // a fence tells nothing of earlier writes
+    CHECK_FALSE(env.answered(put));
+    overtake(pb::STALE);
+    CHECK(env.reply<PutReply>(put) != nullptr);
+  }
+}
+
 TEST_CASE("put: when STALE replicas leave no majority, it goes again above their version") {
   DataEnv env;
   const RequestId put = env.put("k", "v");
