@@ -41,15 +41,18 @@ Status explain_damage(const std::string& dir, Status error, const std::string& d
                 "): some of the newest writes are lost here, though they were acknowledged. " +
                 advice + kRepairAdvice};
   }
-  const std::string is_damaged = " is damaged (" + error.message() + ")";
+  const std::string is_damaged =
+      " is damaged (" + (says("LogHoles") ? "its writes are out of sequence" : error.message()) +
+      ")";
   // LogHoles sees a hole only at the record behind it, which may be in the next log.
   const std::string or_other = says("LogHoles") ? ", or the log before it is cut or gone" : "";
   const auto path_of = [&](const std::string& log) {
     return (std::filesystem::path(dir) / log).string();
   };
   const std::string loss =
-      or_other + ": the writes behind the damage are lost here, though they were acknowledged. " +
-      advice + ". " + accept_loss_advice(dir);
+      or_other +
+      ": any new writes behind the damage are lost here, though they were acknowledged. " + advice +
+      ". " + accept_loss_advice(dir);
   if (const std::string met = damaged_log_in(dir); !met.empty())
     return {StatusCode::kCorruption, path_of(met) + is_damaged + loss};
   // Other damage came first.

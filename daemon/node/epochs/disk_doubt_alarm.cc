@@ -84,7 +84,8 @@ std::string DiskDoubt::alarm_words() const {
     words = lost_ + "; no other members have all of its data: " +
             (context_.skips_damage ? "to keep the rest, " + next
              : context_.is_doubtful
-                 ? "put the newer directory back (it lacks what was written to this one since the "
+                 ? "if there is a newer directory, put it back (it lacks what was written to this "
+                   "one since the "
                    "copy), or restore a backup into a new cluster"
                  : "torc export while it runs, or restore a backup into a new cluster");
   } else if (!lost_.empty()) {
