@@ -139,7 +139,7 @@ TEST_CASE("health: a member that hears nobody, and accuses all, makes nobody rep
   Story story(3);
   story.form();
   for (const size_t i : {0, 1}) story.network().cut(i, 2);
-  uint32_t unavailable = 0;
+  uint64_t unavailable = 0;
   for (int step = 0; step < 60'000; ++step) {
     story.run_for(std::chrono::milliseconds(1));
     for (const size_t i : {0, 1}) unavailable += story.node(i).metrics().partitions_unavailable;

@@ -20,6 +20,18 @@ TEST_CASE("twin: a cluster of one finds its copy at the address that it was foun
   CHECK_FALSE(story.node(1).running());
 }
 
+TEST_CASE("twin: such a copy serves nothing while the answer of its original is under way") {
+  Cluster story(ClusterOptions{.nodes = 1, .spares = 1, .replication = 1});
+  story.form();
+  story.run_for(seconds(5));
+  story.copy_disk(0, 1);
+  story.network().config().stream_delay = milliseconds(300);
+  story.start(1);
+  story.run_until([&] { return !story.node(1).running() || story.node(1).metrics().ready; },
+                  seconds(5));
+  CHECK_FALSE(story.node(1).running());
+}
+
 TEST_CASE("twin: a copy that advertises the address of its original stops") {
   for (const size_t members : {1, 3}) {
     for (const int lead_ms : {-3000, -50, 0, 50, 3000}) {

@@ -191,7 +191,7 @@ void DiskDoubt::judge() {
             : "the disk of this daemon has gone back in time: it lacks "
               "writes that others saw it store");
   }
-  if (twin_.is_contested()) return;
+  if (twin_.is_contested() || twin_.awaits_search()) return;
   if (is_confirmed_) return forget_starts();
 
   const std::vector<NodeId> voters = membership::voters(context_.view->topology());

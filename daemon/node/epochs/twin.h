@@ -18,6 +18,8 @@ class Twin final : public Part {
  public:
   static constexpr Duration kCallInterval = std::chrono::milliseconds(200);
   static constexpr Duration kSearchInterval = std::chrono::milliseconds(500);
+  // An original has answered by then, even if it must first wait a second to connect.
+  static constexpr Duration kSearchMax = 3 * kSearchInterval;
   // A process that has said nothing for so long is gone.
   static constexpr Duration kSilence = std::chrono::seconds(1);
 
@@ -53,6 +55,8 @@ class Twin final : public Part {
   // Another process may run under this id, and what others say of this daemon may be about that
   // one.
   bool is_contested() const { return context_.now.at < contested_until_; }
+  // The only member has just started, and its original may yet answer from a former address.
+  bool awaits_search() const { return !former_.empty() && context_.now.at - since_ < kSearchMax; }
   // This daemon last served at another address.
   bool has_moved() const {
     const Address last = context_.last_address_of(context_.self);
