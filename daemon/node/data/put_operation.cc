@@ -83,9 +83,10 @@ void PutOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
   const auto index = index_of(from);
   if (stage_ != Stage::kPlacing || !index) return;
   heard_from(*index);
-  note_before(outcome);
+  const bool is_overwritten = outcome.status == pb::STALE && is_above_earlier_;
+  if (!is_overwritten) note_before(outcome);
   const bool is_void = outcome.status == pb::OUTDATED && is_handoff_ && !written_at_ms_;
-  const bool is_covered = outcome.status == pb::STALE && (stale_is_stored_ || is_above_earlier_);
+  const bool is_covered = is_overwritten || (stale_is_stored_ && outcome.status == pb::STALE);
   if (outcome.status == pb::OK || is_covered || is_void) {
     met_newer_ |= outcome.status == pb::STALE;
     tally_.agree(*index);
@@ -106,6 +107,7 @@ void PutOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
 }
 
 void PutOperation::restart() {
+  is_above_earlier_ = false;
   silent_ = 0;
   without_room_ = 0;
   stage_ = Stage::kAddressing;

@@ -130,9 +130,9 @@ class PutOperation : public Operation {
   QuorumTally tally_;
   ReplicaSet stale_ = 0;         // owners that hold a newer version
   ReplicaSet told_version_ = 0;  // those of them that have named it, and not only their fence
-  // A quorum has shown its versions, so this one is above all writes that had ended before it
-  // began. A newer one is concurrent, and has overwritten it (Attiya, Bar-Noy and Dolev, 1995;
-  // Lynch and Shvartsman, 1997). To try again would let faster writers starve this one.
+  // A quorum has shown its versions, so this one is above all that a majority had when it began. A
+  // newer one counts as concurrent, and has overwritten it (multi-writer ABD: Lynch and Shvartsman,
+  // 1997). To try again would let faster writers starve this one.
   bool is_above_earlier_ = false;
   // A replica that stores a newer version has joined this write to it, or has no more use for it.
   bool stale_is_stored_;
