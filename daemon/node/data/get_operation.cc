@@ -266,6 +266,7 @@ void GetOperation::choose() {
       repair(i);
     }
   }
+  if (reads_full_owners_ && holders_ != replies_.agreed_set()) return ask_all_owners();
   const ReplicaSet others = majority().members() & ~compared();
   if (others == 0 || majority().is_met_by(reachable() & compared())) return;
   for (uint32_t i = 0; i < owner_count(); ++i) {

@@ -61,4 +61,11 @@ bool GetOperation::read_from_full_owners() {
   return true;
 }
 
+void GetOperation::ask_all_owners() {
+  leave_out({});
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if (!replies_.agreed(i) && !replies_.failed(i) && reachable(i)) ask(i, false);
+  }
+}
+
 }  // namespace torc::node

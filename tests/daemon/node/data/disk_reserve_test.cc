@@ -105,9 +105,18 @@ TEST_CASE("get: a write that only a minority had room for does not hide the valu
   env.sent.clear();
   env.reply_merge(3, operation, pb::DISK_FULL);
   CHECK(env.sent_to(2) == 0);
-  env.reply_read(3, env.take_read(3).operation(), before);
+  operation = env.take_read(3).operation();
   env.run_storage();
-  CHECK(env.told(get) == "before");
+  SUBCASE("the full owners agree") {
+    env.reply_read(3, operation, before);
+    CHECK(env.told(get) == "before");
+  }
+  SUBCASE("one of them was full earlier") {
+    env.reply_read(3, operation, record_of("between", version_at(5, 3)));
+    CHECK_FALSE(env.answered(get));
+    env.reply_read(2, env.take_read(2).operation(), record_of("refused", version_at(6, 2)));
+    CHECK(env.told(get) == "between");
+  }
 }
 
 TEST_CASE("replica: a nearly full disk takes deletions until a quarter of the reserve is left") {
