@@ -28,7 +28,7 @@ bool is_in_doubt(const pb::Envelope& message) {
   return message.disk_start() != 0 && message.disk_mark() == 0;
 }
 
-// A copy that advertises the address of its original hears no answers, and stays in doubt.
+// A copy that advertises the address of its original hears no answers, so it is in doubt.
 bool is_of_unheard_start(const NodeContext& context, const pb::Envelope& message) {
   const auto* const heard = is_in_doubt(message) ? context.heard_of({message.from()}) : nullptr;
   return heard != nullptr && heard->start != 0 && heard->start != message.disk_start();

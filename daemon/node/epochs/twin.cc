@@ -105,8 +105,10 @@ void Twin::on_message(const pb::Envelope& message) {
   const pb::DuplicateIdentity& word = message.duplicate_identity();
   const uint64_t own = context_.gossip->self().start;
   if (const Address listens = Address::from_bytes(word.listens())) {
-    const bool stays = word.start() != own && !context_.is_doubtful;
-    if (stays) say(listens, word.start(), word.start());
+    const bool is_call = word.to() != 0 && word.to() == word.start() && word.start() != own;
+    if (!is_call || context_.is_doubtful || word.epoch() > context_.view->epoch()) return;
+    say(listens, word.start(), word.start());
+    if (word.start() != beaten_) note_beaten(listens, word.start());
     return;
   }
   // What was meant for an earlier process at this address is none of this one's.
@@ -189,13 +191,17 @@ void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t hea
   context_.send(address, Channel::kStream, message);
 }
 
-void Twin::stay(const Address& other, uint64_t start) {
+void Twin::note_beaten(const Address& other, uint64_t start) {
   beaten_ = start;
+  context_.env.log(LogLevel::kWarning, words_of(other) + " and is told to stop");
+}
+
+void Twin::stay(const Address& other, uint64_t start) {
+  note_beaten(other, start);
   has_won_ = true;
   contradictions_ = 0;
   contested_until_ = {};
   context_.deadlines.cancel(std::exchange(timer_, 0));
-  context_.env.log(LogLevel::kWarning, words_of(other) + " and is told to stop");
   context_.gossip->outbid(context_.now.at);
 }
 

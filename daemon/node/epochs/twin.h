@@ -75,6 +75,7 @@ class Twin final : public Part {
   bool take_call(Instant& next) const;
   pb::Envelope introduction() const;
   void say(const Address& address, uint64_t to, uint64_t stops = 0, uint64_t heard_us = 0);
+  void note_beaten(const Address& other, uint64_t start);
   void stay(const Address& other, uint64_t start);
   void stop(const Address& other);
   // Of two that cannot reach each other.
