@@ -197,7 +197,7 @@ void Pipeline::submit(uint32_t sequence) {
         may_be_postponed ? limits_.output_bytes_max / 2 / kAtomicReadsMax : 0);
   } else if (auto* const get = std::get_if<node::GetRequest>(&request)) {
     // If the values before it are as large, a larger one would only be dropped.
-    const size_t share = ahead_bytes_max() / (sequence - head_ + 1);
+    const size_t share = ahead_bytes_max() / std::min<size_t>(sequence - head_ + 1, reads_);
     get->record_bytes_max = may_be_postponed ? static_cast<uint32_t>(share) : UINT32_MAX;
   }
   if (may_be_postponed) return env_.submit(id, request);

@@ -66,7 +66,7 @@ class Pipeline {
   bool unfinished_command_failed() const { return ends_ == 0 && gather_.failed(); }
 
   // Reads run ahead of the client on a guess of their size. True: there is no room for the value in
-  // this reply, which is to be dropped. The key is read again when its answer is the next one.
+  // this reply, which is to be dropped. The key is read again when its answer is next, or nearly.
   bool postpone(node::RequestId id, const node::Reply& reply);
   // As in Session.
   void on_output_taken(bool waits);
