@@ -125,8 +125,7 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
   }
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
   context_.is_guess_low = is_low();
-  const int64_t margin_ms = std::min(bounds.high - *context_.cluster_ahead_ms, kLeadMsMax);
-  context_.guess_margin_ms = clocks.size() < members() ? margin_ms : 0;
+  context_.guess_margin_ms = std::min(bounds.high - *context_.cluster_ahead_ms, kLeadMsMax);
   // Keys expire by it, so later guesses go on from here, also those of the others. What a majority
   // has taken back does not count any more, or one clock could bring it back.
   if (is_backed) context_.reached_ahead_ms = context_.cluster_ahead_ms;

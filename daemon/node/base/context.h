@@ -119,8 +119,8 @@ class NodeContext {
   // It is a guess, and the median may turn out to be later by more than ClockWatch::kLeadMsMax.
   // Set by ClockWatch.
   bool is_guess_low = false;
-  // It is a guess, and members that are not heard can show it to be behind by so much. Lifetimes of
-  // atomic keys are as much longer: a lock may end late, but not early. Set by ClockWatch.
+  // It is a guess, and may turn out to be behind by so much. Lifetimes of atomic keys are as much
+  // longer: a lock may end late, but not early. Set by ClockWatch.
   int64_t guess_margin_ms = 0;
   // So much of it has passed in sleeps since other members last told the same. Set by ClockWatch.
   int64_t unconfirmed_ms = 0;
