@@ -26,8 +26,8 @@ class LoggedKeys : public rocksdb::EventListener {
 
   // The present log may lack the keys.
   bool is_due() const { return is_due_ && !keys_.empty(); }
-  // Adds the keys as `engine` holds them; one that cannot be read is left out. REQUIRES: `batch`
-  // has no mutations yet.
+  // If so, adds the keys as `engine` holds them; one that cannot be read is left out. REQUIRES:
+  // `batch` has no mutations yet.
   void add_if_due(Engine& engine, rocksdb::WriteBatch& batch);
   // Of each batch that add_if_due() has seen.
   void note_write(const Status& written);

@@ -107,6 +107,9 @@ std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
 // Whether all copies serve, as the daemon sees it whose status this is.
 Outcome all_copies_serve(const Json& status) {
   if (auto service = service_of(status); !service) return service;
+  // Such copies may serve until the next start.
+  const std::string damaged = names_in(status.value("damaged_stores", Json::array()));
+  if (!damaged.empty()) return std::unexpected("the store is damaged at " + damaged);
   // Those of a member that is being removed or replaced, or that no stream reaches.
   if (const Json missing = status.value("copies_missing", Json());
       missing.is_number_unsigned() && missing != 0) {
@@ -116,9 +119,6 @@ Outcome all_copies_serve(const Json& status) {
   if (!status.value("waiting_for_disks", Json::array()).empty()) {
     return std::unexpected(field(status, "service"));
   }
-  // Such copies may serve until the next start.
-  const std::string damaged = names_in(status.value("damaged_stores", Json::array()));
-  if (!damaged.empty()) return std::unexpected("the store is damaged at " + damaged);
   return {};
 }
 

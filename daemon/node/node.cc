@@ -31,7 +31,10 @@ void Node::Impl::follow_up() {
   if (expiry_clock_.take_ended()) replica_.on_expiry_clock();
   if (!status_.damage().empty()) disk_doubt_.on_damage(status_.damage());
   // As when a compaction has met it: only reads tell in which partitions it is.
-  if (status_.take_new_damage() && context_.unreadable.empty()) repairer_.read_all_again();
+  if (status_.take_new_damage()) {
+    repairer_.survey_damage();
+    if (context_.unreadable.empty()) repairer_.read_all_again();
+  }
   follow_catch_up();
   if (disk_doubt_.take_wants_comparison()) repairer_.compare_own();
   if (repairer_.take_compared_own()) disk_doubt_.on_compared();

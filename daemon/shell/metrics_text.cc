@@ -44,7 +44,7 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
                  "Partitions whose owners cannot decide which keys have expired.",
                  node.partitions_without_time);
   families.gauge("torc_copies_missing",
-                 "Copies of partitions on members that are down, or whose disks are in doubt.",
+                 "Copies of partitions on members that are down, in doubt, or cannot read them.",
                  node.copies_missing);
   families.gauge(
       "torc_failures_survived",

@@ -109,7 +109,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       size_t ahead = 0;
       for (const NodeId owner : owners) {
         const auto member = running.find(owner);
-        if (member == running.end() || in_doubt.contains(owner)) missing.insert(owner);
+        if (member == running.end() || member->second->reads.contains(partition))
+          missing.insert(owner);
         if (member == running.end()) continue;
         ++up;
         const bool reads = !member->second->reads.contains(partition);

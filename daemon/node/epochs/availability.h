@@ -60,7 +60,7 @@ struct Availability {
   std::vector<uint32_t> unreadable{};
   uint32_t full = 0;                // partitions that take no new values for want of disks
   uint32_t without_time = 0;        // partitions whose owners cannot decide which keys have expired
-  uint64_t copies_missing = 0;      // of partitions, on members that are down or in doubt
+  uint64_t copies_missing = 0;      // of partitions, on members that are down or cannot read them
   uint32_t failures_survived = 0;   // of any more members, until a partition lacks something
   std::vector<std::string> down{};  // names of members
   std::vector<std::string> without_streams{};  // of these, those whose gossip arrives

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "daemon/node/repair/comparer.h"
+#include "daemon/node/repair/damage_survey.h"
 #include "daemon/node/repair/digest_desk.h"
 #include "daemon/node/repair/handoff.h"
 #include "daemon/node/repair/healer.h"
@@ -19,7 +20,8 @@ class Repairer {
         digests_(context, expiry, fence, replica, hooks),
         comparer_(context, expiry, replica, digests_, healer_, throttle),
         hints_(context, healer_, comparer_),
-        handoff_(context, replica, healer_, coordinator) {}
+        handoff_(context, replica, healer_, coordinator),
+        survey_(context) {}
 
   // Called once, when this daemon has become a member.
   void start();
@@ -29,6 +31,7 @@ class Repairer {
   void on_doubt_changed() { comparer_.on_liveness_changed(); }
   // Records have changed without the Replica, or some cannot be read any more.
   void read_all_again();
+  void survey_damage() { survey_.start(); }
   // As the Comparer tells.
   void compare_own() { comparer_.compare_own(); }
   bool take_compared_own() { return comparer_.take_compared_own(); }
@@ -54,6 +57,7 @@ class Repairer {
   Comparer comparer_;
   Hints hints_;
   Handoff handoff_;
+  DamageSurvey survey_;
 };
 
 }  // namespace torc::node

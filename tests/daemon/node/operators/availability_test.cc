@@ -40,6 +40,7 @@ TEST_CASE("availability: a copy that cannot be read counts as one that is missin
   refusals = {{id_of(2), {.reads = set_of(*view, {7})}}, {id_of(3), {.reads = set_of(*view, {7})}}};
   CHECK(availability_of(*view, all, refusals).to_string() ==
         "some keys cannot be read at quorum, in partition 7: n2, n3 cannot read all of their data");
+  CHECK(availability_of(*view, all, refusals).copies_missing == 2);
   refusals = {{id_of(2), {.reads = all_partitions(*view)}}};
   CHECK(availability_of(*view, all_but_n3, refusals)
             .to_string()
