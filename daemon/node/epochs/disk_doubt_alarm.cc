@@ -85,8 +85,7 @@ std::string DiskDoubt::alarm_words() const {
             (context_.skips_damage ? "to keep the rest, " + next
              : context_.is_doubtful
                  ? "if there is a newer directory, put it back (it lacks what was written to this "
-                   "one since the "
-                   "copy), or restore a backup into a new cluster"
+                   "one since the copy), or restore a backup into a new cluster"
                  : "torc export while it runs, or restore a backup into a new cluster");
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
