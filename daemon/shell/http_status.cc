@@ -61,9 +61,7 @@ Page page_of(StatusBoard& board, std::string_view method, std::string_view path)
     if (snapshot == nullptr) return {503, kPlain, "the daemon is starting\n"};
     if (!board.is_alive(kAliveWithin)) return {503, kPlain, "the daemon's event loop is stuck\n"};
     if (!snapshot->node.ready) return {503, kPlain, std::string(snapshot->node.unready) + "\n"};
-    // Where only a part is missing no other daemon has more to offer.
-    const bool is_useful = 2 * snapshot->node.partitions_unavailable < snapshot->node.partitions;
-    if (!is_useful) return {503, kPlain, snapshot->node.service + "\n"};
+    if (!snapshot->node.is_useful()) return {503, kPlain, snapshot->node.service + "\n"};
     return {200, kPlain, "ready: " + snapshot->node.service + "\n"};
   }
   if (path == "/status") {

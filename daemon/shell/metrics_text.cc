@@ -17,8 +17,9 @@ using Type = MetricFamilies::Type;
 
 void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   const node::NodeMetrics& node = snapshot.node;
-  families.gauge("torc_ready", "1 when this daemon is a member that can coordinate requests.",
-                 node.ready);
+  families.gauge("torc_ready",
+                 "1 when this daemon can coordinate requests for most partitions, as in /readyz.",
+                 node.is_useful());
   families.gauge("torc_epoch", "Epoch of the topology this daemon acts on.", node.epoch);
   families.gauge("torc_members_alive", "Members that answer, as this daemon sees it.",
                  node.members_alive);

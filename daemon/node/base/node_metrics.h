@@ -68,6 +68,10 @@ struct NodeMetrics {
   std::vector<MemberMetrics> members{};
   int64_t clock_ahead_ms = 0;     // of the cluster's time; negative: behind
   Latency replica_round_trips{};  // requests to other replicas, some of them
+
+  // Whether clients should come here. Where only a part is missing no other daemon has more to
+  // offer.
+  bool is_useful() const { return ready && 2 * partitions_unavailable < partitions; }
 };
 
 }  // namespace torc::node

@@ -103,6 +103,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       if (owners.empty()) continue;
       size_t up = 0;
       size_t read = 0;
+      size_t undamaged = 0;
       size_t sound = 0;
       size_t roomy = 0;
       size_t on_time = 0;
@@ -115,6 +116,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         ++up;
         const bool reads = !member->second->reads.contains(partition);
         read += reads;
+        undamaged += reads && !member->second->is_damaged;
         sound += reads && member->second->is_reliable();
         const bool is_stuck = member->second->pace == DiskPace::kStuck;
         const bool takes_values = !member->second->values && !is_stuck;
@@ -129,6 +131,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       const size_t quorum = owners.size() / 2 + 1;
       has_majority = has_majority && up >= quorum;
       is_read = is_read && read >= quorum;
+      result.needs_damaged |= undamaged < quorum;
       has_room = has_room && roomy >= quorum;
       const size_t agreed = std::max(on_time, ahead);
       is_on_time = is_on_time && on_time >= quorum;
@@ -213,6 +216,7 @@ std::string Availability::to_string() const {
   }
   if (!without_lifetimes.empty())
     return "keys can be read, but written only without a new lifetime: " + who;
+  if (needs_damaged) return "some keys may be unreadable at quorum, though none is known: " + who;
   const std::string next = failures_survived == 0 ? "the next failure may end that"
                            : failures_survived == 1
                                ? "one more member may fail"

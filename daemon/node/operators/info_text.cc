@@ -109,7 +109,7 @@ std::string info_text(const NodeContext& context, const NodeMetrics& metrics, In
   out.field("torc_cluster_id", view != nullptr ? hex(view->topology().cluster_id()) : "");
   out.field("torc_epoch", metrics.epoch);
   out.field("torc_digest", view != nullptr ? hex(metrics.digest) : "");
-  out.field("torc_ready", metrics.ready ? 1 : 0);
+  out.field("torc_ready", metrics.is_useful() ? 1 : 0);
   out.field("torc_members_alive", metrics.members_alive);
   out.field("torc_members_suspect", metrics.members_suspect);
   out.field("torc_members_dead", metrics.members_dead);

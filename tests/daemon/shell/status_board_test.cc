@@ -67,6 +67,7 @@ TEST_CASE("metrics: every family is torc's own, has its help, and tells the snap
   MetricsSnapshot snapshot;
   snapshot.node.epoch = 7;
   snapshot.node.ready = true;
+  snapshot.node.partitions = 64;
   snapshot.clients.connected = 3;
   snapshot.peers.frame_errors[static_cast<size_t>(node::FrameError::kChecksum)] = 5;
   snapshot.storage.writes.batches = 11;

@@ -41,6 +41,10 @@ TEST_CASE("availability: a copy that cannot be read counts as one that is missin
   CHECK(availability_of(*view, all, refusals).to_string() ==
         "some keys cannot be read at quorum, in partition 7: n2, n3 cannot read all of their data");
   CHECK(availability_of(*view, all, refusals).copies_missing == 2);
+  refusals = {{id_of(2), {.is_damaged = true}}};
+  CHECK(availability_of(*view, all_but_n3, refusals)
+            .to_string()
+            .starts_with("some keys may be unreadable"));
   refusals = {{id_of(2), {.reads = all_partitions(*view)}}};
   CHECK(availability_of(*view, all_but_n3, refusals)
             .to_string()
