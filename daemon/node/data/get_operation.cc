@@ -45,8 +45,8 @@ void GetOperation::advance() {
 
       case Stage::kPlacing:
         if (is_promised()) return ask_leader();
-        if (placed_.state() == QuorumTally::State::kPending) return;
-        if (placed_.state() == QuorumTally::State::kLost) {
+        if (placed_.state() == QuorumTally::State::kPending && !lacks_room(majority())) return;
+        if (placed_.state() != QuorumTally::State::kMet) {
           if (read_from_full_owners()) break;
           if (full() != 0 && (expected() & reachable()) != 0) return;  // these may be full, too
           return give_up();
@@ -162,6 +162,7 @@ void GetOperation::give_up() {
                     who_answered(replies_.agreed_set(), replies_.failed_set(), compared()));
   }
   if (no_room_) return fail(no_room_error());
+  if (stage_ == Stage::kPlacing && lacks_room(majority())) return fail_for_room(placed_);
   const QuorumTally& tally = stage_ == Stage::kPlacing ? placed_ : replies_;
   ReplicaSet answered = tally.agreed_set();
   for (const auto& [index, summary] : summaries_) {

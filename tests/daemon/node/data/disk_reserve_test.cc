@@ -91,6 +91,19 @@ TEST_CASE("replica: what waits for the disk still counts when that is looked at 
   CHECK(env.replica.is_disk_low());
 }
 
+TEST_CASE("get: beside a dead owner, one without room for the result is DISKFULL at once") {
+  DataEnv env;
+  env.store("k", record_of("v", version_at(5, 2)));
+  env.set_liveness(3, pb::DEAD);
+  const RequestId get = env.get("k");
+  const uint64_t operation = env.take_read(2).operation();
+  env.run_storage();
+  env.reply_read(2, operation, "");
+  env.reply_merge(2, operation, pb::DISK_FULL);
+  REQUIRE(env.reply<ErrorReply>(get) != nullptr);
+  CHECK(env.reply<ErrorReply>(get)->code == ErrorReply::kDiskFull);
+}
+
 TEST_CASE("get: a write that only a minority had room for does not hide the value before") {
   ReserveEnv env;
   const std::string before = record_of("before", version_at(5, 2));
