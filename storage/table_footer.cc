@@ -5,15 +5,28 @@
 #include <rocksdb/table.h>
 #include <xxhash.h>
 
+#include <atomic>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace torc::storage {
 namespace {
 
 using google::protobuf::io::CodedInputStream;
 using rocksdb::IOStatus;
+
+// The type of checksums, the handles of the metaindex and the index, zeros, the version, a magic
+// number.
+constexpr size_t kFooterBytes = 53;
+constexpr size_t kVersionAt = 41;
+constexpr uint32_t kVersion = 5;
+constexpr std::string_view kMagic = "\xf7\xcf\xf4\x85\xb7\x41\xe2\x88";
+
+IOStatus damage_in(const std::string& path) {
+  return IOStatus::Corruption("damaged footer or properties in " + path);
+}
 
 // One use, for one table.
 class FooterCheck {
@@ -23,16 +36,10 @@ class FooterCheck {
 
   IOStatus run() {
     if (is_whole() || !read_.ok()) return read_;
-    return IOStatus::Corruption("damaged footer or properties in " + path_);
+    return damage_in(path_);
   }
 
  private:
-  // The type of checksums, the handles of the metaindex and the index, zeros, the version, a magic
-  // number.
-  static constexpr size_t kFooterBytes = 53;
-  static constexpr size_t kVersionAt = 41;
-  static constexpr uint32_t kVersion = 5;
-  static constexpr std::string_view kMagic = "\xf7\xcf\xf4\x85\xb7\x41\xe2\x88";
   // Behind each block: its compression, and a checksum. Without compression that is the low half
   // of the block's XXH3.
   static constexpr size_t kTrailerBytes = 5;
@@ -58,7 +65,7 @@ class FooterCheck {
     if (file_bytes_ < kFooterBytes) return false;
     const auto footer = read(file_bytes_ - kFooterBytes, kFooterBytes);
     if (!footer) return false;
-    // RocksDB checks this itself, and does not mind bytes that were appended to a table.
+    // Bytes may have been appended to the table, which does no harm. CheckedTable finds out.
     if (!footer->ends_with(kMagic)) return true;
     // The tools of another RocksDB may write a newer version, or other checksums.
     if (const uint32_t version = number_at(*footer, kVersionAt); version != kVersion)
@@ -106,6 +113,29 @@ class FooterCheck {
   IOStatus read_;  // of the last read
 };
 
+// The first read of a table is that of its footer, where the manifest says that the table ends. To
+// describe a compaction, RocksDB uses that footer even with a wrong magic number.
+class CheckedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
+ public:
+  CheckedTable(std::unique_ptr<rocksdb::FSRandomAccessFile> file, std::string path, uint64_t bytes)
+      : FSRandomAccessFileOwnerWrapper(std::move(file)), path_(std::move(path)), bytes_(bytes) {}
+
+  IOStatus Read(uint64_t offset, size_t bytes, const rocksdb::IOOptions& options,
+                rocksdb::Slice* found, char* scratch,
+                rocksdb::IODebugContext* debug) const override {
+    IOStatus status = target()->Read(offset, bytes, options, found, scratch, debug);
+    if (was_read_ || was_read_.exchange(true) || bytes != kFooterBytes || !status.ok())
+      return status;
+    if (!found->ToStringView().ends_with(kMagic)) return damage_in(path_);
+    return offset + bytes == bytes_ ? status : FooterCheck(path_, *target(), offset + bytes).run();
+  }
+
+ private:
+  const std::string path_;
+  const uint64_t bytes_;  // of the file; a footer at its end has been checked
+  mutable std::atomic<bool> was_read_ = false;
+};
+
 class CheckedFooterDisk final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
@@ -120,7 +150,7 @@ class CheckedFooterDisk final : public rocksdb::FileSystemWrapper {
     uint64_t bytes = 0;
     status = target()->GetFileSize(path, {}, &bytes, debug);
     if (status.ok()) status = FooterCheck(path, **file, bytes).run();
-    if (!status.ok()) file->reset();
+    *file = status.ok() ? std::make_unique<CheckedTable>(std::move(*file), path, bytes) : nullptr;
     return status;
   }
 };
