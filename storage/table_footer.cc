@@ -126,6 +126,10 @@ class CheckedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
     IOStatus status = target()->Read(offset, bytes, options, found, scratch, debug);
     if (was_read_ || was_read_.exchange(true) || bytes != kFooterBytes || !status.ok())
       return status;
+    if (found->size() < bytes) {
+      found->clear();  // so that RocksDB calls the file too short, also if only a byte is missing
+      return status;
+    }
     if (!found->ToStringView().ends_with(kMagic)) return damage_in(path_);
     return offset + bytes == bytes_ ? status : FooterCheck(path_, *target(), offset + bytes).run();
   }
