@@ -84,6 +84,28 @@ TEST_CASE("expiry: a lock does not end early when a guess turns out to be some s
   for (const char* lock : {"lock0", "lock1"}) CHECK(story.read(0, lock) == "(nothing)");
 }
 
+TEST_CASE("expiry: nor if the few clocks that are left have shown that it is behind") {
+  DarkStory story(4);
+  story.run_for(seconds(20));
+  for (size_t i = 0; i < 4; ++i) {
+    story.node(i).wall().jump(i < 2 ? -9000 : -7000);
+    story.start(i);
+  }
+  story.run_for(seconds(10));
+  for (const size_t i : {2, 3}) story.crash(i);
+  story.run_for(seconds(35));
+  for (size_t i = 0; i < 4; ++i) story.node(i).wall().correct();
+  story.run_for(seconds(10));
+  std::optional<int> taken;  // a lock that the two own
+  for (int i = 0; i < 20 && !taken; ++i) {
+    const auto reply = story.call(0, take_lock(i, pb::AtomicStep::ABSENT, 20'000));
+    if (!std::holds_alternative<node::ErrorReply>(reply.value())) taken = i;
+  }
+  for (const size_t i : {2, 3}) story.start(i);
+  story.run_for(seconds(19));
+  CHECK(story.read(0, "lock" + std::to_string(taken.value())) == "mine");
+}
+
 TEST_CASE("expiry: lifetimes begin again when one wrong clock is corrected, and one stopped") {
   DarkStory story(4);
   story.node(1).wall().jump(3000);

@@ -105,11 +105,17 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
   context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
   const auto [earliest, latest] = std::ranges::minmax(clocks);
   const MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
-  const auto is_low = [&] { return bounds.high - *context_.cluster_ahead_ms > kLeadMsMax; };
+  // How far the guess may be behind. The clocks of a minority can only add to that.
+  const auto note_lag = [&](bool only_adds) {
+    const int64_t lag_ms = bounds.high - *context_.cluster_ahead_ms;
+    context_.is_guess_low = lag_ms > kLeadMsMax || (only_adds && context_.is_guess_low);
+    context_.guess_margin_ms =
+        std::clamp(lag_ms, only_adds ? context_.guess_margin_ms : 0, kLeadMsMax);
+  };
   // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
   const bool has_fewer = was_backed == is_backed ? clocks.size() < guessed_from_ : was_backed;
   if (has_fewer && !median) {
-    if (was_backed) context_.is_guess_low = is_low() || (context_.is_guess_low && !is_backed);
+    if (was_backed) note_lag(!is_backed);
     return;
   }
   const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
@@ -124,8 +130,7 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
     if (closest - reached > kGuessStepMsMax) closest = bounds.low;
   }
   context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
-  context_.is_guess_low = is_low();
-  context_.guess_margin_ms = std::min(bounds.high - *context_.cluster_ahead_ms, kLeadMsMax);
+  note_lag(false);
   // Keys expire by it, so later guesses go on from here, also those of the others. What a majority
   // has taken back does not count any more, or one clock could bring it back.
   if (is_backed) context_.reached_ahead_ms = context_.cluster_ahead_ms;
