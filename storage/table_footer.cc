@@ -73,7 +73,7 @@ class FooterCheck {
     CodedInputStream handles = stream_of(*footer, 1);
     const auto metaindex = next_handle(handles);
     if (!metaindex || !next_handle(handles)) return false;
-    if (footer->front() != rocksdb::kXXH3) return true;
+    names_xxh3_ = footer->front() == rocksdb::kXXH3;
 
     const auto names = read_block(*metaindex);
     if (!names || !names->contains(kProperties)) return false;
@@ -90,12 +90,13 @@ class FooterCheck {
     return block;
   }
 
-  // With its trailer. Nullopt unless it is uncompressed, and has the right checksum.
+  // With its trailer. Nullopt unless it is uncompressed, and has the right checksum. Of another
+  // type of checksum only this is known: if it is a right XXH3, the footer names the wrong type.
   std::optional<std::string> read_block(Handle handle) {
     auto block = read(handle.offset, handle.bytes + kTrailerBytes);
     if (!block || (*block)[handle.bytes] != 0) return std::nullopt;
     const auto checksum = static_cast<uint32_t>(XXH3_64bits(block->data(), handle.bytes));
-    if (checksum != number_at(*block, handle.bytes + 1)) return std::nullopt;
+    if ((checksum == number_at(*block, handle.bytes + 1)) != names_xxh3_) return std::nullopt;
     return block;
   }
 
@@ -110,6 +111,7 @@ class FooterCheck {
   const std::string& path_;
   const rocksdb::FSRandomAccessFile& file_;
   const uint64_t file_bytes_;
+  bool names_xxh3_ = true;
   IOStatus read_;  // of the last read
 };
 

@@ -13,12 +13,27 @@
 namespace torc::storage::table_footer_test {
 namespace {
 
-TEST_CASE("table footer: RocksDB gets none with a wrong magic number, wherever it looks for it") {
-  const TempDir temp;
+std::filesystem::path new_table(const TempDir& temp) {
   const Mutation mutation{"k", "v"};
   for (int start = 0; start < 2; ++start)
     REQUIRE(RocksEngine::open(temp.data()).value()->write(std::span(&mutation, 1), true).ok());
-  const std::filesystem::path table = files_of(temp.data(), ".sst").at(0);
+  return files_of(temp.data(), ".sst").at(0);
+}
+
+TEST_CASE("table footer: a wrong type of checksum hides no damage") {
+  const TempDir temp;
+  const std::filesystem::path table = new_table(temp);
+  // CRC32c; then also handles that lie within the file.
+  for (const char* damage : {"\1", "\1\2\3\4\5"}) {
+    std::fstream(table).seekp(-53, std::ios::end) << damage;
+    std::unique_ptr<rocksdb::RandomAccessFile> file;
+    CHECK(env_with_checked_footers()->NewRandomAccessFile(table, &file, {}).IsCorruption());
+  }
+}
+
+TEST_CASE("table footer: RocksDB gets none with a wrong magic number, wherever it looks for it") {
+  const TempDir temp;
+  const std::filesystem::path table = new_table(temp);
   const uint64_t bytes = std::filesystem::file_size(table);
   const auto read_footer = [&](uint64_t end) {
     std::unique_ptr<rocksdb::RandomAccessFile> file;
