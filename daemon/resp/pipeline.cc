@@ -20,6 +20,8 @@ constexpr size_t kReadBytesExpectedFirst = 384 * 1024;
 constexpr size_t kAtomicReadsMax = 32;
 // So many commands may run however little memory the clients have left.
 constexpr size_t kEntriesMin = 16;
+// So many postponed reads begin again together, if the output has room for them.
+constexpr size_t kSecondTriesMax = 16;
 // A client can lower the guess with tiny records. Towards the limit of all clients a record counts
 // so much at least, so one that takes no turn is at most four times as large.
 constexpr size_t kSharedRecordBytesMin = node::kSmallBytesMax / 4;
@@ -244,7 +246,7 @@ void Pipeline::read_again() {
   if (count_ == 0 || entry(head_).state != State::kPostponed || !is_next(head_)) return;
   submit(head_);
   // About as many begin with it as would without the wrong guess.
-  for (uint32_t i = 1; i < std::min<size_t>(count_, kEntriesMin); ++i) {
+  for (uint32_t i = 1; i < std::min<size_t>(count_, kSecondTriesMax); ++i) {
     if (output_.size() + (i + 1) * read_bytes_expected_ > limits_.output_bytes_pause) return;
     if (entry(head_ + i).awaits_second_try()) submit(head_ + i);
   }

@@ -267,12 +267,12 @@ void GetOperation::choose() {
       repair(i);
     }
   }
-  if (reads_full_owners_ && holders_ != replies_.agreed_set()) return ask_all_owners();
-  const ReplicaSet others = majority().members() & ~compared();
-  if (others == 0 || majority().is_met_by(reachable() & compared())) return;
-  for (uint32_t i = 0; i < owner_count(); ++i) {
-    if ((others >> i & 1) != 0 && reachable(i)) ask(i, false);
+  if (reads_full_owners_ && holders_ != replies_.agreed_set()) {  // the full ones differ, too
+    leave_out({});
+    return ask_unheard(reachable());
   }
+  const ReplicaSet others = majority().members() & ~compared();
+  if (others != 0 && !majority().is_met_by(reachable() & compared())) ask_unheard(others);
 }
 
 // The result is already fixed. Before the client's answer, a late record only shows whether one

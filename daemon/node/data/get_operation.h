@@ -104,8 +104,8 @@ class GetOperation final : public Operation {
   // Owners without room for the result may be a quorum by themselves. Then no quorum has it, and
   // the read begins again with these alone. False if they are not, or that was tried.
   bool read_from_full_owners();
-  // These differ, too. The result is chosen, and owners with something newer count towards it.
-  void ask_all_owners();
+  // Once the result is chosen: those of them that store it, or something newer, count towards it.
+  void ask_unheard(ReplicaSet owners);
   void tell_client();
 
   Level level_;

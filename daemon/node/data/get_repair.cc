@@ -61,10 +61,10 @@ bool GetOperation::read_from_full_owners() {
   return true;
 }
 
-void GetOperation::ask_all_owners() {
-  leave_out({});
+void GetOperation::ask_unheard(ReplicaSet owners) {
+  owners &= reachable() & ~replies_.agreed_set() & ~replies_.failed_set();
   for (uint32_t i = 0; i < owner_count(); ++i) {
-    if (!replies_.agreed(i) && !replies_.failed(i) && reachable(i)) ask(i, false);
+    if ((owners >> i & 1) != 0) ask(i, false);
   }
 }
 

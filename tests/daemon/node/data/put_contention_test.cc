@@ -34,8 +34,11 @@ TEST_CASE("put: once a majority has told its versions, faster writers do not sta
   }
   SUBCASE("nor do replies from before a disk was in doubt") {
     overtake(env);
-    env.sent.clear();
-    env.coordinator->on_doubt_changed();
+    for (const bool is_doubtful : {true, false}) {
+      env.sent.clear();
+      env.context.is_doubtful = is_doubtful;
+      env.coordinator->on_doubt_changed();
+    }
   }
   overtake(env);
   CHECK_FALSE(env.answered(put));
