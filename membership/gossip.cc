@@ -143,6 +143,7 @@ void Gossip::Impl::dial(NodeId id) {
   pb::GossipPacket packet = new_packet();
   packet.mutable_ping()->set_sequence(++sequence_);
   packet.mutable_ping()->set_target(id.value);
+  packet.mutable_ping()->set_is_unheard(accusation.member.incarnation == 0);
   encode(self_, packet.add_rumors());
   if (accusation.member.incarnation > 0) encode(accusation, packet.add_rumors());
   env_.send_packet(accusation.member.peer, packet);

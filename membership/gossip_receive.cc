@@ -45,7 +45,9 @@ void Gossip::Impl::on_packet(NodeId from, const Address& sender, const pb::Gossi
   }
 
   pb::GossipPacket answer = new_packet();
-  if (is_accused) encode(self_, answer.add_rumors());
+  const bool is_unheard =
+      is_proven && packet.ping().is_unheard() && packet.ping().target() == self_.member.id.value;
+  if (is_accused || is_unheard) encode(self_, answer.add_rumors());
   // A sender that is considered suspect or dead is told so, so that it can refute.
   const Rumor* talker = table_.find_rumor(from);
   if (talker && talker->member.incarnation > 0 &&

@@ -31,9 +31,16 @@ TEST_CASE("health: members that only datagrams reach count as down, until stream
   const auto status = [&] {
     return std::get<node::TextReply>(*story.call(0, node::StatusRequest{})).text;
   };
+  story.run_for(seconds(10));  // no rumors are left to tell
   story.network().config().stream_loss = 1'000'000;
+  SUBCASE("while the daemon runs") {}
+  SUBCASE("from its start") {
+    story.crash(0);
+    story.start(0);
+  }
   story.run_for(seconds(15));
   CHECK(story.node(0).metrics().members_alive == 3);
+  CHECK_FALSE(status().contains("accept-loss"));
   CHECK(story.node(0).metrics().partitions_unavailable > 0);
   CHECK(status().contains("can be neither read nor written"));
   CHECK(status().contains("no TCP passes to and from n2, n3"));
@@ -70,7 +77,7 @@ TEST_CASE("health: a member that is heard only through others counts as down aft
   story.crash(0);
   story.network().cut(1, 0);
   story.start(0);
-  story.run_for(seconds(30));
+  story.run_for(seconds(12));
   CHECK(story.node(0).metrics().members_alive == 3);
   const auto status = std::get<node::TextReply>(*story.call(0, node::StatusRequest{}));
   CHECK(status.text.contains("no TCP passes to and from n2,"));

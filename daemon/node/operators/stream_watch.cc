@@ -12,6 +12,7 @@ void StreamWatch::on_gossip(const pb::Envelope& message) {
   const NodeId member{message.from()};
   if (context_.named_in_topology(member) == nullptr) return;
   answers_probes_[member] = message.answers_stream_probes();
+  has_met_older_ |= !message.answers_stream_probes();
 }
 
 size_t StreamWatch::limit_of(NodeId member) const {
@@ -19,8 +20,9 @@ size_t StreamWatch::limit_of(NodeId member) const {
   if (!context_.is_live(member)) return 0;
   const auto said = answers_probes_.find(member);
   if (said != answers_probes_.end()) return said->second ? kUnansweredMax : 0;
-  // Gossip pings each member within two rounds. One that is silent for longer is heard only through
-  // others.
+  if (!has_met_older_) return kUnansweredMax;
+  // It may be of that version, too. Gossip pings each member within two rounds: one that is silent
+  // for longer is heard only through others.
   return kUnansweredMax + 2 * context_.view->topology().body().members().size();
 }
 

@@ -59,6 +59,7 @@ class StreamWatch final : public Part {
   std::map<NodeId, Unanswered> unanswered_;  // of the members that are probed
   NodeId last_;                              // whose turn it was
   uint32_t round_ = 0;
+  bool has_met_older_ = false;  // a version that answers no probes
   std::string alarm_;
   std::string slow_alarm_;
 };
