@@ -157,6 +157,9 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
     if (thrown_away_ > kThrownAwayBytesMax) state_ = State::kBroken;
     return;
   }
+  // It cannot finish the handshake any more, whose first step takes milliseconds.
+  if (tls_ && !tls_begun_ && *data == kTlsHandshake && shell::has_hung_up(socket_.get()))
+    return on_read(UV_EOF, nullptr);
   std::string_view received(data, static_cast<size_t>(bytes));
   if (tls_) received = decrypt(received);
   // If more waits in the socket, it is not the client that is slow.

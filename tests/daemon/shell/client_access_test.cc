@@ -295,6 +295,17 @@ TEST_CASE(
   CHECK(daemon.run_until([&] { return answered() == kCrowd; }));
 }
 
+TEST_CASE("client access: no handshake is begun for a client that has hung up") {
+  const Certificate certificate("server");
+  Daemon daemon({}, tls_access(certificate));
+  Client client(daemon);
+  TlsChannel hello({SSL_CTX_new(TLS_client_method()), SSL_CTX_free}, TlsChannel::Side::kClient);
+  client.write(hello.output());
+  client.half_close();
+  REQUIRE(daemon.run_until([&] { return client.closed; }));
+  CHECK(client.received.empty());
+}
+
 TEST_CASE("client access: a client that ends TLS is answered in kind, and its connection ends") {
   const Certificate certificate("server");
   Daemon daemon({}, tls_access(certificate));
