@@ -44,9 +44,12 @@ Result<ReadBlockResult> BulkExecutor::read_block(const ReadBlock& request) {
     if (!purged && request.skips_damage) purged = 0;
     if (purged && !request.if_purged_above.empty() &&
         *purged <= request.if_purged_above[result.finished]) {
-      result.purged.push_back(0);
-      ++result.finished;
-      continue;
+      purged = 0;
+      if (!request.reads_all) {
+        result.purged.push_back(0);
+        ++result.finished;
+        continue;
+      }
     }
     bool cut = false;
     std::optional<std::string> gap_end;

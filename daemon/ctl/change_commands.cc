@@ -171,7 +171,7 @@ Outcome accept_loss(Client& client, const std::string& name, bool json) {
   if (!done) return std::unexpected(done.error());
   print(json ? done->dump(2) + "\n"
              : name +
-                   " goes on with what is left on its disk; "
+                   " goes on with what is left on its disk and what other owners can give it; "
                    "its log records the loss\n");
   return {};
 }

@@ -62,7 +62,8 @@ void Node::Impl::follow_up() {
 
 void Node::Impl::follow_catch_up() {
   while (true) {
-    if (const NodeId source = disk_doubt_.catches_up_with()) catch_up_.begin(source);
+    if (const NodeId source = disk_doubt_.catches_up_with())
+      catch_up_.begin(source, disk_doubt_.wants_all());
     const auto end = catch_up_.take_end();
     if (!end) return;
     disk_doubt_.on_caught_up(end->source, end->is_whole);
@@ -169,7 +170,7 @@ std::string_view Node::Impl::unready() const {
   if (!is_member()) return "not a member of a cluster yet";
   if (context_.dismissal != nullptr) return "no longer a member of the cluster";
   if (context_.is_stray()) return kStrayWords;
-  if (disk_doubt_.catches_up_with()) return "the disk catches up with deletions that it has lost";
+  if (disk_doubt_.catches_up_with()) return "the disk catches up with what it has lost";
   if (context_.has_lost_writes) return "the disk has lost writes; torc status tells what follows";
   if (context_.is_doubtful) return "others have yet to confirm that the disk is not an old one";
   if (context_.is_disk_stuck()) return "the disk takes no writes or reads, or only after seconds";
@@ -222,8 +223,8 @@ void Node::on_seed_moved(const Address& former, const Address& present, Now now)
 void Node::on_client_bytes(ClientBytes bytes) {
   impl_->on_client_bytes(bytes);
 }
-void Node::on_foreign_call(Now now) {
-  impl_->input(now, [&] { impl_->on_foreign_call(); });
+void Node::on_foreign_call(Now now, const Address& caller) {
+  impl_->input(now, [&] { impl_->on_foreign_call(caller); });
 }
 void Node::on_disk_space(DiskSpace space, Now now) {
   impl_->input(now, [&] { impl_->on_disk_space(space); });

@@ -43,7 +43,7 @@ class Node {
   // A host name in --join has another address now; `former` is none if it had no address.
   void on_seed_moved(const Address& former, const Address& present, Now now);
   // A daemon of another cluster has called this one.
-  void on_foreign_call(Now now);
+  void on_foreign_call(Now now, const Address& caller);
   // Tells the other members that this daemon leaves; the last input before a clean stop.
   void shutdown(Now now);
 

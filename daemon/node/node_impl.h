@@ -78,8 +78,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   }
   void on_seed_moved(const Address& former, const Address& present);
   void on_client_bytes(ClientBytes bytes) { context_.client_bytes = bytes; }
-  void on_foreign_call() {
-    if (is_member()) service_.on_foreign_call();
+  void on_foreign_call(const Address& caller) {
+    if (is_member()) service_.on_foreign_call(caller);
   }
   void on_disk_space(DiskSpace space) {
     context_.disk = space;

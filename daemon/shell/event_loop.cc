@@ -264,7 +264,7 @@ void EventLoop::on_signal(int number) {
 void EventLoop::flush() {
   const Instant began_at = now().at;
   deliver_lost();
-  if (gossip_->take_foreign()) on_foreign_call();
+  if (const Address caller = gossip_->take_foreign()) on_foreign_call(caller);
   begin_reports();
   for (int round = 0; round < kAnswerRoundsMax; ++round) {
     const bool has_read = read_cached();
@@ -299,8 +299,8 @@ bool EventLoop::read_cached() {
   return true;
 }
 
-void EventLoop::on_foreign_call() {
-  if (running_) node_->on_foreign_call(now());
+void EventLoop::on_foreign_call(const Address& caller) {
+  if (running_) node_->on_foreign_call(now(), caller);
 }
 
 void EventLoop::deliver_lost() {

@@ -48,7 +48,7 @@ std::expected<Address, std::string> GossipSocket::listen(const Address& address)
         [](uv_udp_t* udp, ssize_t bytes, const uv_buf_t* read, const sockaddr* from, unsigned) {
           if (bytes < 0 || from == nullptr) return;
           static_cast<GossipSocket*>(udp->data)->on_datagram(
-              std::string_view(read->base, static_cast<size_t>(bytes)));
+              from, std::string_view(read->base, static_cast<size_t>(bytes)));
         });
   }
   if (error != 0) {
@@ -60,11 +60,11 @@ std::expected<Address, std::string> GossipSocket::listen(const Address& address)
   return from_sockaddr(reinterpret_cast<const sockaddr*>(&bound));
 }
 
-void GossipSocket::on_datagram(std::string_view bytes) {
+void GossipSocket::on_datagram(const sockaddr* from, std::string_view bytes) {
   if (seal_) bytes = seal_->open(bytes);
   const node::FrameError error = node::FrameReader::read_datagram(bytes, cluster_id_, sink_);
   if (error != node::FrameError::kNone) ++stats_.errors;
-  has_foreign_ |= error == node::FrameError::kCluster;
+  if (error == node::FrameError::kCluster) foreign_ = from_sockaddr(from);
 }
 
 void GossipSocket::send(const Address& to, const pb::Envelope& message) {

@@ -42,17 +42,17 @@ class GossipSocket {
   void set_cluster(uint64_t cluster_id) { cluster_id_ = cluster_id; }
   // From now on only sealed datagrams are sent and accepted.
   void set_keys(const SharedKeys& keys) { seal_.emplace(keys); }
-  // Whether a datagram of another cluster has come since the last call.
-  bool take_foreign() { return std::exchange(has_foreign_, false); }
+  // The sender of a datagram of another cluster, if one has come since the last call.
+  Address take_foreign() { return std::exchange(foreign_, {}); }
   const GossipStats& stats() const { return stats_; }
 
  private:
-  void on_datagram(std::string_view bytes);
+  void on_datagram(const sockaddr* from, std::string_view bytes);
 
   ReadBuffer& buffer_;
   const node::FrameReader::Sink sink_;
   uint64_t cluster_id_ = 0;
-  bool has_foreign_ = false;
+  Address foreign_{};
   std::optional<DatagramSeal> seal_;  // with a cluster key
   DatagramOrder order_;               // used with a cluster key
   bool is_v6_ = false;

@@ -198,7 +198,7 @@ void PeerTransport::on_link_end(uint64_t id, node::FrameError error) {
   const auto at = incoming_.find(id);
   if (error != node::FrameError::kNone) {
     ++stats_.frame_errors[static_cast<size_t>(error)];
-    if (error == node::FrameError::kCluster) events_.on_foreign_call();
+    if (error == node::FrameError::kCluster) events_.on_foreign_call(at->second->remote());
     if (!at->second->has_spoken()) at->second->say("-ERR " + refusal(error) + "\r\n");
     if (may_warn()) {
       spdlog::warn("closed a peer stream from {}: {}", at->second->remote().to_string(),
@@ -211,7 +211,7 @@ void PeerTransport::on_link_end(uint64_t id, node::FrameError error) {
 void PeerTransport::on_link_mismatch(uint64_t id, KeyMismatch mismatch) {
   const auto at = incoming_.find(id);
   ++stats_.key_mismatches;
-  const char* reason = "it has another cluster key";  // which TLS tells it as well
+  const char* reason = "it has another cluster key, or is a TLS client at the wrong port";
   if (mismatch == KeyMismatch::kNoneThere) {
     reason = "it has no cluster key; start it with --cluster-key";
     at->second->say("-ERR this daemon has a cluster key; start yours with --cluster-key\r\n");

@@ -71,7 +71,7 @@ class PeerEvents {
   // Unanswered messages to this address may be lost.
   virtual void on_lost(const Address& peer) = 0;
   // A daemon of another cluster has called, and was refused.
-  virtual void on_foreign_call() {}
+  virtual void on_foreign_call(const Address& /*caller*/) {}
 };
 
 class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {

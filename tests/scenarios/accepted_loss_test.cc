@@ -2,54 +2,13 @@
 // disks, and bad blocks.
 #include <string>
 
-#include "tests/scenarios/old_disk_story.h"
+#include "tests/scenarios/loss_story.h"
 
 namespace torc::sim::accepted_loss_test {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-void spoil_key(Story& story, size_t i, const std::string& key) {
-  story.spoil(i, std::get<node::OwnersReply>(*story.call(i, node::OwnersRequest{key})).partition,
-              key);
-}
-
-struct LossStory : OldDiskStory {
-  explicit LossStory(uint64_t seed, uint32_t partitions = 4)
-      : OldDiskStory(ClusterOptions{.seed = seed,
-                                    .spares = 3,
-                                    .partitions = partitions,
-                                    .copy_block_bytes = 128,
-                                    .repair = {.pass_interval = seconds(5),
-                                               .settle_time = seconds(1),
-                                               .purge_age = seconds(1),
-                                               .scrub_interval = seconds(300)}}) {
-    write_keys(0, 60, "v");
-    run_for(seconds(10));
-  }
-
-  // n2 and n3 keep copies of their disks. Then k0 to k19 are deleted, and their tombstones purged.
-  void purge_behind_copies() {
-    keep_copy(1);
-    keep_copy(2);
-    for (int k = 0; k < 20; ++k) erase(0, "k" + std::to_string(k));
-    REQUIRE(run_until([&] { return node(0).metrics().purged_records == 20; }, seconds(120)));
-    run_for(seconds(2));
-  }
-  // Through node `at`, of node `i`.
-  void accept(size_t at, size_t i) {
-    const auto reply = call(at, node::AcceptLossRequest{"n" + std::to_string(i + 1)});
-    REQUIRE(reply);
-    REQUIRE(std::holds_alternative<node::TextReply>(*reply));
-  }
-  void check_ending() {
-    settle();
-    for (size_t i = 0; i < 3; ++i) check_all(i);
-    run_for(seconds(30));
-    check_all(0);
-  }
-};
 
 TEST_CASE("accepted loss: keys whose deletion the others have purged do not come back") {
   for (const uint32_t partitions : {4, 512}) {
@@ -260,10 +219,13 @@ TEST_CASE(
   spoil_key(story, 0, "k7");
   story.read(0, "k7");
   story.run_for(seconds(5));  // it knows of the damage
+  story.isolate(0);           // or the others would fetch its writes before they serve
+  story.run_for(seconds(4));
+  for (const size_t i : {1, 2}) story.accept(i, i);
+  story.run_for(seconds(1));
   // So slow that the usual comparison has not ended when a copy can begin.
   for (const size_t i : {1, 2}) story.node(i).disk().config().slowdown = 300;
-  story.accept(1, 1);
-  story.accept(2, 2);
+  story.heal_network();
   SUBCASE("the others stay") {}
   SUBCASE("the others restart meanwhile") {
     REQUIRE(

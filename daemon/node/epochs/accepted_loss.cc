@@ -119,6 +119,7 @@ void DiskDoubt::give_up_writes() {
     }
     const int kept = std::max(static_cast<int>(starts.size()), kStartsMax);
     history_.mutable_given_up()->DeleteSubrange(0, std::max(history_.given_up_size() - kept, 0));
+    history_.set_wants_all(true);
     history_.clear_to_catch_up();
     for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
       if (member.id() != context_.self.value) history_.add_to_catch_up(member.id());
@@ -148,6 +149,14 @@ void DiskDoubt::catch_up_with(NodeId member) {
   if (!silent_.contains(member)) sources_.insert(member);
   update_doubt();
   keep_asking();
+}
+
+NodeId DiskDoubt::next_source() const {
+  // Disks in doubt go first: the purges of the others then apply to what came from them, too.
+  for (const auto& [member, asker] : askers_) {
+    if (asker.is_doubtful && sources_.contains(member)) return member;
+  }
+  return *sources_.begin();
 }
 
 void DiskDoubt::on_caught_up(NodeId source, bool is_whole) {

@@ -222,6 +222,9 @@ void DiskDoubt::update_doubt() {
   context_.is_doubtful = is_doubtful;
   changed_ = true;
   since_ = context_.now.at;
+  if (is_doubtful || !history_.wants_all()) return;
+  history_.clear_wants_all();
+  store(kNote);
 }
 
 void DiskDoubt::forget_starts() {

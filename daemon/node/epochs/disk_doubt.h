@@ -79,7 +79,9 @@ class DiskDoubt final : public Part {
 
   // After an accepted loss the daemon catches up with each other member (moves/catch_up.h), as soon
   // as it hears of it, and is doubtful meanwhile. This is the next one; none: nothing is to do now.
-  NodeId catches_up_with() const { return sources_.empty() ? NodeId() : *sources_.begin(); }
+  NodeId catches_up_with() const { return sources_.empty() ? NodeId() : next_source(); }
+  // Until it first serves after the loss. Later a whole copy would stop a daemon that is in use.
+  bool wants_all() const { return history_.wants_all(); }
   // Unless it is whole, it begins again when that member next answers.
   void on_caught_up(NodeId source, bool is_whole);
 
@@ -139,6 +141,7 @@ class DiskDoubt final : public Part {
   void end_sparing(NodeId member);
   // The member was heard of.
   void catch_up_with(NodeId member);
+  NodeId next_source() const;
   // Once nobody speaks of an earlier start.
   void forget_starts();
   void lose(std::string words);

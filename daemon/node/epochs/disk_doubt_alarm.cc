@@ -92,7 +92,7 @@ std::string DiskDoubt::alarm_words() const {
     if (context_.has_lost_writes) words += "; if there is a newer copy of this directory, run that";
     if (are_two && context_.skips_damage) words += "; that takes a third member: let a daemon join";
   } else if (is_confirmed_) {
-    words = "this daemon serves no reads or writes until it has caught up with the deletions of " +
+    words = "this daemon serves no reads or writes until it has caught up with " +
             context_.name_of(catches_up_with());
   } else {
     words =

@@ -9,9 +9,10 @@
 
 namespace torc::node {
 
-void CatchUp::begin(NodeId source) {
+void CatchUp::begin(NodeId source, bool wants_all) {
   if (source_ || end_) return;
   source_ = source;
+  wants_all_ = wants_all;
   next_partition_ = 0;
   has_gap_.reset();
   unanswered_ = 0;
@@ -48,9 +49,15 @@ void CatchUp::on_purged(const storage::StorageResult& result) {
 
 void CatchUp::ask() {
   if (stream_->is_received()) return next_stream();
+  if (context_.is_disk_low && std::exchange(wants_all_, false)) {
+    context_.env.log(LogLevel::kWarning, "the disk is too full for the writes that " +
+                                             context_.name_of(source_) +
+                                             " holds: this daemon will serve without them");
+  }
   pb::Envelope message;
   pb::CopyRequest& request = *message.mutable_catch_up();
   stream_->ask(request);
+  request.set_wants_all(wants_all_);
   for (const uint32_t partition : stream_->left()) request.add_purged(purged_[partition]);
   context_.send(context_.address_of(source_), Channel::kStream, message);
   timer_ = context_.deadlines.set(context_.now.at + kAskAgain, *this, 0);
@@ -114,6 +121,7 @@ void CatchUp::on_request(const pb::Envelope& message) {
 
   storage::ReadBlock read = block_of(request, context_.config.copy_block_bytes);
   read.skips_damage = true;
+  read.reads_all = request.wants_all();
   for (int i = 0; i < request.partitions_size(); ++i) {
     const uint32_t partition = request.partitions(i);
     if (partition >= view.partitions()) return;

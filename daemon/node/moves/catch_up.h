@@ -1,8 +1,11 @@
-// CatchUp: keeps deleted keys deleted when an operator accepts a disk that has gone back in time.
-// Such a disk can hold values whose tombstones the other owners have purged since. Before it serves
-// again, it copies each partition that another owner has purged further, up to a version w, and
-// drops what it held there at or below w. Nothing is lost by that: all owners held the same when
-// they purged, so the source has whatever still lives at or below w.
+// CatchUp: brings a disk that has gone back in time up to date, when an operator has accepted it.
+// Before it serves again, it joins all that the other owners hold with its own records. Else two
+// such disks would be a quorum without the writes of a third, and atomic commands would replace
+// these. From a member that returns later it copies only the partitions that are purged further.
+//
+// Such a disk can hold values whose tombstones the other owners have purged since. Where a source
+// has purged further, up to a version w, the disk drops what it held at or below w. Nothing is lost
+// by that: all owners held the same when they purged, so the source has whatever still lives there.
 //
 // This is both sides. A source keeps no session, and serves even while its own disk is in doubt:
 // its records and its w are of one moment. There is no rate limit, since the asker serves nothing
@@ -29,8 +32,9 @@ class CatchUp final : public Part {
 
   CatchUp(NodeContext& context, PurgeFence& fence) : context_(context), fence_(fence) {}
 
-  // Does nothing while one runs.
-  void begin(NodeId source);
+  // Does nothing while one runs. Unless it `wants_all` and has room, only the partitions that the
+  // source has purged further are copied.
+  void begin(NodeId source, bool wants_all);
   struct End {
     NodeId source;
     bool is_whole = false;  // else the source fell silent, or the disk refused
@@ -60,6 +64,7 @@ class CatchUp final : public Part {
   NodeContext& context_;
   PurgeFence& fence_;
   NodeId source_{};  // none: nothing runs
+  bool wants_all_ = false;
   uint32_t next_partition_ = 0;
   std::optional<CopyStream> stream_;
   std::map<uint32_t, uint64_t> purged_;  // of the stream's partitions, here

@@ -202,9 +202,12 @@ void ServiceWatch::show_heirs() {
                              list_of(std::move(names)) + advice);
 }
 
-void ServiceWatch::on_foreign_call() {
+void ServiceWatch::on_foreign_call(const Address& caller) {
   foreign_at_ = context_.now.at;
-  if (foreign_.empty()) is_called_from_start_ = foreign_at_ - started_at_ < kStartMax;
+  if (foreign_.empty()) {
+    is_called_from_start_ = foreign_at_ - started_at_ < kStartMax;
+    context_.env.log(LogLevel::kWarning, caller.to_string() + " calls for another cluster");
+  }
   context_.is_called_by_others = true;
   context_.restate(foreign_,
                    "daemons of another cluster call this one: either it or they run on the wrong "

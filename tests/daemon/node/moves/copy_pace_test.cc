@@ -316,7 +316,7 @@ TEST_CASE("copy pace: the blocks of a catch-up take their room, and leave the re
   PurgeFence fence(bench.context);
   CatchUp catch_up(bench.context, fence);
   bench.context.disk = {.free = DiskSpace::kReserveMax + 1000, .total = uint64_t{1} << 40};
-  catch_up.begin(id_of(2));
+  catch_up.begin(id_of(2), true);
   bench.complete({bench.take_op<storage::ReadMeta>().first, Status(), storage::ReadMetaResult{}});
   const auto answer = [&] {
     const pb::CopyRequest request = bench.env.sent.back().message.catch_up();
@@ -335,6 +335,11 @@ TEST_CASE("copy pace: the blocks of a catch-up take their room, and leave the re
   CHECK(bench.context.disk->free == DiskSpace::kReserveMax - 1000);
   answer();
   CHECK(bench.context.disk->free == DiskSpace::kReserveMax - 1000);
+  for (const bool is_low : {false, true}) {  // as measured
+    bench.context.is_disk_low = is_low;
+    catch_up.on_deadline(0);
+    CHECK(bench.env.sent.back().message.catch_up().wants_all() != is_low);
+  }
 }
 
 }  // namespace

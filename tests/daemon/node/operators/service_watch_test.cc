@@ -103,7 +103,7 @@ TEST_CASE("service watch: an alarm stands while daemons of another cluster call"
   watch.start();
   CHECK(env.context.alarms.empty());
   for (int calls = 0; calls < 3; ++calls) {
-    watch.on_foreign_call();
+    watch.on_foreign_call({});
     env.wait_ms(ServiceWatch::kForeignMax / std::chrono::milliseconds(1));
     REQUIRE(env.context.alarms.size() == 1);
     CHECK(env.context.alarms.front().contains("another cluster"));
@@ -117,7 +117,7 @@ TEST_CASE(
   for (const int members : {1, 3}) {
     DataEnv env(members);
     ServiceWatch watch(env.context);
-    watch.on_foreign_call();
+    watch.on_foreign_call({});
     watch.start();
     CHECK(env.context.is_stray() == (members == 1));
     CHECK(status_json(env.context, {}).contains("may have taken writes") == (members == 1));
@@ -133,7 +133,7 @@ TEST_CASE("service watch: a cluster of one is misplaced only if the calls began 
     watch.start();
     env.wait_ms(served_ms);
     for (int calls = 0; calls < 3; ++calls) {
-      watch.on_foreign_call();
+      watch.on_foreign_call({});
       CHECK(watch.is_misplaced() == (served_ms == 1000));
       env.wait_ms(100'000);
     }
