@@ -282,7 +282,6 @@ Result<StoreBlockResult> BatchExecutor::store(StoreBlock& request) {
   if (!reader.ok() || reader.summary() != request.expected) {
     return std::unexpected(Status(StatusCode::kCorruption, "the block is not what was sent"));
   }
-  if (request.is_catch_up) leave_out_purged(engine_, request.purged, requests);
   for (const PurgedRange& range : request.purged) {
     if (request.is_catch_up) {
       if (Status dropped = drop_missed(range); !dropped.ok()) return std::unexpected(dropped);

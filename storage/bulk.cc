@@ -7,6 +7,15 @@
 #include "storage/stored_number.h"
 
 namespace torc::storage {
+namespace {
+
+bool may_be_purged(std::string_view encoded, uint64_t purged) {
+  if (purged == 0) return false;
+  const auto record = RecordView::parse(encoded);
+  return record && is_at_or_below(*record, purged);
+}
+
+}  // namespace
 
 OpenSnapshotResult BulkExecutor::open_snapshot() {
   const std::lock_guard lock(mutex_);
@@ -32,6 +41,7 @@ Result<ReadBlockResult> BulkExecutor::read_block(const ReadBlock& request) {
   if (!snapshot) return std::unexpected(snapshot.error());
   ReadBlockResult result;
   RecordBlockWriter block;
+  size_t left_out_bytes = 0;
   // A record that does not fit begins the next block, so that only a block of one record is longer.
   const auto has_room = [&](size_t bytes) {
     return block.summary().records == 0 || (block.bytes() + bytes <= request.bytes_max &&
@@ -42,28 +52,35 @@ Result<ReadBlockResult> BulkExecutor::read_block(const ReadBlock& request) {
         partition, result.finished == 0 ? request.after : std::nullopt, std::nullopt);
     auto purged = read_number(engine_, purged_name(partition), snapshot->get());
     if (!purged && request.skips_damage) purged = 0;
+    uint64_t missed_purge = 0;
     if (purged && !request.if_purged_above.empty() &&
         *purged <= request.if_purged_above[result.finished]) {
-      purged = 0;
-      if (!request.reads_all) {
+      const uint64_t there = request.if_purged_above[result.finished];
+      if (!request.reads_all || there == UINT64_MAX) {
         result.purged.push_back(0);
         ++result.finished;
         continue;
       }
+      if (*purged < there) missed_purge = there;
+      purged = 0;
     }
     bool cut = false;
     std::optional<std::string> gap_end;
     const auto take = [&](std::string_view key, std::string_view record) {
       cut = !has_room(key.size() + record.size());
       if (cut) return false;
-      block.add(key, record);
+      if (may_be_purged(record, missed_purge)) {
+        left_out_bytes += key.size() + record.size();
+      } else {
+        block.add(key, record);
+      }
       result.last_key = decode_data_key(key)->key;
-      cut = gap_end && key >= *gap_end;
+      cut = (gap_end && key >= *gap_end) || left_out_bytes > request.bytes_max;
       return !cut;
     };
     const Status scanned =
         purged ? engine_.scan(range.begin, range.end, take, snapshot->get()) : purged.error();
-    if (!scanned.ok() && (result.finished > 0 || block.summary().records > 0)) {
+    if (!scanned.ok() && (result.finished > 0 || !result.last_key.empty())) {
       cut = true;  // the next block begins with what cannot be read
     } else if (!scanned.ok()) {
       if (!request.skips_damage) return std::unexpected(scanned);

@@ -1,20 +1,10 @@
 #include "storage/purge.h"
 
-#include <map>
-#include "storage/stored_number.h"
-
 #include "storage/reconcile.h"
 #include "storage/salvage.h"
 #include "storage/visit_records.h"
 
 namespace torc::storage {
-namespace {
-
-bool is_reached_by(uint64_t purged, const RecordView& record) {
-  return record.version != kNeverWritten && newest_hlc(record) <= purged;
-}
-
-}  // namespace
 
 Result<Garbage> find_garbage(Engine& engine, const PurgeRecords& request) {
   Garbage garbage;
@@ -34,12 +24,16 @@ Result<Garbage> find_garbage(Engine& engine, const PurgeRecords& request) {
   return garbage;
 }
 
+bool is_at_or_below(const RecordView& record, uint64_t hlc) {
+  return record.version != kNeverWritten && newest_hlc(record) <= hlc;
+}
+
 Result<Garbage> find_purged(Engine& engine, const PurgedRange& range, bool skips_damage) {
   Garbage garbage;
   const KeyRange keys = partition_range(range.partition, range.after, range.last);
   const auto visit = [&](std::string_view key, std::string_view encoded) {
     const auto record = RecordView::parse(encoded);
-    if (record && is_reached_by(range.hlc, *record)) {
+    if (record && is_at_or_below(*record, range.hlc)) {
       garbage.keys.push_back({std::string(key), is_key(*record)});
       garbage.bytes += key.size() + encoded.size();
     }
@@ -51,19 +45,6 @@ Result<Garbage> find_purged(Engine& engine, const PurgedRange& range, bool skips
     return std::unexpected(std::move(scanned));
   }
   return garbage;
-}
-
-void leave_out_purged(Engine& engine, std::span<const PurgedRange> further,
-                      std::vector<StorageRequest>& block) {
-  std::map<uint32_t, uint64_t> purged;
-  for (const PurgedRange& range : further) purged[range.partition] = 0;
-  std::erase_if(block, [&](const StorageRequest& request) {
-    const auto& merge = std::get<MergeRecord>(request.op);
-    const auto [own, is_new] = purged.try_emplace(merge.partition);
-    if (is_new) own->second = read_number(engine, purged_name(merge.partition)).value_or(0);
-    const auto record = RecordView::parse(merge.record);
-    return record && is_reached_by(own->second, *record);
-  });
 }
 
 Status forget_purges(Engine& engine) {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -24,12 +23,10 @@ struct Garbage {
 };
 
 Result<Garbage> find_garbage(Engine& engine, const PurgeRecords& request);
+// Whether a store that is purged up to `hlc`, and lacks this record, has deleted it.
+bool is_at_or_below(const RecordView& record, uint64_t hlc);
 // What the source of a copy does not have because it was purged there, unless it is in the block.
 Result<Garbage> find_purged(Engine& engine, const PurgedRange& range, bool skips_damage = false);
-// Removes from `block`, all MergeRecords, what is not newer than this store's last purge: the store
-// holds it, or it was deleted. Not in partitions that the source has purged `further`.
-void leave_out_purged(Engine& engine, std::span<const PurgedRange> further,
-                      std::vector<StorageRequest>& block);
 // For a store that has lost old records: others must not take them for deleted.
 Status forget_purges(Engine& engine);
 

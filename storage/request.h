@@ -164,9 +164,11 @@ struct ReadBlock {
   // The block ends before the record that would exceed one of these; it has at least one.
   size_t bytes_max = 1 << 20;
   size_t records_max = SIZE_MAX;
-  // None, or one version for each partition. One that is purged no further here counts as never
-  // purged, and as empty unless it `reads_all`.
+  // None, or one version for each partition. One that is purged no further here counts as empty,
+  // and as never purged.
   std::vector<uint64_t> if_purged_above{};
+  // Such a partition is read all the same, unless its version is UINT64_MAX. If it is purged less
+  // far here, what is at or below that version is left out: it may have been deleted.
   bool reads_all = false;
   // What cannot be read is left out. A gap (salvage.h) begins a block, in which its partition
   // counts as never purged.
@@ -190,8 +192,7 @@ struct StoreBlock {
   std::vector<PurgedRange> purged{};
   // This store has missed these purges. All that it holds at or below them goes, even under a key
   // that the block has: that may have been deleted and written anew. Bad blocks here are passed
-  // over. How far a partition is purged changes only by `values`. In other partitions the source
-  // may have missed purges: what the block has at or below this store's own is left out.
+  // over. How far a partition is purged changes only by `values`.
   bool is_catch_up = false;
 };
 struct StoreBlockResult {

@@ -66,6 +66,7 @@ void Node::Impl::follow_catch_up() {
       catch_up_.begin(source, disk_doubt_.wants_all());
     const auto end = catch_up_.take_end();
     if (!end) return;
+    if (disk_doubt_.wants_all() && !end->wanted_all) continue;  // another loss was accepted since
     disk_doubt_.on_caught_up(end->source, end->is_whole);
     repairer_.read_all_again();
   }

@@ -220,7 +220,7 @@ TEST_CASE(
   story.read(0, "k7");
   story.run_for(seconds(5));  // it knows of the damage
   story.isolate(0);           // or the others would fetch its writes before they serve
-  story.run_for(seconds(4));
+  story.run_for(seconds(15));
   for (const size_t i : {1, 2}) story.accept(i, i);
   story.run_for(seconds(1));
   // So slow that the usual comparison has not ended when a copy can begin.

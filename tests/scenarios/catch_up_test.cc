@@ -25,9 +25,30 @@ TEST_CASE("catch-up: two accepted disks are no quorum without the writes of the 
     for (const size_t i : {1, 2}) story.crash(i);
     for (const size_t i : {1, 2}) story.start(i);
   }
+  SUBCASE("streams stall for a while") {
+    story.network().config().stream_loss = 1'000'000;
+    story.run_for(seconds(7));
+    story.network().config().stream_loss = 0;
+  }
   for (const size_t i : {1, 2}) wait_until_ready(story, i);
   story.crash(0);
   story.check_all(1);
+}
+
+TEST_CASE("catch-up: a source that dies is not waited for") {
+  for (const int dead_for_s : {0, 3}) {
+    LossStory story(1, 512);
+    for (const size_t i : {1, 2}) story.keep_copy(i);
+    story.write(0, "lost", "v");
+    story.run_for(seconds(3));
+    for (const size_t i : {1, 2}) story.go_back(i);
+    story.run_for(seconds(3));
+    story.crash(0);
+    story.run_for(seconds(dead_for_s));
+    for (const size_t i : {1, 2}) story.accept(i, i);
+    story.run_for(seconds(15));
+    CHECK(story.read(1, "k0") == "v");
+  }
 }
 
 TEST_CASE("catch-up: an older disk does not bring back what the accepted one has purged") {

@@ -5,6 +5,7 @@
 
 #include "storage/batch_executor.h"
 #include "storage/key_codec.h"
+#include "storage/purge.h"
 #include "storage/record.h"
 #include "tests/storage/faulty_engine.h"
 
@@ -66,6 +67,24 @@ std::string keys(const std::string& block) {
     text += std::to_string(key->partition) + "/" + std::string(key->key);
   }
   return text;
+}
+
+TEST_CASE("bulk: a whole catch-up leaves out old records only if the source has missed a purge") {
+  Disk disk;
+  disk.put(1, "old", value_record(3, "v"));
+  disk.put(2, "new", value_record(9, "v"));
+  disk.ask(WriteMeta{{{purged_name(1), "5"}, {purged_name(2), "5"}}});
+  const auto read = [&](uint64_t purged, size_t bytes_max = 1000) {
+    return disk.read({.partitions = {1, 2},
+                      .bytes_max = bytes_max,
+                      .if_purged_above = {purged, purged},
+                      .reads_all = true});
+  };
+  CHECK(keys(read(5).block) == "1/old 2/new");
+  CHECK(read(5).purged == std::vector<uint64_t>{0, 0});
+  CHECK(keys(read(6).block) == "2/new");
+  CHECK(read(6, 1).last_key == "old");  // what is left out ends a block, too
+  CHECK(read(UINT64_MAX, 1).finished == 2);
 }
 
 TEST_CASE("bulk: a snapshot holds what was submitted before it, and nothing that comes after") {

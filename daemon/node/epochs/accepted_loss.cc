@@ -159,6 +159,17 @@ NodeId DiskDoubt::next_source() const {
   return *sources_.begin();
 }
 
+NodeId DiskDoubt::awaited_source() const {
+  if (!sources_.empty() || !wants_all() || context_.is_forked) return catches_up_with();
+  for (const uint64_t id : history_.to_catch_up()) {
+    const auto answer = answers_.find({id});
+    const bool is_older = answer != answers_.end() && !answer->second.serves_catch_up;
+    if (!is_older && context_.named_in_topology({id}) != nullptr && context_.reaches({id}))
+      return {id};
+  }
+  return {};
+}
+
 void DiskDoubt::on_caught_up(NodeId source, bool is_whole) {
   auto& members = *history_.mutable_to_catch_up();
   if (is_whole) {

@@ -100,6 +100,7 @@ void DiskDoubt::on_deadline(uint64_t cookie) {
   if (cookie == kAcceptTimer) return expire_acceptances();
   if (cookie == kStoreTimer) return store(kAcceptance);
   timer_ = 0;
+  if (wants_all()) update_doubt();  // a source may have died
   judge();
   repair();
   show();
@@ -128,8 +129,9 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   // Otherwise it hears of the verdict when the doubt ends.
   const bool wants_verdict =
       (answer.is_unasked() || before == answers_.end()) && !context_.is_doubtful;
-  answers_[member] = {seen, answer.is_sound(), answer.skips_damage(), context_.now.at,
-                      answer.epoch()};
+  answers_[member] = {
+      seen,           answer.is_sound(),       answer.skips_damage(), context_.now.at,
+      answer.epoch(), answer.serves_catch_up()};
   if (!answer.serves_catch_up()) {
     silent_.insert(member);
     if (sources_.contains(member)) on_caught_up(member, false);
@@ -217,7 +219,7 @@ void DiskDoubt::set_confirmed(bool is_confirmed) {
 }
 
 void DiskDoubt::update_doubt() {
-  const bool is_doubtful = !is_confirmed_ || !sources_.empty();
+  const bool is_doubtful = !is_confirmed_ || awaited_source();
   if (context_.is_doubtful == is_doubtful) return;
   context_.is_doubtful = is_doubtful;
   changed_ = true;

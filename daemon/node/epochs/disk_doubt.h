@@ -108,6 +108,7 @@ class DiskDoubt final : public Part {
     bool skips_damage = false;
     Instant at{};
     uint64_t epoch = 0;
+    bool serves_catch_up = false;
   };
   // A member in doubt, or else with damage.
   struct Asker {
@@ -142,6 +143,9 @@ class DiskDoubt final : public Part {
   // The member was heard of.
   void catch_up_with(NodeId member);
   NodeId next_source() const;
+  // Of the catch-up that runs, or a living member with which a whole one is yet to succeed; or
+  // none.
+  NodeId awaited_source() const;
   // Once nobody speaks of an earlier start.
   void forget_starts();
   void lose(std::string words);

@@ -93,7 +93,7 @@ std::string DiskDoubt::alarm_words() const {
     if (are_two && context_.skips_damage) words += "; that takes a third member: let a daemon join";
   } else if (is_confirmed_) {
     words = "this daemon serves no reads or writes until it has caught up with " +
-            context_.name_of(catches_up_with());
+            context_.name_of(awaited_source());
   } else {
     words =
         "this daemon serves no reads or writes until a majority of the members "

@@ -13,6 +13,7 @@ void CatchUp::begin(NodeId source, bool wants_all) {
   if (source_ || end_) return;
   source_ = source;
   wants_all_ = wants_all;
+  has_room_for_all_ = true;
   next_partition_ = 0;
   has_gap_.reset();
   unanswered_ = 0;
@@ -26,7 +27,10 @@ void CatchUp::next_stream() {
   while (next_partition_ < view.partitions() && partitions.size() < kPartitionsAtOnce) {
     const uint32_t partition = next_partition_++;
     const auto owners = view.owners(partition);
-    if (!contains(owners, source_) || !contains(owners, context_.self)) continue;
+    // A copy that this daemon has confirmed may be among what it has lost.
+    const bool is_own = contains(owners, context_.self) ||
+                        (wants_all_ && view.is_new_owner(partition, context_.self));
+    if (!contains(owners, source_) || !is_own) continue;
     partitions.push_back(partition);
     read.names.push_back(storage::purged_name(partition));
   }
@@ -49,7 +53,7 @@ void CatchUp::on_purged(const storage::StorageResult& result) {
 
 void CatchUp::ask() {
   if (stream_->is_received()) return next_stream();
-  if (context_.is_disk_low && std::exchange(wants_all_, false)) {
+  if (wants_all_ && context_.is_disk_low && std::exchange(has_room_for_all_, false)) {
     context_.env.log(LogLevel::kWarning, "the disk is too full for the writes that " +
                                              context_.name_of(source_) +
                                              " holds: this daemon will serve without them");
@@ -57,7 +61,7 @@ void CatchUp::ask() {
   pb::Envelope message;
   pb::CopyRequest& request = *message.mutable_catch_up();
   stream_->ask(request);
-  request.set_wants_all(wants_all_);
+  request.set_wants_all(wants_all_ && has_room_for_all_);
   for (const uint32_t partition : stream_->left()) request.add_purged(purged_[partition]);
   context_.send(context_.address_of(source_), Channel::kStream, message);
   timer_ = context_.deadlines.set(context_.now.at + kAskAgain, *this, 0);
@@ -65,7 +69,8 @@ void CatchUp::ask() {
 
 void CatchUp::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
-  ++unanswered_ == kUnansweredMax ? end(false) : ask();
+  const bool is_patient = wants_all_ && context_.reaches(source_);
+  ++unanswered_ >= (is_patient ? kUnansweredOfAllMax : kUnansweredMax) ? end(false) : ask();
 }
 
 void CatchUp::on_reply(pb::Envelope& message) {
@@ -98,7 +103,7 @@ void CatchUp::on_reply(pb::Envelope& message) {
 }
 
 void CatchUp::end(bool is_whole) {
-  end_ = {std::exchange(source_, {}), is_whole};
+  end_ = {std::exchange(source_, {}), is_whole, wants_all_};
   stream_.reset();
 }
 

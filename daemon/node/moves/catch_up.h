@@ -29,6 +29,8 @@ class CatchUp final : public Part {
   static constexpr Duration kAskAgain = std::chrono::milliseconds(500);
   // A source is given up after so many requests in a row without an answer.
   static constexpr int kUnansweredMax = 10;
+  // The same in a copy of all partitions from a source that runs: that would begin anew.
+  static constexpr int kUnansweredOfAllMax = 120;
 
   CatchUp(NodeContext& context, PurgeFence& fence) : context_(context), fence_(fence) {}
 
@@ -38,6 +40,7 @@ class CatchUp final : public Part {
   struct End {
     NodeId source;
     bool is_whole = false;  // else the source fell silent, or the disk refused
+    bool wanted_all = false;
   };
   // Once for each begin(). What was stored becomes durable with the next WriteMeta.
   std::optional<End> take_end() { return std::exchange(end_, std::nullopt); }
@@ -65,6 +68,7 @@ class CatchUp final : public Part {
   PurgeFence& fence_;
   NodeId source_{};  // none: nothing runs
   bool wants_all_ = false;
+  bool has_room_for_all_ = true;
   uint32_t next_partition_ = 0;
   std::optional<CopyStream> stream_;
   std::map<uint32_t, uint64_t> purged_;  // of the stream's partitions, here
