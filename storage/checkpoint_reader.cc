@@ -4,9 +4,12 @@
 #include <rocksdb/env.h>
 #include <xxhash.h>
 
+#include <climits>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include "storage/damaged_log.h"
 
 #include "storage/checkpoints.h"
 #include "storage/data_dir.h"
@@ -28,11 +31,17 @@ namespace fs = std::filesystem;
 constexpr int kOpenFilesMax = 256;  // tables
 constexpr size_t kReadAheadBytes = 1 << 20;
 
-// RocksDB would write its log into the backup.
-class NoLog : public rocksdb::Logger {
- public:
+// RocksDB would write its diary into the backup. Only the name of a damaged log is kept of it.
+struct DamagedLogNote : rocksdb::Logger {
+  DamagedLogNote() : Logger(rocksdb::WARN_LEVEL) {}
   using Logger::Logv;
-  void Logv(const char* /*format*/, va_list /*arguments*/) override {}
+  void Logv(const char* format, va_list arguments) override {
+    char line[2 * PATH_MAX];
+    std::vsnprintf(line, sizeof line, format, arguments);
+    if (auto named = damaged_log_named_by(line)) log = *std::move(named);
+  }
+
+  std::string log;
 };
 
 // All that was acknowledged before a backup began is in its tables. RocksDB would replay any newer
@@ -172,7 +181,8 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
   rocksdb::Options options;
   options.env = &env;
   options.max_open_files = kOpenFilesMax;
-  options.info_log = std::make_shared<NoLog>();
+  const auto note = std::make_shared<DamagedLogNote>();
+  options.info_log = note;
   Result<std::unique_ptr<LogHoles>> holes;
   if (logs == Logs::kReplay && log_bytes(dir) > 0) holes = replay_logs(dir, options);
   if (!holes) return std::unexpected(holes.error());
@@ -180,8 +190,11 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
   const rocksdb::Status opened = rocksdb::DB::OpenForReadOnly(options, dir, &db);
   if (!opened.ok()) {
     Status status = from_rocks(opened);
-    return std::unexpected(
-        Status(status.code(), called + " cannot be opened: " + status.message()));
+    const std::string why =
+        note->log.empty()
+            ? status.message()
+            : note->log + ", the log of its newest writes, is damaged (" + status.message() + ")";
+    return std::unexpected(Status(status.code(), called + " cannot be opened: " + why));
   }
   auto engine =
       std::make_unique<ReadOnlyEngine>(*std::move(holes), std::unique_ptr<rocksdb::DB>(db));

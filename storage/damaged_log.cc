@@ -10,16 +10,19 @@
 
 namespace torc::storage {
 
-std::string damaged_log_in(const std::string& dir) {
+std::optional<std::string> damaged_log_named_by(std::string_view line) {
   // "... /path/000012.log: dropping 4096 bytes; Corruption: ..." (db/db_impl/db_impl_open.cc)
+  const size_t end = line.find(".log: dropping ");
+  if (end == line.npos) return std::nullopt;
+  const size_t begin = line.rfind('/', end) + 1;
+  return std::string(line.substr(begin, end - begin)) + ".log";
+}
+
+std::string damaged_log_in(const std::string& dir) {
   std::ifstream diary(std::filesystem::path(dir) / "LOG");
   std::string damaged;
-  for (std::string line; std::getline(diary, line);) {
-    const size_t end = line.find(".log: dropping ");
-    if (end == line.npos) continue;
-    const size_t begin = line.rfind('/', end) + 1;
-    damaged = line.substr(begin, end - begin) + ".log";
-  }
+  for (std::string line; std::getline(diary, line);)
+    damaged = damaged_log_named_by(line).value_or(damaged);
   return damaged;
 }
 

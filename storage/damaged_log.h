@@ -3,12 +3,16 @@
 // Used by open_db() when it cannot open.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "storage/status.h"
 
 namespace torc::storage {
 
+// By a line of that diary.
+std::optional<std::string> damaged_log_named_by(std::string_view line);
 // The name of the log in which the last attempt to open this store met damage; empty if none.
 std::string damaged_log_in(const std::string& dir);
 

@@ -206,7 +206,9 @@ Result<bool> has_lost_synced_file(const fs::path& dir) {
 }
 
 std::string accept_loss_advice(const fs::path& dir) {
-  return "To open it with what is left: touch " + (dir / kAcceptLossFile).string();
+  return "Else keep a copy of the directory, in which `ldb repair` may find more "
+         "(docs/OPERATIONS.md), and open it with what is left: touch " +
+         (dir / kAcceptLossFile).string();
 }
 
 bool has_tables(const fs::path& dir) {

@@ -34,6 +34,7 @@ std::expected<OrderedJson, std::string> ask_plan(Client& client,
 }
 
 std::string text(const OrderedJson& value) {
+  if (value == "") return "-";
   return value.is_null() ? "?" : value.is_string() ? value.get<std::string>() : value.dump();
 }
 

@@ -96,16 +96,18 @@ std::string settled_text(const Json& status) {
   return "no" + reasons;
 }
 
-// "all compared", "12 partitions to compare, 340 writes kept for members that missed them"
+// "all compared", "12 partitions to compare, 340 missed writes to repeat"
 std::string repair_text(const Json& status) {
   const std::string partitions = cell(status, "to_compare");
   const std::string hints = cell(status.value("hints", Json::object()), "count");
   const Json waits = status.value("purge_waits_for", Json::array());
-  std::string text = partitions != "0" ? partitions + " partitions to compare"
-                     : waits.empty()   ? "all compared"
-                                       : "not compared with " + names_in(waits);
+  std::string text =
+      partitions != "0"
+          ? partitions + (partitions == "1" ? " partition" : " partitions") + " to compare"
+      : waits.empty() ? "all compared"
+                      : "not compared with " + names_in(waits);
   if (hints != "0" && hints != "-")
-    text += ", " + hints + " writes kept for members that missed them";
+    text += ", " + hints + (hints == "1" ? " missed write" : " missed writes") + " to repeat";
   if (!waits.empty())
     text += "; deleted records are kept until " + names_in(waits) +
             (waits.size() == 1 ? " is" : " are") + " back or removed";

@@ -86,7 +86,8 @@ std::string DiskDoubt::alarm_words() const {
              : context_.is_doubtful
                  ? "if there is a newer directory, put it back (it lacks what was written to this "
                    "one since the copy), or restore a backup into a new cluster"
-                 : "torc export while it runs, or restore a backup into a new cluster");
+                 : "torc export while it runs (if that misses keys, accept the loss and let a "
+                   "daemon join), or restore a backup into a new cluster");
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
     if (context_.has_lost_writes) words += "; if there is a newer copy of this directory, run that";

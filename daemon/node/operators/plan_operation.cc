@@ -108,9 +108,11 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   auto plan = plan_change(view, change, held);
   std::string objection = liveness_objection(context_, change);
   if (!plan) {
-    // Force may be needed after all, once every lost member is named.
-    const bool is_premature = is_force_needless(view, steps_) && !objection.empty();
     const bool is_busy = view.transition_id() != 0 && !may_interrupt(change);
+    // Force may be needed after all, once every lost member is named. Other advice would lead to a
+    // plan with the same objection.
+    const bool is_premature =
+        !objection.empty() && (steps_.force ? is_force_needless(view, steps_) : !is_busy);
     context_.env.answer(client_, ErrorReply{is_busy ? ErrorReply::kBusy : ErrorReply::kError,
                                             is_premature ? objection : plan.error()});
     return true;
