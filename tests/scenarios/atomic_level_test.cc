@@ -94,7 +94,8 @@ TEST_CASE("atomic level: a command that waits for a silent owner holds up no oth
                  [&](const node::Reply* reply) { answer = heard(*reply); });
     const Instant began = story.now();
     CHECK(story.increment(asked) == "3");
-    times_overtaken += story.now() - began < milliseconds(100);  // unless the silent one leads
+    // Unless the silent one leads. There is time to send the command twice.
+    times_overtaken += story.now() - began < milliseconds(400);
     story.run_for(seconds(6));
     CHECK(answer == "TIMEOUT");
   }

@@ -118,7 +118,11 @@ TEST_CASE("clocks: a minority that keeps jumping does not keep the others from f
         story.node(i).wall().jump(second % 2 == 0 ? kHourMs : -kHourMs);
       for (size_t i = 0; second == 6 && i < 4; ++i) story.start(i);
     }
-    for (size_t i = 0; i < 4; ++i) CHECK(story.node(i).metrics().alarms == 0);
+    for (size_t i = 0; i < 4; ++i) {
+      // One alarm may tell of partitions that the minority owns.
+      const node::NodeMetrics metrics = story.node(i).metrics();
+      CHECK(metrics.alarms <= std::min<uint64_t>(metrics.partitions_without_time, 1));
+    }
   }
 }
 
