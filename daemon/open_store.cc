@@ -125,7 +125,17 @@ Status store_without_oldest(const fs::path& dir) {
 // known once this daemon has asked them: they may have lost theirs at the same time.
 Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
                                                         const storage::StoreMemory& memory) {
+  const std::vector<fs::path> kept = storage::keep_logs(dir);
   auto engine = storage::RocksEngine::open(dir, memory, storage::LogLoss::kAccept);
+  for (const fs::path& link : kept) {
+    std::error_code error;
+    if (!engine && fs::exists(fs::path(link).replace_extension(), error)) {
+      fs::remove(link, error);  // the log itself is still there
+    } else {
+      spdlog::warn("{} may hold writes that the store has lost: see docs/OPERATIONS.md",
+                   link.string());
+    }
+  }
   if (!engine) return engine;
   // Before anything else is written: later starts cannot tell that something is missing.
   if (Status noted = note_loss(**engine); !noted.ok()) return std::unexpected(std::move(noted));

@@ -27,6 +27,7 @@ namespace fs = std::filesystem;
 // after the store, so a directory that has it but no store has lost it.
 constexpr std::string_view kFormatFile = "FORMAT";
 constexpr std::string_view kFormatPrefix = "torc data format ";
+constexpr std::string_view kKeptLogSuffix = ".log.kept";
 constexpr uint64_t kOpenBytes = 4 << 20;  // what opening takes beside the logs
 
 Status errno_status(const std::string& what) {
@@ -108,7 +109,8 @@ Status write_format(const fs::path& dir, uint32_t format) {
 
 bool is_store_file(std::string_view name) {
   // RocksDB's are in file/filename.cc.
-  constexpr std::array<std::string_view, 5> kNumbered{".sst", ".ldb", ".log", ".blob", ".dbtmp"};
+  constexpr std::array<std::string_view, 6> kNumbered{".sst",  ".ldb",   ".log",
+                                                      ".blob", ".dbtmp", kKeptLogSuffix};
   constexpr std::array<std::string_view, 8> kNamed{"CURRENT",   "FORMAT",        "FORMAT.new",
                                                    "IDENTITY",  "LOG",           kSyncedFile,
                                                    "log-trial", "manifest-trial"};
@@ -209,6 +211,18 @@ std::string accept_loss_advice(const fs::path& dir) {
   return "Else keep a copy of the directory, in which `ldb repair` may find more "
          "(docs/OPERATIONS.md), and open it with what is left: touch " +
          (dir / kAcceptLossFile).string();
+}
+
+std::vector<fs::path> keep_logs(const fs::path& dir) {
+  std::vector<fs::path> links;
+  for (const fs::path& log : files_of(dir, ".log")) {
+    if (!holds_records(log)) continue;
+    const fs::path link = fs::path(log).replace_extension(kKeptLogSuffix);
+    std::error_code error;
+    fs::create_hard_link(log, link, error);
+    if (!error) links.push_back(link);
+  }
+  return links;
 }
 
 bool has_tables(const fs::path& dir) {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "storage/status.h"
 
@@ -66,6 +67,11 @@ std::optional<uint64_t> lock_inode(const std::filesystem::path& dir);
 Result<bool> has_lost_synced_file(const std::filesystem::path& dir);
 // The sentence of an error that tells of kAcceptLossFile.
 std::string accept_loss_advice(const std::filesystem::path& dir);
+
+// A store that opens with what is left deletes its logs, and so the writes behind the damage. This
+// gives each a second name, NUMBER.log.kept, where the file system can, and returns the new ones.
+// They are store files, and become durable with that deletion.
+std::vector<std::filesystem::path> keep_logs(const std::filesystem::path& dir);
 
 // Whether there are tables of a store. True if the directory cannot be listed.
 bool has_tables(const std::filesystem::path& dir);
