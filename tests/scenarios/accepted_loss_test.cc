@@ -159,6 +159,9 @@ TEST_CASE("bad block: a copy that meets one on a second disk goes on when that l
     const auto status = story.call(0, node::StatusRequest{});
     REQUIRE(std::get<node::TextReply>(*status).text.contains("\"eta_s\":null"));
   }
+  const auto advice = story.call(0, node::StatusRequest{});
+  CHECK(std::get<node::TextReply>(*advice).text.contains("the former store of n2 may hold"));
+  CHECK(heard(story.call(0, node::AcceptLossRequest{"n2"})).contains("has a new store"));
   story.accept(0, 2);
   CHECK(story.run_until([&] { return story.repairs() == 2; }, seconds(60)));
   story.check_ending();

@@ -106,6 +106,18 @@ TEST_CASE("expiry: nor if the few clocks that are left have shown that it is beh
   CHECK(story.read(0, "lock" + std::to_string(taken.value())) == "mine");
 }
 
+TEST_CASE("expiry: no member leaves while the guess may follow a clock that is behind") {
+  DarkStory story(2);
+  story.run_for(seconds(40));
+  story.node(1).wall().jump(-45'000);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(8));
+  for (const size_t i : {0, 1}) {
+    const auto plan = story.call(i, node::PlanRequest{{.leaves = {"n1"}, .replication = 1}});
+    CHECK(std::get<node::TextReply>(*plan).text.contains("\"refused\":\"the clocks"));
+  }
+}
+
 TEST_CASE("expiry: lifetimes begin again when one wrong clock is corrected, and one stopped") {
   DarkStory story(4);
   story.node(1).wall().jump(3000);

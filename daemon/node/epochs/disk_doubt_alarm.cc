@@ -124,6 +124,14 @@ std::string DiskDoubt::alarm_words() const {
         " (if data has just moved here, first copy the directory of its former owner for torc "
         "salvage)";
   }
+  const pb::TopologyBody& body = context_.view->topology().body();
+  for (const pb::TopologyMember& member : body.members()) {
+    if (lost_.empty() || member.role() != pb::JOINING || member.name() == name ||
+        !has_double(body, member))
+      continue;
+    words += " (the former store of " + member.name() +
+             " may hold what is lost here: first copy its lost-store for torc salvage)";
+  }
   const auto is_damaged_too = [this](NodeId member) {
     const auto asker = askers_.find(member);
     return (asker != askers_.end() && context_.now.at - asker->second.at < kFresh) ||

@@ -308,7 +308,7 @@ std::string liveness_objection(const membership::Topology& before, const EpochCh
     const auto now = liveness(name);
     if (now && !is_live(*now)) {
       return called(name) + " is " + membership::to_string(*now) +
-             ", so it cannot leave; remove it";
+             ", so it cannot leave; replace or remove it";
     }
   }
   if (!change.steps.leaves.empty()) {

@@ -144,6 +144,11 @@ bool are_doubles(const pb::TopologyMember& one, const pb::TopologyMember& other)
           other.name() == made_up_name(one.name(), {other.id()}));
 }
 
+bool has_double(const pb::TopologyBody& body, const pb::TopologyMember& member) {
+  return std::ranges::any_of(body.members(),
+                             [&](const auto& other) { return are_doubles(member, other); });
+}
+
 RingSnapshot present_table(const ClusterView& view, const pb::TopologyBody& body) {
   // Not that of an attempt to have more copies which is being aborted.
   uint32_t replication =

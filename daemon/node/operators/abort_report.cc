@@ -12,8 +12,7 @@ namespace {
 bool is_newcomer(const ClusterView& view, NodeId id) {
   const pb::TopologyMember* const member = view.topology().find(id);
   return member != nullptr && member->role() == pb::JOINING &&
-         std::ranges::none_of(view.topology().body().members(),
-                              [&](const auto& other) { return are_doubles(*member, other); });
+         !has_double(view.topology().body(), *member);
 }
 
 // Of two doubles the one that is down goes, or else the one that has lost the name.

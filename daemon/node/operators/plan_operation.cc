@@ -73,6 +73,10 @@ std::string clock_objection(const NodeContext& context, const ChangeSteps& steps
   std::vector<std::string> silent;
   size_t staying = 0;
   const std::optional<int64_t> time_ms = sure_time_ms(context, replies);
+  if (!time_ms && context.refuses_lifetimes() && !steps.leaves.empty()) {
+    return "the clocks of the members differ, and the right ones may be those that leave: "
+           "synchronize all of them first";
+  }
   for (const pb::TopologyMember& member : context.view->topology().body().members()) {
     if (std::ranges::count(steps.leaves, member.name()) > 0) continue;
     if (std::ranges::count(steps.removes, member.name()) > 0) continue;
@@ -109,10 +113,13 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   std::string objection = liveness_objection(context_, change);
   if (!plan) {
     const bool is_busy = view.transition_id() != 0 && !may_interrupt(change);
+    const bool are_members = std::ranges::all_of(steps_.leaves, [&](const std::string& name) {
+      return view.topology().find(name) != nullptr;
+    });
     // Force may be needed after all, once every lost member is named. Other advice would lead to a
     // plan with the same objection.
-    const bool is_premature =
-        !objection.empty() && (steps_.force ? is_force_needless(view, steps_) : !is_busy);
+    const bool is_premature = !objection.empty() && (steps_.force ? is_force_needless(view, steps_)
+                                                                  : are_members && !is_busy);
     context_.env.answer(client_, ErrorReply{is_busy ? ErrorReply::kBusy : ErrorReply::kError,
                                             is_premature ? objection : plan.error()});
     return true;

@@ -197,7 +197,8 @@ TEST_CASE("epoch change: the living are not removed nor replaced, and the dead d
   CHECK(objection(steps({.leaves = {"n1", "n3"}})) ==
         "of the 2 members that would be left too many are dead: n2; remove or replace them first");
   CHECK(objection(steps({.leaves = {"n1", "n3"}, .removes = {"n2"}})).empty());
-  CHECK(objection(steps({.leaves = {"n2"}})) == "'n2' is dead, so it cannot leave; remove it");
+  CHECK(objection(steps({.leaves = {"n2"}})) ==
+        "'n2' is dead, so it cannot leave; replace or remove it");
   CHECK(objection(steps({.removes = {"n2"}})).empty());
   CHECK(objection(steps({.removes = {"n2", "n4"}})) ==
         "'n4' is alive; only a dead member can be removed, a live one can leave");

@@ -142,10 +142,10 @@ TEST_CASE("change desk: what makes no sense is refused, what cannot be committed
   bench.desk.on_plan(2, {{.leaves = {"n2"}, .replication = 2}});
   bench.run_disk();
   CHECK(bench.last_json()["plan"] == nullptr);
-  CHECK(bench.last_json()["refused"] == "'n2' is dead, so it cannot leave; remove it");
+  CHECK(bench.last_json()["refused"] == "'n2' is dead, so it cannot leave; replace or remove it");
   bench.desk.on_plan(3, {{.leaves = {"n2"}}});  // too few would be left, too
   bench.run_disk();
-  CHECK(bench.last_error() == "'n2' is dead, so it cannot leave; remove it");
+  CHECK(bench.last_error() == "'n2' is dead, so it cannot leave; replace or remove it");
   CHECK(bench.stored.empty());
 }
 

@@ -107,7 +107,7 @@ TEST_CASE("change plan: what cannot be committed is shown with the reason") {
   const auto view = joined(*founded(), {2, 3, 4});
   auto plan = plan_change(*view, steps({.leaves = {"n3"}}), {});
   REQUIRE(plan);
-  plan->objection = "'n3' is dead, so it cannot leave; remove it";
+  plan->objection = "'n3' is dead, so it cannot leave; replace or remove it";
   const auto json = nlohmann::json::parse(plan_json(*plan, ""));
   CHECK(json["plan"] == nullptr);
   CHECK(json["refused"] == plan->objection);
