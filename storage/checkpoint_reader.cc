@@ -9,9 +9,9 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
-#include "storage/damaged_log.h"
 
 #include "storage/checkpoints.h"
+#include "storage/damaged_log.h"
 #include "storage/data_dir.h"
 #include "storage/log_holes.h"
 #include "storage/manifest.h"
@@ -133,6 +133,14 @@ class ReadOnlyEngine final : public Engine {
   }
   std::shared_ptr<const Snapshot> snapshot() override { return std::make_shared<Snapshot>(); }
   uint64_t approximate_bytes(std::string_view, std::string_view) override { return 0; }
+  // A store without any log opens, whatever that held. `ldb repair` leaves SYNCED as it was.
+  std::string damage() override {
+    const std::string& dir = db_->GetName();
+    const auto mark = SyncedMark::read(fs::path(dir) / kSyncedFile).value_or(std::nullopt);
+    const uint64_t last = db_->GetLatestSequenceNumber();
+    if (mark <= last || is_repaired_by_hand(dir).value_or(false)) return {};
+    return short_log_words(dir, last, *mark);
+  }
 
   Status write(std::span<const Mutation>, bool) override { return read_only(); }
   Status sync() override { return read_only(); }

@@ -266,8 +266,11 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
   print(summary_of(done) + kCaveat + dropped_tables_warning(dir) +
             lead_warning(done.lead_ms, "salvage again with --ignore-lead"),
         stderr);
-  if (*gaps == 0) return {};
-  return std::unexpected("damage hides keys in " + counted(*gaps, "place") +
+  std::string lost = (*store)->damage();
+  if (!lost.empty()) lost += ", and the dump lacks them";
+  if (*gaps == 0) return lost.empty() ? Outcome() : std::unexpected(lost);
+  return std::unexpected((lost.empty() ? "" : lost + "; ") + "damage hides keys in " +
+                         counted(*gaps, "place") +
                          "; the dump has the rest: keep it. If many are missing, a whole table "
                          "may hide the older ones. " +
                          ldb_advice(dir));
