@@ -136,8 +136,8 @@ void Gossip::Impl::declare_overdue_dead(Instant now) {
   }
 }
 
-// A ping to a member considered dead. It carries the sender's address and the accusation, so that
-// the member can refute.
+// The ping carries the sender's address and what it believes of the member, so that one considered
+// dead can refute.
 void Gossip::Impl::dial(NodeId id) {
   const Rumor& accusation = *table_.find_rumor(id);
   pb::GossipPacket packet = new_packet();
@@ -290,6 +290,9 @@ void Gossip::remove_member(NodeId id) {
 }
 void Gossip::call(NodeId id, Instant now) {
   impl_->call(id, now);
+}
+void Gossip::dial(NodeId id) {
+  if (find(id) != nullptr) impl_->dial(id);
 }
 void Gossip::outbid(Instant now) {
   impl_->outbid(now);

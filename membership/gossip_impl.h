@@ -27,6 +27,7 @@ class Gossip::Impl : public ProbeHost {
   void add_member(const MemberInfo& member, Instant now);
   void remove_member(NodeId id);
   void call(NodeId id, Instant now);
+  void dial(NodeId id);
   // Forgets the member; it may be learnt again.
   void forget(NodeId id);
   void leave(Instant now);
@@ -96,7 +97,6 @@ class Gossip::Impl : public ProbeHost {
   // A further accuser of a suspect; passed on if it shortens the suspicion.
   void confirm(const Rumor& rumor, Instant now);
   void declare_overdue_dead(Instant now);
-  void dial(NodeId id);
   void exchange_states(Instant now);
   void gossip_round(Instant now);
 

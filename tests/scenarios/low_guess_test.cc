@@ -106,6 +106,27 @@ TEST_CASE("expiry: nor if the few clocks that are left have shown that it is beh
   CHECK(story.read(0, "lock" + std::to_string(taken.value())) == "mine");
 }
 
+TEST_CASE("expiry: after a pause of all, the right clocks are heard before anybody guesses") {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    for (const size_t nodes : {3, 5, 7, 9}) {
+      CAPTURE(seed);
+      CAPTURE(nodes);
+      ExpiryStory story(ClusterOptions{.seed = seed, .nodes = nodes});
+      story.node(1).wall().jump(-8000);
+      story.run_for(seconds(12));
+      for (size_t i = 0; i < nodes; ++i) story.node(i).pause();
+      story.run_for(seconds(12));
+      for (size_t i = 0; i < nodes; ++i) story.node(i).resume();
+      story.run_for(seconds(3));
+      const Instant began = story.now();
+      for (size_t i = 0; i < nodes; ++i) story.set_for(i, std::to_string(i), 10'000);
+      CHECK(story.now() - began < seconds(1));
+      story.run_for(seconds(8));
+      for (size_t i = 0; i < nodes; ++i) CHECK(story.read(0, std::to_string(i)) == "v");
+    }
+  }
+}
+
 TEST_CASE("expiry: no member leaves while the guess may follow a clock that is behind") {
   DarkStory story(2);
   story.run_for(seconds(40));

@@ -78,7 +78,7 @@ size_t ClockWatch::members() const {
 
 void ClockWatch::arm() {
   judge_at_ = context_.now.at + kInterval;
-  context_.deadlines.set(judge_at_, *this, 0);
+  context_.deadlines.set(judge_at_, *this, kJudge);
 }
 
 void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uint64_t epoch,
@@ -150,7 +150,8 @@ void ClockWatch::forget_absurd_clocks() {
   });
 }
 
-void ClockWatch::on_deadline(uint64_t /*cookie*/) {
+void ClockWatch::on_deadline(uint64_t cookie) {
+  if (cookie == kAsk) return ask_for_clocks();
   notice_sleep();
   arm();
   forget_absurd_clocks();

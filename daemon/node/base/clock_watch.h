@@ -61,6 +61,8 @@ class ClockWatch final : public Part {
   static constexpr Duration kSleepMax = std::chrono::milliseconds(kLeadMsMax);
   // So long it takes to read what has waited in the sockets, and to hear the others again.
   static constexpr Duration kWaking = std::chrono::milliseconds(500);
+  // Then it pings the others so often, for up to kPatience, while it is not sure of the time.
+  static constexpr Duration kAskInterval = std::chrono::milliseconds(200);
   // In a larger cluster the clocks that are heard stand for all, as soon as they are a majority of
   // so many. Gossip probes one member a second, so it hears more within kSampleAgeMax.
   static constexpr size_t kMembersEnough = 31;
@@ -119,6 +121,7 @@ class ClockWatch final : public Part {
 
  private:
   enum Request : uint64_t { kRead, kKeep };
+  enum Timer : uint64_t { kJudge, kAsk };
 
   // How far a peer's wall clock, and the cluster's time that it told, are ahead of this daemon's
   // monotonic clock, which never jumps.
@@ -137,6 +140,8 @@ class ClockWatch final : public Part {
   // Whether the time that another member tells confirms the sleeps, or shows them to be too long.
   void check_sleep(const pb::Envelope& datagram, bool is_fresh);
   void end_unconfirmed();
+  // One probe a second would leave it with few clocks when it has to guess.
+  void ask_for_clocks();
   void keep_reached();
   // Whether other members are alive, and none has told its clock for kSilenceMax.
   bool notice_silence();
@@ -237,6 +242,7 @@ class ClockWatch final : public Part {
   std::optional<Instant> disagrees_since_;  // the median with the time
   Instant judge_at_ = kNever;
   Instant deaf_until_;
+  Deadlines::Handle ask_timer_ = 0;
   Instant stalls_until_;  // the end of NodeContext::is_stalling
   Instant awaits_until_;
   std::set<NodeId> slept_alike_;            // members that tell the same time, unconfirmed as well

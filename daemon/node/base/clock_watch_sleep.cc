@@ -27,9 +27,23 @@ void ClockWatch::notice_sleep() {
   if (judge_at_ == kNever || context_.now.at - judge_at_ < kOversleptMin) return;
   samples_.clear();
   deaf_until_ = context_.now.at + kDeafAfterSleep;
+  context_.deadlines.cancel(ask_timer_);
+  ask_timer_ = context_.deadlines.set(deaf_until_, *this, kAsk);
   if (!context_.is_time_sure || !has_own_jumped()) return;
   before_sleep_ms_ = context_.cluster_ahead_ms;
   doubt_time();
+}
+
+void ClockWatch::ask_for_clocks() {
+  ask_timer_ = 0;
+  if (context_.is_time_sure || context_.now.at >= deaf_until_ + kPatience) return;
+  size_t asked = 0;
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (id != context_.self && context_.is_live(id) && ++asked < kMembersEnough)
+      context_.gossip->dial(id);
+  }
+  ask_timer_ = context_.deadlines.set(context_.now.at + kAskInterval, *this, kAsk);
 }
 
 void ClockWatch::on_told_time(const pb::Envelope& datagram, bool is_fresh) {
