@@ -5,6 +5,7 @@
 
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/table.h"
@@ -98,16 +99,13 @@ std::string settled_text(const Json& status) {
 
 // "all compared", "12 partitions to compare, 340 missed writes to repeat"
 std::string repair_text(const Json& status) {
-  const std::string partitions = cell(status, "to_compare");
-  const std::string hints = cell(status.value("hints", Json::object()), "count");
+  const auto partitions = status.value("to_compare", uint64_t{0});
+  const auto hints = status.value("hints", Json::object()).value("count", uint64_t{0});
   const Json waits = status.value("purge_waits_for", Json::array());
-  std::string text =
-      partitions != "0"
-          ? partitions + (partitions == "1" ? " partition" : " partitions") + " to compare"
-      : waits.empty() ? "all compared"
-                      : "not compared with " + names_in(waits);
-  if (hints != "0" && hints != "-")
-    text += ", " + hints + (hints == "1" ? " missed write" : " missed writes") + " to repeat";
+  std::string text = partitions > 0  ? counted(partitions, "partition") + " to compare"
+                     : waits.empty() ? "all compared"
+                                     : "not compared with " + names_in(waits);
+  if (hints > 0) text += ", " + counted(hints, "missed write") + " to repeat";
   if (!waits.empty())
     text += "; deleted records are kept until " + names_in(waits) +
             (waits.size() == 1 ? " is" : " are") + " back or removed";

@@ -155,7 +155,8 @@ void DiskDoubt::catch_up_with(NodeId member) {
   keep_asking();
 }
 
-NodeId DiskDoubt::next_source() const {
+NodeId DiskDoubt::catches_up_with() const {
+  if (sources_.empty()) return {};
   // Disks in doubt go first: the purges of the others then apply to what came from them, too.
   for (const auto& [member, asker] : askers_) {
     if (asker.is_doubtful && sources_.contains(member)) return member;

@@ -129,9 +129,12 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   // Otherwise it hears of the verdict when the doubt ends.
   const bool wants_verdict =
       (answer.is_unasked() || before == answers_.end()) && !context_.is_doubtful;
-  answers_[member] = {
-      seen,           answer.is_sound(),       answer.skips_damage(), context_.now.at,
-      answer.epoch(), answer.serves_catch_up()};
+  answers_[member] = {.seen = seen,
+                      .is_sound = answer.is_sound(),
+                      .skips_damage = answer.skips_damage(),
+                      .at = context_.now.at,
+                      .epoch = answer.epoch(),
+                      .serves_catch_up = answer.serves_catch_up()};
   if (!answer.serves_catch_up()) {
     silent_.insert(member);
     if (sources_.contains(member)) on_caught_up(member, false);

@@ -79,7 +79,7 @@ class DiskDoubt final : public Part {
 
   // After an accepted loss the daemon catches up with each other member (moves/catch_up.h), as soon
   // as it hears of it, and is doubtful meanwhile. This is the next one; none: nothing is to do now.
-  NodeId catches_up_with() const { return sources_.empty() ? NodeId() : next_source(); }
+  NodeId catches_up_with() const;
   // Until it first serves after the loss. Later a whole copy would stop a daemon that is in use.
   bool wants_all() const { return history_.wants_all(); }
   // Unless it is whole, it begins again when that member next answers.
@@ -142,9 +142,7 @@ class DiskDoubt final : public Part {
   void end_sparing(NodeId member);
   // The member was heard of.
   void catch_up_with(NodeId member);
-  NodeId next_source() const;
-  // Of the catch-up that runs, or a living member with which a whole one is yet to succeed; or
-  // none.
+  // The next source, or a living member from which a whole copy is still due. May be none.
   NodeId awaited_source() const;
   // Once nobody speaks of an earlier start.
   void forget_starts();

@@ -18,6 +18,20 @@ Address address_of(const pb::TopologyMember& newcomer) {
   return Address::from_bytes(newcomer.peer());
 }
 
+// In words; empty unless a living member with another name and peer address has it.
+std::string taken_client_address(const NodeContext& context, const pb::TopologyMember& newcomer) {
+  const Address client = Address::from_bytes(newcomer.client());
+  if (is_for_own_machine(client, address_of(newcomer))) return {};
+  for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (member.name() == newcomer.name() || context.address_of(id) == address_of(newcomer))
+      continue;
+    if (context.is_live(id) && context.client_address_of(id) == client)
+      return client.to_string() + " is the client address of " + member.name();
+  }
+  return {};
+}
+
 }  // namespace
 
 void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
@@ -102,6 +116,11 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   if (message.join().cluster_id() != topology.cluster_id()) {
     return refuse(to, newcomer, {}, JoinRefused::WAIT);
   }
+
+  // A repair must not wait for that. And that member may just have moved, or died.
+  if (const std::string taken = taken_client_address(context_, newcomer);
+      !taken.empty() && !message.join().replace())
+    return refuse(to, newcomer, taken, JoinRefused::UNLESS_IT_PASSES);
 
   const pb::TopologyMember* const self = topology.find(context_.self);
   if (!membership::is_voter(*self)) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/node/base/text.h"
+#include "daemon/node/epochs/join_check.h"
 #include "daemon/node/epochs/joiner.h"
 #include "daemon/node/epochs/spare_copies.h"
 #include "daemon/node/epochs/table_change.h"
@@ -142,9 +143,7 @@ void ServiceWatch::show_shared_address() {
       words = "this daemon and " + member.name() + " both advertise " + address.to_string() +
               " as their " + kind + " address";
     };
-    // On different machines each daemon may serve its own machine's clients.
-    const bool is_own = context_.config.client.is_loopback() && !context_.config.peer.is_loopback();
-    if (!is_own && context_.is_live(id) &&
+    if (!is_for_own_machine(context_.config.client, context_.config.peer) && context_.is_live(id) &&
         context_.client_address_of(id) == context_.config.client) {
       say("client", context_.config.client);
     }

@@ -238,6 +238,17 @@ TEST_CASE("joins: who gives another member's address is refused with that member
   CHECK(bench.refusal() == "127.0.0.1:7101 is the address of n1");
 }
 
+TEST_CASE("joins: so is who gives its client address, unless that is for the own machine") {
+  for (const bool is_remote : {false, true}) {
+    ProposerBench bench;
+    pb::TopologyMember newcomer = member(2);
+    newcomer.set_client(client_of(1).to_bytes());
+    if (is_remote) newcomer.set_peer(Address::parse("10.0.0.2:7101")->to_bytes());
+    bench.ask_to_join(newcomer);
+    CHECK(bench.refusal().contains("127.0.0.1:7001 is the client address of n1") != is_remote);
+  }
+}
+
 TEST_CASE("joins: nobody is let in who does not hear what is sent to the address it gives") {
   ProposerBench bench;
   bench.is_reached = false;
