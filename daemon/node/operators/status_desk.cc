@@ -15,34 +15,49 @@ void StatusDesk::start() {
   on_deadline(kGaugeTimer);
 }
 
-void StatusDesk::on_status(RequestId id) {
-  ask_cluster(id, [this, id](const StatusOperation::Replies& replies) {
-    context_.env.answer(id, TextReply{status_json(context_, replies)});
+bool StatusDesk::has_room_for(RequestId id) {
+  if (running() < kOperationsMax) return true;
+  context_.env.answer(id,
+                      ErrorReply{ErrorReply::kUnavailable, "too many status requests are running"});
+  return false;
+}
+
+void StatusDesk::report(Kind kind, RequestId id) {
+  if (!has_room_for(id)) return;
+  lines_[kind].waiting.push_back(id);
+  ++sharing_;
+  begin_report(kind);
+}
+
+void StatusDesk::begin_report(Kind kind) {
+  Line& line = lines_[kind];
+  if (line.running == kReportsAtOnce || line.waiting.empty()) return;
+  ++line.running;
+  --sharing_;
+  begin_operation([this, kind, clients = std::exchange(line.waiting, {})](const auto& replies) {
+    const Reply reply = report_of(kind, replies);
+    for (const RequestId client : clients) context_.env.answer(client, reply);
+    sharing_ -= clients.size() - 1;
+    --lines_[kind].running;
+    begin_report(kind);
   });
 }
 
-void StatusDesk::on_migration(RequestId id) {
-  ask_cluster(id, [this, id](const StatusOperation::Replies& replies) {
-    context_.env.answer(id, TextReply{migration_json(context_, replies)});
-  });
-}
-
-void StatusDesk::on_size(RequestId id) {
-  ask_cluster(id, [this, id](const StatusOperation::Replies& replies) {
-    const auto keys = cluster_keys(*context_.view, replies);
-    if (!keys)
-      return context_.env.answer(
-          id, ErrorReply{ErrorReply::kTimeout, "no member has counted its keys in time"});
-    context_.env.answer(id, IntegerReply{static_cast<int64_t>(*keys)});
-  });
+Reply StatusDesk::report_of(Kind kind, const StatusOperation::Replies& replies) const {
+  if (kind == kStatus) return TextReply{status_json(context_, replies)};
+  if (kind == kMigration) return TextReply{migration_json(context_, replies)};
+  const auto keys = cluster_keys(*context_.view, replies);
+  if (!keys) return ErrorReply{ErrorReply::kTimeout, "no member has counted its keys in time"};
+  return IntegerReply{static_cast<int64_t>(*keys)};
 }
 
 bool StatusDesk::ask_cluster(RequestId id, StatusOperation::Sink&& sink) {
-  if (operations_.size() == kOperationsMax) {
-    context_.env.answer(
-        id, ErrorReply{ErrorReply::kUnavailable, "too many status requests are running"});
-    return false;
-  }
+  if (!has_room_for(id)) return false;
+  begin_operation(std::move(sink));
+  return true;
+}
+
+void StatusDesk::begin_operation(StatusOperation::Sink&& sink) {
   do {
     ++last_operation_;
   } while (last_operation_ == kGaugeTimer);
@@ -51,7 +66,6 @@ bool StatusDesk::ask_cluster(RequestId id, StatusOperation::Sink&& sink) {
   at->second.start();
   waiting_.push_back({{}, last_operation_});
   ask_disk();
-  return true;
 }
 
 void StatusDesk::on_question(const pb::Envelope& message) {

@@ -3,6 +3,7 @@
 // next query. Driven by its Node.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -18,7 +19,10 @@ namespace torc::node {
 class StatusDesk final : public Part {
  public:
   static constexpr Duration kGaugeInterval = std::chrono::seconds(1);
-  static constexpr size_t kOperationsMax = 1024;
+  // A report takes time for each partition, and all that wait for a late member end together. So
+  // many of one kind are made at once; further requests share the next one.
+  static constexpr size_t kReportsAtOnce = 2;
+  static constexpr size_t kOperationsMax = 1024;               // with the requests that share one
   static constexpr size_t kCrowdedFrom = kOperationsMax - 64;  // see Node::has_room_for_reports()
   static constexpr size_t kQuestionsMax = 1024;                // of peers; more are ignored
 
@@ -29,9 +33,9 @@ class StatusDesk final : public Part {
   // Called once, when this daemon has become a member.
   void start();
   // REQUIRES for the rest: started.
-  void on_status(RequestId id);     // the JSON of `torc status --json`
-  void on_size(RequestId id);       // keys of the whole cluster
-  void on_migration(RequestId id);  // the progress of moving data, as JSON
+  void on_status(RequestId id) { report(kStatus, id); }        // the JSON of `torc status --json`
+  void on_size(RequestId id) { report(kSize, id); }            // keys of the whole cluster
+  void on_migration(RequestId id) { report(kMigration, id); }  // of moving data, as JSON
   // Asks all members on behalf of another part; `sink` gets the replies once, later. If too many
   // requests are running, answers the client with an error and returns false.
   bool ask_cluster(RequestId id, StatusOperation::Sink&& sink);
@@ -40,7 +44,7 @@ class StatusDesk final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   void on_deadline(uint64_t cookie) override;
 
-  size_t running() const { return operations_.size(); }
+  size_t running() const { return operations_.size() + sharing_; }
   // What cannot be read here, in words; empty when nothing is known.
   const std::string& damage() const { return damage_; }
   // Whether the first was found since the last call.
@@ -55,6 +59,18 @@ class StatusDesk final : public Part {
     uint64_t operation = 0;
   };
 
+  enum Kind { kStatus, kSize, kMigration, kKinds };
+  struct Line {
+    size_t running = 0;
+    std::vector<RequestId> waiting{};
+  };
+
+  // Else the client has its error.
+  bool has_room_for(RequestId id);
+  void report(Kind kind, RequestId id);
+  void begin_report(Kind kind);
+  Reply report_of(Kind kind, const StatusOperation::Replies& replies) const;
+  void begin_operation(StatusOperation::Sink&& sink);
   void ask_disk();
   void answer(const std::vector<Question>& questions);
   pb::StatusReply own_reply();
@@ -62,6 +78,8 @@ class StatusDesk final : public Part {
   NodeContext& context_;
   const std::function<void(pb::StatusReply&)> describe_moves_;
   std::map<uint64_t, StatusOperation> operations_;
+  std::array<Line, kKinds> lines_;
+  size_t sharing_ = 0;  // requests without an operation of their own
   uint64_t last_operation_ = 0;
   std::vector<Question> asked_;    // answered by the running query
   std::vector<Question> waiting_;  // answered by the next query

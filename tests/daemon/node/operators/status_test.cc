@@ -265,6 +265,18 @@ TEST_CASE("status: too many questions are dropped, too many commands refused") {
   CHECK(std::holds_alternative<ErrorReply>(bench.env.answers.begin()->second));
 }
 
+TEST_CASE("status: a crowd shares one report, which begins after all of it has asked") {
+  StatusBench bench;
+  bench.greet(2);
+  for (RequestId id = 1; id <= 900; ++id) bench.desk.on_status(id);
+  bench.wait(StatusOperation::kTimeout);
+  CHECK(bench.env.answers.size() == StatusDesk::kReportsAtOnce);
+  bench.wait(StatusOperation::kTimeout);
+  CHECK(bench.env.answers.size() == 900);
+  CHECK(bench.env.sent.size() == StatusDesk::kReportsAtOnce + 1);
+  CHECK(bench.desk.running() == 0);
+}
+
 TEST_CASE("status: a disk that fails shows this daemon as silent") {
   StatusBench bench;
   bench.desk.on_status(5);
