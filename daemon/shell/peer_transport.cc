@@ -154,6 +154,11 @@ void PeerTransport::on_link_lost(OutgoingLink& link, const char* reason) {
 void PeerTransport::on_link_refused(OutgoingLink& link, std::string_view words) {
   if (!may_warn()) return;
   const std::string_view line = words.substr(0, words.find_first_of("\r\n"));
+  if (line.starts_with("-ERR unknown command") || line.starts_with("-ERR Protocol error") ||
+      line.starts_with("-NOAUTH")) {
+    return spdlog::warn("{} is a port for clients: daemons need the peer address",
+                        link.to().to_string());
+  }
   spdlog::warn("{} refuses a stream: {}", link.to().to_string(),
                node::printable(line, OutgoingLink::kRefusalBytesMax));
 }

@@ -22,7 +22,7 @@ std::string why_not(const NodeContext& context, const std::string& name) {
     return called +
            " has a new store, and gets a copy: the loss of its former one cannot be accepted";
   return "the disk of " + called + " has no loss to accept, as far as " + context.config.name +
-         " knows";
+         " knows; after new damage, wait until torc status offers it";
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "daemon/node/operators/flap_watch.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -49,9 +50,16 @@ void FlapWatch::show_members() {
     if (id != context_.self && heard != nullptr && heard->start != 0) {
       const bool is_alive = heard->liveness == membership::Liveness::kAlive;
       Member& member = members_.try_emplace(id, heard->start, is_alive).first->second;
-      const bool has_restarted = std::exchange(member.start, heard->start) != heard->start;
+      const bool has_restarted = member.start != heard->start;
       const bool was_alive = std::exchange(member.is_alive, is_alive);
       if (is_alive && (has_restarted || !was_alive)) member.returns.note(context_.now.at);
+      if (has_restarted) {
+        auto& earlier = member.earlier_starts;
+        // That process has run all along: those in between were copies.
+        if (std::ranges::count(earlier, heard->start) > 0) member.returns = {};
+        std::shift_right(earlier.begin(), earlier.end(), 1);
+        earlier.front() = std::exchange(member.start, heard->start);
+      }
       flaps = member.returns.recurs(context_.now.at);
     }
     if (!flaps) continue;

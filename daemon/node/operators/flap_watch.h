@@ -3,6 +3,7 @@
 // up. Driven by its Node.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -39,6 +40,7 @@ class FlapWatch final : public Part {
     uint64_t start = 0;  // as gossip knew them at the last look
     bool is_alive = false;
     Recurrence<kReturnsMin, kSteadySeconds> returns{};
+    std::array<uint64_t, 4> earlier_starts{};  // the latest first
   };
   using Timeouts = Recurrence<5, 10>;  // of intervals
 

@@ -170,6 +170,8 @@ void ServiceWatch::show_lost_datagrams() {
 
 void ServiceWatch::on_heir(NodeId member) {
   if (context_.named_in_topology(member) == nullptr) return;
+  // The request comes from a copy of its directory.
+  if (context_.liveness_of(member) == membership::Liveness::kAlive) return;
   heirs_.try_emplace(member, context_.now.at, context_.now.at).first->second.last_at =
       context_.now.at;
 }

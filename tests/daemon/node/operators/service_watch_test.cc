@@ -16,8 +16,17 @@ pb::Envelope gossip_of(uint32_t member) {
   return message;
 }
 
+// Empty if there is none.
+std::string heir_alarm(const DataEnv& env) {
+  for (const std::string& alarm : env.context.alarms) {
+    if (alarm.contains("waits for a copy")) return alarm;
+  }
+  return {};
+}
+
 // The heir of this member asks for a copy, long enough for an alarm.
 void ask_in_vain(DataEnv& env, ServiceWatch& watch, int member) {
+  env.set_liveness(member, pb::LEFT);
   for (int second = 0; second < 12; ++second) {
     watch.on_heir(id_of(member));
     env.wait_ms(1000);
@@ -141,18 +150,18 @@ TEST_CASE("service watch: a cluster of one is misplaced only if the calls began 
 }
 
 TEST_CASE("service watch: an alarm names members that ask in vain for a copy") {
-  DataEnv env;
+  DataEnv env(4);  // n1 and n4 run: copies of their directories ask
+  for (const int member : {2, 3}) env.set_liveness(member, pb::LEFT);
   ServiceWatch watch(env.context);
   watch.start();
   for (int second = 0; second < 12; ++second) {
-    CHECK(env.context.alarms.empty());
-    for (const int member : {2, 3, 77}) watch.on_heir(id_of(member));
+    CHECK(heir_alarm(env).empty());
+    for (const int member : {1, 2, 3, 4, 77}) watch.on_heir(id_of(member));
     env.wait_ms(1000);
   }
-  REQUIRE(env.context.alarms.size() == 1);
-  CHECK(env.context.alarms.front().contains("waits for a copy: n2, n3."));
+  CHECK(heir_alarm(env).contains("waits for a copy: n2, n3."));
   env.wait_ms(6000);
-  CHECK(env.context.alarms.empty());
+  CHECK(heir_alarm(env).empty());
 }
 
 TEST_CASE("service watch: in a cluster of two it advises force only if this one has all data") {
@@ -162,8 +171,8 @@ TEST_CASE("service watch: in a cluster of two it advises force only if this one 
     ServiceWatch watch(env.context);
     watch.start();
     ask_in_vain(env, watch, 2);
-    REQUIRE(env.context.alarms.size() == 1);
-    CHECK(env.context.alarms.front().contains("remove --force") == (replication == 2));
+    REQUIRE(!heir_alarm(env).empty());
+    CHECK(heir_alarm(env).contains("remove --force") == (replication == 2));
   }
 }
 
@@ -280,7 +289,7 @@ TEST_CASE("service watch: no alarm tells of the wait of a member that is one no 
   ServiceWatch watch(env.context);
   watch.start();
   ask_in_vain(env, watch, 4);
-  REQUIRE(env.context.alarms.size() == 1);
+  REQUIRE(!heir_alarm(env).empty());
   env.context.view = DataEnv(3).context.view;
   env.wait_ms(1000);
   CHECK(env.context.alarms.empty());
@@ -288,15 +297,14 @@ TEST_CASE("service watch: no alarm tells of the wait of a member that is one no 
 
 TEST_CASE("service watch: the same in a large cluster, where each member is seldom asked") {
   DataEnv env(16);
+  env.set_liveness(2, pb::LEFT);
   ServiceWatch watch(env.context);
   watch.start();
   for (int asked = 0; asked < 3; ++asked) {
     watch.on_heir(id_of(2));
     env.wait_ms(8000);
   }
-  CHECK(std::ranges::any_of(env.context.alarms, [](const std::string& alarm) {
-    return alarm.contains("waits for a copy: n2.");
-  }));
+  CHECK(heir_alarm(env).contains("waits for a copy: n2."));
 }
 
 }  // namespace

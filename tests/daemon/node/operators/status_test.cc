@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/node/epochs/gossip_link.h"
+#include "daemon/node/operators/flap_watch.h"
 #include "daemon/node/operators/service_watch.h"
 #include "daemon/node/operators/status_desk.h"
 #include "daemon/node/operators/status_json.h"
@@ -21,14 +22,15 @@ struct StatusBench : Bench {
     desk.start();
     answer_disk({});
   }
-  void greet(uint32_t from) {
+  void greet(uint32_t from, uint64_t incarnation = 1, uint64_t start = 0) {
     pb::Envelope message = Bench::message(from);
     pb::MemberState& self = *message.mutable_push_pull()->add_members();
     self.set_id(id_of(from).value);
     self.set_name("n" + std::to_string(from));
     self.set_peer(peer_of(from).to_bytes());
     self.set_client(client_of(from).to_bytes());
-    self.set_incarnation(1);
+    self.set_incarnation(incarnation);
+    self.set_start(start);
     self.set_version("1.2." + std::to_string(from));
     link.on_push_pull(message);
     env.take_sent();
@@ -275,6 +277,19 @@ TEST_CASE("status: a crowd shares one report, which begins after all of it has a
   CHECK(bench.env.answers.size() == 900);
   CHECK(bench.env.sent.size() == StatusDesk::kReportsAtOnce + 1);
   CHECK(bench.desk.running() == 0);
+}
+
+TEST_CASE("status: the starts of a copy do not count as restarts of an original that runs on") {
+  for (const bool runs_on : {true, false}) {
+    StatusBench bench;
+    FlapWatch watch(bench.context);
+    watch.start(1);
+    for (uint64_t i = 1; i <= 8; ++i) {
+      bench.greet(2, i, runs_on && i % 2 == 1 ? 1 : i);
+      bench.wait(FlapWatch::kInterval);
+    }
+    CHECK(bench.context.flapping.empty() == runs_on);
+  }
 }
 
 TEST_CASE("status: a disk that fails shows this daemon as silent") {
