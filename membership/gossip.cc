@@ -82,11 +82,14 @@ void Gossip::Impl::leave(Instant now) {
 
 void Gossip::Impl::announce() {
   for (const MemberInfo& member : table_.list()) {
-    if (!table_.is_live(member.id)) continue;
-    pb::GossipPacket packet = new_packet();
-    encode(self_, packet.add_rumors());
-    env_.send_packet(member.peer, packet);
+    if (table_.is_live(member.id)) tell(member.peer, self_);
   }
+}
+
+void Gossip::Impl::tell(const Address& to, const Rumor& rumor) {
+  pb::GossipPacket packet = new_packet();
+  encode(rumor, packet.add_rumors());
+  env_.send_packet(to, packet);
 }
 
 void Gossip::Impl::on_time(Instant now) {

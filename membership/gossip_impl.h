@@ -80,6 +80,7 @@ class Gossip::Impl : public ProbeHost {
   // for what it says of itself.
   bool is_elsewhere(NodeId from, const Address& sender) const;
   bool is_doubtful_move(const MemberInfo& rumor, const MemberInfo* known) const;
+  void tell(const Address& to, const Rumor& rumor);
   void doubt_move(const Rumor& rumor, const MemberInfo& known, Instant now);
   void believe_moves(Instant now);
   // The table has changed the state of `id`; `before` was its liveness.

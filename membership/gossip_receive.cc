@@ -149,9 +149,7 @@ void Gossip::Impl::on_push_pull(NodeId from, const Address& sender, const pb::Pu
   } else if (!state.reply()) {
     if (push_pulls_.may_answer(now)) env_.send_push_pull(sender, whole_state(true));
   } else if (is_accused) {
-    pb::GossipPacket packet = new_packet();
-    encode(self_, packet.add_rumors());
-    env_.send_packet(sender, packet);
+    tell(sender, self_);
   }
 }
 
@@ -259,9 +257,7 @@ void Gossip::Impl::doubt_move(const Rumor& rumor, const MemberInfo& known, Insta
   const bool was_outbid = !supersedes(move.rumor.member, known);
   if (was_outbid) move.believed_at = now + kObjectionTime;
   if (supersedes(rumor.member, move.rumor.member)) move.rumor = rumor;
-  pb::GossipPacket packet = new_packet();
-  encode(rumor, packet.add_rumors());
-  env_.send_packet(known.peer, packet);
+  tell(known.peer, rumor);
 }
 
 void Gossip::Impl::believe_moves(Instant now) {
@@ -271,7 +267,12 @@ void Gossip::Impl::believe_moves(Instant now) {
     believed.push_back(entry.second.rumor);
     return true;
   });
-  for (Rumor& rumor : believed) hear(std::move(rumor), Source::kOwnVerdict, now);
+  for (Rumor& rumor : believed) {
+    // A process may have started at the old address since that was told.
+    const MemberInfo* known = table_.find(rumor.member.id);
+    if (is_doubtful_move(rumor.member, known)) tell(known->peer, rumor);
+    hear(std::move(rumor), Source::kOwnVerdict, now);
+  }
 }
 
 void Gossip::Impl::follow_change(NodeId id, Liveness before, bool is_new, Instant now) {

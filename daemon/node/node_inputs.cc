@@ -74,6 +74,8 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
   }
   // Of two processes under one node id only one is counted. Gossip hears both, to tell them.
   const bool is_gossip = message.has_gossip() || message.has_push_pull();
+  if (is_gossip) twin_.on_gossip(message);
+  if (message.has_relayed_identity()) return twin_.on_relayed(message);
   const bool is_elsewhere = context_.is_elsewhere(from, Address::from_bytes(message.sender()));
   // Tell the one that is not counted: it may have missed the rumor, and an ack has no room for it.
   if (is_elsewhere && message.has_stream_probe() && message.stream_probe().stream() == 0)
@@ -182,6 +184,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       return return_check_.on_answer(message);
     case Message::kJoinRefused:  // a late answer: this daemon has joined since
     case Message::kDuplicateIdentity:
+    case Message::kRelayedIdentity:
     case Message::MESSAGE_NOT_SET:
       return;  // a message of a later minor version
   }

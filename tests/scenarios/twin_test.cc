@@ -42,6 +42,7 @@ TEST_CASE("twin: a copy that ends at once, however often, never takes the place 
     enum End { kRefused, kKilled, kStopped };
     const auto end = static_cast<End>(seed % 3);
     if (end != kRefused) story.network().cut(kOriginal, kCopy);
+    story.network().config().relays_twins = end == kRefused;
     Duration slowest{};
     const auto write_for = [&](Duration time) {
       for (const Instant until = story.now() + time; story.now() < until;) {
@@ -98,8 +99,11 @@ TEST_CASE("twin: a copy from before the admission stops at once, whichever membe
   }
 }
 
+// Whom the two reach.
+enum Reach { kAll, kMembers, kOneMemberEach };
+
 // Both disks are of one time, and either may have been used more often since.
-void start_both(uint64_t seed, Duration distance, int more_restarts_of_the_copy) {
+void start_both(uint64_t seed, Duration distance, int more_restarts_of_the_copy, Reach reach) {
   CAPTURE(seed);
   TwinStory story(seed);
   story.crash(kOriginal);
@@ -110,12 +114,18 @@ void start_both(uint64_t seed, Duration distance, int more_restarts_of_the_copy)
 
   const size_t first = seed % 3 == 0 ? kOriginal : kCopy;
   const size_t second = first == kOriginal ? kCopy : kOriginal;
+  if (reach != kAll) story.separate(kOriginal, kCopy);
+  if (reach == kOneMemberEach) {
+    story.separate(kOriginal, 0);
+    story.separate(kCopy, 2);
+  }
   story.start(first);
   story.run_for(distance);
   story.start(second);
   story.run_for(seconds(2));
   CHECK(story.running() == 1);
   if (distance > seconds(1)) CHECK(story.node(first).running());
+  story.heal_network();
   // The one that has restarted less often has the older disk. If it is left, it notices that it
   // lacks writes, and becomes a new member with a copy of the data. So does one of equal disks if
   // the others have counted the other process for a moment.
@@ -129,13 +139,21 @@ void start_both(uint64_t seed, Duration distance, int more_restarts_of_the_copy)
 }
 
 TEST_CASE("twin: of two starts under one node id one is left, whatever the time between them") {
+  Reach reach = kAll;
+  SUBCASE("they reach each other") {}
+  SUBCASE("they reach only the members") {
+    reach = kMembers;
+  }
+  SUBCASE("each reaches another member") {
+    reach = kOneMemberEach;
+  }
   uint64_t seed = 0;
   for (const int ms : {0,   1,   2,   3,   5,    8,    13,   21,   34,   50,     80,    130,
                        200, 300, 500, 700, 1000, 1500, 3000, 5000, 8000, 12'000, 30'000}) {
     for (const int more : {0, 2, -2}) {
       CAPTURE(ms);
       CAPTURE(more);
-      start_both(++seed, milliseconds(ms), more);
+      start_both(++seed, milliseconds(ms), more, reach);
     }
   }
 }
@@ -196,12 +214,22 @@ TEST_CASE("twin: an old copy that knows what it lacks gives way to the original"
   }
 }
 
+bool with_and_without_relays() {
+  bool relays = true;
+  SUBCASE("members relay") {}
+  SUBCASE("only gossip passes") {
+    relays = false;
+  }
+  return relays;
+}
+
 TEST_CASE("twin: two that reach others but not each other learn it from them, and one stops") {
+  const bool relays = with_and_without_relays();
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
     TwinStory story(seed);
-    story.network().cut(kOriginal, kCopy);
-    story.network().cut(kCopy, kOriginal);
+    story.network().config().relays_twins = relays;
+    story.separate(kOriginal, kCopy);
     story.copy_disk(kOriginal, kCopy);
     if (seed % 2 == 0) REQUIRE(heard(story.put(kOriginal, "k", "the copy lacks it")) == "OK");
     story.start(kCopy);
@@ -218,11 +246,12 @@ TEST_CASE("twin: two that reach others but not each other learn it from them, an
 }
 
 TEST_CASE("twin: of two that cannot reach each other, the one that has served stays and goes on") {
+  const bool relays = with_and_without_relays();
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     CAPTURE(seed);
     TwinStory story(seed);
-    story.network().cut(kOriginal, kCopy);
-    story.network().cut(kCopy, kOriginal);
+    story.network().config().relays_twins = relays;
+    story.separate(kOriginal, kCopy);
     story.node(2).stop();  // so each request needs one of the two
     story.run_for(seconds(10));
     const bool is_frozen = seed % 2 == 0;
@@ -249,11 +278,12 @@ TEST_CASE("twin: of two that cannot reach each other, the one that has served st
 }
 
 TEST_CASE("twin: an old directory at the old address does not stop a member that has moved") {
+  const bool relays = with_and_without_relays();
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     CAPTURE(seed);
     TwinStory story(seed);
-    story.network().cut(kOriginal, kCopy);
-    story.network().cut(kCopy, kOriginal);
+    story.network().config().relays_twins = relays;
+    story.separate(kOriginal, kCopy);
     story.crash(kOriginal);
     story.copy_disk(kOriginal, kCopy);
     story.start(kCopy);
@@ -270,11 +300,12 @@ TEST_CASE("twin: an old directory at the old address does not stop a member that
 }
 
 TEST_CASE("twin: ... nor after a pause at any time of their contest") {
+  const bool relays = with_and_without_relays();
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
     TwinStory story(seed);
-    story.network().cut(kOriginal, kCopy);
-    story.network().cut(kCopy, kOriginal);
+    story.network().config().relays_twins = relays;
+    story.separate(kOriginal, kCopy);
     story.crash(kOriginal);
     story.copy_disk(kOriginal, kCopy);
     story.start(kCopy);

@@ -41,6 +41,7 @@ struct NetworkConfig {
   size_t stream_bytes_per_ms = 0;
   Duration stream_delay{};                     // which datagrams do not have
   std::optional<node::Channel> dead_stream{};  // it loses every message, as with a wrong MTU
+  bool relays_twins = true;                    // older versions do not
 };
 
 struct NetworkFigures {

@@ -271,6 +271,7 @@ void SimNode::deliver(pb::Envelope& message) {
     world_.trace.say(world_.queue.now(), index_, "<- " + message.ShortDebugString());
   }
   if (deaf_ && message.has_topology()) return;
+  if (message.has_relayed_identity() && !world_.network.config().relays_twins) return;
   if (bug_ != PlantedBug::kNone && forge(message)) return;
   node_->on_peer_message(message, now());
   after_input();

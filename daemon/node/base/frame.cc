@@ -111,13 +111,13 @@ FrameError read_single_frame(std::string_view bytes, uint64_t cluster_id,
 
 }  // namespace
 
-bool is_twin_search(const pb::Envelope& message) {
-  return message.duplicate_identity().lone_epoch() != 0 && message.duplicate_identity().to() == 0;
+bool is_twin_search(const pb::DuplicateIdentity& word) {
+  return word.lone_epoch() != 0 && word.to() == 0;
 }
 
 bool may_be_datagram(const pb::Envelope& message) {
-  return message.has_gossip() || is_twin_search(message) || message.has_marks_answer() ||
-         !message.marks_question().padding().empty();
+  return message.has_gossip() || is_twin_search(message.duplicate_identity()) ||
+         message.has_marks_answer() || !message.marks_question().padding().empty();
 }
 
 const char* to_string(FrameError error) {
@@ -221,7 +221,9 @@ FrameError FrameReader::read_datagram(std::string_view bytes, uint64_t cluster_i
   const FrameError error = read_single_frame(bytes, cluster_id, sink);
   if (error != FrameError::kCluster) return error;
   bool is_search = false;
-  read_single_frame(bytes, 0, [&](pb::Envelope& message) { is_search = is_twin_search(message); });
+  read_single_frame(bytes, 0, [&](pb::Envelope& message) {
+    is_search = is_twin_search(message.duplicate_identity());
+  });
   return is_search ? FrameError::kNone : error;
 }
 

@@ -20,7 +20,7 @@ constexpr uint64_t kContestUsMax = 30'000'000;
 // Well within the half second after which members believe that a daemon has moved.
 constexpr Duration kObjectionDelay = std::chrono::milliseconds(50);
 
-// Of two that cannot reach each other; one more for the one that is not second by its address.
+// Of two that cannot compare; one more for the one that is not second by its address.
 enum Rank { kBehind = 0, kUnproven = 2, kAboveUnproven = 4, kServed = 6 };
 // How many contradictions a process of this rank bears.
 constexpr int patience_of(int rank) {
@@ -77,6 +77,9 @@ bool Twin::take_call(Instant& next) const {
 }
 
 void Twin::heard_of(const membership::MemberInfo& other) {
+  // Rumors outlast their process.
+  if (other.start == beaten_ && won_at_ && context_.now.at - *won_at_ < kSilence)
+    return context_.gossip->outbid(context_.now.at);
   contested_until_ = context_.now.at + kContested;
   if (timer_ == 0) {
     if (std::exchange(silent_, other.start) != other.start) contradictions_ = 0;
@@ -102,7 +105,17 @@ void Twin::on_message(const pb::Envelope& message) {
     if (other != context_.config.peer && take_call(call_at_)) say(other, 0);
     return;
   }
-  const pb::DuplicateIdentity& word = message.duplicate_identity();
+  on_word(other, message.duplicate_identity());
+}
+
+void Twin::on_relayed(const pb::Envelope& message) {
+  relay_.note_sender(message);
+  const pb::RelayedIdentity& relayed = message.relayed_identity();
+  if (relayed.member() != context_.self.value) return relay_.pass_on(message);
+  if (const Address other = Address::from_bytes(relayed.origin())) on_word(other, relayed.word());
+}
+
+void Twin::on_word(const Address& other, const pb::DuplicateIdentity& word) {
   const uint64_t own = context_.gossip->self().start;
   if (const Address listens = Address::from_bytes(word.listens())) {
     const bool is_call = word.to() != 0 && word.to() == word.start() && word.start() != own;
@@ -111,10 +124,13 @@ void Twin::on_message(const pb::Envelope& message) {
     if (word.start() != beaten_) note_beaten(listens, word.start());
     return;
   }
-  // What was meant for an earlier process at this address is none of this one's.
-  const bool is_for_another = word.to() != 0 && word.to() != own;
-  if (word.start() == 0 || word.start() == own || is_for_another) return;
-  if (is_twin_search(message) && !take_call(answer_at_)) return;
+  if (word.start() == 0 || word.start() == own) return;
+  if (is_twin_search(word) ? !take_call(answer_at_) : !relay_.take_first(word)) return;
+  // What was meant for an earlier process at this address decides nothing.
+  if (word.to() != 0 && word.to() != own) {
+    if (take_call(call_at_)) say(other, word.start());
+    return;
+  }
   // A copy from before its cluster of one changed stops, whatever its age.
   if (word.lone_epoch() != 0 && word.lone_epoch() < context_.view->epoch()) beaten_ = word.start();
 
@@ -188,7 +204,7 @@ void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t hea
   word.set_to(to);
   word.set_heard_us(heard_us);
   word.set_stops(stops);
-  context_.send(address, Channel::kStream, message);
+  relay_.send(address, message);
 }
 
 void Twin::note_beaten(const Address& other, uint64_t start) {
@@ -198,7 +214,7 @@ void Twin::note_beaten(const Address& other, uint64_t start) {
 
 void Twin::stay(const Address& other, uint64_t start) {
   note_beaten(other, start);
-  has_won_ = true;
+  won_at_ = context_.now.at;
   contradictions_ = 0;
   contested_until_ = {};
   context_.deadlines.cancel(std::exchange(timer_, 0));

@@ -1,16 +1,19 @@
 // Twin: another live process with this daemon's node id, as when a data directory was copied and
 // both copies run. The one whose disk the members have confirmed stays, or else the one with the
 // newer epoch, or without a recent pause or cut, or else the one that has stored more, or else the
-// older one. The one whose start has the greater number compares, so that exactly one is left. Two
-// that hear of each other only through others cannot compare; then one that has started on an old
-// disk stops, or else one that is not confirmed or was away, or else the one that is not at the
-// address which the topology records. Driven by its Node.
+// older one. The one whose start has the greater number compares, so that exactly one is left.
+// Members relay their messages (twin_relay.h). Two that hear of each other only by gossip, as
+// without TCP, cannot compare; then one that has started on an old disk stops, or else one that is
+// not confirmed or was away, or else the one that is not at the address which the topology records.
+// Driven by its Node.
 #pragma once
 
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "daemon/node/base/context.h"
+#include "daemon/node/epochs/twin_relay.h"
 
 namespace torc::node {
 
@@ -51,6 +54,10 @@ class Twin final : public Part {
   void heard_of(const membership::MemberInfo& other);
   // A message in this daemon's own name.
   void on_message(const pb::Envelope& message);
+  // Also of a process that is not counted, and before gossip reads it.
+  void on_gossip(const pb::Envelope& message) { relay_.note_sender(message); }
+  // A RelayedIdentity, for this daemon or for another member.
+  void on_relayed(const pb::Envelope& message);
   void on_deadline(uint64_t cookie) override;
   // Another process may run under this id, and what others say of this daemon may be about that
   // one.
@@ -63,11 +70,12 @@ class Twin final : public Part {
     return last && last != context_.config.peer;
   }
   // Another process may run there, which this one cannot reach.
-  bool may_be_copy() const { return has_moved() && !has_won_; }
+  bool may_be_copy() const { return has_moved() && !won_at_; }
 
  private:
   enum Cookie : uint64_t { kNoAnswer, kSearch, kUnheard };
 
+  void on_word(const Address& other, const pb::DuplicateIdentity& word);
   void search();
   // Until it hears a member: their answers may go to its original, whose address it advertises.
   void call_own_address();
@@ -78,7 +86,7 @@ class Twin final : public Part {
   void note_beaten(const Address& other, uint64_t start);
   void stay(const Address& other, uint64_t start);
   void stop(const Address& other);
-  // Of two that cannot reach each other.
+  // Of two that cannot compare.
   bool gives_way_to(const membership::MemberInfo& other) const;
   // By their addresses, or else their starts; true for exactly one of the two.
   bool is_second_to(const membership::MemberInfo& other) const;
@@ -91,6 +99,7 @@ class Twin final : public Part {
   uint64_t age_us() const { return static_cast<uint64_t>((context_.now.at - since_).count()) + 1; }
 
   NodeContext& context_;
+  TwinRelay relay_{context_};
   Instant since_;
   Instant heard_at_;
   uint64_t away_until_us_ = 0;
@@ -98,12 +107,12 @@ class Twin final : public Part {
   Instant call_at_;    // not before
   Instant answer_at_;  // likewise to a search, which can cross with a call
   Instant contested_until_{};
-  Deadlines::Handle timer_ = 0;  // until the other is taken for gone
-  uint64_t silent_ = 0;          // the start of the one that was last taken for gone
-  uint64_t beaten_ = 0;          // the start that was last told to stop
-  int contradictions_ = 0;       // of that one, since
-  bool had_served_ = false;      // has_served_all_along(), at the last contradiction
-  bool has_won_ = false;         // another process has answered, and stops
+  Deadlines::Handle timer_ = 0;    // until the other is taken for gone
+  uint64_t silent_ = 0;            // the start of the one that was last taken for gone
+  uint64_t beaten_ = 0;            // the start that was last told to stop
+  int contradictions_ = 0;         // of that one, since
+  bool had_served_ = false;        // has_served_all_along(), at the last contradiction
+  std::optional<Instant> won_at_;  // another process has answered, and stops
 };
 
 }  // namespace torc::node

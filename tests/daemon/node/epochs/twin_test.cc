@@ -95,7 +95,9 @@ TEST_CASE("twin: what was meant for an earlier process at this address stops nob
   const uint64_t own = bench.own();
   bench.hear(own - 1, own + 5, seconds(11));
   bench.hear(own - 1, own + 5, seconds(11), own + 5);
-  CHECK(bench.env.sent.empty());
+  const pb::DuplicateIdentity call = bench.told();
+  CHECK(call.to() == own - 1);
+  CHECK(call.stops() == 0);
   // One that does not know whom it speaks to is asked to say it again.
   bench.hear(own - 1, 0, seconds(11));
   CHECK(bench.told().stops() == 0);
@@ -123,6 +125,51 @@ TEST_CASE("twin: one that is heard of is called, and outbid when it does not ans
   CHECK(bench.context.gossip->self().incarnation < other.incarnation);
   bench.advance(Twin::kSilence);
   CHECK(bench.context.gossip->self().incarnation > other.incarnation);
+}
+
+TEST_CASE("twin: a late rumor of the one that has stopped begins no new contest") {
+  TwinBench bench;
+  membership::MemberInfo other = bench.context.gossip->self();
+  other.peer = peer_of(9);
+  other.start = bench.own() - 1;
+  bench.hear(other.start, bench.own(), seconds(9));
+  bench.twin.heard_of(other);
+  CHECK_FALSE(bench.twin.is_contested());
+  bench.context.now.at += Twin::kSilence;  // then it has missed the verdict
+  bench.twin.heard_of(other);
+  CHECK(bench.twin.is_contested());
+}
+
+TEST_CASE("twin relay: a member delivers only where it has heard the receiver, and only once") {
+  TwinBench bench;
+  pb::Envelope message = Bench::message(2);
+  message.mutable_relayed_identity()->set_member(id_of(2).value);
+  message.mutable_relayed_identity()->set_to(peer_of(9).to_bytes());
+  bench.twin.on_relayed(message);
+  CHECK(bench.env.sent.empty());
+  pb::Envelope gossip = Bench::message(2);
+  gossip.set_sender(peer_of(9).to_bytes());
+  bench.twin.on_gossip(gossip);
+  bench.twin.on_relayed(message);
+  const auto sent = bench.env.take_sent();
+  REQUIRE(sent.size() == 1);
+  CHECK(sent[0].to == peer_of(9));
+  bench.twin.on_relayed(sent[0].message);  // as a member that has that address by now
+  CHECK(bench.env.sent.empty());
+}
+
+TEST_CASE("twin relay: a message that comes several ways gets one answer") {
+  TwinBench bench;
+  pb::Envelope message = Bench::message(2);
+  pb::RelayedIdentity& relayed = *message.mutable_relayed_identity();
+  relayed.set_member(id_of(1).value);
+  relayed.set_origin(peer_of(9).to_bytes());
+  relayed.mutable_word()->set_start(bench.own() + 1);
+  relayed.mutable_word()->set_sequence(1);
+  for (int way = 0; way < 3; ++way) bench.twin.on_relayed(message);
+  REQUIRE(bench.env.sent.size() == 2);
+  CHECK(bench.env.sent[0].to == peer_of(9));
+  CHECK(bench.env.sent[1].to == peer_of(2));
 }
 
 TEST_CASE("twin: a confirmed elder gives way only if it was away, and the other is confirmed") {

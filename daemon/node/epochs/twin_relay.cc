@@ -1,0 +1,66 @@
+#include "daemon/node/epochs/twin_relay.h"
+
+#include <algorithm>
+
+namespace torc::node {
+
+void TwinRelay::note_sender(const pb::Envelope& message) {
+  const NodeId from{message.from()};
+  const Address sender = Address::from_bytes(message.sender());
+  if (context_.named_in_topology(from) == nullptr) return;
+  if (!context_.is_elsewhere(from, sender)) last_heard_ = from;
+  if (!addresses_.contains(from)) {
+    std::erase_if(addresses_, [this](const auto& entry) {
+      return context_.named_in_topology(entry.first) == nullptr;
+    });
+  }
+  auto& addresses = addresses_[from];
+  if (addresses[0] != sender) addresses = {sender, addresses[0]};
+}
+
+void TwinRelay::send(const Address& to, pb::Envelope& message) {
+  message.mutable_duplicate_identity()->set_sequence(++sent_);
+  context_.send(to, Channel::kStream, message);
+  if (context_.named_in_topology(last_heard_) == nullptr) return;
+  pb::Envelope detour;
+  pb::RelayedIdentity& relayed = *detour.mutable_relayed_identity();
+  relayed.set_member(context_.self.value);
+  relayed.set_origin(context_.config.peer.to_bytes());
+  relayed.set_to(to.to_bytes());
+  *relayed.mutable_word() = message.duplicate_identity();
+  context_.send(context_.address_of(last_heard_), Channel::kStream, detour);
+}
+
+bool TwinRelay::take_first(const pb::DuplicateIdentity& word) {
+  if (word.sequence() == 0) return true;
+  if (received_.size() == kStartsMax && !received_.contains(word.start())) received_.clear();
+  uint64_t& highest = received_[word.start()];
+  if (word.sequence() <= highest) return false;
+  highest = word.sequence();
+  return true;
+}
+
+void TwinRelay::pass_on(const pb::Envelope& message) {
+  const NodeId member{message.relayed_identity().member()};
+  const Address to = Address::from_bytes(message.relayed_identity().to());
+  if (context_.named_in_topology(member) == nullptr || !to) return;
+  pb::Envelope onward;
+  *onward.mutable_relayed_identity() = message.relayed_identity();
+  onward.mutable_relayed_identity()->clear_to();  // whoever has that address now passes nothing on
+  if (has_heard(member, to)) context_.send(to, Channel::kStream, onward);
+  if (message.from() != member.value) return;
+  onward.mutable_relayed_identity()->set_to(to.to_bytes());
+  // This daemon may no longer reach the receiver.
+  for (const pb::TopologyMember& other : context_.view->topology().body().members()) {
+    const NodeId id{other.id()};
+    if (id != member && id != context_.self && context_.is_live(id))
+      context_.send(context_.address_of(id), Channel::kStream, onward);
+  }
+}
+
+bool TwinRelay::has_heard(NodeId member, const Address& address) const {
+  const auto heard = addresses_.find(member);
+  return heard != addresses_.end() && std::ranges::count(heard->second, address) != 0;
+}
+
+}  // namespace torc::node

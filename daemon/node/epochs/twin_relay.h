@@ -1,0 +1,38 @@
+// TwinRelay: carries the messages between two processes with one node id (twin.h) that may not
+// reach each other. Each message also goes to the member that its sender heard last, and from there
+// to all others; whoever has heard the receiver delivers it. Driven by its Twin.
+#pragma once
+
+#include <array>
+#include <map>
+
+#include "daemon/node/base/context.h"
+
+namespace torc::node {
+
+class TwinRelay {
+ public:
+  explicit TwinRelay(NodeContext& context) : context_(context) {}
+
+  // Gossip has come, also of a process that is not counted. REQUIRES, as all below: a view is set.
+  void note_sender(const pb::Envelope& message);
+  // Sends a DuplicateIdentity directly, and through the members.
+  void send(const Address& to, pb::Envelope& message);
+  // False if this message, or a later one of its sender, has come another way.
+  bool take_first(const pb::DuplicateIdentity& word);
+  // REQUIRES: it has a RelayedIdentity of another member.
+  void pass_on(const pb::Envelope& message);
+
+ private:
+  static constexpr size_t kStartsMax = 16;
+
+  bool has_heard(NodeId member, const Address& address) const;
+
+  NodeContext& context_;
+  NodeId last_heard_;
+  std::map<NodeId, std::array<Address, 2>> addresses_;  // of each member, the latest first
+  uint64_t sent_ = 0;
+  std::map<uint64_t, uint64_t> received_;  // the highest sequence of each start
+};
+
+}  // namespace torc::node
