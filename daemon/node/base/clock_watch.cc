@@ -334,7 +334,7 @@ void ClockWatch::steer() {
   }
   own_ = next_sample(&own_, own_ahead_ms(), context_.wall_jumps.count(context_.now.at));
   if (!context_.is_time_sure) return find_time();
-  if (const std::optional<int64_t> step = next_step()) move_time(*step);
+  if (const std::optional<int64_t> step = next_step()) move_time(without_delay(*step));
 }
 
 std::optional<int64_t> ClockWatch::next_step() {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -185,6 +186,10 @@ class ClockWatch final : public Part {
   void steer();
   // How far the time is to move; nullopt while a larger step is not confirmed.
   std::optional<int64_t> next_step();
+  // A datagram that has waited, as through a short pause, shows its clock behind, and beside a slow
+  // clock nothing would raise the time again. So it goes back only as far as the last few
+  // comparisons all called for; a confirmed step is taken whole.
+  int64_t without_delay(int64_t step_ms);
   void move_time(int64_t step_ms);
   // Logs it, unless it is small.
   void tell_of_jump(int64_t step_ms);
@@ -240,6 +245,7 @@ class ClockWatch final : public Part {
   uint64_t doubted_in_ = 0;  // the epoch; what members of earlier ones say of the time is older
   Instant kept_at_;
   std::optional<Instant> disagrees_since_;  // the median with the time
+  std::deque<int64_t> targets_ms_;          // of the last steps, as cluster_ahead_ms
   Instant judge_at_ = kNever;
   Instant deaf_until_;
   Deadlines::Handle ask_timer_ = 0;

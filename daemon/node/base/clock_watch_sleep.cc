@@ -34,6 +34,15 @@ void ClockWatch::notice_sleep() {
   doubt_time();
 }
 
+int64_t ClockWatch::without_delay(int64_t step_ms) {
+  constexpr size_t kComparisons = 4;
+  const int64_t time = *context_.cluster_ahead_ms;
+  if (step_ms < -kClocksAgreeMs) targets_ms_.clear();
+  targets_ms_.push_back(time + step_ms);
+  if (targets_ms_.size() > kComparisons) targets_ms_.pop_front();
+  return std::max(step_ms, std::min(std::ranges::max(targets_ms_), time) - time);
+}
+
 void ClockWatch::ask_for_clocks() {
   ask_timer_ = 0;
   if (context_.is_time_sure || context_.now.at >= deaf_until_ + kPatience) return;

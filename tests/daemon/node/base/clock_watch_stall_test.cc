@@ -7,6 +7,26 @@
 namespace torc::node::clock_watch_stall_test {
 namespace {
 
+TEST_CASE("clock watch: a datagram that has waited through a short pause sets no time back") {
+  DataEnv env;
+  env.watch.start();
+  env.set_liveness(3, pb::LEFT);
+  int64_t right_ms = env.context.now.wall_ms;
+  const auto hear = [&](int64_t late_ms) {
+    env.watch.on_sample(id_of(2), right_ms - late_ms);
+    env.wait_ms(1000);
+    right_ms += 1000;
+  };
+  hear(0);
+  env.context.now.wall_ms -= 5000;
+  for (const int64_t late_ms : {0, 900, 0, 800, 700, 0}) {
+    hear(late_ms);
+    CHECK(env.context.cluster_ms() == right_ms);
+  }
+  for (int second = 0; second < 4; ++second) hear(500);  // that clock has gone back
+  CHECK(env.context.cluster_ms() == right_ms - 500);
+}
+
 TEST_CASE("clock watch: a daemon that runs only briefly between stalls shows what it misses") {
   DataEnv env;
   env.watch.start();
