@@ -67,7 +67,7 @@ Batch::Batch(std::vector<StorageRequest> requests, Overview* overview)
     };
     std::visit(Overloaded{[&](const ReadRecord& read) {
                             Slot* const slot = add_record(read.partition, read.key);
-                            if (slot != nullptr) slot->head = nullptr;
+                            if (slot != nullptr) prepare(read, *slot);
                           },
                           [&](const MergeRecord& merge) {
                             Slot* const slot = add_record(merge.partition, merge.key);
@@ -101,6 +101,13 @@ Batch::Slot& Batch::add_key(std::string key) {
   Slot& slot = slots_[it->second];
   ++slot.uses_left;
   return slot;
+}
+
+void Batch::prepare(const ReadRecord& read, Slot& slot) {
+  const bool may_use_head = overview_ != nullptr && slot.uses_left == 1;
+  const auto* const head = may_use_head ? overview_->heads.find(keys_.back()) : nullptr;
+  const bool is_enough = head != nullptr && head->is_summary && head->bytes > read.record_bytes_max;
+  slot.head = is_enough ? head : nullptr;
 }
 
 void Batch::prepare(const MergeRecord& merge, Slot& slot) {
@@ -236,6 +243,7 @@ Result<ReadRecordResult> Batch::run_one(ReadRecord& request) {
     result.left_out = left_out_of(stored, *record, request);
     const bool is_kept = result.left_out > 0 || slot.uses_left > 0 || slot.changed;
     result.record = is_kept ? stored.substr(0, stored.size() - result.left_out) : std::move(stored);
+    result.left_out += slot.left_out;
   }
   result.key = std::move(request.key);
   return result;

@@ -96,6 +96,7 @@ class Batch {
   // Keys are handed out in the order in which run() asks for their slots again.
   Slot& add_key(std::string key);
   void prepare(const MergeRecord& merge, Slot& slot);
+  void prepare(const ReadRecord& read, Slot& slot);
   static void use_head(Slot& slot);
   Slot& next_slot();
 

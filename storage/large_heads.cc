@@ -1,5 +1,7 @@
 #include "storage/large_heads.h"
 
+#include <utility>
+
 #include "storage/causal.h"
 #include "storage/key_codec.h"
 #include "storage/reconcile.h"
@@ -31,10 +33,13 @@ void LargeHeads::note(const std::string& engine_key, const std::string& stored) 
   for (CausalValue::Sibling& sibling : causal.siblings) sibling.value.clear();
   const std::string versions = causal.encode();
   record->causal = versions;
-  record->value = record->log = {};
+  const size_t value_bytes = std::exchange(record->value, {}).size();
+  if (record->log.size() > kLogBytesMax) record->log = {};
+  Head head{encode(*record), stored.size()};
+  head.is_summary = head.record == std::string_view(stored).substr(0, stored.size() - value_bytes);
   Table& table = tables_[table_of(engine_key)];
   if (table.bytes >= kBytesMax) table = {};
-  const auto [at, is_new] = table.heads.try_emplace(engine_key, encode(*record), stored.size());
+  const auto [at, is_new] = table.heads.try_emplace(engine_key, std::move(head));
   if (is_new) table.bytes += engine_key.size() + at->second.record.size() + kEntryBytes;
 }
 

@@ -54,6 +54,26 @@ TEST_CASE("large heads: writes that lose, and a deletion, do not read the value"
   CHECK(engine.multi_gets == reads);
 }
 
+TEST_CASE("large heads: the summary for a promise is read without the value") {
+  for (const size_t log_bytes : {0, 100, 5000}) {
+    FaultyEngine engine;
+    BatchExecutor executor(engine);
+    const std::string log(log_bytes, 'l');
+    const Version ballot = log.empty() ? Version{} : kOld;
+    merged(executor, {.version = kNow, .value = kLargeValue, .ballot = ballot, .log = log});
+    const std::string whole = stored(engine).value();
+    const ReadRecord summary{0, "k", true, 16 << 10};
+    const int reads = engine.multi_gets;
+    auto found = std::get<ReadRecordResult>(run(executor, {{0, summary}}).at(0).value);
+    CHECK(found.record == whole.substr(0, whole.size() - kLargeValue.size()));
+    CHECK(found.left_out == kLargeValue.size());
+    CHECK(engine.multi_gets == reads + (log_bytes == 5000));
+    const auto both = run(executor, {{0, summary}, {0, ReadRecord{0, "k", true}}});
+    CHECK(std::get<ReadRecordResult>(both.at(0).value).left_out == kLargeValue.size());
+    CHECK(std::get<ReadRecordResult>(both.at(1).value).record == whole);
+  }
+}
+
 TEST_CASE("large heads: nor do they read one that is too small for the lane of large reads") {
   FaultyEngine engine;
   BatchExecutor executor(engine);

@@ -4,6 +4,8 @@
 #include <span>
 #include <utility>
 
+#include "daemon/node/atomic/steps.h"
+
 namespace torc::node {
 namespace {
 
@@ -12,7 +14,8 @@ constexpr Duration kResendFirst = std::chrono::milliseconds(250);
 constexpr Duration kResendMax = std::chrono::seconds(1);
 // When the leader is busy, or this daemon's clock.
 constexpr Duration kSoon = std::chrono::milliseconds(20);
-// A large command with less time left does not begin: its outcome would stay unknown.
+// A large command with less time left does not begin: its outcome would stay unknown. A read needs
+// half of it, since it syncs nothing.
 constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
 // A leader that is alive but does not answer is asked so often before another one is.
 constexpr uint32_t kTriesMax = 3;
@@ -224,8 +227,8 @@ void AtomicDesk::expire(Queue& queue) {
 void AtomicDesk::refuse_waiting(Queue& queue, Duration large_needs) {
   std::erase_if(queue.waiting, [&](Command& command) {
     const Duration left = command.deadline - context_.now.at;
-    if (left > large_needs || (left > Duration() && large_bytes_of(queue, command) == 0))
-      return false;
+    const Duration needs = only_reads(command.command) ? large_needs / 2 : large_needs;
+    if (left > needs || (left > Duration() && large_bytes_of(queue, command) == 0)) return false;
     const std::string why = context_.is_doubtful ? kDoubtWords : "earlier commands took too long";
     const char* const outcome = command.may_be_done ? "" : "nothing has happened: ";
     answer(command, ErrorReply{ErrorReply::kUnavailable, outcome + why});

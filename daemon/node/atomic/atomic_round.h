@@ -100,7 +100,7 @@ class AtomicRound final : public Operation {
   bool is_compared(uint32_t index) const {
     return (to_compare(majority()).members() >> index & 1) != 0;
   }
-  void join_in(uint32_t index, const std::string& record);
+  void join_in(uint32_t index, std::string record);
   void count_promise(uint32_t index, const ReadOutcome& outcome);
   // Once this daemon has read its own record, counts those that tell of the same. The other owners
   // are asked for all of theirs.

@@ -61,7 +61,7 @@ void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
     if (outcome.left_out > 0 && is_compared(*index)) {
       summaries_[*index] = std::move(outcome);
     } else {
-      join_in(*index, outcome.record);
+      join_in(*index, std::move(outcome.record));
       count_promise(*index, outcome);
     }
   } else if (outcome.status == pb::OK || !note_refusal(*index, outcome.status, outcome.epoch)) {
@@ -99,12 +99,17 @@ void AtomicRound::use_summaries() {
   }
 }
 
-void AtomicRound::join_in(uint32_t index, const std::string& record) {
+void AtomicRound::join_in(uint32_t index, std::string record) {
   if (!is_compared(index)) return;
   std::string& base = work_.lead->record;
   const uint32_t bit = 1u << index;
   if (record == base) {
     holders_ |= bit;
+    return;
+  }
+  if (base.empty()) {
+    holders_ = bit;
+    base = std::move(record);
     return;
   }
   std::string siblings;

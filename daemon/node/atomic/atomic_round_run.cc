@@ -13,13 +13,6 @@ constexpr size_t kOutcomeBytesTarget = 256 * 1024;
 // A write after a WATCH can have a version this much before it: a daemon that restarts skips 4 s.
 constexpr int64_t kClockLagMs = 10'000;
 
-bool only_reads(const pb::AtomicCommand& command) {
-  return !command.steps().empty() &&
-         std::ranges::all_of(command.steps(), [](const pb::AtomicStep& step) {
-           return step.kind() == pb::AtomicStep::GET;
-         });
-}
-
 // Whether it has written to the key, be it the value that was there.
 bool has_written(const pb::AtomicCommand& command, const pb::AtomicOutcome& outcome) {
   for (int i = 0; i < outcome.steps_size(); ++i) {

@@ -230,6 +230,13 @@ size_t refused_bytes(const pb::AtomicCommand& command, const AtomicState& state)
 
 }  // namespace
 
+bool only_reads(const pb::AtomicCommand& command) {
+  return !command.steps().empty() &&
+         std::ranges::all_of(command.steps(), [](const pb::AtomicStep& step) {
+           return step.kind() == pb::AtomicStep::GET;
+         });
+}
+
 bool returns_value(const pb::AtomicStep& step) {
   return step.wants_value() || (step.kind() == pb::AtomicStep::GET && !step.omits_value());
 }

@@ -18,6 +18,7 @@ struct AtomicState {
   bool operator==(const AtomicState&) const = default;
 };
 
+bool only_reads(const pb::AtomicCommand& command);
 // Whether the outcome of the step holds the key's value.
 bool returns_value(const pb::AtomicStep& step);
 
