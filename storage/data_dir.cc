@@ -111,9 +111,9 @@ bool is_store_file(std::string_view name) {
   // RocksDB's are in file/filename.cc.
   constexpr std::array<std::string_view, 6> kNumbered{".sst",  ".ldb",   ".log",
                                                       ".blob", ".dbtmp", kKeptLogSuffix};
-  constexpr std::array<std::string_view, 8> kNamed{"CURRENT",   "FORMAT",        "FORMAT.new",
-                                                   "IDENTITY",  "LOG",           kSyncedFile,
-                                                   "log-trial", "manifest-trial"};
+  constexpr std::array<std::string_view, 9> kNamed{
+      "CURRENT",   "FORMAT",    "FORMAT.new",     "IDENTITY",  "LOG",
+      kSyncedFile, "log-trial", "manifest-trial", kDamagedFile};
   constexpr std::array<std::string_view, 3> kBegun{"LOG.old.", "MANIFEST-", "OPTIONS-"};
   const size_t digits = std::min(name.find_first_not_of("0123456789"), name.size());
   return (digits > 0 && std::ranges::find(kNumbered, name.substr(digits)) != kNumbered.end()) ||

@@ -14,7 +14,8 @@
 
 namespace torc::storage {
 
-constexpr std::string_view kSyncedFile = "SYNCED";  // synced_mark.h
+constexpr std::string_view kSyncedFile = "SYNCED";    // synced_mark.h
+constexpr std::string_view kDamagedFile = "DAMAGED";  // table_damage.h
 // An operator creates this file to open a store once, whatever its logs lack.
 constexpr std::string_view kAcceptLossFile = "ACCEPT-LOSS";
 // RocksDB begins a store with it, and a repair, and goes on with another one at once.

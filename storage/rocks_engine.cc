@@ -200,6 +200,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
         Status(StatusCode::kCorruption, short_log_words(dir, last, synced) + ". " + advice));
   }
   delete_replayed_logs(*store);
+  damage->recall(*store);
   mark_manifest(*store, *mark);
   if (const auto found = mark->found()) mark->set(*found);  // this start may never sync
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::make_unique<Impl>(
@@ -390,6 +391,7 @@ std::string RocksEngine::damage() {
   impl_->logs.look();
   impl_->damage->look_at_files(*impl_->db);
   impl_->damage->let_tables_pile_up(*impl_->db);
+  impl_->damage->remember(*impl_->db);
   return impl_->damage->words();
 }
 

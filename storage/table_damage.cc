@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <iomanip>
 #include <memory>
 #include <set>
 #include <thread>
@@ -18,6 +19,7 @@
 #include "storage/engine.h"
 #include "storage/manifest.h"
 #include "storage/rocks_engine.h"
+#include "storage/rocks_status.h"
 #include "storage/store_files.h"
 #include "storage/table_footer.h"
 
@@ -101,6 +103,36 @@ Status TableDamage::note_read(rocksdb::DB& db, Status read) {
 std::string TableDamage::words() const {
   const std::lock_guard lock(mutex_);
   return words_;
+}
+
+void TableDamage::remember(rocksdb::DB& db) {
+  const std::string found = words();
+  if (found.empty() || is_remembered_) return;
+  const fs::path path = fs::path(db.GetName()) / kDamagedFile;
+  for (const fs::path& table : tables_of(db)) {
+    if (!found.contains("/" + table.string())) continue;
+    is_remembered_ = (std::ofstream(path) << table.string() << std::endl) && sync_path(path).ok() &&
+                     sync_path(db.GetName()).ok();
+    return;
+  }
+}
+
+void TableDamage::recall(rocksdb::DB& db) {
+  constexpr int kNameBytesMax = 64;
+  const fs::path dir = db.GetName();
+  std::string table;
+  if (!(std::ifstream(dir / kDamagedFile) >> std::setw(kNameBytesMax) >> table)) return;
+  if (tables_of(db).contains(table)) {
+    rocksdb::Options options;
+    options.env = db.GetEnv();
+    rocksdb::SstFileReader reader(options);
+    rocksdb::Status read = reader.Open(dir / table);
+    if (read.ok()) read = reader.VerifyChecksum();
+    if (read.IsCorruption()) note(from_rocks(read).message());
+    if (!read.ok()) return;
+  }
+  std::error_code error;
+  fs::remove(dir / kDamagedFile, error);
 }
 
 void TableDamage::let_tables_pile_up(rocksdb::DB& db) {

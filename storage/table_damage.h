@@ -31,6 +31,12 @@ class TableDamage : public rocksdb::EventListener {
   // What was found first, and in which file; empty when nothing was.
   std::string words() const;
 
+  // Names the damaged table, if there is one, in kDamagedFile. Tries again at the next call if that
+  // cannot be written.
+  void remember(rocksdb::DB& db);
+  // After opening: reads the table that kDamagedFile names, so that a restart hides no damage.
+  void recall(rocksdb::DB& db);
+
   // A table that cannot be read cannot be merged with the newer ones above it. Once there is
   // damage, these no longer hold up the writes.
   void let_tables_pile_up(rocksdb::DB& db);
@@ -62,6 +68,7 @@ class TableDamage : public rocksdb::EventListener {
   std::string words_;
   std::once_flag lets_pile_up_;
   std::chrono::steady_clock::time_point look_at_;
+  std::atomic<bool> is_remembered_ = false;
   std::atomic<bool> had_other_manifest_ = false;
   std::atomic<bool> had_bad_format_ = false;
   std::atomic<uint64_t> last_opened_ = 0;  // the number of a table

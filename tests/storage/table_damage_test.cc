@@ -141,14 +141,20 @@ TEST_CASE("rocks engine: it takes writes after a start, however many tables lie 
   CHECK(tables_in(temp.data()).size() > 36);
 }
 
-TEST_CASE("rocks engine: it tells of the first bad block, or else of a file that is gone") {
-  const TempDir temp;
+// Returns the keys of a new store with one bad block.
+std::vector<std::string> fill_and_damage(const fs::path& dir) {
   std::vector<std::string> keys;
   std::vector<Mutation> mutations;
   for (int k = 0; k < 5000; ++k)
     mutations.push_back({keys.emplace_back(std::to_string(k)), "value"});
-  REQUIRE((*RocksEngine::open(temp.data()))->write(mutations, true).ok());
-  damage_middle(temp.data());
+  REQUIRE((*RocksEngine::open(dir))->write(mutations, true).ok());
+  damage_middle(dir);
+  return keys;
+}
+
+TEST_CASE("rocks engine: it tells of the first bad block, or else of a file that is gone") {
+  const TempDir temp;
+  const std::vector<std::string> keys = fill_and_damage(temp.data());
   const auto engine = RocksEngine::open(temp.data()).value();
   engine->multi_get(keys);
   fs::remove(fs::path(temp.data()) / "CURRENT");
@@ -157,6 +163,24 @@ TEST_CASE("rocks engine: it tells of the first bad block, or else of a file that
   TableDamage damage;
   for (const char* words : {"a bad block", "another one"}) damage.note(words);
   CHECK(damage.words() == "a bad block");
+}
+
+TEST_CASE("rocks engine: a restart forgets a bad block only if the table is whole again") {
+  const TempDir temp;
+  const fs::path dir = temp.data();
+  const std::vector<std::string> keys = fill_and_damage(dir);
+  const fs::path table = *tables_in(dir).begin();
+  {
+    const auto engine = RocksEngine::open(dir);
+    REQUIRE((*engine)->damage().empty());
+    (*engine)->multi_get(keys);
+    REQUIRE_FALSE((*engine)->damage().empty());
+  }
+  for (int start = 0; start < 2; ++start)
+    CHECK((*RocksEngine::open(dir))->damage().contains(table.string()));
+  damage_middle(dir);  // flips the bit back
+  CHECK((*RocksEngine::open(dir))->damage().empty());
+  CHECK_FALSE(fs::exists(dir / kDamagedFile));
 }
 
 TEST_CASE("rocks engine: what was written over CURRENT is not taken for the name of a file") {

@@ -167,6 +167,7 @@ class NodeContext {
   PartitionSet unreadable{};
   // The store is damaged, also if all records can still be read. Set by StatusDesk.
   bool is_damaged = false;
+  bool awaits_damage_report = false;  // the first one since the start; likewise
   // An operator has given up what cannot be read: copies from here leave it out. Set by DiskDoubt.
   bool skips_damage = false;
   LargeRecords large_records{};

@@ -55,7 +55,7 @@ void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unaske
   answer.set_start(seen.start);
   // A read has met damage, and on_damage() is yet to come.
   const bool has_met_damage = !context_.unreadable.empty() && context_.config.self_repair;
-  answer.set_is_sound(is_sound() && !has_met_damage &&
+  answer.set_is_sound(is_sound() && !has_met_damage && !context_.awaits_damage_report &&
                       std::ranges::count(history_.spared(), member.value) == 0);
   answer.set_skips_damage(context_.skips_damage && !context_.is_doubtful);
   answer.set_serves_catch_up(true);

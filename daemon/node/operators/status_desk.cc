@@ -12,6 +12,7 @@ namespace torc::node {
 void StatusDesk::start() {
   // Start at random, so that a reply to a request from before a restart matches no operation.
   last_operation_ = context_.env.random() | 1;
+  context_.awaits_damage_report = true;
   on_deadline(kGaugeTimer);
 }
 
@@ -108,7 +109,7 @@ void StatusDesk::ask_disk() {
 }
 
 void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
-  disk_is_asked_ = false;
+  disk_is_asked_ = context_.awaits_damage_report = false;
   const std::vector<Question> asked = std::exchange(asked_, {});
   if (result.status.ok()) {
     const auto& usage = std::get<storage::ReadUsageResult>(result.value);

@@ -352,13 +352,15 @@ TEST_CASE("disk doubt: a damaged store stays if its comparison has shown damage 
 TEST_CASE("disk doubt: a member is not sound from the first read that has met damage") {
   DoubtBench bench;
   for (const uint32_t from : {2u, 3u}) bench.answer(from, 0);
-  for (const bool is_whole : {true, false}) {
+  enum Disk { kWhole, kDamaged, kUnknown };
+  for (const Disk disk : {kWhole, kDamaged, kUnknown}) {
+    bench.context.awaits_damage_report = disk == kUnknown;
     bench.context.unreadable = PartitionSet(bench.context.view->partitions());
-    if (!is_whole) bench.context.unreadable.insert(1);
+    if (disk == kDamaged) bench.context.unreadable.insert(1);
     pb::Envelope question = bench.message(2);
     question.mutable_disk_question()->set_asker(9);
     bench.doubt.on_message(question);
-    CHECK(bench.env.take_sent().back().message.disk_answer().is_sound() == is_whole);
+    CHECK(bench.env.take_sent().back().message.disk_answer().is_sound() == (disk == kWhole));
   }
 }
 
