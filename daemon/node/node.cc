@@ -171,7 +171,7 @@ std::string_view Node::Impl::unready() const {
   if (!is_member()) return "not a member of a cluster yet";
   if (context_.dismissal != nullptr) return "no longer a member of the cluster";
   if (context_.is_stray()) return kStrayWords;
-  if (disk_doubt_.catches_up_with()) return "the disk catches up with what it has lost";
+  if (disk_doubt_.awaited_source()) return "the disk catches up with what it has lost";
   if (context_.has_lost_writes) return "the disk has lost writes; torc status tells what follows";
   if (context_.is_doubtful) return "others have yet to confirm that the disk is not an old one";
   if (context_.is_disk_stuck()) return "the disk takes no writes or reads, or only after seconds";

@@ -18,7 +18,7 @@ std::string why_not(const NodeContext& context, const std::string& name) {
            " is down, or has set its store aside: only a daemon that runs on its store can accept "
            "a loss";
   }
-  if (member->role() == pb::JOINING && has_double(context.view->topology().body(), *member))
+  if (is_heir(context.view->topology().body(), *member))
     return called +
            " has a new store, and gets a copy: the loss of its former one cannot be accepted";
   return "the disk of " + called + " has no loss to accept, as far as " + context.config.name +

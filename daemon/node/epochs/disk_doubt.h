@@ -80,6 +80,8 @@ class DiskDoubt final : public Part {
   // After an accepted loss the daemon catches up with each other member (moves/catch_up.h), as soon
   // as it hears of it, and is doubtful meanwhile. This is the next one; none: nothing is to do now.
   NodeId catches_up_with() const;
+  // The next source, or a living member from which a whole copy is still due. May be none.
+  NodeId awaited_source() const;
   // Until it first serves after the loss. Later a whole copy would stop a daemon that is in use.
   bool wants_all() const { return history_.wants_all(); }
   // Unless it is whole, it begins again when that member next answers.
@@ -142,8 +144,6 @@ class DiskDoubt final : public Part {
   void end_sparing(NodeId member);
   // The member was heard of.
   void catch_up_with(NodeId member);
-  // The next source, or a living member from which a whole copy is still due. May be none.
-  NodeId awaited_source() const;
   // Once nobody speaks of an earlier start.
   void forget_starts();
   void lose(std::string words);

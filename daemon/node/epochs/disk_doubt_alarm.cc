@@ -63,7 +63,8 @@ std::string DiskDoubt::alarm_words() const {
   };
   const bool are_two = context_.view->topology().body().members_size() == 2;
   // The other one has all the data, and only lacks a majority.
-  const bool is_pair = are_two && has_spare_copies(*context_.view, context_.self, can_give);
+  const bool is_pair = is_one_of_two_voters(*context_.view, context_.self) &&
+                       has_spare_copies(*context_.view, context_.self, can_give);
   const bool has_other_owners = has_spare_copies(*context_.view, context_.self);
   const std::string name = context_.name_of(context_.self);
   std::string words;
@@ -126,9 +127,7 @@ std::string DiskDoubt::alarm_words() const {
   }
   const pb::TopologyBody& body = context_.view->topology().body();
   for (const pb::TopologyMember& member : body.members()) {
-    if (lost_.empty() || member.role() != pb::JOINING || member.name() == name ||
-        !has_double(body, member))
-      continue;
+    if (lost_.empty() || member.name() == name || !is_heir(body, member)) continue;
     words += " (the former store of " + member.name() +
              " may hold what is lost here: first copy its lost-store for torc salvage)";
   }

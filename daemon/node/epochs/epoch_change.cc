@@ -306,7 +306,8 @@ std::string liveness_objection(const membership::Topology& before, const EpochCh
   };
   for (const std::string& name : change.steps.leaves) {
     const auto now = liveness(name);
-    if (now && !is_live(*now)) {
+    if (!now) return {};  // no plan can be made
+    if (!is_live(*now)) {
       return called(name) + " is " + membership::to_string(*now) +
              ", so it cannot leave; replace or remove it";
     }

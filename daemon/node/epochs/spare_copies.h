@@ -22,4 +22,7 @@ bool has_spare_copy(const ClusterView& view, NodeId member,
 // `newer`: an epoch that no longer names this daemon, and may have other members.
 pb::Place place_of_self(const NodeContext& context, const membership::Topology* newer = nullptr);
 
+// Without it the other voter is no majority, and cannot admit an empty daemon in its place.
+bool is_one_of_two_voters(const ClusterView& view, NodeId member);
+
 }  // namespace torc::node

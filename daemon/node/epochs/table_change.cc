@@ -144,8 +144,9 @@ bool are_doubles(const pb::TopologyMember& one, const pb::TopologyMember& other)
           other.name() == made_up_name(one.name(), {other.id()}));
 }
 
-bool has_double(const pb::TopologyBody& body, const pb::TopologyMember& member) {
-  return std::ranges::any_of(body.members(),
+bool is_heir(const pb::TopologyBody& body, const pb::TopologyMember& member) {
+  return member.role() == pb::JOINING &&
+         std::ranges::any_of(body.members(),
                              [&](const auto& other) { return are_doubles(member, other); });
 }
 

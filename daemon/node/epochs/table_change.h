@@ -48,7 +48,8 @@ bool has_made_up_name(const pb::TopologyMember& member);
 const pb::TopologyMember* find_renamed(const pb::TopologyBody& body, const std::string& name);
 // Whether one of the two has come to take the other's place, also if one was renamed since.
 bool are_doubles(const pb::TopologyMember& one, const pb::TopologyMember& other);
-bool has_double(const pb::TopologyBody& body, const pb::TopologyMember& member);
+// It joins in the place of another member.
+bool is_heir(const pb::TopologyBody& body, const pb::TopologyMember& member);
 
 // The owners of this moment, in a transition of which some partitions are settled, as a table of
 // the members of `body`. Partitions that were not settled have changed their owners' roles in its

@@ -12,7 +12,7 @@ namespace {
 bool is_newcomer(const ClusterView& view, NodeId id) {
   const pb::TopologyMember* const member = view.topology().find(id);
   return member != nullptr && member->role() == pb::JOINING &&
-         !has_double(view.topology().body(), *member);
+         !is_heir(view.topology().body(), *member);
 }
 
 // Of two doubles the one that is down goes, or else the one that has lost the name.

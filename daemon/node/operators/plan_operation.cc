@@ -113,13 +113,10 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   std::string objection = liveness_objection(context_, change);
   if (!plan) {
     const bool is_busy = view.transition_id() != 0 && !may_interrupt(change);
-    const bool are_members = std::ranges::all_of(steps_.leaves, [&](const std::string& name) {
-      return view.topology().find(name) != nullptr;
-    });
     // Force may be needed after all, once every lost member is named. Other advice would lead to a
     // plan with the same objection.
-    const bool is_premature = !objection.empty() && (steps_.force ? is_force_needless(view, steps_)
-                                                                  : are_members && !is_busy);
+    const bool is_premature =
+        !objection.empty() && (steps_.force ? is_force_needless(view, steps_) : !is_busy);
     context_.env.answer(client_, ErrorReply{is_busy ? ErrorReply::kBusy : ErrorReply::kError,
                                             is_premature ? objection : plan.error()});
     return true;

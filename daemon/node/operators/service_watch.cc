@@ -187,7 +187,8 @@ void ServiceWatch::show_heirs() {
   for (const auto& [member, heir] : heirs_) {
     if (heir.last_at - heir.first_at > 2 * kPatience) names.push_back(context_.name_of(member));
   }
-  const bool is_pair = context_.view->topology().body().members_size() == 2 && !heirs_.empty() &&
+  const bool is_pair = !heirs_.empty() &&
+                       is_one_of_two_voters(*context_.view, heirs_.begin()->first) &&
                        has_spare_copies(*context_.view, heirs_.begin()->first);
   const char* const advice =
       context_.has_lost_writes || context_.is_damaged

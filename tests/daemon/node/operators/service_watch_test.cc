@@ -5,6 +5,7 @@
 #include "daemon/node/epochs/spare_copies.h"
 #include "daemon/node/operators/status_json.h"
 #include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/fake_env.h"
 
 namespace torc::node::service_watch_test {
 namespace {
@@ -174,6 +175,15 @@ TEST_CASE("service watch: in a cluster of two it advises force only if this one 
     REQUIRE(!heir_alarm(env).empty());
     CHECK(heir_alarm(env).contains("remove --force") == (replication == 2));
   }
+}
+
+TEST_CASE("service watch: a member that joins has no vote, and changes nothing in that advice") {
+  DataEnv env(3);
+  env.context.view = joining(*joined(*founded(), {2}), {3});
+  ServiceWatch watch(env.context);
+  watch.start();
+  ask_in_vain(env, watch, 2);
+  CHECK(heir_alarm(env).contains("remove --force"));
 }
 
 TEST_CASE("service watch: it advises to repair a store that was set aside if this one lacks data") {
