@@ -74,7 +74,7 @@ class Gossip::Impl : public ProbeHost {
   // Handles one rumor. True if it accuses this daemon, so that the sender must get the refutation.
   bool hear(Rumor rumor, Source source, Instant now);
   bool is_hasty(NodeId accused, Source source, Instant now) const;
-  void hear_stale(Liveness heard, const Rumor& known, Instant now);
+  void hear_stale(const MemberInfo& heard, const Rumor& known, Instant now);
   bool hear_of_self(const MemberInfo& rumor, Instant now);
   // Whether `from` is known to be elsewhere than at `sender`: what it says is not counted then, but
   // for what it says of itself.

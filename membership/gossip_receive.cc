@@ -176,7 +176,7 @@ bool Gossip::Impl::hear(Rumor rumor, Source source, Instant now) {
       if (rumor.member.liveness == Liveness::kSuspect) confirm(rumor, now);
       break;
     case MemberTable::Outcome::kStale:
-      hear_stale(rumor.member.liveness, *table_.find_rumor(id), now);
+      hear_stale(rumor.member, *table_.find_rumor(id), now);
       break;
     case MemberTable::Outcome::kRenewed:
       if (before == Liveness::kSuspect) suspect(rumor, now);
@@ -205,11 +205,13 @@ bool Gossip::Impl::is_hasty(NodeId accused, Source source, Instant now) const {
 
 // The sender has older information. If it says "alive" of a dead member, that member is contacted
 // and can refute. If it missed that a member left, it is told, so that it does not report the
-// member as dead.
-void Gossip::Impl::hear_stale(Liveness heard, const Rumor& known, Instant now) {
-  if (heard == Liveness::kAlive && known.member.liveness == Liveness::kDead) {
+// member as dead. Likewise if it missed a move: a second process may run at the old address.
+void Gossip::Impl::hear_stale(const MemberInfo& heard, const Rumor& known, Instant now) {
+  const bool is_alive = heard.liveness == Liveness::kAlive;
+  if (is_alive && known.member.liveness == Liveness::kDead) {
     dials_.hurry(known.member.id, now);
-  } else if (heard != Liveness::kAlive && known.member.liveness == Liveness::kLeft) {
+  } else if (is_alive ? heard.peer != known.member.peer
+                      : known.member.liveness == Liveness::kLeft) {
     spread(known, now);
   }
 }

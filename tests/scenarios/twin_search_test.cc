@@ -1,13 +1,30 @@
 // Two processes run under one node id, and no other member can tell them of each other.
-#include "tests/scenarios/story.h"
+#include "tests/scenarios/twin_story.h"
 
 namespace torc::sim::twin_search_test {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+using namespace twin_story;
 
-constexpr size_t kCopy = 3;
+TEST_CASE("twin: a copy finds an original that starts later, though no member hears both") {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    TwinStory story(seed);
+    story.node(kOriginal).stop();
+    story.run_for(seconds(1));
+    story.copy_disk(kOriginal, kCopy);
+    story.separate(0, 2);
+    story.separate(kOriginal, 2);
+    story.separate(kCopy, 0);
+    story.start(kCopy);
+    story.run_for(milliseconds(seed * 700));
+    story.start(kOriginal);
+    story.run_for(seconds(2));
+    CHECK(story.running() == 1);
+  }
+}
 
 TEST_CASE("twin: a cluster of one finds its copy at the address that it was founded with") {
   Cluster story(ClusterOptions{.nodes = 1, .spares = 1, .replication = 1});

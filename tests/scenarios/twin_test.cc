@@ -324,6 +324,31 @@ TEST_CASE("twin: ... nor after a pause at any time of their contest") {
   }
 }
 
+TEST_CASE("twin: two at the ends of a chain of three members usually compare in time") {
+  constexpr size_t kPlaceInChain[] = {1, 0, 2, 3, 3, 4};  // the copy is the last machine
+  int in_time = 0;
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    Cluster story(ClusterOptions{.seed = seed, .nodes = 5, .spares = 1});
+    story.form();
+    story.crash(kOriginal);
+    story.copy_disk(kOriginal, 5);
+    for (size_t a = 0; a < 6; ++a) {
+      for (size_t b = 0; b < 6; ++b) {
+        if (kPlaceInChain[a] <= kPlaceInChain[b] + 1) continue;
+        story.network().cut(a, b);
+        story.network().cut(b, a);
+      }
+    }
+    story.start(5);
+    story.run_for(seconds(3));
+    story.start(kOriginal);
+    story.run_for(seconds(2));
+    CHECK((story.node(kOriginal).running() || story.node(5).running()));
+    in_time += story.node(kOriginal).running() != story.node(5).running();
+  }
+  CHECK(in_time >= 85);  // a rumor can end before it has passed all members
+}
+
 TEST_CASE("twin: a copy that was paused for long does not take itself for the elder") {
   TwinStory story;
   story.run_for(seconds(10));

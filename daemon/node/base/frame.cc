@@ -112,7 +112,7 @@ FrameError read_single_frame(std::string_view bytes, uint64_t cluster_id,
 }  // namespace
 
 bool is_twin_search(const pb::DuplicateIdentity& word) {
-  return word.lone_epoch() != 0 && word.to() == 0;
+  return (word.is_search() || word.lone_epoch() != 0) && word.to() == 0;
 }
 
 bool may_be_datagram(const pb::Envelope& message) {

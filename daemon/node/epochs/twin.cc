@@ -48,16 +48,43 @@ auto claim_of(const pb::DuplicateIdentity& word, const pb::DuplicateIdentity& ri
 void Twin::start() {
   since_ = heard_at_ = context_.now.at;
   if (context_.config.listens) context_.deadlines.set(since_ + kSearchInterval, *this, kUnheard);
-  if (context_.view->has_one_member()) return search();
-  if (has_moved()) say(context_.last_address_of(context_.self), 0);
+  if (!context_.view->has_one_member() && has_moved()) {
+    moved_from_ = context_.last_address_of(context_.self);
+    say(moved_from_, 0);
+  }
+  search();
 }
 
 void Twin::search() {
-  if (!context_.view->has_one_member() || former_.empty()) return;
+  const Address recorded = recorded_address();
+  std::vector<Address> addresses;
+  if (context_.view->has_one_member()) {
+    if (former_.empty()) return;
+    addresses = former_;
+  } else if (!recorded || recorded == context_.config.peer) {
+    return;
+  } else if (has_unmoved_peer()) {
+    addresses = {recorded};
+    if (moved_from_ && moved_from_ != recorded) addresses.push_back(moved_from_);
+  }
   // As a datagram it does not disturb another cluster that has the address by now (base/frame.h).
   pb::Envelope message = introduction();
-  for (const Address& address : former_) context_.send(address, Channel::kDatagram, message);
+  message.mutable_duplicate_identity()->set_is_search(true);
+  for (const Address& address : addresses) context_.send(address, Channel::kDatagram, message);
   context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
+}
+
+Address Twin::recorded_address() const {
+  const pb::TopologyMember* self = context_.named_in_topology(context_.self);
+  return self != nullptr ? Address::from_bytes(self->peer()) : Address{};
+}
+
+bool Twin::has_unmoved_peer() const {
+  return std::ranges::any_of(context_.view->topology().body().members(), [this](
+                                                                             const auto& member) {
+    const NodeId id{member.id()};
+    return context_.is_live(id) && context_.address_of(id) == Address::from_bytes(member.peer());
+  });
 }
 
 void Twin::call_own_address() {
@@ -173,8 +200,7 @@ bool Twin::has_served_all_along() const {
 }
 
 bool Twin::is_second_to(const membership::MemberInfo& other) const {
-  const pb::TopologyMember* self = context_.named_in_topology(context_.self);
-  const Address recorded = self != nullptr ? Address::from_bytes(self->peer()) : Address{};
+  const Address recorded = recorded_address();
   if (recorded == other.peer) return true;
   return recorded != context_.config.peer && other.start < context_.gossip->self().start;
 }

@@ -39,9 +39,9 @@ class Twin final : public Part {
 
   // Where the only member of a cluster has run before. REQUIRES: called before start().
   void search_at(std::vector<Address> former) { former_ = std::move(former); }
-  // This daemon begins to gossip. If it last served at another address, it calls there; again
-  // and again in a cluster of one, where nobody else could tell. REQUIRES, as all below: the view
-  // and gossip are set.
+  // This daemon begins to gossip. If it last served at another address, it calls there, and
+  // then keeps searching: no member may hear both. REQUIRES, as all below: the view and gossip are
+  // set.
   void start();
   // A message of another member has come; not of a newcomer, nor of a copy.
   void on_peer_heard() {
@@ -77,6 +77,9 @@ class Twin final : public Part {
 
   void on_word(const Address& other, const pb::DuplicateIdentity& word);
   void search();
+  Address recorded_address() const;  // in the topology
+  // Else this cluster may be a clone, whose original runs at the former addresses.
+  bool has_unmoved_peer() const;
   // Until it hears a member: their answers may go to its original, whose address it advertises.
   void call_own_address();
   // True once in kCallInterval: a forged datagram can ask for a call.
@@ -104,8 +107,9 @@ class Twin final : public Part {
   Instant heard_at_;
   uint64_t away_until_us_ = 0;
   std::vector<Address> former_;
-  Instant call_at_;    // not before
-  Instant answer_at_;  // likewise to a search, which can cross with a call
+  Address moved_from_;  // at this start, in a larger cluster
+  Instant call_at_;     // not before
+  Instant answer_at_;   // likewise to a search, which can cross with a call
   Instant contested_until_{};
   Deadlines::Handle timer_ = 0;    // until the other is taken for gone
   uint64_t silent_ = 0;            // the start of the one that was last taken for gone

@@ -1,6 +1,7 @@
 // TwinRelay: carries the messages between two processes with one node id (twin.h) that may not
-// reach each other. Each message also goes to the member that its sender heard last, and from there
-// to all others; whoever has heard the receiver delivers it. Driven by its Twin.
+// reach each other. Each message also goes to the members that its sender heard last, from there to
+// all others, and on to those that these heard last. Each member that has heard the receiver
+// delivers it. Driven by its Twin.
 #pragma once
 
 #include <array>
@@ -20,16 +21,17 @@ class TwinRelay {
   void send(const Address& to, pb::Envelope& message);
   // False if this message, or a later one of its sender, has come another way.
   bool take_first(const pb::DuplicateIdentity& word);
-  // REQUIRES: it has a RelayedIdentity of another member.
+  // A RelayedIdentity of another member.
   void pass_on(const pb::Envelope& message);
 
  private:
-  static constexpr size_t kStartsMax = 16;
+  static constexpr size_t kStartsMax = 4096;
 
+  void send_to_last_heard(pb::Envelope& message);
   bool has_heard(NodeId member, const Address& address) const;
 
   NodeContext& context_;
-  NodeId last_heard_;
+  std::array<NodeId, 3> last_heard_;                    // the latest first
   std::map<NodeId, std::array<Address, 2>> addresses_;  // of each member, the latest first
   uint64_t sent_ = 0;
   std::map<uint64_t, uint64_t> received_;  // the highest sequence of each start

@@ -145,16 +145,18 @@ TEST_CASE("twin relay: a member delivers only where it has heard the receiver, a
   pb::Envelope message = Bench::message(2);
   message.mutable_relayed_identity()->set_member(id_of(2).value);
   message.mutable_relayed_identity()->set_to(peer_of(9).to_bytes());
+  message.mutable_relayed_identity()->mutable_word()->set_sequence(1);
   bench.twin.on_relayed(message);
   CHECK(bench.env.sent.empty());
   pb::Envelope gossip = Bench::message(2);
   gossip.set_sender(peer_of(9).to_bytes());
   bench.twin.on_gossip(gossip);
+  message.mutable_relayed_identity()->mutable_word()->set_sequence(2);
   bench.twin.on_relayed(message);
   const auto sent = bench.env.take_sent();
   REQUIRE(sent.size() == 1);
   CHECK(sent[0].to == peer_of(9));
-  bench.twin.on_relayed(sent[0].message);  // as a member that has that address by now
+  bench.twin.on_relayed(sent[0].message);
   CHECK(bench.env.sent.empty());
 }
 
