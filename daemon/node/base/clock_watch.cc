@@ -127,10 +127,11 @@ ClockWatch::Sample ClockWatch::next_sample(const Sample* before, int64_t ahead_m
                                            uint32_t jumps) const {
   const bool is_steady = before != nullptr && WallJumps::is_steady(before->jumps, jumps) &&
                          std::abs(ahead_ms - before->ahead_ms) <= kClocksAgreeMs;
-  return {.ahead_ms = ahead_ms,
-          .jumps = jumps,
-          .heard_at = context_.now.at,
-          .steady_since = is_steady ? before->steady_since : context_.now.at};
+  return with_peaks({.ahead_ms = ahead_ms,
+                     .jumps = jumps,
+                     .heard_at = context_.now.at,
+                     .steady_since = is_steady ? before->steady_since : context_.now.at},
+                    is_steady ? before : nullptr);
 }
 
 void ClockWatch::on_absurd_clock(NodeId from) {

@@ -4,8 +4,8 @@
 // only raises an alarm. Driven by its Node.
 #pragma once
 
+#include <array>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -133,6 +133,8 @@ class ClockWatch final : public Part {
     std::optional<int64_t> fresh_ahead_ms{};  // by the last datagram that cannot have been late
     Instant heard_at;
     Instant steady_since;  // it has not jumped since it was heard then
+    // The greatest ahead_ms of each of the last seconds in which it was heard; the latest first.
+    std::array<int64_t, 4> peaks_ms{};
   };
 
   void arm();
@@ -171,6 +173,8 @@ class ClockWatch final : public Part {
   bool may_be_late(int64_t ahead_ms, const Sample* before) const;
   // The sample that follows `before`, which may be null.
   Sample next_sample(const Sample* before, int64_t ahead_ms, uint32_t jumps) const;
+  // Sets peaks_ms; `before` is null unless the clock is steady.
+  static Sample with_peaks(Sample sample, const Sample* before);
   // How far this daemon's clock is ahead of its peers' or of the cluster's time, whichever is less:
   // when few peers are left, theirs may be slow.
   std::optional<int64_t> lead_ms() const;
@@ -187,9 +191,9 @@ class ClockWatch final : public Part {
   // How far the time is to move; nullopt while a larger step is not confirmed.
   std::optional<int64_t> next_step();
   // A datagram that has waited, as through a short pause, shows its clock behind, and beside a slow
-  // clock nothing would raise the time again. So it goes back only as far as the last few
-  // comparisons all called for; a confirmed step is taken whole.
-  int64_t without_delay(int64_t step_ms);
+  // clock nothing would raise the time again. So a step back of up to kClocksAgreeMs goes by the
+  // least delayed of each peer's last samples, like the clock filter of NTP (RFC 5905).
+  int64_t without_delay(int64_t step_ms) const;
   void move_time(int64_t step_ms);
   // Logs it, unless it is small.
   void tell_of_jump(int64_t step_ms);
@@ -245,7 +249,6 @@ class ClockWatch final : public Part {
   uint64_t doubted_in_ = 0;  // the epoch; what members of earlier ones say of the time is older
   Instant kept_at_;
   std::optional<Instant> disagrees_since_;  // the median with the time
-  std::deque<int64_t> targets_ms_;          // of the last steps, as cluster_ahead_ms
   Instant judge_at_ = kNever;
   Instant deaf_until_;
   Deadlines::Handle ask_timer_ = 0;

@@ -104,7 +104,7 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
   is_guess_backed_ |= is_backed;
   context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
   const auto [earliest, latest] = std::ranges::minmax(clocks);
-  const MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
+  MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
   // How far the guess may be behind. The clocks of a minority can only add to that.
   const auto note_lag = [&](bool only_adds) {
     const int64_t lag_ms = bounds.high - *context_.cluster_ahead_ms;
@@ -119,6 +119,9 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
     return;
   }
   const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
+  // The only voter has no second clock to show that so much time has passed.
+  if (is_backed && !median && clocks.size() == 1 && bounds.low - reached > kGuessStepMsMax)
+    bounds.low = reached;
   int64_t closest = bounds.low;
   // Only more clocks choose anew, or one could pull the guess along step by step.
   if (!was_backed || clocks.size() > guessed_from_) {

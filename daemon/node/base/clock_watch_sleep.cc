@@ -34,13 +34,24 @@ void ClockWatch::notice_sleep() {
   doubt_time();
 }
 
-int64_t ClockWatch::without_delay(int64_t step_ms) {
-  constexpr size_t kComparisons = 4;
-  const int64_t time = *context_.cluster_ahead_ms;
-  if (step_ms < -kClocksAgreeMs) targets_ms_.clear();
-  targets_ms_.push_back(time + step_ms);
-  if (targets_ms_.size() > kComparisons) targets_ms_.pop_front();
-  return std::max(step_ms, std::min(std::ranges::max(targets_ms_), time) - time);
+ClockWatch::Sample ClockWatch::with_peaks(Sample sample, const Sample* before) {
+  auto& peaks = sample.peaks_ms;
+  peaks.fill(sample.ahead_ms);
+  if (before == nullptr) return sample;
+  const auto second = [](Instant at) { return std::chrono::floor<std::chrono::seconds>(at); };
+  const int aged = second(sample.heard_at) != second(before->heard_at);
+  std::copy(before->peaks_ms.begin(), before->peaks_ms.end() - aged, peaks.begin() + aged);
+  peaks[0] = std::max(peaks[0], sample.ahead_ms);
+  return sample;
+}
+
+int64_t ClockWatch::without_delay(int64_t step_ms) const {
+  if (step_ms >= 0 || step_ms < -kClocksAgreeMs) return step_ms;
+  std::vector<int64_t> clocks{own_ahead_ms()};
+  for (const auto& [id, sample] : samples_) {
+    if (context_.is_live(id)) clocks.push_back(std::ranges::max(sample.peaks_ms));
+  }
+  return std::clamp<int64_t>(step_to(std::move(clocks)), step_ms, 0);
 }
 
 void ClockWatch::ask_for_clocks() {

@@ -69,6 +69,19 @@ TEST_CASE("clock watch: clocks that went back while all members were down are lo
   }
 }
 
+TEST_CASE("clock watch: the only voter does not guess by its own clock if that is far ahead") {
+  MovesBench bench(joining(*founded(), {2, 3}), 1);
+  bench.context.now.wall_ms = kRightMs + kHourMs;
+  bench.watch.start();
+  bench.watch.on_reached(kRightMs);
+  for (int second = 1; second <= 10; ++second) {
+    pass_a_second(bench);
+    if (second > 7) hear_clock(bench, 2, -kHourMs);
+    bench.watch.on_deadline(0);
+    if (second > 3) CHECK(bench.context.cluster_ms() == kRightMs + second * 1000);
+  }
+}
+
 TEST_CASE("clock watch: a guess follows only clocks that have agreed at one instant") {
   WatchBench bench;
   // In each second these members tell a clock that is an hour ahead.

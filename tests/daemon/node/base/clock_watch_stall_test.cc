@@ -23,6 +23,9 @@ TEST_CASE("clock watch: a datagram that has waited through a short pause sets no
     hear(late_ms);
     CHECK(env.context.cluster_ms() == right_ms);
   }
+  hear(900);
+  for (int second = 0; second < 6; ++second, right_ms += 1000) env.wait_ms(1000);
+  CHECK(env.context.cluster_ms() == right_ms);
   for (int second = 0; second < 4; ++second) hear(500);  // that clock has gone back
   CHECK(env.context.cluster_ms() == right_ms - 500);
 }
