@@ -35,7 +35,7 @@ class LargeHeads {
  private:
   static constexpr size_t kRecordBytesMin = 32 << 10;
   static constexpr size_t kLogBytesMax = 1024;
-  // Of a table, about 15,000 short keys; then it begins anew.
+  // Of a table, about 15,000 short keys without a log; then it begins anew.
   static constexpr size_t kBytesMax = 4 << 20;
   static constexpr size_t kEntryBytes = 192;  // beside key and head
   static constexpr size_t kShortKeyBytesMax = 256;

@@ -128,7 +128,8 @@ void TableDamage::recall(rocksdb::DB& db) {
     rocksdb::SstFileReader reader(options);
     rocksdb::Status read = reader.Open(dir / table);
     if (read.ok()) read = reader.VerifyChecksum();
-    if (read.IsCorruption()) note(from_rocks(read).message());
+    is_remembered_ = read.IsCorruption();
+    if (is_remembered_) note(from_rocks(read).message());
     if (!read.ok()) return;
   }
   std::error_code error;

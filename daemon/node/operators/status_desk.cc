@@ -109,10 +109,11 @@ void StatusDesk::ask_disk() {
 }
 
 void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
-  disk_is_asked_ = context_.awaits_damage_report = false;
+  disk_is_asked_ = false;
   const std::vector<Question> asked = std::exchange(asked_, {});
   if (result.status.ok()) {
     const auto& usage = std::get<storage::ReadUsageResult>(result.value);
+    context_.awaits_damage_report = false;
     context_.is_damaged = !usage.damage.empty();
     is_damage_new_ |= damage_.empty() && context_.is_damaged;
     context_.restate(damage_, usage.damage.empty()
