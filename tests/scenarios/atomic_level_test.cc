@@ -1,4 +1,4 @@
-// Writes to atomic keys at levels above a majority.
+// Writes to atomic keys at other levels than a majority.
 #include <string>
 
 #include "storage/key_codec.h"
@@ -159,6 +159,23 @@ TEST_CASE("atomic level: a command that changes nothing leaves a plain key plain
   request.key = "plain";
   CHECK(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
   CHECK_FALSE(std::get<node::GetReply>(*story.get(0, "plain")).is_atomic);
+}
+
+TEST_CASE("atomic level: at one, an owner that refuses counts before one that missed the key") {
+  Story story(3, 1, 3);
+  story.form();
+  story.crash(2);
+  story.call(0, LevelStory::addition({}));
+  story.run_for(seconds(1));
+  story.network().clog(2, 0, milliseconds(20));
+  story.start(2);
+  REQUIRE(story.run_until([&] { return story.node(2).metrics().ready; }, seconds(10)));
+  node::PutRequest put;
+  put.key = "k";
+  put.value = "new";
+  put.level = {Level::kOne};
+  REQUIRE(heard(story.call(0, put)) == "OK");
+  CHECK(heard(story.get(0, "k")) == "new");
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ constexpr Duration kResendMax = std::chrono::seconds(1);
 // When the leader is busy, or this daemon's clock.
 constexpr Duration kSoon = std::chrono::milliseconds(20);
 // A large command with less time left does not begin: its outcome would stay unknown. A read needs
-// half of it, since it syncs nothing.
+// half of it, since it seldom writes.
 constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
 // A leader that is alive but does not answer is asked so often before another one is.
 constexpr uint32_t kTriesMax = 3;

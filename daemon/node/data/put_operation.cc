@@ -49,6 +49,9 @@ void PutOperation::advance() {
         }
         switch (tally_.state()) {
           case QuorumTally::State::kMet:
+            // The few that took it may have missed that the key is atomic; then it would lose.
+            if (is_promised() && !is_causal_ && level_.kind != Level::kSloppy && !is_on_majority())
+              return ask_leader();
             if (waits_for_time()) return;
             note_missed();
             return succeed();
