@@ -142,6 +142,8 @@ class NodeContext {
   std::set<NodeId> without_streams{};
   // The same of other members, as their probes have told. No set is empty. Set by StreamWatch.
   std::map<NodeId, std::set<NodeId>> others_without_streams{};
+  // Members to which messages are slow by now, or only small ones pass. Set by StreamWatch.
+  std::set<NodeId> with_bad_links{};
   // Members that keep restarting or falling silent. Set by FlapWatch.
   std::set<NodeId> flapping{};
   // The same as other members find it. Set by StreamWatch.

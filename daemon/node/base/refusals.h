@@ -19,12 +19,13 @@ struct Refusals {
   bool is_damaged = false;
   // No stream works between it and some member other than this daemon, which cannot count on it.
   bool is_cut = false;
-  bool is_flapping = false;  // as in NodeContext
-  bool lifetimes = false;    // new ones: NodeContext::refuses_lifetimes. Others do not tell it
+  bool is_flapping = false;   // as in NodeContext
+  bool has_bad_link = false;  // likewise
+  bool lifetimes = false;     // new ones: NodeContext::refuses_lifetimes. Others do not tell it
 
   // Whether it can be counted on when another member fails.
   bool is_reliable() const {
-    return !is_damaged && !is_cut && !is_flapping && pace == DiskPace::kSound;
+    return !is_damaged && !is_cut && !is_flapping && !has_bad_link && pace == DiskPace::kSound;
   }
 };
 

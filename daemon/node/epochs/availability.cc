@@ -44,6 +44,7 @@ void note_flapping(const NodeContext& context, NodeId teller, NodeId member,
 
 void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& refusals) {
   for (const NodeId member : context.flapping) refusals[member].is_flapping = true;
+  for (const NodeId member : context.with_bad_links) refusals[member].has_bad_link = true;
   for (const auto& [teller, members] : context.others_flapping) {
     if (context.without_streams.contains(teller)) continue;  // what it said last is old
     for (const NodeId member : members) note_flapping(context, teller, member, refusals);
@@ -82,6 +83,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     if (running[id]->pace == DiskPace::kSlow) result.slow.push_back(member.name());
     if (running[id]->is_cut) result.cut.push_back(member.name());
     if (running[id]->is_flapping) result.flapping.push_back(member.name());
+    if (running[id]->has_bad_link) result.with_bad_links.push_back(member.name());
     if (running[id]->lifetimes) result.without_lifetimes.push_back(member.name());
     if (running[id]->values) result.without_room.push_back(member.name());
     if (running[id]->time == Time::kUnknown) result.time_unknown.push_back(member.name());
@@ -104,6 +106,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       size_t up = 0;
       size_t read = 0;
       size_t undamaged = 0;
+      size_t well_linked = 0;
       size_t sound = 0;
       size_t roomy = 0;
       size_t on_time = 0;
@@ -117,6 +120,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         const bool reads = !member->second->reads.contains(partition);
         read += reads;
         undamaged += reads && !member->second->is_damaged;
+        well_linked += reads && !member->second->has_bad_link;
         sound += reads && member->second->is_reliable();
         const bool is_stuck = member->second->pace == DiskPace::kStuck;
         const bool takes_values = !member->second->values && !is_stuck;
@@ -132,6 +136,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       has_majority = has_majority && up >= quorum;
       is_read = is_read && read >= quorum;
       result.needs_damaged |= undamaged < quorum;
+      result.needs_bad_link |= read >= quorum && well_linked < quorum;
       has_room = has_room && roomy >= quorum;
       const size_t agreed = std::max(on_time, ahead);
       is_on_time = is_on_time && on_time >= quorum;
@@ -181,6 +186,8 @@ std::string Availability::to_string() const {
   add(without_streams, " cannot be reached by TCP", " cannot be reached by TCP");
   add(cut, " is cut off from some members", " are cut off from some members");
   add(flapping, " keeps failing", " keep failing");
+  add(with_bad_links, " gets messages late, or only small ones",
+      " get messages late, or only small ones");
   add(without_lifetimes, " refuses new lifetimes, as others may", " refuse new lifetimes");
   add(stuck, " waits for its disk", " wait for their disks");
   add(slow, " has a disk so slow that writes can time out",
@@ -216,6 +223,7 @@ std::string Availability::to_string() const {
   }
   if (!without_lifetimes.empty())
     return "keys can be read, but written only without a new lifetime: " + who;
+  if (needs_bad_link) return "requests at quorum can time out: " + who;
   if (needs_damaged) return "some keys may be unreadable at quorum, though none is known: " + who;
   const std::string next = failures_survived == 0 ? "the next failure may end that"
                            : failures_survived == 1

@@ -27,7 +27,7 @@ Refusals refusals_of(const NodeContext& context);
 // those of others when it restarts.
 void note_flapping(const NodeContext& context, NodeId teller, NodeId member,
                    std::map<NodeId, Refusals>& refusals);
-// Sets Refusals::is_cut and Refusals::is_flapping, also as the other members have told.
+// Sets Refusals::has_bad_link, and is_cut and is_flapping also as the other members have told.
 void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& refusals);
 
 // Gossip packets (pb::Envelope) and pb::StatusReply tell the same of their sender, all but `reads`.
@@ -59,6 +59,7 @@ struct Availability {
   // Partitions of which some keys cannot be read, although a majority of the owners run.
   std::vector<uint32_t> unreadable{};
   bool needs_damaged = false;       // some partition has no majority without damaged stores
+  bool needs_bad_link = false;      // likewise without the members behind such links
   uint32_t full = 0;                // partitions that take no new values for want of disks
   uint32_t without_time = 0;        // partitions whose owners cannot decide which keys have expired
   uint64_t copies_missing = 0;      // of partitions, on members that are down or cannot read them
@@ -71,6 +72,7 @@ struct Availability {
   std::vector<std::string> damaged{};   // these refuse nothing yet, but may after a restart
   std::vector<std::string> cut{};       // these refuse nothing, but not all others reach them
   std::vector<std::string> flapping{};  // these may be gone again at any moment
+  std::vector<std::string> with_bad_links{};
   std::vector<std::string> without_lifetimes{};
   std::vector<std::string> without_room{};
   std::vector<std::string> stuck{};

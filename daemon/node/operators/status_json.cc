@@ -234,6 +234,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"partitions_full", service.full},
       {"partitions_without_time", service.without_time},
       {"refuses_lifetimes", context.refuses_lifetimes()},
+      {"needs_bad_link", service.needs_bad_link},
       {"failures_survived", service.failures_survived},
       {"copies_missing", service.copies_missing},
       {"waiting_for_disks", service.stuck},

@@ -87,14 +87,17 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     last_ = (next != unanswered_.end() ? next : unanswered_.begin())->first;
   }
   context_.without_streams.clear();
+  context_.with_bad_links.clear();
   std::vector<std::string> names;
   std::vector<std::string> slow;
   for (const auto& [member, unanswered] : unanswered_) {
     if (unanswered.in_time >= limit_of(member)) {
       context_.without_streams.insert(member);
       names.push_back(context_.name_of(member));
-    } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax ||
-               unanswered.stalls.recurs(context_.now.at)) {
+    } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax) {
+      context_.with_bad_links.insert(member);
+      slow.push_back(context_.name_of(member));
+    } else if (unanswered.stalls.recurs(context_.now.at)) {
       slow.push_back(context_.name_of(member));
     }
   }
