@@ -71,7 +71,8 @@ void EventLoop::on_tick() {
     // RocksDB would go on writing to files that nobody finds again.
     stop(node::ExitCode::kDataLost,
          "the files of data directory " + config_.data_dir +
-             " were deleted or moved while it was in use: FORMAT is missing");
+             " were deleted or moved while it was in use: FORMAT is missing (if they were only "
+             "moved, start the daemon on them)");
   }
   if (storage::lock_inode(config_.data_dir).value_or(lock_inode_) != lock_inode_) {
     stop(node::ExitCode::kFailed,

@@ -35,7 +35,11 @@ struct EpochChange {
   // name's, so the table stays as it is.
   std::vector<pb::TopologyMember> replaces{};
   // Where members are now that have moved, since newcomers begin by calling these addresses.
-  std::map<NodeId, Address> moved{};
+  struct Addresses {
+    Address peer;
+    Address client;  // empty: unknown
+  };
+  std::map<NodeId, Addresses> moved{};
   ChangeSteps steps{};  // what an operator asked for
 
   // These change the transition of this id, while it runs. REQUIRES: one of them, and nothing

@@ -164,8 +164,10 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
 EpochChange JoinDesk::change() const {
   EpochChange change{.joins = joins_, .replaces = heirs_};
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    const Address address = context_.address_of({member.id()});
-    if (address != address_of(member)) change.moved.emplace(NodeId{member.id()}, address);
+    const NodeId id{member.id()};
+    const EpochChange::Addresses now{context_.address_of(id), context_.client_address_of(id)};
+    if (now.peer != address_of(member) || now.client != Address::from_bytes(member.client()))
+      change.moved.emplace(id, now);
   }
   return change;
 }

@@ -72,7 +72,9 @@ SealedTopology change_members(const ClusterView& view, const EpochChange& change
   promote_owners(view, body);
   for (pb::TopologyMember& member : *body.mutable_members()) {
     const auto moved = change.moved.find({member.id()});
-    if (moved != change.moved.end()) member.set_peer(moved->second.to_bytes());
+    if (moved == change.moved.end()) continue;
+    member.set_peer(moved->second.peer.to_bytes());
+    member.set_client(moved->second.client.to_bytes());
   }
   if (std::string wrong = apply_change(view.topology(), change, body); !wrong.empty()) {
     return std::unexpected(std::move(wrong));

@@ -25,11 +25,13 @@ TEST_CASE("joins: those within the window share one epoch, which is pushed to al
 
 TEST_CASE("joins: the epoch tells the newcomer where members are now") {
   ProposerBench bench;
+  bench.config.client = peer_of(8);
   bench.config.peer = peer_of(9);
   bench.ask_to_join(member(2));
   bench.wait(JoinDesk::kWindow);
   bench.agree();
   CHECK(bench.context.view->topology().find(bench.context.self)->peer() == peer_of(9).to_bytes());
+  CHECK(bench.context.view->topology().find(bench.context.self)->client() == peer_of(8).to_bytes());
 }
 
 TEST_CASE("joins: a newcomer that no ring can be made with keeps nobody else out") {
