@@ -26,6 +26,25 @@ TEST_CASE("twin: a copy finds an original that starts later, though no member he
   }
 }
 
+TEST_CASE("twin: a clone of a cluster leaves its original alone, also if it has grown") {
+  Cluster story(ClusterOptions{.nodes = 3, .spares = 4});
+  story.form();
+  for (size_t i = 0; i < 3; ++i) story.crash(i);
+  for (size_t i = 0; i < 3; ++i) story.copy_disk(i, 3 + i);
+  story.set_up_anew(6, false);
+  for (const size_t i : {4, 5, 6}) story.node(i).set_join({story.node(3).peer()});
+  for (const size_t i : {3, 4, 6}) story.start(i);
+  story.run_for(seconds(30));
+  REQUIRE(story.node(3).metrics().members_alive == 3);
+  story.start(5);
+  story.run_for(seconds(10));
+  story.crash(4);
+  story.start(2);
+  story.run_for(seconds(20));
+  CHECK(story.node(2).running());
+  CHECK(story.node(5).running());
+}
+
 TEST_CASE("twin: a cluster of one finds its copy at the address that it was founded with") {
   Cluster story(ClusterOptions{.nodes = 1, .spares = 1, .replication = 1});
   story.form();

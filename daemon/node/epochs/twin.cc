@@ -49,42 +49,35 @@ void Twin::start() {
   since_ = heard_at_ = context_.now.at;
   if (context_.config.listens) context_.deadlines.set(since_ + kSearchInterval, *this, kUnheard);
   if (!context_.view->has_one_member() && has_moved()) {
-    moved_from_ = context_.last_address_of(context_.self);
-    say(moved_from_, 0);
+    for (const pb::TopologyMember& member : context_.view->topology().body().members())
+      before_move_[{member.id()}] = context_.last_address_of({member.id()});
+    former_ = {context_.last_address_of(context_.self)};
+    say(former_.front(), 0);
   }
   search();
 }
 
 void Twin::search() {
-  const Address recorded = recorded_address();
-  std::vector<Address> addresses;
-  if (context_.view->has_one_member()) {
-    if (former_.empty()) return;
-    addresses = former_;
-  } else if (!recorded || recorded == context_.config.peer) {
-    return;
-  } else if (has_unmoved_peer()) {
-    addresses = {recorded};
-    if (moved_from_ && moved_from_ != recorded) addresses.push_back(moved_from_);
-  }
+  const bool was_alone = before_move_.empty();
+  if (former_.empty() || (was_alone && !context_.view->has_one_member())) return;
+  context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
+  if (!was_alone && !may_be_split()) return;
   // As a datagram it does not disturb another cluster that has the address by now (base/frame.h).
   pb::Envelope message = introduction();
   message.mutable_duplicate_identity()->set_is_search(true);
-  for (const Address& address : addresses) context_.send(address, Channel::kDatagram, message);
-  context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
+  for (const Address& address : former_) context_.send(address, Channel::kDatagram, message);
 }
 
-Address Twin::recorded_address() const {
-  const pb::TopologyMember* self = context_.named_in_topology(context_.self);
-  return self != nullptr ? Address::from_bytes(self->peer()) : Address{};
-}
-
-bool Twin::has_unmoved_peer() const {
-  return std::ranges::any_of(context_.view->topology().body().members(), [this](
-                                                                             const auto& member) {
-    const NodeId id{member.id()};
-    return context_.is_live(id) && context_.address_of(id) == Address::from_bytes(member.peer());
-  });
+bool Twin::may_be_split() const {
+  bool has_unmoved = false;
+  bool may_miss_one = context_.now.at - since_ < kContested;  // gossip has yet to tell
+  for (const auto& [member, address] : before_move_) {
+    if (context_.named_in_topology(member) == nullptr) continue;
+    const bool is_alive = context_.liveness_of(member) == membership::Liveness::kAlive;
+    has_unmoved |= is_alive && context_.address_of(member) == address;
+    may_miss_one |= !is_alive;
+  }
+  return has_unmoved && may_miss_one;
 }
 
 void Twin::call_own_address() {
@@ -200,7 +193,8 @@ bool Twin::has_served_all_along() const {
 }
 
 bool Twin::is_second_to(const membership::MemberInfo& other) const {
-  const Address recorded = recorded_address();
+  const pb::TopologyMember* self = context_.named_in_topology(context_.self);
+  const Address recorded = self != nullptr ? Address::from_bytes(self->peer()) : Address{};
   if (recorded == other.peer) return true;
   return recorded != context_.config.peer && other.start < context_.gossip->self().start;
 }

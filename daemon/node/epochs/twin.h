@@ -8,6 +8,7 @@
 // Driven by its Node.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -63,7 +64,9 @@ class Twin final : public Part {
   // one.
   bool is_contested() const { return context_.now.at < contested_until_; }
   // The only member has just started, and its original may yet answer from a former address.
-  bool awaits_search() const { return !former_.empty() && context_.now.at - since_ < kSearchMax; }
+  bool awaits_search() const {
+    return before_move_.empty() && !former_.empty() && context_.now.at - since_ < kSearchMax;
+  }
   // This daemon last served at another address.
   bool has_moved() const {
     const Address last = context_.last_address_of(context_.self);
@@ -77,9 +80,9 @@ class Twin final : public Part {
 
   void on_word(const Address& other, const pb::DuplicateIdentity& word);
   void search();
-  Address recorded_address() const;  // in the topology
-  // Else this cluster may be a clone, whose original runs at the former addresses.
-  bool has_unmoved_peer() const;
+  // Members that it does not hear may serve with its original. Not if all have moved: that may be a
+  // clone of the cluster, which must leave its original alone.
+  bool may_be_split() const;
   // Until it hears a member: their answers may go to its original, whose address it advertises.
   void call_own_address();
   // True once in kCallInterval: a forged datagram can ask for a call.
@@ -107,9 +110,10 @@ class Twin final : public Part {
   Instant heard_at_;
   uint64_t away_until_us_ = 0;
   std::vector<Address> former_;
-  Address moved_from_;  // at this start, in a larger cluster
-  Instant call_at_;     // not before
-  Instant answer_at_;   // likewise to a search, which can cross with a call
+  // Where it last met the members, if it has moved at this start and was not alone.
+  std::map<NodeId, Address> before_move_;
+  Instant call_at_;    // not before
+  Instant answer_at_;  // likewise to a search, which can cross with a call
   Instant contested_until_{};
   Deadlines::Handle timer_ = 0;    // until the other is taken for gone
   uint64_t silent_ = 0;            // the start of the one that was last taken for gone
