@@ -59,7 +59,7 @@ struct Availability {
   // Partitions of which some keys cannot be read, although a majority of the owners run.
   std::vector<uint32_t> unreadable{};
   bool needs_damaged = false;       // some partition has no majority without damaged stores
-  bool needs_bad_link = false;      // likewise without the members behind such links
+  bool needs_bad_link = false;      // likewise without `with_bad_links`
   uint32_t full = 0;                // partitions that take no new values for want of disks
   uint32_t without_time = 0;        // partitions whose owners cannot decide which keys have expired
   uint64_t copies_missing = 0;      // of partitions, on members that are down or cannot read them

@@ -305,9 +305,9 @@ std::string liveness_objection(const membership::Topology& before, const EpochCh
     return liveness_of(NodeId{member->id()});
   };
   for (const std::string& name : change.steps.leaves) {
+    if (before.find(name) == nullptr) return {};  // no plan can be made
     const auto now = liveness(name);
-    if (!now) return {};  // no plan can be made
-    if (!is_live(*now)) {
+    if (now && !is_live(*now)) {
       return called(name) + " is " + membership::to_string(*now) +
              ", so it cannot leave; replace or remove it";
     }
