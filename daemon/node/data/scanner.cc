@@ -143,21 +143,21 @@ uint32_t Scanner::share_of(const Call& call) const {
   uint32_t open = 0;
   uint32_t hung_up = 0;
   uint32_t strict_left = kPagesAtOnce / 2;
-  const auto is_in_line = [](const Call& one) {
-    return one.wants_all && !one.has_hung_up && !one.is_strict;
-  };
+  const auto is_in_line = [](const Call& one) { return !one.has_hung_up && !one.is_strict; };
   uint32_t in_line = 0;
   const Call* first = nullptr;
   for (const auto& [number, one] : calls_) {
     ++(one.has_hung_up ? hung_up : open);
-    if (is_in_line(one) && ++in_line == 1) first = &one;
+    in_line += is_in_line(one);
+    if (first == nullptr && one.wants_all && is_in_line(one)) first = &one;
     if (one.is_strict && &one != &call)
       strict_left -= std::min(strict_left - 1, static_cast<uint32_t>(one.pages.size()));
   }
   assert(open + hung_up > 0);  // `call` is among them
   uint32_t share = kPagesAtOnce / (open + std::min(hung_up, 1u));
-  // The oldest KEYS gets half of each other's share. With equal shares, many would all be too late.
-  if (is_in_line(call)) share = &call == first ? share * (in_line + 1) / 2 : share / 2;
+  // The oldest KEYS gets half of each other call's share: unlike a SCAN, it fails if it is late.
+  if (first != nullptr && is_in_line(call))
+    share = &call == first ? share * (in_line + 1) / 2 : share / 2;
   if (call.is_strict) share = std::min(share / 2, strict_left);
   return call.has_hung_up ? std::max(share / hung_up, 1u) : share;
 }

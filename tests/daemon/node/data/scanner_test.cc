@@ -197,6 +197,19 @@ TEST_CASE("scanner: of more KEYS than fit into their time, the oldest succeed") 
   story.error(30, ErrorReply::kError);
 }
 
+TEST_CASE("scanner: KEYS ends in time beside clients that keep scanning") {
+  ScannerStory story;
+  story.scanner.on_keys(1, {"*", {}});
+  for (RequestId id = 2; !story.answered(1);) {
+    while (story.scanner.running() <= 20)
+      story.scanner.on_scan(id++, {.cursor = 0, .count = 10, .level = {}});
+    story.wait_ms(100);
+    story.run_storage();
+    story.scanner.follow_up();
+  }
+  CHECK(story.reply<ScanReply>(1) != nullptr);
+}
+
 TEST_CASE("scanner: the keys that all calls have found take a limited memory") {
   constexpr size_t kKeyBytes = 60'000;
   constexpr size_t kKeys = Scanner::kFoundBytesMax / kKeyBytes + 10;
