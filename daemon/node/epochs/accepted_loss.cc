@@ -74,8 +74,10 @@ void DiskDoubt::confirm_acceptances(NodeId member, uint64_t start) {
 void DiskDoubt::expire_acceptances() {
   while (!acceptances_.empty() && acceptances_.front().until <= context_.now.at) {
     const Acceptance& late = acceptances_.front();
-    const std::string words = context_.name_of(late.member) +
-                              " has not confirmed it; try again if `torc status` still offers it";
+    const pb::RemovedMember* const removed = context_.view->topology().find_removed(late.member);
+    const std::string words =
+        (removed != nullptr ? removed->name() : context_.name_of(late.member)) +
+        " has not confirmed it; try again if `torc status` still offers it";
     context_.env.answer(late.client, ErrorReply{ErrorReply::kTimeout, words});
     acceptances_.pop_front();
   }

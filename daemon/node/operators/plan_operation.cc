@@ -100,7 +100,9 @@ std::string clock_objection(const NodeContext& context, const ChangeSteps& steps
            list_of(std::move(names)) + ": synchronize all of them first";
   }
   return "the wrong clocks of " + list_of(std::move(names)) +
-         " would then set the time by which keys expire: synchronize them first";
+         " would then set the time by which keys expire: synchronize them first" +
+         (steps.force ? ". If they are right, and the cluster's time is not, restart these daemons"
+                      : "");
 }
 
 bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cookie) {

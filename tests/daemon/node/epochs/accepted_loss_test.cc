@@ -28,7 +28,12 @@ TEST_CASE("accepted loss: a later start of the member does not confirm it") {
   ask(5, true);
   bench.doubt.accept_loss(1, "n2");
   ask(6, false);
+  SUBCASE("it stays a member") {}
+  SUBCASE("it is no longer one, as after its repair") {
+    bench.context.view = left(*bench.context.view, 2);
+  }
   bench.advance(DiskDoubt::kAcceptTimeout);
+  CHECK(std::get<ErrorReply>(bench.env.answers.at(1)).message.starts_with("n2 has not"));
   CHECK(std::get<ErrorReply>(bench.env.answers.at(1)).code == ErrorReply::kTimeout);
 }
 
