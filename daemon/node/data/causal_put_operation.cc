@@ -90,8 +90,13 @@ bool CausalPutOperation::prepare() {
       break;
 
     case Reading::kDone:
-      if (shared_bytes() <= 2 * counted_bytes_ + kSmallBytesMax) break;
-      reading_ = Reading::kToBegin;  // they have grown while it waited for a version
+      // While it waited for a version the values may have grown, or another write may have put an
+      // earlier read in place of this one (build_on), without what the context has seen.
+      if (shared_bytes() <= 2 * counted_bytes_ + kSmallBytesMax &&
+          running_->second.closed == closed_lowest_) {
+        break;
+      }
+      reading_ = Reading::kToBegin;
       return prepare();
   }
   const Version newest = running_->second.newest.newest();

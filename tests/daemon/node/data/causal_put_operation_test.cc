@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "daemon/node/data/causal_context.h"
+#include "storage/reconcile.h"
 #include "tests/daemon/node/data/data_env.h"
 
 namespace torc::node::causal_put_operation_test {
@@ -66,6 +68,38 @@ TEST_CASE("causal put: what was deleted and purged since the key was read is not
   env.run_storage();
   REQUIRE(env.reply<PutReply>(kPut) != nullptr);
   CHECK(env.reply<PutReply>(kPut)->record_bytes > 0);
+}
+
+TEST_CASE("causal put: it replaces what it has seen, though an earlier read ends while it waits") {
+  DataEnv env;
+  CausalValue old;
+  old.write({}, version_at(100, 3), "old");
+  const auto answer = [&](uint64_t operation, const std::string& record, uint64_t closed) {
+    for (const int member : {2, 3}) {
+      pb::Envelope reply = DataEnv::from(member);
+      reply.mutable_read_reply()->set_operation(operation);
+      reply.mutable_read_reply()->set_epoch(1);
+      reply.mutable_read_reply()->set_record(record);
+      reply.mutable_read_reply()->set_closed(closed);
+      env.coordinator->on_read_reply(reply);
+    }
+  };
+  // Versions wait for the disk.
+  env.context.hlc.observe(storage::Hlc::from_ms(DataEnv::kStartWallMs + 100'000));
+  env.coordinator->on_causal_put(1, {.key = "k", .values = {"other"}, .context = ""});
+  const uint64_t earlier = env.take_read(2).operation();
+  env.coordinator->on_causal_put(
+      2, {.key = "k", .values = {"new"}, .context = encode_context(old.seen, "k")});
+  answer(env.take_read(2).operation(), causal_record(old), 1);
+  answer(earlier, "", 2);
+  env.run_storage();
+  while (std::ranges::any_of(
+      env.sent, [](const auto& one) { return one.to == peer_of(2) && one.message.has_read(); })) {
+    answer(env.take_read(2).operation(), causal_record(old), 2);
+  }
+  std::string stored = causal_record(old);
+  while (env.sent_to(2) > 0) REQUIRE(storage::join_into(stored, env.take_merge(2).record()).ok());
+  CHECK(values_of(stored) == Values{"other", "new"});
 }
 
 TEST_CASE("causal put: a plain value is refused by its summary") {
