@@ -26,6 +26,41 @@ TEST_CASE("twin: a copy finds an original that starts later, though no member he
   }
 }
 
+TEST_CASE("twin: a copy still searches after a restart, and after another move") {
+  for (const bool moves : {false, true}) {
+    CAPTURE(moves);
+    TwinStory story;
+    story.crash(kOriginal);
+    story.copy_disk(kOriginal, kCopy);
+    story.separate(0, 2);
+    story.separate(kOriginal, 2);
+    story.separate(kCopy, 0);
+    story.start(kCopy);
+    story.run_for(seconds(20));
+    story.crash(kCopy);
+    if (moves) story.move(kCopy, {story.node(2).peer()});
+    story.start(kCopy);
+    story.run_for(seconds(20));
+    REQUIRE(story.node(kCopy).metrics().ready);
+    story.start(kOriginal);
+    story.run_for(seconds(2));
+    CHECK(story.running() == 1);
+  }
+}
+
+TEST_CASE("twin: a copy that reaches no member keeps searching") {
+  TwinStory story;
+  story.crash(kOriginal);
+  story.copy_disk(kOriginal, kCopy);
+  story.separate(kCopy, 0);
+  story.separate(kCopy, 2);
+  story.start(kCopy);
+  story.run_for(seconds(40));
+  story.start(kOriginal);
+  story.run_for(seconds(2));
+  CHECK(story.running() == 1);
+}
+
 TEST_CASE("twin: a clone of a cluster leaves its original alone, also if it has grown") {
   Cluster story(ClusterOptions{.nodes = 3, .spares = 4});
   story.form();
@@ -40,6 +75,10 @@ TEST_CASE("twin: a clone of a cluster leaves its original alone, also if it has 
   story.run_for(seconds(10));
   story.crash(4);
   story.start(2);
+  story.run_for(seconds(20));
+  REQUIRE(story.node(5).running());
+  story.crash(5);
+  story.start(5);
   story.run_for(seconds(20));
   CHECK(story.node(2).running());
   CHECK(story.node(5).running());
@@ -61,6 +100,10 @@ TEST_CASE("twin: such a copy serves nothing while the answer of its original is 
   story.form();
   story.run_for(seconds(5));
   story.copy_disk(0, 1);
+  SUBCASE("at an address of its own") {}
+  SUBCASE("with the address of its original") {
+    story.node(1).advertise(story.node(0).peer());
+  }
   story.network().config().stream_delay = milliseconds(300);
   story.start(1);
   story.run_until([&] { return !story.node(1).running() || story.node(1).metrics().ready; },
@@ -71,7 +114,7 @@ TEST_CASE("twin: such a copy serves nothing while the answer of its original is 
 TEST_CASE("twin: a copy that advertises the address of its original stops") {
   for (const size_t members : {1, 3}) {
     for (const int lead_ms : {-3000, -50, 0, 50, 3000}) {
-      if (members == 1 && lead_ms > 50) continue;  // such a copy calls only once
+      if (members == 1 && lead_ms > 50) continue;  // such a copy calls only at its start
       CAPTURE(members);
       CAPTURE(lead_ms);
       const size_t copy = members;

@@ -17,10 +17,6 @@ struct TwinStory : Cluster {
   }
 
   size_t running() { return node(kOriginal).running() + node(kCopy).running(); }
-  void separate(size_t one, size_t other) {
-    network().cut(one, other);
-    network().cut(other, one);
-  }
   // The most that n1 and n3 call dead, over this time.
   size_t dead_within(Duration time) {
     size_t most = 0;

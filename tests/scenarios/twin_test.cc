@@ -334,9 +334,7 @@ TEST_CASE("twin: two at the ends of a chain of three members usually compare in 
     story.copy_disk(kOriginal, 5);
     for (size_t a = 0; a < 6; ++a) {
       for (size_t b = 0; b < 6; ++b) {
-        if (kPlaceInChain[a] <= kPlaceInChain[b] + 1) continue;
-        story.network().cut(a, b);
-        story.network().cut(b, a);
+        if (kPlaceInChain[a] > kPlaceInChain[b] + 1) story.separate(a, b);
       }
     }
     story.start(5);

@@ -75,6 +75,11 @@ class Cluster : private SimNodeHost {
   // The disk of node `from`, as it is now, is copied to node `to`, which may then be started beside
   // it. From now on either may be refused for the other, and stop. REQUIRES: `to` does not run.
   void copy_disk(size_t from, size_t to);
+  // Cuts the link between the two in both directions.
+  void separate(size_t one, size_t other) {
+    network().cut(one, other);
+    network().cut(other, one);
+  }
   // Its disk becomes what it was when this copy was made. REQUIRES: it does not run.
   void put_back(size_t i, const Disk::Copy& copy);
   // A bad block: node i cannot read this key any more.

@@ -4,28 +4,40 @@
 #include <utility>
 
 namespace torc::node {
+namespace {
+
+std::map<NodeId, Address> entries_of(const pb::Addresses& book) {
+  std::map<NodeId, Address> entries;
+  for (const pb::Addresses::Entry& entry : book.entries())
+    entries[{entry.member()}] = Address::from_bytes(entry.peer());
+  return entries;
+}
+
+void add_entry(pb::Addresses& book, NodeId member, const Address& address) {
+  pb::Addresses::Entry& entry = *book.add_entries();
+  entry.set_member(member.value);
+  entry.set_peer(address.to_bytes());
+}
+
+}  // namespace
 
 void AddressBook::start(const std::string& stored) {
-  const Address recorded = context_.last_address_of(context_.self);
-  const bool has_moved = recorded != context_.config.peer;
+  const bool has_moved = context_.last_address_of(context_.self) != context_.config.peer;
   if (!has_moved && stored.empty()) return;
-  pb::Addresses book;
-  book.ParseFromString(stored);
-  if (!has_moved) book.clear_entries();
-  if (context_.view->has_one_member()) {
-    note_own(book, recorded);
-  } else if (!has_moved) {
-    context_.submit(*this, 0, storage::WriteMeta{{}, {std::string(kName)}});
-  }
+  book_.ParseFromString(stored);
+  book_.clear_given();
+  book_.clear_seeds();
+  if (!has_moved) book_.clear_entries();
+  context_.last_met = entries_of(book_);
+  const bool is_alone = context_.view->has_one_member();
+  is_alone ? note_own() : note_move();
+  if (is_alone || !has_moved) store();
   if (!has_moved) return;
-  for (const pb::Addresses::Entry& entry : book.entries()) {
-    context_.last_met[{entry.member()}] = Address::from_bytes(entry.peer());
-  }
-  if (context_.last_address_of(context_.self) == context_.config.peer) drop_seeds({});
+  if (!twin_.has_moved()) drop_seeds({});
   context_.deadlines.set(context_.now.at + kInterval, *this, 0);
 }
 
-void AddressBook::note_own(pb::Addresses& book, const Address& recorded) {
+void AddressBook::note_own() {
   std::vector<Address> former;
   const auto add = [&](const Address& address) {
     std::erase(former, address);
@@ -33,15 +45,35 @@ void AddressBook::note_own(pb::Addresses& book, const Address& recorded) {
     if (former.size() > kFormerMax) former.erase(former.begin());
   };
   // A clone of a larger cluster must not meet its original: only where it has served counts.
-  const auto met =
-      std::ranges::find(book.entries(), context_.self.value, &pb::Addresses::Entry::member);
-  add(met != book.entries().end() ? Address::from_bytes(met->peer()) : recorded);
-  for (const std::string& bytes : book.own()) add(Address::from_bytes(bytes));
-  book.clear_own();
-  for (const Address& address : former) book.add_own(address.to_bytes());
-  book.add_own(context_.config.peer.to_bytes());
-  context_.submit(*this, 0, storage::WriteMeta{{{std::string(kName), book.SerializeAsString()}}});
-  twin_.search_at(std::move(former));
+  add(context_.last_address_of(context_.self));
+  for (const std::string& bytes : book_.own()) add(Address::from_bytes(bytes));
+  book_.clear_own();
+  for (const Address& address : former) {
+    book_.add_own(address.to_bytes());
+    twin_.search_at({address});
+  }
+  book_.add_own(context_.config.peer.to_bytes());
+}
+
+void AddressBook::note_move() {
+  book_.clear_own();
+  auto& moves = *book_.mutable_before_moves();
+  if (twin_.has_moved()) {
+    pb::Addresses& before = *moves.Add();
+    for (const pb::TopologyMember& member : context_.view->topology().body().members())
+      add_entry(before, {member.id()}, context_.last_address_of({member.id()}));
+    if (std::cmp_greater(moves.size(), kFormerMax)) moves.erase(moves.begin());
+  }
+  for (const pb::Addresses& before : moves) {
+    std::map<NodeId, Address> others = entries_of(before);
+    const Address own = others[context_.self];
+    others.erase(context_.self);
+    if (own && own != context_.config.peer) twin_.search_at({own, std::move(others)});
+  }
+}
+
+void AddressBook::store() {
+  context_.submit(*this, 0, storage::WriteMeta{{{std::string(kName), book_.SerializeAsString()}}});
 }
 
 void AddressBook::drop_seeds(const std::map<NodeId, Address>& before) {
@@ -69,14 +101,11 @@ void AddressBook::on_deadline(uint64_t /*cookie*/) {
     met[{member.id()}] = context_.address_of({member.id()});
   }
   if (met == context_.last_met && !std::exchange(has_failed_, false)) return;
-  pb::Addresses book;
-  for (const auto& [member, address] : met) {
-    pb::Addresses::Entry& entry = *book.add_entries();
-    entry.set_member(member.value);
-    entry.set_peer(address.to_bytes());
-  }
+  book_.clear_own();
+  book_.clear_entries();
+  for (const auto& [member, address] : met) add_entry(book_, member, address);
   drop_seeds(std::exchange(context_.last_met, std::move(met)));
-  context_.submit(*this, 0, storage::WriteMeta{{{std::string(kName), book.SerializeAsString()}}});
+  store();
 }
 
 }  // namespace torc::node

@@ -1,7 +1,8 @@
 // AddressBook: where a daemon that has moved last met the members. The topology keeps their
 // addresses as of the last join. When a whole cluster was moved or cloned, daemons with the same
 // ids may run there; if the two sides met, each would take the other's disks for newer ones. So a
-// daemon that has served at another address no longer calls those. Driven by its Node.
+// daemon that has served at another address no longer calls those. It keeps its own former
+// addresses for the Twin. Driven by its Node.
 #pragma once
 
 #include <map>
@@ -32,14 +33,19 @@ class AddressBook final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
-  // Tells the Twin where the only member has run before, and stores where it runs now.
-  void note_own(pb::Addresses& book, const Address& recorded);
+  // Tells the Twin where the only member has run before, and notes where it runs now.
+  // REQUIRES: NodeContext::last_met is set.
+  void note_own();
+  // Likewise for one of several members.
+  void note_move();
+  void store();
   // Those of `before` and of the topology, unless a member was last met there.
   void drop_seeds(const std::map<NodeId, Address>& before);
 
   NodeContext& context_;
   Twin& twin_;
   NodeConfig& config_;
+  pb::Addresses book_;
   bool has_failed_ = false;  // the last write
 };
 

@@ -47,35 +47,46 @@ auto claim_of(const pb::DuplicateIdentity& word, const pb::DuplicateIdentity& ri
 
 void Twin::start() {
   since_ = heard_at_ = context_.now.at;
-  if (context_.config.listens) context_.deadlines.set(since_ + kSearchInterval, *this, kUnheard);
-  if (!context_.view->has_one_member() && has_moved()) {
-    for (const pb::TopologyMember& member : context_.view->topology().body().members())
-      before_move_[{member.id()}] = context_.last_address_of({member.id()});
-    former_ = {context_.last_address_of(context_.self)};
-    say(former_.front(), 0);
-  }
+  const bool is_alone = context_.view->has_one_member();
+  if (context_.config.listens)
+    context_.deadlines.set(is_alone ? since_ : since_ + kSearchInterval, *this, kUnheard);
+  if (!is_alone && has_moved()) say(context_.last_address_of(context_.self), 0);
   search();
 }
 
+bool Twin::awaits_search() const {
+  return context_.view->has_one_member() && context_.now.at - since_ < kSearchMax &&
+         (!former_.empty() || (context_.config.listens && !hears_itself_));
+}
+
 void Twin::search() {
-  const bool was_alone = before_move_.empty();
-  if (former_.empty() || (was_alone && !context_.view->has_one_member())) return;
+  std::erase_if(former_, [this](const FormerAddress& former) {
+    return former.others.empty() != context_.view->has_one_member();
+  });
+  if (former_.empty()) return;
   context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
-  if (!was_alone && !may_be_split()) return;
   // As a datagram it does not disturb another cluster that has the address by now (base/frame.h).
   pb::Envelope message = introduction();
   message.mutable_duplicate_identity()->set_is_search(true);
-  for (const Address& address : former_) context_.send(address, Channel::kDatagram, message);
+  for (const FormerAddress& former : former_) {
+    if (is_searched(former)) context_.send(former.own, Channel::kDatagram, message);
+  }
 }
 
-bool Twin::may_be_split() const {
+bool Twin::is_searched(const FormerAddress& former) const {
+  if (former.others.empty()) return true;
+  if (context_.is_doubtful && former.own == context_.last_address_of(context_.self)) return true;
+  // Members that it does not hear may serve with its original. Not if all have moved: that may be a
+  // clone of the cluster, which must leave its original alone.
   bool has_unmoved = false;
   bool may_miss_one = context_.now.at - since_ < kContested;  // gossip has yet to tell
-  for (const auto& [member, address] : before_move_) {
-    if (context_.named_in_topology(member) == nullptr) continue;
-    const bool is_alive = context_.liveness_of(member) == membership::Liveness::kAlive;
-    has_unmoved |= is_alive && context_.address_of(member) == address;
-    may_miss_one |= !is_alive;
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (context_.liveness_of(id) != membership::Liveness::kAlive) {
+      may_miss_one = true;
+    } else if (const auto then = former.others.find(id); then != former.others.end()) {
+      has_unmoved |= context_.address_of(id) == then->second;
+    }
   }
   return has_unmoved && may_miss_one;
 }
@@ -138,6 +149,7 @@ void Twin::on_relayed(const pb::Envelope& message) {
 void Twin::on_word(const Address& other, const pb::DuplicateIdentity& word) {
   const uint64_t own = context_.gossip->self().start;
   if (const Address listens = Address::from_bytes(word.listens())) {
+    hears_itself_ |= word.start() == own;
     const bool is_call = word.to() != 0 && word.to() == word.start() && word.start() != own;
     if (!is_call || context_.is_doubtful || word.epoch() > context_.view->epoch()) return;
     say(listens, word.start(), word.start());

@@ -36,13 +36,18 @@ class Twin final : public Part {
   // A daemon that runs and is not cut off hears another member at least once a second.
   static constexpr Duration kAwayMin = std::chrono::seconds(2);
 
+  // An address at which this daemon has served, and where its original may run.
+  struct FormerAddress {
+    Address own;
+    std::map<NodeId, Address> others{};  // the other members at that time
+  };
+
   explicit Twin(NodeContext& context) : context_(context) {}
 
-  // Where the only member of a cluster has run before. REQUIRES: called before start().
-  void search_at(std::vector<Address> former) { former_ = std::move(former); }
-  // This daemon begins to gossip. If it last served at another address, it calls there, and
-  // then keeps searching: no member may hear both. REQUIRES, as all below: the view and gossip are
-  // set.
+  // REQUIRES: called before start().
+  void search_at(FormerAddress former) { former_.push_back(std::move(former)); }
+  // This daemon begins to gossip, and searches its former addresses: no member may hear both.
+  // REQUIRES, as all below: the view and gossip are set.
   void start();
   // A message of another member has come; not of a newcomer, nor of a copy.
   void on_peer_heard() {
@@ -63,10 +68,9 @@ class Twin final : public Part {
   // Another process may run under this id, and what others say of this daemon may be about that
   // one.
   bool is_contested() const { return context_.now.at < contested_until_; }
-  // The only member has just started, and its original may yet answer from a former address.
-  bool awaits_search() const {
-    return before_move_.empty() && !former_.empty() && context_.now.at - since_ < kSearchMax;
-  }
+  // The only member has just started, and its original may yet answer from a former address, or
+  // from the one that it advertises.
+  bool awaits_search() const;
   // This daemon last served at another address.
   bool has_moved() const {
     const Address last = context_.last_address_of(context_.self);
@@ -80,9 +84,7 @@ class Twin final : public Part {
 
   void on_word(const Address& other, const pb::DuplicateIdentity& word);
   void search();
-  // Members that it does not hear may serve with its original. Not if all have moved: that may be a
-  // clone of the cluster, which must leave its original alone.
-  bool may_be_split() const;
+  bool is_searched(const FormerAddress& former) const;
   // Until it hears a member: their answers may go to its original, whose address it advertises.
   void call_own_address();
   // True once in kCallInterval: a forged datagram can ask for a call.
@@ -109,11 +111,10 @@ class Twin final : public Part {
   Instant since_;
   Instant heard_at_;
   uint64_t away_until_us_ = 0;
-  std::vector<Address> former_;
-  // Where it last met the members, if it has moved at this start and was not alone.
-  std::map<NodeId, Address> before_move_;
-  Instant call_at_;    // not before
-  Instant answer_at_;  // likewise to a search, which can cross with a call
+  std::vector<FormerAddress> former_;
+  bool hears_itself_ = false;  // at the address that it advertises
+  Instant call_at_;            // not before
+  Instant answer_at_;          // likewise to a search, which can cross with a call
   Instant contested_until_{};
   Deadlines::Handle timer_ = 0;    // until the other is taken for gone
   uint64_t silent_ = 0;            // the start of the one that was last taken for gone
