@@ -340,12 +340,9 @@ void Gossip::Impl::on_silence(const Silence& silence, Instant now) {
   Rumor verdict = *table_.find_rumor(silence.target);
   verdict.member.liveness = Liveness::kSuspect;
   verdict.accuser = self_.member.id;
-  const Address peer = verdict.member.peer;
-  pb::GossipPacket accusation = new_packet();
-  encode(verdict, accusation.add_rumors());
-  hear(std::move(verdict), Source::kOwnVerdict, now);
+  hear(verdict, Source::kOwnVerdict, now);
   // Tell the accused first, so that it can refute before others believe it.
-  if (config_.lifeguard) env_.send_packet(peer, accusation);
+  if (config_.lifeguard) tell(verdict.member.peer, verdict);
 }
 
 }  // namespace torc::membership

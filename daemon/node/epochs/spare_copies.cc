@@ -83,7 +83,7 @@ pb::Place place_of_self(const NodeContext& context, const membership::Topology* 
 
 bool is_one_of_two_voters(const ClusterView& view, NodeId member) {
   const std::vector<NodeId> voters = membership::voters(view.topology());
-  return voters.size() == 2 && (voters[0] == member || voters[1] == member);
+  return voters.size() == 2 && contains(voters, member);
 }
 
 }  // namespace torc::node
