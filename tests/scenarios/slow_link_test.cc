@@ -252,6 +252,41 @@ TEST_CASE("slow link: an alarm stands while only a stream for larger values fail
   CHECK_FALSE(story.status_has(kSlowWords));
 }
 
+TEST_CASE("slow link: nobody counts on one between two other members") {
+  SlowLink story;
+  story.network().config().dead_stream = Channel::kMedium;
+  story.network().config().dead_link = {1, 2};
+  story.run_for(seconds(30));
+  for (size_t i = 0; i < story.size(); ++i) CHECK(story.node(i).metrics().failures_survived == 0);
+  CHECK(story.status_has("n3 has a bad link to another member, but all keys"));
+  story.network().config().dead_stream.reset();
+  story.run_for(seconds(5));
+  CHECK(story.node(0).metrics().failures_survived == 1);
+}
+
+TEST_CASE("slow link: a daemon leads an atomic key itself if the owners need such a link") {
+  Story story(4);
+  story.form();
+  story.crash(3);
+  story.network().config().dead_stream = Channel::kBulk;
+  SUBCASE("one direction") {
+    story.network().config().dead_link = {1, 2};
+  }
+  SUBCASE("the other") {
+    story.network().config().dead_link = {2, 1};
+  }
+  story.run_for(seconds(40));
+  for (int k = 0; k < 80; ++k) {
+    CAPTURE(k);
+    node::AtomicRequest request{.key = std::to_string(k / 2), .command = {}};
+    request.command.add_steps()->set_kind(pb::AtomicStep::APPEND);
+    request.command.mutable_steps(0)->set_value(std::string(20'000, 'x'));
+    const Instant began = story.now();
+    REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
+    REQUIRE(story.now() - began < seconds(1));
+  }
+}
+
 constexpr size_t kHugeBytes = 8000 * kBytesPerMs;  // more than a request has time for
 
 TEST_CASE("slow link: a member gets the values that it has missed, however long each one takes") {

@@ -62,7 +62,8 @@ void Network::send(size_t from, const Address& to, node::Channel channel, std::s
     if (channel != node::Channel::kDatagram) refuse_stream(from, to);
   } else if (channel == node::Channel::kDatagram) {
     send_datagram(from, found->second, std::move(bytes));
-  } else if (channel == config_.dead_stream) {
+  } else if (channel == config_.dead_stream &&
+             (!config_.dead_link || config_.dead_link == std::pair(from, found->second))) {
     ++figures_.lost;
   } else {
     send_stream(from, found->second, channel, std::move(bytes));

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/base/env.h"
@@ -41,7 +42,8 @@ struct NetworkConfig {
   size_t stream_bytes_per_ms = 0;
   Duration stream_delay{};                     // which datagrams do not have
   std::optional<node::Channel> dead_stream{};  // it loses every message, as with a wrong MTU
-  bool relays_twins = true;                    // older versions do not
+  std::optional<std::pair<size_t, size_t>> dead_link{};  // but only from the first to the second
+  bool relays_twins = true;                              // older versions do not
 };
 
 struct NetworkFigures {

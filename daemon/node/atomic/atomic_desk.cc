@@ -1,9 +1,9 @@
 #include "daemon/node/atomic/atomic_desk.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
+#include "daemon/node/atomic/reach.h"
 #include "daemon/node/atomic/steps.h"
 
 namespace torc::node {
@@ -24,27 +24,6 @@ constexpr uint32_t kTriesMax = 3;
 bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& command) {
   if (outcome.refused_bytes() > 0) return command.returned_bytes_max() > 0;
   return outcome.is_changed() ? command.is_watched() : outcome.steps_size() == command.steps_size();
-}
-
-bool takes_writes(const NodeContext& context, NodeId member) {
-  const auto told = context.refusals.find(member);
-  const bool refuses =
-      (told != context.refusals.end() && told->second.values) || context.is_disk_stuck(member);
-  return context.is_live(member) && !context.doubtful_members.contains(member) && !refuses;
-}
-
-// Whether cut links keep the member from a majority of the partition's present or next owners.
-bool is_cut_off(const NodeContext& context, NodeId member, uint32_t partition) {
-  const std::set<NodeId>& cut = context.cuts_of(member);
-  const auto are_too_few = [&](std::span<const NodeId> owners) {
-    const auto serving = std::ranges::count_if(
-        owners, [&](NodeId owner) { return takes_writes(context, owner) && !cut.contains(owner); });
-    return std::cmp_less(serving, membership::majority_of(owners.size()));
-  };
-  const ClusterView& view = *context.view;
-  return !cut.empty() &&
-         (are_too_few(view.owners(partition)) ||
-          (!view.is_settled(partition) && are_too_few(view.next_owners(partition))));
 }
 
 }  // namespace
@@ -127,18 +106,17 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
 NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   std::vector<NodeId> living;
   std::vector<NodeId> reachable;
-  ptrdiff_t quick = 0;  // so many of these have a sound disk; the others are a last resort
-  bool is_any_cut_off = false;
+  ptrdiff_t quick = 0;  // so many of these have sound disks and links; the others are a last resort
+  Reach worst = Reach::kGood;
   const uint32_t partition = context_.view->partition_of(queue.key);
   const auto owners = context_.view->owners(partition);
   for (const NodeId owner : owners) {
     const membership::Liveness liveness = context_.liveness_of(owner);
     if (!membership::is_live(liveness)) continue;
     living.push_back(owner);
-    if (is_cut_off(context_, owner, partition)) {
-      is_any_cut_off = true;
-      continue;
-    }
+    const Reach reach = reach_of(context_, owner, partition);
+    worst = std::min(worst, reach);
+    if (reach == Reach::kNone) continue;
     if (context_.doubtful_members.contains(owner)) continue;  // it mints no ballot
     // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
     const bool is_doubtful = queue.tries > 0 && liveness != membership::Liveness::kAlive;
@@ -147,14 +125,14 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
     const auto told = context_.refusals.find(owner);
     const bool has_told = told != context_.refusals.end();
     if (has_told && told->second.time == Refusals::Time::kUnknown) continue;
-    const bool is_slow = has_told && told->second.pace != DiskPace::kSound;
+    const bool is_slow =
+        reach == Reach::kBad || (has_told && told->second.pace != DiskPace::kSound);
     reachable.insert(is_slow ? reachable.end() : reachable.begin() + quick++, owner);
   }
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return context_.self;
   // It may reach the owners that do not reach each other.
-  if (quick == 0 && is_any_cut_off && !is_cut_off(context_, context_.self, partition))
-    return context_.self;
+  if (quick == 0 && reach_of(context_, context_.self, partition) > worst) return context_.self;
   const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;

@@ -144,6 +144,7 @@ class NodeContext {
   std::map<NodeId, std::set<NodeId>> others_without_streams{};
   // Members to which messages are slow by now, or only small ones pass. Set by StreamWatch.
   std::set<NodeId> with_bad_links{};
+  std::map<NodeId, std::set<NodeId>> others_with_bad_links{};  // as their probes have told
   // Members that keep restarting or falling silent. Set by FlapWatch.
   std::set<NodeId> flapping{};
   // The same as other members find it. Set by StreamWatch.

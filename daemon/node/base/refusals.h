@@ -19,13 +19,15 @@ struct Refusals {
   bool is_damaged = false;
   // No stream works between it and some member other than this daemon, which cannot count on it.
   bool is_cut = false;
-  bool is_flapping = false;   // as in NodeContext
-  bool has_bad_link = false;  // likewise
-  bool lifetimes = false;     // new ones: NodeContext::refuses_lifetimes. Others do not tell it
+  bool has_bad_link_elsewhere = false;  // likewise, but small or late messages pass
+  bool is_flapping = false;             // as in NodeContext
+  bool has_bad_link = false;            // likewise
+  bool lifetimes = false;  // new ones: NodeContext::refuses_lifetimes. Others do not tell it
 
   // Whether it can be counted on when another member fails.
   bool is_reliable() const {
-    return !is_damaged && !is_cut && !is_flapping && !has_bad_link && pace == DiskPace::kSound;
+    return !is_damaged && !is_cut && !is_flapping && !has_bad_link && !has_bad_link_elsewhere &&
+           pace == DiskPace::kSound;
   }
 };
 

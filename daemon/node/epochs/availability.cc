@@ -55,6 +55,18 @@ void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& ref
       if (other != context.self) refusals[other].is_cut = true;
     }
   }
+  for (const auto& [member, others] : context.others_with_bad_links) {
+    // To one that is slow itself, all others seem to be.
+    if (context.without_streams.contains(member) || context.with_bad_links.contains(member))
+      continue;
+    for (const NodeId other : others) {
+      if (other == context.self) {
+        refusals[member].has_bad_link = true;
+      } else {
+        refusals[other].has_bad_link_elsewhere = true;
+      }
+    }
+  }
 }
 
 Availability availability_of(const ClusterView& view, const std::function<bool(NodeId)>& runs,
@@ -83,7 +95,11 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     if (running[id]->pace == DiskPace::kSlow) result.slow.push_back(member.name());
     if (running[id]->is_cut) result.cut.push_back(member.name());
     if (running[id]->is_flapping) result.flapping.push_back(member.name());
-    if (running[id]->has_bad_link) result.with_bad_links.push_back(member.name());
+    if (running[id]->has_bad_link) {
+      result.with_bad_links.push_back(member.name());
+    } else if (running[id]->has_bad_link_elsewhere) {
+      result.with_bad_links_elsewhere.push_back(member.name());
+    }
     if (running[id]->lifetimes) result.without_lifetimes.push_back(member.name());
     if (running[id]->values) result.without_room.push_back(member.name());
     if (running[id]->time == Time::kUnknown) result.time_unknown.push_back(member.name());
@@ -188,6 +204,8 @@ std::string Availability::to_string() const {
   add(flapping, " keeps failing", " keep failing");
   add(with_bad_links, " gets messages late, or only small ones",
       " get messages late, or only small ones");
+  add(with_bad_links_elsewhere, " has a bad link to another member",
+      " have bad links to other members");
   add(without_lifetimes, " refuses new lifetimes, as others may", " refuse new lifetimes");
   add(stuck, " waits for its disk", " wait for their disks");
   add(slow, " has a disk so slow that writes can time out",

@@ -27,7 +27,7 @@ Refusals refusals_of(const NodeContext& context);
 // those of others when it restarts.
 void note_flapping(const NodeContext& context, NodeId teller, NodeId member,
                    std::map<NodeId, Refusals>& refusals);
-// Sets Refusals::has_bad_link, and is_cut and is_flapping also as the other members have told.
+// Notes bad links, cuts and flapping members, also as the other members have told.
 void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& refusals);
 
 // Gossip packets (pb::Envelope) and pb::StatusReply tell the same of their sender, all but `reads`.
@@ -73,6 +73,7 @@ struct Availability {
   std::vector<std::string> cut{};       // these refuse nothing, but not all others reach them
   std::vector<std::string> flapping{};  // these may be gone again at any moment
   std::vector<std::string> with_bad_links{};
+  std::vector<std::string> with_bad_links_elsewhere{};
   std::vector<std::string> without_lifetimes{};
   std::vector<std::string> without_room{};
   std::vector<std::string> stuck{};

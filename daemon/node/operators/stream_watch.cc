@@ -29,6 +29,7 @@ size_t StreamWatch::limit_of(NodeId member) const {
 void StreamWatch::tell_findings(pb::StreamProbe& probe) const {
   for (const NodeId member : context_.without_streams) probe.add_without_streams(member.value);
   for (const NodeId member : context_.flapping) probe.add_flapping(member.value);
+  for (const NodeId member : context_.with_bad_links) probe.add_with_bad_links(member.value);
 }
 
 void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
@@ -41,6 +42,7 @@ void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
   };
   take(probe.without_streams(), context_.others_without_streams);
   take(probe.flapping(), context_.others_flapping);
+  take(probe.with_bad_links(), context_.others_with_bad_links);
 }
 
 void StreamWatch::on_probe(const pb::Envelope& message) {
@@ -78,6 +80,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   std::erase_if(unanswered_, is_unprobed);
   std::erase_if(context_.others_without_streams, is_unprobed);
   std::erase_if(context_.others_flapping, is_unprobed);
+  std::erase_if(context_.others_with_bad_links, is_unprobed);
   for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
     if (limit_of({member.id()}) != 0) unanswered_.try_emplace({member.id()});
   }

@@ -49,7 +49,7 @@ class StreamWatch final : public Part {
   size_t limit_of(NodeId member) const;
   void probe(NodeId member, Unanswered& unanswered);
   void send(NodeId member, uint32_t stream);
-  // Each probe and each answer says whom its sender does not reach, and who keeps failing.
+  // Each probe and each answer says whom its sender does not reach well, and who keeps failing.
   void tell_findings(pb::StreamProbe& probe) const;
   void take_findings(NodeId member, const pb::StreamProbe& probe);
 
