@@ -20,6 +20,8 @@ constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
 // A leader that is alive but does not answer is asked so often before another one is.
 constexpr uint32_t kTriesMax = 3;
 
+enum class Reach { kNone, kBad, kGood };  // of a majority of the owners, by a leader
+
 // Whether it can have come of the command.
 bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& command) {
   if (outcome.refused_bytes() > 0) return command.returned_bytes_max() > 0;
@@ -110,11 +112,20 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   Reach worst = Reach::kGood;
   const uint32_t partition = context_.view->partition_of(queue.key);
   const auto owners = context_.view->owners(partition);
+  // Small commands pass a bad link, and two leaders hinder each other.
+  const bool avoids_bad_links =
+      queue.tries > 0 ||
+      context_.stream_for(std::max(queue.bytes, queue.large_bytes)) != Channel::kStream;
+  const auto reach_by = [&](NodeId member) {
+    if (is_cut_off(context_, member, partition)) return Reach::kNone;
+    return avoids_bad_links && needs_bad_link(context_, member, partition) ? Reach::kBad
+                                                                           : Reach::kGood;
+  };
   for (const NodeId owner : owners) {
     const membership::Liveness liveness = context_.liveness_of(owner);
     if (!membership::is_live(liveness)) continue;
     living.push_back(owner);
-    const Reach reach = reach_of(context_, owner, partition);
+    const Reach reach = reach_by(owner);
     worst = std::min(worst, reach);
     if (reach == Reach::kNone) continue;
     if (context_.doubtful_members.contains(owner)) continue;  // it mints no ballot
@@ -132,7 +143,8 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return context_.self;
   // It may reach the owners that do not reach each other.
-  if (quick == 0 && reach_of(context_, context_.self, partition) > worst) return context_.self;
+  const bool may_lead = reachable.empty() || (!context_.is_doubtful && !context_.reports_no_time());
+  if (quick == 0 && may_lead && reach_by(context_.self) > worst) return context_.self;
   const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;

@@ -42,14 +42,17 @@ bool lacks_majority(const NodeContext& context, uint32_t partition,
 
 }  // namespace
 
-Reach reach_of(const NodeContext& context, NodeId member, uint32_t partition) {
+bool is_cut_off(const NodeContext& context, NodeId member, uint32_t partition) {
   const std::set<NodeId>& cut = context.cuts_of(member);
-  if (!cut.empty() && lacks_majority(context, partition, cut)) return Reach::kNone;
+  return !cut.empty() && lacks_majority(context, partition, cut);
+}
+
+bool needs_bad_link(const NodeContext& context, NodeId member, uint32_t partition) {
   std::set<NodeId> bad = bad_links_of(context, member);
-  if (bad.empty()) return Reach::kGood;
+  if (bad.empty()) return false;
+  const std::set<NodeId>& cut = context.cuts_of(member);
   bad.insert(cut.begin(), cut.end());
-  return bad.contains(context.self) || lacks_majority(context, partition, bad) ? Reach::kBad
-                                                                               : Reach::kGood;
+  return bad.contains(context.self) || lacks_majority(context, partition, bad);
 }
 
 }  // namespace torc::node

@@ -8,14 +8,9 @@
 
 namespace torc::node {
 
-// Of a majority of the partition's present owners, and of its next ones.
-enum class Reach {
-  kNone,
-  kBad,  // by a link that is slow or loses large messages; or its link to this daemon is one
-  kGood,
-};
-
-// kGood for a member of which no cut or bad link is known, even if too few owners run.
-Reach reach_of(const NodeContext& context, NodeId member, uint32_t partition);
+// Whether cut links keep the member from a majority of the partition's present or next owners.
+bool is_cut_off(const NodeContext& context, NodeId member, uint32_t partition);
+// Whether it reaches these, or this daemon, only by a link that is slow or loses large messages.
+bool needs_bad_link(const NodeContext& context, NodeId member, uint32_t partition);
 
 }  // namespace torc::node

@@ -56,16 +56,11 @@ void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& ref
     }
   }
   for (const auto& [member, others] : context.others_with_bad_links) {
+    if (context.without_streams.contains(member)) continue;  // likewise
+    if (others.contains(context.self)) refusals[member].has_bad_link = true;
     // To one that is slow itself, all others seem to be.
-    if (context.without_streams.contains(member) || context.with_bad_links.contains(member))
-      continue;
-    for (const NodeId other : others) {
-      if (other == context.self) {
-        refusals[member].has_bad_link = true;
-      } else {
-        refusals[other].has_bad_link_elsewhere = true;
-      }
-    }
+    if (refusals[member].has_bad_link) continue;
+    for (const NodeId other : others) refusals[other].has_bad_link_elsewhere = true;
   }
 }
 

@@ -90,7 +90,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     last_ = (next != unanswered_.end() ? next : unanswered_.begin())->first;
   }
   context_.without_streams.clear();
-  context_.with_bad_links.clear();
+  const std::set<NodeId> were_bad = std::exchange(context_.with_bad_links, {});
   std::vector<std::string> names;
   std::vector<std::string> slow;
   for (const auto& [member, unanswered] : unanswered_) {
@@ -108,6 +108,8 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   for (auto& [member, unanswered] : unanswered_) {
     // Of a suspect, gossip will tell.
     if (context_.liveness_of(member) == membership::Liveness::kAlive) probe(member, unanswered);
+    // Its health depends on it, so it does not wait for its turn.
+    if (were_bad.contains(member) && !context_.with_bad_links.contains(member)) send(member, 0);
   }
   // Members do not answer the one of two twins that they do not count.
   context_.restate(
