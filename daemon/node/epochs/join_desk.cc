@@ -26,7 +26,10 @@ std::string taken_client_address(const NodeContext& context, const pb::TopologyM
     const NodeId id{member.id()};
     if (member.name() == newcomer.name() || context.address_of(id) == address_of(newcomer))
       continue;
-    if (context.is_live(id) && context.client_address_of(id) == client)
+    if (!context.is_live(id)) continue;
+    if (context.address_of(id) == client)
+      return client.to_string() + " is the peer address of " + member.name();
+    if (context.client_address_of(id) == client)
       return client.to_string() + " is the client address of " + member.name();
   }
   return {};

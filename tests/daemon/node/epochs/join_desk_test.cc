@@ -251,6 +251,14 @@ TEST_CASE("joins: so is who gives its client address, unless that is for the own
   }
 }
 
+TEST_CASE("joins: so is who sends clients to the peer address of a member") {
+  ProposerBench bench;
+  pb::TopologyMember newcomer = member(2);
+  newcomer.set_client(peer_of(1).to_bytes());
+  bench.ask_to_join(newcomer);
+  CHECK(bench.refusal().contains("is the peer address of n1"));
+}
+
 TEST_CASE("joins: nobody is let in who does not hear what is sent to the address it gives") {
   ProposerBench bench;
   bench.is_reached = false;
