@@ -138,7 +138,8 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kPushPull:
       return gossip_.on_push_pull(message);
     case Message::kStreamProbe:
-      return streams_.on_probe(message);
+      streams_.on_probe(message);
+      return repairer_.on_links_probed();
     case Message::kTopologyPull:
       return keeper_.on_pull(message);
     case Message::kTopology:

@@ -146,6 +146,40 @@ TEST_CASE("bad block: it is found though nobody reads or writes, and the daemon 
   story.check_ending();
 }
 
+TEST_CASE("bad block: the store stays while the other voters do not reach each other") {
+  LossStory story(1);
+  story.separate(0, 2);
+  story.run_for(seconds(20));
+  story.crash(1);
+  story.start(1);
+  story.run_for(milliseconds(200));
+  spoil_key(story, 1, "k7");
+  story.read(1, "k7");
+  story.run_for(seconds(40));
+  REQUIRE(story.repairs() == 0);
+  story.write(1, "new", "v");
+  const auto status = std::get<node::TextReply>(*story.call(1, node::StatusRequest{})).text;
+  CHECK(status.contains("mend the links between them"));
+  story.network().mend_all();
+  CHECK(story.run_until([&] { return story.repairs() == 1; }, seconds(60)));
+  story.check_ending();
+}
+
+TEST_CASE("bad block: it is found beside a cut link, by the owner that reaches all") {
+  for (int k = 0; k < 8; ++k) {
+    CAPTURE(k);
+    LossStory story(1, 64);
+    story.crash(1);
+    story.separate(1, 2);
+    story.start(1);
+    story.run_for(milliseconds(200));
+    spoil_key(story, 1, "k" + std::to_string(k));
+    story.run_for(seconds(45));
+    const auto status = std::get<node::TextReply>(*story.call(0, node::StatusRequest{})).text;
+    CHECK(status.contains("a part of the data is damaged"));
+  }
+}
+
 TEST_CASE("bad block: a copy that meets one on a second disk goes on when that loss is accepted") {
   LossStory story(1);
   spoil_key(story, 1, "k7");

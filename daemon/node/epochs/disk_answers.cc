@@ -62,6 +62,8 @@ void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unaske
   answer.set_epoch(context_.view->epoch());
   answer.set_accepts_loss(!is_unasked && known != askers_.end() &&
                           context_.now.at < known->second.forgiven_until);
+  for (const NodeId other : context_.without_streams) answer.add_unreached(other.value);
+  for (const NodeId other : context_.with_bad_links) answer.add_unreached(other.value);
   answer.set_is_unasked(is_unasked);
   if (!is_unasked) answer.set_others(marks_.of_others());
   context_.send(Address::from_bytes(message.sender()), Channel::kStream, reply);

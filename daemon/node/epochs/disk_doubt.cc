@@ -135,6 +135,9 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
                       .at = context_.now.at,
                       .epoch = answer.epoch(),
                       .serves_catch_up = answer.serves_catch_up()};
+  for (const uint64_t id : answer.unreached()) {
+    if (context_.named_in_topology({id}) != nullptr) answers_[member].unreached.insert({id});
+  }
   if (!answer.serves_catch_up()) {
     silent_.insert(member);
     if (sources_.contains(member)) on_caught_up(member, false);
@@ -274,15 +277,6 @@ void DiskDoubt::repair() {
   if (lost_.empty() || context_.is_forked || history_.is_forked()) return;
   // A copy must not take the place of an original that can object only through others.
   if (twin_.is_contested() || (twin_.may_be_copy() && context_.now.at - since_ < kFresh)) return;
-  const auto answers = [this](NodeId member) {
-    const auto answer = answers_.find(member);
-    // One from before the loss may be of a member that is about to do the same.
-    return answer != answers_.end() && answer->second.at > since_ &&
-           context_.now.at - answer->second.at < kFresh && context_.may_live(member);
-  };
-  // The others have to admit the empty daemon without this one's vote.
-  const std::vector<NodeId> voters = membership::voters(context_.view->topology());
-  const auto votes = static_cast<size_t>(std::ranges::count_if(voters, answers));
   const auto can_give = [&](NodeId member) {
     if (!answers(member)) return false;
     if (answers_.at(member).is_sound) return true;
@@ -296,7 +290,7 @@ void DiskDoubt::repair() {
     return answers(member) && answers_.at(member).is_sound;
   };
   const bool may_be_last = is_damaged() && !has_spare_copy(*context_.view, context_.self, is_whole);
-  if (votes < membership::majority_of(voters.size()) || may_be_last ||
+  if (others_majority() != Majority::kLinked || may_be_last ||
       !has_spare_copies(*context_.view, context_.self, can_give)) {
     comparison_ = Comparison::kNone;
     return;
@@ -326,6 +320,27 @@ void DiskDoubt::repair() {
   }
   context_.gossip->leave(context_.now.at);
   context_.env.stop(leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_);
+}
+
+bool DiskDoubt::answers(NodeId member) const {
+  const auto answer = answers_.find(member);
+  return answer != answers_.end() && answer->second.at > since_ &&
+         context_.now.at - answer->second.at < kFresh && context_.may_live(member);
+}
+
+DiskDoubt::Majority DiskDoubt::others_majority() const {
+  std::vector<NodeId> voters = membership::voters(context_.view->topology());
+  const size_t majority = membership::majority_of(voters.size());
+  std::erase_if(voters, [this](NodeId voter) { return !answers(voter); });
+  if (voters.size() < majority) return Majority::kMissing;
+  for (const NodeId proposer : voters) {
+    const auto votes = std::ranges::count_if(voters, [&](NodeId voter) {
+      return !answers_.at(proposer).unreached.contains(voter) &&
+             !answers_.at(voter).unreached.contains(proposer);
+    });
+    if (std::cmp_greater_equal(votes, majority)) return Majority::kLinked;
+  }
+  return Majority::kCut;
 }
 
 bool DiskDoubt::lacks_epoch() const {

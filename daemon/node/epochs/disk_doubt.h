@@ -111,6 +111,7 @@ class DiskDoubt final : public Part {
     Instant at{};
     uint64_t epoch = 0;
     bool serves_catch_up = false;
+    std::set<NodeId> unreached{};
   };
   // A member in doubt, or else with damage.
   struct Asker {
@@ -149,6 +150,11 @@ class DiskDoubt final : public Part {
   void lose(std::string words);
   // Stops, if the others can replace what is lost.
   void repair();
+  // Lately, and since the loss: an earlier answer may be of a member that is about to stop, too.
+  bool answers(NodeId member) const;
+  // Whether the other voters could admit an empty daemon in this one's place.
+  enum class Majority { kMissing, kCut, kLinked };
+  Majority others_majority() const;
   // Another member has a newer one.
   bool lacks_epoch() const;
   bool is_damaged() const { return is_confirmed_ && !lost_.empty() && !context_.skips_damage; }

@@ -56,6 +56,12 @@ std::string DiskDoubt::alarm_words() const {
     return "this daemon serves no reads or writes while another process may run with its identity: "
            "is a data directory a copy?";
   }
+  if (!lost_.empty() && others_majority() == Majority::kCut &&
+      has_spare_copies(*context_.view, context_.self)) {
+    return lost_ +
+           "; the other members cannot admit an empty daemon in its place: mend the links between "
+           "them";
+  }
   const auto can_give = [this](NodeId member) {
     const auto answer = answers_.find(member);
     return answer != answers_.end() && answer->second.is_sound &&

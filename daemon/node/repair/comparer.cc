@@ -36,22 +36,6 @@ void Comparer::on_view_changed() {
   if (round_ && round_->epoch < context_.view->changed_at(round_->partition)) finish(false);
 }
 
-void Comparer::on_liveness_changed() {
-  std::vector<NodeId> living;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    const NodeId id{member.id()};
-    if (takes_part(id)) living.push_back(id);
-  }
-  if (living == living_) return;
-  living_ = std::move(living);
-  // A dead owner does not purge, and the others would wait for it.
-  std::erase_if(to_purge_, [this](const Round& round) {
-    return round.owners != living_owners(round.partition);
-  });
-  if (round_ && round_->owners != living_owners(round_->partition)) finish(false);
-  suspect_all();
-}
-
 void Comparer::suspect(uint32_t partition) {
   suspects_.insert(partition);
   unproven_.insert(partition);
@@ -108,28 +92,6 @@ uint32_t Comparer::waiting() const {
         unproven_.contains(partition) || (!found_equal_.contains(partition) && is_mine(partition));
   }
   return waiting;
-}
-
-bool Comparer::takes_part(NodeId member) const {
-  if (member == context_.self) return !context_.is_doubtful;
-  return context_.is_live(member) && !context_.doubtful_members.contains(member);
-}
-
-bool Comparer::is_mine(uint32_t partition) const {
-  const ClusterView& view = *context_.view;
-  if (!view.is_settled(partition)) return false;
-  for (const NodeId owner : view.owners(partition)) {
-    if (takes_part(owner)) return owner == context_.self;
-  }
-  return false;
-}
-
-std::vector<NodeId> Comparer::living_owners(uint32_t partition) const {
-  std::vector<NodeId> living;
-  for (const NodeId owner : context_.view->owners(partition)) {
-    if (takes_part(owner)) living.push_back(owner);
-  }
-  return living;
 }
 
 std::optional<uint32_t> Comparer::next_partition() {

@@ -65,6 +65,8 @@ class Comparer final : public Part, public HealClient {
   // Members that were away, or may have died while they coordinated writes: their partitions are
   // compared again.
   void on_liveness_changed();
+  // Likewise if a link was cut or mended: other owners then compare some partitions.
+  void on_links_probed();
   // Some copies of this partition may differ.
   void suspect(uint32_t partition);
   void suspect_all();
@@ -122,6 +124,7 @@ class Comparer final : public Part, public HealClient {
   // The next partition that this daemon has to compare; none: the pass is over.
   std::optional<uint32_t> next_partition();
   bool takes_part(NodeId member) const;
+  // This daemon is the first living owner that reaches all others, or else the first.
   bool is_mine(uint32_t partition) const;
   std::vector<NodeId> living_owners(uint32_t partition) const;
   void begin(uint32_t partition);
@@ -178,6 +181,7 @@ class Comparer final : public Part, public HealClient {
   std::map<uint32_t, std::optional<std::string>> own_;
   Instant own_advanced_at_{};
   std::vector<NodeId> living_;
+  std::map<NodeId, std::set<NodeId>> cuts_;  // NodeContext::cuts_of, at the last probe
   TokenBucket bucket_{};
   Deadlines::Handle timer_ = 0;
 };

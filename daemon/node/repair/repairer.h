@@ -29,6 +29,7 @@ class Repairer {
   void on_liveness_changed();
   // Of this daemon's disk, or another member's.
   void on_doubt_changed() { comparer_.on_liveness_changed(); }
+  void on_links_probed() { comparer_.on_links_probed(); }
   // Records have changed without the Replica, or some cannot be read any more.
   void read_all_again();
   void survey_damage() { survey_.start(); }
