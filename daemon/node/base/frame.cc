@@ -59,12 +59,13 @@ FrameError inspect(std::string_view bytes, uint64_t own_cluster, Header& header,
   const size_t cap = header.cluster_id == 0 ? kNewcomerFrameBytesMax : kFrameBytesMax;
   if (header.payload_bytes > cap - kFrameHeaderBytes) return FrameError::kTooLong;
   needed += header.payload_bytes;
-  if (bytes.size() >= needed &&
-      XXH3_64bits(bytes.data() + kFrameHeaderBytes, header.payload_bytes) != header.checksum)
-    return FrameError::kChecksum;
-  // Last, since another cluster raises an alarm, and junk must not.
   const bool is_foreign =
       header.cluster_id != 0 && own_cluster != 0 && header.cluster_id != own_cluster;
+  if (bytes.size() < needed)
+    return is_foreign && needed > kNewcomerFrameBytesMax ? FrameError::kTooLong : FrameError::kNone;
+  if (XXH3_64bits(bytes.data() + kFrameHeaderBytes, header.payload_bytes) != header.checksum)
+    return FrameError::kChecksum;
+  // Last, since another cluster raises an alarm, and junk must not.
   return is_foreign ? FrameError::kCluster : FrameError::kNone;
 }
 

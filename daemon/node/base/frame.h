@@ -20,7 +20,7 @@ constexpr size_t kFrameHeaderBytes = 28;
 // Enough for one record with the largest key and value.
 constexpr size_t kFrameBytesMax = 21 * 1024 * 1024;
 constexpr size_t kDatagramBytesMax = 1400;
-// For a frame of cluster 0, which may hold JoinRequests only.
+// For a frame of cluster 0, which may hold JoinRequests only, and a split one of another cluster.
 constexpr size_t kNewcomerFrameBytesMax = 4096;
 // A writer starts a new frame beyond this size, so that small messages are not delayed until
 // megabytes of them have arrived.

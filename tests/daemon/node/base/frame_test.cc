@@ -158,8 +158,7 @@ TEST_CASE("frame: a stranger is refused with the first bytes that give him away"
   std::string version = framed({merge("a")}).substr(0, 6);
   version[4] = 2;
   CHECK(Reading().feed(version) == FrameError::kVersion);
-  CHECK(Reading().feed(framed({merge("a")}, kCluster + 1).substr(0, kFrameHeaderBytes)) ==
-        FrameError::kCluster);
+  CHECK(Reading().feed(framed({merge("a")}, kCluster + 1)) == FrameError::kCluster);
 }
 
 TEST_CASE("frame: junk behind the magic is not taken for another cluster") {
@@ -169,6 +168,17 @@ TEST_CASE("frame: junk behind the magic is not taken for another cluster") {
         FrameError::kMalformed);
   bytes.back() ^= 1;
   CHECK(Reading().feed(bytes) == FrameError::kChecksum);
+}
+
+TEST_CASE("frame: a header alone does not count as another cluster") {
+  const auto sink = [](pb::Envelope&) {};
+  const std::string junk(16, 'x');
+  std::string header = std::string("TORC\1\0\0\0\20\0\0\0", 12) + junk;
+  FrameReader reader;
+  CHECK(reader.feed(header, 1, sink) == FrameError::kNone);
+  CHECK(reader.feed(junk, 1, sink) == FrameError::kChecksum);
+  header[10] = 1;  // 64 KiB more
+  CHECK(FrameReader().feed(header, 1, sink) == FrameError::kTooLong);
 }
 
 TEST_CASE("frame: an idle reader does not keep a large message") {
