@@ -46,6 +46,7 @@ void Node::Impl::follow_up() {
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
   if (gossip_.take_liveness_changed()) {
+    streams_.on_liveness_changed();
     coordinator_.on_liveness_changed();
     atomic_.on_liveness_changed();
     proposer_.on_liveness_changed();

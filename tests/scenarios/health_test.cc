@@ -83,6 +83,22 @@ TEST_CASE("health: a member that is heard only through others counts as down aft
   CHECK(status.text.contains("no TCP passes to and from n2,"));
 }
 
+TEST_CASE("health: a cut is not forgotten while gossip calls the member dead") {
+  Story story(3);
+  story.form();
+  story.separate(0, 2);
+  story.run_for(seconds(30));
+  story.node(2).pause();
+  REQUIRE(story.run_until([&] { return story.node(0).metrics().members_dead == 1; }, seconds(60)));
+  story.run_for(seconds(3));
+  story.node(2).resume();
+  const auto counts_on_it = [&] { return story.node(0).metrics().failures_survived == 1; };
+  CHECK_FALSE(story.run_until(counts_on_it, seconds(20)));
+  CHECK(story.node(0).metrics().members_dead == 0);
+  story.network().mend_all();
+  CHECK(story.run_until(counts_on_it, seconds(40)));
+}
+
 std::string status_at(Story& story, size_t i) {
   return std::get<node::TextReply>(*story.call(i, node::StatusRequest{})).text;
 }

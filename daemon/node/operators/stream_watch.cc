@@ -71,19 +71,41 @@ void StreamWatch::on_probe(const pb::Envelope& message) {
   }
 }
 
+void StreamWatch::on_liveness_changed() {
+  const auto start_of = [this](NodeId member) {
+    const membership::MemberInfo* const heard = context_.heard_of(member);
+    return heard != nullptr ? heard->start : 0;
+  };
+  for (const auto& [member, unanswered] : unanswered_) {
+    if (!context_.is_live(member)) before_death_[member] = {start_of(member), unanswered.in_time};
+  }
+  std::erase_if(unanswered_, [this](const auto& of) { return limit_of(of.first) == 0; });
+  std::erase_if(before_death_, [&](const auto& of) {
+    return context_.named_in_topology(of.first) == nullptr || of.second.start != start_of(of.first);
+  });
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (limit_of(id) == 0) continue;
+    Unanswered& unanswered = unanswered_[id];
+    const auto before = before_death_.extract(id);
+    if (!before) continue;
+    unanswered.in_time = before.mapped().in_time;
+    if (unanswered.in_time < limit_of(id)) continue;
+    context_.without_streams.insert(id);
+    send(id, 0);
+  }
+}
+
 void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   context_.deadlines.set(context_.now.at + kInterval, *this, 0);
   std::erase_if(answers_probes_, [this](const auto& of) {
     return context_.named_in_topology(of.first) == nullptr || !context_.is_live(of.first);
   });
   const auto is_unprobed = [this](const auto& of) { return limit_of(of.first) == 0; };
-  std::erase_if(unanswered_, is_unprobed);
   std::erase_if(context_.others_without_streams, is_unprobed);
   std::erase_if(context_.others_flapping, is_unprobed);
   std::erase_if(context_.others_with_bad_links, is_unprobed);
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    if (limit_of({member.id()}) != 0) unanswered_.try_emplace({member.id()});
-  }
+  on_liveness_changed();
   if (!unanswered_.empty()) {
     const auto next = unanswered_.upper_bound(last_);
     if (next == unanswered_.end()) ++round_;

@@ -33,6 +33,8 @@ class StreamWatch final : public Part {
   void start() { on_deadline(0); }
   void on_gossip(const pb::Envelope& message);
   void on_probe(const pb::Envelope& message);
+  // Only an answer or a restart ends a cut; not that gossip calls the member dead, and alive again.
+  void on_liveness_changed();
   void on_deadline(uint64_t cookie) override;
 
  private:
@@ -43,6 +45,11 @@ class StreamWatch final : public Part {
     std::array<uint32_t, kStreams> promptly{};
     // How often answers began to take longer than kAnswerMax.
     Recurrence<2, 30> stalls{};
+  };
+
+  struct BeforeDeath {
+    uint64_t start = 0;
+    uint32_t in_time = 0;  // as in Unanswered
   };
 
   // How many probes in a row this member may leave unanswered; 0 when it is not to be probed.
@@ -57,7 +64,8 @@ class StreamWatch final : public Part {
   const Twin& twin_;
   std::map<NodeId, bool> answers_probes_;    // as its last gossip said; older versions do not
   std::map<NodeId, Unanswered> unanswered_;  // of the members that are probed
-  NodeId last_;                              // whose turn it was
+  std::map<NodeId, BeforeDeath> before_death_;
+  NodeId last_;  // whose turn it was
   uint32_t round_ = 0;
   bool has_met_older_ = false;  // a version that answers no probes
   std::string alarm_;
