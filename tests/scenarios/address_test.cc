@@ -50,13 +50,32 @@ TEST_CASE("address: members that all moved find each other through an empty one 
     story.set_up_anew(2, true);
     story.move(2, {Cluster::new_address(0), Cluster::new_address(1)});
     for (const size_t i : {0, 1}) story.move(i, {Cluster::new_address(2)});
-    for (size_t i = 0; i < 3; ++i) story.start(i);
+    for (const size_t i : {0, 1}) story.start(i);
+    story.run_for(seconds(11 * (seed - 1)));  // they call their seed less and less often
+    story.start(2);
     const auto is_done = [&] {
       return story.node(2).running() && story.node(2).metrics().has_its_data;
     };
     REQUIRE(story.run_until(is_done, seconds(90)));
     story.check_all(2);
   }
+}
+
+TEST_CASE("address: or through one that runs on a copy from before its last repair") {
+  OldDiskStory story(3);
+  story.keep_copy(2);
+  story.write_keys(0, 20, "v");
+  story.go_back(2);
+  story.run_for(seconds(60));
+  REQUIRE(story.repairs() == 1);
+  for (const size_t i : {0, 1}) {
+    story.crash(i);
+    story.move(i, {story.node(2).peer()});
+  }
+  story.go_back(2);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(60));
+  story.check_all(0);
 }
 
 TEST_CASE("address: a cluster that has moved no longer calls where it was, and can move back") {

@@ -25,11 +25,16 @@ void SeedCaller::call() {
 }
 
 void SeedCaller::on_join(const pb::JoinRequest& join) {
+  const membership::Topology& topology = context_.view->topology();
+  const NodeId former{join.former_id()};
+  // Its directory may be a copy from before an earlier repair.
   const bool is_heir =
-      join.former_id() != 0
-          ? context_.named_in_topology({join.former_id()}) != nullptr
-          : join.replace() && context_.view->topology().find(join.member().name()) != nullptr;
+      former ? topology.find(former) != nullptr || topology.find_removed(former) != nullptr
+             : join.replace() && topology.find(join.member().name()) != nullptr;
   if (!is_heir) return;
+  // It would give up before the next call.
+  const Address heir = Address::from_bytes(join.member().peer());
+  if (std::ranges::count(context_.config.join, heir) > 0) greet(heir);
   for (const std::string& bytes : join.callers() | std::views::take(Joiner::kSeedsMax)) {
     const Address caller = Address::from_bytes(bytes);
     if (caller && std::ranges::count(context_.config.left, caller) == 0) greet(caller);
