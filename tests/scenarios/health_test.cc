@@ -99,6 +99,19 @@ TEST_CASE("health: a cut is not forgotten while gossip calls the member dead") {
   CHECK(story.run_until(counts_on_it, seconds(40)));
 }
 
+TEST_CASE("health: partitions that no owner can compare across a cut are counted") {
+  Story story(3);
+  story.form();
+  story.network().config().stream_loss = 1'000'000;
+  story.run_for(seconds(20));
+  uint32_t waiting = 0;
+  for (size_t i = 0; i < story.size(); ++i) {
+    story.call(i, node::RepairRequest{});
+    waiting += story.node(i).metrics().partitions_to_compare;
+  }
+  CHECK(waiting == ClusterOptions{}.partitions);
+}
+
 std::string status_at(Story& story, size_t i) {
   return std::get<node::TextReply>(*story.call(i, node::StatusRequest{})).text;
 }

@@ -13,14 +13,17 @@ void SeedCaller::on_deadline(uint64_t /*cookie*/) {
   wait_ = std::min(wait_ * 2, kLongestWait);
 }
 
-void SeedCaller::call() {
+bool SeedCaller::is_whole() const {
   const auto& members = context_.view->topology().body().members();
-  const bool is_whole = std::ranges::all_of(members, [this](const pb::TopologyMember& member) {
+  return std::ranges::all_of(members, [this](const pb::TopologyMember& member) {
     return context_.is_live({member.id()});
   });
+}
+
+void SeedCaller::call() {
   // Its disk may be from before the others joined, and they cannot call it at a new address.
-  const bool may_be_old = members.size() == 1 && wait_ <= kAloneWaitMax;
-  if (is_whole && !may_be_old) return;
+  const bool may_be_old = context_.view->has_one_member() && wait_ <= kAloneWaitMax;
+  if (is_whole() && !may_be_old) return;
   for (const Address& seed : context_.config.join) greet(seed);
 }
 
@@ -31,7 +34,8 @@ void SeedCaller::on_join(const pb::JoinRequest& join) {
   const bool is_heir =
       former ? topology.find(former) != nullptr || topology.find_removed(former) != nullptr
              : join.replace() && topology.find(join.member().name()) != nullptr;
-  if (!is_heir) return;
+  // Callers that are not missed here may be clones.
+  if (!is_heir || is_whole()) return;
   // It would give up before the next call.
   const Address heir = Address::from_bytes(join.member().peer());
   if (std::ranges::count(context_.config.join, heir) > 0) greet(heir);

@@ -26,6 +26,7 @@ class SeedCaller final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
+  bool is_whole() const;  // no member is missing
   // Unless a living member is known there.
   void greet(const Address& seed);
 

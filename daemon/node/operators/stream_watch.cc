@@ -111,7 +111,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     if (next == unanswered_.end()) ++round_;
     last_ = (next != unanswered_.end() ? next : unanswered_.begin())->first;
   }
-  context_.without_streams.clear();
+  const std::set<NodeId> were_cut = std::exchange(context_.without_streams, {});
   const std::set<NodeId> were_bad = std::exchange(context_.with_bad_links, {});
   std::vector<std::string> names;
   std::vector<std::string> slow;
@@ -127,11 +127,11 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     }
   }
   // Only now, since each probe carries the whole set.
+  const bool has_news = were_cut != context_.without_streams || were_bad != context_.with_bad_links;
   for (auto& [member, unanswered] : unanswered_) {
     // Of a suspect, gossip will tell.
-    if (context_.liveness_of(member) == membership::Liveness::kAlive) probe(member, unanswered);
-    // Its health depends on it, so it does not wait for its turn.
-    if (were_bad.contains(member) && !context_.with_bad_links.contains(member)) send(member, 0);
+    if (context_.liveness_of(member) != membership::Liveness::kAlive) continue;
+    if (has_news || member == last_ || unanswered.is_any()) probe(member, unanswered);
   }
   // Members do not answer the one of two twins that they do not count.
   context_.restate(
@@ -150,12 +150,10 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
 }
 
 void StreamWatch::probe(NodeId member, Unanswered& unanswered) {
-  const bool has_turn = member == last_;
-  if (!has_turn && unanswered.in_time == 0 && std::ranges::max(unanswered.promptly) == 0) return;
   const bool counts = unanswered.in_time++ == 0;
   // Heavy loss stalls a stream again and again, with answers in between.
   if (unanswered.in_time == kAnswerMax / kInterval + 1) unanswered.stalls.note(context_.now.at);
-  const bool probes_all = has_turn && round_ % kRoundsPerLarge == 0;
+  const bool probes_all = member == last_ && round_ % kRoundsPerLarge == 0;
   for (uint32_t stream = 0; stream < kStreams; ++stream) {
     if (stream != 0 && !probes_all && unanswered.promptly[stream] == 0) continue;
     if (counts) ++unanswered.promptly[stream];

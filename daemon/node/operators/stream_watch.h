@@ -1,9 +1,10 @@
 // StreamWatch: finds members that gossip calls alive although streams with them do not work, as
 // behind a firewall that lets only UDP pass, and those with which streams are slow or pass small
-// messages only. Each interval it probes the next member, and those that have not answered yet.
-// Driven by its Node.
+// messages only. Each interval it probes the next member, and those that have not answered yet;
+// all of them when its findings have changed. Driven by its Node.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
@@ -45,6 +46,8 @@ class StreamWatch final : public Part {
     std::array<uint32_t, kStreams> promptly{};
     // How often answers began to take longer than kAnswerMax.
     Recurrence<2, 30> stalls{};
+
+    bool is_any() const { return in_time > 0 || std::ranges::max(promptly) > 0; }
   };
 
   struct BeforeDeath {

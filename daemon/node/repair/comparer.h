@@ -1,7 +1,7 @@
 // Comparer: keeps the copies of each partition equal, and drops deleted and expired records. The
-// first living owner of a partition compares its copies now and then, one partition after the
-// other, at a limited rate. A member whose disk is in doubt counts as dead here: the others must
-// not wait for it to find their own damage. Driven by its Node.
+// first living owner of a partition that reaches all others compares its copies now and then, one
+// partition after the other, at a limited rate. A member whose disk is in doubt counts as dead
+// here: the others must not wait for it to find their own damage. Driven by its Node.
 //
 // A round, for one partition:
 //   1. every living owner sends the digest of its copy;

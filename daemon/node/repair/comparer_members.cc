@@ -42,7 +42,10 @@ bool Comparer::is_mine(uint32_t partition) const {
   NodeId first;
   for (const NodeId owner : owners) {
     if (!takes_part(owner)) continue;
-    const auto is_cut = [&](NodeId other) { return context_.cuts_of(owner).contains(other); };
+    // By either end: what a member behind a cut has told is old.
+    const auto is_cut = [&](NodeId other) {
+      return context_.cuts_of(owner).contains(other) || context_.cuts_of(other).contains(owner);
+    };
     if (std::ranges::none_of(owners, is_cut)) return owner == context_.self;
     if (!first) first = owner;
   }
