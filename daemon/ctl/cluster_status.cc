@@ -51,10 +51,9 @@ std::expected<void, std::string> service_of(const Json& status) {
     return std::unexpected(
         "this daemon is no longer a member, and its status is out of date: ask another one");
   }
+  // Older daemons tell only these.
   const auto failures = {"partitions_unavailable", "partitions_full", "partitions_without_time"};
-  if (std::ranges::none_of(failures, is_some) &&
-      status.value("refuses_lifetimes", Json()) != true &&
-      status.value("needs_bad_link", Json()) != true)
+  if (std::ranges::none_of(failures, is_some) && status.value("serves_all", Json()) != false)
     return {};
   const Json words = status.value("service", Json());
   return std::unexpected(words.is_string() ? words.get<std::string>() : "keys are unavailable");

@@ -246,6 +246,7 @@ TEST_CASE("slow link: an alarm stands while only a stream for larger values fail
   CHECK(story.node(0).metrics().failures_survived == 0);
   CHECK(story.status_has("requests at quorum can time out: n2, n3 get messages late"));
   CHECK(story.status_has(R"("needs_bad_link":true)"));
+  CHECK(story.status_has(R"("serves_all":false)"));
   story.network().config().dead_stream.reset();
   story.run_for(seconds(3));
   CHECK(story.node(0).metrics().failures_survived == 1);

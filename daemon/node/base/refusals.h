@@ -22,7 +22,7 @@ struct Refusals {
   bool has_bad_link_elsewhere = false;  // likewise, but small or late messages pass
   bool is_flapping = false;             // as in NodeContext
   bool has_bad_link = false;            // likewise
-  bool lifetimes = false;  // new ones: NodeContext::refuses_lifetimes. Others do not tell it
+  bool lifetimes = false;               // new ones: NodeContext::refuses_lifetimes
 
   // Whether it can be counted on when another member fails.
   bool is_reliable() const {

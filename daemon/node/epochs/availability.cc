@@ -201,7 +201,7 @@ std::string Availability::to_string() const {
       " get messages late, or only small ones");
   add(with_bad_links_elsewhere, " has a bad link to another member",
       " have bad links to other members");
-  add(without_lifetimes, " refuses new lifetimes, as others may", " refuse new lifetimes");
+  add(without_lifetimes, " refuses new lifetimes", " refuse new lifetimes");
   add(stuck, " waits for its disk", " wait for their disks");
   add(slow, " has a disk so slow that writes can time out",
       " have disks so slow that writes can time out");
@@ -235,7 +235,7 @@ std::string Availability::to_string() const {
            " partitions cannot decide which keys have expired: " + who;
   }
   if (!without_lifetimes.empty())
-    return "keys can be read, but written only without a new lifetime: " + who;
+    return "keys can be read, but some can be written only without a new lifetime: " + who;
   if (needs_bad_link) return "requests at quorum can time out: " + who;
   if (needs_damaged) return "some keys may be unreadable at quorum, though none is known: " + who;
   const std::string next = failures_survived == 0 ? "the next failure may end that"

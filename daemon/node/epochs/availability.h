@@ -38,12 +38,14 @@ void tell_refusals(const NodeContext& context, Message& message) {
   message.set_is_disk_slow(context.disk_pace == DiskPace::kSlow);
   message.set_is_damaged(context.is_damaged);
   message.set_has_no_time(context.reports_no_time());
+  message.set_refuses_lifetimes(context.refuses_lifetimes());
   message.set_is_time_ahead(context.is_time_ahead);
 }
 template <typename Message>
 void take_refusals(const Message& message, Refusals& refusals) {
   refusals.values = message.is_disk_low();
   refusals.is_damaged = message.is_damaged();
+  refusals.lifetimes = message.refuses_lifetimes();
   refusals.pace = message.is_disk_stuck()  ? DiskPace::kStuck
                   : message.is_disk_slow() ? DiskPace::kSlow
                                            : DiskPace::kSound;
@@ -82,6 +84,8 @@ struct Availability {
   std::vector<std::string> time_ahead{};
 
   bool is_whole() const { return unavailable == 0 && full == 0 && without_time == 0; }
+  // And no other request at quorum is known to fail.
+  bool serves_all() const { return is_whole() && without_lifetimes.empty() && !needs_bad_link; }
   // Takes NodeContext::without_streams over.
   void note_streams(const NodeContext& context);
   // One sentence, also when nothing is wrong.

@@ -78,9 +78,11 @@ std::string service_words(const NodeContext& context, const Availability& servic
     std::string name = context.view->distinct_name(id);
     if (std::ranges::count(service.down, name) == 0) silent.push_back(std::move(name));
   }
-  if (silent.empty() || !service.is_whole()) return service.to_string();
-  return service.to_string() + "; " + list_of(std::move(silent)) +
-         " did not answer, and may be down or busy";
+  std::string words = service.to_string();
+  if (context.clock_lead_ms)
+    words = "this daemon's clock is ahead, so it refuses plain writes. Apart from that: " + words;
+  if (silent.empty() || !service.is_whole()) return words;
+  return words + "; " + list_of(std::move(silent)) + " did not answer, and may be down or busy";
 }
 
 // Alarms of several members in the same words are one.
@@ -229,11 +231,12 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"unsettled_because", std::move(unsettled_because)},
       {"service",
        context.dismissal != nullptr ? kDismissedWords : service_words(context, service, replies)},
+      {"serves_all", service.serves_all() && !context.clock_lead_ms},
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},
       {"partitions_without_time", service.without_time},
-      {"refuses_lifetimes", context.refuses_lifetimes()},
+      {"refuses_lifetimes", !service.without_lifetimes.empty()},
       {"needs_bad_link", service.needs_bad_link},
       {"failures_survived", service.failures_survived},
       {"copies_missing", service.copies_missing},

@@ -180,6 +180,25 @@ TEST_CASE("availability: keys with a lifetime need a majority that agrees on the
   CHECK(status()["partitions_without_time"] == 0);
 }
 
+TEST_CASE("availability: the status fails while a clock makes requests through this daemon fail") {
+  MovesBench bench(joined(*founded(), {2, 3}), 1);
+  StatusOperation::Replies replies;
+  for (const int member : {1, 2, 3}) replies[id_of(member)];
+  const auto status = [&] { return json::parse(status_json(bench.context, replies)); };
+  CHECK(status()["serves_all"] == true);
+  SUBCASE("another member guesses the time") {
+    Bench other;
+    other.context.is_guess_low = true;
+    tell_refusals(other.context, replies[id_of(2)]);
+    CHECK(status()["service"].get<std::string>().ends_with("n2 refuses new lifetimes"));
+  }
+  SUBCASE("its own clock is ahead") {
+    bench.context.clock_lead_ms = 3'600'000;
+    CHECK(status()["service"].get<std::string>().contains("it refuses plain writes"));
+  }
+  CHECK(status()["serves_all"] == false);
+}
+
 TEST_CASE("availability: different faults of two owners add up") {
   const auto view = joined(*founded(), {2, 3});
   const auto with = [&](const Refusals& of_n2, const Refusals& of_n3) {
