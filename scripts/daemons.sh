@@ -100,6 +100,9 @@ status_of() {
   echo "$said"
 }
 
+# Shows why `torc status` fails at daemon I, if it does.
+show_failure() { "$build_dir/torc" -c "$(client_of "$1")" status >/dev/null || true; }
+
 # agree CONDITION I...: the status of each of these daemons meets the condition of jq, in which $n is their number,
 # and they agree on the epoch and its digest.
 agree() {
@@ -122,7 +125,7 @@ wait_settled() {
     for i in "$@"; do
       pid_of "$i" >/dev/null || { show_log "$i"; say "n$i did not start"; return 1; }
     done
-    ((SECONDS < deadline)) || { say "not settled after $settle_seconds s"; return 1; }
+    ((SECONDS < deadline)) || { show_failure "$1"; say "not settled after $settle_seconds s"; return 1; }
     sleep 0.2
   done
 }
