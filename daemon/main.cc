@@ -177,14 +177,11 @@ Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
 // The same settings, with the last addresses of the other members: the topology knows only where
 // each of them joined.
 Config with_others(Config config, const pb::Place& place) {
-  if (Address::from_bytes(place.peer()) == config.advertise_peer) {
-    for (const std::string& bytes : place.left()) {
-      const Address left = Address::from_bytes(bytes);
-      if (std::erase(config.join, left) == 0) continue;
-      config.left.push_back(left);
-      spdlog::info("--join {} is not called: the cluster has moved away from there",
-                   left.to_string());
-    }
+  for (const std::string& bytes : place.left()) {
+    const Address left = Address::from_bytes(bytes);
+    if (std::erase(config.join, left) == 0) continue;
+    config.left.push_back(left);
+    spdlog::info("--join {} is left out: the cluster has moved away from there", left.to_string());
   }
   for (const auto* addresses : {&place.seeds(), &place.others()}) {
     for (const std::string& bytes : *addresses) {
@@ -199,7 +196,9 @@ Config with_others(Config config, const pb::Place& place) {
 
 // The same daemon with an empty store: it takes over the name that its data directory belongs to,
 // whatever the settings say now, and gets a copy of its data.
-Config as_heir(Config config, const pb::Place& place) {
+Config as_heir(Config config, pb::Place place) {
+  // It has moved again, and the others may be back where they were.
+  if (Address::from_bytes(place.peer()) != config.advertise_peer) place.clear_left();
   if (config.name != place.name()) {
     spdlog::warn("the file PLACE of this data directory is of '{}'; the name '{}' is ignored",
                  place.name(), config.name);

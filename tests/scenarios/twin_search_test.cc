@@ -84,6 +84,26 @@ TEST_CASE("twin: a clone of a cluster leaves its original alone, also if it has 
   CHECK(story.node(5).running());
 }
 
+TEST_CASE("twin: also if one of its members moves again, and has an old address as a seed") {
+  Cluster story(ClusterOptions{.nodes = 3, .spares = 3});
+  story.form();
+  const std::vector seeds{story.node(0).peer(), story.node(3).peer()};
+  for (size_t i = 0; i < 3; ++i) story.crash(i);
+  for (size_t i = 0; i < 3; ++i) {
+    story.copy_disk(i, 3 + i);
+    story.node(3 + i).set_join(seeds);
+    story.start(3 + i);
+  }
+  story.run_for(seconds(20));
+  for (size_t i = 0; i < 3; ++i) story.start(i);
+  story.run_for(seconds(20));
+  story.crash(4);
+  story.move(4, seeds);
+  story.start(4);
+  story.run_for(seconds(40));
+  for (size_t i = 0; i < 6; ++i) CHECK((story.node(i).running() && story.node(i).metrics().ready));
+}
+
 TEST_CASE("twin: a cluster of one finds its copy at the address that it was founded with") {
   Cluster story(ClusterOptions{.nodes = 1, .spares = 1, .replication = 1});
   story.form();

@@ -27,14 +27,20 @@ void AddressBook::start(const std::string& stored) {
   book_.ParseFromString(stored);
   book_.clear_given();
   book_.clear_seeds();
-  if (!has_moved) book_.clear_entries();
+  if (!has_moved) {
+    // It is back at its address in the topology, unless that has caught up with its move.
+    const Address last = entries_of(book_)[context_.self];
+    if (last && last != context_.config.peer) restore_seeds();
+    book_.clear_entries();
+  }
   context_.last_met = entries_of(book_);
   const bool is_alone = context_.view->has_one_member();
   is_alone ? note_own() : note_move();
   if (is_alone || !has_moved) store();
   if (!has_moved) return;
-  if (!twin_.has_moved()) drop_seeds({});
-  context_.deadlines.set(context_.now.at + kInterval, *this, 0);
+  if (!context_.last_met.empty()) drop_seeds({});
+  if (twin_.has_moved()) context_.deadlines.set(context_.now.at + kLeftAfter, *this, kLeft);
+  context_.deadlines.set(context_.now.at + kInterval, *this, kNote);
 }
 
 void AddressBook::note_own() {
@@ -88,12 +94,28 @@ void AddressBook::drop_seeds(const std::map<NodeId, Address>& before) {
   }
 }
 
+void AddressBook::restore_seeds() {
+  config_.join.insert(config_.join.end(), config_.left.begin(), config_.left.end());
+  config_.left.clear();
+}
+
+bool AddressBook::hears_majority() const {
+  const std::vector<NodeId> voters = membership::voters(context_.view->topology());
+  const auto live =
+      std::ranges::count_if(voters, [this](NodeId id) { return context_.is_live(id); });
+  return std::cmp_greater_equal(live, membership::majority_of(voters.size()));
+}
+
 void AddressBook::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   has_failed_ = !result.status.ok();
 }
 
-void AddressBook::on_deadline(uint64_t /*cookie*/) {
-  context_.deadlines.set(context_.now.at + kInterval, *this, 0);
+void AddressBook::on_deadline(uint64_t cookie) {
+  if (cookie == kLeft) {
+    if (twin_.has_moved() && !hears_majority()) restore_seeds();
+    return;
+  }
+  context_.deadlines.set(context_.now.at + kInterval, *this, kNote);
   // It may be a copy that has to stop, until other members have confirmed it.
   if (context_.view->has_one_member() || context_.is_doubtful || twin_.is_contested()) return;
   std::map<NodeId, Address> met;

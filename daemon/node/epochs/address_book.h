@@ -21,6 +21,9 @@ class AddressBook final : public Part {
   static constexpr std::string_view kName = "addresses";  // pb::Addresses
   static constexpr Duration kInterval = std::chrono::milliseconds(250);
   static constexpr size_t kFormerMax = 8;
+  // A daemon that has just moved, and has met no majority by then, calls the seeds that members
+  // have left: they may be back there. Just before the SeedCaller's fifth call.
+  static constexpr Duration kLeftAfter = std::chrono::seconds(7);
 
   // In `config` it moves the addresses that members have left from `join` to `left`.
   AddressBook(NodeContext& context, Twin& twin, NodeConfig& config)
@@ -33,6 +36,8 @@ class AddressBook final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
  private:
+  enum Timer : uint64_t { kNote, kLeft };
+
   // Tells the Twin where the only member has run before, and notes where it runs now.
   // REQUIRES: NodeContext::last_met is set.
   void note_own();
@@ -41,6 +46,8 @@ class AddressBook final : public Part {
   void store();
   // Those of `before` and of the topology, unless a member was last met there.
   void drop_seeds(const std::map<NodeId, Address>& before);
+  void restore_seeds();
+  bool hears_majority() const;
 
   NodeContext& context_;
   Twin& twin_;

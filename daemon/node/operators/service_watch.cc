@@ -213,7 +213,7 @@ void ServiceWatch::on_foreign_call(const Address& caller) {
   context_.is_called_by_others = true;
   context_.restate(foreign_,
                    "daemons of another cluster call this one: either it or they run on the wrong "
-                   "data directory");
+                   "data directory, or it has an address that one of them had");
 }
 
 void ServiceWatch::on_deadline(uint64_t cookie) {

@@ -38,6 +38,12 @@ TEST_CASE("address book: an address is left once the daemon has served at anothe
   CHECK(restarted.context.last_address_of(restarted.context.self) == peer_of(9));
   CHECK(restarted.config.join == moved.config.join);
 
+  BookBench moved_again(10, stored);
+  CHECK(moved_again.config.join == moved.config.join);
+  moved_again.context.is_doubtful = true;
+  moved_again.advance(AddressBook::kLeftAfter);
+  CHECK(moved_again.config.join.size() == 3);
+
   BookBench back(1, stored);
   CHECK(back.context.last_met.empty());
   CHECK(back.config.join.size() == 3);
