@@ -104,7 +104,7 @@ TEST_CASE("health: partitions that no owner can compare across a cut are counted
   story.form();
   story.network().config().stream_loss = 1'000'000;
   story.run_for(seconds(20));
-  uint32_t waiting = 0;
+  uint64_t waiting = 0;
   for (size_t i = 0; i < story.size(); ++i) {
     story.call(i, node::RepairRequest{});
     waiting += story.node(i).metrics().partitions_to_compare;

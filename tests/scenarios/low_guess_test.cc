@@ -37,6 +37,29 @@ bool is_refused(const std::optional<node::Reply>& reply) {
          error->message.contains(node::kLowGuessWords);
 }
 
+TEST_CASE("expiry: a member that hears no clock, and whose own jumps, still reads living keys") {
+  for (const int64_t jump_ms : {int64_t{2000}, kHourMs, -kHourMs}) {
+    CAPTURE(jump_ms);
+    ExpiryStory story(3);
+    story.run_for(seconds(5));
+    story.set_for(0, "short", 25'000);
+    story.set_for(0, "middle", kHourMs / 2);
+    story.set_for(0, "long", 2 * kHourMs);
+    story.network().config().datagram_loss = 1'000'000;
+    story.run_for(seconds(1));
+    story.node(1).wall().jump(jump_ms);
+    story.run_for(seconds(40));
+    CHECK(story.read(1, "long") == "v");
+    CHECK(story.read(1, "short") != "v");
+    CHECK(story.read(1, "middle") != "(nothing)");
+    const auto status = std::get<node::TextReply>(*story.call(1, node::StatusRequest{})).text;
+    CHECK(status.contains(R"("serves_all":false)"));
+    story.network().config().datagram_loss = 0;
+    story.run_for(seconds(10));
+    for (const size_t i : {0, 1}) CHECK(story.read(i, "middle") == "v");
+  }
+}
+
 TEST_CASE("expiry: no lifetime begins during a guess that may be far behind") {
   for (const auto& [off_ms, is_corrected] : {std::pair<int64_t, bool>(-28'000, false),
                                              {-28'000, true},
@@ -55,7 +78,7 @@ TEST_CASE("expiry: no lifetime begins during a guess that may be far behind") {
       CHECK(heard(story.call(i, put_request("plain", "v"))) == "OK");
       CHECK(heard(story.call(i, put_request("ends", "v", 0))) == "OK");
     }
-    CHECK(story.node(0).metrics().service.contains("n1 refuses new lifetimes"));
+    CHECK(story.node(0).metrics().service.contains("n1, n2 refuse new lifetimes"));
     const auto status = story.call(0, node::StatusRequest{});
     CHECK(std::get<node::TextReply>(*status).text.contains("no lifetime can begin"));
 

@@ -244,11 +244,9 @@ bool ClockWatch::notice_silence() {
   // A sleep counts as one interval, however long it was.
   silent_for_ = std::min(silent_for_ + kInterval, kSilenceMax + kInterval);
   if (silent_for_ <= kSilenceMax) return false;
-  // The clocks of the others may have jumped with its own, so that one alone is no guess.
-  constexpr size_t kOwnClockAndAnother = 2;
+  // The clocks of the others may have jumped with its own.
   if (context_.is_time_sure && own_.steady_since > silent_since_) {
     doubt_time();
-    guessed_from_ = kOwnClockAndAnother;
     waits_since_ = context_.now.at - kSilenceMax;
   }
   return true;

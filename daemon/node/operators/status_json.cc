@@ -67,6 +67,12 @@ std::string unsettled(const NodeContext& context, const pb::TopologyMember& memb
   return {};
 }
 
+// What fails through this daemon, whatever the owners can do; empty: nothing.
+std::string own_refusal(const NodeContext& context) {
+  if (context.clock_lead_ms) return "this daemon's clock is ahead, so it refuses plain writes";
+  return context.has_no_time ? "requests that need the time fail through this daemon" : "";
+}
+
 // Names the members that count as running without an answer: gossip takes seconds to suspect them.
 std::string service_words(const NodeContext& context, const Availability& service,
                           const StatusOperation::Replies& replies) {
@@ -79,8 +85,8 @@ std::string service_words(const NodeContext& context, const Availability& servic
     if (std::ranges::count(service.down, name) == 0) silent.push_back(std::move(name));
   }
   std::string words = service.to_string();
-  if (context.clock_lead_ms)
-    words = "this daemon's clock is ahead, so it refuses plain writes. Apart from that: " + words;
+  if (const std::string own = own_refusal(context); !own.empty())
+    words = own + ". Apart from that: " + words;
   if (silent.empty() || !service.is_whole()) return words;
   return words + "; " + list_of(std::move(silent)) + " did not answer, and may be down or busy";
 }
@@ -231,7 +237,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"unsettled_because", std::move(unsettled_because)},
       {"service",
        context.dismissal != nullptr ? kDismissedWords : service_words(context, service, replies)},
-      {"serves_all", service.serves_all() && !context.clock_lead_ms},
+      {"serves_all", service.serves_all() && own_refusal(context).empty()},
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},
