@@ -112,6 +112,21 @@ TEST_CASE("health: partitions that no owner can compare across a cut are counted
   CHECK(waiting == ClusterOptions{}.partitions);
 }
 
+TEST_CASE("health: a copy is missing once while a member and its replacement are both down") {
+  Story story(3);
+  story.form();
+  story.crash(1);
+  story.run_for(seconds(20));
+  story.set_up_anew(1, true);
+  story.start(1);
+  REQUIRE(
+      story.run_until([&] { return story.node(0).metrics().partitions_moving > 0; }, seconds(30)));
+  story.crash(1);
+  story.run_for(seconds(30));
+  REQUIRE(story.node(0).metrics().partitions_moving > 0);
+  CHECK(story.node(0).metrics().copies_missing == ClusterOptions{}.partitions);
+}
+
 std::string status_at(Story& story, size_t i) {
   return std::get<node::TextReply>(*story.call(i, node::StatusRequest{})).text;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <string_view>
 
 #include "daemon/node/base/text.h"
 
@@ -68,10 +69,12 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
                              const std::map<NodeId, Refusals>& refusals) {
   Availability result;
   std::map<NodeId, const Refusals*> running;
+  std::map<NodeId, std::string_view> names;
   std::set<NodeId> in_doubt;
   const Refusals none;
   for (const pb::TopologyMember& member : view.topology().body().members()) {
     const NodeId id{member.id()};
+    names[id] = member.name();
     if (!runs(id)) {
       result.down.push_back(view.distinct_name(id));
       continue;
@@ -110,7 +113,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     bool is_ahead = true;
     bool has_odd_disk = false;  // one that is full or stuck
     bool has_odd_time = false;
-    std::set<NodeId> missing;  // an owner may be an old and a new one
+    // By name: an owner may be an old and a new one, or replace its former self.
+    std::set<std::string_view> missing;
     // While its data moves, a partition needs majorities of both its old and its new owners.
     for (const auto owners : {view.owners(partition), view.next_owners(partition)}) {
       if (owners.empty()) continue;
@@ -125,7 +129,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       for (const NodeId owner : owners) {
         const auto member = running.find(owner);
         if (member == running.end() || member->second->reads.contains(partition))
-          missing.insert(owner);
+          missing.insert(names[owner]);
         if (member == running.end()) continue;
         ++up;
         const bool reads = !member->second->reads.contains(partition);

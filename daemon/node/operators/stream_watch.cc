@@ -134,12 +134,11 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     if (has_news || member == last_ || unanswered.is_any()) probe(member, unanswered);
   }
   // Members do not answer the one of two twins that they do not count.
-  context_.restate(
-      alarm_,
-      names.empty() || twin_.is_contested()
-          ? ""
-          : "no TCP passes to and from " + list_of(std::move(names)) +
-                ", although gossip does: is the peer port blocked, or the link overloaded?");
+  context_.restate(alarm_, names.empty() || twin_.is_contested()
+                               ? ""
+                               : "no TCP passes to and from " + list_of(std::move(names)) +
+                                     ", although gossip does, perhaps through others: is the peer "
+                                     "port blocked, or the link cut or overloaded?");
   context_.restate(
       slow_alarm_,
       slow.empty()
