@@ -181,6 +181,11 @@ std::vector<NodeId> voters(const Topology& topology) {
   return result;
 }
 
+bool holds_for_most_voters(const Topology& topology, const std::function<bool(NodeId)>& holds) {
+  const std::vector<NodeId> all = voters(topology);
+  return static_cast<size_t>(std::ranges::count_if(all, holds)) >= majority_of(all.size());
+}
+
 std::vector<NodeId> survivors(const std::vector<NodeId>& voters, const Topology& after) {
   std::vector<NodeId> result;
   std::ranges::copy_if(voters, std::back_inserter(result),

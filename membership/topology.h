@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -65,6 +66,7 @@ constexpr size_t majority_of(size_t count) {
 }
 // Ordered by id.
 std::vector<NodeId> voters(const Topology& topology);
+bool holds_for_most_voters(const Topology& topology, const std::function<bool(NodeId)>& holds);
 // The `voters` that `after` still names.
 std::vector<NodeId> survivors(const std::vector<NodeId>& voters, const Topology& after);
 

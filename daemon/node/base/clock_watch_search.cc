@@ -140,10 +140,9 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
 }
 
 bool ClockWatch::are_most_voters(const std::vector<NodeId>& peers) const {
-  const std::vector<NodeId> voters = membership::voters(context_.view->topology());
-  const auto heard = std::ranges::count_if(
-      voters, [&](NodeId voter) { return voter == context_.self || contains(peers, voter); });
-  return static_cast<size_t>(heard) >= membership::majority_of(voters.size());
+  return membership::holds_for_most_voters(context_.view->topology(), [&](NodeId voter) {
+    return voter == context_.self || contains(peers, voter);
+  });
 }
 
 std::vector<int64_t> ClockWatch::told_times() const {

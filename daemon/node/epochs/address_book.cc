@@ -99,20 +99,15 @@ void AddressBook::restore_seeds() {
   config_.left.clear();
 }
 
-bool AddressBook::hears_majority() const {
-  const std::vector<NodeId> voters = membership::voters(context_.view->topology());
-  const auto live =
-      std::ranges::count_if(voters, [this](NodeId id) { return context_.is_live(id); });
-  return std::cmp_greater_equal(live, membership::majority_of(voters.size()));
-}
-
 void AddressBook::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   has_failed_ = !result.status.ok();
 }
 
 void AddressBook::on_deadline(uint64_t cookie) {
   if (cookie == kLeft) {
-    if (twin_.has_moved() && !hears_majority()) restore_seeds();
+    const auto is_live = [this](NodeId id) { return context_.is_live(id); };
+    if (twin_.has_moved() && !membership::holds_for_most_voters(context_.view->topology(), is_live))
+      restore_seeds();
     return;
   }
   context_.deadlines.set(context_.now.at + kInterval, *this, kNote);

@@ -47,7 +47,6 @@ class AddressBook final : public Part {
   // Those of `before` and of the topology, unless a member was last met there.
   void drop_seeds(const std::map<NodeId, Address>& before);
   void restore_seeds();
-  bool hears_majority() const;
 
   NodeContext& context_;
   Twin& twin_;

@@ -161,9 +161,7 @@ bool is_force_needless(const ClusterView& view, const ChangeSteps& steps) {
   if (!steps.force) return false;
   const std::set<NodeId> gone = lost_members(view.topology().body(), steps.removes);
   const auto stays = [&](NodeId member) { return !gone.contains(member); };
-  const std::vector<NodeId> voters = membership::voters(view.topology());
-  const auto left = static_cast<size_t>(std::ranges::count_if(voters, stays));
-  return left >= membership::majority_of(voters.size()) &&
+  return membership::holds_for_most_voters(view.topology(), stays) &&
          availability_of(view, stays).unavailable == 0;
 }
 

@@ -171,14 +171,13 @@ TEST_CASE("frame: junk behind the magic is not taken for another cluster") {
 }
 
 TEST_CASE("frame: a header alone does not count as another cluster") {
-  const auto sink = [](pb::Envelope&) {};
   const std::string junk(16, 'x');
   std::string header = std::string("TORC\1\0\0\0\20\0\0\0", 12) + junk;
-  FrameReader reader;
-  CHECK(reader.feed(header, 1, sink) == FrameError::kNone);
-  CHECK(reader.feed(junk, 1, sink) == FrameError::kChecksum);
+  Reading reading;
+  CHECK(reading.feed(header) == FrameError::kNone);
+  CHECK(reading.feed(junk) == FrameError::kChecksum);
   header[10] = 1;  // 64 KiB more
-  CHECK(FrameReader().feed(header, 1, sink) == FrameError::kTooLong);
+  CHECK(Reading().feed(header) == FrameError::kTooLong);
 }
 
 TEST_CASE("frame: an idle reader does not keep a large message") {
