@@ -19,8 +19,10 @@ TEST_CASE("fork: an old copy with epochs of its own expels nobody, and stops ser
     story.call(0, node::MigrationRequest{.paused = is_paused});
   };
   const auto is_forked = [&](size_t i) {
-    const auto status = story.call(i, node::StatusRequest{});
-    return nlohmann::json::parse(std::get<node::TextReply>(*status).text)["forked"] == true;
+    const auto reply = story.call(i, node::StatusRequest{});
+    const auto status = nlohmann::json::parse(std::get<node::TextReply>(*reply).text);
+    if (status["forked"] == true) CHECK(status["serves_all"] == false);
+    return status["forked"] == true;
   };
   story.start(0);
   story.run_for(seconds(1));

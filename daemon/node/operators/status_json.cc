@@ -67,8 +67,11 @@ std::string unsettled(const NodeContext& context, const pb::TopologyMember& memb
   return {};
 }
 
-// What fails through this daemon, whatever the owners can do; empty: nothing.
-std::string own_refusal(const NodeContext& context) {
+// What is wrong at this daemon, whatever the owners can do; empty: nothing.
+std::string own_fault(const NodeContext& context) {
+  if (context.dismissal != nullptr) return kDismissedWords;
+  if (context.is_forked) return "other daemons follow another topology";
+  if (context.is_stray()) return "this daemon is alone, and another cluster calls it";
   if (context.clock_lead_ms) return "this daemon's clock is ahead, so it refuses plain writes";
   return context.has_no_time ? "requests that need the time fail through this daemon" : "";
 }
@@ -85,7 +88,7 @@ std::string service_words(const NodeContext& context, const Availability& servic
     if (std::ranges::count(service.down, name) == 0) silent.push_back(std::move(name));
   }
   std::string words = service.to_string();
-  if (const std::string own = own_refusal(context); !own.empty())
+  if (const std::string own = own_fault(context); !own.empty())
     words = own + ". Apart from that: " + words;
   if (silent.empty() || !service.is_whole()) return words;
   return words + "; " + list_of(std::move(silent)) + " did not answer, and may be down or busy";
@@ -237,7 +240,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"unsettled_because", std::move(unsettled_because)},
       {"service",
        context.dismissal != nullptr ? kDismissedWords : service_words(context, service, replies)},
-      {"serves_all", service.serves_all() && own_refusal(context).empty()},
+      {"serves_all", service.serves_all() && own_fault(context).empty()},
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},
