@@ -212,6 +212,12 @@ TEST_CASE("claim: of a causal write and an atomic command at the same time, at m
     if (!is_written) continue;
     const auto read = story.call(1, node::GetRequest{story.key, {}, node::ValueKind::kCausal});
     CHECK(std::get<node::CausalReply>(*read).values.size() == 1);
+    // A claim that has lost leaves no promise that makes plain writes end in TIMEOUT.
+    story.run_for(seconds(6));
+    story.call(0, story.step(pb::AtomicStep::ADD));
+    story.run_for(std::chrono::milliseconds(50));
+    const auto put = story.put(k % 3, story.key, "plain");
+    CHECK(std::get<node::ErrorReply>(*put).code == node::ErrorReply::kWrongType);
   }
   CHECK(writes > 50);
   CHECK(increments > 50);

@@ -39,12 +39,18 @@ bool KeyPromises::give_way(const std::string& key, bool is_repair, Instant now, 
   return true;
 }
 
+void KeyPromises::note_causal(const std::string& key, uint64_t ballot) {
+  Entry* const entry = find(key);
+  if (entry != nullptr && entry->ballot.hlc == ballot) entry->is_causal = true;
+}
+
 bool KeyPromises::let_pass(const std::string& key, const Version& version) {
   Entry* const entry = find(key);
   if (entry == nullptr) return true;
   // Older versions claim an absent key by a deletion with the version of the ballot.
   if (version <= entry->ballot) return false;
-  entry->gave_way |= entry->yields && !entry->has_accepted;
+  const bool is_unused = entry->is_causal && !entry->is_claimed && !entry->version;
+  entry->gave_way |= entry->yields && (!entry->has_accepted || is_unused);
   return entry->gave_way;
 }
 

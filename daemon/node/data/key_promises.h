@@ -33,6 +33,8 @@ class KeyPromises {
   // plain one: whether it may be stored here. If so, the key is promised to its ballot.
   bool pass_on(const std::string& key, const storage::Version& ballot,
                const storage::Version& version);
+  // The read for this promise has found causal values, so older claims of the key have lost.
+  void note_causal(const std::string& key, uint64_t ballot);
   // Whether a plain write of this version may be stored. A promise that yields gives way to it.
   bool let_pass(const std::string& key, const storage::Version& version);
   // Whether a leader's write or claim was let in, which may not be stored yet. To ask does not keep
@@ -58,6 +60,7 @@ class KeyPromises {
     Instant round_ends{};        // of the claim
     bool yields = false;
     bool is_claimed = false;    // under this ballot
+    bool is_causal = false;     // when it was given
     bool gave_way = false;      // it does not stand any more
     bool has_accepted = false;  // under this ballot or an older one
 

@@ -312,6 +312,7 @@ void Replica::finish_read(Pending request, storage::StorageResult& result) {
   const auto record = storage::RecordView::parse(read.record).value_or(storage::RecordView());
   const uint64_t expires_at = record.expires_at();
   const bool is_atomic = record.ballot || record.claimed_at != 0;
+  if (request.ballot != 0 && record.has_siblings()) promises_.note_causal(read.key, request.ballot);
   ReadOutcome outcome{.epoch = own_epoch(),
                       .record = std::move(read.record),
                       .left_out = read.left_out,
