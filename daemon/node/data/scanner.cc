@@ -13,7 +13,8 @@ namespace {
 constexpr int kPositionBits = 32;
 // Pages that began with their call time out before it: their errors name the owners.
 constexpr Duration kPagesFirst = std::chrono::milliseconds(10);
-constexpr const char* kTooSlowWords = "KEYS takes too long here: use SCAN";
+constexpr const char* kTooSlowWords =
+    "KEYS takes too long here: use SCAN, unless replicas do not answer (see torc status)";
 constexpr const char* kTooManyStepsWords =
     "the patterns of this user take too long here: use SCAN with a lower COUNT";
 

@@ -89,7 +89,7 @@ TEST_CASE("scanner: a slow batch does not keep a call beyond the time of a reque
   story.wait_ms(1000);
   CHECK_FALSE(story.answered(1));
   story.wait_ms(200);
-  story.error(1, ErrorReply::kError);
+  CHECK(story.error(1, ErrorReply::kError).message.contains("replicas do not answer"));
   CHECK(story.run() == 1);
 }
 
