@@ -119,8 +119,26 @@ TEST_CASE("cut link: a daemon that has left and waits for the members does not c
   story.run_for(seconds(120));
   const auto status = story.status(4);
   REQUIRE(status["dismissed"] == true);
+  CHECK(status["serves_all"] == false);
   CHECK(status["alarms"].dump().contains("no longer a member"));
   CHECK(!status.dump().contains(" down"));
+}
+
+TEST_CASE("cut link: nobody counts on a link that keeps failing, also while it works") {
+  for (const int cut_seconds : {8, 14, 45}) {
+    CAPTURE(cut_seconds);
+    CutStory story(3);
+    story.begin(3);
+    for (const uint32_t survived : {1, 0, 0}) {
+      story.cut(0, 1);
+      story.run_for(seconds(cut_seconds));
+      story.network().mend_all();
+      story.run_for(seconds(8));
+      for (size_t i = 0; i < 3; ++i) CHECK(story.node(i).metrics().failures_survived == survived);
+    }
+    story.run_for(seconds(30));
+    for (size_t i = 0; i < 3; ++i) CHECK(story.node(i).metrics().failures_survived == 1);
+  }
 }
 
 TEST_CASE("cut link: a large answer that is lost does not hold up the next command on its key") {

@@ -15,8 +15,10 @@ class Recurrence {
  public:
   void note(Instant now) {
     times_ = now < ends_at_ ? std::min(times_ + 1, kTimes) : 1;
-    ends_at_ = now + std::chrono::seconds(kGapSeconds);
+    prolong(now);
   }
+  // What was noted last still goes on: the gap begins no earlier than now.
+  void prolong(Instant now) { ends_at_ = now + std::chrono::seconds(kGapSeconds); }
   bool recurs(Instant now) const { return times_ == kTimes && now < ends_at_; }
 
  private:

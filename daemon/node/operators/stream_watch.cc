@@ -77,7 +77,9 @@ void StreamWatch::on_liveness_changed() {
     return heard != nullptr ? heard->start : 0;
   };
   for (const auto& [member, unanswered] : unanswered_) {
-    if (!context_.is_live(member)) before_death_[member] = {start_of(member), unanswered.in_time};
+    if (!context_.is_live(member))
+      before_death_[member] = {start_of(member),
+                               {.in_time = unanswered.in_time, .stalls = unanswered.stalls}};
   }
   std::erase_if(unanswered_, [this](const auto& of) { return limit_of(of.first) == 0; });
   std::erase_if(before_death_, [&](const auto& of) {
@@ -89,7 +91,7 @@ void StreamWatch::on_liveness_changed() {
     Unanswered& unanswered = unanswered_[id];
     const auto before = before_death_.extract(id);
     if (!before) continue;
-    unanswered.in_time = before.mapped().in_time;
+    unanswered = before.mapped().unanswered;
     if (unanswered.in_time < limit_of(id)) continue;
     context_.without_streams.insert(id);
     send(id, 0);
@@ -119,10 +121,9 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     if (unanswered.in_time >= limit_of(member)) {
       context_.without_streams.insert(member);
       names.push_back(context_.name_of(member));
-    } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax) {
+    } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax ||
+               unanswered.stalls.recurs(context_.now.at)) {
       context_.with_bad_links.insert(member);
-      slow.push_back(context_.name_of(member));
-    } else if (unanswered.stalls.recurs(context_.now.at)) {
       slow.push_back(context_.name_of(member));
     }
   }
@@ -151,7 +152,9 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
 void StreamWatch::probe(NodeId member, Unanswered& unanswered) {
   const bool counts = unanswered.in_time++ == 0;
   // Heavy loss stalls a stream again and again, with answers in between.
-  if (unanswered.in_time == kAnswerMax / kInterval + 1) unanswered.stalls.note(context_.now.at);
+  constexpr uint32_t kStalled = kAnswerMax / kInterval + 1;
+  if (unanswered.in_time == kStalled) unanswered.stalls.note(context_.now.at);
+  if (unanswered.in_time > kStalled) unanswered.stalls.prolong(context_.now.at);
   const bool probes_all = member == last_ && round_ % kRoundsPerLarge == 0;
   for (uint32_t stream = 0; stream < kStreams; ++stream) {
     if (stream != 0 && !probes_all && unanswered.promptly[stream] == 0) continue;

@@ -52,7 +52,7 @@ class StreamWatch final : public Part {
 
   struct BeforeDeath {
     uint64_t start = 0;
-    uint32_t in_time = 0;  // as in Unanswered
+    Unanswered unanswered{};
   };
 
   // How many probes in a row this member may leave unanswered; 0 when it is not to be probed.
