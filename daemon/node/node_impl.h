@@ -162,7 +162,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Joiner joiner_{context_};
   GossipLink gossip_{context_, keeper_, twin_};
   AddressBook addresses_{context_, twin_, config_};
-  SeedCaller seeds_{context_};
+  SeedCaller seeds_{context_, disk_marks_, disk_doubt_};
   Redialer redialer_{context_};
   ClockWatch clock_watch_{context_};
   VersionWatch version_watch_{context_};

@@ -39,6 +39,11 @@ bool is_of_unheard_start(const NodeContext& context, const pb::Envelope& message
 void Node::Impl::on_peer_message(pb::Envelope& message) {
   const NodeId from{message.from()};
   if (!context_.self || !from || !Address::from_bytes(message.sender())) return;
+  // It may be of a clone, whose id, clock and disk mark must not count.
+  if (message.has_member_search()) {
+    if (is_member()) seeds_.on_search(message);
+    return;
+  }
   if (from == context_.self) {
     // A copy from before the admission asks to join, and its original refuses it.
     if (!is_member() && message.has_join_refused()) joiner_.on_refused(message);
@@ -176,8 +181,9 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
       return changes_.on_answer(message);
     case Message::kDiskQuestion:
       if (tells_health) service_.on_damage(from, message.disk_question().unreadable());
-      return disk_doubt_.on_message(message);
+      [[fallthrough]];
     case Message::kDiskAnswer:
+      gossip_.greet_if_moved(message);
       return disk_doubt_.on_message(message);
     case Message::kMarksQuestion:
       return return_check_.on_question(message);
@@ -186,6 +192,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     case Message::kJoinRefused:  // a late answer: this daemon has joined since
     case Message::kDuplicateIdentity:
     case Message::kRelayedIdentity:
+    case Message::kMemberSearch:
     case Message::MESSAGE_NOT_SET:
       return;  // a message of a later minor version
   }

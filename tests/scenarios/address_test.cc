@@ -1,4 +1,6 @@
 // Stories of daemons that do not find each other where they were.
+#include <algorithm>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -94,6 +96,41 @@ TEST_CASE("address: a cluster that has moved no longer calls where it was, and c
   restart_all([&](size_t i) { story.move(i, {Cluster::new_address(2)}); });
   restart_all([&](size_t i) { story.node(i).set_join({}); });
   restart_all([&](size_t i) { story.node(i).move(homes[i], {}); });
+}
+
+TEST_CASE("address: members that keep moving onto each other's addresses meet through one seed") {
+  // In seed 897 two members confirm each other's disks before they have gossiped.
+  for (uint64_t seed = 870; seed <= 900; ++seed) {
+    CAPTURE(seed);
+    std::mt19937_64 random(seed);
+    Story story(seed % 4 == 0 ? 5 : 3, seed);
+    story.form();
+    story.run_for(seconds(seed % 2 * 5));  // or else no starts are stored yet
+    std::vector<Address> pool;
+    for (size_t i = 0; i < story.size(); ++i)
+      pool.insert(pool.end(), {story.node(i).peer(), Cluster::new_address(10 + i)});
+    std::string moves;
+    for (int round = 0; round < 4; ++round) {
+      for (size_t i = 0; i < story.size(); ++i) {
+        story.crash(i);
+        story.move(i, {});  // out of the pool
+      }
+      std::ranges::shuffle(pool, random);
+      const Address join = pool[random() % story.size()];
+      moves += "\njoin " + join.to_string() + ", at";
+      for (size_t i = 0; i < story.size(); ++i) {
+        moves += " " + pool[i].to_string();
+        story.node(i).move(pool[i], {join});
+        story.start(i);
+        story.run_for(seconds(random() % 3 * 5));
+      }
+      CAPTURE(moves);
+      REQUIRE(story.run_until([&] { return story.settled(); }, seconds(60)));
+      story.run_for(seconds(3));
+      CHECK(story.set(0, "k", "v") == "OK");
+    }
+    CHECK(story.repairs() == 0);
+  }
 }
 
 // n2 is let in while it is down. The founder, the only one whose address it knows, then dies.

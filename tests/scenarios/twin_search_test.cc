@@ -104,6 +104,24 @@ TEST_CASE("twin: also if one of its members moves again, and has an old address 
   for (size_t i = 0; i < 6; ++i) CHECK((story.node(i).running() && story.node(i).metrics().ready));
 }
 
+TEST_CASE("twin: also if each side misses the member that the other side runs") {
+  Cluster story(ClusterOptions{.nodes = 3, .spares = 3});
+  story.form();
+  for (size_t i = 0; i < 3; ++i) story.crash(i);
+  for (size_t i = 0; i < 3; ++i) {
+    story.copy_disk(i, 3 + i);
+    story.node(3 + i).set_join({story.node(0).peer(), story.node(3).peer()});
+    story.start(3 + i);
+  }
+  story.run_for(seconds(20));
+  story.crash(3);
+  story.start(0);
+  story.run_for(seconds(90));
+  REQUIRE(story.node(0).running());
+  CHECK(story.node(0).metrics().members_alive == 1);
+  CHECK(story.node(4).metrics().members_alive == 2);
+}
+
 TEST_CASE("twin: a cluster of one finds its copy at the address that it was founded with") {
   Cluster story(ClusterOptions{.nodes = 1, .spares = 1, .replication = 1});
   story.form();

@@ -117,8 +117,9 @@ bool is_twin_search(const pb::DuplicateIdentity& word) {
 }
 
 bool may_be_datagram(const pb::Envelope& message) {
-  return message.has_gossip() || is_twin_search(message.duplicate_identity()) ||
-         message.has_marks_answer() || !message.marks_question().padding().empty();
+  return message.has_gossip() || message.has_member_search() ||
+         is_twin_search(message.duplicate_identity()) || message.has_marks_answer() ||
+         !message.marks_question().padding().empty();
 }
 
 const char* to_string(FrameError error) {
@@ -223,7 +224,7 @@ FrameError FrameReader::read_datagram(std::string_view bytes, uint64_t cluster_i
   if (error != FrameError::kCluster) return error;
   bool is_search = false;
   read_single_frame(bytes, 0, [&](pb::Envelope& message) {
-    is_search = is_twin_search(message.duplicate_identity());
+    is_search = message.has_member_search() || is_twin_search(message.duplicate_identity());
   });
   return is_search ? FrameError::kNone : error;
 }

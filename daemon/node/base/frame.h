@@ -79,7 +79,7 @@ class FrameReader {
 
 // A member that has moved looks for another process with its id (epochs/twin.h).
 bool is_twin_search(const pb::DuplicateIdentity& word);
-// Gossip, such a search, or a message of a ReturnCheck.
+// Gossip, such a search, one for members, or a message of a ReturnCheck.
 bool may_be_datagram(const pb::Envelope& message);
 
 }  // namespace torc::node

@@ -160,6 +160,10 @@ void DiskDoubt::on_answer_across_fork(const pb::Envelope& message) {
   judge();
 }
 
+bool DiskDoubt::knows_start(uint32_t start) const {
+  return std::ranges::count(history_.starts(), start, &pb::DiskMark::start) > 0;
+}
+
 uint64_t DiskDoubt::held_of(uint32_t start) const {
   const auto& starts = history_.starts();
   if (start == 0) return starts.rbegin()->mark();  // that member does not tell starts apart

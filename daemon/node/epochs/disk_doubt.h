@@ -66,6 +66,8 @@ class DiskDoubt final : public Part {
   // Whether the sender has taken its disk for sound, and has not yet heard what this daemon knows
   // of another start under its id. That takes one and a half round trips.
   bool is_unjudged(const pb::Envelope& message) const;
+  // Whether this disk has been through that start. Old ones that no member needs are forgotten.
+  bool knows_start(uint32_t start) const;
   // A member asks this daemon, or answers it.
   void on_message(const pb::Envelope& message);
   // An answer of a daemon that follows another topology. If it has seen more of this disk, this

@@ -69,8 +69,12 @@ void GossipLink::on_packet(const pb::Envelope& message) {
   const NodeId from{message.from()};
   if (!is_named(context_.view.get(), from)) return;
   epochs_[from] = packet.topology_epoch();
-  // It has moved while this daemon was down. Its pings are answered, so it would not say so again.
-  const MemberInfo* const known = gossip_->find(from);
+  greet_if_moved(message);
+}
+
+void GossipLink::greet_if_moved(const pb::Envelope& message) {
+  const Address sender = Address::from_bytes(message.sender());
+  const MemberInfo* const known = gossip_->find({message.from()});
   if (known != nullptr && known->incarnation == 0 && known->peer != sender &&
       context_.now.at >= greet_at_) {
     greet_at_ = context_.now.at + kGreetInterval;

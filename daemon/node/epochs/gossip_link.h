@@ -28,6 +28,9 @@ class GossipLink final : public membership::GossipEnv {
   // Whether it answers a ping that this daemon has sent just now, so that it cannot be old.
   bool is_fresh(const pb::GossipPacket& packet) const;
   void on_push_pull(const pb::Envelope& message);
+  // For a sender that has moved while this daemon was down. Its pings and questions are answered,
+  // so it would not say so again.
+  void greet_if_moved(const pb::Envelope& message);
   // Tells a former member that it was removed. A ping is answered with a smaller datagram, which
   // names the epoch and makes the member ask for it; other datagrams are not answered, since they
   // may be answers themselves. REQUIRES: the view is set.

@@ -25,6 +25,33 @@ void SeedCaller::call() {
   const bool may_be_old = context_.view->has_one_member() && wait_ <= kAloneWaitMax;
   if (is_whole() && !may_be_old) return;
   for (const Address& seed : context_.config.join) greet(seed);
+  search();
+}
+
+void SeedCaller::search() {
+  pb::Envelope message;
+  pb::MemberSearch& search = *message.mutable_member_search();
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    if (context_.is_live({member.id()})) continue;
+    if (const uint32_t start = marks_.seen({member.id()}).start) {
+      search.add_starts(start);
+    } else {
+      search.add_unseen(member.id());
+    }
+    if (search.starts_size() + search.unseen_size() == kSearchedMax) break;
+  }
+  for (const Address& seed : context_.config.left) context_.send(seed, Channel::kDatagram, message);
+}
+
+void SeedCaller::on_search(const pb::Envelope& message) {
+  if (context_.is_live({message.from()}) || context_.now.at < answer_at_) return;
+  const pb::MemberSearch& search = message.member_search();
+  const auto is_own = [this](uint32_t start) { return disk_.knows_start(start); };
+  if (std::ranges::none_of(search.starts() | std::views::take(kSearchedMax), is_own) &&
+      std::ranges::count(search.unseen(), context_.self.value) == 0)
+    return;
+  answer_at_ = context_.now.at + kAnswerInterval;
+  greet(Address::from_bytes(message.sender()));
 }
 
 void SeedCaller::on_join(const pb::JoinRequest& join) {

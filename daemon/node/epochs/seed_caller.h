@@ -1,9 +1,15 @@
 // SeedCaller: finds the others again when members have moved to new addresses, all of them perhaps.
 // While a member is missing, it greets the addresses this daemon was told to join through; one who
 // answers there knows where the rest is. Driven by its Node.
+//
+// At a seed that a member has left (address_book.h), the original of a cloned cluster may run, and
+// must not be greeted. So that gets only a search, which names the last starts of the missing
+// members. An original has not been through the starts of its clone, and ignores it.
 #pragma once
 
 #include "daemon/node/base/context.h"
+#include "daemon/node/epochs/disk_doubt.h"
+#include "daemon/node/epochs/disk_marks.h"
 
 namespace torc::node {
 
@@ -14,8 +20,12 @@ class SeedCaller final : public Part {
   static constexpr Duration kLongestWait = std::chrono::seconds(30);
   // A cluster of one calls only at first: the addresses may belong to another cluster by now.
   static constexpr Duration kAloneWaitMax = std::chrono::seconds(4);
+  static constexpr int kSearchedMax = 128;  // members: so many fit into a datagram
+  // Between two answers to searches: the address of a sender can be forged.
+  static constexpr Duration kAnswerInterval = std::chrono::milliseconds(20);
 
-  explicit SeedCaller(NodeContext& context) : context_(context) {}
+  SeedCaller(NodeContext& context, const DiskMarks& marks, const DiskDoubt& disk)
+      : context_(context), marks_(marks), disk_(disk) {}
 
   // REQUIRES: the view and gossip are set.
   void start() { on_deadline(0); }
@@ -23,14 +33,20 @@ class SeedCaller final : public Part {
   void call();
   // A seed that has lost its store cannot gossip. Its requests to join name those that call it.
   void on_join(const pb::JoinRequest& join);
+  // Greets the sender, if each of the two misses the other.
+  void on_search(const pb::Envelope& message);
   void on_deadline(uint64_t cookie) override;
 
  private:
   bool is_whole() const;  // no member is missing
   // Unless a living member is known there.
   void greet(const Address& seed);
+  void search();
 
   NodeContext& context_;
+  const DiskMarks& marks_;
+  const DiskDoubt& disk_;
+  Instant answer_at_{};  // not before
   Duration wait_ = kFirstWait;
 };
 

@@ -142,6 +142,7 @@ void ServiceWatch::show_shared_address() {
     const auto say = [&](const char* kind, const Address& address) {
       words = "this daemon and " + member.name() + " both advertise " + address.to_string() +
               " as their " + kind + " address";
+      if (!context_.is_live(id)) words += ", unless " + member.name() + " has stopped or moved";
     };
     if (!is_for_own_machine(context_.config.client, context_.config.peer) && context_.is_live(id) &&
         context_.client_address_of(id) == context_.config.client) {
