@@ -111,7 +111,7 @@ void Network::send_datagram(size_t from, size_t to, std::string bytes) {
 }
 
 void Network::arrive_datagram(size_t from, size_t to, std::string_view bytes) {
-  if (link(from, to).cuts > 0 || !endpoints_[to].up) {
+  if (link(from, to).cuts > 0 || !endpoints_[to].up || config_.deaf == to) {
     ++figures_.lost;
     return;
   }
@@ -147,6 +147,12 @@ void Network::send_stream(size_t from, size_t to, node::Channel channel, std::st
   if (config_.stream_bytes_per_ms != 0) {
     stream.last_departure +=
         std::chrono::microseconds(bytes.size() * 1000 / config_.stream_bytes_per_ms);
+  }
+  if (channel == node::Channel::kBulk && config_.bulk_in_bytes_per_ms != 0) {
+    Instant& until = endpoints_[to].bulk_in_until;
+    stream.last_departure = until =
+        std::max(until, stream.last_departure) +
+        std::chrono::microseconds(bytes.size() * 1000 / config_.bulk_in_bytes_per_ms);
   }
   Instant at =
       std::max(stream.last_departure + latency(way) + config_.stream_delay, stream.last_arrival);

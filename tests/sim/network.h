@@ -40,6 +40,9 @@ struct NetworkConfig {
   uint32_t stream_reorder = 0;
   // What each stream carries in a millisecond; 0: any amount.
   size_t stream_bytes_per_ms = 0;
+  // What the bulk streams into one endpoint carry together; 0: any amount.
+  size_t bulk_in_bytes_per_ms = 0;
+  std::optional<size_t> deaf{};                // no datagram reaches this endpoint
   Duration stream_delay{};                     // which datagrams do not have
   std::optional<node::Channel> dead_stream{};  // it loses every message, as with a wrong MTU
   std::optional<std::pair<size_t, size_t>> dead_link{};  // but only from the first to the second
@@ -131,6 +134,7 @@ class Network {
     NetworkEndpoint* sink;
     bool up = false;
     uint64_t life = 0;
+    Instant bulk_in_until{};
   };
 
   EventQueue& queue_;
