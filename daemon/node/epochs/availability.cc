@@ -217,18 +217,17 @@ std::string Availability::to_string() const {
   add(time_unknown, " does not know the time", " do not know the time");
   add(time_ahead, " expires keys ahead of the clocks", " expire keys ahead of the clocks");
   if (unavailable > unreadable.size()) {
-    const std::string failing = in_doubt.empty() ? "reads" : "reads and writes can";
     return std::to_string(unavailable - unreadable.size()) + " of " + std::to_string(partitions) +
            " partitions can be neither read nor written at quorum" +
-           (unreadable.empty()
-                ? ""
-                : ", and " + failing + " fail in " + std::to_string(unreadable.size()) + " more") +
+           (unreadable.empty() ? ""
+                               : ", and reads and writes can fail in " +
+                                     std::to_string(unreadable.size()) + " more") +
            ": " + who;
   }
   if (unavailable > 0) {
     return std::string("some keys cannot be read at quorum, in ") +
            (unreadable.size() == 1 ? "partition " : "the partitions ") + numbers(unreadable) +
-           ": " + who + (in_doubt.empty() ? "" : ". Writes can fail, too");
+           ": " + who + ". Writes can fail, too";
   }
   if (full > 0) {
     return std::to_string(full) + " of " + std::to_string(partitions) +

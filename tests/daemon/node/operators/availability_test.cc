@@ -35,11 +35,12 @@ TEST_CASE("availability: a copy that cannot be read counts as one that is missin
   CHECK(found.failures_survived == 0);
   CHECK(found.to_string() ==
         "some keys cannot be read at quorum, in the partitions 4, 40: n3 is down, and n2 cannot "
-        "read all of its data");
+        "read all of its data. Writes can fail, too");
 
   refusals = {{id_of(2), {.reads = set_of(*view, {7})}}, {id_of(3), {.reads = set_of(*view, {7})}}};
   CHECK(availability_of(*view, all, refusals).to_string() ==
-        "some keys cannot be read at quorum, in partition 7: n2, n3 cannot read all of their data");
+        "some keys cannot be read at quorum, in partition 7: n2, n3 cannot read all of their data. "
+        "Writes can fail, too");
   CHECK(availability_of(*view, all, refusals).copies_missing == 2);
   refusals = {{id_of(2), {.is_damaged = true}}};
   CHECK(availability_of(*view, all_but_n3, refusals)
