@@ -187,14 +187,22 @@ void Coordinator::on_merge_reply(pb::Envelope& message) {
   for (const OperationId other : others) on_merge_outcome(from, other, outcome);
 }
 
+void Coordinator::note_arrival(NodeId from, const pb::ReadReply& reply) {
+  const Instant now = services_.context.now.at;
+  const size_t bytes = reply.record().size();
+  std::erase_if(services_.sending_until, [&](const auto& one) { return one.second <= now; });
+  Instant& until = services_.sending_until[from];
+  until = std::max(until, now + carrying_time(bytes));
+  if (!is_huge(bytes)) return;
+  services_.fetches.on_arrival(now, bytes);
+  const OperationEntry* const entry = table_.find(reply.operation());
+  const Duration took = entry != nullptr ? entry->operation->wait_for(from) : Duration();
+  if (took > Duration()) services_.fetches.on_fetched(now, took);
+}
+
 void Coordinator::on_read_reply(pb::Envelope& message) {
   pb::ReadReply& reply = *message.mutable_read_reply();
-  if (const size_t bytes = reply.record().size(); bytes >= storage::kLargeRecordBytes) {
-    const Instant now = services_.context.now.at;
-    std::erase_if(services_.sending_until, [&](const auto& one) { return one.second <= now; });
-    Instant& until = services_.sending_until[NodeId{message.from()}];
-    until = std::max(until, now + carrying_time(bytes));
-  }
+  if (reply.record().size() >= storage::kLargeRecordBytes) note_arrival({message.from()}, reply);
   on_read_outcome(NodeId{message.from()}, reply.operation(),
                   {.status = reply.status(),
                    .epoch = reply.epoch(),
@@ -277,6 +285,11 @@ void Coordinator::on_deadline(uint64_t cookie) {
   assert(table_.at(cookie) != nullptr);
   const OperationEntry& entry = *table_.at(cookie);
   entry.operation->on_timer();
+  if (entry.is_remote() && entry.turn_bytes != 0 && entry.place == 0 &&
+      entry.operation->finished()) {
+    services_.fetches.on_failed(services_.context.now.at, entry.record_bytes(),
+                                entry.operation->age());
+  }
   // Else each of them would use up its whole time, one after the other.
   if (entry.value_bytes > 0 && entry.operation->finished()) refuse_waiting(entry.value_bytes);
   settle(cookie);

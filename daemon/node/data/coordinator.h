@@ -100,8 +100,9 @@ class Coordinator final : public ReplicaSink, public Part {
   // Of operations that read large records. Rewrites and causal writes have lines of their own, in
   // which the write has a turn as well. So have heals, which can take minutes on a slow link, and
   // atomic commands, which must not wait for the clients of the daemon that happens to lead their
-  // key, and strict reads, which one silent owner holds up.
-  static constexpr size_t kLines = 8 * kSizeClasses;
+  // key, strict reads, which one silent owner holds up, and remote ones, which go at the pace of
+  // the link.
+  static constexpr size_t kLines = (std::to_underlying(Purpose::kHeal) + 1) * kSizeClasses;
   struct Line {
     size_t turn_bytes = 0;      // of the held bytes, those of operations whose turn has come
     size_t fetching_bytes = 0;  // of these, those whose record is being read or sent
@@ -133,6 +134,8 @@ class Coordinator final : public ReplicaSink, public Part {
   void run(RequestId request_id, Request request, OperationEntry entry);
   void start(OperationEntry entry);
   void on_page_outcome(NodeId from, OperationId id, PageOutcome outcome);
+  // For the rates at which members send large records.
+  void note_arrival(NodeId from, const pb::ReadReply& reply);
   // The next read of this key knows whether it needs a turn, also where this daemon is no owner.
   void note_size(const OperationEntry& entry, const ReadOutcome& outcome);
   // Counts the record for the operation in this slot; false when there is no room for it.
@@ -150,8 +153,10 @@ class Coordinator final : public ReplicaSink, public Part {
   // How much of the answers that clients have not taken counts against this operation.
   size_t client_bytes_before(const OperationEntry& entry) const;
   bool reserve(OperationEntry& entry);
-  // Operations that write the record, too, run only as many bytes at once as Turns allows.
+  // Operations that write the record, too, run only as many bytes at once as Turns allows; remote
+  // reads as many as the link carries.
   bool keeps_pace(const OperationEntry& entry);
+  bool is_late(const OperationEntry& entry);
   Line& line_of(const OperationEntry& entry) {
     return lines_[size_class(entry.record_bytes()) +
                   kSizeClasses * std::to_underlying(entry.purpose)];

@@ -133,6 +133,10 @@ bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
   writes_.end(std::exchange(entry.value_bytes, 0));  // other writes do not wait for this line
   entry.copies = entry.operation->copies_of_record();
   entry.turn_bytes = record_bytes * entry.copies;
+  if (is_huge(record_bytes) && entry.copies == 1 && !entry.operation->is_at_owner()) {
+    if (entry.purpose == Purpose::kOrdinary) entry.purpose = Purpose::kRemote;
+    if (entry.purpose == Purpose::kStrict) entry.purpose = Purpose::kStrictRemote;
+  }
   Line& line = line_of(entry);
   if (line.slots.empty() && reserve(entry)) return true;
   entry.place = ++last_place_;
@@ -168,10 +172,24 @@ size_t Coordinator::room_awaited() {
 }
 
 bool Coordinator::keeps_pace(const OperationEntry& entry) {
+  if (entry.is_remote()) {
+    // Not only those that are fetching: one that an owner has refused asks the next.
+    const size_t begun = line_of(entry).turn_bytes;
+    return begun == 0 ||
+           services_.fetches.carries(services_.context.now.at, begun + entry.turn_bytes);
+  }
   if (!writes_back(entry) && entry.purpose != Purpose::kHeal &&
       entry.purpose != Purpose::kPacedAtomic)
     return true;
   return fits_beside(line_of(entry).turn_bytes / entry.copies, entry.record_bytes());
+}
+
+bool Coordinator::is_late(const OperationEntry& entry) {
+  // While it has to wait for the link, the next record may show that this is faster.
+  const bool is_next = entry.is_remote() && keeps_pace(entry);
+  return entry.operation->is_late(
+      is_next ? services_.fetches.time_for(services_.context.now.at, entry.turn_bytes)
+              : Duration());
 }
 
 bool Coordinator::has_prompt_room(const OperationEntry& entry) const {
@@ -280,13 +298,12 @@ bool Coordinator::may_pass(const OperationEntry& entry, const OperationEntry& ne
 std::optional<size_t> Coordinator::admit_one(Line& line) {
   for (const Place place : line.prompt) {
     OperationEntry& prompt = *table_.at(line.slots.at(place));
-    if (prompt.operation->is_late()) continue;
+    if (is_late(prompt)) continue;
     if (may_pass(prompt, next_in(line)) && reserve(prompt)) return line.take_out(place);
     break;
   }
   // Else in a long line each would begin at its deadline, and none would end.
-  while (!line.slots.empty() && next_in(line).operation->is_late())
-    line.take_out(next_in(line).place);
+  while (!line.slots.empty() && is_late(next_in(line))) line.take_out(next_in(line).place);
   if (line.slots.empty() || !reserve(next_in(line))) return std::nullopt;
   line.prompt.erase(line.slots.next());
   return line.slots.pop();

@@ -36,9 +36,11 @@ bool GetOperation::is_source_late() const {
   const auto sending = services().sending_until.find(owner(*source_));
   const bool has_queue =
       sending != services().sending_until.end() && context().now.at < sending->second;
-  const Duration patience =
-      carrying_time(summaries_.front().second.left_out) + (has_queue ? kReadWaitMax : Duration(0));
-  return silence >= std::min(patience, carrying_time(kValueBytesMax));  // the next needs time, too
+  const size_t bytes = summaries_.front().second.left_out;
+  const Duration patience = carrying_time(bytes) + (has_queue ? kReadWaitMax : Duration(0));
+  // The next needs time, too. But on a link that is slow for all, it would only delay the first.
+  return silence >= std::min(patience, carrying_time(kValueBytesMax)) &&
+         services().fetches.is_overdue(context().now.at, bytes, silence, time_limit() * 3 / 5);
 }
 
 bool GetOperation::is_fetching() const {

@@ -74,6 +74,10 @@ void Operation::on_doubt_changed() {
   go_on();
 }
 
+bool Operation::is_at_owner() const {
+  return contains(view().owners(partition_), context().self);
+}
+
 bool Operation::has_other_owners() const {
   return epoch_ != 0 && view().changed_at(partition_) > epoch_;
 }

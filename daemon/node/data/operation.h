@@ -19,6 +19,7 @@
 #include "daemon/node/base/context.h"
 #include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/slot_table.h"
+#include "daemon/node/data/fetch_meter.h"
 #include "daemon/node/data/missed_writes.h"
 #include "daemon/node/data/quorum_tally.h"
 #include "daemon/node/data/redialer.h"
@@ -39,6 +40,9 @@ constexpr Duration kRetryDelayMax = std::chrono::seconds(1);
 constexpr Duration kRetryDelayRefused = std::chrono::milliseconds(20);
 // How long a request waits for owners that are considered dead to answer.
 constexpr Duration kRedialMax = std::chrono::seconds(1);
+
+// Ends the error of a write that owners have failed to store.
+constexpr const char* kDamageWords = "; torc status tells if a store is damaged";
 
 // While data moves, a partition has the owners it moves from and those it moves to.
 constexpr uint32_t kReplicasMax = 2 * kOwnersMax;
@@ -87,6 +91,8 @@ struct OperationEntry {
   enum class Purpose : uint8_t {
     kOrdinary,
     kStrict,         // it reads at a level that may need every owner
+    kRemote,         // it reads a huge record of which this daemon is no owner
+    kStrictRemote,   // likewise, and it is strict
     kRewrite,        // it reads a value to give it another expiry, or writes it back
     kStrictRewrite,  // likewise, and its read is strict
     kCausal,         // a causal write: it reads all values of its key, and writes them back
@@ -112,6 +118,9 @@ struct OperationEntry {
   uint64_t place = 0;     // in the line for that room; 0: it does not wait
 
   size_t record_bytes() const { return turn_bytes / copies; }
+  bool is_remote() const {
+    return purpose == Purpose::kRemote || purpose == Purpose::kStrictRemote;
+  }
 };
 using OperationTable = SlotTable<OperationEntry, 20>;
 
@@ -131,6 +140,7 @@ struct OperationServices {
   // By member that has sent a large record: when another of that size would have come at the
   // latest.
   std::map<NodeId, Instant> sending_until{};
+  FetchMeter fetches{};
   std::map<std::string, CausalWrites> causal_writes{};  // by key
   std::vector<std::pair<RequestId, Reply>> pages{};     // for the Scanner
   std::vector<std::pair<RequestId, Reply>> healed{};    // for the Healer
@@ -173,8 +183,19 @@ class Operation {
     return deadline_ == Instant{} ? Duration()
                                   : context().now.at + time_limit() + extension_ - deadline_;
   }
-  // It has too little time left to begin with a large record.
-  bool is_late() const { return context().now.at + time_limit() / 5 > deadline_; }
+  // It has too little time left to begin with a large record, which `needs` so long if that is
+  // known. One that has hardly waited may always try.
+  bool is_late(Duration needs = {}) const {
+    const Duration fifth = time_limit() / 5;
+    return context().now.at + std::clamp(needs, fifth, 4 * fifth) > deadline_;
+  }
+  // Whether this daemon stores its key.
+  bool is_at_owner() const;
+  // How long that member has owed it a reply; 0 when it owes none.
+  Duration wait_for(NodeId member) const {
+    const auto index = index_of(member);
+    return index ? silence_of(*index) : Duration();
+  }
   // Null unless it begins by reading a client's key.
   virtual const std::string* key_to_read() const { return nullptr; }
   // It waits for the whole record from a replica that is known to answer.

@@ -166,9 +166,8 @@ void PutOperation::give_up() {
   note_missed();
   const std::string who = who_answered(tally_.agreed_set() | stale_, tally_.failed_set() & ~stale_);
   const char* const why = met_causal_ ? "; the key is causal at some owners"
-                          : (tally_.failed_set() & ~stale_) != 0
-                              ? "; torc status tells if a store is damaged"
-                              : "";
+                          : (tally_.failed_set() & ~stale_) != 0 ? kDamageWords
+                                                                 : "";
   fail(ErrorReply::kTimeout, "outcome unknown: " + who + why);
 }
 

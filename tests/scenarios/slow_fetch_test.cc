@@ -1,0 +1,94 @@
+// Reads of a huge value through a daemon that has to fetch it from its owners.
+#include <functional>
+#include <string>
+
+#include "tests/scenarios/story.h"
+
+namespace torc::sim::slow_fetch_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr size_t kValueBytes = 8 << 20;
+
+// n1 is no owner of the key, and knows its size.
+struct FetchStory : Story {
+  FetchStory() : Story(ClusterOptions{.nodes = 4, .summary_bytes_min = node::kSmallBytesMax}) {
+    form();
+    const auto is_owned = [this] {
+      const auto owners = std::get<node::OwnersReply>(*call(0, node::OwnersRequest{key})).owners;
+      return std::ranges::any_of(owners, [](const auto& owner) { return owner.name == "n1"; });
+    };
+    while (is_owned()) key += "k";
+    REQUIRE(set(1, key, std::string(kValueBytes, 'v')) == "OK");
+    REQUIRE(read(0, key).size() == kValueBytes);
+  }
+
+  // So many clients read it, again and again until then.
+  void start_clients(int count, Instant until = {}) {
+    for (int i = 0; i < count; ++i) {
+      submit(0, node::GetRequest{key, level}, [=, this](const node::Reply* reply) {
+        served += std::holds_alternative<node::GetReply>(*reply);
+        if (now() < until) queue().after(milliseconds(10), [=, this] { start_clients(1, until); });
+      });
+    }
+  }
+
+  std::string key = "k";
+  node::Level level{};
+  size_t served = 0;
+};
+
+TEST_CASE("slow fetch: many readers get about as many values as the link carries") {
+  for (const size_t bytes_per_ms : {3750, 7500, 12'500}) {  // 30, 60 and 100 Mbit/s
+    for (const int clients : {3, 15}) {
+      CAPTURE(bytes_per_ms);
+      CAPTURE(clients);
+      FetchStory story;
+      if (bytes_per_ms == 7500) story.level = {node::Level::kAll};
+      story.run_for(seconds(70));  // what the fast link has shown is forgotten
+      story.network().config().bulk_in_bytes_per_ms = bytes_per_ms;
+      story.start_clients(clients, story.now() + seconds(30));
+      story.run_for(seconds(30));
+      CHECK(story.served >= 30'000 * bytes_per_ms / kValueBytes * 2 / 3);
+    }
+  }
+}
+
+TEST_CASE("slow fetch: reads recover when the link gets slow under them, and when it gets fast") {
+  FetchStory story;
+  story.start_clients(15);
+  story.run_for(seconds(1));
+  REQUIRE(story.served == 15);
+  story.network().config().bulk_in_bytes_per_ms = 7500;
+  const Instant end = story.now() + seconds(70);
+  story.start_clients(5, end);
+  story.run_for(seconds(40));
+  story.served = 0;
+  story.run_for(seconds(30));
+  CHECK(story.served >= 30'000 * 7500 / kValueBytes * 2 / 3);
+  story.run_for(seconds(6));
+  story.network().config().bulk_in_bytes_per_ms = 0;
+  story.served = 0;
+  story.start_clients(15);
+  story.run_for(seconds(1));
+  CHECK(story.served == 15);
+}
+
+TEST_CASE("slow fetch: an owner whose large messages are lost fails no read") {
+  for (size_t owner = 1; owner < 4; ++owner) {
+    CAPTURE(owner);
+    FetchStory story;
+    story.network().config().dead_stream = node::Channel::kBulk;
+    story.network().config().dead_link = {owner, 0};
+    for (int round = 0; round < 5; ++round) {
+      story.start_clients(10);
+      story.run_for(seconds(6));
+    }
+    CHECK(story.served == 50);
+  }
+}
+
+}  // namespace
+}  // namespace torc::sim::slow_fetch_test
