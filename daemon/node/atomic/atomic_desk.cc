@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/atomic/reach.h"
 #include "daemon/node/atomic/steps.h"
 
 namespace torc::node {
@@ -14,13 +13,6 @@ constexpr Duration kResendFirst = std::chrono::milliseconds(250);
 constexpr Duration kResendMax = std::chrono::seconds(1);
 // When the leader is busy, or this daemon's clock.
 constexpr Duration kSoon = std::chrono::milliseconds(20);
-// A large command with less time left does not begin: its outcome would stay unknown. A read needs
-// half of it, since it seldom writes.
-constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
-// A leader that is alive but does not answer is asked so often before another one is.
-constexpr uint32_t kTriesMax = 3;
-
-enum class Reach { kNone, kBad, kGood };  // of a majority of the owners, by a leader
 
 // Whether it can have come of the command.
 bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& command) {
@@ -102,53 +94,8 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
     *bundle.add_commands() = std::move(command.command);
   }
   queue.tries = queue.times_sent = 0;
+  queue.without_time.clear();
   send(id);
-}
-
-NodeId AtomicDesk::choose_leader(const Queue& queue) const {
-  std::vector<NodeId> living;
-  std::vector<NodeId> reachable;
-  ptrdiff_t quick = 0;  // so many of these have sound disks and links; the others are a last resort
-  Reach worst = Reach::kGood;
-  const uint32_t partition = context_.view->partition_of(queue.key);
-  const auto owners = context_.view->owners(partition);
-  // Small commands pass a bad link, and two leaders hinder each other.
-  const bool avoids_bad_links =
-      queue.tries > 0 ||
-      context_.stream_for(std::max(queue.bytes, queue.large_bytes)) != Channel::kStream;
-  const auto reach_by = [&](NodeId member) {
-    if (is_cut_off(context_, member, partition)) return Reach::kNone;
-    return avoids_bad_links && needs_bad_link(context_, member, partition) ? Reach::kBad
-                                                                           : Reach::kGood;
-  };
-  for (const NodeId owner : owners) {
-    const membership::Liveness liveness = context_.liveness_of(owner);
-    if (!membership::is_live(liveness)) continue;
-    living.push_back(owner);
-    const Reach reach = reach_by(owner);
-    worst = std::min(worst, reach);
-    if (reach == Reach::kNone) continue;
-    if (context_.doubtful_members.contains(owner)) continue;  // it mints no ballot
-    // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
-    const bool is_doubtful = queue.tries > 0 && liveness != membership::Liveness::kAlive;
-    if (context_.has_just_lost(owner) || is_doubtful || context_.without_streams.contains(owner))
-      continue;
-    const auto told = context_.refusals.find(owner);
-    const bool has_told = told != context_.refusals.end();
-    if (has_told && told->second.time == Refusals::Time::kUnknown) continue;
-    const bool is_slow =
-        reach == Reach::kBad || (has_told && told->second.pace != DiskPace::kSound);
-    reachable.insert(is_slow ? reachable.end() : reachable.begin() + quick++, owner);
-  }
-  // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
-  if (living.size() < membership::majority_of(owners.size())) return context_.self;
-  // It may reach the owners that do not reach each other.
-  const bool may_lead = reachable.empty() || (!context_.is_doubtful && !context_.reports_no_time());
-  if (quick == 0 && may_lead && reach_by(context_.self) > worst) return context_.self;
-  const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
-  if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
-  const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;
-  return leaders[queue.tries / kTriesMax % leaders.size()];
 }
 
 void AtomicDesk::send(Queues::Id id) {
@@ -264,7 +211,7 @@ void AtomicDesk::follow_up() {
         bundle.reply.set_large_bytes(context_.large_records.noted_bytes_of(bundle.commands.key()));
       }
       if (bundle.from == context_.self) {
-        on_reply(bundle.reply);
+        on_reply(context_.self, bundle.reply);
       } else {
         pb::Envelope message;
         *message.mutable_atomic_reply() = std::move(bundle.reply);
@@ -274,12 +221,13 @@ void AtomicDesk::follow_up() {
   }
 }
 
-void AtomicDesk::on_reply(pb::AtomicReply& reply) {
+void AtomicDesk::on_reply(NodeId from, pb::AtomicReply& reply) {
   const Queues::Id id = reply.operation();
   Queue* const queue = queues_.find(id);
   if (queue == nullptr || queue->sent.empty() || queue->bundle.atomic_bundle().id() != reply.id()) {
     return;  // of an earlier bundle
   }
+  if (reply.lacks_time() && pass_on(id, from)) return;
   queue->has_reply = true;
   if (reply.has_large_bytes()) context_.large_records.note(queue->key, reply.large_bytes());
   // What an earlier sending has found may not be what a later one does.

@@ -38,7 +38,9 @@ class AtomicDesk final : public Part {
   void on_hang_up(uint32_t connection);
   // From a daemon that sends commands here, or the answer of one that leads.
   void on_bundle(pb::Envelope& message);
-  void on_reply(pb::Envelope& message) { on_reply(*message.mutable_atomic_reply()); }
+  void on_reply(pb::Envelope& message) {
+    on_reply({message.from()}, *message.mutable_atomic_reply());
+  }
 
   void on_clock_ready();
   void on_liveness_changed();
@@ -67,6 +69,12 @@ class AtomicDesk final : public Part {
     pb::AtomicCommand command{};  // until it is sent
   };
   // The commands on one key.
+  // A large command with less time left does not begin: its outcome would stay unknown. A read
+  // needs half of it, since it seldom writes.
+  static constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
+  // A leader that is alive but does not answer is asked so often before another one is.
+  static constexpr uint32_t kTriesMax = 3;
+
   struct Queue {
     std::string key;
     std::vector<Command> waiting{};
@@ -79,6 +87,7 @@ class AtomicDesk final : public Part {
     size_t line_bytes = 0;  // of the turn that it waits for; 0: it is in no line
     Place place = 0;        // in that line
     NodeId leader{};
+    std::vector<NodeId> without_time{};  // leaders that have given this bundle up for that
     uint32_t tries = 0;
     uint32_t times_sent = 0;  // a try sends nothing while the bundle waits in the stream
     bool has_reply = false;   // since the last sending; it has decided nothing
@@ -111,7 +120,11 @@ class AtomicDesk final : public Part {
   NodeId choose_leader(const Queue& queue) const;
   void arm(Queues::Id id, Duration delay);
   void wake_at(Queues::Id id, Instant at);
-  void on_reply(pb::AtomicReply& reply);
+  void on_reply(NodeId from, pb::AtomicReply& reply);
+  // That member has said that it lacks the time. False: no other one can lead the key.
+  bool pass_on(Queues::Id id, NodeId from);
+  // As far as its gossip, or its reply to this bundle, has told.
+  bool lacks_time(const Queue& queue, NodeId member) const;
   // Answers the commands that were carried out. The others go first into the
   // next bundle. Does nothing if the outcomes cannot be those of the bundle.
   void take_outcomes(Queue& queue, pb::AtomicReply& reply);

@@ -269,6 +269,7 @@ void AtomicRound::write(uint32_t index) {
 void AtomicRound::note_failure(uint32_t index, pb::ReplicaStatus status) {
   replies_.fail(index);
   may_retry_help_ |= status != pb::DISK_FULL && status != pb::STORAGE_ERROR;
+  has_storage_failed_ |= status == pb::STORAGE_ERROR;
   if (status == pb::DISK_FULL) note_full_disks(1u << index);
 }
 
@@ -363,9 +364,10 @@ void AtomicRound::give_up() {
     return fail(ErrorReply::kTimeout,
                 context().config.name + " leads the key, and says: " + kNoClocksWords);
   }
-  const char* const why = refusals_ > 0 ? "; the owners have differed, or promised the key to "
-                                          "another leader, or their storage has failed"
-                                        : "";
+  const char* const why = has_storage_failed_ ? kDamageWords
+                          : refusals_ > 0
+                              ? "; the owners have differed, or promised the key to another leader"
+                              : "";
   fail(ErrorReply::kTimeout, who_answered(replies_.agreed_set(), replies_.failed_set()) + why);
 }
 
@@ -385,6 +387,8 @@ void AtomicRound::reply_all(pb::AtomicReply::Result result, const std::string& w
     bundle.reply.Clear();
     bundle.reply.set_result(result);
     bundle.reply.set_why(why);
+    bundle.reply.set_lacks_time(result != pb::AtomicReply::WRONG_TYPE &&
+                                !services().expiry.may_end_keys());
   }
 }
 

@@ -1,4 +1,7 @@
 // How a GetOperation finds out whether what it read has expired (expiry_clock.h).
+#include <bit>
+#include <optional>
+
 #include "daemon/node/data/get_operation.h"
 
 namespace torc::node {
@@ -17,8 +20,17 @@ GetOperation::Expiry GetOperation::judge_expiry() const {
       judged.ahead |= 1u << i;
     }
   }
-  // A weak guess does not overrule an owner that knows the time.
-  if ((reached & ~weak_times_) != 0) judged.ahead &= ~weak_times_;
+  if (weak_times_ == 0) return judged;
+  // A weak guess may be one wrong clock. It counts only with a second one, and overrules no daemon
+  // that knows the time.
+  const std::optional<uint64_t> own = services().expiry.now_ms();
+  const bool is_own_ahead = own && *own < expires_at_;
+  const auto self = index_of(context().self);
+  const ReplicaSet others = judged.ahead & ~(self ? 1u << *self : 0);
+  const bool has_second = std::popcount(others) + is_own_ahead > 1;
+  const bool is_overruled =
+      (reached & ~weak_times_) != 0 || (services().expiry.may_end_keys() && !is_own_ahead);
+  if (!has_second || is_overruled) judged.ahead &= ~weak_times_;
   return judged;
 }
 

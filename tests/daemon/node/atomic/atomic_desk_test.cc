@@ -102,6 +102,25 @@ TEST_CASE(
   CHECK(claim.alive_until() == expiry);
 }
 
+TEST_CASE("atomic desk: when the owners' storage fails, the error does not blame another leader") {
+  DataEnv env;
+  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  pb::AtomicCommand command;
+  command.add_steps()->set_kind(pb::AtomicStep::ADD);
+  const Instant deadline = env.context.now.at + std::chrono::seconds(6);
+  desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), command}, deadline});
+  while (!env.answered(1)) {
+    env.run_storage();
+    for (const auto& sent : std::exchange(env.sent, {})) {
+      const int member = sent.to == peer_of(2) ? 2 : 3;
+      env.reply_read(member, sent.message.read().operation(), "", pb::STORAGE_ERROR);
+    }
+    env.wait_ms(50);
+    desk.follow_up();
+  }
+  CHECK(env.error(1, ErrorReply::kUnavailable).message.ends_with(kDamageWords));
+}
+
 // n1 leads a key, and the test plays the other two owners.
 TEST_CASE("atomic desk: when too few owners have room on their disks, the answer comes at once") {
   DataEnv env;
