@@ -126,7 +126,10 @@ bool AtomicRound::is_confirmed() const {
 
 bool AtomicRound::decide() {
   const auto now_ms = services().expiry.now_for(partition());
-  if (!now_ms && context().has_no_time) give_up();  // it has waited long enough before
+  if (!now_ms && context().has_no_time) {
+    give_up();  // it has waited long enough before, and another leader can still be in time
+    for (Bundle& bundle : done_.back().bundles) bundle.reply.set_lacks_time(true);
+  }
   if (!now_ms || services().expiry.has_just_woken()) return false;
   const auto base = RecordView::parse(work_.lead->record);
   assert(base.has_value());
@@ -387,8 +390,6 @@ void AtomicRound::reply_all(pb::AtomicReply::Result result, const std::string& w
     bundle.reply.Clear();
     bundle.reply.set_result(result);
     bundle.reply.set_why(why);
-    bundle.reply.set_lacks_time(result != pb::AtomicReply::WRONG_TYPE &&
-                                !services().expiry.may_end_keys());
   }
 }
 

@@ -72,6 +72,8 @@ TEST_CASE(
   DataEnv env;
   AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
   env.context.is_time_weak = env.context.has_no_time = true;
+  for (const int member : {2, 3})  // or else one of them would be asked
+    env.context.refusals[id_of(member)].time = Refusals::Time::kUnknown;
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::ADD);
   desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), std::move(command)}, {}});
