@@ -54,16 +54,25 @@ void FailureDetector::on_nack(NodeId from, uint32_t sequence) {
 void FailureDetector::on_time(Instant now) {
   if (ask_helpers_at_ <= now) ask_helpers();
   if (interval_ends_at_ > now) return;
+  if (overslept_at_ != now) drops_ = 0;
   const Silence silence{target_, helpers_asked_, nacks_};
   begin(now);
   if (silence.target) host_.on_silence(silence, now);
 }
 
 void FailureDetector::overslept(Instant now) {
+  constexpr uint32_t kDropsMax = 2;
   if (interval_ends_at_ == kNever) return;
-  target_ = NodeId{};
+  overslept_at_ = interval_ends_at_ = now;
   ask_helpers_at_ = kNever;
-  interval_ends_at_ = now;
+  if (!target_) return;
+  if (drops_ < kDropsMax) {
+    ++drops_;
+    target_ = NodeId{};
+  } else if (!std::exchange(is_prolonged_, true)) {
+    ask_helpers();  // also by stream, in case the answer was lost meanwhile
+    interval_ends_at_ = now + interval_;
+  }
 }
 
 void FailureDetector::begin(Instant now) {
@@ -73,6 +82,7 @@ void FailureDetector::begin(Instant now) {
   helpers_.clear();
   helpers_asked_ = 0;
   nacks_ = 0;
+  is_prolonged_ = false;
   target_ = next_target();
   if (!target_) return;
   sequence_ = host_.ping(target_);

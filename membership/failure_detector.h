@@ -55,7 +55,8 @@ class FailureDetector {
   void on_nack(NodeId from, uint32_t sequence);
   void on_time(Instant now);
   // Drops the running probe without a verdict: this daemon was suspended and could not receive an
-  // answer.
+  // answer. If that keeps happening no probe would ever fail, so then it goes on for one more
+  // interval, or until the next suspension.
   void overslept(Instant now);
   Instant next_deadline() const;
 
@@ -80,6 +81,9 @@ class FailureDetector {
   std::vector<NodeId> helpers_;  // asked, without an answer so far
   size_t helpers_asked_ = 0;
   size_t nacks_ = 0;
+  bool is_prolonged_ = false;
+  uint32_t drops_ = 0;      // of unanswered probes, since an interval has last ended in time
+  Instant overslept_at_{};  // last
   Instant ask_helpers_at_ = kNever;
   Instant interval_ends_at_ = kNever;
 };

@@ -260,5 +260,28 @@ TEST_CASE("health: beside a cut between two others, a member promises no spare f
   CHECK(story.node(1).metrics().failures_survived == 1);
 }
 
+TEST_CASE("health: a daemon that keeps stalling finds out who is dead, and accuses nobody else") {
+  for (const auto& [stall_ms, run_ms] :
+       {std::pair(700, 300), {700, 100}, {1500, 150}, {2500, 400}}) {
+    for (const size_t dead : {0, 2}) {
+      CAPTURE(stall_ms);
+      CAPTURE(run_ms);
+      Story story;
+      story.form();
+      for (size_t i = 1; i <= dead; ++i) story.crash(i);
+      size_t suspects = 0;
+      for (const Instant end = story.now() + seconds(120); story.now() < end;) {
+        story.node(0).pause();
+        story.run_for(std::chrono::milliseconds(stall_ms));
+        story.node(0).resume();
+        story.run_for(std::chrono::milliseconds(run_ms));
+        suspects += story.node(0).metrics().members_suspect;
+      }
+      CHECK(story.node(0).metrics().members_dead == dead);
+      CHECK((suspects > 0) == (dead > 0));
+    }
+  }
+}
+
 }  // namespace
 }  // namespace torc::sim::health_test
