@@ -60,9 +60,12 @@ Page page_of(StatusBoard& board, std::string_view method, std::string_view path)
     const auto snapshot = board.snapshot();
     if (snapshot == nullptr) return {503, kPlain, "the daemon is starting\n"};
     if (!board.is_alive(kAliveWithin)) return {503, kPlain, "the daemon's event loop is stuck\n"};
-    if (!snapshot->node.ready) return {503, kPlain, std::string(snapshot->node.unready) + "\n"};
-    if (!snapshot->node.is_useful()) return {503, kPlain, snapshot->node.service + "\n"};
-    return {200, kPlain, "ready: " + snapshot->node.service + "\n"};
+    const node::NodeMetrics& node = snapshot->node;
+    if (node.is_useful()) return {200, kPlain, "ready: " + node.service + "\n"};
+    // Both reasons, since either can be the graver one.
+    std::string why = node.ready ? "" : std::string(node.unready) + "\n";
+    if (node.ready || node.partitions_unavailable > 0) why += node.service + "\n";
+    return {503, kPlain, std::move(why)};
   }
   if (path == "/status") {
     auto status = board.ask_status(kStatusWait);

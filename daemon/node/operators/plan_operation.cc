@@ -101,8 +101,10 @@ std::string clock_objection(const NodeContext& context, const ChangeSteps& steps
   }
   return "the wrong clocks of " + list_of(std::move(names)) +
          " would then set the time by which keys expire: synchronize them first" +
-         (steps.force ? ". If they are right, and the cluster's time is not, restart these daemons"
-                      : "");
+         (steps.force
+              ? ". If they are right, and the cluster's time is not, restart these daemons, "
+                "and torc accept-loss each if no majority runs to confirm its disk"
+              : "");
 }
 
 bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cookie) {
