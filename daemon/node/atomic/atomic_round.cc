@@ -108,16 +108,6 @@ void AtomicRound::advance() {
   }
 }
 
-bool AtomicRound::call() {
-  const auto hlc = services().clock.mint();
-  if (!hlc) return false;
-  work_.lead.emplace();
-  work_.lead->ballot = {*hlc, context().self};
-  work_.lead->epoch = epoch();
-  prepare();
-  return true;
-}
-
 bool AtomicRound::is_confirmed() const {
   // If other readers may have been told that it has expired, the owners decide, by taking it again.
   const bool is_alive = alive_until_ == 0 || alive_until_ > expiry_floor_;

@@ -10,6 +10,16 @@ namespace torc::node {
 
 using storage::RecordView;
 
+bool AtomicRound::call() {
+  const auto hlc = services().clock.mint();
+  if (!hlc) return false;
+  work_.lead.emplace();
+  work_.lead->ballot = {*hlc, context().self};
+  work_.lead->epoch = epoch();
+  prepare();
+  return true;
+}
+
 void AtomicRound::prepare() {
   work_.lead->record.clear();
   work_.lead->purged = 0;
