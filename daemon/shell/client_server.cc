@@ -14,6 +14,12 @@
 namespace torc::shell {
 namespace {
 
+// Whatever the rhythm of a client's commands, and however few each connection sends. Fibonacci
+// hashing (Knuth, TAOCP vol. 3, 6.4).
+constexpr bool is_one_in(uint64_t count, node::RequestId id) {
+  return (id + node::connection_of(id)) * 0x9e3779b97f4a7c15 <= UINT64_MAX / count;
+}
+
 constexpr uint64_t kSweepMs = 250;
 constexpr unsigned kUnsentBytesMax = 256 * 1024;  // one slice of a SocketWriter
 constexpr std::string_view kTooMany = "-ERR max number of clients reached\r\n";
@@ -165,7 +171,7 @@ void ClientServer::end_strangers() {
 void ClientServer::on_client_command(node::RequestId id, node::Request request) {
   ++stats_.commands;
   ++running_;
-  if (id % kTimedEvery == 0) {
+  if (is_one_in(kTimedEvery, id)) {
     const bool is_read = std::holds_alternative<node::GetRequest>(request);
     const bool is_write = std::holds_alternative<node::PutRequest>(request);
     if (is_read || is_write) {
@@ -198,7 +204,7 @@ bool ClientServer::has_room_to_hold(size_t bytes) const {
 
 void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
   --running_;
-  if (id % kTimedEvery == 0) {
+  if (is_one_in(kTimedEvery, id)) {
     if (const auto timed = timed_.extract(id); !timed.empty()) {
       const uint64_t us = (uv_hrtime() - timed.mapped().since_ns) / 1000;
       timed.mapped().latency->add(us, kTimedEvery);
