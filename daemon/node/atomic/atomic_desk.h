@@ -68,13 +68,14 @@ class AtomicDesk final : public Part {
     bool may_be_done = false;     // it was a plain write first, which some owner may hold
     pb::AtomicCommand command{};  // until it is sent
   };
-  // The commands on one key.
+
   // A large command with less time left does not begin: its outcome would stay unknown. A read
   // needs half of it, since it seldom writes.
   static constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
   // A leader that is alive but does not answer is asked so often before another one is.
   static constexpr uint32_t kTriesMax = 3;
 
+  // The commands on one key.
   struct Queue {
     std::string key;
     std::vector<Command> waiting{};
