@@ -170,6 +170,10 @@ Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
                                  "read-only: its writes may be lost here",
                                  config.data_dir)};
   }
+  if (code == node::ExitCode::kStopped) {
+    if (const std::string damage = store->engine->damage(); !damage.empty())
+      spdlog::error("stops with a damaged store: {}", damage);
+  }
   spdlog::info("stopped with exit code {}", static_cast<int>(code));
   return {static_cast<int>(code), {}};
 }

@@ -128,6 +128,7 @@ RocksEngine::~RocksEngine() {
 
 bool RocksEngine::finish() {
   if (!std::exchange(impl_->is_finished, true) && impl_->takes_last_write()) log_keys_if_due();
+  if (impl_->has_written && !impl_->is_replaced()) impl_->damage->look_last(*impl_->db);
   const bool is_gone = impl_->is_replaced() && impl_->manifest_inode() != impl_->manifest;
   return is_gone || impl_->logs.save_writes();
 }

@@ -44,7 +44,8 @@ class RocksEngine : public Engine {
   // Closes cleanly. Unsynced data is left to the operating system, as before.
   ~RocksEngine() override;
   // After the last write; else the destructor calls it. Saves the writes of damaged logs. False:
-  // the disk has not taken them, and they may be lost unless a later call succeeds.
+  // the disk has not taken them, and they may be lost unless a later call succeeds. Also
+  // looks at the files once more, for damage().
   bool finish();
   // From the next write on, each log repeats these few keys (logged_keys.h). False: the store has
   // lost its oldest table or its first log, now or before, and that was never accepted.

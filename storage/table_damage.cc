@@ -164,6 +164,15 @@ void TableDamage::look_at_files(rocksdb::DB& db) {
     if (words_.ends_with(kLastChance) || now < look_at_) return;
     look_at_ = now + kInterval;
   }
+  look(db);
+}
+
+void TableDamage::look_last(rocksdb::DB& db) {
+  look(db);
+  if (had_bad_format_ || had_other_manifest_) look(db);
+}
+
+void TableDamage::look(rocksdb::DB& db) {
   const fs::path dir = db.GetName();
   const auto format = read_format(dir);
   const bool is_bad = format ? *format && **format != RocksEngine::kFormatVersion

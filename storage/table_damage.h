@@ -47,6 +47,8 @@ class TableDamage : public rocksdb::EventListener {
   // or changed, under the open store, which goes on without noticing until its next start. Looks at
   // most once in some seconds.
   void look_at_files(rocksdb::DB& db);
+  // The same, at once, for a store that is about to close.
+  void look_last(rocksdb::DB& db);
   // The part of that which opens no table and needs no second look, at once. False: damage.
   bool check_files(rocksdb::DB& db);
 
@@ -58,6 +60,7 @@ class TableDamage : public rocksdb::EventListener {
     uint64_t inode = 0;
   };
 
+  void look(rocksdb::DB& db);
   // The store reads the footer and index of a table only once. Each look reads those of a few more.
   void open_next_tables(rocksdb::DB& db);
   // Whether bytes that it had at the last call are others now, or the whole file is. RocksDB only

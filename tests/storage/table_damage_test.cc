@@ -190,6 +190,22 @@ TEST_CASE("rocks engine: what was written over CURRENT is not taken for the name
   CHECK_FALSE(engine->damage().contains("rubbish"));
 }
 
+TEST_CASE("rocks engine: a file that is damaged just before a stop is found by it") {
+  for (const std::string name : {"", "CURRENT", "FORMAT", "MANIFEST"}) {
+    CAPTURE(name);
+    const TempDir temp;
+    const auto engine = RocksEngine::open(temp.data()).value();
+    write(*engine, "key");
+    REQUIRE(engine->damage().empty());  // the next look is seconds away
+    for (const auto& file : fs::directory_iterator(temp.data())) {
+      if (!name.empty() && file.path().filename().string().starts_with(name))
+        fs::resize_file(file, 3);
+    }
+    CHECK(engine->finish());
+    CHECK(engine->damage().ends_with("may not open again") == !name.empty());
+  }
+}
+
 TEST_CASE("rocks engine: a sector of a table that the disk cannot read is damage, if that lasts") {
   const TempDir temp;
   write(**RocksEngine::open(temp.data()), "k");
