@@ -35,6 +35,11 @@ void Node::Impl::follow_up() {
     repairer_.survey_damage();
     if (context_.unreadable.empty()) repairer_.read_all_again();
   }
+  if (!is_store_checked_ && is_member() && !context_.awaits_damage_report &&
+      !repairer_.surveys_damage()) {
+    is_store_checked_ = true;
+    service_.look();
+  }
   follow_catch_up();
   if (disk_doubt_.take_wants_comparison()) repairer_.compare_own();
   if (repairer_.take_compared_own()) disk_doubt_.on_compared();
@@ -178,7 +183,7 @@ std::string_view Node::Impl::unready() const {
   if (context_.is_disk_stuck()) return "the disk takes no writes or reads, or only after seconds";
   if (context_.clock_lead_ms) return "the clock is too far ahead to coordinate writes";
   if (context_.reports_no_time()) return kNoClocksWords;
-  if (!clock_ready_) return "the daemon is starting";
+  if (!clock_ready_ || !is_store_checked_) return "the daemon is starting";
   if (flaps_.serves_nothing()) return "the last requests through this daemon have all timed out";
   return {};
 }

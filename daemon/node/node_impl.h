@@ -150,6 +150,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   NodeContext context_;
   Instant started_;
   bool clock_ready_ = false;
+  bool is_store_checked_ = false;  // since the start: it is known whether and where it is damaged
 
   DiskMarks disk_marks_{context_};
   Twin twin_{context_};

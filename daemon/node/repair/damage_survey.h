@@ -16,7 +16,9 @@ class DamageSurvey final : public Part {
 
   // The store has reported damage. REQUIRES: the view is set.
   void start() { read_from(0); }
+  bool is_running() const { return reads_ > 0; }
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override {
+    --reads_;
     const auto partition = static_cast<uint32_t>(cookie);
     context_.note_read(partition, result.status, false);
     read_from(partition + 1);
@@ -26,12 +28,14 @@ class DamageSurvey final : public Part {
   void read_from(uint32_t partition) {
     for (; partition < context_.view->partitions(); ++partition) {
       if (!contains(context_.view->owners(partition), context_.self)) continue;
+      ++reads_;
       return context_.submit(*this, partition,
                              storage::ReadBlock{.partitions = {partition}, .records_max = 1});
     }
   }
 
   NodeContext& context_;
+  uint32_t reads_ = 0;  // at the store
 };
 
 }  // namespace torc::node

@@ -33,6 +33,7 @@ class Repairer {
   // Records have changed without the Replica, or some cannot be read any more.
   void read_all_again();
   void survey_damage() { survey_.start(); }
+  bool surveys_damage() const { return survey_.is_running(); }
   // As the Comparer tells.
   void compare_own() { comparer_.compare_own(); }
   bool take_compared_own() { return comparer_.take_compared_own(); }
