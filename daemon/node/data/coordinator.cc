@@ -285,7 +285,7 @@ void Coordinator::on_deadline(uint64_t cookie) {
   assert(table_.at(cookie) != nullptr);
   const OperationEntry& entry = *table_.at(cookie);
   entry.operation->on_timer();
-  if (entry.is_remote() && entry.turn_bytes != 0 && entry.place == 0 &&
+  if (entry.is_remote() && entry.turn_bytes != 0 && entry.place == 0 && !entry.has_record &&
       entry.operation->finished()) {
     services_.fetches.on_failed(services_.context.now.at, entry.record_bytes(),
                                 entry.operation->age());
