@@ -129,7 +129,7 @@ Outcome status(Client& client, const Display& display) {
   say("placement  " + cell(*status, "policy") + ", " + cell(*status, "partitions") +
       " partitions, replication " + cell(*status, "replication"));
   say("service    " + cell(*status, "service"));
-  say("copies     " + cell(*status, "copies_missing") + " missing now, " +
+  say("copies     " + cell(*status, "copies_missing") + " missing or unreadable now, " +
       cell(*status, "shortfall") + unplaced + repair_text(*status));
   say("settled    " + settled_text(*status));
   say("answered   by " + cell(*status, "me"));

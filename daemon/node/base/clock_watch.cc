@@ -220,7 +220,9 @@ void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
     context_.clock_lead_ms.reset();
     context_.withdraw(alarm_text());
   }
-  const int64_t off_ms = context_.is_time_sure ? context_.metrics.clock_ahead_ms : 0;
+  // The time of a cluster of one follows its clock within seconds.
+  const int64_t off_ms =
+      context_.is_time_sure && members() > 1 ? context_.metrics.clock_ahead_ms : 0;
   context_.restate(
       off_alarm_,
       std::abs(off_ms) <= kLeadMsMax || context_.clock_lead_ms

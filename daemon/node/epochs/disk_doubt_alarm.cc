@@ -29,6 +29,17 @@ std::string blocking_doubles(const NodeContext& context) {
   return live < membership::majority_of(voters) ? names : "";
 }
 
+// Another member that was last heard at the peer address of this daemon, or null.
+const pb::TopologyMember* member_at_own_address(const NodeContext& context) {
+  const pb::TopologyMember* const self = context.named_in_topology(context.self);
+  for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (id == context.self || (self != nullptr && are_doubles(*self, member))) continue;
+    if (context.address_of(id) == context.config.peer) return &member;
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 void DiskDoubt::show() {
@@ -112,7 +123,11 @@ std::string DiskDoubt::alarm_words() const {
     }
     if (!context_.without_streams.empty() && !twin_.has_moved())
       return words + "; it has no TCP to some of them: mend that first";
-    if (twin_.has_moved()) {
+    if (const pb::TopologyMember* const other = member_at_own_address(context_)) {
+      words += "; it advertises " + context_.config.peer.to_string() + ", where " + other->name() +
+               " was last heard. If that one listens there, only another --advertise-peer helps. "
+               "If not, start the members and name them in its --join";
+    } else if (twin_.has_moved()) {
       words += "; its address has changed, and they must reach it at " +
                context_.config.peer.to_string() +
                ". If theirs have, too, name all of them in its --join";

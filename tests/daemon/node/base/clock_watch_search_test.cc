@@ -237,5 +237,16 @@ TEST_CASE("clock watch: a daemon that stalls again and again says that it lacks 
   CHECK_FALSE(bench.context.reports_no_time());
 }
 
+TEST_CASE("clock watch: the clock of a cluster of one is never off the cluster's time") {
+  DataEnv env(1);
+  env.watch.start();
+  env.wait_ms(5000);
+  env.context.now.wall_ms -= 3'600'000;
+  for (int second = 0; second < 15; ++second) {
+    env.wait_ms(1000);
+    CHECK(env.context.alarms.empty());
+  }
+}
+
 }  // namespace
 }  // namespace torc::node::clock_watch_search_test
