@@ -63,6 +63,9 @@ void AtomicRound::advance() {
       case Stage::kPreparing:
         use_summaries();
         if (is_lost()) {
+          // As for a plain read, another attempt would meet the same damage.
+          const ReplicaSet damaged = storage_failed_ & replies_.failed_set();
+          if (!may_be_done_ && majority().is_blocked_by(damaged)) return give_up();
           start_over();
           break;
         }
@@ -262,7 +265,7 @@ void AtomicRound::write(uint32_t index) {
 void AtomicRound::note_failure(uint32_t index, pb::ReplicaStatus status) {
   replies_.fail(index);
   may_retry_help_ |= status != pb::DISK_FULL && status != pb::STORAGE_ERROR;
-  has_storage_failed_ |= status == pb::STORAGE_ERROR;
+  if (status == pb::STORAGE_ERROR) storage_failed_ |= 1u << index;
   if (status == pb::DISK_FULL) note_full_disks(1u << index);
 }
 
@@ -357,7 +360,7 @@ void AtomicRound::give_up() {
     return fail(ErrorReply::kTimeout,
                 context().config.name + " leads the key, and says: " + kNoClocksWords);
   }
-  const char* const why = has_storage_failed_ ? kDamageWords
+  const char* const why = storage_failed_ != 0 ? kDamageWords
                           : refusals_ > 0
                               ? "; the owners have differed, or promised the key to another leader"
                               : "";

@@ -142,17 +142,17 @@ class AtomicRound final : public Operation {
   KeyWork work_;
   std::vector<KeyWork>& done_;
   Stage stage_ = Stage::kAddressing;
-  bool is_prepared_ = false;         // in this attempt
-  bool has_proposed_ = false;        // in any attempt
-  bool may_be_done_ = false;         // some replica may have written a record of this round
-  bool is_claiming_ = false;         // ... which only claims the key
-  bool may_retry_help_ = false;      // an owner has refused this attempt, and may take the next
-  bool has_storage_failed_ = false;  // at an owner, in any attempt
-  uint32_t refusals_ = 0;            // attempts that others have ended
-  uint64_t alive_until_ = 0;         // as in pb::MergeRequest
-  uint64_t decided_at_ms_ = 0;       // the time by which the commands first ran
-  ReplicaSet holders_ = 0;           // of the base
-  uint64_t expiry_floor_ = 0;        // the highest of the owners that promised (expiry_clock.h)
+  bool is_prepared_ = false;       // in this attempt
+  bool has_proposed_ = false;      // in any attempt
+  bool may_be_done_ = false;       // some replica may have written a record of this round
+  bool is_claiming_ = false;       // ... which only claims the key
+  bool may_retry_help_ = false;    // an owner has refused this attempt, and may take the next
+  ReplicaSet storage_failed_ = 0;  // in any attempt
+  uint32_t refusals_ = 0;          // attempts that others have ended
+  uint64_t alive_until_ = 0;       // as in pb::MergeRequest
+  uint64_t decided_at_ms_ = 0;     // the time by which the commands first ran
+  ReplicaSet holders_ = 0;         // of the base
+  uint64_t expiry_floor_ = 0;      // the highest of the owners that promised (expiry_clock.h)
   // Owners that answered too late, with a record that mattered. The next attempt waits for them:
   // the quicker ones may be unable to store a claim.
   ReplicaSet differing_ = 0;

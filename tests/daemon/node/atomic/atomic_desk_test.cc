@@ -111,7 +111,7 @@ TEST_CASE("atomic desk: when the owners' storage fails, the error does not blame
   command.add_steps()->set_kind(pb::AtomicStep::ADD);
   const Instant deadline = env.context.now.at + std::chrono::seconds(6);
   desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), command}, deadline});
-  while (!env.answered(1)) {
+  for (int tries = 0; tries < 5 && !env.answered(1); ++tries) {  // long before the deadline
     env.run_storage();
     for (const auto& sent : std::exchange(env.sent, {})) {
       const int member = sent.to == peer_of(2) ? 2 : 3;
