@@ -279,7 +279,7 @@ class Operation {
   }
   void heard_from(uint32_t index) {
     awaited_ &= ~(1u << index);
-    if (id_ % kTimedEvery == 0 && sent_at_[index] != Instant{}) note_round_trip(index);
+    if (is_timed() && sent_at_[index] != Instant{}) note_round_trip(index);
   }
   // Awaited; the message was sent, and their streams have not broken since.
   ReplicaSet expected() const { return awaited_ & ~stream_lost_; }
@@ -360,8 +360,9 @@ class Operation {
   // The time left. An extension is for carrying a record, not for filling a stream further.
   Duration time_for_message() const { return std::min(deadline_ - context().now.at, time_limit()); }
   void fail_unreachable();
-  // Of one request in so many.
-  static constexpr OperationId kTimedEvery = 8;
+  // One operation in eight, by Fibonacci hashing: the low bits of an id are its slot, and in calm
+  // times all have the first one.
+  bool is_timed() const { return id_ * 0x9e3779b97f4a7c15 >> 61 == 0; }
   void note_round_trip(uint32_t index);
 
   OperationServices& services_;
