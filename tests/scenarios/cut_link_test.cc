@@ -162,5 +162,18 @@ TEST_CASE("cut link: a large answer that is lost does not hold up the next comma
   CHECK(lost > 0);
 }
 
+TEST_CASE("cut link: it is found in time although the member beyond it keeps being suspected") {
+  CutStory story(4);
+  story.begin(4);
+  story.network().config().without_datagrams = {{1, 2}, {1, 3}, {3, 1}};
+  story.cut(0, 1);
+  story.run_for(seconds(23));
+  for (int second = 0; second < 30; ++second) {
+    CAPTURE(second);
+    for (const size_t i : {0, 1}) CHECK(story.node(i).metrics().copies_missing > 0);
+    story.run_for(seconds(1));
+  }
+}
+
 }  // namespace
 }  // namespace torc::sim::cut_link_test

@@ -111,7 +111,9 @@ void Network::send_datagram(size_t from, size_t to, std::string bytes) {
 }
 
 void Network::arrive_datagram(size_t from, size_t to, std::string_view bytes) {
-  if (link(from, to).cuts > 0 || !endpoints_[to].up || config_.deaf == to) {
+  const bool is_dropped =
+      config_.deaf == to || std::ranges::count(config_.without_datagrams, std::pair(from, to)) > 0;
+  if (link(from, to).cuts > 0 || !endpoints_[to].up || is_dropped) {
     ++figures_.lost;
     return;
   }

@@ -23,6 +23,14 @@ std::string numbers(const std::vector<uint32_t>& partitions) {
 
 }  // namespace
 
+bool are_few_alive(const NodeContext& context) {
+  const auto& members = context.view->topology().body().members();
+  const auto alive = std::ranges::count_if(members, [&](const pb::TopologyMember& member) {
+    return context.liveness_of({member.id()}) == membership::Liveness::kAlive;
+  });
+  return 2 * alive <= members.size();
+}
+
 PartitionSet all_partitions(const ClusterView& view) {
   return PartitionSet(std::string(view.partitions() / 8 + 1, '\xff'), view.partitions());
 }

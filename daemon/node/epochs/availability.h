@@ -18,6 +18,10 @@ inline constexpr const char* kDismissedWords =
     "this daemon is no longer a member, and waits until it reaches a majority of the members and "
     "of the new owners of its data";
 
+// No majority is left to confirm a suspicion, so it takes half a minute to become a verdict.
+// REQUIRES: the view is set.
+bool are_few_alive(const NodeContext& context);
+
 // The reads that a member refuses while its disk is in doubt.
 PartitionSet all_partitions(const ClusterView& view);
 // Of this daemon. REQUIRES: the view is set.

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "daemon/node/base/text.h"
+#include "daemon/node/epochs/availability.h"
 
 namespace torc::node {
 
@@ -129,9 +130,10 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   }
   // Only now, since each probe carries the whole set.
   const bool has_news = were_cut != context_.without_streams || were_bad != context_.with_bad_links;
+  // Suspects too, since others may refute each suspicion; but not those that may be long dead.
+  const bool skips_suspects = are_few_alive(context_);
   for (auto& [member, unanswered] : unanswered_) {
-    // Of a suspect, gossip will tell.
-    if (context_.liveness_of(member) != membership::Liveness::kAlive) continue;
+    if (skips_suspects && context_.liveness_of(member) != membership::Liveness::kAlive) continue;
     if (has_news || member == last_ || unanswered.is_any()) probe(member, unanswered);
   }
   // Members do not answer the one of two twins that they do not count.
@@ -151,10 +153,12 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
 
 void StreamWatch::probe(NodeId member, Unanswered& unanswered) {
   const bool counts = unanswered.in_time++ == 0;
-  // Heavy loss stalls a stream again and again, with answers in between.
-  constexpr uint32_t kStalled = kAnswerMax / kInterval + 1;
-  if (unanswered.in_time == kStalled) unanswered.stalls.note(context_.now.at);
-  if (unanswered.in_time > kStalled) unanswered.stalls.prolong(context_.now.at);
+  // Heavy loss stalls a stream again and again, with answers in between. A suspect may be paused.
+  if (context_.liveness_of(member) == membership::Liveness::kAlive) {
+    constexpr uint32_t kStalled = kAnswerMax / kInterval + 1;
+    if (unanswered.in_time == kStalled) unanswered.stalls.note(context_.now.at);
+    if (unanswered.in_time > kStalled) unanswered.stalls.prolong(context_.now.at);
+  }
   const bool probes_all = member == last_ && round_ % kRoundsPerLarge == 0;
   for (uint32_t stream = 0; stream < kStreams; ++stream) {
     if (stream != 0 && !probes_all && unanswered.promptly[stream] == 0) continue;
