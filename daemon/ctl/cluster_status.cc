@@ -45,7 +45,7 @@ std::expected<void, std::string> service_of(const Json& status) {
   }
   if (status.value("stray", Json()) == true) {
     return std::unexpected(
-        "this daemon is alone, and another cluster calls it: see the alarms of torc status");
+        "this daemon is alone, and has met another cluster: see the alarms of torc status");
   }
   if (status.value("dismissed", Json()) == true) {
     return std::unexpected(

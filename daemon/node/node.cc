@@ -230,6 +230,9 @@ void Node::on_seed_moved(const Address& former, const Address& present, Now now)
 void Node::on_client_bytes(ClientBytes bytes) {
   impl_->on_client_bytes(bytes);
 }
+void Node::on_foreign_peer(Now now, const Address& peer) {
+  impl_->input(now, [&] { impl_->on_foreign_peer(peer); });
+}
 void Node::on_foreign_call(Now now, const Address& caller) {
   impl_->input(now, [&] { impl_->on_foreign_call(caller); });
 }

@@ -44,6 +44,8 @@ class Node {
   void on_seed_moved(const Address& former, const Address& present, Now now);
   // A daemon of another cluster has called this one.
   void on_foreign_call(Now now, const Address& caller);
+  // A daemon that this one has called belongs to another cluster.
+  void on_foreign_peer(Now now, const Address& peer);
   // Tells the other members that this daemon leaves; the last input before a clean stop.
   void shutdown(Now now);
 

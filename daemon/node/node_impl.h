@@ -78,6 +78,9 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   }
   void on_seed_moved(const Address& former, const Address& present);
   void on_client_bytes(ClientBytes bytes) { context_.client_bytes = bytes; }
+  void on_foreign_peer(const Address& peer) {
+    if (is_member()) service_.on_foreign_peer(peer);
+  }
   void on_foreign_call(const Address& caller) {
     if (is_member()) service_.on_foreign_call(caller);
   }

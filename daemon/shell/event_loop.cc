@@ -303,6 +303,10 @@ void EventLoop::on_foreign_call(const Address& caller) {
   if (running_) node_->on_foreign_call(now(), caller);
 }
 
+void EventLoop::on_foreign_peer(const Address& peer) {
+  if (running_) node_->on_foreign_peer(now(), peer);
+}
+
 void EventLoop::deliver_lost() {
   if (lost_.empty()) return;
   for (const Address& peer : std::exchange(lost_, {})) {

@@ -93,6 +93,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void on_message(pb::Envelope& message) override;
   void on_lost(const Address& peer) override { lost_.push_back(peer); }
   void on_foreign_call(const Address& caller) override;
+  void on_foreign_peer(const Address& peer) override;
   void on_command(node::RequestId id, node::Request request) override;
   void describe_clients(node::InfoRequest& info) const;
   void on_wake();

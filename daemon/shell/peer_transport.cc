@@ -152,8 +152,9 @@ void PeerTransport::on_link_lost(OutgoingLink& link, const char* reason) {
 }
 
 void PeerTransport::on_link_refused(OutgoingLink& link, std::string_view words) {
-  if (!may_warn()) return;
   const std::string_view line = words.substr(0, words.find_first_of("\r\n"));
+  if (line.ends_with(refusal(node::FrameError::kCluster))) events_.on_foreign_peer(link.to());
+  if (!may_warn()) return;
   if (line.starts_with("-ERR unknown command") || line.starts_with("-ERR Protocol error") ||
       line.starts_with("-NOAUTH")) {
     return spdlog::warn("{} is a port for clients: daemons need the peer address",

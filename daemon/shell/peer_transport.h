@@ -72,6 +72,8 @@ class PeerEvents {
   virtual void on_lost(const Address& peer) = 0;
   // A daemon of another cluster has called, and was refused.
   virtual void on_foreign_call(const Address& /*caller*/) {}
+  // One has refused this daemon.
+  virtual void on_foreign_peer(const Address& /*peer*/) {}
 };
 
 class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {

@@ -58,7 +58,7 @@ constexpr const char* kSelfRepairAdvice = ", or as it is without --no-self-repai
 constexpr const char* kDoubtWords = "the disk of this daemon is in doubt (see torc status)";
 
 constexpr const char* kStrayWords =
-    "alone, and called by another cluster: is this the right data directory?";
+    "alone, and has met another cluster: is this the right data directory?";
 
 constexpr size_t kAlarmsMax = 32;
 // How far ahead another member's clock may be. Clocks that are wrong by decades exist and are
@@ -97,6 +97,8 @@ class NodeContext {
   bool is_forked = false;
   // Daemons of another cluster have called this one lately. Set by ServiceWatch.
   bool is_called_by_others = false;
+  // It has founded its cluster, and its --join names a daemon of another. Likewise.
+  bool has_foreign_seed = false;
   // As the members have last told, this one included. Set by ServiceWatch.
   std::map<NodeId, Refusals> refusals{};
   // Where the members were last met, this daemon included; empty unless it has moved. Set by
@@ -194,8 +196,10 @@ class NodeContext {
   // No lifetime begins until an operator acts, so no request waits for that. A weak guess ends no
   // key, and may soon be replaced.
   bool refuses_lifetimes() const { return is_guess_low && !is_time_weak; }
-  // It is the only member, and another cluster calls it: it may run on the wrong directory.
-  bool is_stray() const { return is_called_by_others && view->has_one_member(); }
+  // It is the only member, and may run on the wrong directory.
+  bool is_stray() const {
+    return (is_called_by_others || has_foreign_seed) && view->has_one_member();
+  }
 
   int64_t monotonic_ms() const;
   // The cluster's time in ms since the Unix epoch, whatever this daemon's clock says; nullopt until

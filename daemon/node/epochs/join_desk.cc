@@ -88,7 +88,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   }
   if (keeper_.forked()) return refuse(to, newcomer, kForkedWords, JoinRefused::WAIT);
   if (context_.is_stray()) {
-    return refuse(to, newcomer, context_.config.name + " is alone, and another cluster calls it",
+    return refuse(to, newcomer, context_.config.name + " is alone, and has met another cluster",
                   JoinRefused::WAIT);
   }
   // It has left or was removed; what its daemon had to repair is with others.

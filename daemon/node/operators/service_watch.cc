@@ -70,18 +70,11 @@ void ServiceWatch::look() {
     refusals[member].reads = all_partitions(*context_.view);
   refusals[context_.self] = refusals_of(context_);
   note_unreliable(context_, refusals);
-  // Where no majority is left to confirm a suspicion, it takes half a minute to become a verdict.
-  const auto& members = context_.view->topology().body().members();
-  const auto is_alive = [this](NodeId member) {
-    return context_.liveness_of(member) == membership::Liveness::kAlive;
-  };
-  const auto alive =
-      std::ranges::count_if(members, [&](const auto& one) { return is_alive({one.id()}); });
-  const bool are_few = 2 * alive <= members.size();
+  const bool are_few = are_few_alive(context_);
   Instant again_at = kNever;
   const auto runs = [&](NodeId member) {
     if (!context_.is_live(member) || context_.without_streams.contains(member)) return false;
-    if (!are_few || is_alive(member)) return true;
+    if (!are_few || context_.liveness_of(member) == membership::Liveness::kAlive) return true;
     const Instant refuted_by = context_.heard_of(member)->since + kRefutation;
     if (context_.now.at >= refuted_by) return false;
     again_at = std::min(again_at, refuted_by);
@@ -215,6 +208,17 @@ void ServiceWatch::on_foreign_call(const Address& caller) {
   context_.restate(foreign_,
                    "daemons of another cluster call this one: either it or they run on the wrong "
                    "data directory, or it has an address that one of them had");
+}
+
+void ServiceWatch::on_foreign_peer(const Address& peer) {
+  // The seeds of a cluster that has shrunk may be in other use by now.
+  const bool is_founder =
+      context_.view->has_one_member() && context_.view->topology().body().removed().empty();
+  if (!is_founder || std::ranges::count(context_.config.join, peer) == 0) return;
+  if (std::exchange(context_.has_foreign_seed, true)) return;
+  context_.alarm(
+      "this daemon is a cluster of its own, and cannot join the one at " + peer.to_string() +
+      ": start it with an empty data directory to join, or without --join to go on alone");
 }
 
 void ServiceWatch::on_deadline(uint64_t cookie) {

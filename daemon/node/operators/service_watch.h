@@ -44,6 +44,8 @@ class ServiceWatch final : public Part {
   // A daemon that has lost the store of this member asks to take its place.
   void on_heir(NodeId member);
   void on_foreign_call(const Address& caller);
+  // The daemon at this address has refused a stream, since it is of another cluster.
+  void on_foreign_peer(const Address& peer);
   // It is stray, and the calls began with its start: it runs in the place of their member.
   bool is_misplaced() const { return context_.is_stray() && is_called_from_start_; }
   void on_deadline(uint64_t cookie) override;

@@ -16,7 +16,8 @@ using nlohmann::ordered_json;
 
 // Only in its first start does a stray daemon refuse clients.
 constexpr const char* kStrayService =
-    "this daemon lacks the keys of the cluster that calls it, and may have taken writes of its own";
+    "this daemon lacks the keys of another cluster that it has met, and may have taken writes of "
+    "its own";
 
 const char* state_of(pb::MemberRole role) {
   switch (role) {
@@ -71,7 +72,7 @@ std::string unsettled(const NodeContext& context, const pb::TopologyMember& memb
 std::string own_fault(const NodeContext& context) {
   if (context.dismissal != nullptr) return kDismissedWords;
   if (context.is_forked) return "other daemons follow another topology";
-  if (context.is_stray()) return "this daemon is alone, and another cluster calls it";
+  if (context.is_stray()) return "this daemon is alone, and has met another cluster";
   if (context.clock_lead_ms) return "this daemon's clock is ahead, so it refuses plain writes";
   return context.has_no_time ? "requests that need the time fail through this daemon" : "";
 }

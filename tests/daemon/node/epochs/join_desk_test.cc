@@ -314,7 +314,7 @@ TEST_CASE("joins: a daemon that is alone, and called by another cluster, admits 
   ProposerBench bench;
   bench.context.is_called_by_others = true;
   bench.ask_to_join(member(2));
-  CHECK(bench.refusal() == "wait: n1 is alone, and another cluster calls it");
+  CHECK(bench.refusal() == "wait: n1 is alone, and has met another cluster");
 }
 
 }  // namespace

@@ -136,6 +136,21 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("service watch: a cluster of one is stray for good if a seed is of another cluster") {
+  for (const int members : {1, 3}) {
+    DataEnv env(members);
+    env.config.join = {peer_of(8)};
+    ServiceWatch watch(env.context);
+    watch.start();
+    watch.on_foreign_peer(peer_of(9));
+    CHECK_FALSE(env.context.is_stray());
+    watch.on_foreign_peer(peer_of(8));
+    env.wait_ms(2 * ServiceWatch::kForeignMax / std::chrono::milliseconds(1));
+    CHECK(env.context.is_stray() == (members == 1));
+    CHECK(env.context.alarms.size() == (members == 1 ? 1 : 0));
+  }
+}
+
 TEST_CASE("service watch: a cluster of one is misplaced only if the calls began with its start") {
   for (const int64_t served_ms : {1000, 100'000}) {
     DataEnv env(1);
