@@ -369,6 +369,7 @@ int main(int argc, char** argv) {
   // A closed pipe or terminal must not end the daemon.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGHUP, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);  // a write beyond ulimit -f then fails, and says why
   torc::shell::exit_at_stop_signals();
   const auto config = torc::parse(argc, argv, torc::this_machine());
   if (!config) {
