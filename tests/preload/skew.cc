@@ -19,6 +19,7 @@ namespace {
 
 constexpr int64_t kNsPerSecond = 1'000'000'000;
 constexpr int64_t kReadEveryNs = 100'000'000;
+constexpr double kSecondsMax = 6e9;  // 190 years; nanoseconds since 1970 overflow in 2262
 
 std::atomic<int64_t> skew_ns = 0;
 std::atomic<int64_t> read_at_ns = 0;  // when the file was looked at last, by the monotonic clock
@@ -39,6 +40,7 @@ int64_t read_skew() {
   syscall(SYS_close, file);
   double seconds = 0;
   if (size > 0) std::from_chars(text, text + size, seconds);
+  seconds = std::clamp(seconds, -kSecondsMax, kSecondsMax);
   return static_cast<int64_t>(seconds * static_cast<double>(kNsPerSecond));
 }
 
