@@ -90,9 +90,9 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     const auto refused = refusals.find(id);
     running[id] = refused == refusals.end() ? &none : &refused->second;
     if (const uint32_t refused_reads = running[id]->reads.size(); refused_reads > 0) {
-      if (refused_reads == view.partitions()) in_doubt.insert(id);
       // A table that does not open spans all partitions, too.
-      const bool is_doubted = in_doubt.contains(id) && !running[id]->is_damaged;
+      const bool is_doubted = refused_reads == view.partitions() && !running[id]->is_damaged;
+      if (is_doubted) in_doubt.insert(id);
       (is_doubted ? result.in_doubt : result.unable_to_read).push_back(member.name());
     } else if (running[id]->is_damaged) {
       result.damaged.push_back(member.name());
@@ -138,7 +138,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         const auto member = running.find(owner);
         if (member == running.end() || member->second->reads.contains(partition))
           missing.insert(names[owner]);
-        if (member == running.end()) continue;
+        if (member == running.end() || in_doubt.contains(owner)) continue;
         ++up;
         const bool reads = !member->second->reads.contains(partition);
         read += reads;
@@ -148,7 +148,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         const bool is_stuck = member->second->pace == DiskPace::kStuck;
         const bool takes_values = !member->second->values && !is_stuck;
         has_odd_disk |= !takes_values;
-        roomy += takes_values && !in_doubt.contains(owner);
+        roomy += takes_values && member->second->reads.size() < view.partitions();
         const Time time = member->second->time;
         has_odd_time |= time == Time::kAhead || time == Time::kUnknown;
         if (!reads || is_stuck) continue;  // to decide, an owner reads the key and stores its floor

@@ -62,7 +62,7 @@ void take_refusals(const Message& message, Refusals& refusals) {
 struct Availability {
   uint32_t partitions = 0;
   uint32_t unavailable = 0;  // partitions without a majority of their owners, and `unreadable`
-  // Partitions of which some keys cannot be read, although a majority of the owners run.
+  // Partitions of which some keys cannot be read, although a majority of the owners serve.
   std::vector<uint32_t> unreadable{};
   bool needs_damaged = false;       // some partition has no majority without damaged stores
   bool needs_bad_link = false;      // likewise without `with_bad_links`

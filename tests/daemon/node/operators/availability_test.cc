@@ -46,11 +46,12 @@ TEST_CASE("availability: a copy that cannot be read counts as one that is missin
   CHECK(availability_of(*view, all_but_n3, refusals)
             .to_string()
             .starts_with("some keys may be unreadable"));
-  refusals = {{id_of(2), {.reads = all_partitions(*view)}}};
+  refusals = {{id_of(2), {.reads = all_partitions(*view), .is_damaged = true}}};
   CHECK(availability_of(*view, all_but_n3, refusals)
             .to_string()
             .find("in the partitions 0, 1, 2, 3, 4 and 59 more: ") != std::string::npos);
   CHECK(availability_of(*view, all_but_n3, refusals).to_string().ends_with("Writes can fail, too"));
+  refusals[id_of(2)].is_damaged = false;
   CHECK(availability_of(*view, all, refusals)
             .to_string()
             .starts_with(
@@ -62,7 +63,9 @@ TEST_CASE("availability: disks in doubt stop the writes that members which are d
   const Refusals in_doubt{.reads = all_partitions(*view)};
   const std::map<NodeId, Refusals> two{{id_of(1), in_doubt}, {id_of(2), in_doubt}};
   const auto runs = [&](NodeId member) { return two.contains(member); };
-  CHECK(availability_of(*view, runs, two).to_string().contains("reads and writes can fail in"));
+  CHECK(availability_of(*view, runs, two)
+            .to_string()
+            .starts_with("64 of 64 partitions can be neither"));
 }
 
 TEST_CASE("availability: a full disk counts as well") {
