@@ -283,5 +283,18 @@ TEST_CASE("health: a daemon that keeps stalling finds out who is dead, and accus
   }
 }
 
+TEST_CASE("health: when most members have died, the suspects among them count as down") {
+  Story story(7);
+  story.form();
+  for (size_t i = 2; i < 7; ++i) story.crash(i);
+  for (int second = 0; second < 90; ++second) {
+    CAPTURE(second);
+    story.run_for(seconds(1));
+    const node::NodeMetrics metrics = story.node(0).metrics();
+    if (metrics.members_alive == 2) CHECK_FALSE(metrics.service.contains("TCP"));
+  }
+  CHECK(story.node(0).metrics().service.ends_with("n3, n4, n5, n6, n7 are down"));
+}
+
 }  // namespace
 }  // namespace torc::sim::health_test

@@ -189,8 +189,10 @@ std::string service_lost(const ClusterView& before, const ClusterView& after,
 }
 
 void Availability::note_streams(const NodeContext& context) {
+  const bool are_few = are_few_alive(context);
   for (const NodeId id : context.without_streams) {
     if (context.named_in_topology(id) == nullptr) continue;
+    if (are_few && context.liveness_of(id) != membership::Liveness::kAlive) continue;
     std::string name = context.view->distinct_name(id);
     if (std::ranges::count(down, name) > 0) without_streams.push_back(std::move(name));
   }

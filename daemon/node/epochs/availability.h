@@ -71,7 +71,7 @@ struct Availability {
   uint64_t copies_missing = 0;      // of partitions, on members that are down or cannot read them
   uint32_t failures_survived = 0;   // of any more members, until a partition lacks something
   std::vector<std::string> down{};  // names of members
-  std::vector<std::string> without_streams{};  // of these, those whose gossip arrives
+  std::vector<std::string> without_streams{};  // of these, those that gossip does not call down
   // Names of members that run, and refuse reads or values.
   std::vector<std::string> in_doubt{};  // all reads
   std::vector<std::string> unable_to_read{};

@@ -152,14 +152,16 @@ void ServiceWatch::show_shared_address() {
 void ServiceWatch::show_lost_datagrams() {
   std::erase_if(detours_, [this](const auto& of) { return !context_.is_live(of.first); });
   std::vector<std::string> names;
+  const char* cause = "is UDP blocked on the peer port, or the clock there before 1970?";
   for (const auto& [member, detours] : detours_) {
-    if (detours.count >= kDetoursMax) names.push_back(context_.name_of(member));
+    if (detours.count < kDetoursMax) continue;
+    names.push_back(context_.name_of(member));
+    if (context_.address_of(member).is_v4() != context_.config.peer.is_v4())
+      cause = "the peer addresses mix IPv4 and IPv6; use one of them for all members";
   }
-  context_.restate(lost_datagrams_,
-                   names.empty()
-                       ? ""
-                       : "no datagrams arrive from " + list_of(std::move(names)) +
-                             ": is UDP blocked on the peer port, or the clock there before 1970?");
+  context_.restate(
+      lost_datagrams_,
+      names.empty() ? "" : "no datagrams arrive from " + list_of(std::move(names)) + ": " + cause);
 }
 
 void ServiceWatch::on_heir(NodeId member) {

@@ -116,12 +116,15 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   }
   const std::set<NodeId> were_cut = std::exchange(context_.without_streams, {});
   const std::set<NodeId> were_bad = std::exchange(context_.with_bad_links, {});
+  const auto may_be_dead = [this, are_few = are_few_alive(context_)](NodeId member) {
+    return are_few && context_.liveness_of(member) != membership::Liveness::kAlive;
+  };
   std::vector<std::string> names;
   std::vector<std::string> slow;
   for (const auto& [member, unanswered] : unanswered_) {
     if (unanswered.in_time >= limit_of(member)) {
       context_.without_streams.insert(member);
-      names.push_back(context_.name_of(member));
+      if (!may_be_dead(member)) names.push_back(context_.name_of(member));
     } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax ||
                unanswered.stalls.recurs(context_.now.at)) {
       context_.with_bad_links.insert(member);
@@ -130,18 +133,17 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   }
   // Only now, since each probe carries the whole set.
   const bool has_news = were_cut != context_.without_streams || were_bad != context_.with_bad_links;
-  // Suspects too, since others may refute each suspicion; but not those that may be long dead.
-  const bool skips_suspects = are_few_alive(context_);
+  // Suspects too, since others may refute each suspicion.
   for (auto& [member, unanswered] : unanswered_) {
-    if (skips_suspects && context_.liveness_of(member) != membership::Liveness::kAlive) continue;
+    if (may_be_dead(member)) continue;
     if (has_news || member == last_ || unanswered.is_any()) probe(member, unanswered);
   }
   // Members do not answer the one of two twins that they do not count.
   context_.restate(alarm_, names.empty() || twin_.is_contested()
                                ? ""
                                : "no TCP passes to and from " + list_of(std::move(names)) +
-                                     ", although gossip does, perhaps through others: is the peer "
-                                     "port blocked, or the link cut or overloaded?");
+                                     ", though gossip has not found them dead: is the daemon down, "
+                                     "its peer port blocked, or the link cut or overloaded?");
   context_.restate(
       slow_alarm_,
       slow.empty()

@@ -101,6 +101,9 @@ TEST_CASE("service watch: an alarm names a member whose gossip comes only by a s
   }
   env.wait_ms(1000);
   CHECK(env.context.alarms.at(0).starts_with("no datagrams arrive from n2:"));
+  env.config.peer = *Address::parse("[::1]:7101");
+  env.wait_ms(1000);
+  CHECK(env.context.alarms.at(0).contains("mix IPv4 and IPv6"));
   datagram.set_from(id_of(2).value);
   watch.on_gossip(datagram);
   env.wait_ms(1000);
