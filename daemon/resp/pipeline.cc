@@ -261,6 +261,13 @@ void Pipeline::refuse_second_tries(const node::Reply& refusal) {
   }
 }
 
+bool Pipeline::is_for_newest(node::RequestId id, const node::Reply& reply) {
+  const auto sequence = static_cast<uint32_t>(id);
+  const uint32_t newest = head_ + count_ - 1;
+  return sequence == newest ||
+         (sequence == head_ && had_no_room(reply) && entry(newest).awaits_second_try());
+}
+
 void Pipeline::on_reply(node::RequestId id, node::Reply reply) {
   if (overflowed_) return;  // the connection is closed; running requests may still end
   assert(node::connection_of(id) == session_id_);

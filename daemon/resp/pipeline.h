@@ -71,6 +71,9 @@ class Pipeline {
   // As in Session.
   void on_output_taken(bool waits);
   void on_reply(node::RequestId id, node::Reply reply);
+  // Whether on_reply() would give this reply to the newest command, as its own or as a refusal that
+  // it shares. REQUIRES: the request is running.
+  bool is_for_newest(node::RequestId id, const node::Reply& reply);
 
   std::string& output() { return output_; }
   bool empty() const { return count_ == 0; }

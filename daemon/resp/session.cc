@@ -82,8 +82,8 @@ class Session::Impl {
 
   void on_reply(node::RequestId id, node::Reply reply) {
     if (pipeline_.overflowed() || pipeline_.postpone(id, reply)) return;
-    // Only one WATCH is ever running: nothing is read meanwhile.
-    if (watching_ && !stopped() && pipeline_.command_of(id) == action_.command) {
+    // A WATCH is the newest command: nothing is read meanwhile.
+    if (watching_ && !stopped() && pipeline_.is_for_newest(id, reply)) {
       watching_ = false;
       connection_.transaction.on_watched(reply);
     }

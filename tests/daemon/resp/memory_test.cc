@@ -102,6 +102,20 @@ TEST_CASE(
   CHECK(talk.node.submitted_bytes == 0);
 }
 
+TEST_CASE("session memory: a WATCH that fails with the read before it ends, and fails its EXEC") {
+  Talk talk;
+  talk.session.on_bytes(command({"GET", "a"}) + command({"WATCH", "b"}));
+  REQUIRE(talk.node.running.size() == 2);
+  for (; !talk.node.running.empty(); talk.node.running.pop_back())
+    talk.session.on_reply(talk.node.running.back().id, node::no_room_error());
+  const std::string refusal = "-UNAVAILABLE " + node::no_room_error().message + "\r\n";
+  CHECK(talk.take() == refusal + refusal);
+  REQUIRE(talk.session.wants_bytes());
+  talk.say({"MULTI"});
+  talk.say({"SET", "b", "v"});
+  CHECK(talk.say({"EXEC"}).contains("could not be read"));
+}
+
 TEST_CASE("session memory: nothing stays of a large MGET") {
   Talk talk;
   talk.node.store["k"].value = std::string(4 * kMib, 'v');
