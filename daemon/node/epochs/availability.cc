@@ -79,6 +79,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
   std::map<NodeId, const Refusals*> running;
   std::map<NodeId, std::string_view> names;
   std::set<NodeId> in_doubt;
+  std::set<NodeId> without_reads;  // these, and those with a table that does not open
   const Refusals none;
   for (const pb::TopologyMember& member : view.topology().body().members()) {
     const NodeId id{member.id()};
@@ -90,8 +91,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
     const auto refused = refusals.find(id);
     running[id] = refused == refusals.end() ? &none : &refused->second;
     if (const uint32_t refused_reads = running[id]->reads.size(); refused_reads > 0) {
-      // A table that does not open spans all partitions, too.
-      const bool is_doubted = refused_reads == view.partitions() && !running[id]->is_damaged;
+      if (refused_reads == view.partitions()) without_reads.insert(id);
+      const bool is_doubted = without_reads.contains(id) && !running[id]->is_damaged;
       if (is_doubted) in_doubt.insert(id);
       (is_doubted ? result.in_doubt : result.unable_to_read).push_back(member.name());
     } else if (running[id]->is_damaged) {
@@ -148,7 +149,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         const bool is_stuck = member->second->pace == DiskPace::kStuck;
         const bool takes_values = !member->second->values && !is_stuck;
         has_odd_disk |= !takes_values;
-        roomy += takes_values && member->second->reads.size() < view.partitions();
+        roomy += takes_values && !without_reads.contains(owner);
         const Time time = member->second->time;
         has_odd_time |= time == Time::kAhead || time == Time::kUnknown;
         if (!reads || is_stuck) continue;  // to decide, an owner reads the key and stores its floor

@@ -1,5 +1,6 @@
 #include "daemon/node/epochs/availability.h"
 
+#include <ctime>
 #include <nlohmann/json.hpp>
 
 #include "daemon/node/operators/service_watch.h"
@@ -66,6 +67,19 @@ TEST_CASE("availability: disks in doubt stop the writes that members which are d
   CHECK(availability_of(*view, runs, two)
             .to_string()
             .starts_with("64 of 64 partitions can be neither"));
+}
+
+TEST_CASE("availability: the sets that members tell do not make its work quadratic") {
+  const auto view = founded(77, 3, 65536);
+  const auto cpu_time = [&](PartitionSet reads) {
+    const std::map<NodeId, Refusals> refusals{{id_of(1), {.reads = std::move(reads)}}};
+    const std::clock_t began = std::clock();
+    for (int i = 0; i < 3; ++i)
+      CHECK(availability_of(*view, [](NodeId) { return true; }, refusals).is_whole());
+    return std::clock() - began;
+  };
+  // Usually they take the same time.
+  CHECK(cpu_time(PartitionSet(view->partitions())) < 20 * cpu_time({}) + CLOCKS_PER_SEC / 10);
 }
 
 TEST_CASE("availability: a full disk counts as well") {
