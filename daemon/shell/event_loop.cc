@@ -185,6 +185,8 @@ void EventLoop::stop(node::ExitCode code, std::string_view reason) {
 // ---- Inputs of the Node
 
 void EventLoop::on_message(pb::Envelope& message) {
+  // A daemon that is about to end must not stop its twin first.
+  if (message.has_duplicate_identity() || message.has_relayed_identity()) check_data_dir();
   if (running_) node_->on_peer_message(message, now());
 }
 

@@ -109,6 +109,8 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void deliver_answers();
   void deliver_lost();
   void arm_timer();
+  // Stops the daemon if its data directory is gone, or another one.
+  void check_data_dir();
   void on_tick();
   void publish();
   bool goes_on() const { return is_store_lost() || reopens_; }  // the process, after this loop

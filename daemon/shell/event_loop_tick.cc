@@ -65,7 +65,7 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   if (running_ && node_->epoch() != 0) lost_store_.make_room(free, total);
 }
 
-void EventLoop::on_tick() {
+void EventLoop::check_data_dir() {
   // The first file that a new store lacks: RocksDB may have written others since.
   if (const auto format = storage::read_format(config_.data_dir); format && !*format) {
     // RocksDB would go on writing to files that nobody finds again.
@@ -79,6 +79,10 @@ void EventLoop::on_tick() {
          "data directory " + config_.data_dir +
              " was replaced while it was in use, or its file LOCK deleted");
   }
+}
+
+void EventLoop::on_tick() {
+  check_data_dir();
   if (running_) node_->restate_alarm(rights_alarm_, rights_alarm(config_.data_dir), now());
   if (config_.cluster_key.refresh()) use_cluster_key();
   const node::DiskPace pace = disk_watch_.pace();
