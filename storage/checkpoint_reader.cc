@@ -18,6 +18,7 @@
 #include "storage/rocks_engine.h"
 #include "storage/rocks_scan.h"
 #include "storage/rocks_status.h"
+#include "storage/special_files.h"
 #include "storage/store_opening.h"
 #include "storage/synced_mark.h"
 #include "storage/table_damage.h"
@@ -65,7 +66,7 @@ using Sizes = std::map<std::string, uintmax_t>;
 
 Sizes read_sizes(const fs::path& dir) {
   Sizes sizes;
-  std::ifstream list(dir / Checkpoints::kSizesFile);
+  std::ifstream list = open_to_read(dir / Checkpoints::kSizesFile);
   std::string name;
   for (uintmax_t bytes = 0; list >> name >> bytes;) sizes.emplace(name, bytes);
   return sizes;

@@ -5,6 +5,7 @@
 
 #include "storage/data_dir.h"
 #include "storage/engine.h"
+#include "storage/special_files.h"
 #include "storage/store_files.h"
 #include "storage/store_opening.h"
 
@@ -19,7 +20,7 @@ std::optional<std::string> damaged_log_named_by(std::string_view line) {
 }
 
 std::string damaged_log_in(const std::string& dir) {
-  std::ifstream diary(std::filesystem::path(dir) / "LOG");
+  std::ifstream diary = open_to_read(std::filesystem::path(dir) / "LOG");
   std::string damaged;
   for (std::string line; std::getline(diary, line);)
     damaged = damaged_log_named_by(line).value_or(damaged);

@@ -15,6 +15,7 @@
 #include <fstream>
 #include <string_view>
 
+#include "storage/special_files.h"
 #include "storage/store_files.h"
 #include "storage/synced_mark.h"
 
@@ -50,7 +51,7 @@ bool holds_records(const fs::path& file) {
 }  // namespace
 
 Status sync_path(const fs::path& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const int fd = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   if (fd < 0) return errno_status("cannot open " + path.string());
   const int result = ::fsync(fd);
   const Status status = result == 0 ? Status() : errno_status("cannot sync " + path.string());
@@ -76,7 +77,7 @@ Result<std::optional<uint32_t>> read_format(const fs::path& dir) {
   const fs::path path = dir / kFormatFile;
   if (is_missing(path)) return std::nullopt;
   errno = 0;
-  std::ifstream file(path);
+  std::ifstream file = open_to_read(path);
   std::string line;
   if (!file || std::getline(file, line).bad()) return std::unexpected(read_error(path));
   uint32_t version = 0;
@@ -95,7 +96,7 @@ Status write_format(const fs::path& dir, uint32_t format) {
   const fs::path path = dir / kFormatFile;
   const fs::path draft = dir / (std::string(kFormatFile) + ".new");
   errno = 0;
-  std::ofstream file(draft, std::ios::trunc);
+  std::ofstream file = open_to_write(draft);
   file << kFormatPrefix << format << '\n';
   file.close();
   if (!file) return errno_status("cannot write " + draft.string());

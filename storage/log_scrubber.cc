@@ -10,6 +10,7 @@
 #include "storage/data_dir.h"
 #include "storage/log_format.h"
 #include "storage/memtables.h"
+#include "storage/special_files.h"
 #include "storage/store_files.h"
 
 namespace torc::storage {
@@ -20,7 +21,7 @@ namespace fs = std::filesystem;
 // Some bytes from each end of the first `bytes` of a file. What it lacks is zero. Nullopt: it
 // exists and does not open, which tells nothing.
 std::optional<std::string> ends_of(const fs::path& path, uint64_t bytes) {
-  std::ifstream file(path, std::ios::binary);
+  std::ifstream file = open_to_read(path);
   if (!file && errno != ENOENT) return std::nullopt;
   const auto each = static_cast<std::streamsize>(std::min<uint64_t>(bytes, 64));
   std::string ends(static_cast<size_t>(2 * each), '\0');
@@ -99,7 +100,7 @@ bool LogScrubber::read_on(uint64_t bytes) {
     const uint64_t size = fs::file_size(path, error);
     if (error || number < std::max({log_, oldest_needed_log(db_), sound_from_.load()})) continue;
     if (std::exchange(log_, number) != number) offset_ = 0;
-    std::ifstream file(path, std::ios::binary);
+    std::ifstream file = open_to_read(path);
     for (file.seekg(static_cast<std::streamoff>(offset_)); file && offset_ < size;) {
       if (bytes == 0) return false;
       const uint64_t before = offset_;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "storage/log_format.h"
+#include "storage/special_files.h"
 #include "storage/store_files.h"
 
 namespace torc::storage {
@@ -68,7 +69,7 @@ uint64_t number_of_manifest(const std::filesystem::path& file) {
 // shorter.
 Result<std::optional<uint64_t>> hash_before(const std::filesystem::path& path, uint64_t end) {
   constexpr uint64_t kHashedBytesMax = 4096;
-  std::ifstream file(path, std::ios::binary);
+  std::ifstream file = open_to_read(path);
   std::string bytes(std::min(end, kHashedBytesMax), '\0');
   file.seekg(static_cast<std::streamoff>(end - bytes.size()));
   if (file.read(bytes.data(), std::ssize(bytes))) return XXH3_64bits(bytes.data(), bytes.size());
@@ -83,7 +84,7 @@ Status check_manifest(const std::filesystem::path& dir) {
   if (!name) return errno == ENOENT ? Status() : read_error(dir / "CURRENT");
   if (!name->starts_with(kManifestPrefix)) return {};
   const std::filesystem::path path = dir / *name;
-  std::ifstream file(path, std::ios::binary);
+  std::ifstream file = open_to_read(path);
   if (!file) return errno == ENOENT ? Status() : read_error(path);
   uint64_t last_sequence = 0;
   uint64_t log_number = 0;

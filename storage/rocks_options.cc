@@ -13,6 +13,7 @@
 #include "storage/bad_sectors.h"
 #include "storage/info_log.h"
 #include "storage/key_codec.h"
+#include "storage/special_files.h"
 #include "storage/table_footer.h"
 
 namespace torc::storage {
@@ -86,8 +87,9 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   rocksdb::Options options;
   // Never destroyed, like RocksDB's own: its threads may outlive main().
   static rocksdb::Env* const env =
-      rocksdb::NewCompositeEnv(with_lenient_info_log(with_checked_footers(
-                                   with_bad_sectors_as_damage(rocksdb::FileSystem::Default()))))
+      rocksdb::NewCompositeEnv(
+          with_lenient_info_log(with_checked_footers(
+              with_bad_sectors_as_damage(without_pipes(rocksdb::FileSystem::Default())))))
           .release();
   options.env = env;
   options.target_file_size_base = table_bytes;

@@ -11,6 +11,7 @@
 
 #include "storage/data_dir.h"
 #include "storage/engine.h"
+#include "storage/special_files.h"
 
 namespace torc::storage {
 
@@ -62,7 +63,7 @@ std::optional<uint64_t> current_log(rocksdb::DB& db) {
 }
 
 std::optional<std::string> read_current(const fs::path& dir) {
-  std::ifstream current(dir / "CURRENT");
+  std::ifstream current = open_to_read(dir / "CURRENT");
   if (!current) return std::nullopt;
   std::string name;
   std::getline(current, name);

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <iomanip>
 #include <memory>
 #include <set>
@@ -20,6 +19,7 @@
 #include "storage/manifest.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_status.h"
+#include "storage/special_files.h"
 #include "storage/store_files.h"
 #include "storage/table_footer.h"
 
@@ -57,7 +57,7 @@ bool has_other_manifest(rocksdb::DB& db) {
 // Nullopt: the file does not open, or is shorter.
 std::optional<uint64_t> hash_of_first(const fs::path& path, uint64_t bytes) {
   std::string text(bytes, '\0');
-  if (!std::ifstream(path, std::ios::binary).read(text.data(), static_cast<std::streamsize>(bytes)))
+  if (!open_to_read(path).read(text.data(), static_cast<std::streamsize>(bytes)))
     return std::nullopt;
   return XXH3_64bits(text.data(), text.size());
 }
@@ -111,7 +111,7 @@ void TableDamage::remember(rocksdb::DB& db) {
   const fs::path path = fs::path(db.GetName()) / kDamagedFile;
   for (const fs::path& table : tables_of(db)) {
     if (!found.contains("/" + table.string())) continue;
-    is_remembered_ = (std::ofstream(path) << table.string() << std::endl) && sync_path(path).ok() &&
+    is_remembered_ = (open_to_write(path) << table.string() << std::endl) && sync_path(path).ok() &&
                      sync_path(db.GetName()).ok();
     return;
   }
@@ -121,7 +121,7 @@ void TableDamage::recall(rocksdb::DB& db) {
   constexpr int kNameBytesMax = 64;
   const fs::path dir = db.GetName();
   std::string table;
-  if (!(std::ifstream(dir / kDamagedFile) >> std::setw(kNameBytesMax) >> table)) return;
+  if (!(open_to_read(dir / kDamagedFile) >> std::setw(kNameBytesMax) >> table)) return;
   if (tables_of(db).contains(table)) {
     rocksdb::Options options;
     options.env = db.GetEnv();
@@ -190,6 +190,10 @@ void TableDamage::look(rocksdb::DB& db) {
 bool TableDamage::check_files(rocksdb::DB& db) {
   const fs::path dir = db.GetName();
   for (const fs::path& name : needed_files(db)) {
+    if (is_special(dir / name)) {
+      note((dir / name).string() + " was replaced by a named pipe, device or socket" + kLastChance);
+      return false;
+    }
     std::error_code error;
     // A compaction may have replaced it meanwhile.
     if (fs::exists(dir / name, error) || error || !needed_files(db).contains(name)) continue;

@@ -11,6 +11,8 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/special_files.h"
+
 namespace torc::storage {
 namespace {
 
@@ -170,7 +172,8 @@ std::shared_ptr<rocksdb::FileSystem> with_checked_footers(
 
 rocksdb::Env* env_with_checked_footers() {
   static rocksdb::Env* const env =
-      rocksdb::NewCompositeEnv(with_checked_footers(rocksdb::FileSystem::Default())).release();
+      rocksdb::NewCompositeEnv(with_checked_footers(without_pipes(rocksdb::FileSystem::Default())))
+          .release();
   return env;
 }
 

@@ -16,6 +16,7 @@
 #include "daemon/node/moves/copy_receiver.h"
 #include "daemon/shell/text_file.h"
 #include "storage/data_dir.h"
+#include "storage/special_files.h"
 
 namespace torc::shell {
 namespace {
@@ -106,7 +107,7 @@ std::string encode(const pb::Place& place) {
 std::string write_place(const fs::path& dir, std::string bytes) {
   if (read_text(dir / kPlace) == bytes) return bytes;
   const fs::path draft = dir / kPlaceDraft;
-  std::ofstream file(draft, std::ios::binary | std::ios::trunc);
+  std::ofstream file = storage::open_to_write(draft);
   file << bytes;
   file.close();
   std::error_code error;
@@ -142,7 +143,7 @@ bool LostStore::is_unfinished() const {
 void LostStore::note_copy() {
   const auto identity = read_text(dir_ / kIdentity);
   if (!identity || identity == read_text(aside_ / kCopy)) return;
-  std::ofstream(aside_ / kCopy) << *identity;
+  storage::open_to_write(aside_ / kCopy) << *identity;
   // Without the note, it is left to an operator to delete the store that is set aside.
   if (storage::sync_path(aside_ / kCopy).ok()) static_cast<void>(storage::sync_path(aside_));
 }
@@ -182,7 +183,7 @@ Status LostStore::set_aside(const std::string& reason) {
   if (error) return {StatusCode::kIoError, path() + " cannot be renamed: " + error.message()};
   if (!is_copy && !is_unfinished()) {
     fs::create_directory(draft_, error);
-    std::ofstream(draft_ / kReason) << reason;
+    storage::open_to_write(draft_ / kReason) << reason;
   }
   // Without this file it is no store any more, whatever a crash leaves of it.
   if (is_copy) {
