@@ -23,12 +23,15 @@ std::string numbers(const std::vector<uint32_t>& partitions) {
 
 }  // namespace
 
-bool are_few_alive(const NodeContext& context) {
+std::set<NodeId> probably_dead(const NodeContext& context) {
   const auto& members = context.view->topology().body().members();
-  const auto alive = std::ranges::count_if(members, [&](const pb::TopologyMember& member) {
-    return context.liveness_of({member.id()}) == membership::Liveness::kAlive;
-  });
-  return 2 * alive <= members.size();
+  std::set<NodeId> silent;
+  for (const pb::TopologyMember& member : members) {
+    const NodeId id{member.id()};
+    if (context.liveness_of(id) != membership::Liveness::kAlive) silent.insert(id);
+  }
+  if (2 * std::ssize(silent) < members.size()) silent.clear();
+  return silent;
 }
 
 PartitionSet all_partitions(const ClusterView& view) {
@@ -190,10 +193,9 @@ std::string service_lost(const ClusterView& before, const ClusterView& after,
 }
 
 void Availability::note_streams(const NodeContext& context) {
-  const bool are_few = are_few_alive(context);
+  const std::set<NodeId> dead = probably_dead(context);
   for (const NodeId id : context.without_streams) {
-    if (context.named_in_topology(id) == nullptr) continue;
-    if (are_few && context.liveness_of(id) != membership::Liveness::kAlive) continue;
+    if (context.named_in_topology(id) == nullptr || dead.contains(id)) continue;
     std::string name = context.view->distinct_name(id);
     if (std::ranges::count(down, name) > 0) without_streams.push_back(std::move(name));
   }

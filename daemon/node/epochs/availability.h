@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,9 +19,9 @@ inline constexpr const char* kDismissedWords =
     "this daemon is no longer a member, and waits until it reaches a majority of the members and "
     "of the new owners of its data";
 
-// No majority is left to confirm a suspicion, so it takes half a minute to become a verdict.
-// REQUIRES: the view is set.
-bool are_few_alive(const NodeContext& context);
+// The members that are not alive, if no majority is left to confirm a suspicion: it then takes half
+// a minute to become a verdict. Else none. REQUIRES: the view is set.
+std::set<NodeId> probably_dead(const NodeContext& context);
 
 // The reads that a member refuses while its disk is in doubt.
 PartitionSet all_partitions(const ClusterView& view);

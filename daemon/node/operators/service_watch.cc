@@ -70,11 +70,11 @@ void ServiceWatch::look() {
     refusals[member].reads = all_partitions(*context_.view);
   refusals[context_.self] = refusals_of(context_);
   note_unreliable(context_, refusals);
-  const bool are_few = are_few_alive(context_);
+  const std::set<NodeId> dead = probably_dead(context_);
   Instant again_at = kNever;
   const auto runs = [&](NodeId member) {
     if (!context_.is_live(member) || context_.without_streams.contains(member)) return false;
-    if (!are_few || context_.liveness_of(member) == membership::Liveness::kAlive) return true;
+    if (!dead.contains(member)) return true;
     const Instant refuted_by = context_.heard_of(member)->since + kRefutation;
     if (context_.now.at >= refuted_by) return false;
     again_at = std::min(again_at, refuted_by);

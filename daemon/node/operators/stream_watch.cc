@@ -116,15 +116,13 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   }
   const std::set<NodeId> were_cut = std::exchange(context_.without_streams, {});
   const std::set<NodeId> were_bad = std::exchange(context_.with_bad_links, {});
-  const auto may_be_dead = [this, are_few = are_few_alive(context_)](NodeId member) {
-    return are_few && context_.liveness_of(member) != membership::Liveness::kAlive;
-  };
+  const std::set<NodeId> dead = probably_dead(context_);
   std::vector<std::string> names;
   std::vector<std::string> slow;
   for (const auto& [member, unanswered] : unanswered_) {
     if (unanswered.in_time >= limit_of(member)) {
       context_.without_streams.insert(member);
-      if (!may_be_dead(member)) names.push_back(context_.name_of(member));
+      if (!dead.contains(member)) names.push_back(context_.name_of(member));
     } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax ||
                unanswered.stalls.recurs(context_.now.at)) {
       context_.with_bad_links.insert(member);
@@ -135,7 +133,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   const bool has_news = were_cut != context_.without_streams || were_bad != context_.with_bad_links;
   // Suspects too, since others may refute each suspicion.
   for (auto& [member, unanswered] : unanswered_) {
-    if (may_be_dead(member)) continue;
+    if (dead.contains(member)) continue;
     if (has_news || member == last_ || unanswered.is_any()) probe(member, unanswered);
   }
   // Members do not answer the one of two twins that they do not count.
