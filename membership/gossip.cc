@@ -16,6 +16,8 @@ namespace {
 constexpr Duration kGossipToTheDead = std::chrono::seconds(30);
 // Helpers send a nack shortly before the probe's timeout.
 constexpr int kNackPercentOfTimeout = 80;
+// About as many as fit into a datagram.
+constexpr size_t kLivingPerPacket = 16;
 
 }  // namespace
 
@@ -232,9 +234,22 @@ uint64_t Gossip::Impl::state_digest() const {
   return std::max<uint64_t>(sum, 1);
 }
 
-void Gossip::Impl::send_packed(const Address& to, pb::GossipPacket& packet) {
+void Gossip::Impl::pack(pb::GossipPacket& packet) {
   queue_.fill(packet, config_.packet_bytes_max,
               transmits_max(config_.retransmit_multiplier, live_members()));
+}
+
+void Gossip::Impl::pack_living(pb::GossipPacket& packet) {
+  const auto is_alive = [](const MemberInfo& m) { return m.liveness == Liveness::kAlive; };
+  BroadcastQueue living;
+  for (const NodeId id : random_members(kLivingPerPacket, is_alive))
+    living.push(*table_.find_rumor(id));
+  living.push(self_);
+  living.fill(packet, config_.packet_bytes_max, 1);
+}
+
+void Gossip::Impl::send_packed(const Address& to, pb::GossipPacket& packet) {
+  pack(packet);
   if (packet.probe_case() == pb::GossipPacket::PROBE_NOT_SET && packet.rumors().empty()) return;
   env_.send_packet(to, packet);
 }
@@ -254,6 +269,7 @@ uint32_t Gossip::Impl::ping(NodeId target) {
   pb::GossipPacket packet = new_packet();
   packet.mutable_ping()->set_sequence(++sequence_);
   packet.mutable_ping()->set_target(target.value);
+  packet.mutable_ping()->set_starts_digest(starts_digest());
   // Tell the suspect, so that it can refute at once.
   if (config_.lifeguard && rumor.member.liveness != Liveness::kAlive)
     encode(rumor, packet.add_rumors());

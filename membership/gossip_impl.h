@@ -111,7 +111,14 @@ class Gossip::Impl : public ProbeHost {
   pb::PushPull comparison() const;
   // The digest of all members' incarnation and liveness, independent of their order.
   uint64_t state_digest() const;
-  // Fills the rest of the packet with rumors, and sends it.
+  // Pings carry it, so two members that know different processes under one id find that out also
+  // when the rumors of both are spent, and without streams.
+  uint32_t starts_digest() const { return table_.starts_digest() + start_hash(self_.member); }
+  // Fills the rest of the packet with queued rumors.
+  void pack(pb::GossipPacket& packet);
+  // Fills the rest of the packet with this daemon and random members that are alive.
+  void pack_living(pb::GossipPacket& packet);
+  // Packs it, and sends it unless it is empty.
   void send_packed(const Address& to, pb::GossipPacket& packet);
 
   BroadcastQueue queue_;

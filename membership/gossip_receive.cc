@@ -61,7 +61,10 @@ void Gossip::Impl::on_packet(NodeId from, const Address& sender, const pb::Gossi
     return;
   }
   if (is_proven) {
-    send_packed(sender, answer);
+    pack(answer);
+    const uint32_t starts = packet.ping().starts_digest();
+    if (starts != 0 && starts != starts_digest()) pack_living(answer);
+    env_.send_packet(sender, answer);
     return;
   }
   const size_t bytes_max = packet.ByteSizeLong();

@@ -1,9 +1,17 @@
 #include "membership/member_table.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <cassert>
 
 namespace torc::membership {
+
+uint32_t start_hash(const MemberInfo& member) {
+  const uint64_t parts[] = {member.id.value, member.start};
+  return is_live(member.liveness) ? static_cast<uint32_t>(XXH3_64bits(parts, sizeof parts)) : 0;
+}
+
 MemberTable::MemberTable(size_t strangers_max, size_t banned_max)
     : strangers_max_(strangers_max), banned_max_(banned_max) {}
 
@@ -23,6 +31,7 @@ MemberTable::Outcome MemberTable::apply(const Rumor& rumor, Instant now) {
     entry.rumor.member.since = now;
     ++strangers_;
     ++live_;
+    starts_digest_ += start_hash(rumor.member);
     return Outcome::kLearnt;
   }
 
@@ -36,6 +45,7 @@ MemberTable::Outcome MemberTable::apply(const Rumor& rumor, Instant now) {
   const Instant since = other_liveness ? now : known.member.since;
   live_ += membership::is_live(rumor.member.liveness);
   live_ -= membership::is_live(known.member.liveness);
+  starts_digest_ += start_hash(rumor.member) - start_hash(known.member);
   known = rumor;
   known.member.since = since;
   return other_liveness || other_address ? Outcome::kChanged : Outcome::kRenewed;
@@ -77,6 +87,7 @@ void MemberTable::forget(NodeId id) {
   if (found == entries_.end()) return;
   if (!found->second.named) --strangers_;
   if (membership::is_live(found->second.rumor.member.liveness)) --live_;
+  starts_digest_ -= start_hash(found->second.rumor.member);
   entries_.erase(found);
   std::swap(*std::find(ids_.begin(), ids_.end(), id), ids_.back());
   ids_.pop_back();

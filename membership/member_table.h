@@ -16,6 +16,9 @@
 
 namespace torc::membership {
 
+// A member's term in a digest of starts; 0 unless it is alive or suspect.
+uint32_t start_hash(const MemberInfo& member);
+
 class MemberTable {
  public:
   enum class Outcome {
@@ -51,7 +54,8 @@ class MemberTable {
   bool is_live(NodeId id) const;  // alive or suspect
   size_t size() const { return ids_.size(); }
   size_t live_count() const { return live_; }
-  std::vector<MemberInfo> list() const;  // ordered by id
+  uint32_t starts_digest() const { return starts_digest_; }  // the sum of their start_hash()
+  std::vector<MemberInfo> list() const;                      // ordered by id
   // Up to `count` members for which `wanted(MemberInfo)` holds, each as likely as any other;
   // `random()` gives uint64_t. Cheap as long as many are wanted.
   template <typename Wanted, typename Random>
@@ -80,6 +84,7 @@ class MemberTable {
   std::map<NodeId, Entry> entries_;
   std::vector<NodeId> ids_;  // of entries_, in no order
   size_t live_ = 0;
+  uint32_t starts_digest_ = 0;
   size_t strangers_ = 0;
   const size_t strangers_max_;
   const size_t banned_max_;

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "membership/member_table.h"
 #include "tests/membership/lone_gossip.h"
 
 namespace torc::membership::gossip_test {
@@ -22,6 +23,27 @@ TEST_CASE("gossip: a ping is answered where it came from, with the topology's ep
   lone.gossip.set_topology(5, 0xd2);
   lone.receive(2, ping(1), info(2).peer);
   CHECK(lone.packets.back().second.topology_epoch() == 5);
+}
+
+TEST_CASE("gossip: an ack carries the living members only if the ping's digest of starts differs") {
+  LoneGossip lone;
+  for (const uint64_t id : {2U, 3U, 4U}) lone.befriend(id);
+  lone.hear(2, info(4, 5, Liveness::kLeft));
+  const auto ack_to = [&](uint32_t digest, const Address& sender) {
+    pb::GossipPacket packet = ping(1);
+    packet.mutable_ping()->set_starts_digest(digest);
+    lone.forget_sent();
+    lone.receive(2, packet, sender);
+    return lone.packets.at(0).second;
+  };
+  while (!ack_to(0, info(2).peer).rumors().empty()) {  // until the rumors are spent
+  }
+  const uint32_t same = start_hash(info(1)) + start_hash(info(2)) + start_hash(info(3));
+  CHECK(ack_to(same, info(2).peer).rumors().empty());
+  CHECK(ack_to(same + 1, kNowhere).rumors().empty());  // its address may be forged
+  CHECK(ack_to(same + 1, info(2).peer).rumors_size() == 3);
+  CHECK(lone.told(info(2).peer, 3));
+  CHECK_FALSE(lone.told(info(2).peer, 4));
 }
 
 TEST_CASE("gossip: a ping for somebody else is not answered") {

@@ -183,4 +183,25 @@ TEST_CASE("member table: the memory of banned members is bounded, the oldest go 
   CHECK(table.is_banned(NodeId{3}));
 }
 
+TEST_CASE("member table: the digest of starts follows who lives, and under which start") {
+  MemberTable table;
+  table.add_named(info(2), kStart);
+  CHECK(table.starts_digest() == 0);
+  MemberInfo member = info(2, 5);
+  table.apply({member, {}}, kStart);
+  const uint32_t first = table.starts_digest();
+  CHECK(first == start_hash(member));
+  table.apply({info(2, 6, Liveness::kSuspect), {}}, kStart);
+  CHECK(table.starts_digest() == first);
+  member.incarnation = 7;
+  member.start = 99;
+  table.apply({member, {}}, kStart);
+  CHECK(table.starts_digest() != first);
+  table.apply({info(3, 1), {}}, kStart);
+  table.apply({info(2, 8, Liveness::kDead), {}}, kStart);
+  CHECK(table.starts_digest() == start_hash(info(3)));
+  table.forget(NodeId{3});
+  CHECK(table.starts_digest() == 0);
+}
+
 }  // namespace torc::membership::member_table_test

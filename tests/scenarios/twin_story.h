@@ -11,8 +11,8 @@ constexpr size_t kOriginal = 1;
 constexpr size_t kCopy = 3;
 
 struct TwinStory : Cluster {
-  explicit TwinStory(uint64_t seed = 1)
-      : Cluster(ClusterOptions{.seed = seed, .nodes = 3, .spares = 1}) {
+  explicit TwinStory(uint64_t seed = 1, uint32_t spares = 1)
+      : Cluster(ClusterOptions{.seed = seed, .nodes = 3, .spares = spares}) {
     form();
   }
 

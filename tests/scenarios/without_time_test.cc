@@ -12,7 +12,8 @@ using std::chrono::seconds;
 
 void restart_deaf(Story& story, size_t i) {
   story.crash(i);
-  story.network().config().deaf = i;
+  for (size_t from = 0; from < story.size(); ++from)
+    story.network().config().without_datagrams.emplace_back(from, i);
   story.start(i);
 }
 
@@ -30,7 +31,7 @@ TEST_CASE("without time: the only owner's own clock does not keep an expired key
   SUBCASE("through a daemon that knows the time") {
     CHECK(refused(story.read(1, key)));
   }
-  story.network().config().deaf.reset();
+  story.network().config().without_datagrams.clear();
   story.run_for(seconds(5));
   story.check_all(key, "(nothing)");
 }

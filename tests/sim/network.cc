@@ -62,8 +62,9 @@ void Network::send(size_t from, const Address& to, node::Channel channel, std::s
     if (channel != node::Channel::kDatagram) refuse_stream(from, to);
   } else if (channel == node::Channel::kDatagram) {
     send_datagram(from, found->second, std::move(bytes));
-  } else if (channel == config_.dead_stream &&
-             (!config_.dead_link || config_.dead_link == std::pair(from, found->second))) {
+  } else if (const std::pair way(from, found->second);
+             std::ranges::count(config_.without_streams, way) > 0 ||
+             (channel == config_.dead_stream && config_.dead_link.value_or(way) == way)) {
     ++figures_.lost;
   } else {
     send_stream(from, found->second, channel, std::move(bytes));
@@ -111,8 +112,7 @@ void Network::send_datagram(size_t from, size_t to, std::string bytes) {
 }
 
 void Network::arrive_datagram(size_t from, size_t to, std::string_view bytes) {
-  const bool is_dropped =
-      config_.deaf == to || std::ranges::count(config_.without_datagrams, std::pair(from, to)) > 0;
+  const bool is_dropped = std::ranges::count(config_.without_datagrams, std::pair(from, to)) > 0;
   if (link(from, to).cuts > 0 || !endpoints_[to].up || is_dropped) {
     ++figures_.lost;
     return;

@@ -42,8 +42,8 @@ struct NetworkConfig {
   size_t stream_bytes_per_ms = 0;
   // What the bulk streams into one endpoint carry together; 0: any amount.
   size_t bulk_in_bytes_per_ms = 0;
-  std::optional<size_t> deaf{};                                // no datagram reaches this endpoint
   std::vector<std::pair<size_t, size_t>> without_datagrams{};  // from the first to the second
+  std::vector<std::pair<size_t, size_t>> without_streams{};    // likewise
   Duration stream_delay{};                                     // which datagrams do not have
   std::optional<node::Channel> dead_stream{};  // it loses every message, as with a wrong MTU
   std::optional<std::pair<size_t, size_t>> dead_link{};  // but only from the first to the second
