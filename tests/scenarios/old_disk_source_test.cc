@@ -1,4 +1,5 @@
 // From whom a daemon on an old or damaged disk can expect a copy, and what it hands on before.
+#include "tests/scenarios/move_story.h"
 #include "tests/scenarios/old_disk_story.h"
 
 namespace torc::sim::old_disk_source_test {
@@ -108,6 +109,37 @@ TEST_CASE("bad block: when a compaction has met it, the status soon tells in whi
   CHECK(story.run_until(
       [&] { return story.node(0).metrics().service.contains("some keys cannot be read"); },
       seconds(30)));
+}
+
+TEST_CASE("bad block: a store that is needed for a quorum is not set aside without an operator") {
+  OldDiskStory story(ClusterOptions{.nodes = 3, .replication = 2});
+  story.write_keys(0, 60, "v");
+  const auto owners = std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k7"}));
+  const std::string name = owners.owners.at(0).name;
+  const auto damaged = static_cast<size_t>(name.back() - '1');
+  story.spoil(damaged, owners.partition, "k7");
+  story.read(damaged, "k7");
+  story.run_for(seconds(60));
+  REQUIRE(story.repairs() == 0);
+  story.written.erase("k7");
+  story.check_all(0);
+  const auto status = std::get<node::TextReply>(*story.call(0, node::StatusRequest{})).text;
+  CHECK(status.contains("while all keys are served: torc replication 3"));
+  CHECK(status.contains("are not served: torc accept-loss " + name));
+
+  SUBCASE("a third copy") {
+    plan_and_commit(story, 0, {.replication = 3});
+    for (int i = 0; i < 40 && story.repairs() == 0; ++i) {
+      story.check_all((damaged + 1) % 3);
+      story.run_for(seconds(3));
+    }
+  }
+  SUBCASE("an accepted loss") {
+    story.call(damaged, node::AcceptLossRequest{name});
+  }
+  CHECK(story.run_until([&] { return story.repairs() == 1 && story.settled(); }, seconds(120)));
+  story.written["k7"] = "v";
+  story.check_all(0);
 }
 
 }  // namespace

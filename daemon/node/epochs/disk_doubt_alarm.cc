@@ -106,6 +106,12 @@ std::string DiskDoubt::alarm_words() const {
                    "one since the copy), or restore a backup into a new cluster"
                  : "torc export while it runs (if that misses keys, accept the loss and let a "
                    "daemon join), or restore a backup into a new cluster");
+  } else if (is_damaged() && !are_two && context_.view->ring().replication() == 2) {
+    return lost_ +
+           "; it keeps its store, since the other owner of each partition is no quorum. To get a "
+           "copy while all keys are served: torc replication 3. To get one while its partitions "
+           "are not served: torc accept-loss " +
+           name;
   } else if (!lost_.empty()) {
     words = lost_ + "; it waits until enough other owners of its data can give it a copy";
     if (context_.has_lost_writes) words += "; if there is a newer copy of this directory, run that";

@@ -39,6 +39,11 @@ bool has_spare_copy(const ClusterView& view, NodeId member,
   return has_copies(view, member, can_give, [](size_t) { return size_t{1}; });
 }
 
+bool has_spare_quorum(const ClusterView& view, NodeId member,
+                      const std::function<bool(NodeId)>& can_give) {
+  return has_copies(view, member, can_give, membership::majority_of);
+}
+
 bool has_spare_copies(const ClusterView& view, NodeId member) {
   return has_spare_copies(view, member, [](NodeId) { return true; });
 }

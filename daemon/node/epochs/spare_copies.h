@@ -17,6 +17,10 @@ bool has_spare_copies(const ClusterView& view, NodeId member);
 // Whether at least one other owner of each can.
 bool has_spare_copy(const ClusterView& view, NodeId member,
                     const std::function<bool(NodeId)>& can_give);
+// Whether the other owners of each that can are a majority of its owners, and so serve it while the
+// member gets a copy. With two owners they never are.
+bool has_spare_quorum(const ClusterView& view, NodeId member,
+                      const std::function<bool(NodeId)>& can_give);
 
 // REQUIRES: the view is set.
 // `newer`: an epoch that no longer names this daemon, and may have other members.
