@@ -1,9 +1,12 @@
 #include "daemon/shell/lost_store.h"
 
 #include <doctest/doctest.h>
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <chrono>
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <thread>
@@ -126,6 +129,7 @@ TEST_CASE("lost store: beside a whole copy the last one is kept for a day, if th
   lose(first, "000007.sst");
   CHECK(!first.reason());
   CHECK(at.has("lost-store.old/000007.sst"));
+  CHECK(first.room_advice().contains("lost-store.old holds 1 MiB"));
 
   LostStore lost(at.dir.path());
   Instant now{};
@@ -267,13 +271,19 @@ TEST_CASE("lost store: nobody has to wait for a place that cannot be written yet
   StoreDir at;
   LostStore lost(at.dir.path());
   const fs::path draft = fs::path(at.dir.path()) / "PLACE.new";
-  REQUIRE(mkfifo(draft.c_str(), 0600) == 0);  // to open it waits for a reader
+  at.write("PLACE.new");
+  // To open a file for writing waits while it is leased. SIGURG, which tells of that, is ignored.
+  const int lease = ::open(draft.c_str(), O_RDONLY | O_CLOEXEC);
+  REQUIRE(::fcntl(lease, F_SETSIG, SIGURG) == 0);
+  REQUIRE(::fcntl(lease, F_SETLEASE, F_RDLCK) == 0);
   pb::Place place;
   place.set_name("n2");
   auto call = std::async(std::launch::async, [&] { lost.set_place_soon(place); });
   CHECK(call.wait_for(std::chrono::seconds(10)) == std::future_status::ready);
-  std::ifstream reader(draft);
-  CHECK(std::string(std::istreambuf_iterator<char>(reader), {}).contains("n2"));
+  CHECK_FALSE(at.has("PLACE"));
+  ::close(lease);
+  REQUIRE(at.loses("PLACE.new"));
+  CHECK(lost.place().value().name() == "n2");
 }
 
 }  // namespace
