@@ -23,9 +23,6 @@ constexpr bool is_one_in(uint64_t count, node::RequestId id) {
 constexpr uint64_t kSweepMs = 250;
 constexpr unsigned kUnsentBytesMax = 256 * 1024;  // one slice of a SocketWriter
 constexpr std::string_view kTooMany = "-ERR max number of clients reached\r\n";
-constexpr std::string_view kWrongPassword =
-    "WRONGPASS invalid username-password pair or user is disabled.";
-constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging in, try again";
 // How long the reads of one turn of the loop may hold up everything else; likewise each line of its
 // flush.
 constexpr uint64_t kTurnNsMax = 10'000'000;
@@ -100,31 +97,6 @@ void ClientServer::add(UvHandle<uv_tcp_t> socket) {
   if (strangers_.size() > strangers_max_) end_strangers();
 }
 
-std::optional<resp::LoginResult> ClientServer::on_client_login(uint32_t id, const std::string& user,
-                                                               const std::string& password) {
-  const std::string remote = connections_.at(id)->remote();
-  const std::string host = remote.substr(0, remote.rfind(':'));
-  if (resp::UserPtr known = access_.accounts->recall(user, password, host)) return known;
-  if (logins_->add(id, host, user, password)) return std::nullopt;
-  note_failed_login(remote, "too many are logging in");
-  return std::unexpected(kTooManyLogins);
-}
-
-void ClientServer::on_login(uint32_t id, resp::UserPtr user) {
-  const auto at = connections_.find(id);
-  if (at == connections_.end()) return;
-  if (user) user = access_.accounts->renewed(*user);
-  if (user) return at->second->on_login(std::move(user));
-  note_failed_login(at->second->remote(), "wrong password");
-  at->second->on_login(std::unexpected(kWrongPassword));
-}
-
-// A password that was right before passes at once, so any other outcome answers a guess.
-void ClientServer::note_failed_login(const std::string& remote, std::string_view why) {
-  ++stats_.wrong_passwords;
-  on_client_refused(remote, why);
-}
-
 void ClientServer::on_client_refused(const std::string& remote, std::string_view why) {
   const uint64_t second = uv_now(loop_) / 1000;
   if (second != refusals_second_) {
@@ -135,37 +107,6 @@ void ClientServer::on_client_refused(const std::string& remote, std::string_view
     refusals_ = 0;
   }
   if (++refusals_ <= kRefusalsLogged) spdlog::warn("refused {}: {}", client_at(remote), why);
-}
-
-// The users' file was read again.
-void ClientServer::renew_users() {
-  for (auto at = connections_.begin(); at != connections_.end();) {
-    const resp::UserPtr user = at->second->user();
-    resp::UserPtr renewed = user ? access_.accounts->renewed(*user) : nullptr;
-    const bool is_gone = user && (!renewed || !at->second->set_user(std::move(renewed)));
-    at = is_gone ? end(at) : std::next(at);
-  }
-}
-
-void ClientServer::count_stranger(uint32_t id, ClientConnection& connection, bool is_stranger) {
-  const uint64_t since_ms = connection.stranger_since_ms;
-  if (is_stranger == (since_ms != 0)) return;
-  connection.stranger_since_ms = is_stranger ? uv_now(loop_) + 1 : 0;
-  if (is_stranger) {
-    strangers_.emplace(connection.stranger_since_ms, id);
-  } else {
-    strangers_.erase({since_ms, id});
-  }
-}
-
-void ClientServer::end_strangers() {
-  while (!strangers_.empty()) {
-    const auto [since_ms, id] = *strangers_.begin();
-    const bool is_late = uv_now(loop_) > since_ms + limits_.stranger_ms_max;
-    if (!is_late && strangers_.size() <= strangers_max_) return;
-    ++stats_.strangers;
-    end(connections_.find(id));
-  }
 }
 
 void ClientServer::on_client_command(node::RequestId id, node::Request request) {

@@ -148,6 +148,7 @@ class ClientServer : private ClientConnection::Owner {
   void count_held(ClientConnection& connection, bool is_open = true);
   void count_stranger(uint32_t id, ClientConnection& connection, bool is_stranger);
   void end_strangers();
+  uint32_t stranger_to_end() const;  // REQUIRES: there is one
   void on_login(uint32_t id, resp::UserPtr user);
   void note_failed_login(const std::string& remote, std::string_view why);
   void renew_users();
