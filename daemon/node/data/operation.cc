@@ -332,7 +332,7 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,
   add(failed & full_, " had no room on the disk");
   add(silent & refused_,
       " refused (busy, behind a slow link, without the time, or a disk that is full or in doubt)");
-  const char* const silence = answered == 0 ? " did not answer" : " did not";
+  const char* const silence = text.ends_with(" answered") ? " did not" : " did not answer";
   add(silent & ~refused_, waits_for_room_ ? " could not be read: no room for the record" : silence);
   return text;
 }

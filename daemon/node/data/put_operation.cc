@@ -160,6 +160,8 @@ void PutOperation::give_up() {
     }
     if (lacks_time || services().clock.may_lag())
       return fail(ErrorReply::kUnavailable, kNoClocksWords);
+    if (context().is_disk_stuck())
+      return fail(ErrorReply::kUnavailable, "this daemon's disk hangs");
     return fail(ErrorReply::kUnavailable,
                 "this daemon's disk is too slow or too full, or it found the time too late");
   }

@@ -73,6 +73,7 @@ std::string own_fault(const NodeContext& context) {
   if (context.dismissal != nullptr) return kDismissedWords;
   if (context.is_forked) return "other daemons follow another topology";
   if (context.is_stray()) return "this daemon is alone, and has met another cluster";
+  if (context.is_disk_stuck()) return "this daemon's disk hangs, so requests through it can fail";
   if (context.clock_lead_ms) return "this daemon's clock is ahead, so it refuses plain writes";
   return context.has_no_time ? "requests that need the time fail through this daemon" : "";
 }

@@ -326,7 +326,7 @@ TEST_CASE("refusals: an error tells owners that refuse from those that are silen
   CHECK(env.error(get, ErrorReply::kTimeout).message ==
         "n1 answered, n2 refused (busy, behind a slow link, without the time, or a disk that is "
         "full or in doubt), n3 "
-        "did not");
+        "did not answer");
   CHECK(env.error(put, ErrorReply::kUnavailable).message == kDoubtWords);
 }
 

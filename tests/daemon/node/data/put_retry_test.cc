@@ -331,8 +331,14 @@ TEST_CASE("put: a disk that refuses the ceiling is asked again until the deadlin
   env.wait_ms(250);
   CHECK(env.submitted.size() == 1);
   env.fail_storage();
+  const char* words = "too slow or too full";
+  SUBCASE("the cause is not known") {}
+  SUBCASE("it is known to hang") {
+    env.context.disk_pace = DiskPace::kStuck;
+    words = "disk hangs";
+  }
   env.wait_ms(4750);
-  CHECK(env.error(put, ErrorReply::kUnavailable).message.contains("too slow or too full"));
+  CHECK(env.error(put, ErrorReply::kUnavailable).message.contains(words));
   CHECK(env.sent.empty());
 }
 
