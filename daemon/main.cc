@@ -139,7 +139,8 @@ Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
   const auto store = open_store(config, past, memory);
   if (!store) {
     const Status& error = store.error();
-    return {exit_code_of(error), error.message(), error.code() == StatusCode::kCorruption};
+    const std::string advice = error.code() == StatusCode::kDiskFull ? lost.room_advice() : "";
+    return {exit_code_of(error), error.message() + advice, error.code() == StatusCode::kCorruption};
   }
   if (gets_copy) lost.note_copy();
   storage::BatchExecutor executor(*store->engine, value_bytes_max);

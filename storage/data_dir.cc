@@ -209,9 +209,11 @@ Result<bool> has_lost_synced_file(const fs::path& dir) {
 }
 
 std::string accept_loss_advice(const fs::path& dir) {
-  return "Else keep a copy of the directory, in which `ldb repair` may find more "
-         "(docs/OPERATIONS.md), and open it with what is left: touch " +
-         (dir / kAcceptLossFile).string();
+  const char* const repair = is_repaired_by_hand(dir).value_or(false)
+                                 ? ""
+                                 : " in which `ldb repair` may find more (docs/OPERATIONS.md),";
+  return std::string("Else keep a copy of the directory,") + repair +
+         " and open it with what is left: touch " + (dir / kAcceptLossFile).string();
 }
 
 std::vector<fs::path> keep_logs(const fs::path& dir) {

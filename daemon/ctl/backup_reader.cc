@@ -171,7 +171,12 @@ std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
   if (store) return *std::move(store);
   if (store.error().code() == StatusCode::kInUse)
     return std::unexpected("a daemon runs on " + dir + ": use torc export, or stop it");
-  return std::unexpected(store.error().message() + ". " + ldb_advice(dir));
+  const bool is_denied = store.error().code() == StatusCode::kIoError &&
+                         (storage::is_read_only(dir) || !storage::find_denied(dir).empty());
+  return std::unexpected(
+      store.error().message() + ". " +
+      (is_denied ? "Salvage a copy that you may read and write: the check of its logs needs that"
+                 : ldb_advice(dir)));
 }
 
 uint64_t estimate_lead_ms(storage::Engine& store) {
@@ -219,10 +224,15 @@ std::string ldb_advice(const std::string& dir) {
          "damaged table as a whole, so older values can come back";
 }
 
-std::string dropped_tables_warning(const std::string& dir) {
+std::string repair_warning(const std::string& dir) {
   const std::string lost = dir + "/lost";
-  if (!storage::has_tables(lost)) return {};
-  return "ldb has moved tables to " + lost + ": their keys may be missing, or have older values\n";
+  if (!storage::is_repaired_by_hand(dir).value_or(false)) return {};
+  std::string words =
+      "ldb has repaired this store: what its log had lost cannot be told any more\n";
+  if (storage::has_tables(lost))
+    words +=
+        "ldb has moved tables to " + lost + ": their keys may be missing, or have older values\n";
+  return words;
 }
 
 }  // namespace torc::ctl

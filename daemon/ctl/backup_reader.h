@@ -70,7 +70,7 @@ std::expected<size_t, std::string> visit_store(storage::Engine& store, const std
                                                const BackupReader::Visitor& visitor);
 // The last resort for a store that these cannot read.
 std::string ldb_advice(const std::string& dir);
-// A line about the tables that `ldb repair` has taken out of it; empty if there are none.
-std::string dropped_tables_warning(const std::string& dir);
+// Lines about what `ldb repair` may have taken out of it; empty if it was not repaired.
+std::string repair_warning(const std::string& dir);
 
 }  // namespace torc::ctl

@@ -263,7 +263,7 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
   constexpr const char* kCaveat =
       "a damaged store may lack writes: keys can be missing, old, or deleted since\n";
   if (!gaps) return std::unexpected(gaps.error());
-  print(summary_of(done) + kCaveat + dropped_tables_warning(dir) +
+  print(summary_of(done) + kCaveat + repair_warning(dir) +
             lead_warning(done.lead_ms, "salvage again with --ignore-lead"),
         stderr);
   std::string lost = (*store)->damage();

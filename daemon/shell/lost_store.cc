@@ -267,6 +267,13 @@ void LostStore::expire_old(uint64_t free, uint64_t total, Instant now) {
   if (!has_room || age >= kKeepOld) throw_away(old_, error);
 }
 
+std::string LostStore::room_advice() const {
+  const uint64_t bytes = store_bytes(old_);
+  if (bytes == 0) return {};
+  return ". " + old_.string() + " holds " + std::to_string(((bytes - 1) >> 20) + 1) +
+         " MiB of a former store: move it away, or delete it unless other disks have lost data";
+}
+
 void LostStore::throw_away(const fs::path& folder, std::error_code& error) {
   fs::rename(folder, free_name(dir_ / kTrash), error);
   if (error) return;

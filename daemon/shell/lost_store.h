@@ -59,6 +59,9 @@ class LostStore {
   // Once a second. Deletes the old one after kKeepOld, or if the disk has no room for as much
   // again.
   void expire_old(uint64_t free, uint64_t total, Instant now);
+  // For a start that finds the disk full: a sentence, after a full stop, that names the old one if
+  // it is there. That start does not delete it, since the store in use may turn out damaged.
+  std::string room_advice() const;
 
   // Nothing when it was never written, or cannot be read.
   std::optional<pb::Place> place() const;

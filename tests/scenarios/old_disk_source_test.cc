@@ -142,5 +142,31 @@ TEST_CASE("bad block: a store that is needed for a quorum is not set aside witho
   story.check_all(0);
 }
 
+TEST_CASE("bad block: the store stays while its copy would have to wait") {
+  bool is_full = false;
+  SUBCASE("for a resume") {}
+  SUBCASE("for room") {
+    is_full = true;
+  }
+  OldDiskStory story(3);
+  const auto hold_copies = [&](bool holds) {
+    if (is_full) return story.node(1).tell_disk_space({holds ? 0 : 50ull << 30, 100ull << 30});
+    story.call(0, node::MigrationRequest{.rate = {}, .paused = holds});
+  };
+  story.write_keys(0, 20, "v");
+  hold_copies(true);
+  story.run_for(seconds(2));
+  story.spoil(1, std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k7"})).partition,
+              "k7");
+  story.read(1, "k7");
+  story.run_for(seconds(60));
+  REQUIRE(story.repairs() == 0);
+  const auto status = std::get<node::TextReply>(*story.call(0, node::StatusRequest{})).text;
+  CHECK(status.contains(is_full ? "wait: free space" : "wait: torc migration --resume"));
+  hold_copies(false);
+  CHECK(story.run_until([&] { return story.repairs() == 1 && story.settled(); }, seconds(120)));
+  story.check_all(1);
+}
+
 }  // namespace
 }  // namespace torc::sim::old_disk_source_test

@@ -295,7 +295,9 @@ void DiskDoubt::repair() {
   };
   const bool may_be_last = is_damaged() && !has_spare_copy(*context_.view, context_.self, is_whole);
   // A store with a bad block serves nearly all keys, and an empty one none.
-  const bool is_needed = is_damaged() && !has_spare_quorum(*context_.view, context_.self, can_give);
+  const bool is_needed =
+      is_damaged() &&
+      (would_copy_wait() || !has_spare_quorum(*context_.view, context_.self, can_give));
   if (others_majority() != Majority::kLinked || may_be_last || is_needed ||
       !has_spare_copies(*context_.view, context_.self, can_give)) {
     comparison_ = Comparison::kNone;

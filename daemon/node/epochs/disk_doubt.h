@@ -157,6 +157,10 @@ class DiskDoubt final : public Part {
   // Whether the other voters could admit an empty daemon in this one's place.
   enum class Majority { kMissing, kCut, kLinked };
   Majority others_majority() const;
+  // A copy would wait: for room on this disk, or until the moves are resumed.
+  bool would_copy_wait() const {
+    return context_.is_disk_low || context_.view->topology().body().parameters().migration_paused();
+  }
   // Another member has a newer one.
   bool lacks_epoch() const;
   bool is_damaged() const { return is_confirmed_ && !lost_.empty() && !context_.skips_damage; }

@@ -106,6 +106,9 @@ std::string DiskDoubt::alarm_words() const {
                    "one since the copy), or restore a backup into a new cluster"
                  : "torc export while it runs (if that misses keys, accept the loss and let a "
                    "daemon join), or restore a backup into a new cluster");
+  } else if (is_damaged() && !are_two && would_copy_wait()) {
+    words = lost_ + "; it keeps its store while a copy would have to wait: " +
+            (context_.is_disk_low ? "free space on its disk" : "torc migration --resume");
   } else if (is_damaged() && !are_two && context_.view->ring().replication() == 2) {
     return lost_ +
            "; it keeps its store, since the other owner of each partition is no quorum. To get a "
