@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "daemon/node/base/owners.h"
 #include "daemon/node/data/causal_context.h"
 
 namespace torc::node {
@@ -360,7 +361,12 @@ void AtomicRound::give_up() {
     return fail(ErrorReply::kTimeout,
                 context().config.name + " leads the key, and says: " + kNoClocksWords);
   }
+  const auto is_slow = [this](const auto& told) {
+    return told.second.pace != DiskPace::kSound && contains(view().owners(partition()), told.first);
+  };
   const char* const why = storage_failed_ != 0 ? kDamageWords
+                          : std::ranges::any_of(context().refusals, is_slow)
+                              ? "; the disk of an owner is slow, see torc status"
                           : refusals_ > 0
                               ? "; the owners have differed, or promised the key to another leader"
                               : "";

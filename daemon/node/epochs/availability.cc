@@ -134,6 +134,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       size_t read = 0;
       size_t undamaged = 0;
       size_t well_linked = 0;
+      size_t quick = 0;
       size_t sound = 0;
       size_t roomy = 0;
       size_t on_time = 0;
@@ -148,6 +149,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         read += reads;
         undamaged += reads && !member->second->is_damaged;
         well_linked += reads && !member->second->has_bad_link;
+        quick += reads && member->second->pace == DiskPace::kSound;
         sound += reads && member->second->is_reliable();
         const bool is_stuck = member->second->pace == DiskPace::kStuck;
         const bool takes_values = !member->second->values && !is_stuck;
@@ -164,6 +166,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
       is_read = is_read && read >= quorum;
       result.needs_damaged |= undamaged < quorum;
       result.needs_bad_link |= read >= quorum && well_linked < quorum;
+      result.needs_slow_disk |= read >= quorum && quick < quorum;
       has_room = has_room && roomy >= quorum;
       const size_t agreed = std::max(on_time, ahead);
       is_on_time = is_on_time && on_time >= quorum;
@@ -253,6 +256,7 @@ std::string Availability::to_string() const {
   if (!without_lifetimes.empty())
     return "keys can be read, but some can be written only without a new lifetime: " + who;
   if (needs_bad_link) return "requests at quorum can time out: " + who;
+  if (needs_slow_disk) return "writes at quorum can time out, above all atomic ones: " + who;
   if (needs_damaged) return "some keys may be unreadable at quorum, though none is known: " + who;
   const std::string next = failures_survived == 0 ? "the next failure may end that"
                            : failures_survived == 1

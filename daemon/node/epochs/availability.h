@@ -67,6 +67,7 @@ struct Availability {
   std::vector<uint32_t> unreadable{};
   bool needs_damaged = false;       // some partition has no majority without damaged stores
   bool needs_bad_link = false;      // likewise without `with_bad_links`
+  bool needs_slow_disk = false;     // likewise without `slow`
   uint32_t full = 0;                // partitions that take no new values for want of disks
   uint32_t without_time = 0;        // partitions whose owners cannot decide which keys have expired
   uint64_t copies_missing = 0;      // of partitions, on members that are down or cannot read them
@@ -90,7 +91,9 @@ struct Availability {
 
   bool is_whole() const { return unavailable == 0 && full == 0 && without_time == 0; }
   // And no other request at quorum is known to fail.
-  bool serves_all() const { return is_whole() && without_lifetimes.empty() && !needs_bad_link; }
+  bool serves_all() const {
+    return is_whole() && without_lifetimes.empty() && !needs_bad_link && !needs_slow_disk;
+  }
   // Takes NodeContext::without_streams over.
   void note_streams(const NodeContext& context);
   // One sentence, also when nothing is wrong.

@@ -249,6 +249,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"partitions_without_time", service.without_time},
       {"refuses_lifetimes", !service.without_lifetimes.empty()},
       {"needs_bad_link", service.needs_bad_link},
+      {"needs_slow_disk", service.needs_slow_disk},
       {"failures_survived", service.failures_survived},
       {"copies_missing", service.copies_missing},
       {"waiting_for_disks", service.stuck},

@@ -57,6 +57,16 @@ TEST_CASE_FIXTURE(Round, "atomic round: beside a failed store it waits for a slo
   CHECK_FALSE(starts_over());
 }
 
+TEST_CASE_FIXTURE(Round, "atomic round: its error tells of an owner's slow disk") {
+  env.context.refusals[id_of(2)].pace = DiskPace::kSlow;
+  for (int ms = 0; ms < 5000 && !env.answered(1); ms += 50) {
+    env.wait_ms(50);
+    desk.follow_up();
+  }
+  const std::string words = env.error(1, ErrorReply::kUnavailable).message;
+  CHECK_MESSAGE(words.contains("the disk of an owner is slow"), words);
+}
+
 TEST_CASE("put: after a promise to a leader, it does not wait for a silent owner") {
   DataEnv env;
   env.put("k", "v");

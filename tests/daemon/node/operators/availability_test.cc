@@ -244,6 +244,18 @@ TEST_CASE("availability: a slow disk is named, and is no spare") {
   CHECK(found.is_whole());
   CHECK(found.failures_survived == 0);
   CHECK(found.to_string().starts_with("n2 has a disk so slow that writes can time out, but"));
+  CHECK(found.serves_all());
+}
+
+TEST_CASE("availability: a quorum that needs a slow disk does not serve all") {
+  const auto view = joined(*founded(), {2, 3});
+  const Refusals slow{.pace = DiskPace::kSlow};
+  const Availability both =
+      availability_of(*view, [](NodeId) { return true; }, {{id_of(2), slow}, {id_of(3), slow}});
+  CHECK_FALSE(both.serves_all());
+  CHECK(both.to_string().starts_with("writes at quorum can time out, above all atomic ones: n2"));
+  const auto all_but_n3 = [](NodeId member) { return member != id_of(3); };
+  CHECK_FALSE(availability_of(*view, all_but_n3, {{id_of(2), slow}}).serves_all());
 }
 
 }  // namespace
