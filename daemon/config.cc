@@ -9,7 +9,10 @@
 #include <bit>
 #include <charconv>
 #include <cstring>
+#include <future>
 #include <optional>
+#include <system_error>
+#include <thread>
 #include <utility>
 
 #include "daemon/settings.h"
@@ -21,6 +24,7 @@ constexpr uint16_t kDefaultClientPort = 7001;
 constexpr uint16_t kDefaultPeerPort = 7101;
 constexpr uint16_t kDefaultHttpPort = 7201;
 constexpr size_t kNameBytesMax = 128;
+constexpr size_t kAddressesMax = 32;  // of one host name
 
 // Turns settings into a Config one by one; the first error is kept and wins.
 class Checker {
@@ -170,8 +174,7 @@ class Checker {
 
   void read_seed(const Setting& setting, Config& config) {
     if (const auto literal = Address::parse(setting.text)) return config.join.push_back(*literal);
-    const HostName& name = config.join_names.emplace_back(look_up(setting));
-    if (name.address) config.join.push_back(*name.address);
+    config.join_names.push_back(read_host(setting));
   }
 
   Address read_listener(const char* name, uint16_t default_port) {
@@ -216,12 +219,14 @@ class Checker {
   // The default address after an error.
   Address resolve(const Setting& setting) {
     if (const auto literal = Address::parse(setting.text)) return *literal;
-    const auto address = look_up(setting).address;
-    if (!address) fail(setting, address.error());
-    return address.value_or(Address());
+    const HostName name = read_host(setting);
+    if (name.port == 0) return {};
+    const HostAddresses addresses = machine_.resolve(name.host, name.port);
+    if (!addresses) fail(setting, addresses.error());
+    return addresses ? addresses->front() : Address();
   }
 
-  HostName look_up(const Setting& setting) {
+  HostName read_host(const Setting& setting) {
     const std::string& text = setting.text;
     const size_t colon = text.rfind(':');
     uint16_t port = 0;
@@ -234,8 +239,7 @@ class Checker {
       fail(setting, "expected HOST:PORT with a port 1..65535");
       return {};
     }
-    const std::string host = text.substr(0, colon);
-    return {host, port, machine_.resolve(host, port)};
+    return {text.substr(0, colon), port};
   }
 
   void read_founding(Config& config) {
@@ -259,32 +263,44 @@ class Checker {
   std::optional<ConfigError> error_;
 };
 
-std::expected<Address, std::string> resolve_host(const std::string& host, uint16_t port) {
+HostAddresses resolve_host(const std::string& host, uint16_t port) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   if (const int error = getaddrinfo(host.c_str(), nullptr, &hints, &found); error != 0) {
     return std::unexpected("cannot resolve '" + host + "': " + gai_strerror(error));
   }
-  std::string bytes;
+  std::vector<Address> v4;
+  std::vector<Address> v6;
+  const auto add = [port](std::vector<Address>& addresses, const auto& ip) {
+    std::string bytes(reinterpret_cast<const char*>(&ip), sizeof ip);
+    bytes.push_back(static_cast<char>(port >> 8));
+    bytes.push_back(static_cast<char>(port & 0xff));
+    const Address address = Address::from_bytes(bytes);
+    if (addresses.size() < kAddressesMax && std::ranges::count(addresses, address) == 0)
+      addresses.push_back(address);
+  };
   for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
-    if (at->ai_family == AF_INET) {
-      bytes.assign(reinterpret_cast<const char*>(
-                       &reinterpret_cast<const sockaddr_in*>(at->ai_addr)->sin_addr),
-                   4);
-      break;
-    }
-    if (at->ai_family == AF_INET6 && bytes.empty()) {
-      bytes.assign(reinterpret_cast<const char*>(
-                       &reinterpret_cast<const sockaddr_in6*>(at->ai_addr)->sin6_addr),
-                   16);
-    }
+    if (at->ai_family == AF_INET)
+      add(v4, reinterpret_cast<const sockaddr_in*>(at->ai_addr)->sin_addr);
+    if (at->ai_family == AF_INET6)
+      add(v6, reinterpret_cast<const sockaddr_in6*>(at->ai_addr)->sin6_addr);
   }
   freeaddrinfo(found);
-  if (bytes.empty()) return std::unexpected("'" + host + "' has no IP address");
-  bytes.push_back(static_cast<char>(port >> 8));
-  bytes.push_back(static_cast<char>(port & 0xff));
-  return Address::from_bytes(bytes);
+  if (v4.empty() && v6.empty()) return std::unexpected("'" + host + "' has no IP address");
+  return v4.empty() ? v6 : v4;
+}
+
+std::future<HostAddresses> begin_lookup(const Machine& machine, const HostName& name) {
+  const auto resolve = [machine, name] { return machine.resolve(name.host, name.port); };
+  try {
+    std::packaged_task<HostAddresses()> task(resolve);
+    std::future<HostAddresses> found = task.get_future();
+    std::thread(std::move(task)).detach();
+    return found;
+  } catch (const std::system_error&) {
+    return std::async(std::launch::deferred, resolve);  // no thread can be started
+  }
 }
 
 }  // namespace
@@ -300,6 +316,20 @@ std::expected<Config, ConfigError> parse(int argc, const char* const* argv,
   auto settings = read_settings(argc, argv);
   if (!settings) return std::unexpected(settings.error());
   return Checker(*settings, machine).check();
+}
+
+void resolve_seeds(Config& config, const Machine& machine, std::chrono::milliseconds patience) {
+  const auto until = std::chrono::steady_clock::now() + patience;
+  std::vector<std::future<HostAddresses>> lookups;
+  for (const HostName& name : config.join_names) lookups.push_back(begin_lookup(machine, name));
+  for (size_t i = 0; i < lookups.size(); ++i) {
+    HostName& name = config.join_names[i];
+    if (lookups[i].wait_until(until) == std::future_status::timeout) {
+      name.addresses = std::unexpected("cannot resolve '" + name.host + "': no answer in time");
+    } else if ((name.addresses = lookups[i].get())) {
+      config.join.insert(config.join.end(), name.addresses->begin(), name.addresses->end());
+    }
+  }
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 // start.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <expected>
 #include <functional>
@@ -14,10 +15,13 @@
 
 namespace torc {
 
+// One or more, or why there is none.
+using HostAddresses = std::expected<std::vector<Address>, std::string>;
+
 struct HostName {
   std::string host;
   uint16_t port = 0;
-  std::expected<Address, std::string> address;  // or why it has none
+  HostAddresses addresses{};  // empty until resolve_seeds()
 };
 
 struct Config {
@@ -68,13 +72,16 @@ struct ConfigError {
 // What parse() needs to know about the machine.
 struct Machine {
   std::string host_name;
-  // Resolves a host name.
-  std::function<std::expected<Address, std::string>(const std::string& host, uint16_t port)>
-      resolve;
+  // Resolves a host name; from any thread.
+  std::function<HostAddresses(const std::string& host, uint16_t port)> resolve;
 };
-// Uses gethostname and getaddrinfo, IPv4 first.
+// Uses gethostname and getaddrinfo: up to 32 IPv4 addresses of a name, or else IPv6 ones.
 Machine this_machine();
 
 std::expected<Config, ConfigError> parse(int argc, const char* const* argv, const Machine& machine);
+
+// Looks up all `join_names` at once, and adds their addresses to `join`. One that takes longer than
+// `patience` counts as failed; its thread runs on.
+void resolve_seeds(Config& config, const Machine& machine, std::chrono::milliseconds patience);
 
 }  // namespace torc

@@ -25,9 +25,9 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.node.join = config.join;
   for (const HostName& name : config.join_names) {
     const auto resolve = [name] {
-      return this_machine().resolve(name.host, name.port).value_or(Address());
+      return this_machine().resolve(name.host, name.port).value_or(std::vector<Address>());
     };
-    loop.seed_names.push_back({name.address.value_or(Address()), resolve});
+    loop.seed_names.push_back({name.addresses.value_or(std::vector<Address>()), resolve});
   }
   loop.node.left = config.left;
   loop.node.replace = config.replace;

@@ -229,7 +229,7 @@ std::optional<pb::Place> place_to_take(const shell::LostStore& lost) {
   return place;
 }
 
-int run(const Config& config) {
+int run(Config config) {
   // A disk that damages one store after the other is not worth another copy.
   constexpr int kDamagedMax = 3;
   shell::CrashPoint crash_at;
@@ -265,10 +265,13 @@ int run(const Config& config) {
   shell::LostStore lost(config.data_dir);
   if (const Status files = lost.check_no_pipes(); !files.ok())
     return fail(kFailed, files.message());
+  // A daemon that knows others does not wait for a name server that hangs.
+  const bool knows_others = lost.place() || !config.join.empty();
+  resolve_seeds(config, this_machine(), std::chrono::seconds(knows_others ? 1 : 60));
   for (const HostName& name : config.join_names) {
-    if (name.address) continue;
-    const std::string words = "--join: " + name.address.error();
-    if (config.join.empty() && !lost.place()) return fail(kBadConfig, words);
+    if (name.addresses) continue;
+    const std::string words = "--join: " + name.addresses.error();
+    if (config.join.empty() && !knows_others) return fail(kBadConfig, words);
     spdlog::warn("{}; it is looked up again while members are missing", words);
   }
   spdlog::info("torcd {} '{}' opens {}", TORC_VERSION, config.name, config.data_dir);

@@ -1,6 +1,6 @@
 // SeedNames: the host names in --join. One may have no address when the daemon starts, or get
-// another one later, as a pod does. They are looked up in a thread that nobody waits for, since a
-// name server can hang. Used only on the loop's thread.
+// others later, as a pod or a service does. They are looked up in a thread that nobody waits for,
+// since a name server can hang. Used only on the loop's thread.
 #pragma once
 
 #include <functional>
@@ -14,8 +14,9 @@
 namespace torc::shell {
 
 struct SeedName {
-  Address address;                   // as last found; none: never
-  std::function<Address()> resolve;  // from any thread; none when it fails
+  // All that were told. One that the name has lost stays until a new one takes its place.
+  std::vector<Address> addresses;
+  std::function<std::vector<Address>()> resolve;  // from any thread; none when it fails
 };
 
 class SeedNames {
@@ -23,7 +24,7 @@ class SeedNames {
   static constexpr Duration kInterval = std::chrono::seconds(5);
 
   struct Change {
-    Address former;
+    Address former;  // none: the name has one more
     Address present;
   };
 
@@ -31,13 +32,13 @@ class SeedNames {
 
   // Begins to look all names up, unless that is under way or began within kInterval.
   void look_up(Instant now);
-  // What the last lookup has found, once it has ended. A name that fails keeps its address.
+  // What the last lookup has found, once it has ended. A name that fails keeps its addresses.
   std::vector<Change> take_changes();
 
  private:
   std::vector<SeedName> names_;
   Instant next_at_{};
-  std::future<std::vector<Address>> found_;
+  std::future<std::vector<std::vector<Address>>> found_;
 };
 
 }  // namespace torc::shell

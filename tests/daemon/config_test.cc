@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <string>
 #include <vector>
 
@@ -12,16 +13,22 @@ namespace torc::config_test {
 namespace {
 
 Machine test_machine() {
-  return {"box", [](const std::string& host, uint16_t port) -> std::expected<Address, std::string> {
-            if (host == "localhost") return *Address::parse("127.0.0.1:" + std::to_string(port));
-            if (host == "far") return *Address::parse("10.0.0.7:" + std::to_string(port));
+  return {"box", [](const std::string& host, uint16_t port) -> HostAddresses {
+            const auto with_port = [port](const std::string& ip) {
+              return *Address::parse(ip + ":" + std::to_string(port));
+            };
+            if (host == "localhost") return std::vector{with_port("127.0.0.1")};
+            if (host == "far") return std::vector{with_port("10.0.0.7")};
+            if (host == "pods") return std::vector{with_port("10.0.1.1"), with_port("10.0.1.2")};
             return std::unexpected("cannot resolve '" + host + "'");
           }};
 }
 
 std::expected<Config, ConfigError> parse_flags(std::vector<const char*> flags) {
   flags.insert(flags.begin(), "torcd");
-  return parse(static_cast<int>(flags.size()), flags.data(), test_machine());
+  auto config = parse(static_cast<int>(flags.size()), flags.data(), test_machine());
+  if (config) resolve_seeds(*config, test_machine(), std::chrono::minutes(1));
+  return config;
 }
 
 // A TOML file that goes when the test ends.
@@ -103,7 +110,7 @@ TEST_CASE("config: every flag reaches its field, and host names are resolved") {
                                    "--insecure"});
   REQUIRE(config);
   CHECK(config->join ==
-        std::vector<Address>{at("127.0.0.1:7101"), at("10.0.0.7:7102"), at("[::1]:7103")});
+        std::vector<Address>{at("[::1]:7103"), at("127.0.0.1:7101"), at("10.0.0.7:7102")});
   CHECK(config->name == "n1");
   CHECK(config->client == at("0.0.0.0:1"));
   CHECK(config->peer == at("10.0.0.7:2"));
@@ -241,6 +248,29 @@ TEST_CASE("config: the file may list the daemons to join as strings or as one st
     REQUIRE(config);
     CHECK(config->join == std::vector<Address>{at("127.0.0.1:1"), at("10.0.0.7:2")});
   }
+}
+
+TEST_CASE("config: all addresses of a name are seeds, and a listener takes the first") {
+  const auto config =
+      parse_flags({"--data-dir", "d", "--join", "pods:1", "--peer", "pods:1", "--insecure"});
+  REQUIRE(config);
+  CHECK(config->join == std::vector<Address>{at("10.0.1.1:1"), at("10.0.1.2:1")});
+  CHECK(config->peer == at("10.0.1.1:1"));
+}
+
+TEST_CASE("config: a name server that hangs holds up neither the start nor another name") {
+  std::promise<void> release;
+  const Machine machine{
+      "box", [released = release.get_future().share()](const std::string& host, uint16_t port) {
+        if (host == "hangs") released.wait();
+        return test_machine().resolve(host, port);
+      }};
+  Config config;
+  config.join_names = {{"hangs", 1}, {"far", 2}};
+  resolve_seeds(config, machine, std::chrono::seconds(1));
+  release.set_value();
+  CHECK(config.join_names[0].addresses.error().contains("no answer in time"));
+  CHECK(config.join == std::vector{at("10.0.0.7:2")});
 }
 
 TEST_CASE("config: a mistake in the file names the file and the key") {
