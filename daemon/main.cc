@@ -1,6 +1,5 @@
 // torcd: one daemon of a torc cluster.
 #include <fcntl.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -26,6 +25,7 @@
 #include "daemon/shell/lost_store.h"
 #include "daemon/shell/memory_plan.h"
 #include "daemon/shell/recent_log.h"
+#include "daemon/shell/stderr_sink.h"
 #include "daemon/shell/stop_signals.h"
 #include "storage/batch_executor.h"
 #include "storage/checkpoint_reader.h"
@@ -41,7 +41,7 @@ constexpr int kRefused = static_cast<int>(node::ExitCode::kRefused);
 
 void start_log(const std::string& level) {
   const auto to_stderr =
-      std::make_shared<shell::BackgroundSink>(std::make_shared<spdlog::sinks::stderr_sink_mt>());
+      std::make_shared<shell::BackgroundSink>(std::make_shared<shell::StderrSink>());
   const spdlog::sinks_init_list sinks = {std::make_shared<shell::LimitedSink>(to_stderr),
                                          shell::recent_log()};
   auto logger = std::make_shared<spdlog::logger>("torcd", sinks);
