@@ -3,11 +3,16 @@
 
 #include <doctest/doctest.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <cstdlib>
 #include <filesystem>
+#include <string>
+#include <vector>
 
 #include "storage/rocks_engine.h"
 #include "storage/store_files.h"
+#include "tests/storage/helper_process.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage::special_files_test {
@@ -47,24 +52,28 @@ TEST_CASE("special files: a pipe reads as an empty file, and cannot be written")
   CHECK(open_to_write(pipe).fail());
 }
 
-TEST_CASE("special files: a pipe with the name of the next log or table fails the writes") {
+TEST_CASE("special files: a pipe with the name of the next log or table ends the process") {
   for (const char* extension : {".log", ".sst"}) {
     CAPTURE(extension);
-    const TempDir dir;
-    const auto engine = *RocksEngine::open(dir.data(), {.memtable_bytes = 1 << 20});
-    for (int number = 10; number < 100; ++number) {
-      const fs::path next = fs::path(dir.data()) / ("0000" + std::to_string(number) + extension);
-      if (!fs::exists(next)) make_pipe(next);
-    }
-    const std::string value(100'000, 'v');
-    Status status;
-    for (int i = 0; i < 1000 && status.ok(); ++i) {
-      const std::string key = std::to_string(i);
-      const Mutation mutation{key, value};
-      status = engine->write(std::span(&mutation, 1), false);
-    }
-    CHECK_MESSAGE(status.message().contains("is a named pipe"), status.message());
+    const TempDir temp;
+    const int status = run_helper("helper: a writer beside pipes", temp.data() + extension);
+    REQUIRE(WIFEXITED(status));
+    CHECK(WEXITSTATUS(status) == EXIT_FAILURE);
   }
+}
+
+// The pipes have the extension of the directory.
+TEST_CASE("helper: a writer beside pipes" * doctest::skip()) {
+  if (helper_dir() == nullptr) return;
+  const fs::path dir = helper_dir();
+  const auto engine = RocksEngine::open(dir, {.memtable_bytes = 3 << 20}).value();
+  for (int number = 10; number < 100; ++number) {
+    const fs::path next = dir / ("0000" + std::to_string(number) + dir.extension().string());
+    ::mkfifo(next.c_str(), 0644);  // unless the store has such a file
+  }
+  const std::vector<Mutation> large{{"large", std::string(4 << 20, 'v')}};
+  for (int i = 0; i < 100; ++i) static_cast<void>(engine->write(large, false));
+  ::_exit(0);
 }
 
 }  // namespace
