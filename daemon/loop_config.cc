@@ -24,6 +24,7 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.node.bootstrap = config.bootstrap;
   loop.node.join = config.join;
   for (const HostName& name : config.join_names) {
+    loop.node.join_names.push_back(name.host + ":" + std::to_string(name.port));
     const auto resolve = [name] {
       return this_machine().resolve(name.host, name.port).value_or(std::vector<Address>());
     };

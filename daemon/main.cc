@@ -265,14 +265,10 @@ int run(Config config) {
   shell::LostStore lost(config.data_dir);
   if (const Status files = lost.check_no_pipes(); !files.ok())
     return fail(kFailed, files.message());
-  // A daemon that knows others does not wait for a name server that hangs.
-  const bool knows_others = lost.place() || !config.join.empty();
-  resolve_seeds(config, this_machine(), std::chrono::seconds(knows_others ? 1 : 60));
+  resolve_seeds(config, this_machine(), std::chrono::seconds(1));
   for (const HostName& name : config.join_names) {
-    if (name.addresses) continue;
-    const std::string words = "--join: " + name.addresses.error();
-    if (config.join.empty() && !knows_others) return fail(kBadConfig, words);
-    spdlog::warn("{}; it is looked up again while members are missing", words);
+    if (!name.addresses)
+      spdlog::warn("--join: {}; it is looked up again while needed", name.addresses.error());
   }
   spdlog::info("torcd {} '{}' opens {}", TORC_VERSION, config.name, config.data_dir);
   lost.drop_void_draft();

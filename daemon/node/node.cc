@@ -88,7 +88,7 @@ void Node::Impl::on_state_ready() {
   agreement_.start(state_.agreement());
   if (state_.topology()) {
     keeper_.resume(*state_.topology());
-  } else if (!config_.bootstrap && config_.join.empty()) {
+  } else if (!config_.bootstrap && !config_.joins()) {
     context_.env.stop(ExitCode::kRefused, kNoClusterWords);
   } else if (config_.bootstrap && !config_.join.empty()) {
     // The settings cannot have both: the addresses come from the data directory.
@@ -162,7 +162,7 @@ void Node::Impl::on_seed_moved(const Address& former, const Address& present) {
   } else {
     config_.join.push_back(present);
   }
-  is_member() ? seeds_.call() : joiner_.learn(present);
+  is_member() ? seeds_.call() : joiner_.on_seed_found(present);
 }
 
 void Node::Impl::on_time() {

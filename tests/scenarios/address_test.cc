@@ -328,5 +328,17 @@ TEST_CASE("address: members that all moved meet as soon as a name in --join has 
   CHECK(story.run_until([&] { return story.settled(); }, seconds(10)));
 }
 
+TEST_CASE("address: a newcomer joins as soon as the name in its --join has an address") {
+  Story story(4);
+  for (size_t i = 0; i < 3; ++i) story.start(i);
+  story.node(3).set_join({});
+  story.node(3).set_join_names({"seed:7101"});
+  story.start(3);
+  story.run_for(seconds(90));
+  REQUIRE(story.node(3).running());
+  story.node(3).tell_seed_moved({}, story.node(0).peer());
+  CHECK(story.run_until([&] { return story.node(3).metrics().has_its_data; }, seconds(90)));
+}
+
 }  // namespace
 }  // namespace torc::sim::address_test

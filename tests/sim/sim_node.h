@@ -76,6 +76,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   // REQUIRES: !running().
   void move(const Address& peer, std::vector<Address> join);
   void set_join(std::vector<Address> join) { config_.join = std::move(join); }
+  void set_join_names(std::vector<std::string> names) { config_.join_names = std::move(names); }
   // The next life runs another version of torc.
   void install(std::string version) { config_.version = std::move(version); }
   // With an empty disk it joins under this name.

@@ -14,7 +14,7 @@ void ClockKeeper::start(uint64_t stored_ceiling) {
   context_.hlc.observe(stored_ceiling);
   ceiling_ = stored_ceiling;
   started_at_ms_ = context_.monotonic_ms();
-  if (stored_ceiling != 0 || context_.config.join.empty()) raise_ceiling();
+  if (stored_ceiling != 0 || !context_.config.joins()) raise_ceiling();
 }
 
 std::optional<uint64_t> ClockKeeper::mint() {

@@ -41,6 +41,9 @@ struct NodeConfig {
   // An empty data directory needs exactly one of these two; a used one ignores both.
   bool bootstrap = false;
   std::vector<Address> join;
+  // The host names in --join, as HOST:PORT. `join` holds the addresses that they have had so far.
+  std::vector<std::string> join_names;
+  bool joins() const { return !join.empty() || !join_names.empty(); }
   std::vector<Address> left;  // taken out of `join`, since the cluster has moved away from there
   bool replace = false;       // with join: takes over the name, weight and rack of a dead member
 

@@ -10,20 +10,32 @@
 #include "daemon/node/epochs/join_check.h"
 
 namespace torc::node {
+namespace {
 
 constexpr size_t kRefusalBytesMax = 500;
+
+// What stays the same as long as --join does: its host names, or else its addresses.
+std::vector<std::string> given_in(const NodeConfig& config) {
+  if (!config.join_names.empty()) return config.join_names;
+  std::vector<std::string> given;
+  for (const Address& address : config.join) given.push_back(address.to_bytes());
+  return given;
+}
+
+}  // namespace
 
 void Joiner::start(const std::string& stored) {
   std::string wrong = check_newcomer(self_as_member(context_));
   std::ranges::remove_copy(context_.config.join, std::back_inserter(seeds_), context_.config.peer);
-  if (seeds_.empty()) wrong = "--join names only this daemon itself";
+  if (seeds_.empty() && context_.config.join_names.empty())
+    wrong = "--join names only this daemon itself";
   if (!wrong.empty()) return context_.env.stop(ExitCode::kRefused, "cannot join: " + wrong);
   // The addresses that it knows may be those of another cluster by now.
   if (context_.config.former_cluster != 0) context_.env.set_cluster(context_.config.former_cluster);
   pb::Addresses book;
   book.ParseFromString(stored);
-  // Other addresses in --join may mean another cluster.
-  if (std::ranges::equal(book.given(), context_.config.join, {}, {}, &Address::to_bytes)) {
+  // Another --join may mean another cluster.
+  if (std::ranges::equal(book.given(), given_in(context_.config))) {
     for (const std::string& seed : book.seeds()) learn(Address::from_bytes(seed));
   }
   seeds_kept_ = seeds_.size();
@@ -32,7 +44,7 @@ void Joiner::start(const std::string& stored) {
 
 void Joiner::store_seeds() {
   pb::Addresses book;
-  for (const Address& given : context_.config.join) book.add_given(given.to_bytes());
+  for (const std::string& given : given_in(context_.config)) book.add_given(given);
   for (const Address& seed : seeds_) book.add_seeds(seed.to_bytes());
   seeds_kept_ = seeds_.size();
   context_.submit(
@@ -44,6 +56,18 @@ void Joiner::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result
 }
 
 void Joiner::ask() {
+  if (!seeds_.empty()) {
+    ask_next_seed();
+  } else if (turns_without_seeds_++ % kAsksPerLogLine == 0) {
+    context_.env.log(LogLevel::kWarning,
+                     "waits to join until a name in --join has the address of another daemon: " +
+                         list_of(context_.config.join_names));
+  }
+  const Duration jitter(context_.env.random() % static_cast<uint64_t>(kAskInterval.count() / 2));
+  timer_ = context_.deadlines.set(context_.now.at + kAskInterval * 3 / 4 + jitter, *this, 0);
+}
+
+void Joiner::ask_next_seed() {
   const Address& seed = seeds_[asked_ % seeds_.size()];
   if (asked_ == 0) {
     context_.env.log(LogLevel::kInfo, "asks " + seed.to_string() + " to join its cluster");
@@ -59,8 +83,6 @@ void Joiner::ask() {
   }
   ++asked_;
   request(seed);
-  const Duration jitter(context_.env.random() % static_cast<uint64_t>(kAskInterval.count() / 2));
-  timer_ = context_.deadlines.set(context_.now.at + kAskInterval * 3 / 4 + jitter, *this, 0);
 }
 
 void Joiner::request(const Address& member) {
@@ -129,6 +151,15 @@ void Joiner::on_gossip(const pb::Envelope& message) {
   if ((is_former || is_given) && callers_.size() < kSeedsMax) callers_[sender] = context_.now.at;
   const bool has_moved = is_former && cluster_id_ == 0 && asked_ > seeds_.size();
   if (has_moved || message.gossip().ping().target() == context_.self.value) learn(sender);
+}
+
+void Joiner::on_seed_found(const Address& seed) {
+  const auto is_not_given = [this](const Address& one) {
+    return std::ranges::count(context_.config.join, one) == 0;
+  };
+  const auto oldest = std::ranges::find_if(seeds_, is_not_given);
+  if (seeds_.size() >= kSeedsMax && oldest != seeds_.end()) seeds_.erase(oldest);
+  learn(seed);
 }
 
 void Joiner::learn(const Address& member) {

@@ -26,12 +26,15 @@ class Joiner final : public Part {
 
   explicit Joiner(NodeContext& context) : context_(context) {}
 
-  // Stops the daemon if it was given no other daemon to ask. `stored`: DurableState::addresses().
+  // Stops the daemon if it was given neither another daemon nor a host name, which may get an
+  // address later. `stored`: DurableState::addresses().
   void start(const std::string& stored = {});
   void on_refused(const pb::Envelope& message);
   // The sender of a ping for this daemon's id holds an epoch that names it. Any gossip of its
   // former cluster tells where that is, if nobody answers where it was.
   void on_gossip(const pb::Envelope& message);
+  // A name in --join has this address now. If need be, it displaces one that no name has.
+  void on_seed_found(const Address& seed);
   // One more address to ask.
   void learn(const Address& member);
   void on_deadline(uint64_t cookie) override;
@@ -41,6 +44,7 @@ class Joiner final : public Part {
 
  private:
   void ask();
+  void ask_next_seed();
   void store_seeds();
   void request(const Address& member);
 
@@ -50,6 +54,7 @@ class Joiner final : public Part {
   std::map<Address, Instant> callers_;  // of its former cluster, with their last call
   uint64_t cluster_id_ = 0;             // as a member told; 0 until one has answered
   uint32_t asked_ = 0;
+  uint32_t turns_without_seeds_ = 0;
   bool has_logged_reason_ = false;  // for waiting, within these kAsksPerLogLine
   std::optional<Instant> refused_since_;
   Deadlines::Handle timer_ = 0;  // 0: not joining

@@ -19,6 +19,11 @@ struct JoinerBench : Bench {
     message.mutable_join_refused()->set_newcomer(newcomer.value);
     joiner.on_refused(message);
   }
+  std::set<Address> take_asked() {
+    std::set<Address> asked;
+    for (const auto& sent : env.take_sent()) asked.insert(sent.to);
+    return asked;
+  }
   Joiner joiner{context};
 };
 
@@ -131,13 +136,6 @@ TEST_CASE("joiner: it asks those as well whom it has heard of, and whoever calls
 
 TEST_CASE("joiner: after a restart it asks those it has heard of, unless --join has changed") {
   JoinerBench before;
-  before.joiner.start();
-  before.joiner.learn(peer_of(4));
-  before.wait(std::chrono::seconds(4));
-  REQUIRE(before.env.submitted.size() == 1);
-  const auto& [name, stored] =
-      std::get<storage::WriteMeta>(before.env.submitted.front().op).values.at(0);
-
   JoinerBench bench;
   std::set<Address> expected{peer_of(1), peer_of(2), peer_of(4)};
   SUBCASE("the same") {}
@@ -145,11 +143,59 @@ TEST_CASE("joiner: after a restart it asks those it has heard of, unless --join 
     bench.config.join = {peer_of(5)};
     expected = {peer_of(5)};
   }
+  SUBCASE("the same name, which has no address any more") {
+    before.config.join_names = bench.config.join_names = {"seed:7101"};
+    bench.config.join.clear();
+  }
+  SUBCASE("another name") {
+    before.config.join_names = {"seed:7101"};
+    bench.config.join_names = {"other:7101"};
+    expected.erase(peer_of(4));
+  }
+  before.joiner.start();
+  before.joiner.learn(peer_of(4));
+  before.wait(std::chrono::seconds(4));
+  REQUIRE(before.env.submitted.size() == 1);
+  const auto& [name, stored] =
+      std::get<storage::WriteMeta>(before.env.submitted.front().op).values.at(0);
+
   bench.joiner.start(stored);
   bench.wait(std::chrono::seconds(4));
-  std::set<Address> asked;
-  for (const auto& sent : bench.env.take_sent()) asked.insert(sent.to);
-  CHECK(asked == expected);
+  CHECK(bench.take_asked() == expected);
+}
+
+TEST_CASE("joiner: it waits until a name has the address of another daemon, and says so") {
+  JoinerBench bench;
+  bench.config.join_names = {"seed:7101"};
+  SUBCASE("the name has none") {
+    bench.config.join.clear();
+  }
+  SUBCASE("the name has only its own") {
+    bench.config.join = {peer_of(3)};
+  }
+  bench.joiner.start();
+  bench.wait(std::chrono::minutes(1));
+  CHECK(!bench.env.stopped);
+  CHECK(bench.take_asked().empty());
+  CHECK(bench.env.logged_at(LogLevel::kWarning) >= 5);
+  CHECK(bench.env.logged_at(LogLevel::kWarning) <= 8);
+  bench.joiner.on_seed_found(peer_of(1));
+  bench.wait(std::chrono::seconds(1));
+  CHECK(bench.take_asked() == std::set{peer_of(1)});
+}
+
+TEST_CASE("joiner: it asks the newest address of a name, however many that has had") {
+  JoinerBench bench;
+  bench.config.join_names = {"seed:7101"};
+  bench.joiner.start();
+  for (uint32_t i = 0; i < 2 * Joiner::kSeedsMax; ++i) {
+    bench.config.join.back() = peer_of(10 + i);
+    bench.joiner.on_seed_found(bench.config.join.back());
+  }
+  bench.wait(std::chrono::minutes(1));
+  const std::set<Address> asked = bench.take_asked();
+  CHECK(asked.size() == Joiner::kSeedsMax);
+  for (const Address& given : bench.config.join) CHECK(asked.contains(given));
 }
 
 TEST_CASE("joiner: one that has lost its store asks those who call, if its cluster has moved") {
