@@ -109,6 +109,7 @@ void Gossip::Impl::on_time(Instant now) {
     packet.mutable_nack()->set_sequence(relay.requester_sequence);
     env_.send_packet(relay.requester, packet);
   }
+  ask_suspects(now);
   declare_overdue_dead(now);
   believe_moves(now);
   dials_.set_members(table_.size() + 1);
@@ -121,9 +122,20 @@ Instant Gossip::Impl::next_deadline() const {
   if (!started_ || left_) return kNever;
   Instant next = std::min({detector_.next_deadline(), relays_.next_deadline(),
                            dials_.next_deadline(), push_pulls_.next_deadline(), gossip_at_});
-  for (const auto& [id, suspicion] : suspects_) next = std::min(next, suspicion.dead_at());
+  for (const auto& [id, suspicion] : suspects_)
+    next = std::min({next, suspicion.ask_at(), suspicion.dead_at()});
   for (const auto& [id, move] : moves_) next = std::min(next, move.believed_at);
   return next;
+}
+
+// One that has refuted already answers with its refutation.
+void Gossip::Impl::ask_suspects(Instant now) {
+  for (auto& [id, suspicion] : suspects_) {
+    if (suspicion.ask_at() > now) continue;
+    suspicion.note_asked();
+    const Rumor& accusation = *table_.find_rumor(id);
+    if (config_.lifeguard) tell(accusation.member.peer, accusation);
+  }
 }
 
 void Gossip::Impl::declare_overdue_dead(Instant now) {

@@ -97,6 +97,7 @@ class Gossip::Impl : public ProbeHost {
   void suspect(const Rumor& rumor, Instant now);
   // A further accuser of a suspect; passed on if it shortens the suspicion.
   void confirm(const Rumor& rumor, Instant now);
+  void ask_suspects(Instant now);
   void declare_overdue_dead(Instant now);
   void exchange_states(Instant now);
   void gossip_round(Instant now);

@@ -35,12 +35,16 @@ class Suspicion {
   Instant dead_at() const { return began_ + timeout_; }
   // By then a refutation would have arrived: after half of the shortest time.
   Instant answerable_until() const { return began_ + times_.shortest / 2; }
+  // A rumor can miss a member, so the suspect itself is asked then, once. kNever afterwards.
+  Instant ask_at() const { return was_asked_ ? kNever : answerable_until(); }
+  void note_asked() { was_asked_ = true; }
 
  private:
   SuspicionTimes times_;
   std::vector<NodeId> accusers_;  // at most one more than needed
   Instant began_;
   Duration timeout_;
+  bool was_asked_ = false;
 };
 
 }  // namespace torc::membership

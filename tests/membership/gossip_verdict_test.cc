@@ -142,4 +142,20 @@ TEST_CASE("gossip: a hasty verdict is passed on as a suspicion") {
   }
 }
 
+TEST_CASE("gossip: a member that hears no refutation asks the suspect before its verdict") {
+  LoneGossip lone;
+  for (uint64_t id = 2; id <= 10; ++id) lone.befriend(id);
+  lone.advance(milliseconds(130));  // away from the times of probes
+  lone.hear(3, info(2, 5, Liveness::kSuspect), NodeId{3});
+  lone.advance(milliseconds(1999));
+  lone.forget_sent();
+  lone.advance(milliseconds(1));
+  const auto told = lone.told(info(2).peer, 2);
+  REQUIRE(told);
+  CHECK(told->liveness == Liveness::kSuspect);
+  lone.forget_sent();
+  lone.advance(milliseconds(10));
+  CHECK(!lone.told(info(2).peer, 2));
+}
+
 }  // namespace torc::membership::gossip_verdict_test
