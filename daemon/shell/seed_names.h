@@ -1,5 +1,5 @@
 // SeedNames: the host names in --join. One may have no address when the daemon starts, or get
-// others later, as a pod or a service does. They are looked up in a thread that nobody waits for,
+// others later, as a pod or a service does. Each is looked up in a thread that nobody waits for,
 // since a name server can hang. Used only on the loop's thread.
 #pragma once
 
@@ -28,17 +28,18 @@ class SeedNames {
     Address present;
   };
 
-  explicit SeedNames(std::vector<SeedName> names) : names_(std::move(names)) {}
+  explicit SeedNames(std::vector<SeedName> names)
+      : names_(std::move(names)), lookups_(names_.size()) {}
 
-  // Begins to look all names up, unless that is under way or began within kInterval.
+  // Once in kInterval, begins to look up all names whose last lookup has ended.
   void look_up(Instant now);
-  // What the last lookup has found, once it has ended. A name that fails keeps its addresses.
+  // What the lookups that have ended have found. A name that fails keeps its addresses.
   std::vector<Change> take_changes();
 
  private:
   std::vector<SeedName> names_;
+  std::vector<std::future<std::vector<Address>>> lookups_;  // by name; not valid: none runs
   Instant next_at_{};
-  std::future<std::vector<std::vector<Address>>> found_;
 };
 
 }  // namespace torc::shell

@@ -340,5 +340,19 @@ TEST_CASE("address: a newcomer joins as soon as the name in its --join has an ad
   CHECK(story.run_until([&] { return story.node(3).metrics().has_its_data; }, seconds(90)));
 }
 
+TEST_CASE("address: members that all moved meet within seconds after a late start of their seed") {
+  Story story(3);
+  story.form();
+  for (size_t i = 0; i < 3; ++i) story.crash(i);
+  story.move(0, {});
+  for (const size_t i : {1, 2}) {
+    story.move(i, {Cluster::new_address(0)});
+    story.start(i);
+  }
+  story.run_for(seconds(33));
+  story.start(0);
+  CHECK(story.run_until([&] { return story.settled(); }, seconds(6)));
+}
+
 }  // namespace
 }  // namespace torc::sim::address_test

@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <ranges>
 
+#include "daemon/node/epochs/availability.h"
 #include "daemon/node/epochs/joiner.h"
 
 namespace torc::node {
 
 void SeedCaller::on_deadline(uint64_t /*cookie*/) {
   call();
-  context_.deadlines.set(context_.now.at + wait_, *this, 0);
+  const int members = context_.view->topology().body().members_size();
+  const Duration longest = probably_dead(context_).empty() ? wait_ : kWaitPerMember * members;
+  context_.deadlines.set(context_.now.at + std::min(wait_, longest), *this, 0);
   wait_ = std::min(wait_ * 2, kLongestWait);
 }
 

@@ -18,6 +18,8 @@ class SeedCaller final : public Part {
   // Between two calls; each is twice as long as the one before.
   static constexpr Duration kFirstWait = std::chrono::milliseconds(500);
   static constexpr Duration kLongestWait = std::chrono::seconds(30);
+  // But while no majority is alive, and so nothing is served, at most so long for each member.
+  static constexpr Duration kWaitPerMember = std::chrono::milliseconds(500);
   // A cluster of one calls only at first: the addresses may belong to another cluster by now.
   static constexpr Duration kAloneWaitMax = std::chrono::seconds(4);
   static constexpr int kSearchedMax = 128;  // members: so many fit into a datagram

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <memory>
 #include <thread>
 
 namespace torc::shell::seed_names_test {
@@ -24,18 +25,30 @@ TEST_CASE("seed names: a new address is told, a failure is not, and no call wait
   const auto slow = [answer = server.get_future().share()] { return answer.get(); };
   SeedNames names({{{here}, [] { return Addresses(); }},
                    {{here}, [=] { return Addresses{here}; }},
-                   {{here}, slow},
-                   {{}, slow}});
+                   {{here}, slow}});
   names.look_up({});
   CHECK(names.take_changes().empty());
   SeedNames({{{here}, slow}}).look_up({});
 
   server.set_value({there});
   const auto changes = await_changes(names);
-  REQUIRE(changes.size() == 2);
+  REQUIRE(changes.size() == 1);
   CHECK(changes[0].former == here);
   CHECK(changes[0].present == there);
-  CHECK(!changes[1].former);
+}
+
+TEST_CASE("seed names: one whose lookup hangs holds up no other") {
+  std::promise<Addresses> server;
+  const auto hangs = [answer = server.get_future().share()] { return answer.get(); };
+  const auto moves = [host = std::make_shared<int>(0)] {
+    return Addresses{*Address::parse("10.0.0." + std::to_string(++*host) + ":1")};
+  };
+  SeedNames names({{{}, hangs}, {{}, moves}});
+  for (int round = 0; round < 3; ++round) {
+    names.look_up(Instant{} + round * SeedNames::kInterval);
+    CHECK(await_changes(names).size() == 1);
+  }
+  server.set_value({});
 }
 
 TEST_CASE("seed names: of several addresses, new ones take the places of lost ones") {
