@@ -125,6 +125,19 @@ SealedTopology settle(const ClusterView& view, const PartitionSet& copied) {
   return seal(body);
 }
 
+// The members that had weight before a change may be gone by its abort. If too few are left for all
+// copies, the next change would drop some. So owners of weight 0 then keep their weight, or get 1.
+void keep_places(const ClusterView& view, pb::TopologyBody& body) {
+  const auto has_weight = [](const pb::TopologyMember& member) { return member.weight() > 0; };
+  if (std::ranges::count_if(body.members(), has_weight) >= body.parameters().replication()) return;
+  const auto owned = view.owned_counts();
+  for (pb::TopologyMember& member : *body.mutable_members()) {
+    const NodeId id{member.id()};
+    if (!has_weight(member) && owned.contains(id))
+      member.set_weight(std::max(view.topology().find(id)->weight(), 1U));
+  }
+}
+
 // What has not moved stays where it is. A joining member that owns nothing by now is dropped, a
 // leaving one that still owns something is active again, and what the change altered is restored.
 SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
@@ -150,6 +163,7 @@ SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
     member->set_rack(before.rack());
   }
   body.mutable_parameters()->set_replication(view.transition().replication_before());
+  keep_places(view, body);
   body.set_ring(present_table(view, body).encode());
   body.clear_transition();
   return seal(body);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -46,8 +47,10 @@ ChangePlan::Shape shape_of(const pb::TopologyBody& body, const RingSnapshot& rin
     if (share > 0) shape.load_max = std::max(shape.load_max, counts[m] / share);
   }
   std::vector<uint32_t> in_rack(racks.count, 0);
+  // After an abort a member of weight 0 can own partitions. The rule knows no rack for it.
+  const auto has_weight = [&](MemberIndex m) { return members[m].weight > 0; };
   for (uint32_t partition = 0; partition < ring.partitions(); ++partition) {
-    const auto owners = ring.owners(partition);
+    auto owners = ring.owners(partition) | std::views::filter(has_weight);
     bool broken = false;
     for (const MemberIndex m : owners) broken |= ++in_rack[racks.of[m]] > racks.per_rack_max;
     for (const MemberIndex m : owners) in_rack[racks.of[m]] = 0;
