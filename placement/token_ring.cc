@@ -14,18 +14,23 @@ namespace {
 
 struct MemberToken {
   uint64_t hash;
-  uint32_t number;
   MemberIndex member;  // members are sorted by name, so this orders as the name does
 };
 
-std::vector<MemberToken> sorted_tokens(std::span<const RingMember> members) {
-  size_t count = 0;
-  for (const RingMember& member : members) count += size_t{member.weight} * kTokensPerWeight;
-  assert(count <= kTokensMax);
+// The arc of a hash is the number of partitions whose walks begin at or before it: 0 to all.
+uint32_t arc_of(uint64_t hash, uint32_t partitions) {
+  if (hash == UINT64_MAX) return partitions;
+  return static_cast<uint32_t>((hash + 1) >> 1 >> (63 - std::countr_zero(partitions)));
+}
+
+// Only each member's first token of an arc: no walk meets the member first at another one. So great
+// weights cost their hashes, and no sorting.
+std::vector<MemberToken> sorted_tokens(std::span<const RingMember> members, uint32_t partitions) {
   std::vector<MemberToken> tokens;
-  tokens.reserve(count);
+  std::vector<uint32_t> kept_until(size_t{partitions} + 1, 0);  // by arc: 1 + an index of `tokens`
   std::string text;
   for (size_t m = 0; m < members.size(); ++m) {
+    const size_t of_others = tokens.size();
     text = members[m].name + "#";
     const size_t prefix = text.size();
     for (uint32_t i = 0; i < members[m].weight * kTokensPerWeight; ++i) {
@@ -33,11 +38,19 @@ std::vector<MemberToken> sorted_tokens(std::span<const RingMember> members) {
       const char* end = std::to_chars(digits, digits + sizeof digits, i).ptr;
       text.resize(prefix);
       text.append(digits, static_cast<size_t>(end - digits));
-      tokens.push_back({hash_bytes(text), i, static_cast<MemberIndex>(m)});
+      const uint64_t hash = hash_bytes(text);
+      uint32_t& kept = kept_until[arc_of(hash, partitions)];
+      if (kept > of_others) {
+        tokens[kept - 1].hash = std::min(tokens[kept - 1].hash, hash);
+      } else {
+        tokens.push_back({hash, static_cast<MemberIndex>(m)});
+        kept = static_cast<uint32_t>(tokens.size());
+      }
     }
   }
+  assert(tokens.size() <= kTokensMax);
   std::sort(tokens.begin(), tokens.end(), [](const MemberToken& a, const MemberToken& b) {
-    return std::tie(a.hash, a.member, a.number) < std::tie(b.hash, b.member, b.number);
+    return std::tie(a.hash, a.member) < std::tie(b.hash, b.member);
   });
   return tokens;
 }
@@ -80,7 +93,7 @@ class WalkOrder {
 OwnerTable claim_token_ring(const PolicyInput& input, std::span<const uint32_t> owned_max) {
   assert(std::has_single_bit(input.partitions));
   OwnerTable table(input.partitions, input.replication);
-  const std::vector<MemberToken> tokens = sorted_tokens(input.members);
+  const std::vector<MemberToken> tokens = sorted_tokens(input.members, input.partitions);
 
   // Once round the circle, so that walks which pass its end are known from the start.
   WalkOrder order(input.members.size());
@@ -90,11 +103,9 @@ OwnerTable claim_token_ring(const PolicyInput& input, std::span<const uint32_t> 
   if (left.empty()) left.assign(input.members.size(), UINT32_MAX);
   std::vector<uint32_t> taken(input.racks.count, 0);
   size_t t = tokens.size();  // the walk begins at token t
-  const int shift = 64 - std::countr_zero(input.partitions);
   for (uint32_t p = input.partitions; p-- > 0;) {
-    const uint64_t last_hash =
-        p + 1 == input.partitions ? UINT64_MAX : (uint64_t{p + 1} << shift) - 1;
-    while (t > 0 && tokens[t - 1].hash >= last_hash) order.move_to_front(tokens[--t].member);
+    while (t > 0 && arc_of(tokens[t - 1].hash, input.partitions) > p)
+      order.move_to_front(tokens[--t].member);
 
     for (uint32_t m = order.first();
          table.owner_counts[p] < input.racks.row_owners && !order.is_last(m); m = order.after(m)) {
