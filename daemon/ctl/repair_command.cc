@@ -24,10 +24,11 @@ constexpr auto kInterval = std::chrono::milliseconds(250);
 constexpr int kStalledPolls = 20;  // without a change
 
 // What `torc repair` waits for; nothing when all copies are equal. Those of a member that is down
-// cannot be compared.
-std::string wait_words(uint64_t left, const Json& down) {
-  if (left > 0) return std::to_string(left) + " partitions to compare";
-  return down.empty() ? "" : "waits for the copies of members that are down: " + names_in(down);
+// cannot be compared. `was_idle`: only those were left; partitions then come and go with each try.
+std::string wait_words(uint64_t left, const Json& down, bool was_idle) {
+  if (was_idle && !down.empty())
+    return "waits for the copies of members that are down: " + names_in(down);
+  return left > 0 ? std::to_string(left) + " partitions to compare" : "";
 }
 
 // Those of the `members` that own the partition.
@@ -60,6 +61,7 @@ Outcome repair(Client& client, std::optional<uint32_t> partition, bool json) {
   std::string shown;
   std::string waited;
   int same = 0;
+  bool was_idle = false;
   while (true) {
     std::this_thread::sleep_for(kInterval);
     const auto status = fetch_status(client);
@@ -68,12 +70,13 @@ Outcome repair(Client& client, std::optional<uint32_t> partition, bool json) {
     if (!left.is_number_unsigned())
       return std::unexpected("TORC.STATUS does not tell what is left");
     Json down = status->value("purge_waits_for", Json::array());
-    if (partition && left == 0 && !down.empty()) {
+    was_idle = !down.empty() && (was_idle || left == 0);
+    if (partition && was_idle) {
       const auto owners = owners_among(client, down, *partition);
       if (!owners) return std::unexpected(owners.error());
       down = *owners;
     }
-    const std::string waits = wait_words(left.get<uint64_t>(), down);
+    const std::string waits = wait_words(left.get<uint64_t>(), down, was_idle);
     std::string now = waits.empty() ? "all copies" + scope + " are equal" : waits;
     same = std::exchange(waited, waits) == waits ? same + 1 : 0;
     if (!waits.empty() && status->value("transition", Json()).is_object()) {
