@@ -52,14 +52,14 @@ Page refusal_page(int code) {
 Page page_of(StatusBoard& board, std::string_view method, std::string_view path) {
   if (method != "GET" && method != "HEAD")
     return {405, kPlain, "only GET and HEAD are answered here\n"};
-  if (path == "/healthz") {
-    if (board.is_alive(kAliveWithin)) return {200, kPlain, "ok\n"};
-    return {503, kPlain, "the daemon's event loop is stuck\n"};
-  }
-  if (path == "/readyz") {
-    const auto snapshot = board.snapshot();
+  // These show what the loop has left last, which may be old.
+  const auto snapshot = board.snapshot();
+  if (path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/traffic") {
     if (snapshot == nullptr) return {503, kPlain, "the daemon is starting\n"};
     if (!board.is_alive(kAliveWithin)) return {503, kPlain, "the daemon's event loop is stuck\n"};
+  }
+  if (path == "/healthz") return {200, kPlain, "ok\n"};
+  if (path == "/readyz") {
     const node::NodeMetrics& node = snapshot->node;
     if (node.is_useful()) return {200, kPlain, "ready: " + node.service + "\n"};
     // Both reasons, since either can be the graver one.
@@ -73,8 +73,6 @@ Page page_of(StatusBoard& board, std::string_view method, std::string_view path)
     return {200, "application/json", *std::move(status) + "\n"};
   }
   if (path == "/metrics") {
-    const auto snapshot = board.snapshot();
-    if (snapshot == nullptr) return {503, kPlain, "there are no metrics yet\n"};
     return {200, "text/plain; version=0.0.4; charset=utf-8",
             metrics_text(*snapshot, read_process_figures())};
   }
