@@ -26,6 +26,9 @@ uint32_t arc_of(uint64_t hash, uint32_t partitions) {
 // Only each member's first token of an arc: no walk meets the member first at another one. So great
 // weights cost their hashes, and no sorting.
 std::vector<MemberToken> sorted_tokens(std::span<const RingMember> members, uint32_t partitions) {
+  [[maybe_unused]] size_t count = 0;
+  for (const RingMember& member : members) count += size_t{member.weight} * kTokensPerWeight;
+  assert(count <= kTokensMax);
   std::vector<MemberToken> tokens;
   std::vector<uint32_t> kept_until(size_t{partitions} + 1, 0);  // by arc: 1 + an index of `tokens`
   std::string text;
@@ -48,7 +51,6 @@ std::vector<MemberToken> sorted_tokens(std::span<const RingMember> members, uint
       }
     }
   }
-  assert(tokens.size() <= kTokensMax);
   std::sort(tokens.begin(), tokens.end(), [](const MemberToken& a, const MemberToken& b) {
     return std::tie(a.hash, a.member) < std::tie(b.hash, b.member);
   });
