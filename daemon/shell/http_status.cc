@@ -52,7 +52,7 @@ Page refusal_page(int code) {
 Page page_of(StatusBoard& board, std::string_view method, std::string_view path) {
   if (method != "GET" && method != "HEAD")
     return {405, kPlain, "only GET and HEAD are answered here\n"};
-  // These show what the loop has left last, which may be old.
+  // These pages show what the loop published last, which is old if it is stuck.
   const auto snapshot = board.snapshot();
   if (path == "/healthz" || path == "/readyz" || path == "/metrics" || path == "/traffic") {
     if (snapshot == nullptr) return {503, kPlain, "the daemon is starting\n"};

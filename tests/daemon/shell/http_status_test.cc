@@ -39,7 +39,7 @@ std::string get(const Address& address, const std::string& path) {
   return answer;
 }
 
-TEST_CASE("http status: no page shows the last word of a loop that is stuck") {
+TEST_CASE("http status: health, metrics and traffic fail while the loop is stuck") {
   StatusBoard board([] {});
   const Address address = free_address();
   const auto http = HttpStatus::open(address, board, nullptr);

@@ -46,7 +46,9 @@ TEST_CASE("seed names: one whose lookup hangs holds up no other") {
   SeedNames names({{{}, hangs}, {{}, moves}});
   for (int round = 0; round < 3; ++round) {
     names.look_up(Instant{} + round * SeedNames::kInterval);
-    CHECK(await_changes(names).size() == 1);
+    const auto changes = await_changes(names);
+    REQUIRE(changes.size() == 1);
+    CHECK(!changes[0].former == (round == 0));  // the name had no address at first
   }
   server.set_value({});
 }

@@ -129,9 +129,7 @@ TEST_CASE("joiner: it asks those as well whom it has heard of, and whoever calls
 
   bench.env.take_sent();
   bench.wait(std::chrono::seconds(4));
-  std::set<Address> asked;
-  for (const auto& sent : bench.env.take_sent()) asked.insert(sent.to);
-  CHECK(asked == std::set<Address>{peer_of(1), peer_of(2), peer_of(4)});
+  CHECK(bench.take_asked() == std::set<Address>{peer_of(1), peer_of(2), peer_of(4)});
 }
 
 TEST_CASE("joiner: after a restart it asks those it has heard of, unless --join has changed") {
@@ -213,9 +211,7 @@ TEST_CASE("joiner: one that has lost its store asks those who call, if its clust
   greet(5);
   greet(6);
   bench.wait(std::chrono::seconds(4));
-  std::set<Address> asked;
-  for (const auto& sent : bench.env.take_sent()) asked.insert(sent.to);
-  CHECK(asked == std::set<Address>{peer_of(1), peer_of(2), peer_of(5)});
+  CHECK(bench.take_asked() == std::set<Address>{peer_of(1), peer_of(2), peer_of(5)});
 }
 
 TEST_CASE("joiner: once it has heard from a member it asks that one again, and shows it") {
