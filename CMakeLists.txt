@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(torc VERSION 0.1.0 LANGUAGES C CXX)
+project(torc VERSION 0.2.0 LANGUAGES C CXX)
 
 # One library per folder: a wall that is broken does not link (docs/ARCHITECTURE.md).
 set(CMAKE_CXX_STANDARD 23)

@@ -12,6 +12,12 @@ torc_library(torc_node SOURCES ${node_sources}
 file(GLOB resp_sources CONFIGURE_DEPENDS resp/*.cc)
 torc_library(torc_resp SOURCES ${resp_sources} LINK torc_node)
 
+# The version is a source of its own, so that a new commit recompiles nothing else.
+add_custom_target(torc_version_source
+                  COMMAND ${PROJECT_SOURCE_DIR}/scripts/version --source ${CMAKE_CURRENT_BINARY_DIR}/version.cc
+                  BYPRODUCTS version.cc)
+torc_library(torc_version SOURCES ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
+
 # Hashes of passwords, for the daemon and the tool.
 torc_library(torc_password SOURCES password.cc LINK OpenSSL::Crypto)
 
@@ -36,8 +42,7 @@ torc_library(torc_shell SOURCES ${shell_sources} ${CMAKE_CURRENT_BINARY_DIR}/pag
 
 # Flags and the config file, apart from the program so that tests can reach them.
 torc_library(torc_config SOURCES config.cc settings.cc
-             LINK torc_placement torc_membership torc_toml CLI11::CLI11)
-target_compile_definitions(torc_config PUBLIC TORC_VERSION="${PROJECT_VERSION}")
+             LINK torc_placement torc_membership torc_toml torc_version CLI11::CLI11)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(torcd loop_config.cc main.cc open_store.cc)
@@ -60,8 +65,7 @@ list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|files|mig
 if(ctl_sources)
   add_executable(torc ${ctl_sources})
   torc_unit_per_folder(torc)
-  target_compile_definitions(torc PRIVATE TORC_VERSION="${PROJECT_VERSION}")
-  target_link_libraries(torc PRIVATE torc_flags torc_ctl_placement torc_password torc_rocks torc_node_proto
+  target_link_libraries(torc PRIVATE torc_flags torc_ctl_placement torc_password torc_rocks torc_node_proto torc_version
                                      PkgConfig::HIREDIS OpenSSL::SSL CLI11::CLI11
                                      nlohmann_json::nlohmann_json)
 endif()

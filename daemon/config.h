@@ -38,10 +38,13 @@ struct Config {
   Address peer;
   Address http;
   Address advertise_client;
+  std::string advertise_client_host;  // as it was given, if that was by name; else empty
   Address advertise_peer;
   std::string cluster_key;  // a file (shell/cluster_key_file.h); empty = none
   uint32_t weight = 1;
   std::string rack;
+  bool is_weight_given = false;  // by a flag or the file
+  bool is_rack_given = false;
 
   uint32_t replication = 3;
   uint32_t partitions = 4096;

@@ -1,16 +1,18 @@
 #include "daemon/loop_config.h"
 
 #include "daemon/shell/socket_address.h"
+#include "daemon/version.h"
 
 namespace torc {
 
 shell::EventLoopConfig loop_config(const Config& config) {
   shell::EventLoopConfig loop;
   loop.data_dir = config.data_dir;
-  loop.node.version = TORC_VERSION;
+  loop.node.version = version();
   loop.node.name = config.name;
   loop.node.peer = config.advertise_peer;
   loop.node.client = config.advertise_client;
+  loop.node.client_host = config.advertise_client_host;
   loop.node.listens = config.peer;
   if (config.peer.is_unspecified() && !config.join.empty()) {
     // Where the answers of the cluster arrive, whatever this daemon advertises.
@@ -21,6 +23,8 @@ shell::EventLoopConfig loop_config(const Config& config) {
     loop.node.listens = {};
   loop.node.weight = config.weight;
   loop.node.rack = config.rack;
+  loop.node.is_weight_given = config.is_weight_given;
+  loop.node.is_rack_given = config.is_rack_given;
   loop.node.bootstrap = config.bootstrap;
   loop.node.join = config.join;
   for (const HostName& name : config.join_names) {

@@ -27,6 +27,7 @@
 #include "daemon/shell/recent_log.h"
 #include "daemon/shell/stderr_sink.h"
 #include "daemon/shell/stop_signals.h"
+#include "daemon/version.h"
 #include "storage/batch_executor.h"
 #include "storage/checkpoint_reader.h"
 #include "storage/data_dir.h"
@@ -270,7 +271,7 @@ int run(Config config) {
     if (!name.addresses)
       spdlog::warn("--join: {}; it is looked up again while needed", name.addresses.error());
   }
-  spdlog::info("torcd {} '{}' opens {}", TORC_VERSION, config.name, config.data_dir);
+  spdlog::info("torcd {} '{}' opens {}", version(), config.name, config.data_dir);
   lost.drop_void_draft();
 
   for (int damaged = 0;;) {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "daemon/toml_text.h"
+#include "daemon/version.h"
 
 namespace torc {
 namespace {
@@ -157,13 +158,13 @@ std::expected<Settings, ConfigError> read_settings(int argc, const char* const* 
   }
   const CLI::Option* file_option =
       app.add_option("--config", file, "TOML file with the same names; flags override it");
-  app.set_version_flag("--version", "torcd " TORC_VERSION);
+  app.set_version_flag("--version", "torcd " + version());
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {
     return std::unexpected(ConfigError{0, app.help()});
   } catch (const CLI::CallForVersion&) {
-    return std::unexpected(ConfigError{0, "torcd " TORC_VERSION "\n"});
+    return std::unexpected(ConfigError{0, "torcd " + version() + "\n"});
   } catch (const CLI::ParseError& error) {
     return std::unexpected(bad_config(error.what()));
   }

@@ -37,6 +37,7 @@ struct MemberInfo {
   Instant since;          // when liveness last changed
   std::string version{};  // of torc, as the member reports it; empty when unknown
   uint64_t start = 0;     // a random number of the member's process; 0 when unknown
+  std::string client_host{};  // the host name by which clients call `client`; empty: it has none
 };
 
 // memberlist's LAN defaults (hashicorp/memberlist, config.go, DefaultLANConfig).

@@ -7,7 +7,7 @@ namespace {
 
 auto precedence(const MemberInfo& member) {
   return std::tie(member.incarnation, member.liveness, member.peer, member.client, member.name,
-                  member.version, member.start);
+                  member.version, member.start, member.client_host);
 }
 
 std::optional<Liveness> decode_liveness(pb::Liveness liveness) {
@@ -75,6 +75,7 @@ void encode(const Rumor& rumor, pb::MemberState* state) {
   state->set_accuser(rumor.accuser.value);
   state->set_version(member.version);
   state->set_start(member.start);
+  state->set_client_host(member.client_host);
 }
 
 std::optional<Rumor> decode(const pb::MemberState& state) {
@@ -84,7 +85,7 @@ std::optional<Rumor> decode(const pb::MemberState& state) {
   rumor.member.client = Address::from_bytes(state.client());
   const bool client_is_garbage = !rumor.member.client && !state.client().empty();
   if (state.id() == 0 || state.name().size() > kNameBytesMax ||
-      state.version().size() > kVersionBytesMax || !rumor.member.peer ||
+      state.client_host().size() > kNameBytesMax || state.version().size() > kVersionBytesMax || !rumor.member.peer ||
       rumor.member.peer.is_unspecified() || client_is_garbage || !liveness ||
       state.incarnation() == 0 || state.incarnation() > kIncarnationMax) {
     return std::nullopt;
@@ -95,6 +96,7 @@ std::optional<Rumor> decode(const pb::MemberState& state) {
   rumor.member.liveness = *liveness;
   rumor.member.version = state.version();
   rumor.member.start = state.start();
+  rumor.member.client_host = state.client_host();
   rumor.accuser = NodeId{state.accuser()};
   return rumor;
 }

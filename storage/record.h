@@ -39,6 +39,8 @@ struct RecordView {
   // Of a plain record that no client's plain write may replace, since the key is about to become
   // atomic: the newest ballot (HLC) that has claimed it. 0: none has.
   uint64_t claimed_at = 0;
+  // Header fields of a later version, as they were encoded. They stay with the value register.
+  std::string_view unknown_fields = {};
 
   // A causal key that lives.
   bool has_siblings() const;

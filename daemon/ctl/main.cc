@@ -18,6 +18,7 @@
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/offline_commands.h"
 #include "daemon/ctl/plan_words.h"
+#include "daemon/version.h"
 
 namespace {
 
@@ -196,7 +197,7 @@ int main(int argc, char** argv) {
   CLI::App app("Talks to a torc cluster.", "torc");
   app.require_subcommand(1);
   app.fallthrough();
-  app.set_version_flag("--version", TORC_VERSION);
+  app.set_version_flag("--version", torc::version());
 
   std::string addresses = "127.0.0.1:7001";
   bool json = false;

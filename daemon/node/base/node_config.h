@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/node/base/feature_level.h"
 #include "daemon/node/base/rules.h"
 #include "membership/address.h"
 #include "membership/gossip.h"
@@ -31,12 +32,17 @@ struct RepairConfig {
 
 struct NodeConfig {
   std::string version = "unknown";  // of torc; shown to peers and operators
+  FeatureLevel feature_level = kFeatureLevelMax;  // lower only where a test plays an older program
   std::string name;
   Address peer;     // as others reach it
   Address client;   // as clients reach it
   Address listens;  // for peers, where `peer` is forwarded to; empty: the same, or unknown
+  std::string client_host;  // the host name by which clients call `client`; empty: it has none
   uint32_t weight = 1;
   std::string rack;
+  // The operator has set them. They count only for a newcomer; a member warns if it has others.
+  bool is_weight_given = false;
+  bool is_rack_given = false;
 
   // An empty data directory needs exactly one of these two; a used one ignores both.
   bool bootstrap = false;

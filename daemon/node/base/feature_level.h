@@ -1,0 +1,18 @@
+// FeatureLevel: what the daemons of a cluster may send and store. The topology names the level that
+// all members support; whatever came with a higher one is refused until then, so an older program
+// never meets what it cannot read. epochs/feature_gate.h raises and enforces it.
+#pragma once
+
+#include <cstdint>
+
+namespace torc::node {
+
+// A change that adds a message, a kind of record or a kind of step adds a level, and names it in
+// epochs/feature_gate.cc.
+enum class FeatureLevel : uint32_t {
+  kFirst = 0,     // the programs before there were levels
+  kSetRange = 1,  // the atomic step SET_RANGE
+};
+constexpr FeatureLevel kFeatureLevelMax = FeatureLevel::kSetRange;
+
+}  // namespace torc::node
