@@ -156,6 +156,11 @@ finish() {
   [[ $checks -gt 0 && $failures -eq 0 ]]
 }
 
+# is_long: the rare cases run too, as with `scripts/test --long`.
+is_long() { [[ ${TORC_LONG:-} == 1 ]]; }
+# rest_is_long: the test ends here unless they do.
+rest_is_long() { is_long || { finish; exit; }; }
+
 # start_stand_ins PORT=DIR...: as stand_in; they run until stop_stand_ins.
 start_stand_ins() {
   local line
