@@ -9,7 +9,8 @@ namespace torc::storage {
 namespace {
 
 auto value_order(const RecordView& record) {
-  return std::tie(record.ballot, record.version, record.tombstone, record.value);
+  return std::tie(record.ballot, record.version, record.tombstone, record.value,
+                  record.unknown_fields);
 }
 
 auto expiry_order(const Expiry& expiry) {

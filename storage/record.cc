@@ -1,5 +1,8 @@
 #include "storage/record.h"
 
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/unknown_field_set.h>
+
 #include <algorithm>
 #include <cassert>
 #include <optional>
@@ -11,9 +14,8 @@
 namespace torc::storage {
 namespace {
 
-// A header is at most 109 bytes today, so its length is a varint of one byte. Fields of later
-// versions may make it longer; the limit keeps a damaged length from being believed.
-constexpr size_t kHeaderBytesWritten = 127;
+// A header is at most 109 bytes today. Fields of later versions may make it longer; the limit keeps
+// a damaged length from being believed.
 constexpr size_t kHeaderBytesMax = 1024;
 // RecordView::claimed_at of a claim that an older version has written.
 constexpr uint64_t kClaimUndated = 1;
@@ -34,6 +36,18 @@ std::optional<size_t> take_header_length(std::string_view& bytes) {
     return length;
   }
   return std::nullopt;
+}
+
+// Fields are written in the order of their numbers, so those of later versions end the header.
+// Nullopt if they do not.
+std::optional<std::string_view> unknown_fields_of(const pb::RecordHeader& header,
+                                                  std::string_view bytes) {
+  static const auto* const reflection = pb::RecordHeader::GetReflection();
+  const auto& fields = reflection->GetUnknownFields(header);
+  if (fields.empty()) return std::string_view();
+  std::string unknown;
+  if (!fields.SerializeToString(&unknown) || !bytes.ends_with(unknown)) return std::nullopt;
+  return bytes.substr(bytes.size() - unknown.size());
 }
 
 // What no writer can have meant; nullptr when the record makes sense.
@@ -96,6 +110,8 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
   if (!header.ParseFromArray(encoded.data(), static_cast<int>(*length))) {
     return malformed("the header is not a RecordHeader");
   }
+  const auto unknown = unknown_fields_of(header, encoded.substr(0, *length));
+  if (!unknown) return malformed("the header is not a RecordHeader");
   encoded.remove_prefix(*length);
   const size_t before_value = size_t{header.causal_bytes()} + header.log_bytes();
   if (before_value > encoded.size()) return malformed("the siblings or the log are cut off");
@@ -109,7 +125,8 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
       .causal = encoded.substr(0, header.causal_bytes()),
       .ballot = {header.ballot_hlc(), NodeId{header.ballot_node()}},
       .log = encoded.substr(header.causal_bytes(), header.log_bytes()),
-      .claimed_at = header.is_claimed() ? std::max(header.claimed_at(), kClaimUndated) : 0};
+      .claimed_at = header.is_claimed() ? std::max(header.claimed_at(), kClaimUndated) : 0,
+      .unknown_fields = *unknown};
   if (const char* what = nonsense_in(record)) return malformed(what);
   return record;
 }
@@ -132,14 +149,18 @@ std::string encode(const RecordView& record) {
   header.set_log_bytes(static_cast<uint32_t>(record.log.size()));
   header.set_is_claimed(record.claimed_at != 0);
   if (record.claimed_at != kClaimUndated) header.set_claimed_at(record.claimed_at);
-  const size_t header_bytes = header.ByteSizeLong();
-  assert(header_bytes <= kHeaderBytesWritten);
+  using Coded = google::protobuf::io::CodedOutputStream;
+  const size_t known_bytes = header.ByteSizeLong();
+  const auto header_bytes = static_cast<uint32_t>(known_bytes + record.unknown_fields.size());
+  const size_t length_bytes = Coded::VarintSize32(header_bytes);
 
   std::string out;
-  out.reserve(1 + header_bytes + record.causal.size() + record.log.size() + record.value.size());
-  out.resize(1 + header_bytes);
-  out[0] = static_cast<char>(header_bytes);
-  header.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(out.data()) + 1);
+  out.reserve(length_bytes + header_bytes + record.causal.size() + record.log.size() +
+              record.value.size());
+  out.resize(length_bytes + known_bytes);
+  header.SerializeWithCachedSizesToArray(
+      Coded::WriteVarint32ToArray(header_bytes, reinterpret_cast<uint8_t*>(out.data())));
+  out.append(record.unknown_fields);
   out.append(record.causal);
   out.append(record.log);
   out.append(record.value);

@@ -5,6 +5,7 @@
 
 #include <array>
 
+#include "storage/reconcile.h"
 #include "storage/record.pb.h"
 #include "tests/storage/any_record.h"
 
@@ -143,6 +144,22 @@ TEST_CASE("record: fields of a later version are passed over") {
   REQUIRE(parsed);
   CHECK(parsed->version == Version{7, NodeId{1}});
   CHECK(parsed->value == "v");
+}
+
+TEST_CASE("record: a join keeps the fields of a later version, with their value") {
+  const std::string long_field = "\x7a\xc8\x01" + std::string(200, 'f');  // field 15, 200 bytes
+  const Version version{7, NodeId{1}};
+  const std::string later = encode({.version = version, .value = "v", .unknown_fields = long_field});
+  CHECK(RecordView::parse(later)->unknown_fields == long_field);
+
+  std::string joined = encode({.expiry = {{8, NodeId{1}}, version, 5}});
+  REQUIRE(join_into(joined, later).ok());
+  CHECK(RecordView::parse(joined)->unknown_fields == long_field);
+  CHECK(RecordView::parse(joined)->expires_at() == 5);
+
+  const std::string newer = encode({.version = {9, NodeId{1}}, .value = "w"});
+  REQUIRE(join_into(joined, newer).ok());
+  CHECK(joined == newer);
 }
 
 TEST_CASE("record: is live from its writing until it is deleted or its own expiry has come") {
