@@ -129,6 +129,7 @@ TEST_CASE("rumor: what is encoded can be decoded") {
     MemberInfo before = member(3, liveness);
     before.client = Address::parse("[::1]:7001").value();
     before.version = "1.2.3";
+    before.client_host = "db1.example";
     encode({before, NodeId{9}}, &state);
     const auto rumor = decode(state);
     REQUIRE(rumor.has_value());
@@ -136,6 +137,7 @@ TEST_CASE("rumor: what is encoded can be decoded") {
     CHECK(rumor->member.id == before.id);
     CHECK(rumor->member.client == before.client);
     CHECK(rumor->member.version == "1.2.3");
+    CHECK(rumor->member.client_host == "db1.example");
     CHECK(rumor->accuser == NodeId{9});
   }
 }

@@ -26,6 +26,7 @@ void GossipLink::start(uint64_t restarts) {
   self.name = context_.config.name;
   self.peer = context_.config.peer;
   self.client = context_.config.client;
+  self.client_host = context_.config.client_host;
   self.incarnation = restarts << 32;
   self.liveness = Liveness::kAlive;
   self.since = context_.now.at;

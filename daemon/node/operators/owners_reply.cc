@@ -1,5 +1,7 @@
 #include "daemon/node/operators/owners_reply.h"
 
+#include "daemon/node/base/text.h"
+
 namespace torc::node {
 
 OwnersReply owners_reply(const NodeContext& context, std::string_view key) {
@@ -20,7 +22,13 @@ OwnersReply owners_reply(const NodeContext& context, std::string_view key) {
 
 std::string client_text(const NodeContext& context, NodeId id) {
   const Address client = context.client_address_of(id);
-  return client ? client.to_string() : "";
+  if (!client) return {};
+  const membership::MemberInfo* const heard = context.heard_of(id);
+  const std::string_view host = id == context.self  ? context.config.client_host
+                                : heard != nullptr ? heard->client_host
+                                                   : std::string_view();
+  if (host.empty() || !is_printable(host)) return client.to_string();
+  return std::string(host) + ":" + std::to_string(client.port);
 }
 
 }  // namespace torc::node
