@@ -108,6 +108,11 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   expiry_clock_.on_view_changed(before);
   context_.metrics.epoch = view.epoch();
   context_.metrics.digest = view.digest();
+  const uint64_t level = view.topology().body().feature_level();
+  if (std::exchange(context_.metrics.feature_level, level) != level && before != nullptr) {
+    context_.env.log(LogLevel::kInfo, "every member supports feature level " +
+                                          std::to_string(level) + "; older versions are refused");
+  }
   context_.env.log(LogLevel::kInfo,
                    "epoch " + std::to_string(view.epoch()) +
                        ", members: " + std::to_string(view.topology().body().members_size()) +
@@ -123,6 +128,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     changes_.start();
     clock_watch_.start();
     version_watch_.start();
+    features_.start();
     copy_receiver_.start(state_.restarts());
     repairer_.start();
   }

@@ -23,6 +23,7 @@
 #include "daemon/node/epochs/disk_marks.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/epoch_proposer.h"
+#include "daemon/node/epochs/feature_gate.h"
 #include "daemon/node/epochs/gossip_link.h"
 #include "daemon/node/epochs/joiner.h"
 #include "daemon/node/epochs/return_check.h"
@@ -178,6 +179,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   AtomicDesk atomic_{context_, clock_, expiry_clock_, coordinator_};
   Scanner scanner_{context_, coordinator_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
+  FeatureGate features_{context_, keeper_, propose_};
   Cutover cutover_{context_, propose_};
   Throttle throttle_{context_};
   CopyReceiver copy_receiver_{context_, expiry_clock_, fence_, cutover_, throttle_};

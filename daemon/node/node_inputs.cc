@@ -77,6 +77,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
     if (message.has_gossip() || message.has_push_pull()) joiner_.on_gossip(message);
     return;
   }
+  if (!features_.admits(message)) return;
   // Of two processes under one node id only one is counted. Gossip hears both, to tell them.
   const bool is_gossip = message.has_gossip() || message.has_push_pull();
   if (is_gossip) twin_.on_gossip(message);
@@ -222,6 +223,7 @@ void Node::Impl::on_command(RequestId id, Request request) {
       !std::holds_alternative<RingRequest>(request)) {
     return refuse(id, std::string("this daemon is ") + kStrayWords);
   }
+  if (auto refusal = features_.refusal(request)) return context_.env.answer(id, *std::move(refusal));
   if (operations_running() >= config_.operations_max) {
     return refuse(
         id, "this daemon already runs " + std::to_string(config_.operations_max) + " requests");

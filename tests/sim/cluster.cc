@@ -301,7 +301,7 @@ void Cluster::on_process_ended(size_t node, const std::string& reason) {
   if (!reason.empty()) {
     const bool is_told_so =
         reason.contains("no longer a member") ||
-        reason.contains("the cluster refused this daemon") ||
+        reason.contains("the cluster refused this daemon") || reason.contains("is too old") ||
         reason.contains("gone back in time");  // and it was leaving: nobody takes its place
     const bool is_copy = copied_.contains(node) && reason.contains("is this data directory a copy");
     if ((removable_.contains(node) && is_told_so) || is_copy) {

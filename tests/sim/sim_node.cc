@@ -9,6 +9,7 @@
 #include "daemon/node/base/durable_counter.h"
 #include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/frame.h"
+#include "daemon/node/base/needed_level.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "storage/record.h"
 #include "tests/sim/describe.h"
@@ -273,6 +274,8 @@ void SimNode::deliver(pb::Envelope& message) {
   if (deaf_ && message.has_topology()) return;
   if (message.has_relayed_identity() && !world_.network.config().relays_twins) return;
   if (bug_ != PlantedBug::kNone && forge(message)) return;
+  if (node::needed_level(message) > config_.feature_level)
+    world_.host.on_violation(index_, "got a message that is too new for its program");
   node_->on_peer_message(message, now());
   after_input();
 }
@@ -294,6 +297,7 @@ bool SimNode::forge(const pb::Envelope& message) {
   reply.set_hlc(message.hlc());
   reply.set_sender(config_.peer.to_bytes());
   reply.set_from(self_);
+  reply.set_feature_level(std::to_underlying(config_.feature_level));
   send(Address::from_bytes(message.sender()), node::Channel::kStream, reply);
   return true;
 }

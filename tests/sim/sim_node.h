@@ -79,6 +79,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void set_join_names(std::vector<std::string> names) { config_.join_names = std::move(names); }
   // The next life runs another version of torc.
   void install(std::string version) { config_.version = std::move(version); }
+  void install(node::FeatureLevel level) { config_.feature_level = level; }
   // With an empty disk it joins under this name.
   void rename(std::string name) { config_.name = std::move(name); }
   // The store that it has lost was a copy of the other's.

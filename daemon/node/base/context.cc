@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "daemon/node/base/needed_level.h"
 #include "storage/engine.h"
 
 namespace torc::node {
@@ -60,11 +61,14 @@ bool NodeContext::observe(uint64_t seen) {
 }
 
 bool NodeContext::send(const Address& to, Channel channel, pb::Envelope& message) {
+  const FeatureLevel level = view != nullptr ? level_of(view->topology()) : FeatureLevel::kFirst;
+  if (level < kFeatureLevelMax && needed_level(message) > level) return false;
   // No two datagrams have the same clock, so that one which is sent again can be told.
   if (channel == Channel::kDatagram) tick();
   message.set_from(self.value);
   message.set_sender(config.peer.to_bytes());
   message.set_hlc(clock());
+  message.set_feature_level(std::to_underlying(config.feature_level));
   message.set_majority_floor(majority_floor.at(monotonic_ms()));
   message.set_disk_mark(is_doubtful ? 0 : disk_mark.stored);
   message.set_disk_start(disk_mark.start);

@@ -8,7 +8,7 @@
 namespace torc::node {
 
 // A change that adds a message, a kind of record or a kind of step adds a level, and names it in
-// epochs/feature_gate.cc.
+// needed_level.cc.
 enum class FeatureLevel : uint32_t {
   kFirst = 0,     // the programs before there were levels
   kSetRange = 1,  // the atomic step SET_RANGE

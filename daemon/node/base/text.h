@@ -18,6 +18,9 @@ std::string printable(std::string_view text, size_t bytes_max);
 // "n1, n2": in order.
 std::string list_of(std::vector<std::string> names);
 
+// The text as one word of a command that is meant to be pasted into a shell.
+std::string shell_word(std::string_view text);
+
 // Sixteen digits, as ids and digests are shown.
 std::string hex(uint64_t value);
 

@@ -26,6 +26,7 @@ void bootstrap(NodeContext& context, TopologyKeeper& keeper) {
   cluster.replication = context.config.replication;
   cluster.partitions = context.config.partitions;
   cluster.policy = context.config.policy;
+  cluster.feature_level = context.config.feature_level;
 
   std::string wrong = check_newcomer(cluster.founder);
   if (wrong.empty()) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "daemon/node/base/change_steps.h"
+#include "daemon/node/base/feature_level.h"
 #include "daemon/node/base/partition_set.h"
 #include "membership/gossip.h"
 #include "membership/topology.h"
@@ -51,6 +52,14 @@ struct EpochChange {
 
   // REQUIRES: nothing else.
   std::optional<MigrationSettings> migration{};
+
+  // A higher feature level; refused if there is a member beside its supporters. REQUIRES: nothing
+  // else.
+  struct Raise {
+    FeatureLevel level = FeatureLevel::kFirst;
+    std::set<NodeId> supporters{};
+  };
+  std::optional<Raise> raise{};
 };
 
 // Makes the members and parameters of `body`, which is before.next_body(), those after the joins,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/base/needed_level.h"
 #include "daemon/node/epochs/availability.h"
 #include "daemon/node/epochs/join_check.h"
 #include "daemon/node/epochs/next_epoch.h"
@@ -45,6 +46,12 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   const Address to = address_of(newcomer);
   const NodeId id{newcomer.id()};
   const membership::Topology& topology = context_.view->topology();
+  if (level_of(message) < level_of(topology)) {
+    return refuse(Address::from_bytes(message.sender()), newcomer,
+                  "this version of torc is too old for the cluster; " + context_.config.name +
+                      " runs " + context_.config.version,
+                  JoinRefused::FOR_GOOD);
+  }
   // Its directory is a member's: from before that was let in, or with a lost store. Only that
   // member can tell at once whether it still runs.
   const NodeId former{message.join().former_id()};
@@ -237,6 +244,9 @@ void JoinDesk::drop_all(const std::string& reason) {
 
 void JoinDesk::on_view_changed() {
   const ClusterView& view = *context_.view;
+  const FeatureLevel level = level_of(view.topology());
+  if (std::exchange(level_, level) != level)
+    drop_all("the feature level of the cluster has risen");
   for (auto* const waiting : {&joins_, &heirs_}) {
     std::erase_if(*waiting, [&](const pb::TopologyMember& join) {
       return view.topology().find(NodeId{join.id()}) != nullptr;

@@ -169,6 +169,18 @@ SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
   return seal(body);
 }
 
+SealedTopology raise_level(const ClusterView& view, const EpochChange::Raise& raise) {
+  pb::TopologyBody body = view.topology().next_body();
+  if (std::to_underlying(raise.level) <= body.feature_level())
+    return std::unexpected("the cluster has this feature level already");
+  for (const pb::TopologyMember& member : body.members()) {
+    if (!raise.supporters.contains({member.id()}))
+      return std::unexpected(member.name() + " is not known to support this feature level");
+  }
+  body.set_feature_level(std::to_underlying(raise.level));
+  return seal(body);
+}
+
 }  // namespace
 
 bool is_force_needless(const ClusterView& view, const ChangeSteps& steps) {
@@ -187,6 +199,7 @@ SealedTopology first_epoch(const NewCluster& cluster) {
   pb::TopologyBody body;
   body.set_cluster_id(cluster.cluster_id);
   body.set_epoch(1);
+  body.set_feature_level(std::to_underlying(cluster.feature_level));
   pb::TopologyParameters& parameters = *body.mutable_parameters();
   parameters.set_replication(cluster.replication);
   parameters.set_partitions(cluster.partitions);
@@ -205,6 +218,7 @@ SealedTopology first_epoch(const NewCluster& cluster) {
 }
 
 SealedTopology next_epoch(const ClusterView& view, const EpochChange& change) {
+  if (change.raise) return raise_level(view, *change.raise);
   if (change.migration) {
     pb::TopologyBody body = view.topology().next_body();
     body.mutable_parameters()->set_migration_rate(change.migration->rate);

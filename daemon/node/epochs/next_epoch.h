@@ -27,6 +27,7 @@ struct NewCluster {
   uint32_t replication = 3;
   uint32_t partitions = 4096;
   std::string policy;
+  FeatureLevel feature_level = FeatureLevel::kFirst;
 };
 
 using SealedTopology = std::expected<std::shared_ptr<const membership::Topology>, std::string>;
@@ -43,7 +44,7 @@ bool may_interrupt(const EpochChange& change);
 bool is_force_needless(const ClusterView& view, const ChangeSteps& steps);
 
 // The epoch after `view` with the change; or why there is none. While a transition runs, only
-// changes of that transition and its throttle are possible.
+// changes of that transition, its throttle and the feature level are possible.
 SealedTopology next_epoch(const ClusterView& view, const EpochChange& change);
 
 // Of members, parameters and table: equal when an epoch means the same, whichever number it has.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "daemon/node/base/needed_level.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/next_epoch.h"
@@ -19,7 +20,7 @@ using membership::Topology;
 namespace {
 
 // Such an epoch keeps whatever table there is, which after an abort is not the policy's.
-bool changes_only_the_throttle(const ClusterView& before, const Topology& next) {
+bool changes_only_throttle_or_level(const ClusterView& before, const Topology& next) {
   const pb::TopologyParameters& parameters = next.body().parameters();
   EpochChange change;
   change.migration = {parameters.migration_rate(), parameters.migration_paused()};
@@ -29,6 +30,7 @@ bool changes_only_the_throttle(const ClusterView& before, const Topology& next) 
   // An older version does not extend these.
   *body.mutable_ancestors() = next.body().ancestors();
   body.set_last_ancestor(next.body().last_ancestor());
+  body.set_feature_level(next.body().feature_level());
   return body.SerializeAsString() == next.record().body();
 }
 
@@ -39,6 +41,7 @@ void TopologyKeeper::resume(const pb::TopologyRecord& record) {
   if (!topology) {
     return context_.stop_damaged("the stored topology is damaged: " + topology.error());
   }
+  if (stops_for_level(**topology)) return;
   if (!names_self(**topology)) {
     return dismiss(**topology);
   }
@@ -47,6 +50,32 @@ void TopologyKeeper::resume(const pb::TopologyRecord& record) {
     return context_.stop_damaged("the stored topology is damaged: " + view.error());
   }
   publish(*std::move(view));
+}
+
+bool TopologyKeeper::stops_for_level(const Topology& topology) {
+  if (level_of(topology) <= context_.config.feature_level) return false;
+  context_.env.stop(ExitCode::kRefused,
+                    "torc " + context_.config.version +
+                        " is too old for this cluster, which has feature level " +
+                        std::to_string(topology.body().feature_level()) +
+                        ": install the version that the other members run");
+  return true;
+}
+
+void TopologyKeeper::warn_of_ignored_settings() const {
+  const NodeConfig& config = context_.config;
+  const pb::TopologyMember& self = *context_.named_in_topology(context_.self);
+  const auto warn = [&](const std::string& setting, const std::string& command,
+                        const std::string& given, const std::string& agreed) {
+    if (given == agreed) return;
+    context_.env.log(LogLevel::kWarning,
+                     "the setting " + setting + " = " + given + " counts only when a daemon joins, and " +
+                         self.name() + " has " + agreed + ". To apply it: torc " + command + " " +
+                         shell_word(self.name()) + " " + given);
+  };
+  if (config.is_weight_given)
+    warn("weight", "reweight", std::to_string(config.weight), std::to_string(self.weight()));
+  if (config.is_rack_given) warn("rack", "rack", shell_word(config.rack), shell_word(self.rack()));
 }
 
 const pb::TopologyMember* TopologyKeeper::heir_in(const Topology& topology) const {
@@ -92,6 +121,7 @@ void TopologyKeeper::dismiss(const Topology& topology) {
 
 void TopologyKeeper::publish(std::shared_ptr<const ClusterView> view) {
   view_change_ = std::exchange(context_.view, std::move(view));
+  if (*view_change_ == nullptr) warn_of_ignored_settings();
   show_force();
 }
 
@@ -140,6 +170,7 @@ void TopologyKeeper::offer(std::shared_ptr<const Topology> topology) {
   }
   if (notice_fork(*topology) || topology->epoch() <= newest_epoch()) return;
   if (context_.dismissal != nullptr && names_self(*topology)) return;
+  if (stops_for_level(*topology)) return;
 
   context_.deadlines.cancel(std::exchange(pull_timer_, 0));
   if (newest != nullptr && !names_self(*topology)) {
@@ -175,7 +206,7 @@ void TopologyKeeper::store_next() {
     // Later epochs of a transition and its end have the table it began with.
     const auto ring = claim(&before->ring(), topology->body());
     const bool is_claimed =
-        before->transition_id() == 0 && !changes_only_the_throttle(*before, *topology);
+        before->transition_id() == 0 && !changes_only_throttle_or_level(*before, *topology);
     if (is_claimed && (!ring || ring->placement_digest() != (*view)->ring().placement_digest())) {
       context_.restate(odd_ring_, "the ring of epoch " + std::to_string(topology->epoch()) +
                                       " is not the one that its policy computes here");

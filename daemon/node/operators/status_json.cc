@@ -228,6 +228,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"cluster_id", hex(body.cluster_id())},
       {"epoch", view.epoch()},
       {"digest", hex(view.digest())},
+      {"feature_level", body.feature_level()},
       {"policy", body.parameters().policy()},
       {"partitions", body.parameters().partitions()},
       {"replication", body.parameters().replication()},

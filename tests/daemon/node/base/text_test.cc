@@ -15,5 +15,11 @@ TEST_CASE("words: names are listed in order") {
   CHECK(list_of({}).empty());
 }
 
+TEST_CASE("words: a name stays one word in a shell") {
+  CHECK(shell_word("eu-1.a") == "eu-1.a");
+  CHECK(shell_word("") == "''");
+  CHECK(shell_word("it's $x") == "'it'\\''s $x'");
+}
+
 }  // namespace
 }  // namespace torc::node::text_test

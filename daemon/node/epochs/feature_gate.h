@@ -1,0 +1,53 @@
+// FeatureGate: keeps what is new away from programs that cannot read it (base/feature_level.h). It
+// refuses commands above the cluster's level, proposes a higher level once every member supports
+// it, and from then on lets no older program count as a member. Driven by its Node.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/node/base/context.h"
+#include "daemon/node/epochs/proposal.h"
+#include "daemon/node/epochs/topology_keeper.h"
+
+namespace torc::node {
+
+class FeatureGate final : public Part {
+ public:
+  static constexpr Duration kInterval = std::chrono::seconds(1);
+
+  FeatureGate(NodeContext& context, TopologyKeeper& keeper, const Propose& propose)
+      : context_(context), keeper_(keeper), propose_(propose) {}
+
+  // All methods REQUIRE that the view is set. Called once.
+  void start();
+  // Notes the level of the sender. False: its program is too old, and the message must not count.
+  bool admits(const pb::Envelope& message);
+  // Nullopt: the cluster's level allows the request.
+  std::optional<ErrorReply> refusal(const Request& request) const;
+  void on_deadline(uint64_t cookie) override;
+
+ private:
+  struct Heard {
+    FeatureLevel level = FeatureLevel::kFirst;
+    bool is_refused = false;         // its last message was
+    std::optional<Address> tell{};  // where it has been refused since the last look
+  };
+
+  // Members that are not known to run a program of this level: older, down, or not heard yet.
+  std::vector<std::string> lacking(FeatureLevel level) const;
+  void raise();
+  void turn_away();
+
+  NodeContext& context_;
+  TopologyKeeper& keeper_;
+  const Propose& propose_;
+  std::map<NodeId, Heard> heard_;  // of members
+  std::optional<Instant> propose_at_;
+  std::string raised_;
+};
+
+}  // namespace torc::node
