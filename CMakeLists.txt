@@ -12,6 +12,7 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 
+option(TORC_WERROR "Warnings are errors, as in the presets" OFF)
 option(TORC_ASAN "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(TORC_TSAN "ThreadSanitizer" OFF)
 option(TORC_FUZZ "libFuzzer targets (clang only)" OFF)

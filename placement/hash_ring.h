@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -116,7 +117,10 @@ class HashRing {
   Result reweight(std::string_view id, int64_t weight);
 
   // The current ring. The snapshot never changes.
-  Snapshot snapshot() const { return std::atomic_load(&snapshot_); }
+  Snapshot snapshot() const {
+    const std::lock_guard lock(mutex_);
+    return snapshot_;
+  }
 
  private:
   std::expected<std::vector<HashRingSnapshot::Token>, std::string> tokens_for(
@@ -125,10 +129,14 @@ class HashRing {
                 std::vector<HashRingSnapshot::Token> tokens) const;
   Snapshot without(const HashRingSnapshot& ring, HashRingSnapshot::NodeIndex node) const;
 
-  void publish(Snapshot next) { std::atomic_store(&snapshot_, std::move(next)); }
+  void publish(Snapshot next) {
+    const std::lock_guard lock(mutex_);
+    snapshot_.swap(next);  // the old ring is freed without the lock
+  }
 
-  // Accessed by the free atomic functions only: in GCC 12, load() of std::atomic<shared_ptr>
-  // releases its lock without ordering the read before the next store.
+  // Not std::atomic<shared_ptr>: in GCC 12 its load() releases its lock without ordering the read
+  // before the next store. The free atomic functions are deprecated.
+  mutable std::mutex mutex_;
   Snapshot snapshot_;
 };
 

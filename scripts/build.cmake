@@ -11,7 +11,11 @@ endif()
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
-find_package(Protobuf REQUIRED)
+# From version 22 on Protobuf needs Abseil, which only its own CMake files know. Debian 12 has none.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)
+  find_package(Protobuf REQUIRED)
+endif()
 find_package(OpenSSL REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(RocksDB REQUIRED)
@@ -32,7 +36,10 @@ find_library(RAPIDCHECK rapidcheck REQUIRED)
 # Flags of our own code only; generated and third-party code is exempt.
 add_library(torc_flags INTERFACE)
 target_compile_options(torc_flags INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
-                                            -Wnon-virtual-dtor -Wno-sign-conversion -Werror)
+                                            -Wnon-virtual-dtor -Wno-sign-conversion)
+if(TORC_WERROR)
+  target_compile_options(torc_flags INTERFACE -Werror)
+endif()
 if(CMAKE_UNITY_BUILD)
   # GCC takes the sources of a unit for headers, in which a class may have no member of a file-local type.
   target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)

@@ -16,6 +16,7 @@
 #include "storage/log_holes.h"
 #include "storage/manifest.h"
 #include "storage/rocks_engine.h"
+#include "storage/rocks_open.h"
 #include "storage/rocks_scan.h"
 #include "storage/rocks_status.h"
 #include "storage/special_files.h"
@@ -102,8 +103,8 @@ Status check_tables(const fs::path& dir, Sizes sizes, rocksdb::DB& db) {
 
 class ReadOnlyEngine final : public Engine {
  public:
-  ReadOnlyEngine(std::unique_ptr<LogHoles> holes, std::unique_ptr<rocksdb::DB> db)
-      : holes_(std::move(holes)), db_(std::move(db)) {}
+  ReadOnlyEngine(std::unique_ptr<LogHoles> holes, ReadOnlyRocks store)
+      : holes_(std::move(holes)), store_(std::move(store)) {}
 
   std::vector<Result<std::optional<std::string>>> multi_get(
       std::span<const std::string> keys) override {
@@ -149,7 +150,8 @@ class ReadOnlyEngine final : public Engine {
 
  private:
   const std::unique_ptr<LogHoles> holes_;  // the options of the store point to it
-  const std::unique_ptr<rocksdb::DB> db_;
+  const ReadOnlyRocks store_;
+  rocksdb::DB* const db_ = &store_.db();
   RocksScan scan_{*db_};
 };
 
@@ -195,8 +197,8 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
   Result<std::unique_ptr<LogHoles>> holes;
   if (logs == Logs::kReplay && log_bytes(dir) > 0) holes = replay_logs(dir, options);
   if (!holes) return std::unexpected(holes.error());
-  rocksdb::DB* db = nullptr;
-  const rocksdb::Status opened = rocksdb::DB::OpenForReadOnly(options, dir, &db);
+  ReadOnlyRocks store;
+  const rocksdb::Status opened = store.open(options, dir);
   if (!opened.ok()) {
     Status status = from_rocks(opened);
     const std::string why =
@@ -205,11 +207,9 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
             : note->log + ", the log of its newest writes, is damaged (" + status.message() + ")";
     return std::unexpected(Status(status.code(), called + " cannot be opened: " + why));
   }
-  auto engine =
-      std::make_unique<ReadOnlyEngine>(*std::move(holes), std::unique_ptr<rocksdb::DB>(db));
-  if (Status whole = check_tables(dir, sizes, *db); !whole.ok())
+  if (Status whole = check_tables(dir, sizes, store.db()); !whole.ok())
     return std::unexpected(std::move(whole));
-  return engine;
+  return std::make_unique<ReadOnlyEngine>(*std::move(holes), std::move(store));
 }
 
 bool CheckpointReader::is_backup(const std::string& dir) {

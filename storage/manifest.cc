@@ -53,7 +53,8 @@ std::map<uint32_t, uint64_t> numbers_of(const std::string& record) {
   uint32_t tag = 0;
   while (in.ReadVarint32(&tag) && std::ranges::count(kTags, tag) > 0 &&
          in.ReadVarint64(&numbers[tag])) {
-    if (tag == kComparator) in.Skip(static_cast<int>(numbers[tag]));  // the length of its name
+    // The number is the length of its name.
+    if (tag == kComparator && !in.Skip(static_cast<int>(numbers[tag]))) break;
   }
   return numbers;
 }

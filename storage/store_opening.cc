@@ -15,6 +15,7 @@
 #include "storage/log_holes.h"
 #include "storage/manifest.h"
 #include "storage/rocks_engine.h"
+#include "storage/rocks_open.h"
 #include "storage/rocks_status.h"
 #include "storage/store_files.h"
 #include "storage/synced_mark.h"
@@ -26,10 +27,8 @@ namespace {
 namespace fs = std::filesystem;
 
 rocksdb::Status open_and_close(const rocksdb::Options& options, const std::string& dir) {
-  rocksdb::DB* db = nullptr;
-  const rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
-  delete db;
-  return opened;
+  std::unique_ptr<rocksdb::DB> db;
+  return open_rocks(options, dir, db);
 }
 
 // Puts the file into the directory `trial`. As a copy, if the file system has no hard links or
@@ -157,11 +156,11 @@ struct ReplayedTables : rocksdb::EventListener {
 // As rocksdb::DB::Open. If that fails, it deletes the tables that it has made of the logs so far:
 // each attempt would leave more of them, and `ldb repair` fails on two with the same writes.
 rocksdb::Status open_or_clean_up(rocksdb::Options options, const std::string& dir,
-                                 rocksdb::DB*& db) {
+                                 std::unique_ptr<rocksdb::DB>& db) {
   const auto tables = std::make_shared<ReplayedTables>();
   options.listeners.push_back(tables);
   const auto manifest = read_current(dir);
-  const rocksdb::Status opened = rocksdb::DB::Open(options, dir, &db);
+  const rocksdb::Status opened = open_rocks(options, dir, db);
   // A new manifest lists them, and then the logs may be gone.
   if (opened.ok() || !manifest || read_current(dir) != manifest) return opened;
   std::error_code error;
@@ -219,21 +218,20 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
   rocksdb::Options reading = options;
   reading.create_if_missing = false;
   reading.paranoid_checks = false;  // whether the tables can be read is not the question
-  reading.skip_checking_sst_file_sizes_on_db_open = true;
   reading.db_paths = {{dir, std::numeric_limits<uint64_t>::max()}};
   reading.wal_filter = &log_end;
-  rocksdb::DB* opened = nullptr;
-  if (Status read = from_rocks(rocksdb::DB::OpenForReadOnly(reading, trial, &opened)); !read.ok()) {
+  ReadOnlyRocks store;
+  if (Status read = from_rocks(store.open(reading, trial)); !read.ok()) {
     if (read.code() == StatusCode::kCorruption) return {};
     return std::unexpected(std::move(read));
   }
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  rocksdb::DB& db = store.db();
   // `ldb repair` begins with a manifest that has a new id.
-  if (const auto log = log_end.log_of_another(*db); log && *manifest != kFirstManifest)
+  if (const auto log = log_end.log_of_another(db); log && *manifest != kFirstManifest)
     return foreign_log(dir, *log, *manifest);
-  const auto tables = compare_tables(dir, *db);
+  const auto tables = compare_tables(dir, db);
   if (!tables) return std::unexpected(tables.error());
-  const Result<bool> has_lost = has_lost_writes(dir, *db, *tables);
+  const Result<bool> has_lost = has_lost_writes(dir, db, *tables);
   if (!has_lost) return std::unexpected(has_lost.error());
   if (*has_lost) {
     LostWrites lost{(dir / *manifest).string() + cause_of_loss(*manifest, *tables),
@@ -245,7 +243,7 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
     return lost;
   }
   if (auto lost = find_lost_records(dir / *manifest, *tables); !lost || *lost) return lost;
-  const uint64_t last = std::max(db->GetLatestSequenceNumber(), log_end.number());
+  const uint64_t last = std::max(db.GetLatestSequenceNumber(), log_end.number());
   if (last >= synced) return {};
   const Result<bool> are_whole = are_logs_whole(dir, options);
   if (!are_whole) return std::unexpected(are_whole.error());
@@ -280,7 +278,7 @@ Result<std::unique_ptr<rocksdb::DB>> open_db(rocksdb::Options options, const std
                                              const std::shared_ptr<BackgroundJobs>& jobs) {
   options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
   options.listeners.push_back(jobs);
-  rocksdb::DB* db = nullptr;
+  std::unique_ptr<rocksdb::DB> db;
   rocksdb::Status opened = open_or_clean_up(options, dir, db);
   if (opened.IsCorruption()) {
     std::string damaged_log;
@@ -295,7 +293,7 @@ Result<std::unique_ptr<rocksdb::DB>> open_db(rocksdb::Options options, const std
     holes.stop_at_damage();
     opened = open_or_clean_up(options, dir, db);
   }
-  if (opened.ok()) return std::unique_ptr<rocksdb::DB>(db);
+  if (opened.ok()) return db;
   if (is_lock_refused(opened)) return std::unexpected(in_use(dir, opened));
   // RocksDB also calls it an invalid argument when the file is there, and cannot be read.
   if (!options.create_if_missing && opened.IsInvalidArgument() &&

@@ -18,6 +18,7 @@
 #include "storage/engine.h"
 #include "storage/manifest.h"
 #include "storage/rocks_engine.h"
+#include "storage/rocks_open.h"
 #include "storage/rocks_status.h"
 #include "storage/special_files.h"
 #include "storage/store_files.h"
@@ -293,7 +294,7 @@ std::vector<std::string> keys_table_by_table(rocksdb::DB& db, std::string_view b
     rocksdb::SstFileReader reader(options);
     if (reader.Open(table.db_path + table.name).ok()) take(reader.NewIterator(whole));
   }
-  db.EnableFileDeletions(false);
+  resume_file_deletions(db);
   return {keys.begin(), keys.end()};
 }
 

@@ -59,8 +59,7 @@ class FooterCheck {
   }
   static uint32_t number_at(std::string_view bytes, size_t at) {
     uint32_t number = 0;
-    stream_of(bytes, at).ReadLittleEndian32(&number);
-    return number;
+    return stream_of(bytes, at).ReadLittleEndian32(&number) ? number : 0;
   }
 
   bool is_whole() {

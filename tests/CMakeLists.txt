@@ -83,6 +83,9 @@ find_program(TORC_CLANG clang++-19)
 if(TORC_CLANG)
   file(GLOB placement_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/placement/*.cc)
   set(golden_objects)
+  set(golden_libraries protobuf::libprotobuf PkgConfig::XXHASH OpenSSL::Crypto ZLIB::ZLIB)
+  # Where the build has found them; the compiler's own folders must keep their order.
+  set(golden_includes "$<FILTER:$<TARGET_PROPERTY:torc_placement,INTERFACE_INCLUDE_DIRECTORIES>,EXCLUDE,^/usr/include$>")
   # The generated messages too: the library of them may hold another compiler's sanitizers.
   foreach(source ${placement_sources} ${PROJECT_BINARY_DIR}/gen/placement/ring.pb.cc
           ${CMAKE_CURRENT_SOURCE_DIR}/placement/golden_main.cc)
@@ -91,16 +94,15 @@ if(TORC_CLANG)
     add_custom_command(
       OUTPUT ${object}
       COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_CURRENT_BINARY_DIR}/golden_clang
-      COMMAND ${TORC_CLANG} -std=c++23 -O0 -I${PROJECT_SOURCE_DIR} -isystem ${PROJECT_BINARY_DIR}/gen
+      COMMAND ${TORC_CLANG} -std=c++23 -O0 -I${PROJECT_SOURCE_DIR} "-isystem$<JOIN:${golden_includes},;-isystem>"
               -MD -MF ${object}.d -c ${source} -o ${object}
       DEPENDS ${source} torc_placement_proto
       DEPFILE ${object}.d
+      COMMAND_EXPAND_LISTS
       COMMENT "clang++ -O0 ${stem}")
     list(APPEND golden_objects ${object})
   endforeach()
-  add_custom_command(
-    OUTPUT ${PROJECT_BINARY_DIR}/placement_golden_clang
-    COMMAND ${TORC_CLANG} ${golden_objects} -lprotobuf -lxxhash -lcrypto -lz -o ${PROJECT_BINARY_DIR}/placement_golden_clang
-    DEPENDS ${golden_objects})
-  add_custom_target(placement_golden_clang DEPENDS ${PROJECT_BINARY_DIR}/placement_golden_clang)
+  add_executable(placement_golden_clang EXCLUDE_FROM_ALL ${golden_objects})
+  set_target_properties(placement_golden_clang PROPERTIES LINKER_LANGUAGE CXX)
+  target_link_libraries(placement_golden_clang PRIVATE ${golden_libraries})
 endif()

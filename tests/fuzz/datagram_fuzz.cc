@@ -1,7 +1,5 @@
 // Whatever datagrams arrive: frame and envelope refuse what is malformed, and gossip stays alive
 // and within its limits, and sends no stranger more than the stranger sent.
-#include <google/protobuf/stubs/logging.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -11,6 +9,7 @@
 #include "membership/gossip.h"
 #include "tests/fuzz/fuzz_input.h"
 #include "tests/fuzz/gossip_cast.h"
+#include "tests/quiet_protobuf.h"
 
 namespace torc::fuzz {
 namespace {
@@ -111,7 +110,7 @@ class World final : public membership::GossipEnv {
 
 // Protobuf tells every malformed string on stderr.
 extern "C" int LLVMFuzzerInitialize(int*, char***) {
-  google::protobuf::SetLogHandler(nullptr);
+  static const torc::QuietProtobuf quiet;
   return 0;
 }
 

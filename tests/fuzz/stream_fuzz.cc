@@ -1,8 +1,6 @@
 // Whatever peers say over streams, in whatever pieces it arrives: the founder of a cluster, a whole
 // Node over a disk in memory, neither crashes nor hangs, and its clients are still answered. The
 // first eight bytes of the input choose the pieces.
-#include <google/protobuf/stubs/logging.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
@@ -12,6 +10,7 @@
 
 #include "tests/daemon/node/node_harness.h"
 #include "tests/fuzz/fuzz_input.h"
+#include "tests/quiet_protobuf.h"
 
 namespace torc::fuzz {
 namespace {
@@ -58,7 +57,7 @@ class World {
 
 // Protobuf tells every malformed string on stderr.
 extern "C" int LLVMFuzzerInitialize(int*, char***) {
-  google::protobuf::SetLogHandler(nullptr);
+  static const torc::QuietProtobuf quiet;
   return 0;
 }
 

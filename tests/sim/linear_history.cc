@@ -62,7 +62,7 @@ std::string to_string(const LinearHistory::Operation& operation) {
   if (!operation.is_answered()) return text + " -> unknown";
   if (!operation.outcome) return text + " -> done";
   pb::AtomicOutcome outcome;
-  outcome.ParseFromString(*operation.outcome);
+  static_cast<void>(outcome.ParseFromString(*operation.outcome));
   return text + " -> " + join(outcome.steps(), ", ");
 }
 

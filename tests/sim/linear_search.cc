@@ -12,7 +12,7 @@ namespace {
 // Whether it left the state as it was.
 bool only_reads(const LinearHistory::Operation& operation) {
   pb::AtomicOutcome outcome;
-  if (operation.outcome) outcome.ParseFromString(*operation.outcome);
+  if (operation.outcome) static_cast<void>(outcome.ParseFromString(*operation.outcome));
   for (int i = 0; i < operation.command.steps_size(); ++i) {
     const bool is_done = i >= outcome.steps_size() || outcome.steps(i).is_done();
     if (is_done && operation.command.steps(i).kind() != pb::AtomicStep::GET) return false;

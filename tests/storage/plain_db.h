@@ -5,6 +5,7 @@
 
 #include <memory>
 
+#include "storage/rocks_open.h"
 #include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
 
@@ -13,9 +14,9 @@ namespace torc::storage {
 inline std::unique_ptr<rocksdb::DB> open_plain_db(const TempDir& dir) {
   rocksdb::Options options;
   options.create_if_missing = true;
-  rocksdb::DB* opened = nullptr;
-  REQUIRE(rocksdb::DB::Open(options, dir.data(), &opened).ok());
-  return std::unique_ptr<rocksdb::DB>(opened);
+  std::unique_ptr<rocksdb::DB> db;
+  REQUIRE(open_rocks(options, dir.data(), db).ok());
+  return db;
 }
 
 }  // namespace torc::storage

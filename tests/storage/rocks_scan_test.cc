@@ -9,6 +9,7 @@
 #include <map>
 #include <random>
 
+#include "storage/rocks_open.h"
 #include "storage/rocks_options.h"
 #include "storage/store_files.h"
 #include "tests/storage/temp_dir.h"
@@ -66,9 +67,7 @@ class RandomStore {
     options.create_if_missing = options.disable_auto_compactions = true;
     options.paranoid_checks = options.level_compaction_dynamic_level_bytes = false;
     options.compression = rocksdb::kNoCompression;
-    rocksdb::DB* db = nullptr;
-    REQUIRE(rocksdb::DB::Open(options, dir_.data(), &db).ok());
-    db_.reset(db);
+    REQUIRE(open_rocks(options, dir_.data(), db_).ok());
   }
 
   Pairs::value_type any_range() {

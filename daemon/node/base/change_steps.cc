@@ -28,7 +28,7 @@ std::optional<uint32_t> number(std::string_view text) {
   return value;
 }
 
-std::string quoted(std::string_view word) {
+std::string in_quotes(std::string_view word) {
   return "'" + printable(word, kWordShown) + "'";
 }
 
@@ -87,7 +87,7 @@ std::expected<ChangeSteps, std::string> ChangeSteps::parse(
     std::span<const std::string_view> words) {
   const auto is_long = [](std::string_view word) { return word.size() > kWordBytesMax; };
   if (const auto found = std::ranges::find_if(words, is_long); found != words.end()) {
-    return std::unexpected(quoted(*found) + " is longer than any name");
+    return std::unexpected(in_quotes(*found) + " is longer than any name");
   }
   ChangeSteps steps;
   size_t at = 0;
@@ -112,14 +112,14 @@ std::expected<ChangeSteps, std::string> ChangeSteps::parse(
     const bool has_one =
         is_word(verb, "LEAVE") || is_word(verb, "REMOVE") || is_word(verb, "REPLICATION");
     if (!has_one && !has_two) {
-      return std::unexpected(quoted(verb) +
+      return std::unexpected(in_quotes(verb) +
                              " is not a change; use leave, remove, reweight, rack, replication or "
                              "rebalance");
     }
     const auto first = next();
     const auto second = has_two ? next() : std::nullopt;
     if (!first || (has_two && !second)) {
-      return std::unexpected(quoted(verb) + " wants " +
+      return std::unexpected(in_quotes(verb) + " wants " +
                              (is_word(verb, "REWEIGHT")      ? "a name and a weight"
                               : has_two                      ? "a name and a rack"
                               : is_word(verb, "REPLICATION") ? "a number"
@@ -135,7 +135,7 @@ std::expected<ChangeSteps, std::string> ChangeSteps::parse(
       const bool is_weight = is_word(verb, "REWEIGHT");
       const auto value = number(is_weight ? *second : *first);
       if (!value) {
-        return std::unexpected(quoted(is_weight ? *second : *first) + " is not a " +
+        return std::unexpected(in_quotes(is_weight ? *second : *first) + " is not a " +
                                (is_weight ? "weight" : "number of replicas"));
       }
       if (is_weight) {

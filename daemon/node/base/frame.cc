@@ -87,7 +87,7 @@ FrameError read_payload(std::string_view payload, const Header& header, pb::Enve
       return FrameError::kCluster;
     }
     sink(envelope);
-    in.Skip(static_cast<int>(length));
+    static_cast<void>(in.Skip(static_cast<int>(length)));
   }
   return FrameError::kNone;
 }
@@ -163,7 +163,7 @@ bool FrameWriter::append(const pb::Envelope& message, uint64_t cluster_id) {
   out_.resize_and_overwrite(grown, [&](char* bytes, size_t) {
     auto* at = reinterpret_cast<uint8_t*>(bytes) + end;
     at = CodedOutputStream::WriteVarint32ToArray(static_cast<uint32_t>(message_bytes), at);
-    message.SerializeWithCachedSizesToArray(at);
+    static_cast<void>(message.SerializeWithCachedSizesToArray(at));
     return grown;
   });
   return true;

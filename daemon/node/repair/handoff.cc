@@ -102,7 +102,7 @@ void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     return go_on();
   }
   if (!result.status.ok()) return look_at(context_.now.at + kRetry);
-  if (read->values[0]) log_.ParseFromString(*read->values[0]);
+  if (read->values[0]) static_cast<void>(log_.ParseFromString(*read->values[0]));
   for (uint64_t number = log_.first(); number < log_.next(); ++number) kept_.insert(number);
   loaded_ = true;
   is_surveyed_ = kept_.empty();

@@ -1,11 +1,11 @@
 #include "daemon/node/node.h"
 
 #include <doctest/doctest.h>
-#include <google/protobuf/stubs/logging.h>
 
 #include <nlohmann/json.hpp>
 
 #include "tests/daemon/node/node_harness.h"
+#include "tests/quiet_protobuf.h"
 
 namespace torc::node::node_test {
 namespace {
@@ -287,7 +287,7 @@ TEST_CASE("node: messages with any contents leave a daemon serving") {
   cluster.status(2);
   const auto originals = cluster.delivered();
   REQUIRE(originals.size() > 50);
-  const google::protobuf::LogSilencer quiet;
+  const QuietProtobuf quiet;
   FakeEnv random;
   size_t parsed = 0;
   for (int i = 0; i < 20'000; ++i) {
