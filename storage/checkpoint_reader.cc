@@ -161,11 +161,11 @@ Result<std::unique_ptr<LogHoles>> replay_logs(const std::string& dir, rocksdb::O
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   const auto mark = SyncedMark::read(fs::path(dir) / kSyncedFile);
   if (!mark) return std::unexpected(mark.error());
-  const auto lost = find_lost_writes(dir, options, mark->value_or(0));
+  auto holes = std::make_unique<LogHoles>(*mark);
+  options.wal_filter = holes.get();
+  const auto lost = find_lost_writes(dir, options, *holes);
   if (!lost) return std::unexpected(lost.error());
   if (*lost) return std::unexpected(Status(StatusCode::kCorruption, (*lost)->words));
-  auto holes = std::make_unique<LogHoles>(mark->value_or(0));
-  options.wal_filter = holes.get();
   return holes;
 }
 
@@ -198,7 +198,8 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
   if (logs == Logs::kReplay && log_bytes(dir) > 0) holes = replay_logs(dir, options);
   if (!holes) return std::unexpected(holes.error());
   ReadOnlyRocks store;
-  const rocksdb::Status opened = store.open(options, dir);
+  const auto open = [&] { return store.open(options, dir); };
+  const rocksdb::Status opened = *holes ? (*holes)->open_to_torn_tail(options, open) : open();
   if (!opened.ok()) {
     Status status = from_rocks(opened);
     const std::string why =

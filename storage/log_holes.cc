@@ -43,9 +43,24 @@ bool has_transaction_marks(const rocksdb::WriteBatch& batch) {
 
 }  // namespace
 
+bool LogHoles::has_reached_mark() const {
+  if (!synced_ || has_foreign_record_) return false;
+  return are_synced_in_tables() || next_ > *synced_;
+}
+
+rocksdb::Status LogHoles::open_to_torn_tail(rocksdb::Options& options,
+                                            const std::function<rocksdb::Status()>& open) const {
+  // Not in this mode at once: it would also cut before the mark, and opening deletes the logs.
+  rocksdb::Status opened = open();
+  if (!opened.IsCorruption() || !has_reached_mark()) return opened;
+  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+  return open();
+}
+
 void LogHoles::ColumnFamilyLogNumberMap(const std::map<uint32_t, uint64_t>& /*log_numbers*/,
                                         const std::map<std::string, uint32_t>& /*names*/) {
   next_ = 0;
+  has_foreign_record_ = false;
 }
 
 rocksdb::WalFilter::WalProcessingOption LogHoles::LogRecordFound(unsigned long long /*log*/,
@@ -54,10 +69,16 @@ rocksdb::WalFilter::WalProcessingOption LogHoles::LogRecordFound(unsigned long l
                                                                  rocksdb::WriteBatch* /*new_batch*/,
                                                                  bool* /*batch_changed*/) {
   const uint64_t number = number_of(batch);
-  if (number < next_ || has_transaction_marks(batch)) return at_damage_;  // RocksDB would abort
-  if (next_ != 0 && number > next_) {
-    return next_ <= synced_ ? at_damage_ : WalProcessingOption::kStopReplay;
+  if (number < next_ || has_transaction_marks(batch)) {  // RocksDB would abort
+    has_foreign_record_ = true;
+    return at_damage_;
   }
+  if (next_ != 0 && number > next_) {
+    return next_ <= synced() ? at_damage_ : WalProcessingOption::kStopReplay;
+  }
+  // Before the mark, find_lost_writes() reports a hole at the beginning.
+  if (next_ == 0 && are_synced_in_tables() && number > tables_end_.value_or(0) + 1)
+    return WalProcessingOption::kStopReplay;
   next_ = number + batch.Count();
   return WalProcessingOption::kContinueProcessing;
 }

@@ -1,12 +1,14 @@
 // LogHoles: finds records that are missing among the logs of a store. RocksDB numbers all writes,
 // but does not miss any when an older log has lost its end, or a part of a log reads as zeros: it
-// replays what follows. Used by RocksEngine while it opens a store.
+// replays what follows. It also decides whether damage lies beyond the synced mark, where it only
+// ends the logs. Used by RocksEngine and CheckpointReader while they open a store.
 #pragma once
 
 #include <rocksdb/db.h>
 #include <rocksdb/wal_filter.h>
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -15,8 +17,23 @@ namespace torc::storage {
 
 class LogHoles final : public rocksdb::WalFilter {
  public:
-  // The store was synced up to this number; 0: unknown.
-  explicit LogHoles(uint64_t synced) : synced_(synced) {}
+  // The store was synced up to this number; nullopt: unknown.
+  explicit LogHoles(std::optional<uint64_t> synced) : synced_(synced) {}
+
+  // 0 if it is unknown.
+  uint64_t synced() const { return synced_.value_or(0); }
+  // The tables hold all writes up to this number, and the logs go on from there.
+  void note_tables_end(uint64_t last) { tables_end_ = last; }
+  // Whether the tables alone reach the mark.
+  bool are_synced_in_tables() const { return synced_ && tables_end_ >= *synced_; }
+  // Whether the tables and the last replay, up to where it has stopped, reach the mark.
+  bool has_reached_mark() const;
+
+  // Calls `open`, which opens the store with `options`. A power cut can leave unsynced records at
+  // their full length with pages of zeros. So if it fails at damage beyond the mark, it is called
+  // again with `options` that end the logs there, as at a truncated record.
+  rocksdb::Status open_to_torn_tail(rocksdb::Options& options,
+                                    const std::function<rocksdb::Status()>& open) const;
 
   const char* Name() const override { return "torc.LogHoles"; }
 
@@ -33,7 +50,9 @@ class LogHoles final : public rocksdb::WalFilter {
                                      rocksdb::WriteBatch* new_batch, bool* batch_changed) override;
 
  private:
-  const uint64_t synced_;
+  const std::optional<uint64_t> synced_;
+  std::optional<uint64_t> tables_end_;
+  bool has_foreign_record_ = false;  // which no power cut explains
   WalProcessingOption at_damage_ = WalProcessingOption::kCorruptedRecord;
   uint64_t next_ = 0;  // the number that the next record begins with; 0: any
 };

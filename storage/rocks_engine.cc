@@ -171,10 +171,10 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   if (accepts_loss) options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   const auto marked = SyncedMark::read(mark_path);
   if (!marked) return std::unexpected(marked.error());
-  const uint64_t synced = accepts_loss ? 0 : marked->value_or(0);
-  auto holes = std::make_unique<LogHoles>(synced);
+  auto holes = std::make_unique<LogHoles>(accepts_loss ? std::nullopt : *marked);
+  const uint64_t synced = holes->synced();
   options.wal_filter = holes.get();
-  const auto trial = find_lost_writes(dir, options, synced);
+  const auto trial = find_lost_writes(dir, options, *holes);
   if (!trial) return std::unexpected(trial.error());
   const std::optional<LostWrites>& lost = *trial;
   if (lost && lost->kind == LostWrites::kForeignLog)

@@ -98,7 +98,7 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   // The log must be recovered completely. A tail torn by a crash was never acknowledged and is cut.
   // With damage before the tail the store does not open; RocksDB's default mode would silently drop
   // everything after it. A damaged length near the end looks like a torn tail; the synced mark
-  // detects it.
+  // detects it. LogHoles changes the mode for damage beyond that mark.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   options.write_dbid_to_manifest = true;  // for log_stamp.h; the file IDENTITY has no checksum
   options.paranoid_checks = true;

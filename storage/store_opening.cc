@@ -5,6 +5,7 @@
 #include <rocksdb/transaction_log.h>
 
 #include <algorithm>
+#include <fstream>
 #include <limits>
 #include <memory>
 
@@ -17,6 +18,7 @@
 #include "storage/rocks_engine.h"
 #include "storage/rocks_open.h"
 #include "storage/rocks_status.h"
+#include "storage/special_files.h"
 #include "storage/store_files.h"
 #include "storage/synced_mark.h"
 #include "storage/table_damage.h"
@@ -187,6 +189,18 @@ Result<bool> are_logs_whole(const std::string& dir, rocksdb::Options options,
   return whole;
 }
 
+// Whether the first log from the number `oldest` on is empty, or begins with zeros. RocksDB skips
+// those without an error.
+bool logs_begin_unwritten(const fs::path& dir, uint64_t oldest) {
+  std::vector<fs::path> logs = files_of(dir, ".log");
+  std::erase_if(logs, [&](const fs::path& log) { return number_of_log(log) < oldest; });
+  if (logs.empty()) return false;
+  std::ifstream log = open_to_read(std::ranges::min(logs, {}, number_of_log));
+  uint64_t first = 0;
+  log.read(reinterpret_cast<char*>(&first), sizeof first);
+  return log.is_open() && !log.bad() && first == 0;
+}
+
 std::string where_logs_end(const std::string& dir) {
   const std::vector<fs::path> logs = files_of(dir, ".log");
   if (logs.empty()) return ", and no *.log is left";
@@ -203,7 +217,7 @@ LostWrites foreign_log(const std::string& dir, const fs::path& log, const std::s
 
 // As find_lost_writes(), with the store locked. Makes the directory `trial`.
 Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::path& trial,
-                                              rocksdb::Options options, uint64_t synced) {
+                                              rocksdb::Options options, LogHoles& holes) {
   const auto manifest = read_current(dir);
   if (!manifest) return std::unexpected(read_error(dir / "CURRENT"));
   if (!manifest->starts_with("MANIFEST-") || is_missing(dir / *manifest)) return {};
@@ -226,6 +240,7 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
     return std::unexpected(std::move(read));
   }
   rocksdb::DB& db = store.db();
+  holes.note_tables_end(db.GetLatestSequenceNumber());
   // `ldb repair` begins with a manifest that has a new id.
   if (const auto log = log_end.log_of_another(db); log && *manifest != kFirstManifest)
     return foreign_log(dir, *log, *manifest);
@@ -238,17 +253,22 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
                     tables->unlisted.empty() ? LostWrites::kGone : LostWrites::kInTables};
     // A log whose first entry is damaged seems to begin too late.
     options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
-    if (std::string name; !are_logs_whole(dir, options, &name).value_or(true) && !name.empty())
+    std::string name;
+    const bool is_damaged = !are_logs_whole(dir, options, &name).value_or(true);
+    if (is_damaged && !name.empty())
       lost.words = (dir / name).string() + " is damaged: acknowledged writes are missing";
-    return lost;
+    const bool is_torn_tail = holes.are_synced_in_tables() &&
+                              (tables->missing.empty() || tables->unlisted.empty()) &&
+                              (is_damaged || logs_begin_unwritten(dir, oldest_needed_log(db)));
+    if (!is_torn_tail) return lost;
   }
   if (auto lost = find_lost_records(dir / *manifest, *tables); !lost || *lost) return lost;
   const uint64_t last = std::max(db.GetLatestSequenceNumber(), log_end.number());
-  if (last >= synced) return {};
+  if (last >= holes.synced()) return {};
   const Result<bool> are_whole = are_logs_whole(dir, options);
   if (!are_whole) return std::unexpected(are_whole.error());
   if (!*are_whole) return {};
-  return LostWrites{short_log_words(dir, last, synced) + where_logs_end(dir)};
+  return LostWrites{short_log_words(dir, last, holes.synced()) + where_logs_end(dir)};
 }
 
 }  // namespace
@@ -279,19 +299,21 @@ Result<std::unique_ptr<rocksdb::DB>> open_db(rocksdb::Options options, const std
   options.listeners.push_back(damage);  // first: it takes back errors that `jobs` would end at
   options.listeners.push_back(jobs);
   std::unique_ptr<rocksdb::DB> db;
-  rocksdb::Status opened = open_or_clean_up(options, dir, db);
+  const auto open = [&] { return open_or_clean_up(options, dir, db); };
+  rocksdb::Status opened = holes.open_to_torn_tail(options, open);
   if (opened.IsCorruption()) {
     std::string damaged_log;
     const Result<bool> are_whole = are_logs_whole(dir, options, &damaged_log);
     if (!are_whole)
       return std::unexpected(Status(StatusCode::kIoError, are_whole.error().message()));
-    if (!*are_whole) return std::unexpected(explain_damage(dir, from_rocks(opened), damaged_log));
+    if (!*are_whole && !holes.has_reached_mark())
+      return std::unexpected(explain_damage(dir, from_rocks(opened), damaged_log));
     damage->note(from_rocks(opened).message());
     // RocksDB then ignores damaged logs and failed writes, too, until the store is closed.
     // LogHoles, TornLog and BackgroundJobs make up for that.
     options.paranoid_checks = false;
     holes.stop_at_damage();
-    opened = open_or_clean_up(options, dir, db);
+    opened = open();
   }
   if (opened.ok()) return db;
   if (is_lock_refused(opened)) return std::unexpected(in_use(dir, opened));
@@ -315,7 +337,7 @@ void delete_replayed_logs(rocksdb::DB& db) {
 
 Result<std::optional<LostWrites>> find_lost_writes(const std::string& dir,
                                                    const rocksdb::Options& options,
-                                                   uint64_t synced) {
+                                                   LogHoles& holes) {
   if (is_missing(fs::path(dir) / "CURRENT")) return {};
   // Another process that has the store open would change it meanwhile.
   rocksdb::FileLock* lock = nullptr;
@@ -324,7 +346,7 @@ Result<std::optional<LostWrites>> find_lost_writes(const std::string& dir,
   const fs::path trial = fs::path(dir) / "manifest-trial";
   std::error_code error;
   fs::remove_all(trial, error);
-  auto lost = try_reading(dir, trial, options, synced);
+  auto lost = try_reading(dir, trial, options, holes);
   fs::remove_all(trial, error);
   options.env->UnlockFile(lock);
   return lost;

@@ -21,7 +21,8 @@ class TableDamage;
 // it; kCorruption: it holds only a part of a store.
 Status check_before_opening(const std::string& dir, std::optional<uint32_t> format);
 
-// With `damage` taking down what it finds. Opens with damaged tables, never with a damaged log.
+// With `damage` taking down what it finds. Opens with damaged tables, never with a log that is
+// damaged before the synced mark.
 // kInUse: another process has it open. kCorruption says what is damaged, and what can be done.
 Result<std::unique_ptr<rocksdb::DB>> open_db(rocksdb::Options options, const std::string& dir,
                                              LogHoles& holes,
@@ -37,8 +38,8 @@ void delete_replayed_logs(rocksdb::DB& db);
 // would open without the newest tables, and delete them. Nor does it miss the oldest log, or
 // records from the middle of a manifest. This says so, before a store is opened, which would retire
 // its logs: a whole one that is put back later would be deleted. Nullopt when the logs begin where
-// the listed tables end, and reach `synced`; also at damage that opening will name. An error: it
-// cannot tell, so the store must not be opened.
+// the listed tables end, and reach the mark; also at damage that opening will name or cut off. An
+// error: it cannot tell, so the store must not be opened. Tells `holes` where the tables end.
 struct LostWrites {
   enum Kind {
     kGone,
@@ -52,7 +53,7 @@ inline constexpr const char* kRepairAdvice =
     ". Or try `ldb repair` on a copy and, if that fails, `torc salvage`: see docs/OPERATIONS.md";
 Result<std::optional<LostWrites>> find_lost_writes(const std::string& dir,
                                                    const rocksdb::Options& options,
-                                                   uint64_t synced);
+                                                   LogHoles& holes);
 // The words for logs that end at the number `last`, before `synced`.
 std::string short_log_words(const std::string& dir, uint64_t last, uint64_t synced);
 
