@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 #include <fcntl.h>
+#include <linux/sched.h>  // glibc before 2.36 lacks CLONE_NEWTIME
 #include <sched.h>
 #include <sys/wait.h>
 #include <unistd.h>

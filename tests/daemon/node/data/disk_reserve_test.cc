@@ -18,7 +18,7 @@ struct ReserveEnv : DataEnv {
     replica.on_disk_space();
     return status_now(kind, std::move(record));
   }
-  void submit(Kind::Kind kind, std::string record) {
+  void submit_merge(Kind::Kind kind, std::string record) {
     pb::Envelope message = from(2);
     pb::MergeRequest& merge = *message.mutable_merge();
     merge.set_epoch(1);
@@ -30,7 +30,7 @@ struct ReserveEnv : DataEnv {
     replica.on_merge(message);
   }
   pb::ReplicaStatus status_now(Kind::Kind kind, std::string record) {
-    submit(kind, std::move(record));
+    submit_merge(kind, std::move(record));
     run_storage();
     REQUIRE(sent.size() == 1);
     return std::exchange(sent, {})[0].message.merge_reply().status();
@@ -85,7 +85,7 @@ TEST_CASE("replica: large values leave room for their compaction") {
 
 TEST_CASE("replica: what waits for the disk still counts when that is looked at again") {
   ReserveEnv env;
-  env.submit(Kind::WRITE, record_of(std::string(1000, 'v'), version_at(5, 2)));
+  env.submit_merge(Kind::WRITE, record_of(std::string(1000, 'v'), version_at(5, 2)));
   env.context.disk = DiskSpace{.free = kReserve + 1000, .total = kReserve * 100};
   env.replica.on_disk_space();
   CHECK(env.replica.is_disk_low());

@@ -15,7 +15,7 @@ EpochChange steps(ChangeSteps steps) {
   return change;
 }
 
-const ChangePlan::Member& row(const ChangePlan& plan, const std::string& name) {
+ChangePlan::Member row(const ChangePlan& plan, const std::string& name) {
   for (const ChangePlan::Member& member : plan.members) {
     if (member.name == name) return member;
   }
@@ -28,7 +28,7 @@ TEST_CASE("change plan: what the leaver gives up the others take") {
   REQUIRE(plan);
   CHECK(plan->change == "leave n3");
   CHECK(plan->epoch == view->epoch());
-  const ChangePlan::Member& leaver = row(*plan, "n3");
+  const ChangePlan::Member leaver = row(*plan, "n3");
   CHECK(leaver.before);
   CHECK(!leaver.after);
   CHECK(leaver.out == leaver.partitions_before);
@@ -84,7 +84,7 @@ TEST_CASE("change plan: an heir has to be given all that its name owns") {
   change.replaces[0].set_id(id_of(9).value);
   const auto plan = plan_change(*view, change, {});
   REQUIRE(plan);
-  const ChangePlan::Member& heir = row(*plan, "n3");
+  const ChangePlan::Member heir = row(*plan, "n3");
   CHECK(heir.in == heir.partitions_after);
   CHECK(heir.out == 0);
   CHECK(plan->moved == heir.in);

@@ -26,8 +26,10 @@ struct HandoverEnv : DataEnv {
       pb::Envelope message = from(member);
       pb::DigestReply& reply = *message.mutable_digest_reply();
       reply.set_round(question.round());
-      reply.mutable_live()->Resize(static_cast<int>(question.leaves()), are_equal ? 0 : member);
-      reply.mutable_garbage()->Resize(reply.live_size(), 0);
+      for (uint64_t leaf = 0; leaf < question.leaves(); ++leaf) {
+        reply.add_live(are_equal ? 0 : member);
+        reply.add_garbage(0);
+      }
       comparer.on_reply(message);
     }
   }
