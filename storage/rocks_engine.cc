@@ -184,6 +184,11 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
     const std::string way = are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
     return std::unexpected(Status(StatusCode::kCorruption, lost->words + ". " + way));
   }
+  // A link to nowhere must refuse the start now: RocksDB 11 deletes the logs as it opens.
+  if (fs::is_symlink(mark_path, error)) {
+    if (const auto linked = SyncedMark::open(mark_path); !linked)
+      return std::unexpected(linked.error());
+  }
   const auto damage = std::make_shared<TableDamage>();
   const auto jobs = std::make_shared<BackgroundJobs>();
   const auto new_logs = std::make_shared<NewLogs>();
