@@ -139,7 +139,8 @@ std::string encode(const RecordView& record) {
   out.reserve(1 + header_bytes + record.causal.size() + record.log.size() + record.value.size());
   out.resize(1 + header_bytes);
   out[0] = static_cast<char>(header_bytes);
-  header.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(out.data()) + 1);
+  static_cast<void>(
+      header.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(out.data()) + 1));
   out.append(record.causal);
   out.append(record.log);
   out.append(record.value);

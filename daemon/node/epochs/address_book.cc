@@ -24,7 +24,7 @@ void add_entry(pb::Addresses& book, NodeId member, const Address& address) {
 void AddressBook::start(const std::string& stored) {
   const bool has_moved = context_.last_address_of(context_.self) != context_.config.peer;
   if (!has_moved && stored.empty()) return;
-  book_.ParseFromString(stored);
+  static_cast<void>(book_.ParseFromString(stored));
   book_.clear_given();
   book_.clear_seeds();
   if (!has_moved) {

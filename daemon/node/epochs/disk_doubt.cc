@@ -14,7 +14,7 @@ constexpr uint64_t kSeenByItself = 1;
 
 std::string DiskDoubt::note_loss(const std::string& stored) {
   pb::DiskHistory history;
-  history.ParseFromString(stored);
+  static_cast<void>(history.ParseFromString(stored));
   history.set_seen(std::max<uint64_t>(history.seen(), kSeenByItself));
   return history.SerializeAsString();
 }
@@ -32,7 +32,7 @@ void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result)
   if (cookie != kRead) return;
   if (result.status.ok()) {
     const auto& values = std::get<storage::ReadMetaResult>(result.value).values;
-    history_.ParseFromString(values[0].value_or(""));
+    static_cast<void>(history_.ParseFromString(values[0].value_or("")));
     marks_.start(values[1].value_or(""));
   }
   context_.disk_mark.start = static_cast<uint32_t>(context_.env.random()) | 1;

@@ -33,7 +33,7 @@ void Joiner::start(const std::string& stored) {
   // The addresses that it knows may be those of another cluster by now.
   if (context_.config.former_cluster != 0) context_.env.set_cluster(context_.config.former_cluster);
   pb::Addresses book;
-  book.ParseFromString(stored);
+  static_cast<void>(book.ParseFromString(stored));
   // Another --join may mean another cluster.
   if (std::ranges::equal(book.given(), given_in(context_.config))) {
     for (const std::string& seed : book.seeds()) learn(Address::from_bytes(seed));
