@@ -158,8 +158,8 @@ std::string encode(const RecordView& record) {
   out.reserve(length_bytes + header_bytes + record.causal.size() + record.log.size() +
               record.value.size());
   out.resize(length_bytes + known_bytes);
-  header.SerializeWithCachedSizesToArray(
-      Coded::WriteVarint32ToArray(header_bytes, reinterpret_cast<uint8_t*>(out.data())));
+  static_cast<void>(header.SerializeWithCachedSizesToArray(
+      Coded::WriteVarint32ToArray(header_bytes, reinterpret_cast<uint8_t*>(out.data()))));
   out.append(record.unknown_fields);
   out.append(record.causal);
   out.append(record.log);

@@ -171,10 +171,10 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   if (accepts_loss) options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   const auto marked = SyncedMark::read(mark_path);
   if (!marked) return std::unexpected(marked.error());
-  const uint64_t synced = accepts_loss ? 0 : marked->value_or(0);
-  auto holes = std::make_unique<LogHoles>(synced);
+  auto holes = std::make_unique<LogHoles>(accepts_loss ? std::nullopt : *marked);
+  const uint64_t synced = holes->synced();
   options.wal_filter = holes.get();
-  const auto trial = find_lost_writes(dir, options, synced);
+  const auto trial = find_lost_writes(dir, options, *holes);
   if (!trial) return std::unexpected(trial.error());
   const std::optional<LostWrites>& lost = *trial;
   if (lost && lost->kind == LostWrites::kForeignLog)
@@ -183,6 +183,11 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   if (are_in_tables || (lost && loss != LogLoss::kGiveUp && !is_missing(mark_path))) {
     const std::string way = are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
     return std::unexpected(Status(StatusCode::kCorruption, lost->words + ". " + way));
+  }
+  // A link to nowhere must refuse the start now: RocksDB 11 deletes the logs as it opens.
+  if (fs::is_symlink(mark_path, error)) {
+    if (const auto linked = SyncedMark::open(mark_path); !linked)
+      return std::unexpected(linked.error());
   }
   const auto damage = std::make_shared<TableDamage>();
   const auto jobs = std::make_shared<BackgroundJobs>();
