@@ -5,6 +5,7 @@ itself, as a fault expected) or `out` (not a member: it has left, or never joine
 reported by `died()`.
 """
 
+import functools
 import os
 import shutil
 import signal
@@ -25,12 +26,20 @@ Setup = namedtuple("Setup", "folder network programs flags preloads has_volumes"
 CLEANUP_GRACE = 5  # seconds, instead of a minute, so that short runs see how data that has moved away is deleted
 
 
+@functools.cache
+def _grace_flags(programs):
+    """The first release moves no data, and does not know the flag."""
+    usage = subprocess.run([programs / "torcd", "--help"], capture_output=True, text=True, check=False).stdout
+    return ["--cleanup-grace", str(CLEANUP_GRACE)] if "--cleanup-grace" in usage else []
+
+
 class Daemon:
     def __init__(self, index, setup):
         self.index = index
         self.name = f"n{index}"
         self.folder = setup.folder / self.name
         self.data = self.folder / "data"
+        self.programs = setup.programs  # of its next start
         self.state = "out"
         self.may_end = False   # it was asked to leave, so its process may end by itself
         self.may_end_with = ()  # exit codes, or signals as -N, that a fault expects; the state is `ended` then
@@ -68,9 +77,9 @@ class Daemon:
             "TORC_SLOW_DISK_FILE": str(self.folder / "slow-disk")}
         with open(self.folder / "torcd.log", "ab") as log:
             self._process = subprocess.Popen(
-                [*DIES_WITH_PARENT, *self._network.launcher(self.index), self._setup.programs / "torcd", "--data-dir", self.data,
+                [*DIES_WITH_PARENT, *self._network.launcher(self.index), self.programs / "torcd", "--data-dir", self.data,
                  "--name", self.name, "--client", f"{host}:{ports.client}", "--peer", f"{host}:{ports.peer}",
-                 "--http", f"{host}:{ports.http}", "--cleanup-grace", str(CLEANUP_GRACE),
+                 "--http", f"{host}:{ports.http}", *_grace_flags(self.programs),
                  *["--crash-at", crash_at] * bool(crash_at), *self._network.flags, *self._setup.flags, *self._start_flags],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment, start_new_session=True)
         self._is_present()

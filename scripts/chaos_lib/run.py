@@ -74,17 +74,24 @@ class Run:
 
     # --- The course of a run -------------------------------------------------------------------
 
-    def execute(self):
-        """Returns the operations of all clients. Raises RunFailed."""
+    def execute(self, steps=None):
+        """Returns the operations of all clients. Raises RunFailed. `steps` is a generator like that of a fault, which runs
+        to its end in place of the random faults."""
         self.cluster.create(self.options.nodes, ["--partitions", "256"])
         self._wait(self.cluster.is_settled, "the cluster does not start")
         self.began = time.monotonic()
         self.observer = Observer(self.cluster)
         self._start_load()
         self._schedule(self._watch(), 0)
-        self._schedule(self._injure(), CALM_SECONDS)
-        self._continue_until(lambda: self.now() >= self.options.seconds and not self._running_injuries() or
-                             self.now() >= self.options.seconds + MOVE_SECONDS)
+        if steps is None:
+            self._schedule(self._injure(), CALM_SECONDS)
+            self._continue_until(lambda: self.now() >= self.options.seconds and not self._running_injuries() or
+                                 self.now() >= self.options.seconds + MOVE_SECONDS)
+        else:
+            planned = Injury("planned", self.now())
+            planned.steps = steps
+            self._schedule(planned, CALM_SECONDS)
+            self._continue_until(lambda: planned.ended is not None)
         healed = self.now()
         self._continue_until(lambda: self.now() > healed + SETTLE_SECONDS or
                              not self.observer.is_moving() and self.cluster.is_settled())
