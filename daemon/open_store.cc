@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <optional>
 #include <span>
@@ -13,6 +14,7 @@
 #include "daemon/node/epochs/durable_state.h"
 #include "storage/batch_executor.h"
 #include "storage/data_dir.h"
+#include "storage/format_migration.h"
 #include "storage/key_codec.h"
 #include "storage/purge.h"
 
@@ -142,6 +144,29 @@ Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
   return engine;
 }
 
+// Brings a store of format 1 to this program's format, and logs how far that is.
+Status migrate_store(const fs::path& dir) {
+  using Clock = std::chrono::steady_clock;
+  constexpr auto kLineInterval = std::chrono::seconds(2);
+  std::optional<Clock::time_point> logged_at;
+  return storage::migrate_format(dir, [&](const storage::MigrationProgress& progress) {
+    const Clock::time_point now = Clock::now();
+    if (!logged_at) {
+      spdlog::warn(
+          "migrates {} from format 1 to 2. No member may still run a program of format 1: it "
+          "would misread this one's expiry times",
+          dir.string());
+      logged_at = now;
+    } else if (progress.step == storage::MigrationStep::kDone) {
+      spdlog::info("the migration to format 2 is done");
+    } else if (progress.step == storage::MigrationStep::kCopy &&
+               (now - *logged_at >= kLineInterval || progress.percent == 100)) {
+      spdlog::info("migration to format 2: {}%, {} entries", progress.percent, progress.entries);
+      logged_at = now;
+    }
+  });
+}
+
 }  // namespace
 
 std::string facts_of(const std::string& error) {
@@ -153,14 +178,16 @@ std::string facts_of(const std::string& error) {
 Result<OpenedStore> open_store(const Config& config, const StorePast& past,
                                const storage::StoreMemory& memory) {
   const fs::path dir = config.data_dir;
+  if (Status kept = storage::keep_sign_of_repair(dir); !kept.ok())
+    return std::unexpected(std::move(kept));
+  if (Status migrated = migrate_store(dir); !migrated.ok())
+    return std::unexpected(std::move(migrated));
   std::error_code error;
   const bool is_accepted =
       fs::exists(dir / storage::kAcceptLossFile, error) && !storage::RocksEngine::is_new(dir);
   const Result<bool> is_unmarked = storage::has_lost_synced_file(dir);
   if (!is_unmarked) return std::unexpected(is_unmarked.error());
   if (*is_unmarked && !is_accepted && !past.has_copies) return std::unexpected(unmarked_store(dir));
-  if (Status kept = storage::keep_sign_of_repair(dir); !kept.ok())
-    return std::unexpected(std::move(kept));
   const Result<bool> is_repaired = storage::is_repaired_by_hand(dir);
   if (!is_repaired) return std::unexpected(is_repaired.error());
   auto engine = storage::RocksEngine::open(

@@ -1,4 +1,5 @@
-// Opens the store of a daemon, and notes in it what its files show to be lost. Used by main only.
+// Opens the store of a daemon, migrated if its format is old, and notes in it what its files show
+// to be lost. Used by main only.
 #pragma once
 
 #include <memory>

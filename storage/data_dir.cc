@@ -24,9 +24,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// The file that says that a store was created here, and in which format. It is written whole and
-// after the store, so a directory that has it but no store has lost it.
-constexpr std::string_view kFormatFile = "FORMAT";
 constexpr std::string_view kFormatPrefix = "torc data format ";
 constexpr std::string_view kKeptLogSuffix = ".log.kept";
 constexpr uint64_t kOpenBytes = 4 << 20;  // what opening takes beside the logs

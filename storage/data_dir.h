@@ -14,6 +14,9 @@
 
 namespace torc::storage {
 
+// The file that says that a store was created here, and in which format. It is written whole and
+// after the store, so a directory that has it but no store has lost it.
+constexpr std::string_view kFormatFile = "FORMAT";
 constexpr std::string_view kSyncedFile = "SYNCED";    // synced_mark.h
 constexpr std::string_view kDamagedFile = "DAMAGED";  // table_damage.h
 // An operator creates this file to open a store once, whatever its logs lack.
