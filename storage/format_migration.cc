@@ -66,9 +66,9 @@ class FormatMigration {
     std::error_code error;
     const uint64_t free = fs::space(dir_, error).available;
     if (error || free >= needed) return {};
-    return {StatusCode::kDiskFull, "its disk has no room for a second copy of the store: " +
-                                       std::to_string(free >> 20) + " MiB are free, " +
-                                       std::to_string((needed >> 20) + 1) + " are needed"};
+    return {StatusCode::kDiskFull,
+            "its disk has no room for a second copy of the store: " + std::to_string(free >> 20) +
+                " MiB are free, " + std::to_string((needed >> 20) + 1) + " are needed"};
   }
 
   Status delete_folders() const {

@@ -183,7 +183,8 @@ TEST_CASE("format migration: survives kill -9 after each of its changes") {
     const uint32_t format = read_format(dir.data()).value().value();
     formats.insert(format);
     if (format == 1) check_is_old(dir.data(), sample.old_entries);
-    if (format != 2) CHECK(RocksEngine::open(dir.data()).error().code() == StatusCode::kUnsupported);
+    if (format != 2)
+      CHECK(RocksEngine::open(dir.data()).error().code() == StatusCode::kUnsupported);
     CHECK(needs_migration(dir.data()) == (format != 2));
 
     REQUIRE(migrate(dir.data()).ok());
