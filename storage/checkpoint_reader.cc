@@ -57,6 +57,10 @@ class WithoutLogs : public rocksdb::EnvWrapper {
   }
 };
 
+std::string name_of_store(const std::string& dir, CheckpointReader::Logs logs) {
+  return (logs == CheckpointReader::Logs::kReplay ? "the store in " : "the backup in ") + dir;
+}
+
 Status read_only() {
   return {StatusCode::kUnsupported, "a backup cannot be written to"};
 }
@@ -170,7 +174,7 @@ Result<std::unique_ptr<LogHoles>> replay_logs(const std::string& dir, rocksdb::O
 }  // namespace
 
 Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, Logs logs) {
-  const std::string called = (logs == Logs::kReplay ? "the store in " : "the backup in ") + dir;
+  const std::string called = name_of_store(dir, logs);
   const auto format = read_format(dir);
   if (!format) return std::unexpected(format.error());
   if (!*format) {
@@ -182,6 +186,12 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
                                              ", this program knows " +
                                              std::to_string(RocksEngine::kFormatVersion)));
   }
+  return open_any_format(dir, logs);
+}
+
+Result<std::unique_ptr<Engine>> CheckpointReader::open_any_format(const std::string& dir,
+                                                                  Logs logs) {
+  const std::string called = name_of_store(dir, logs);
   const Sizes sizes = read_sizes(dir);
   if (Status whole = check_sizes(dir, sizes); !whole.ok()) return std::unexpected(std::move(whole));
   if (Status ordered = check_manifest(dir); !ordered.ok())

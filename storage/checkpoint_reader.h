@@ -16,6 +16,8 @@ class CheckpointReader {
   // Writing to this engine fails. kInvalidArgument: no backup is there; kUnsupported: its format is
   // another one.
   static Result<std::unique_ptr<Engine>> open(const std::string& dir, Logs logs = Logs::kIgnore);
+  // Likewise, for a caller that knows how the keys of its format are laid out.
+  static Result<std::unique_ptr<Engine>> open_any_format(const std::string& dir, Logs logs);
   // Whether the directory is a backup, sound or not.
   static bool is_backup(const std::string& dir);
   // Whether it is one, and its files have the sizes that they were written with.

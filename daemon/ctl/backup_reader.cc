@@ -12,6 +12,7 @@
 #include "storage/causal.h"
 #include "storage/checkpoint_reader.h"
 #include "storage/data_dir.h"
+#include "storage/format_migration.h"
 #include "storage/key_codec.h"
 #include "storage/loose_tables.h"
 #include "storage/salvage.h"
@@ -158,6 +159,10 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
 
 std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
     const std::string& dir) {
+  if (storage::needs_migration(dir)) {
+    return std::unexpected("the store in " + dir +
+                           " has format 1: start torcd on it first, which migrates it");
+  }
   if (!storage::has_records(dir)) return std::unexpected("there is no store with keys in " + dir);
   if (!storage::read_format(dir).value_or(std::nullopt)) {
     return std::unexpected(dir +
