@@ -64,6 +64,12 @@ void Node::Impl::follow_up() {
   atomic_.follow_up();
   repairer_.follow_up();
   time_.follow_up();
+  const NodeMetrics& counted = context_.metrics;
+  drain_.advance(context_.now.at,
+                 {.replica_requests = counted.replica_merges + counted.replica_reads,
+                  .leads_keys = atomic_.leads_keys(),
+                  .lacks_majority = counted.partitions_unavailable > 0});
+  if (drain_.stage() >= Drain::Stage::kPassingOn) atomic_.stop_leading();
 }
 
 void Node::Impl::follow_catch_up() {
@@ -172,25 +178,28 @@ void Node::Impl::on_time() {
   gossip_.on_time();
 }
 
-std::string_view Node::Impl::unready() const {
-  if (!context_.self) return "the daemon is starting";
-  if (!is_member()) return "not a member of a cluster yet";
-  if (context_.dismissal != nullptr) return "no longer a member of the cluster";
-  if (context_.is_stray()) return kStrayWords;
-  if (disk_doubt_.awaited_source()) return "the disk catches up with what it has lost";
-  if (context_.has_lost_writes) return "the disk has lost writes; torc status tells what follows";
-  if (context_.is_doubtful) return "others have yet to confirm that the disk is not an old one";
-  if (context_.is_disk_stuck()) return "the disk takes no writes or reads, or only after seconds";
-  if (context_.clock_lead_ms) return "the clock is too far ahead to coordinate writes";
-  if (context_.reports_no_time()) return kNoClocksWords;
-  if (!clock_ready_ || !is_store_checked_) return "the daemon is starting";
-  if (flaps_.serves_nothing()) return "the last requests through this daemon have all timed out";
+Node::Impl::Unready Node::Impl::unready() const {
+  const auto loading = [](std::string_view why) { return Unready{why, true}; };
+  if (drain_.stage() != Drain::Stage::kServing) return {"the daemon is stopping"};
+  if (!context_.self) return loading("the daemon is starting");
+  if (!is_member()) return loading("not a member of a cluster yet");
+  if (context_.dismissal != nullptr) return {"no longer a member of the cluster"};
+  if (context_.is_stray()) return {kStrayWords};
+  if (disk_doubt_.awaited_source()) return loading("the disk catches up with what it has lost");
+  if (context_.has_lost_writes) return {"the disk has lost writes; torc status tells what follows"};
+  if (context_.is_doubtful)
+    return loading("others have yet to confirm that the disk is not an old one");
+  if (context_.is_disk_stuck()) return {"the disk takes no writes or reads, or only after seconds"};
+  if (context_.clock_lead_ms) return {"the clock is too far ahead to coordinate writes"};
+  if (context_.reports_no_time()) return {kNoClocksWords};
+  if (!clock_ready_ || !is_store_checked_) return loading("the daemon is starting");
+  if (flaps_.serves_nothing()) return {"the last requests through this daemon have all timed out"};
   return {};
 }
 
 NodeMetrics Node::Impl::metrics() const {
   NodeMetrics metrics = context_.metrics;
-  metrics.unready = unready();
+  metrics.unready = unready().why;
   metrics.ready = metrics.unready.empty();
   metrics.has_its_data = is_member() && disk_doubt_.has_its_data();
   metrics.partitions_moving = is_member() ? context_.view->unsettled_count() : 0;
@@ -245,6 +254,15 @@ void Node::restate_alarm(std::string& raised, std::string text, Now now) {
 void Node::on_disk_pace(DiskPace pace, Now now) {
   impl_->input(now, [&] { impl_->on_disk_pace(pace); });
 }
+void Node::drain(Now now) {
+  impl_->input(now, [&] { impl_->drain(); });
+}
+void Node::on_clients_gone(Now now) {
+  impl_->input(now, [&] { impl_->on_clients_gone(); });
+}
+bool Node::is_drained() const {
+  return impl_->is_drained();
+}
 void Node::shutdown(Now now) {
   impl_->input(now, [&] { impl_->shutdown(); });
 }
@@ -256,7 +274,7 @@ NodeMetrics Node::metrics() const {
   return impl_->metrics();
 }
 bool Node::is_ready() const {
-  return impl_->unready().empty();
+  return impl_->unready().why.empty();
 }
 bool Node::has_room_for_reports() const {
   return impl_->has_room_for_reports();

@@ -46,6 +46,12 @@ class Node {
   void on_foreign_call(Now now, const Address& caller);
   // A daemon that this one has called belongs to another cluster.
   void on_foreign_peer(Now now, const Address& peer);
+  // Begins a clean stop (operators/drain.h). The caller lets its clients begin no more commands,
+  // passes on all inputs until is_drained(), and then calls shutdown().
+  void drain(Now now);
+  // After drain(): every client has its answers, or has gone.
+  void on_clients_gone(Now now);
+  bool is_drained() const;
   // Tells the other members that this daemon leaves; the last input before a clean stop.
   void shutdown(Now now);
 

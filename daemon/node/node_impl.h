@@ -39,6 +39,7 @@
 #include "daemon/node/moves/move_log.h"
 #include "daemon/node/operators/backup_desk.h"
 #include "daemon/node/operators/change_desk.h"
+#include "daemon/node/operators/drain.h"
 #include "daemon/node/operators/flap_watch.h"
 #include "daemon/node/operators/info_text.h"
 #include "daemon/node/operators/owners_reply.h"
@@ -95,15 +96,21 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void restate_alarm(std::string& raised, std::string text) {
     context_.restate(raised, std::move(text));
   }
+  void drain() { drain_.begin(context_.now.at); }
+  void on_clients_gone() { drain_.on_clients_gone(); }
+  bool is_drained() const { return drain_.stage() == Drain::Stage::kDrained; }
   void shutdown() { gossip_.leave(); }
 
   Instant next_deadline() const {
-    return std::min(
-        {context_.deadlines.next(), gossip_.next_deadline(), agreement_.next_deadline()});
+    return std::min({context_.deadlines.next(), gossip_.next_deadline(), agreement_.next_deadline(),
+                     drain_.next_deadline()});
   }
   NodeMetrics metrics() const;
-  // Why this daemon cannot coordinate requests; empty when it can.
-  std::string_view unready() const;
+  struct Unready {
+    std::string_view why;     // this daemon cannot coordinate requests; empty when it can
+    bool is_loading = false;  // it is on its way, and a client does well to wait for it
+  };
+  Unready unready() const;
   bool has_room_for_reports() const { return status_.running() < StatusDesk::kCrowdedFrom; }
   uint64_t epoch() const { return context_.metrics.epoch; }
   pb::Place place() const {
@@ -197,6 +204,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   ServiceWatch service_{context_};
   StreamWatch streams_{context_, twin_};
   FlapWatch flaps_{context_};
+  Drain drain_;
 };
 
 }  // namespace torc::node

@@ -205,7 +205,8 @@ void Node::Impl::on_command(RequestId id, Request request) {
     return atomic_.on_hang_up(connection_of(id));
   }
   if (const auto* info = std::get_if<InfoRequest>(&request)) {
-    return context_.env.answer(id, TextReply{info_text(context_, metrics(), started_, *info)});
+    return context_.env.answer(
+        id, TextReply{info_text(context_, metrics(), started_, *info, unready().is_loading)});
   }
   if (!context_.self) return refuse(id, "this daemon is starting");
   if (!is_member()) {

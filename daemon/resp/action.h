@@ -29,11 +29,15 @@ struct Action {
   Kind kind = Kind::kAnswer;
   CommandNumber command = 0;
   std::string answer;  // kAnswer, kAnswerAndClose, kLogIn if it succeeds: as it will be sent
+  // The answer is an error for which a transaction is discarded: torc does not take the command at
+  // all. Other errors are about its arguments, and are only its own answer to EXEC.
+  bool is_refused = false;
 
   Rendering rendering = Rendering::kText;  // the others: of the reply, or of each part
-  node::Request request;                   // kRequest, kTransaction, kWatch
+  node::Request request;                   // kRequest, kWatch
+  ByteRange range;                         // of Rendering::kRange
   Pipeline::ReadThenWrite read_then_write;
-  std::vector<Rendering> renderings;  // kTransaction: of its steps
+  Pipeline::Exec exec;  // kTransaction
 
   // kEachKey: which arguments are the keys of the next parts. Of a million keys some are named at a
   // time, or all clients would wait.

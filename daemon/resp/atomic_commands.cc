@@ -80,6 +80,18 @@ void append(const Arguments& arguments, Connection& connection, Action& action) 
   request_step(arguments[1], std::move(step), Rendering::kNumber, connection, action);
 }
 
+void setrange(const Arguments& arguments, Connection& connection, Action& action) {
+  const auto offset = parse_number(arguments[2], action);
+  if (!offset) return;
+  if (*offset < 0) return answer_error("ERR offset is out of range", action);
+  if (!check_value(arguments[3], action)) return;
+  pb::AtomicStep step;
+  step.set_kind(pb::AtomicStep::SET_RANGE);
+  step.set_number(*offset);
+  step.set_value(std::string(arguments[3]));
+  request_step(arguments[1], std::move(step), Rendering::kNumber, connection, action);
+}
+
 void setnx(const Arguments& arguments, Connection& connection, Action& action) {
   pb::AtomicStep step;
   step.set_condition(pb::AtomicStep::ABSENT);

@@ -46,6 +46,7 @@ constexpr auto kCommands = std::to_array<Command>({
     {"GETDEL", 2, "write fast", 1, 1, 1, handlers::getdel, "Reads and deletes a value"},
     {"GETEX", -2, "write fast", 1, 1, 1, handlers::getex,
      "Reads a value, then sets when it expires"},
+    {"GETRANGE", 4, "readonly", 1, 1, 1, handlers::getrange, "Reads a part of a value"},
     {"GETSET", 3, "write denyoom fast", 1, 1, 1, handlers::getset,
      "Writes a value, and answers the one before"},
     {"HELLO", -1, "noscript loading stale fast no_auth", 0, 0, 0, handlers::hello,
@@ -83,6 +84,8 @@ constexpr auto kCommands = std::to_array<Command>({
      "Writes a value that expires after seconds"},
     {"SETNX", 3, "write denyoom fast", 1, 1, 1, handlers::setnx,
      "Writes a value if the key has none"},
+    {"SETRANGE", 4, "write denyoom", 1, 1, 1, handlers::setrange,
+     "Overwrites a part of a value, and answers its length"},
     {"STRLEN", 2, "readonly fast", 1, 1, 1, handlers::strlen, "A value's length"},
     {"TIME", 1, "loading stale fast", 0, 0, 0, handlers::time,
      "The cluster's time: seconds and microseconds"},
@@ -193,10 +196,10 @@ bool run(const Command& command, const Arguments& arguments, Connection& connect
   const UserPtr user = connection.user;
   if (user != nullptr && !is_permitted(*user, command, arguments, action)) return false;
   const bool is_queued = connection.transaction.is_open && !is_never_queued(command);
-  // Without a key it cannot be queued, and must not change the connection now.
-  if (!is_queued || command.first_key != 0) command.handler(arguments, connection, action);
+  is_queued ? prepare_queued(command, arguments, connection, action)
+            : command.handler(arguments, connection, action);
   if (user != nullptr && !is_permitted(*user, command, action)) return !is_queued;
-  if (is_queued && !is_error(action)) queue(command, arguments, connection, action);
+  if (is_queued && !action.is_refused) queue(command, arguments, connection, action);
   return !is_queued;
 }
 
@@ -221,6 +224,7 @@ const Command* find_command(std::string_view name) {
 void interpret(const Arguments& arguments, Connection& connection, Action& action) {
   action.kind = Action::Kind::kAnswer;
   action.answer.clear();
+  action.is_refused = false;
   const Command* command = find_command(arguments[0]);
   action.command =
       command != nullptr ? static_cast<CommandNumber>(command - kCommands.data() + 1) : 0;
@@ -255,8 +259,14 @@ void answer_error(std::string_view text, Action& action) {
   ReplyWriter(action.answer, Protocol::kResp2).error(text);
 }
 
+void answer_refusal(std::string_view text, Action& action) {
+  answer_error(text, action);
+  action.is_refused = true;
+}
+
 void answer_wrong_arity(std::string_view command, Action& action) {
-  answer_error("ERR wrong number of arguments for '" + std::string(command) + "' command", action);
+  answer_refusal("ERR wrong number of arguments for '" + std::string(command) + "' command",
+                 action);
 }
 
 void answer_ok(const Connection& connection, Action& action) {

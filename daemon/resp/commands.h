@@ -44,8 +44,10 @@ bool name_next_keys(const Arguments& arguments, Action& action);
 node::Request part_request(const Action& action, const Arguments& arguments, size_t part,
                            const Connection& connection);
 
-// Adds what the command's handler has asked for to the open transaction. REQUIRES: that is no
-// error.
+// Fills in the action of a command in an open transaction, and leaves the connection as it is.
+void prepare_queued(const Command& command, const Arguments& arguments, Connection& connection,
+                    Action& action);
+// Adds that action to the transaction. REQUIRES: it is not refused.
 void queue(const Command& command, const Arguments& arguments, Connection& connection,
            Action& action);
 

@@ -3,9 +3,11 @@
 // requested in. Owned by a Session.
 #pragma once
 
-#include <string>
+#include <cstddef>
+#include <functional>
 
 #include "daemon/node/base/request.h"
+#include "daemon/resp/client_names.h"
 #include "daemon/resp/reply.h"
 #include "daemon/resp/session.h"
 #include "daemon/resp/transaction.h"
@@ -13,12 +15,22 @@
 
 namespace torc::resp {
 
+// What CLIENT INFO shows beside the settings.
+struct Usage {
+  SocketFacts socket;
+  size_t input_bytes = 0;
+  size_t input_capacity = 0;
+  size_t output_bytes = 0;
+  size_t output_capacity = 0;
+  size_t waiting_answer_bytes = 0;  // behind commands that still run
+  size_t held_bytes = 0;
+};
+
 struct Connection {
   SessionInfo info;
+  std::function<Usage()> usage;
   Protocol protocol = Protocol::kResp2;
-  std::string name;
-  std::string library;
-  std::string library_version;
+  ClientNames names;
   node::Level read_level;
   node::Level write_level;
   Transaction transaction;

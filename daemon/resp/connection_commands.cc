@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "daemon/resp/handlers.h"
 #include "daemon/resp/words.h"
@@ -12,7 +13,8 @@ namespace {
 constexpr size_t kNameBytesMax = 256;
 constexpr std::string_view kNoUsers =
     "ERR Client sent AUTH, but no password is set: this daemon runs without --users";
-constexpr std::string_view kDefaultUser = "default";  // of AUTH with a password alone
+// Of AUTH with a password alone. Where there are no users it has any password, as in Redis.
+constexpr std::string_view kDefaultUser = "default";
 
 // A name that CLIENT LIST can show without ambiguity.
 bool is_name(std::string_view text) {
@@ -41,12 +43,49 @@ void request_login(std::string_view user, std::string_view password, const Conne
                   .name = std::nullopt};
 }
 
-std::string description(const Connection& connection) {
-  return "id=" + std::to_string(connection.info.id) + " addr=" + connection.info.remote +
-         " laddr=" + connection.info.local + " name=" + connection.name +
-         " user=" + std::string(name_of_user(connection)) +
-         " db=0 resp=" + std::to_string(static_cast<int>(connection.protocol)) +
-         " lib-name=" + connection.library + " lib-ver=" + connection.library_version + "\n";
+// The fields of Redis 7.0 in their order, and the two of CLIENT SETINFO. Those about subscriptions
+// and tracking, which torc does not have, say that there are none.
+std::string description(const Arguments& arguments, const Connection& connection) {
+  const Usage usage = connection.usage();
+  const Transaction& transaction = connection.transaction;
+  size_t argument_bytes = 0;
+  for (size_t i = 0; i < arguments.size(); ++i) argument_bytes += arguments[i].size();
+  using std::to_string;
+  const std::pair<std::string_view, std::string> fields[] = {
+      {"id", to_string(connection.info.id)},
+      {"addr", connection.info.remote},
+      {"laddr", connection.info.local},
+      {"fd", to_string(usage.socket.descriptor)},
+      {"name", connection.names.name},
+      {"age", to_string(usage.socket.age_seconds)},
+      {"idle", "0"},
+      {"flags", transaction.is_open ? "x" : "N"},
+      {"db", "0"},
+      {"sub", "0"},
+      {"psub", "0"},
+      {"ssub", "0"},
+      {"multi", transaction.is_open ? to_string(transaction.answers.size() + 1) : "-1"},
+      {"qbuf", to_string(usage.input_bytes)},
+      {"qbuf-free", to_string(usage.input_capacity - usage.input_bytes)},
+      {"argv-mem", to_string(argument_bytes)},
+      {"multi-mem", to_string(transaction.held_bytes())},
+      {"rbs", to_string(usage.output_capacity)},
+      {"rbp", to_string(usage.output_capacity)},
+      {"obl", to_string(usage.output_bytes)},
+      {"oll", "0"},
+      {"omem", to_string(usage.waiting_answer_bytes)},
+      {"tot-mem", to_string(usage.held_bytes)},
+      {"events", "r"},
+      {"cmd", transaction.is_open ? "exec" : "client|" + lower_case(arguments[1])},
+      {"user", std::string(name_of_user(connection))},
+      {"redir", "-1"},
+      {"resp", to_string(static_cast<int>(connection.protocol))},
+      {"lib-name", connection.names.library},
+      {"lib-ver", connection.names.library_version}};
+  std::string text;
+  for (const auto& [name, value] : fields) text.append(name).append("=").append(value).append(" ");
+  text.back() = '\n';
+  return text;
 }
 
 void client_setinfo(const Arguments& arguments, Connection& connection, Action& action) {
@@ -60,7 +99,7 @@ void client_setinfo(const Arguments& arguments, Connection& connection, Action& 
         "nor be longer than 256 bytes",
         action);
   }
-  (name ? connection.library : connection.library_version) = arguments[3];
+  (name ? connection.names.library : connection.names.library_version) = arguments[3];
   answer_ok(connection, action);
 }
 
@@ -88,10 +127,9 @@ void quit(const Arguments&, Connection& connection, Action& action) {
 
 void reset(const Arguments&, Connection& connection, Action& action) {
   connection = Connection{.info = std::move(connection.info),
+                          .usage = std::move(connection.usage),
                           .protocol = Protocol::kResp2,
-                          .name = {},
-                          .library = {},
-                          .library_version = {},
+                          .names = {},
                           .read_level = {},
                           .write_level = {},
                           .transaction = {},
@@ -108,17 +146,20 @@ void select(const Arguments& arguments, Connection& connection, Action& action) 
 
 void auth(const Arguments& arguments, Connection& connection, Action& action) {
   if (arguments.size() > 3) return answer_error("ERR syntax error", action);
-  if (!connection.info.needs_user) return answer_error(kNoUsers, action);
   const bool has_name = arguments.size() == 3;
-  request_login(has_name ? arguments[1] : kDefaultUser, arguments[has_name ? 2 : 1], connection,
-                action);
+  if (connection.info.needs_user) {
+    request_login(has_name ? arguments[1] : kDefaultUser, arguments[has_name ? 2 : 1], connection,
+                  action);
+  } else if (!has_name || arguments[1] != kDefaultUser) {
+    return answer_error(kNoUsers, action);
+  }
   answer_ok(connection, action);
 }
 
 void acl(const Arguments& arguments, Connection& connection, Action& action) {
   if (!equals_word(arguments[1], "WHOAMI")) {
-    return answer_error("ERR torc has ACL WHOAMI only: its users are in the file of --users",
-                        action);
+    return answer_refusal("ERR torc has ACL WHOAMI only: its users are in the file of --users",
+                          action);
   }
   ReplyWriter(action.answer, connection.protocol).bulk(name_of_user(connection));
 }
@@ -141,9 +182,9 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
   }
   for (size_t i = 2; i < arguments.size(); ++i) {
     if (equals_word(arguments[i], "AUTH") && i + 2 < arguments.size()) {
-      if (!connection.info.needs_user) return answer_error(kNoUsers, action);
-      request_login(arguments[i + 1], arguments[i + 2], connection, action);
-      has_login = true;
+      has_login = connection.info.needs_user;
+      if (has_login) request_login(arguments[i + 1], arguments[i + 2], connection, action);
+      if (!has_login && arguments[i + 1] != kDefaultUser) return answer_error(kNoUsers, action);
       i += 2;
       continue;
     }
@@ -164,7 +205,7 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
         action);
   } else {
     connection.protocol = protocol;
-    if (name) connection.name = *name;
+    if (name) connection.names.name = *name;
   }
 
   ReplyWriter writer(action.answer, protocol);
@@ -172,7 +213,8 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
   writer.bulk("server");
   writer.bulk("torc");
   writer.bulk("version");
-  writer.bulk(connection.info.version);
+  // Libraries take it for three numbers, so the build's own part is left out.
+  writer.bulk(connection.info.version.substr(0, connection.info.version.find('+')));
   writer.bulk("proto");
   writer.integer(static_cast<int>(protocol));
   writer.bulk("id");
@@ -193,18 +235,18 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
     if (const auto objection = objection_to_name(arguments[2])) {
       return answer_error(*objection, action);
     }
-    connection.name = arguments[2];
+    connection.names.name = arguments[2];
     return answer_ok(connection, action);
   }
   if (equals_word(what, "GETNAME") && size == 2) {
-    return connection.name.empty() ? writer.null() : writer.bulk(connection.name);
+    return connection.names.name.empty() ? writer.null() : writer.bulk(connection.names.name);
   }
   if (equals_word(what, "ID") && size == 2) return writer.integer(connection.info.id);
   if (equals_word(what, "SETINFO") && size == 4)
     return client_setinfo(arguments, connection, action);
   // Lists this connection only; the others belong to other sessions.
   if (equals_word(what, "LIST") || (equals_word(what, "INFO") && size == 2)) {
-    return writer.verbatim(description(connection));
+    return writer.verbatim(description(arguments, connection));
   }
   // torc evicts nothing and tracks no access times, so both options hold without any action.
   if ((equals_word(what, "NO-EVICT") || equals_word(what, "NO-TOUCH")) && size == 3) {
@@ -217,9 +259,9 @@ void client(const Arguments& arguments, Connection& connection, Action& action) 
        {"SETNAME", "GETNAME", "ID", "SETINFO", "INFO", "NO-EVICT", "NO-TOUCH"}) {
     if (equals_word(what, known)) return answer_wrong_arity("client|" + lower_case(known), action);
   }
-  answer_error("ERR unknown subcommand '" + escaped(what, 64) +
-                   "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO NO-EVICT NO-TOUCH",
-               action);
+  answer_refusal("ERR unknown subcommand '" + escaped(what, 64) +
+                     "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO NO-EVICT NO-TOUCH",
+                 action);
 }
 
 }  // namespace handlers

@@ -11,6 +11,8 @@ namespace torc::resp {
 
 // Errors that several handlers use.
 void answer_error(std::string_view text, Action& action);
+// As in Action::is_refused.
+void answer_refusal(std::string_view text, Action& action);
 void answer_ok(const Connection& connection, Action& action);
 // `command` in small letters; of a subcommand "command|subcommand".
 void answer_wrong_arity(std::string_view command, Action& action);
@@ -21,6 +23,7 @@ namespace handlers {
   void name(const Arguments& arguments, Connection& connection, Action& action)
 // key_commands.cc
 TORC_HANDLER(get);
+TORC_HANDLER(getrange);
 TORC_HANDLER(set);
 TORC_HANDLER(setex);
 TORC_HANDLER(psetex);
@@ -37,6 +40,7 @@ TORC_HANDLER(incrby);
 TORC_HANDLER(decrby);
 TORC_HANDLER(incrbyfloat);
 TORC_HANDLER(append);
+TORC_HANDLER(setrange);
 TORC_HANDLER(setnx);
 TORC_HANDLER(getset);
 TORC_HANDLER(getdel);

@@ -124,19 +124,19 @@ node::Level read_level_before(node::Level write, node::Level read) {
 
 bool check_key(std::string_view key, Action& action) {
   if (key.size() <= node::kKeyBytesMax) return true;
-  answer_error("TOOBIG key of " + std::to_string(key.size()) + " bytes, at most " +
-                   std::to_string(node::kKeyBytesMax),
-               action);
+  answer_refusal("TOOBIG key of " + std::to_string(key.size()) + " bytes, at most " +
+                     std::to_string(node::kKeyBytesMax),
+                 action);
   return false;
 }
 
 bool check_value(std::string_view value, Action& action, size_t other_bytes) {
   const size_t bytes = value.size() + other_bytes;
   if (bytes <= node::kValueBytesMax) return true;
-  answer_error((other_bytes == 0 ? "TOOBIG value of " : "TOOBIG both values have ") +
-                   std::to_string(bytes) + " bytes, at most " +
-                   std::to_string(node::kValueBytesMax),
-               action);
+  answer_refusal((other_bytes == 0 ? "TOOBIG value of " : "TOOBIG both values have ") +
+                     std::to_string(bytes) + " bytes, at most " +
+                     std::to_string(node::kValueBytesMax),
+                 action);
   return false;
 }
 
@@ -202,6 +202,14 @@ namespace handlers {
 
 void get(const Arguments& arguments, Connection& connection, Action& action) {
   request_get(arguments[1], connection.read_level, Rendering::kValue, action);
+}
+
+void getrange(const Arguments& arguments, Connection& connection, Action& action) {
+  const std::optional<int64_t> first = parse_number(arguments[2], action);
+  const std::optional<int64_t> last = parse_number(arguments[3], action);
+  if (!first || !last) return;
+  action.range = {*first, *last};
+  request_get(arguments[1], connection.read_level, Rendering::kRange, action);
 }
 
 void strlen(const Arguments& arguments, Connection& connection, Action& action) {

@@ -62,6 +62,14 @@ bool had_no_room(const node::Reply& reply) {
   return error != nullptr && error->had_no_room;
 }
 
+node::Reply unknown_at_stop() {
+  return node::ErrorReply{node::ErrorReply::kTimeout, "outcome unknown: this daemon is stopping"};
+}
+
+node::Reply refused_at_stop() {
+  return node::ErrorReply{node::ErrorReply::kUnavailable, "this daemon is stopping"};
+}
+
 }  // namespace
 
 Pipeline::Pipeline(uint32_t session_id, const SessionLimits& limits, SessionEnv& env,
@@ -101,8 +109,9 @@ void Pipeline::add_text(std::string_view text) {
   check_output();
 }
 
-void Pipeline::add(Rendering rendering, Protocol protocol, node::Request request) {
+void Pipeline::add(Rendering rendering, Protocol protocol, node::Request request, ByteRange range) {
   Entry& added = push(rendering, protocol);
+  added.range = range;
   added.reads = returns_value(request);
   added.reads_atomically = added.reads && std::holds_alternative<node::AtomicRequest>(request);
   atomic_reads_ += added.reads_atomically ? 1 : 0;
@@ -117,15 +126,39 @@ void Pipeline::add_read_then_write(Rendering rendering, Protocol protocol, ReadT
   enqueue(added, std::move(command.put));
 }
 
-void Pipeline::add_transaction(std::vector<Rendering> renderings, Protocol protocol,
-                               node::Request request) {
-  transactions_.push_back(std::move(renderings));
-  add(Rendering::kTransaction, protocol, std::move(request));
+void Pipeline::add_transaction(Exec exec, Protocol protocol) {
+  for (const QueuedAnswer& answer : exec.answers) waiting_bytes_ += answer.text.size();
+  transactions_.push_back(std::move(exec.answers));
+  for (node::Request& question : exec.questions)
+    add(Rendering::kQuestion, protocol, std::move(question));
+  if (exec.request) return add(Rendering::kTransaction, protocol, *std::move(exec.request));
+  push(Rendering::kTransaction, protocol).content = node::Reply(node::AtomicReply{});
+  flush();
 }
 
 void Pipeline::add_end(Rendering end, Protocol protocol) {
   push(end, protocol);
   ++ends_;
+  flush();
+}
+
+void Pipeline::add_abandoned_part(Rendering rendering, Protocol protocol) {
+  push(rendering, protocol).content = unknown_at_stop();
+}
+
+void Pipeline::give_up() {
+  for (uint32_t i = 0; i < count_; ++i) {
+    Entry& open = entry(head_ + i);
+    if (open.state == State::kDone) continue;
+    if (const auto* const read = std::get_if<node::Reply>(&open.content))
+      waiting_bytes_ -= bytes_of(*read);
+    // Other keys of its command may have been written.
+    const bool may_be_done = open.state == State::kRunning || is_part(open.rendering);
+    open.content = may_be_done ? unknown_at_stop() : refused_at_stop();
+    open.state = State::kDone;
+  }
+  running_bytes_ = small_bytes_ = value_bytes_ = reads_ = atomic_reads_ = 0;
+  env_.on_submitted_bytes(submitted_bytes_ = 0);
   flush();
 }
 
@@ -357,6 +390,7 @@ void Pipeline::check_output() {
   std::string().swap(output_);
   std::vector<Entry>().swap(ring_);
   gather_ = {};
+  transactions_.clear();
   count_ = 0;
   waiting_bytes_ = 0;
 }

@@ -46,7 +46,7 @@ class Pipeline {
 
   // A command that is answered already.
   void add_text(std::string_view text);
-  void add(Rendering rendering, Protocol protocol, node::Request request);
+  void add(Rendering rendering, Protocol protocol, node::Request request, ByteRange range = {});
 
   // A read of the same key, then `put`: if that has `expiry_of` set, only another expiry for the
   // value that was found, else a value that inherits the expiry. The answer shows what was read if
@@ -57,10 +57,18 @@ class Pipeline {
     node::PutRequest put;
   };
   void add_read_then_write(Rendering rendering, Protocol protocol, ReadThenWrite command);
-  // EXEC: one rendering for each step, or for none if the steps only ask for a change of the key.
-  void add_transaction(std::vector<Rendering> renderings, Protocol protocol, node::Request request);
+  struct Exec {
+    std::vector<QueuedAnswer> answers;
+    std::vector<node::Request> questions;        // of those answers that are questions; few
+    std::optional<node::AtomicRequest> request;  // none: it has no key
+  };
+  void add_transaction(Exec exec, Protocol protocol);
   // Ends a command whose keys were added as parts. Needs no room.
   void add_end(Rendering end, Protocol protocol);
+  // Stands for the keys of the current command that have not been added. Needs no room.
+  void add_abandoned_part(Rendering rendering, Protocol protocol);
+  // Answers all that has no answer yet with an error. No reply may be passed in afterwards.
+  void give_up();
   // Whether a key of the current command has failed, so that its remaining keys need not be
   // requested.
   bool unfinished_command_failed() const { return ends_ == 0 && gather_.failed(); }
@@ -109,6 +117,7 @@ class Pipeline {
     size_t small_bytes = 0;    // counted in small_bytes_ until done
     size_t shared_bytes = 0;   // counted in submitted_bytes_ while it runs
     uint64_t key_hash = 0;
+    ByteRange range;
     // Nothing, or what may be submitted yet, or the answer (a Reply, or its text).
     std::variant<std::monostate, node::Request, node::Reply, std::string> content;
 
@@ -140,6 +149,7 @@ class Pipeline {
   void flush();
   void write(Entry& front);
   void write_part(const Entry& front, node::Reply& reply);
+  void write_question(const Entry& front, node::Reply& reply);
   void count(CommandNumber command, bool failed);
   void count_key(CommandNumber command, const node::Reply& reply);
   void check_output();
@@ -161,7 +171,8 @@ class Pipeline {
   bool may_grow_ = true;
   KeyOrder key_order_;
 
-  std::deque<std::vector<Rendering>> transactions_;  // of the entries with kTransaction, in order
+  // Of the entries with kTransaction, in order. Their texts count in waiting_bytes_.
+  std::deque<std::vector<QueuedAnswer>> transactions_;
   Gather gather_;
   std::string output_;
   size_t ends_ = 0;             // ends of commands among the entries

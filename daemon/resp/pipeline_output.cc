@@ -1,4 +1,5 @@
 // How a Pipeline writes and counts the answers that are next in order.
+#include <algorithm>
 #include <string>
 #include <variant>
 
@@ -36,13 +37,23 @@ void Pipeline::write(Entry& front) {
   waiting_bytes_ -= bytes_of(reply);
   count_key(front.command, reply);
   if (is_part(front.rendering)) return write_part(front, reply);
+  if (front.rendering == Rendering::kQuestion) return write_question(front, reply);
   count(front.command, std::holds_alternative<node::ErrorReply>(reply));
   if (front.rendering == Rendering::kTransaction) {
     render_transaction(transactions_.front(), reply, ReplyWriter(output_, front.protocol));
+    for (const QueuedAnswer& answer : transactions_.front()) waiting_bytes_ -= answer.text.size();
     transactions_.pop_front();
   } else {
-    render(front.rendering, reply, ReplyWriter(output_, front.protocol));
+    render(front.rendering, reply, ReplyWriter(output_, front.protocol), front.range);
   }
+}
+
+void Pipeline::write_question(const Entry& front, node::Reply& reply) {
+  QueuedAnswer& answer = *std::ranges::find_if(transactions_.front(), &QueuedAnswer::is_question);
+  render(answer.rendering, reply, ReplyWriter(answer.text, front.protocol));
+  answer.rendering = Rendering::kText;
+  answer.is_question = false;
+  waiting_bytes_ += answer.text.size();
 }
 
 void Pipeline::write_part(const Entry& front, node::Reply& reply) {

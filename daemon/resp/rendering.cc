@@ -52,6 +52,19 @@ void render_value(node::GetReply& reply, ReplyWriter& writer) {
   }
 }
 
+// As in Redis 7, an end before the value stands for its first byte, unless the range is reversed.
+std::string_view part_of(std::string_view value, ByteRange range) {
+  if (range.first < 0 && range.first > range.last) return {};
+  const auto index = [&](int64_t at) {
+    const int64_t from_start = at < 0 ? at + static_cast<int64_t>(value.size()) : at;
+    return static_cast<size_t>(std::max<int64_t>(from_start, 0));
+  };
+  const size_t first = index(range.first);
+  const size_t last = index(range.last);
+  if (first > last || first >= value.size()) return {};
+  return value.substr(first, last - first + 1);
+}
+
 int64_t expiry_of(const node::GetReply& reply, Rendering rendering) {
   if (!reply.found) return -2;
   if (reply.expires_at_ms == 0) return -1;
@@ -69,7 +82,8 @@ bool existed(const node::Reply& reply) {
   return as<node::AtomicReply>(reply).outcome.steps(0).existed();
 }
 
-void render_step(Rendering rendering, pb::StepOutcome& step, int64_t now_ms, ReplyWriter& writer) {
+void render_step(Rendering rendering, pb::StepOutcome& step, int64_t now_ms, ReplyWriter& writer,
+                 ByteRange range = {}) {
   if (!step.error().empty()) return writer.error(step.error());
   switch (rendering) {
     case Rendering::kOk:
@@ -96,17 +110,17 @@ void render_step(Rendering rendering, pb::StepOutcome& step, int64_t now_ms, Rep
                                         .record = std::move(*step.mutable_value()),
                                         .expires_at_ms = step.expires_at_ms(),
                                         .now_ms = now_ms};
-      render(rendering, read, writer);
+      render(rendering, read, writer, range);
     }
   }
 }
 
 }  // namespace
 
-void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
+void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRange range) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
   if (auto* atomic = std::get_if<node::AtomicReply>(&reply)) {
-    return render_step(rendering, *atomic->outcome.mutable_steps(0), atomic->now_ms, writer);
+    return render_step(rendering, *atomic->outcome.mutable_steps(0), atomic->now_ms, writer, range);
   }
   switch (rendering) {
     case Rendering::kValue:
@@ -116,6 +130,10 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
       writer.array(2);
       render_value(std::get<node::GetReply>(reply), writer);
       return writer.integer(expiry);
+    }
+    case Rendering::kRange: {
+      const auto& get = as<node::GetReply>(reply);
+      return writer.bulk(get.found ? part_of(get.value(), range) : "");
     }
     case Rendering::kLength: {
       const auto& get = as<node::GetReply>(reply);
@@ -179,15 +197,20 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
   }
 }
 
-void render_transaction(const std::vector<Rendering>& renderings, node::Reply& reply,
+void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& reply,
                         ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
   auto& atomic = std::get<node::AtomicReply>(reply);
   if (atomic.outcome.is_changed()) return writer.null_array();
-  writer.array(renderings.size());
-  for (size_t i = 0; i < renderings.size(); ++i) {
-    render_step(renderings[i], *atomic.outcome.mutable_steps(static_cast<int>(i)), atomic.now_ms,
-                writer);
+  writer.array(answers.size());
+  int step = 0;
+  for (const QueuedAnswer& answer : answers) {
+    if (answer.rendering == Rendering::kText) {
+      writer.raw(answer.text);
+    } else {
+      render_step(answer.rendering, *atomic.outcome.mutable_steps(step++), atomic.now_ms, writer,
+                  answer.range);
+    }
   }
 }
 

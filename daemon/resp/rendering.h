@@ -18,6 +18,7 @@ enum class Rendering : uint8_t {
   kValue,           // GET: the value or null
   kOneValue,        // MGET of one key in a transaction: an array of that
   kValueAndExpiry,  // TORC.GET ... WITHEXPIRY: what GET and PEXPIRETIME answer
+  kRange,           // GETRANGE: a part of the value
   kLength,          // STRLEN
   kType,            // TYPE: string, causal or none
   kOk,              // SET: null if its condition did not hold
@@ -30,7 +31,7 @@ enum class Rendering : uint8_t {
   kPexpireTime,
   kScan,         // the next cursor and the keys
   kKeys,         // the keys alone
-  kNumber,       // DBSIZE, APPEND
+  kNumber,       // DBSIZE, APPEND, SETRANGE
   kSum,          // INCR
   kFloatSum,     // INCRBYFLOAT
   kTime,         // TIME: seconds, and microseconds of the second
@@ -39,6 +40,7 @@ enum class Rendering : uint8_t {
   kOwners,       // TORC.OWNERS
   kCausal,       // TORC.GETV: the context, then the values
   kTransaction,  // EXEC: see render_transaction()
+  kQuestion,     // TIME or the like in a transaction: the reply becomes a part of EXEC's
   // One key of several: Gather takes the reply.
   kPartValue,
   kPartFound,
@@ -57,11 +59,26 @@ inline bool is_end(Rendering r) {
   return r >= Rendering::kEndValues;
 }
 
-// May take the value out of `reply`. REQUIRES: neither kText nor kTransaction, nor a part, nor an
-// end.
-void render(Rendering rendering, node::Reply& reply, ReplyWriter writer);
-// The answers of all steps, each as its rendering says; null if the watched key has changed.
-void render_transaction(const std::vector<Rendering>& renderings, node::Reply& reply,
+// Of kRange: the first and the last byte. Negative ones count from the end.
+struct ByteRange {
+  int64_t first = 0;
+  int64_t last = -1;
+};
+
+// How EXEC answers one of its commands: with `text` if that is kText, else with the outcome of the
+// next step.
+struct QueuedAnswer {
+  Rendering rendering = Rendering::kText;
+  bool is_question = false;  // it has no step, and becomes a text when the Node has replied
+  ByteRange range{};
+  std::string text{};
+};
+
+// May take the value out of `reply`. REQUIRES: neither kText, kTransaction nor kQuestion, nor a
+// part, nor an end.
+void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRange range = {});
+// The answers of all commands; null if the watched key has changed. REQUIRES: none is a question.
+void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& reply,
                         ReplyWriter writer);
 
 class Gather {

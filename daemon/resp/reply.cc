@@ -95,6 +95,10 @@ void ReplyWriter::array(size_t size) {
   header('*', static_cast<int64_t>(size));
 }
 
+void ReplyWriter::set(size_t size) {
+  header(protocol_ == Protocol::kResp3 ? '~' : '*', static_cast<int64_t>(size));
+}
+
 void ReplyWriter::map(size_t size) {
   if (protocol_ == Protocol::kResp3) {
     header('%', static_cast<int64_t>(size));

@@ -33,6 +33,10 @@ class ReplyWriter {
   void null_array();
   // Followed by `size` replies.
   void array(size_t size);
+  // Likewise, in no order.
+  void set(size_t size);
+  // Text that is RESP already.
+  void raw(std::string_view bytes) { out_.append(bytes); }
   // Followed by `size` pairs of replies.
   void map(size_t size);
   // Text for people to read.

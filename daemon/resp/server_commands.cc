@@ -36,20 +36,78 @@ void write_lower(std::string_view upper, ReplyWriter& writer) {
   writer.bulk(lower_case(upper));
 }
 
+// Of words with a blank between them.
+void write_set(std::string_view words, ReplyWriter& writer) {
+  writer.set(static_cast<size_t>(1 + std::ranges::count(words, ' ')));
+  while (!words.empty()) {
+    const size_t end = std::min(words.find(' '), words.size());
+    writer.simple(words.substr(0, end));
+    words.remove_prefix(std::min(end + 1, words.size()));
+  }
+}
+
+// As Redis's ACL names them.
+std::string categories_of(const Command& command) {
+  const auto is_among = [name = " " + std::string(command.name) + " "](std::string_view names) {
+    return names.contains(name);
+  };
+  const bool is_keyspace = is_among(
+      " DBSIZE DEL EXISTS EXPIRE EXPIREAT EXPIRETIME KEYS PERSIST PEXPIRE PEXPIREAT PEXPIRETIME"
+      " PTTL SCAN TORC.DEL TORC.OWNERS TORC.SCAN TTL TYPE UNLINK ");
+  const bool is_transaction = is_among(" DISCARD EXEC MULTI UNWATCH WATCH ");
+  const bool is_admin = command.flags.starts_with("admin");
+  std::string words = is_keyspace ? "@keyspace " : "";
+  if (command.flags.starts_with("readonly")) words += "@read ";
+  if (command.flags.starts_with("write")) words += "@write ";
+  if (command.first_key != 0 && !is_keyspace && !is_transaction) words += "@string ";
+  if (is_admin) words += "@admin ";
+  words += command.flags.contains("fast") ? "@fast" : "@slow";
+  if (is_admin || is_among(" INFO KEYS ")) words += " @dangerous";
+  if (is_among(" AUTH CLIENT COMMAND ECHO HELLO PING QUIT RESET SELECT TORC.CONSISTENCY "))
+    words += " @connection";
+  if (is_transaction) words += " @transaction";
+  return words;
+}
+
+// The positions of the keys once more, in the form of Redis 7.
+void write_key_specs(const Command& command, ReplyWriter& writer) {
+  if (command.first_key == 0) return writer.set(0);
+  const auto begin_part = [&](std::string_view name, std::string_view type, size_t fields) {
+    writer.bulk(name);
+    writer.map(2);
+    writer.bulk("type");
+    writer.bulk(type);
+    writer.bulk("spec");
+    writer.map(fields);
+  };
+  const auto field = [&](std::string_view name, int value) {
+    writer.bulk(name);
+    writer.integer(value);
+  };
+  writer.set(1);
+  writer.map(3);
+  writer.bulk("flags");
+  write_set(command.flags.starts_with("write") ? "RW" : "RO", writer);
+  begin_part("begin_search", "index", 1);
+  field("index", command.first_key);
+  begin_part("find_keys", "range", 3);
+  field("lastkey", command.last_key < 0 ? command.last_key : command.last_key - command.first_key);
+  field("keystep", command.key_step);
+  field("limit", 0);
+}
+
 void write_command(const Command& command, ReplyWriter& writer) {
-  writer.array(6);
+  writer.array(10);
   write_lower(command.name, writer);
   writer.integer(command.arity);
-  writer.array(static_cast<size_t>(1 + std::ranges::count(command.flags, ' ')));
-  std::string_view rest = command.flags;
-  while (!rest.empty()) {
-    const size_t end = std::min(rest.find(' '), rest.size());
-    writer.simple(rest.substr(0, end));
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-  }
+  write_set(command.flags, writer);
   writer.integer(command.first_key);
   writer.integer(command.last_key);
   writer.integer(command.key_step);
+  write_set(categories_of(command), writer);
+  writer.set(0);  // tips for the clients of a Redis Cluster
+  write_key_specs(command, writer);
+  writer.set(0);  // subcommands have no entries of their own
 }
 
 // COMMAND DOCS, from which redis-cli completes and explains names.
@@ -99,9 +157,9 @@ void command(const Arguments& arguments, Connection& connection, Action& action)
     return;
   }
   if (!equals_word(what, "INFO")) {
-    return answer_error("ERR unknown subcommand '" + escaped(what, 64) +
-                            "': torc knows COMMAND COUNT DOCS INFO LIST",
-                        action);
+    return answer_refusal("ERR unknown subcommand '" + escaped(what, 64) +
+                              "': torc knows COMMAND COUNT DOCS INFO LIST",
+                          action);
   }
   if (arguments.size() == 2) return write_commands(writer);
   if (arguments.size() - 2 > commands().size()) {
@@ -119,7 +177,7 @@ void command(const Arguments& arguments, Connection& connection, Action& action)
 
 void config(const Arguments& arguments, Connection& connection, Action& action) {
   if (!equals_word(arguments[1], "GET")) {
-    return answer_error(
+    return answer_refusal(
         "ERR torc has CONFIG GET only: it is set by the flags and the configuration file of torcd",
         action);
   }

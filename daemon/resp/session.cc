@@ -42,6 +42,7 @@ class Session::Impl {
   Impl(SessionInfo info, SessionLimits limits, SessionEnv& env, CommandCounts* counts)
       : env_(env), limits_(limits), parser_(limits), pipeline_(info.id, limits, env, counts) {
     connection_.info = std::move(info);
+    connection_.usage = [this] { return usage(); };
     choose_limits();
   }
 
@@ -81,7 +82,7 @@ class Session::Impl {
   }
 
   void on_reply(node::RequestId id, node::Reply reply) {
-    if (pipeline_.overflowed() || pipeline_.postpone(id, reply)) return;
+    if (has_given_up_ || pipeline_.overflowed() || pipeline_.postpone(id, reply)) return;
     // A WATCH is the newest command: nothing is read meanwhile.
     if (watching_ && !stopped() && pipeline_.is_for_newest(id, reply)) {
       watching_ = false;
@@ -97,7 +98,7 @@ class Session::Impl {
     if (result) {
       connection_.user = *std::move(result);
       connection_.protocol = action_.login.protocol;
-      if (action_.login.name) connection_.name = *std::move(action_.login.name);
+      if (action_.login.name) connection_.names.name = *std::move(action_.login.name);
       choose_limits();
       text.swap(action_.answer);
     } else {
@@ -105,6 +106,20 @@ class Session::Impl {
     }
     release(action_.login);
     pipeline_.add_text(text);
+    stopping_ |= is_last_command_;
+  }
+
+  void stop() { (in_parts_ || logging_in_ ? is_last_command_ : stopping_) = true; }
+
+  void give_up() {
+    if (std::exchange(has_given_up_, true) || pipeline_.overflowed()) return;
+    if (logging_in_) on_login(std::unexpected("UNAVAILABLE this daemon is stopping"));
+    stopping_ = true;
+    if (std::exchange(in_parts_, false)) {
+      pipeline_.add_abandoned_part(action_.rendering, connection_.protocol);
+      pipeline_.add_end(action_.end, connection_.protocol);
+    }
+    pipeline_.give_up();
   }
 
   const UserPtr& user() const { return connection_.user; }
@@ -169,6 +184,15 @@ class Session::Impl {
 
  private:
   bool stopped() const { return stopping_ || pipeline_.overflowed(); }
+  Usage usage() {
+    return {.socket = env_.socket_facts(),
+            .input_bytes = input_bytes(),
+            .input_capacity = input_.capacity(),
+            .output_bytes = output().size(),
+            .output_capacity = output().capacity(),
+            .waiting_answer_bytes = pipeline_.answer_bytes() - output().size(),
+            .held_bytes = held_bytes()};
+  }
   void choose_limits() {
     parser_.set_limits(connection_.is_stranger() ? kStrangerLimits : limits_);
   }
@@ -198,6 +222,7 @@ class Session::Impl {
         begin_command(parser_.arguments(rest));
       }
       if (in_parts_ && !add_parts(parser_.arguments(rest))) return used;
+      stopping_ |= is_last_command_;
       used += parser_.consumed();
       parser_.reset();
       const bool is_over = --commands_max == 0 || used + pipeline_.answer_bytes() >= turn_end;
@@ -224,7 +249,8 @@ class Session::Impl {
         action_.answer.clear();
         return release_if_large(action_.answer);
       case Action::Kind::kRequest:
-        return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request));
+        return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request),
+                             action_.range);
       case Action::Kind::kReadThenWrite:
         return pipeline_.add_read_then_write(action_.rendering, connection_.protocol,
                                              std::move(action_.read_then_write));
@@ -233,8 +259,7 @@ class Session::Impl {
         next_part_ = 0;
         return;
       case Action::Kind::kTransaction:
-        return pipeline_.add_transaction(std::move(action_.renderings), connection_.protocol,
-                                         std::move(action_.request));
+        return pipeline_.add_transaction(std::move(action_.exec), connection_.protocol);
       case Action::Kind::kWatch:
         watching_ = true;
         return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request));
@@ -286,6 +311,9 @@ class Session::Impl {
   bool stopping_ = false;      // nothing is read any more
   bool is_behind_ = false;     // commands are left for the next turn
 
+  bool is_last_command_ = false;  // action_ is; stopping_ follows when it needs no more input
+  bool has_given_up_ = false;
+
   std::string input_;    // an incomplete command; empty while commands arrive whole
   size_t consumed_ = 0;  // of input_
 };
@@ -309,6 +337,14 @@ void Session::on_reply(node::RequestId id, node::Reply reply) {
 
 void Session::on_login(LoginResult result) {
   impl_->on_login(std::move(result));
+}
+
+void Session::stop() {
+  impl_->stop();
+}
+
+void Session::give_up() {
+  impl_->give_up();
 }
 
 const UserPtr& Session::user() const {

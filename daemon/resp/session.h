@@ -40,6 +40,11 @@ constexpr SessionLimits kStrangerLimits = {.inline_bytes_max = 16 * 1024,
 // The user, or the error for the client, which begins with its code.
 using LoginResult = std::expected<UserPtr, std::string_view>;
 
+struct SocketFacts {
+  int descriptor = -1;
+  uint64_t age_seconds = 0;
+};
+
 class SessionEnv {
  public:
   virtual ~SessionEnv() = default;
@@ -52,6 +57,8 @@ class SessionEnv {
   virtual void on_submitted_bytes(size_t /*bytes*/) {}
   // No further command begins while this is true. It must be false while no request runs.
   virtual bool has_had_its_share() const { return false; }
+  // For CLIENT INFO.
+  virtual SocketFacts socket_facts() const { return {}; }
   // Without a result the answer comes later, by Session::on_login. The session runs nothing until
   // then. Only called if the session needs a user.
   virtual std::optional<LoginResult> log_in(const std::string& user,
@@ -79,6 +86,13 @@ class Session {
   void keep(std::string_view bytes);
   void on_reply(node::RequestId id, node::Reply reply);
   void on_login(LoginResult result);
+
+  // The daemon stops: no further command begins, whatever was received. Those that have begun go
+  // on, and then the session is closing(). An open transaction is dropped.
+  void stop();
+  // The same, and what has begun is answered now, with an error if need be. Later replies are
+  // ignored.
+  void give_up();
 
   // Null before AUTH, and where there are no users.
   const UserPtr& user() const;

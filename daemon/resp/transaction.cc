@@ -3,6 +3,7 @@
 #include <climits>
 #include <utility>
 
+#include "daemon/resp/held_bytes.h"
 #include "daemon/resp/words.h"
 
 namespace torc::resp {
@@ -25,39 +26,51 @@ bool Transaction::takes_key(std::string_view name) {
   return false;
 }
 
-void Transaction::add(node::AtomicRequest request, Rendering rendering) {
+void Transaction::add(node::AtomicRequest request, Rendering rendering, ByteRange range) {
+  pb::AtomicStep& step = *request.command.mutable_steps(0);
   if (!refusal.empty() || !takes_key(request.key)) return;
+  if (!takes_command(step.value().size() + step.expected().size())) return;
   if (owners_of(request.level) > owners_of(level)) level = request.level;
-  add_step(std::move(*request.command.mutable_steps(0)), rendering);
-}
-
-void Transaction::add_unwatch() {
-  if (refusal.empty()) add_step({}, Rendering::kOk);  // reads, and omits what it has read
-}
-
-void Transaction::add_step(pb::AtomicStep step, Rendering rendering) {
-  bytes += step.value().size() + step.expected().size();
-  if (renderings.size() == kStepsMax) {
-    return refuse(": it has more than " + std::to_string(kStepsMax) + " commands");
-  }
-  if (bytes > kBytesMax) {
-    return refuse(": its values have more than " + std::to_string(kBytesMax >> 20) + " MiB");
-  }
   if (rendering == Rendering::kValue || rendering == Rendering::kOneValue ||
-      rendering == Rendering::kValueAndExpiry) {
+      rendering == Rendering::kValueAndExpiry || rendering == Rendering::kRange) {
     step.set_wants_value(true);
   } else {
     step.set_omits_value(true);
   }
   *command.add_steps() = std::move(step);
-  renderings.push_back(rendering);
+  answers.push_back({.rendering = rendering, .range = range});
+}
+
+void Transaction::add_text(std::string text) {
+  if (takes_command(text.size())) answers.push_back({.text = std::move(text)});
+}
+
+void Transaction::add_question(node::Request question, Rendering rendering) {
+  if (questions.size() == kQuestionsMax) {
+    refuse(": it has more than " + std::to_string(kQuestionsMax) + " of TIME, INFO and DBSIZE");
+  }
+  if (!takes_command(bytes_of(question))) return;
+  questions.push_back(std::move(question));
+  answers.push_back({.rendering = rendering, .is_question = true});
+}
+
+bool Transaction::takes_command(size_t more_bytes) {
+  if (!refusal.empty()) return false;
+  bytes += more_bytes;
+  if (answers.size() == kStepsMax) {
+    refuse(": it has more than " + std::to_string(kStepsMax) + " commands");
+  } else if (bytes > kBytesMax) {
+    refuse(": its values have more than " + std::to_string(kBytesMax >> 20) + " MiB");
+  }
+  return refusal.empty();
 }
 
 void Transaction::refuse(std::string reason) {
   if (!refusal.empty()) return;
   refusal = std::move(reason);
   command = pb::AtomicCommand();
-  renderings.clear();
+  answers.clear();
+  questions.clear();
   bytes = 0;
 }
 

@@ -32,25 +32,53 @@ std::optional<node::AtomicRequest> step_of(const Arguments& arguments, const Con
   }
 }
 
+// It only describes the daemon or the cluster, so it need not be a part of the atomic step.
+bool is_question(const Command& command) {
+  return command.handler == handlers::time || command.handler == handlers::info ||
+         command.handler == handlers::dbsize;
+}
+
 }  // namespace
+
+void prepare_queued(const Command& command, const Arguments& arguments, Connection& connection,
+                    Action& action) {
+  // These would change how the commands around them are run or answered. Without an answer they
+  // cannot be queued.
+  if (command.handler == handlers::hello || command.handler == handlers::consistency) return;
+  // EXEC looks at the watched key before it runs anything.
+  if (command.handler == handlers::unwatch) return answer_ok(connection, action);
+  if (command.handler != handlers::client) return command.handler(arguments, connection, action);
+
+  Transaction& transaction = connection.transaction;
+  ClientNames before = connection.names;
+  if (transaction.names) connection.names = *transaction.names;
+  command.handler(arguments, connection, action);
+  transaction.names = std::exchange(connection.names, std::move(before));
+  // The names change when EXEC arrives, before it is known whether the watched key has changed.
+  if (transaction.command.is_watched() && *transaction.names != connection.names)
+    transaction.refuse(": after WATCH, it cannot change the names of the connection");
+}
 
 void queue(const Command& command, const Arguments& arguments, Connection& connection,
            Action& action) {
+  Transaction& transaction = connection.transaction;
   const auto* const put = action.kind == Action::Kind::kRequest
                               ? std::get_if<node::PutRequest>(&action.request)
                               : nullptr;
-  if (command.handler == handlers::unwatch) {
-    connection.transaction.add_unwatch();
+  if (action.kind == Action::Kind::kAnswer && !action.answer.empty()) {
+    transaction.add_text(std::move(action.answer));
+  } else if (is_question(command)) {
+    transaction.add_question(std::move(action.request), action.rendering);
   } else if (put != nullptr && put->written_at_ms) {
-    connection.transaction.refuse(": its commands happen now, and none can have AT");
+    transaction.refuse(": its commands happen now, and none can have AT");
   } else if (auto step = step_of(arguments, connection, action)) {
-    connection.transaction.add(*std::move(step), action.rendering);
+    transaction.add(*std::move(step), action.rendering, action.range);
   } else {
-    connection.transaction.refuse(
-        ": '" + lower_case(command.name) +
-        "' is no change or read of one key, and nothing else can be in it");
+    transaction.refuse(": '" + lower_case(command.name) +
+                       "' is no change or read of one key, and cannot be in a transaction");
   }
   action.kind = Action::Kind::kAnswer;
+  action.answer.clear();
   ReplyWriter(action.answer, connection.protocol).simple("QUEUED");
 }
 
@@ -76,20 +104,15 @@ void exec(const Arguments&, Connection& connection, Action& action) {
   if (!transaction.refusal.empty()) {
     return answer_error("EXECABORT Transaction discarded" + transaction.refusal, action);
   }
-  if (!transaction.key) {
-    // Nothing but UNWATCH is without a key.
-    ReplyWriter writer(action.answer, connection.protocol);
-    writer.array(transaction.renderings.size());
-    for (size_t i = 0; i < transaction.renderings.size(); ++i) writer.simple("OK");
-    return;
-  }
-  // Whether the watched key has changed is to be told in any case.
-  if (transaction.renderings.empty()) transaction.command.add_steps();
+  if (transaction.names) connection.names = *std::move(transaction.names);
   action.kind = Action::Kind::kTransaction;
-  action.request = node::AtomicRequest{.key = *std::move(transaction.key),
-                                       .command = std::move(transaction.command),
-                                       .level = transaction.level};
-  action.renderings = std::move(transaction.renderings);
+  action.exec = {std::move(transaction.answers), std::move(transaction.questions), std::nullopt};
+  if (!transaction.key) return;
+  // Whether the watched key has changed is to be told in any case.
+  if (transaction.command.steps().empty()) transaction.command.add_steps();
+  action.exec.request = node::AtomicRequest{.key = *std::move(transaction.key),
+                                            .command = std::move(transaction.command),
+                                            .level = transaction.level};
 }
 
 void watch(const Arguments& arguments, Connection& connection, Action& action) {

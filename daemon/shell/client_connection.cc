@@ -28,6 +28,8 @@ constexpr uint64_t kUnreadMs = 200;
 constexpr size_t kInputBytesFirst = 2 * 1024 * 1024;
 // The most bytes accepted from a client after its connection was closed for writing.
 constexpr size_t kThrownAwayBytesMax = 16 * 1024 * 1024;
+// A client that has sent nothing for so long is not in the middle of a pipeline.
+constexpr uint64_t kQuietMs = 200;
 // A prompt client has taken more than the buffers of its socket usually hold, and takes each write
 // within so long.
 constexpr uint64_t kPromptBytesMin = 1'000'000;
@@ -61,6 +63,7 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
       session_({id, remote(), local_address(socket_.get()).to_string(), version, needs_user}, {},
                *this, &counts) {
   socket_->data = this;
+  accepted_ms_ = uv_now(socket_->loop);
 }
 
 bool ClientConnection::start_reading() {
@@ -106,6 +109,12 @@ bool ClientConnection::has_had_its_share() const {
   return running_ > 0 && owner_.is_crowded(running_, submitted_bytes_);
 }
 
+resp::SocketFacts ClientConnection::socket_facts() const {
+  resp::SocketFacts facts{.age_seconds = (uv_now(socket_->loop) - accepted_ms_) / 1000};
+  uv_fileno(reinterpret_cast<const uv_handle_t*>(socket_.get()), &facts.descriptor);
+  return facts;
+}
+
 bool ClientConnection::on_reply(node::RequestId id, node::Reply reply) {
   assert(running_ > 0);
   --running_;
@@ -133,7 +142,20 @@ void ClientConnection::on_login(resp::LoginResult result) {
   mark_dirty();
 }
 
+// Input is thrown away from now on, and not left in the socket: a client that writes before it reads
+// would never take its answers.
+void ClientConnection::stop(ClientStop step) {
+  stop_ = step;
+  step == ClientStop::kGiveUp ? session_.give_up() : session_.stop();
+  if (state_ == State::kOpen && !reading_) {
+    last_read_ms_ = uv_now(socket_->loop);
+    if (!start_reading()) state_ = State::kBroken;
+  }
+  mark_dirty();
+}
+
 uv_buf_t ClientConnection::begin_read() {
+  if (stop_ != ClientStop::kNone) return buffer_.slice(kReadBytesMax);
   if (is_in_handshake() && !owner_.handshakes().admit()) return {};
   has_time_ = owner_.has_time();
   if (has_time_) return buffer_.slice(kReadBytesMax);
@@ -152,6 +174,8 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
     state_ = State::kHalfClosed;
     return;
   }
+  last_read_ms_ = uv_now(socket_->loop);
+  if (stop_ != ClientStop::kNone) return;
   if (state_ == State::kDraining) {
     thrown_away_ += static_cast<size_t>(bytes);
     if (thrown_away_ > kThrownAwayBytesMax) state_ = State::kBroken;
@@ -234,7 +258,7 @@ bool ClientConnection::write_output() {
 
 bool ClientConnection::flush(size_t commands_max) {
   dirty_ = false;
-  if (state_ == State::kDraining) return true;
+  if (state_ == State::kDraining) return !may_close();
   while (true) {
     if (state_ == State::kBroken || session_.overflowed()) return false;
     if (!write_output()) return false;
@@ -264,14 +288,17 @@ bool ClientConnection::flush(size_t commands_max) {
   }
   note_unfinished();
   if (state_ == State::kHalfClosed) tell_hang_up();
-  const bool all_said = running_ == 0 && session_.output().empty() && !writer_.busy();
+  const bool awaits_replies = running_ > 0 && stop_ != ClientStop::kGiveUp;
+  const bool all_said = !awaits_replies && session_.output().empty() && !writer_.busy();
   if (!all_said) return true;
   if (session_.closing()) {
     if (state_ != State::kOpen) return false;
+    const bool is_idle = may_close();
     if (tls_) {
       tls_->end();
       if (!write_output()) return false;
     }
+    if (is_idle) return false;
     drain();
     return state_ != State::kBroken;
   }
@@ -324,6 +351,17 @@ void ClientConnection::trim() {
 
 size_t ClientConnection::held_bytes() {
   return session_.held_bytes() + writer_.held_bytes() + (tls_ ? tls_->held_bytes() : 0);
+}
+
+bool ClientConnection::may_close() const {
+  return stop_ != ClientStop::kNone && uv_now(socket_->loop) - last_read_ms_ >= kQuietMs &&
+         !writer_.busy() && unacknowledged_bytes(socket_.get()) == 0;
+}
+
+bool ClientConnection::is_drained(uint64_t wait_ms) const {
+  if (state_ != State::kDraining) return false;
+  if (stop_ != ClientStop::kNone) return may_close();
+  return uv_now(socket_->loop) - draining_since_ms_ > wait_ms;
 }
 
 // If the socket were closed while the client is still sending, the kernel would discard the last

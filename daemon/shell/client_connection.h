@@ -22,6 +22,13 @@
 
 namespace torc::shell {
 
+// The steps by which clients are let go when the daemon stops, in order.
+enum class ClientStop {
+  kNone,
+  kFinish,  // as resp::Session::stop; each connection closes after its last answer
+  kGiveUp,  // as resp::Session::give_up
+};
+
 class ClientConnection : private resp::SessionEnv {
  public:
   class Owner {
@@ -59,6 +66,8 @@ class ClientConnection : private resp::SessionEnv {
   // Returns whether it is a large value.
   bool on_reply(node::RequestId id, node::Reply reply);
   void on_login(resp::LoginResult result);
+  // REQUIRES: not kNone.
+  void stop(ClientStop step);
   bool is_logging_in() const { return is_logging_in_; }  // it waits for that
   // Gives back memory that is not in use.
   void trim();
@@ -119,9 +128,9 @@ class ClientConnection : private resp::SessionEnv {
   // Since when it has hung up and got no answer; 0: it has not. Only a write would show it gone.
   uint64_t unanswered_since_ms() const { return unanswered_since_ms_; }
 
-  // All output has been sent; waits for the client to close.
-  bool is_draining() const { return state_ == State::kDraining; }
-  uint64_t draining_since_ms() const { return draining_since_ms_; }
+  // All output has been sent, and the client has had its time to close: `wait_ms`, unless the
+  // daemon stops.
+  bool is_drained(uint64_t wait_ms) const;
 
  private:
   enum class State {
@@ -135,6 +144,7 @@ class ClientConnection : private resp::SessionEnv {
   bool has_room_to_hold(size_t bytes) const override { return owner_.has_room_to_hold(bytes); }
   void on_submitted_bytes(size_t bytes) override;
   bool has_had_its_share() const override;
+  resp::SocketFacts socket_facts() const override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;
   bool is_in_handshake() const { return tls_ && !tls_->is_ready(); }
@@ -153,6 +163,8 @@ class ClientConnection : private resp::SessionEnv {
   void note_unfinished();
   void stop_reading();
   void drain();
+  // The daemon stops, and no answer would be lost if the socket were closed now.
+  bool may_close() const;
   void mark_dirty();
   // After this error of libuv.
   void break_off(int error);
@@ -162,6 +174,7 @@ class ClientConnection : private resp::SessionEnv {
   ReadBuffer& buffer_;
   Owner& owner_;
   State state_ = State::kOpen;
+  ClientStop stop_ = ClientStop::kNone;
   bool dirty_ = false;
   bool reading_ = false;
   bool has_time_ = false;  // the last read may be parsed at once
@@ -173,6 +186,8 @@ class ClientConnection : private resp::SessionEnv {
   size_t submitted_bytes_ = 0;
   uint32_t running_ = 0;    // requests and logins without a reply
   size_t thrown_away_ = 0;  // bytes, while draining
+  uint64_t accepted_ms_ = 0;
+  uint64_t last_read_ms_ = 0;
   uint64_t draining_since_ms_ = 0;
   uint64_t unfinished_since_ms_ = 0;
   uint64_t input_since_ms_ = 0;

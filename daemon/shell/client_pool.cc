@@ -50,6 +50,14 @@ void ClientPool::accept(uv_os_sock_t socket) {
   if (auto handle = adopt_socket(loop_, socket, this)) server_->add(std::move(handle));
 }
 
+void ClientPool::stop(ClientStop step) {
+  if (step <= stop_) return;
+  stop_ = step;
+  listener_.reset();
+  if (server_) server_->stop(step);
+  for (const auto& thread : threads_) thread->stop(step);
+}
+
 void ClientPool::take_commands() {
   for (const auto& thread : threads_) {
     thread->take_commands(commands_);

@@ -26,7 +26,11 @@ class ClientPool {
   ~ClientPool();
 
   std::expected<Address, std::string> listen(const Address& address);
-  void stop_listening() { listener_.reset(); }
+  // Accepts no more clients, and lets the others go. A step that was taken has no effect. The loop
+  // has a turn when the last client has gone.
+  void stop(ClientStop step);
+  // In this order: a thread counts a client as connected before it no longer counts as arriving.
+  bool has_clients() const { return totals_.arriving > 0 || totals_.connected > 0; }
 
   void on_reply(node::RequestId id, node::Reply reply);
   // Writes ready output, or passes it on. Call once per turn of the loop.
@@ -52,6 +56,7 @@ class ClientPool {
   std::unique_ptr<Wake> wake_;
   std::vector<std::unique_ptr<ClientThread>> threads_;
   size_t accepted_ = 0;
+  ClientStop stop_ = ClientStop::kNone;
   ClientCommands commands_;  // keeps its capacity between turns
   std::unique_ptr<Listener> listener_;
   UvHandle<uv_timer_t> reloader_;

@@ -212,6 +212,10 @@ void ClientServer::flush() {
   }
 }
 
+void ClientServer::stop(ClientStop step) {
+  for (const auto& [id, connection] : connections_) connection->stop(step);
+}
+
 void ClientServer::count_held(ClientConnection& connection, bool is_open) {
   const node::ClientBytes now = is_open ? connection.answer_bytes_by_kind() : node::ClientBytes();
   const node::ClientBytes before = std::exchange(connection.counted_answers, now);
@@ -303,8 +307,7 @@ void ClientServer::sweep() {
     ClientConnection& connection = *at->second;
     const bool is_broken = !connection.on_time();
     count_held(connection);
-    const bool over =
-        connection.is_draining() && now_ms - connection.draining_since_ms() > limits_.drain_ms_max;
+    const bool over = connection.is_drained(limits_.drain_ms_max);
     const uint64_t since_ms = connection.unanswered_since_ms();
     const bool may_be_gone = since_ms != 0 && now_ms - since_ms > limits_.stalled_ms_max;
     if (may_be_gone)

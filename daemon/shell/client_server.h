@@ -116,6 +116,9 @@ class ClientServer : private ClientConnection::Owner {
   void on_reply(node::RequestId id, node::Reply reply);
   // Writes ready output and ends finished connections. Call once per turn of the loop.
   void flush();
+  // REQUIRES: not kNone; no client is added afterwards.
+  void stop(ClientStop step);
+  bool has_clients() const { return !connections_.empty(); }
 
   // Without `connected` and `held_bytes`, which are among the totals.
   const ClientStats& stats() const { return stats_; }

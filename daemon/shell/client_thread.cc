@@ -103,6 +103,15 @@ void ClientThread::flush() {
   if (is_first) wake_->notify();
 }
 
+void ClientThread::stop(ClientStop step) {
+  flush();
+  {
+    const std::lock_guard lock(mutex_);
+    stop_in_ = step;
+  }
+  wake_->notify();
+}
+
 void ClientThread::take_commands(ClientCommands& taken) {
   const std::lock_guard lock(mutex_);
   taken.swap(commands_out_);
@@ -115,11 +124,13 @@ ClientStats ClientThread::stats() const {
 
 void ClientThread::on_wake() {
   std::vector<uv_os_sock_t> sockets;
+  ClientStop step = ClientStop::kNone;
   bool is_stopping = false;
   {
     const std::lock_guard lock(mutex_);
     sockets.swap(sockets_in_);
     replying_.swap(replies_in_);
+    step = std::exchange(stop_in_, ClientStop::kNone);
     is_stopping = is_stopping_;
   }
   for (const uv_os_sock_t socket : sockets) {
@@ -133,6 +144,10 @@ void ClientThread::on_wake() {
     totals_.passing_bytes -= bytes;
     totals_.passing_bytes.notify_one();
   }
+  if (step != ClientStop::kNone) {
+    server_->stop(step);
+    tells_when_empty_ = true;
+  }
   if (is_stopping) {
     server_->flush();
     uv_stop(&loop_);
@@ -141,6 +156,7 @@ void ClientThread::on_wake() {
 
 void ClientThread::on_turn() {
   server_->flush();
+  if (!server_->has_clients() && std::exchange(tells_when_empty_, false)) wake_main_();
   if (commands_.empty()) return;
   bool is_first = false;
   {

@@ -24,7 +24,8 @@ using ClientCommands = std::vector<std::pair<node::RequestId, node::Request>>;
 
 class ClientThread final : private CommandSink {
  public:
-  // The arguments of a ClientServer. `wake` is called by the thread when commands wait to be taken.
+  // The arguments of a ClientServer. `wake` is called by the thread when commands wait to be taken,
+  // and when the last client has gone after stop().
   ClientThread(const ClientLimits& limits, const ClientAccess& access, std::string version,
                unsigned number, ClientTotals& totals, std::function<void()> wake);
   // Sends what was replied, as far as the sockets take it at once, and ends all connections.
@@ -37,6 +38,8 @@ class ClientThread final : private CommandSink {
   }
   // Passes the replies on. Waits while the threads are far behind with long ones.
   void flush();
+  // As ClientServer::stop, after the replies so far.
+  void stop(ClientStop step);
   // The commands since the last call; `taken` was emptied, and lends its memory.
   void take_commands(ClientCommands& taken);
   // As they were up to 250 ms ago.
@@ -60,6 +63,7 @@ class ClientThread final : private CommandSink {
   std::vector<uv_os_sock_t> sockets_in_;
   Replies replies_in_;
   ClientCommands commands_out_;
+  ClientStop stop_in_ = ClientStop::kNone;  // not yet passed to the server
   bool is_stopping_ = false;
 
   mutable std::mutex stats_mutex_;
@@ -70,6 +74,7 @@ class ClientThread final : private CommandSink {
   ReadBuffer buffer_;
   Replies replying_;  // keeps its capacity between turns
   ClientCommands commands_;
+  bool tells_when_empty_ = false;
   std::unique_ptr<Wake> wake_;
   UvHandle<uv_prepare_t> before_sleep_;
   UvHandle<uv_timer_t> ticker_;

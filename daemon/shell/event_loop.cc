@@ -16,8 +16,10 @@ namespace torc::shell {
 namespace {
 
 constexpr uint64_t kTickMs = 1000;
-// How long a stopping daemon waits until its last messages are sent.
-constexpr uint64_t kDrainMsMax = 500;
+// How long a stopping daemon waits until its last messages and answers are sent.
+constexpr uint64_t kSendingMsMax = 500;
+// From SIGTERM until the last client is closed.
+constexpr uint64_t kStopMsMax = 5000;
 // The most rounds in which answers lead to new requests that are answered at once, before sockets
 // are served again.
 constexpr int kAnswerRoundsMax = 16;
@@ -180,6 +182,12 @@ void EventLoop::stop(node::ExitCode code, std::string_view reason) {
   exit_code_ = code;
   stop_reason_ = reason;
   stopping_since_ms_ = uv_now(&loop_);
+  if (stop_signal_ != nullptr) stay_stopped();
+}
+
+void EventLoop::stay_stopped() {
+  if (is_store_lost()) exit_code_ = node::ExitCode::kStopped;  // the next start repairs it
+  reopens_ = false;
 }
 
 // ---- Inputs of the Node
@@ -254,11 +262,14 @@ void EventLoop::on_timer() {
 
 void EventLoop::on_signal(int number) {
   ignore_stop_signals();  // a flood of them would keep the loop busy
-  if (is_store_lost()) exit_code_ = node::ExitCode::kStopped;  // the next start repairs it
-  reopens_ = false;
-  if (!running_) return;
-  node_->shutdown(now());
-  stop(node::ExitCode::kStopped, number == SIGTERM ? "SIGTERM" : "SIGINT");
+  stay_stopped();
+  if (!running_ || stop_signal_ != nullptr) return;
+  stop_signal_ = number == SIGTERM ? "SIGTERM" : "SIGINT";
+  clients_until_ms_ = uv_now(&loop_) + kStopMsMax;
+  spdlog::info("{}: takes no more commands, and answers those that have begun", stop_signal_);
+  node_->drain(now());
+  publish();  // /readyz
+  clients_->stop(ClientStop::kFinish);
 }
 
 // ---- Once per turn, before the loop sleeps
@@ -282,6 +293,7 @@ void EventLoop::flush() {
     // Before anybody is told: until then a damaged store is deleted as an unfinished copy.
     if (node_->metrics().has_its_data) lost_store_.retire();
   }
+  if (running_ && stop_signal_ != nullptr) stop_when_drained();
   peers_->flush();
   if (!storage_requests_.empty()) storage_->submit(storage_requests_);
 
@@ -289,7 +301,7 @@ void EventLoop::flush() {
   if (running_) {
     arm_timer();
   } else {
-    end_when_drained();
+    end_when_sent();
   }
   clock_.end_turn();
 }
@@ -359,16 +371,29 @@ void EventLoop::use_cluster_key() {
   gossip_->set_keys(keys);
 }
 
-void EventLoop::end_when_drained() {
+void EventLoop::stop_when_drained() {
+  if (!clients_->has_clients()) node_->on_clients_gone(now());
+  if (!running_ || !node_->is_drained()) return;
+  node_->shutdown(now());
+  stop(node::ExitCode::kStopped, stop_signal_);
+}
+
+// Whatever has stopped the daemon, its clients hear what is known of their commands.
+void EventLoop::end_when_sent() {
   peers_->stop_listening();
-  clients_->stop_listening();
-  if (peers_->is_drained() || uv_now(&loop_) - *stopping_since_ms_ >= kDrainMsMax) {
+  deliver_answers();
+  clients_->stop(ClientStop::kGiveUp);
+  clients_->flush();
+  const bool has_clients = clients_->has_clients();
+  const uint64_t until_ms =
+      std::max(*stopping_since_ms_ + kSendingMsMax, has_clients ? clients_until_ms_ : 0);
+  if ((peers_->is_drained() && !has_clients) || uv_now(&loop_) >= until_ms) {
     if (goes_on()) exit_at_stop_signals();  // earlier ones are read in this last turn
     uv_stop(&loop_);
     return;
   }
   // Comes round again by itself when a write ends, and at the latest after this.
-  uv_timer_start(timer_.get(), [](uv_timer_t*) {}, kDrainMsMax, 0);
+  uv_timer_start(timer_.get(), [](uv_timer_t*) {}, until_ms - uv_now(&loop_), 0);
 }
 
 }  // namespace torc::shell

@@ -114,9 +114,12 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void on_tick();
   void publish();
   bool goes_on() const { return is_store_lost() || reopens_; }  // the process, after this loop
+  // After a signal it does not, whatever else has stopped this loop.
+  void stay_stopped();
   void tell_disk_space(MetricsSnapshot& snapshot);
   void use_cluster_key();
-  void end_when_drained();
+  void stop_when_drained();
+  void end_when_sent();
 
   const Now& now() { return clock_.now(); }
 
@@ -127,7 +130,9 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::mt19937_64 random_;
 
   TurnClock clock_;
-  // False after a signal or the Node has stopped the daemon; the Node may not be called then.
+  const char* stop_signal_ = nullptr;  // its name; from then on the Node drains
+  uint64_t clients_until_ms_ = 0;      // after it, so long may they take to read their answers
+  // False once the Node has drained, or has stopped the daemon; it may not be called then.
   bool running_ = true;
   std::optional<uint64_t> stopping_since_ms_;
   node::ExitCode exit_code_ = node::ExitCode::kStopped;

@@ -203,7 +203,7 @@ node::RequestId Cluster::submit(size_t i, node::Request request, ReplySink sink)
   queue_.after(Duration(0), [this, i, id, asked = std::move(request)]() mutable {
     const auto found = pending_.find(id);
     if (found == pending_.end()) return;
-    if (nodes_[i]->running()) return nodes_[i]->command(id, std::move(asked));
+    if (nodes_[i]->takes_commands()) return nodes_[i]->command(id, std::move(asked));
     const ReplySink refused = std::move(found->second.sink);
     pending_.erase(found);
     refused(nullptr);

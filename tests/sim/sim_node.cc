@@ -85,7 +85,8 @@ void SimNode::start() {
   boot_ = chaos_.between(std::chrono::seconds(1), std::chrono::hours(100));
   timer_.reset();
   stop_reason_.reset();
-  data_lost_ = false;
+  data_lost_ = is_draining_ = false;
+  unanswered_ = 0;
   awake_since_ = world_.queue.now();
   disk_.power_on();
   world_.network.set_up(index_);
@@ -130,6 +131,14 @@ void SimNode::stop() {
   if (!running()) return;
   if (!paused_) node_->shutdown(now());
   end_life(EventKind::kStop, {});
+}
+
+void SimNode::drain() {
+  input([this] {
+    is_draining_ = true;
+    node_->drain(now());
+    after_input();
+  });
 }
 
 void SimNode::end_life(EventKind kind, const std::string& reason) {
@@ -186,11 +195,14 @@ void SimNode::input(EventQueue::Action action) {
 
 void SimNode::after_input() {
   if (!node_) return;
+  if (is_draining_ && unanswered_ == 0) node_->on_clients_gone(now());
   if (data_lost_) {
     end_life(EventKind::kStop, {});
     world_.host.on_data_lost(index_, *stop_reason_);
   } else if (stop_reason_) {
     end_life(EventKind::kStop, *stop_reason_);
+  } else if (node_->is_drained()) {
+    stop();
   } else {
     arm_timer();
   }
@@ -233,7 +245,8 @@ void SimNode::tell_seed_moved(const Address& former, const Address& present) {
 }
 
 void SimNode::command(node::RequestId id, node::Request request) {
-  assert(running());
+  assert(takes_commands());
+  if (!std::holds_alternative<node::HangUp>(request)) ++unanswered_;
   input([this, id, asked = std::move(request)]() mutable {
     record(EventKind::kCommand, {reinterpret_cast<const char*>(&id), sizeof(id)});
     if (world_.trace.verbose()) {
@@ -370,6 +383,7 @@ void SimNode::answer(node::RequestId id, node::Reply reply) {
     world_.trace.say(world_.queue.now(), index_,
                      "answers #" + std::to_string(id) + " " + describe(reply));
   }
+  --unanswered_;
   world_.host.on_answer(index_, id, std::move(reply));
 }
 

@@ -90,8 +90,11 @@ class SimNode : public node::Env, public NetworkEndpoint {
     disk_.restore(copy);
     expiry_floor_ = 0;
   }
-  // SIGTERM. Harmless when it is not running.
+  // A clean stop that waits for nothing. Harmless when it is not running.
   void stop();
+  // SIGTERM: it takes no more commands, and stops when its Node has drained. Likewise.
+  void drain();
+  bool takes_commands() const { return running() && !is_draining_; }
   // SIGSTOP and SIGCONT.
   void pause();
   void resume();
@@ -111,8 +114,9 @@ class SimNode : public node::Env, public NetworkEndpoint {
   // When it was last started or resumed.
   Instant awake_since() const { return awake_since_; }
 
-  // REQUIRES: running().
+  // REQUIRES: takes_commands().
   void command(node::RequestId id, node::Request request);
+  // REQUIRES: running().
   void tell_disk_space(node::DiskSpace space);
   void tell_seed_moved(const Address& former, const Address& present);
   node::NodeMetrics metrics() const { return node_->metrics(); }
@@ -178,6 +182,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   std::optional<Instant> timer_;
   std::optional<std::string> stop_reason_;
   bool data_lost_ = false;
+  bool is_draining_ = false;
+  size_t unanswered_ = 0;  // requests of this life
 
   bool deaf_ = false;
   EventQueue::Action trap_;

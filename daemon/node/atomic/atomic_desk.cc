@@ -48,7 +48,7 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   }
   command.command = std::move(turn.command.command);
   command.returned_bytes_max = command.command.returned_bytes_max();
-  command.bytes = bytes;
+  command.bytes = bytes + padding_bytes_max(command.command);
   command.held_bytes = held_bytes;
   command.work_bytes = work_bytes_of(command);
   held_.add(held_bytes);

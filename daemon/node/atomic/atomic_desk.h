@@ -51,6 +51,9 @@ class AtomicDesk final : public Part {
   void follow_up();
 
   size_t running() const { return running_; }
+  // As in AtomicLeader.
+  void stop_leading() { leader_.stop(); }
+  bool leads_keys() const { return leader_.has_rounds(); }
 
  private:
   static constexpr size_t kBundleCommandsMax = 1024;
@@ -60,7 +63,7 @@ class AtomicDesk final : public Part {
     RequestId request = 0;
     Level level{};
     Instant deadline{};
-    size_t bytes = 0;
+    size_t bytes = 0;               // with the zeros that it may add to the value
     size_t held_bytes = 0;          // with the copies of its key
     size_t returned_bytes_max = 0;  // as its client wants it
     size_t work_bytes = 0;          // that it needs a turn for, beside its record; 0: none

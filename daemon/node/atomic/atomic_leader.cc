@@ -14,15 +14,23 @@ std::string source_of(const Bundle& bundle) {
 }  // namespace
 
 bool AtomicLeader::is_new(Bundle& bundle) {
+  if (is_stopped_) {
+    refuse(bundle);
+    return false;
+  }
   // If it has been sent again, the sender takes only what a record holds as final.
   if (bundle.from == context_.self || bundle.commands.is_repeated()) return true;
   const uint64_t id = bundle.commands.id();
   const uint64_t* const answered = answered_.empty() ? nullptr : answered_.find(source_of(bundle));
   if (answered != nullptr) return id > *answered;
   if (id > forgotten_) return true;
+  refuse(bundle);
+  return false;
+}
+
+void AtomicLeader::refuse(Bundle& bundle) {
   bundle.reply.set_result(pb::AtomicReply::BUSY);
   refused_.push_back(std::move(bundle));
-  return false;
 }
 
 void AtomicLeader::note_answered(const Bundle& bundle) {

@@ -26,6 +26,10 @@ class AtomicLeader {
   void add(Bundle bundle);
   // The bundles whose reply is complete.
   std::vector<Bundle> take_done();
+  // No further round begins. Bundles that wait or arrive are answered with BUSY, so their senders
+  // ask again, and ask another owner as soon as this daemon has left.
+  void stop() { is_stopped_ = true; }
+  bool has_rounds() const { return !waiting_.empty(); }
 
  private:
   // Keys that were led lately, and larger records of them are not remembered.
@@ -35,6 +39,7 @@ class AtomicLeader {
 
   // Whether it may be carried out. If not, it is a copy, or is answered with BUSY.
   bool is_new(Bundle& bundle);
+  void refuse(Bundle& bundle);
   // The sender takes what it was told as final, though no record holds it.
   void note_answered(const Bundle& bundle);
   void start(const std::string& key, std::vector<Bundle> bundles);
@@ -50,6 +55,7 @@ class AtomicLeader {
   Generations<uint64_t> answered_{kAnsweredYoungMax};
   uint64_t newest_answered_ = 0;
   uint64_t forgotten_ = 0;  // none above it was forgotten
+  bool is_stopped_ = false;
 };
 
 }  // namespace torc::node

@@ -19,6 +19,11 @@ namespace {
 constexpr const char* kNotAnInteger = "ERR value is not an integer or out of range";
 constexpr const char* kNotAFloat = "ERR value is not a valid float";
 constexpr const char* kTooMuch = "TOOBIG the answers have more than 16 MiB together";
+constexpr const char* kTooManyZeros =
+    "TOOBIG the transaction would pad its value with more than 16 MiB of zeros";
+constexpr const char* kUnknownStep =
+    "ERR the daemon that leads this key does not know the command, and nothing has happened: "
+    "upgrade it";
 
 // As Redis reads them: an integer has one spelling, a decimal number those of C. Longer ones are
 // none, so that a value of many digits takes no time.
@@ -81,6 +86,14 @@ std::string to_text(long double number) {
   text.erase(text.find_last_not_of('0') + 1);
   if (text.ends_with('.')) text.pop_back();
   return text == "-0" ? "0" : text;
+}
+
+// A daemon of a later version may send kinds and conditions that this one cannot carry out.
+bool is_known(const pb::AtomicStep& step) {
+  static_assert(pb::AtomicStep::Kind_MAX == pb::AtomicStep::SET_RANGE, "add it to run()");
+  static_assert(pb::AtomicStep::Condition_MAX == pb::AtomicStep::EQUAL, "add it to holds()");
+  return pb::AtomicStep::Kind_IsValid(step.kind()) &&
+         pb::AtomicStep::Condition_IsValid(step.condition());
 }
 
 bool holds(const pb::AtomicStep& step, const AtomicState& state) {
@@ -163,6 +176,34 @@ void append(const pb::AtomicStep& step, AtomicState& state, pb::StepOutcome& out
   outcome.set_number(static_cast<int64_t>(bytes));
 }
 
+// Where the bytes of a SET_RANGE end; 0: it is another step, or writes nothing.
+size_t range_end(const pb::AtomicStep& step) {
+  if (step.kind() != pb::AtomicStep::SET_RANGE || step.number() < 0 || step.value().empty())
+    return 0;
+  return static_cast<size_t>(step.number()) + step.value().size();
+}
+
+// `zeros_left`: a few bytes of a transaction could else fill and delete 16 MiB hundreds of times.
+void set_range(const pb::AtomicStep& step, AtomicState& state, size_t& zeros_left,
+               pb::StepOutcome& outcome) {
+  if (step.number() < 0) return outcome.set_error("ERR offset is out of range");
+  const size_t before = state.value ? state.value->size() : 0;
+  const size_t after = std::max(before, range_end(step));
+  if (!check_bytes(after, outcome)) return;
+  if (step.value().empty()) {
+    outcome.set_is_done(false);
+  } else {
+    const auto offset = static_cast<size_t>(step.number());
+    const size_t zeros = offset - std::min(offset, before);
+    if (zeros > zeros_left) return outcome.set_error(kTooManyZeros);
+    zeros_left -= zeros;
+    if (!state.value) state.value.emplace();
+    state.value->resize(after);
+    state.value->replace(offset, step.value().size(), step.value());
+  }
+  outcome.set_number(static_cast<int64_t>(after));
+}
+
 void expire(const pb::AtomicStep& step, AtomicState& state, uint64_t from_ms,
             pb::StepOutcome& outcome) {
   const uint64_t at = expiry_of(step, state, from_ms);
@@ -171,7 +212,8 @@ void expire(const pb::AtomicStep& step, AtomicState& state, uint64_t from_ms,
 }
 
 // Durations count `from_ms`. `room` is for the bytes of values in the outcome.
-pb::StepOutcome run(const pb::AtomicStep& step, AtomicState& state, uint64_t from_ms, size_t room) {
+pb::StepOutcome run(const pb::AtomicStep& step, AtomicState& state, uint64_t from_ms, size_t room,
+                    size_t& zeros_left) {
   pb::StepOutcome outcome;
   outcome.set_existed(state.value.has_value());
   outcome.set_is_done(holds(step, state));
@@ -205,6 +247,9 @@ pb::StepOutcome run(const pb::AtomicStep& step, AtomicState& state, uint64_t fro
     case pb::AtomicStep::APPEND:
       append(step, state, outcome);
       break;
+    case pb::AtomicStep::SET_RANGE:
+      set_range(step, state, zeros_left, outcome);
+      break;
     case pb::AtomicStep::EXPIRE:
       expire(step, state, from_ms, outcome);
       break;
@@ -224,6 +269,7 @@ size_t refused_bytes(const pb::AtomicCommand& command, const AtomicState& state)
     if (returns_value(step)) bytes += value;
     const bool appends = step.kind() == pb::AtomicStep::APPEND;
     value = appends ? value + step.value().size() : std::max(value, step.value().size());
+    if (range_end(step) <= kValueBytesMax) value = std::max(value, range_end(step));
   }
   return bytes > command.returned_bytes_max() ? bytes : 0;
 }
@@ -241,14 +287,28 @@ bool returns_value(const pb::AtomicStep& step) {
   return step.wants_value() || (step.kind() == pb::AtomicStep::GET && !step.omits_value());
 }
 
+size_t padding_bytes_max(const pb::AtomicCommand& command) {
+  size_t bytes = 0;
+  for (const pb::AtomicStep& step : command.steps()) {
+    const size_t end = range_end(step);
+    if (end != 0 && end <= kValueBytesMax) bytes += end - step.value().size();
+  }
+  return std::min(bytes, kValueBytesMax);
+}
+
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms,
                         uint64_t margin_ms) {
   pb::AtomicOutcome outcome;
+  if (!std::ranges::all_of(command.steps(), is_known)) {
+    for (int i = 0; i < command.steps_size(); ++i) outcome.add_steps()->set_error(kUnknownStep);
+    return outcome;
+  }
   outcome.set_refused_bytes(refused_bytes(command, state));
   if (outcome.refused_bytes() > 0) return outcome;
   size_t room = kValueBytesMax;
+  size_t zeros_left = kValueBytesMax;
   for (const pb::AtomicStep& step : command.steps()) {
-    *outcome.add_steps() = run(step, state, now_ms + margin_ms, room);
+    *outcome.add_steps() = run(step, state, now_ms + margin_ms, room, zeros_left);
     if (state.expires_at_ms != 0 && state.expires_at_ms <= now_ms) state = {};
     room -= outcome.steps().rbegin()->value().size();
   }

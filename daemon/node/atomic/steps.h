@@ -21,11 +21,14 @@ struct AtomicState {
 bool only_reads(const pb::AtomicCommand& command);
 // Whether the outcome of the step holds the key's value.
 bool returns_value(const pb::AtomicStep& step);
+// By how much more than its own bytes the command can lengthen a value: SET_RANGE pads with zeros.
+size_t padding_bytes_max(const pb::AtomicCommand& command);
 
 // Runs all steps of the command in order. A step that ends in an error changes nothing, and the
 // others still count. The values in the outcome have at most kValueBytesMax together. `now_ms`,
 // since the Unix epoch, is what durations count from; an expiry that is not after it deletes the
-// value. Positive durations are longer by `margin_ms`.
+// value. Positive durations are longer by `margin_ms`. If the kind or the condition of any step is
+// unknown, all steps end in an error.
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms,
                         uint64_t margin_ms = 0);
 

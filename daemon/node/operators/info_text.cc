@@ -51,7 +51,7 @@ class InfoWriter {
 }  // namespace
 
 std::string info_text(const NodeContext& context, const NodeMetrics& metrics, Instant started,
-                      const InfoRequest& request) {
+                      const InfoRequest& request, bool is_loading) {
   const auto uptime =
       std::chrono::duration_cast<std::chrono::seconds>(context.now.at - started).count();
   const ClusterView* view = context.view.get();
@@ -74,8 +74,8 @@ std::string info_text(const NodeContext& context, const NodeMetrics& metrics, In
   out.field("used_memory", request.memory_bytes);
   out.field("maxmemory", 0);
 
-  out.section("Persistence");  // torc neither loads nor saves as a whole
-  out.field("loading", 0);
+  out.section("Persistence");  // torc never saves as a whole
+  out.field("loading", is_loading ? 1 : 0);
   out.field("rdb_bgsave_in_progress", 0);
   out.field("aof_rewrite_in_progress", 0);
 

@@ -8,7 +8,8 @@
 
 namespace torc::node {
 
+// `is_loading`: the daemon is not ready yet. Some clients send no commands until it is.
 std::string info_text(const NodeContext& context, const NodeMetrics& metrics, Instant started,
-                      const InfoRequest& request);
+                      const InfoRequest& request, bool is_loading = false);
 
 }  // namespace torc::node

@@ -1,6 +1,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <sstream>
 #include <string>
 
 #include "daemon/resp/commands.h"
@@ -57,7 +58,7 @@ TEST_CASE("connection: commands that torc cannot have are refused with the reaso
         "-ERR 'MSETNX' changes several keys in one step, and torc changes one\r\n");
   CHECK(talk.say({"FLUSHALL"}).starts_with("-ERR 'FLUSHALL' is refused: "));
   CHECK(talk.say({"FLUSHDB", "ASYNC"}).starts_with("-ERR 'FLUSHDB' is refused: "));
-  for (const std::string name : {"BITCOUNT", "GETRANGE"}) {
+  for (const std::string name : {"BITCOUNT", "GETBIT"}) {
     CHECK(talk.say({name, "x"}) ==
           "-ERR '" + name + "' is not available in this version of torc\r\n");
   }
@@ -81,8 +82,18 @@ TEST_CASE("connection: there is no password to give") {
   const std::string refused =
       "-ERR Client sent AUTH, but no password is set: this daemon runs without --users\r\n";
   CHECK(talk.say({"AUTH", "secret"}) == refused);
-  CHECK(talk.say({"HELLO", "3", "AUTH", "default", "secret"}) == refused);
+  CHECK(talk.say({"AUTH", "alice", "secret"}) == refused);
+  CHECK(talk.say({"HELLO", "3", "AUTH", "alice", "secret"}) == refused);
   CHECK(talk.say({"GET", "k"}) == "$-1\r\n");  // still RESP2
+}
+
+TEST_CASE("connection: without users, the user default has any password") {
+  Talk talk;
+  CHECK(talk.say({"AUTH", "default", "x"}) == "+OK\r\n");
+  CHECK(talk.say({"HELLO", "3", "AUTH", "default", "x", "SETNAME", "me"}).starts_with("%7\r\n"));
+  CHECK(talk.say({"GET", "k"}) == "_\r\n");
+  CHECK(talk.say({"CLIENT", "GETNAME"}) == "$2\r\nme\r\n");
+  CHECK(talk.node.logins.empty());
 }
 
 TEST_CASE("connection: HELLO chooses the protocol and tells who answers") {
@@ -121,11 +132,20 @@ TEST_CASE("connection: CLIENT tells about this connection") {
   CHECK(talk.say({"CLIENT", "SETINFO", "lib-ver", "1.0"}) == "+OK\r\n");
   CHECK(talk.say({"CLIENT", "SETINFO", "lib-age", "1"}) ==
         "-ERR Unrecognized option 'lib-age'\r\n");
-  CHECK(talk.say({"CLIENT", "LIST"}) ==
-        "$105\r\nid=5 addr=127.0.0.1:9 laddr=127.0.0.1:7001 name=me user=default db=0 resp=2 "
-        "lib-name=hiredis "
-        "lib-ver=1.0\n\r\n");
-  CHECK(talk.say({"CLIENT", "INFO"}) == talk.say({"CLIENT", "LIST"}));
+  for (const std::string what : {"info", "list"}) {
+    const std::string said = talk.say({"CLIENT", what});
+    CHECK(said.contains("\r\nid=5 addr=127.0.0.1:9 laddr=127.0.0.1:7001 fd=-1 name=me age=0 "));
+    CHECK(said.ends_with(" cmd=client|" + what +
+                         " user=default redir=-1 resp=2 lib-name=hiredis lib-ver=1.0\n\r\n"));
+    std::istringstream fields(said.substr(said.find("id=")));
+    std::string names;
+    for (std::string field; fields >> field;) names += field.substr(0, field.find('=')) + " ";
+    CHECK(names ==
+          "id addr laddr fd name age idle flags db sub psub ssub multi qbuf qbuf-free argv-mem "
+          "multi-mem rbs rbp obl oll omem tot-mem events cmd user redir resp lib-name lib-ver ");
+  }
+  talk.say({"RESET"});
+  CHECK(talk.say({"CLIENT", "INFO"}).contains(" name= "));
   CHECK(talk.say({"CLIENT", "NO-EVICT", "on"}) == "+OK\r\n");
   CHECK(talk.say({"CLIENT", "NO-TOUCH", "maybe"}) == "-ERR syntax error\r\n");
   CHECK(talk.say({"CLIENT", "KILL", "x"}).starts_with("-ERR unknown subcommand"));
@@ -154,7 +174,7 @@ TEST_CASE("connection: COMMAND describes the table that commands are found by") 
   Talk talk;
   const std::string size = std::to_string(commands().size());
   CHECK(talk.say({"COMMAND", "COUNT"}) == ":" + size + "\r\n");
-  CHECK(talk.say({"COMMAND"}).starts_with("*" + size + "\r\n*6\r\n$3\r\nacl\r\n:-2\r\n"));
+  CHECK(talk.say({"COMMAND"}).starts_with("*" + size + "\r\n*10\r\n$3\r\nacl\r\n:-2\r\n"));
   CHECK(talk.say({"COMMAND", "INFO"}) == talk.say({"COMMAND"}));
   CHECK(talk.say({"COMMAND", "LIST"}).starts_with("*" + size + "\r\n$3\r\nacl\r\n"));
   CHECK(talk.say({"COMMAND", "DOCS", "get", "nosuch"}) ==
@@ -163,8 +183,19 @@ TEST_CASE("connection: COMMAND describes the table that commands are found by") 
   CHECK(talk.say({"COMMAND", "DOCS", "nosuch"}) == "*0\r\n");
   CHECK(talk.say({"COMMAND", "DOCS"}).starts_with("*" + std::to_string(2 * commands().size())));
   CHECK(talk.say({"COMMAND", "INFO", "get", "nosuch"}) ==
-        "*2\r\n*6\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n*-1\r\n");
+        "*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n"
+        "*3\r\n+@read\r\n+@string\r\n+@fast\r\n*0\r\n"
+        "*1\r\n*6\r\n$5\r\nflags\r\n*1\r\n+RO\r\n"
+        "$12\r\nbegin_search\r\n*4\r\n$4\r\ntype\r\n$5\r\nindex\r\n"
+        "$4\r\nspec\r\n*2\r\n$5\r\nindex\r\n:1\r\n"
+        "$9\r\nfind_keys\r\n*4\r\n$4\r\ntype\r\n$5\r\nrange\r\n"
+        "$4\r\nspec\r\n*6\r\n$7\r\nlastkey\r\n:0\r\n$7\r\nkeystep\r\n:1\r\n$5\r\nlimit\r\n:0\r\n"
+        "*0\r\n*-1\r\n");
   CHECK(talk.say({"COMMAND", "HELP"}).starts_with("-ERR unknown subcommand 'HELP'"));
+  talk.say({"HELLO", "3"});
+  CHECK(talk.say({"COMMAND", "INFO", "ping"}) ==
+        "*1\r\n*10\r\n$4\r\nping\r\n:-1\r\n~1\r\n+fast\r\n:0\r\n:0\r\n:0\r\n"
+        "~2\r\n+@fast\r\n+@connection\r\n~0\r\n~0\r\n~0\r\n");
 }
 
 TEST_CASE("connection: what only the Node knows is asked of the Node") {

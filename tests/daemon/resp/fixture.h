@@ -164,7 +164,7 @@ struct Talk {
       : session({.id = 5,
                  .remote = "127.0.0.1:9",
                  .local = "127.0.0.1:7001",
-                 .version = "0.1.0",
+                 .version = "0.1.0+20270104.055300.g9592d9d0",
                  .needs_user = needs_user},
                 limits, node) {}
 

@@ -50,6 +50,13 @@ TEST_CASE("transaction: every command on one key can be in it, and answers as it
                                                               {"GETEX", "k"},
                                                               {"GETEX", "k", "PX", "70"},
                                                               {"PSETEX", "k", "10", "abc"},
+                                                              {"SETRANGE", "k", "5", "x"},
+                                                              {"GETRANGE", "k", "1", "-2"},
+                                                              {"PING"},
+                                                              {"ECHO", "x"},
+                                                              {"TIME"},
+                                                              {"INFO"},
+                                                              {"SET", "k", "v", "EX", "soon"},
                                                               {"STRLEN", "k"},
                                                               {"TYPE", "k"},
                                                               {"EXISTS", "k"},
@@ -78,7 +85,8 @@ TEST_CASE("transaction: every command on one key can be in it, and answers as it
     CHECK(together.say(each) == kQueued);
   }
   CHECK(together.say({"EXEC"}) == wanted);
-  CHECK(together.node.submitted == 1);
+  CHECK(together.node.submitted == 3);  // with TIME and INFO
+  CHECK(together.session.waiting_bytes() == 0);
 }
 
 TEST_CASE("transaction: on several keys it is refused whole, and says why") {
@@ -118,14 +126,14 @@ TEST_CASE("transaction: a write that counts as made earlier is refused, and the 
 TEST_CASE("transaction: what is no step on one key is refused by EXEC, and does nothing before") {
   for (const std::string& bytes :
        {command({"MGET", "k", "j"}), command({"DEL", "k", "j"}),
-        command({"CLIENT", "SETNAME", "x"}), command({"TORC.GETV", "k"}), command({"KEYS", "*"})}) {
+        command({"HELLO", "3"}), command({"TORC.GETV", "k"}), command({"KEYS", "*"})}) {
     Talk talk;
     talk.say({"MULTI"});
     talk.say({"SET", "k", "v"});
     CHECK(talk.say(bytes) == kQueued);
     const std::string said = talk.say({"EXEC"});
     CHECK(said.starts_with("-EXECABORT Transaction discarded: '"));
-    CHECK(said.ends_with("' is no change or read of one key, and nothing else can be in it\r\n"));
+    CHECK(said.ends_with("' is no change or read of one key, and cannot be in a transaction\r\n"));
     CHECK(talk.say({"CLIENT", "GETNAME"}) == "$-1\r\n");
     CHECK(talk.node.submitted == 0);
   }
@@ -134,7 +142,7 @@ TEST_CASE("transaction: what is no step on one key is refused by EXEC, and does 
 TEST_CASE("transaction: after an error nothing of it is carried out") {
   for (const std::string& bytes :
        {command({"NOSUCH"}), command({"GET"}), command({"LPUSH", "k", "v"}),
-        command({"SET", "k", "v", "EX", "soon"}), command({"GET", std::string(70'000, 'k')}),
+        command({"CLIENT", "NOSUCH"}), command({"CLIENT", "SETNAME"}), command({"GET", std::string(70'000, 'k')}),
         command({"MULTI", "x"}), command({"DISCARD", "x"}), command({"WATCH"}),
         command({"UNWATCH", "x"}), command({"RESET", "x"})}) {
     Talk talk;
@@ -156,6 +164,53 @@ TEST_CASE("transaction: a step that fails leaves the others, as in Redis") {
   talk.node.broken["k"] = {node::ErrorReply::kUnavailable, "n2 and n3 are away"};
   talk.say(command({"MULTI"}) + command({"GET", "k"}));
   CHECK(talk.say({"EXEC"}) == "-UNAVAILABLE n2 and n3 are away\r\n");
+}
+
+TEST_CASE("transaction: commands without a key need no other") {
+  Talk talk;
+  CHECK(talk.say("MULTI\r\nPING\r\nEXEC\r\n") == "+OK\r\n" + kQueued + "*1\r\n+PONG\r\n");
+  CHECK(talk.node.submitted == 0);
+  talk.say("MULTI\r\nDBSIZE\r\nSELECT 0\r\nINFO\r\nPING a b\r\n");
+  CHECK(talk.say("EXEC\r\nPING\r\n") ==
+        "*4\r\n:42\r\n+OK\r\n$26\r\n# Server\r\ntorc_version:1\r\n\r\n"
+        "-ERR wrong number of arguments for 'ping' command\r\n+PONG\r\n");
+  talk.say("WATCH k\r\nSET k 1\r\nMULTI\r\nPING\r\n");
+  CHECK(talk.say({"EXEC"}) == "*-1\r\n");
+
+  talk.say({"MULTI"});
+  for (size_t i = 0; i <= Transaction::kQuestionsMax; ++i) talk.say({"TIME"});
+  CHECK(talk.say({"EXEC"}) == discarded(": it has more than 16 of TIME, INFO and DBSIZE"));
+  const std::string half(Transaction::kBytesMax / 2, 'v');
+  talk.say(command({"MULTI"}) + command({"ECHO", half}));
+  talk.say({"ECHO", half});
+  CHECK(talk.say({"EXEC"}) == discarded(": its values have more than 16 MiB"));
+}
+
+TEST_CASE("transaction: an invalid option fails at EXEC, for its command alone") {
+  Talk talk;
+  talk.say("MULTI\r\nSET k 1\r\n");
+  CHECK(talk.say("SET k 2 NOISE\r\nINCRBY other x\r\nINCR k\r\n") == kQueued + kQueued + kQueued);
+  CHECK(talk.say({"EXEC"}) ==
+        "*4\r\n+OK\r\n-ERR syntax error\r\n-ERR value is not an integer or out of range\r\n:2\r\n");
+}
+
+TEST_CASE("transaction: the connection gets its name at EXEC") {
+  Talk talk;
+  talk.say("MULTI\r\nCLIENT SETNAME a\r\nDISCARD\r\n");
+  CHECK(talk.say({"CLIENT", "GETNAME"}) == "$-1\r\n");
+  talk.say("MULTI\r\nCLIENT SETNAME b\r\nCLIENT GETNAME\r\n");
+  CHECK(talk.say("EXEC\r\nCLIENT GETNAME\r\n") == "*2\r\n+OK\r\n$1\r\nb\r\n$1\r\nb\r\n");
+  talk.say("WATCH k\r\nMULTI\r\nCLIENT SETNAME c\r\n");
+  CHECK(talk.say({"EXEC"}).starts_with("-EXECABORT Transaction discarded: after WATCH"));
+  CHECK(talk.say({"CLIENT", "GETNAME"}) == "$1\r\nb\r\n");
+}
+
+TEST_CASE("transaction: a refusal by the Node is the whole answer of EXEC") {
+  Talk talk;
+  talk.node.broken["k"] = {node::ErrorReply::kError, "upgrade n2 first"};
+  talk.say("MULTI\r\nPING\r\nTIME\r\nSETRANGE k 1 x\r\n");
+  CHECK(talk.say("EXEC\r\nPING\r\n") == "-ERR upgrade n2 first\r\n+PONG\r\n");
+  CHECK(talk.session.waiting_bytes() == 0);
 }
 
 TEST_CASE("transaction: commands that answer a number take no room for the value") {

@@ -1,0 +1,79 @@
+// A session whose daemon stops: what has begun is answered, and nothing else begins.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "tests/daemon/resp/fixture.h"
+
+namespace torc::resp::stop_test {
+
+constexpr std::string_view kUnknown = "-TIMEOUT outcome unknown: this daemon is stopping\r\n";
+
+TEST_CASE("stop: commands that have begun run to their end, and no others do") {
+  Talk talk({.pipeline_max = 2});
+  talk.session.on_bytes("INCR k\r\nINCR k\r\nINCR k\r\n");
+  talk.session.stop();
+  CHECK_FALSE(talk.session.closing());
+  CHECK(talk.say("INCR k\r\n") == ":1\r\n:2\r\n");
+  CHECK(talk.session.closing());
+  CHECK(talk.node.store["k"].value == "2");
+}
+
+TEST_CASE("stop: a command with several keys is not left half done") {
+  Talk talk({.pipeline_max = 2});
+  talk.session.on_bytes(command({"MSET", "a", "1", "b", "2", "c", "3"}) + "SET d 4\r\n");
+  talk.session.stop();
+  talk.answer_all();
+  CHECK(talk.take() == "+OK\r\n");
+  CHECK(talk.session.closing());
+  CHECK(talk.node.store.size() == 3);
+}
+
+TEST_CASE("stop: a transaction without its EXEC does nothing") {
+  Talk talk;
+  talk.say("MULTI\r\nINCR k\r\n");
+  talk.session.stop();
+  CHECK(talk.say({"EXEC"}).empty());
+  CHECK(talk.session.closing());
+  CHECK(talk.node.submitted == 0);
+}
+
+TEST_CASE("stop: a login that has begun is answered") {
+  Talk talk({}, true);
+  talk.session.on_bytes("AUTH slow x\r\nPING\r\n");
+  talk.session.stop();
+  CHECK_FALSE(talk.session.closing());
+  SUBCASE("by its result") {
+    talk.session.on_login(std::unexpected("WRONGPASS no"));
+    CHECK(talk.take() == "-WRONGPASS no\r\n");
+  }
+  SUBCASE("by an error") {
+    talk.session.give_up();
+    CHECK(talk.take() == "-UNAVAILABLE this daemon is stopping\r\n");
+  }
+  CHECK(talk.session.closing());
+}
+
+TEST_CASE("stop: a command that hangs does not keep back the answers behind it") {
+  Talk talk;
+  talk.session.on_bytes("INCR slow\r\nINCR slow\r\nINCR k\r\n");
+  talk.answer(1);
+  talk.session.give_up();
+  CHECK(talk.take() == std::string(kUnknown) + "-UNAVAILABLE this daemon is stopping\r\n:1\r\n");
+  CHECK(talk.session.closing());
+  CHECK(talk.node.submitted_bytes == 0);
+  talk.answer_all();
+  CHECK(talk.take().empty());
+  CHECK(talk.node.store["slow"].value == "1");
+}
+
+TEST_CASE("stop: a command whose keys were not all begun has an unknown outcome") {
+  Talk talk({.pipeline_max = 1});
+  talk.session.on_bytes(command({"MSET", "a", "1", "b", "2"}));
+  talk.answer(0);
+  talk.session.give_up();
+  CHECK(talk.take() == kUnknown);
+  CHECK(talk.session.closing());
+}
+
+}  // namespace torc::resp::stop_test

@@ -1,0 +1,142 @@
+// Daemons that get SIGTERM while clients count.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "daemon/node/operators/drain.h"
+#include "tests/scenarios/story.h"
+
+namespace torc::sim::drain_test {
+namespace {
+
+using node::Drain;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+struct DrainStory : Story {
+  explicit DrainStory(uint64_t seed = 1) : Story(3, seed) {
+    form();
+    key = key_of("n1");
+  }
+
+  void increment(size_t i) {
+    node::AtomicRequest request{.key = key, .command = {}};
+    pb::AtomicStep& step = *request.command.add_steps();
+    step.set_kind(pb::AtomicStep::ADD);
+    step.set_number(1);
+    submit(i, std::move(request), [this, i, asked = now()](const node::Reply* reply) {
+      if (reply == nullptr) return;
+      ++(std::holds_alternative<node::AtomicReply>(*reply) ? counted : errors);
+      slowest = std::max(slowest, now() - asked);
+      if (goes_on) queue().after(Duration(0), [this, i] { increment(i); });
+    });
+  }
+  void count_at_all() {
+    for (size_t client = 0; client < 12; ++client) increment(client % 3);
+    run_for(milliseconds(500));
+    slowest = {};
+  }
+  bool all_stop_within(Duration time) {
+    return run_until(
+        [this] { return !node(0).running() && !node(1).running() && !node(2).running(); }, time);
+  }
+  std::string info(size_t i) {
+    return std::get<node::TextReply>(*call(i, node::InfoRequest{.sections = {"persistence"}})).text;
+  }
+
+  std::string key;
+  bool goes_on = true;
+  int counted = 0;
+  int errors = 0;
+  Duration slowest{};
+};
+
+TEST_CASE("drain: the leader of a key answers its clients, and those of others notice nothing") {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    CAPTURE(seed);
+    DrainStory story(seed);
+    story.count_at_all();
+    story.node(0).drain();
+    CHECK(story.node(0).metrics().unready == "the daemon is stopping");
+    CHECK(story.run_until([&] { return !story.node(0).running(); }, seconds(1)));
+    const int before = story.counted;
+    story.run_for(milliseconds(500));
+    story.goes_on = false;
+    story.run_for(milliseconds(500));
+    CHECK(story.counted > before);
+    CHECK(story.errors == 0);
+    CHECK(story.slowest < milliseconds(250));  // no bundle has waited to be sent again
+    CHECK(story.read(1, story.key) == std::to_string(story.counted));
+  }
+}
+
+TEST_CASE("drain: an idle daemon stops at once") {
+  DrainStory story;
+  story.run_for(seconds(1));
+  story.node(0).drain();
+  CHECK_FALSE(story.node(0).running());
+}
+
+TEST_CASE("drain: daemons that stop at the same moment serve each other to the end") {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    CAPTURE(seed);
+    DrainStory story(seed);
+    story.count_at_all();
+    for (size_t i = 0; i < 3; ++i) story.node(i).drain();
+    CHECK(story.all_stop_within(Drain::kOthersMax));
+    CHECK(story.errors == 0);
+    story.goes_on = false;
+    story.start_all();
+    story.settle();
+    CHECK(story.read(1, story.key) == std::to_string(story.counted));
+  }
+}
+
+TEST_CASE("drain: it does not wait for the answers of owners that have left") {
+  DrainStory story;
+  story.run_for(seconds(1));
+  story.submit(0, put_request("k", "v"), [](const node::Reply*) {});
+  story.run_for(Duration(1));
+  for (size_t i = 0; i < 3; ++i) story.node(i).drain();
+  REQUIRE(story.node(0).running());
+  CHECK(story.all_stop_within(Drain::kWithoutMajorityMax + milliseconds(100)));
+}
+
+TEST_CASE("drain: it waits for silent owners, but not for ever") {
+  DrainStory story;
+  story.goes_on = false;
+  story.node(1).pause();
+  story.node(2).pause();
+  story.increment(0);
+  story.run_for(milliseconds(1));
+  story.node(0).drain();
+  story.run_for(seconds(2));
+  CHECK(story.node(0).running());
+  SUBCASE("they answer") {
+    story.node(1).resume();
+    CHECK(story.run_until([&] { return !story.node(0).running(); }, seconds(1)));
+    CHECK(story.counted == 1);
+  }
+  SUBCASE("they do not") {
+    story.run_for(Drain::kDrainMax - seconds(2) + milliseconds(2));
+    CHECK_FALSE(story.node(0).running());
+  }
+}
+
+TEST_CASE("status: INFO says loading from a start until the daemon is ready") {
+  DrainStory story;
+  CHECK(story.info(0).contains("\nloading:0\r"));
+  story.node(0).stop();
+  story.isolate(0);
+  story.start(0);
+  CHECK(story.info(0).contains("\nloading:1\r"));
+  story.run_for(seconds(1));
+  REQUIRE_FALSE(story.node(0).metrics().ready);
+  CHECK(std::get<node::TextReply>(*story.call(0, node::InfoRequest{})).text.contains("loading:1"));
+  story.heal_network();
+  story.settle();
+  CHECK(story.info(0).contains("\nloading:0\r"));
+}
+
+}  // namespace
+}  // namespace torc::sim::drain_test
