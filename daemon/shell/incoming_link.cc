@@ -14,9 +14,10 @@ namespace {
 constexpr unsigned kStalledMsMax = 60'000;
 // The first byte of TLS. A frame and the commands of clients begin with others.
 constexpr char kTlsBegins = 0x16;
-// Memory of OpenSSL for one handshake, and the bytes that one of ours takes at most.
+// Memory of OpenSSL for one handshake, and the bytes that one of ours takes at most: two hellos,
+// with key shares of up to 1.7 KiB each.
 constexpr size_t kHandshakeMemoryBytes = 64 * 1024;
-constexpr size_t kHandshakeBytesMax = 4096;
+constexpr size_t kHandshakeBytesMax = 8192;
 
 // What was decrypted last. All links share it, since it is read at once.
 std::string plain;
@@ -68,7 +69,7 @@ std::string_view IncomingLink::key_id() const {
 bool IncomingLink::decrypt(std::string_view& bytes) {
   if (!tls_) {
     if (bytes.front() != kTlsBegins) {
-      if (bytes.starts_with("TORC")) {
+      if (std::string_view("TORC").starts_with(bytes.substr(0, 4))) {  // a read may be shorter
         owner_.on_link_mismatch(id_, KeyMismatch::kNoneThere);
       } else {
         owner_.on_link_end(id_, node::FrameError::kNotTorc);

@@ -76,7 +76,7 @@ void OutgoingLink::flush() {
   dirty_ = false;
   if (waiting_bytes() == 0 && !tls_) return;
   if (state_ == State::kIdle) connect();
-  if (!writer_ || writer_->busy()) return;
+  if (!writer_ || writer_->busy() || state_ == State::kRefused) return;
   do {
     if (!write_next()) return lose("broken");
   } while (state_ == State::kConnected && waiting_bytes() > 0 && !writer_->busy());
@@ -156,23 +156,26 @@ void OutgoingLink::on_read(ssize_t bytes) {
   if (bytes == 0) return;
   if (bytes < 0) return lose(uv_strerror(static_cast<int>(bytes)));
   const std::string_view text(heard, static_cast<size_t>(bytes));
-  const bool is_tls = text.front() >= kTlsTypeMin && text.front() <= kTlsTypeMax;
-  const bool is_encrypted = tls_ && (state_ == State::kConnected || is_tls);
-  if (!is_encrypted) {
-    owner_.on_link_refused(*this, text);
-    return lose("refused");
-  }
+  // Only the first byte of the stream tells TLS from words: a later read may begin anywhere.
+  const bool is_first = !std::exchange(has_heard_, true);
+  if (is_first && (text.front() < kTlsTypeMin || text.front() > kTlsTypeMax)) tls_.reset();
+  if (!tls_) return on_words(text);
   std::string words;
   if (!tls_->receive(text, words)) {
-    owner_.on_link_refused(
-        *this, state_ == State::kConnected ? tls_->error() : "it has another cluster key");
+    refusal_ = state_ == State::kConnected ? tls_->error() : "it has another cluster key";
     return lose("refused");
   }
-  if (!words.empty()) {
-    owner_.on_link_refused(*this, words);
-    return lose("refused");
-  }
+  if (!words.empty()) return on_words(words);
   if (state_ == State::kConnecting && tls_->is_ready()) on_ready();
+  if (!tls_->output().empty()) mark_dirty();  // the peer may have asked for another key share
+}
+
+// A refusal is one line. Nothing more is sent while the rest of it comes.
+void OutgoingLink::on_words(std::string_view words) {
+  if (state_ != State::kRefused) start_timer(limits_.connect_ms_max);
+  state_ = State::kRefused;
+  refusal_ += words;
+  if (words.contains('\n') || refusal_.size() >= kRefusalBytesMax) lose("refused");
 }
 
 std::string_view OutgoingLink::key_id() const {
@@ -186,6 +189,7 @@ void OutgoingLink::start_timer(uint64_t ms) {
 }
 
 void OutgoingLink::on_timer() {
+  if (state_ == State::kRefused) return lose("refused");
   if (state_ == State::kConnecting) {
     lose("no answer to the connection attempt");
     return;
@@ -200,12 +204,14 @@ void OutgoingLink::retry_soon() {
 }
 
 void OutgoingLink::lose(const char* reason) {
+  if (!refusal_.empty()) owner_.on_link_refused(*this, std::exchange(refusal_, {}));
   // A connection that lasted proves that the peer was there; one that breaks at once does not.
   if (state_ == State::kConnected && uv_now(loop_) - connected_at_ms_ >= limits_.backoff_ms_max) {
     backoff_ms_ = limits_.backoff_ms_min;
   }
   writer_.reset();
   tls_.reset();
+  has_heard_ = false;
   socket_.reset();
   frames_.finish();
   std::string().swap(queue_);

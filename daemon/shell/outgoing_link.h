@@ -85,6 +85,7 @@ class OutgoingLink {
     kIdle,        // no connection, nothing queued since the last one
     kConnecting,  // until the handshake has ended, if there is one
     kConnected,
+    kRefused,  // the peer has begun to say why
     kBackoff,  // the last attempt failed; what is queued waits for the next
   };
 
@@ -92,6 +93,7 @@ class OutgoingLink {
   void on_connected(int status);
   void on_ready();
   void on_read(ssize_t bytes);
+  void on_words(std::string_view words);
   void on_timer();
   size_t waiting_bytes() const { return full_bytes_ + queue_.size(); }
   bool write_next();  // false: the connection is broken
@@ -120,6 +122,8 @@ class OutgoingLink {
   UvHandle<uv_tcp_t> socket_;
   std::optional<SocketWriter> writer_;  // while there is a connection
   std::optional<TlsChannel> tls_;       // the same, with a cluster key
+  bool has_heard_ = false;              // a byte, on this connection
+  std::string refusal_;                 // what has arrived of it
 };
 
 }  // namespace torc::shell
