@@ -7,20 +7,24 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include <algorithm>
+
 namespace torc::shell {
-namespace {
-
-constexpr unsigned kKeepaliveSeconds = 60;
-
-}  // namespace
 
 void set_stream_options(uv_tcp_t* tcp, unsigned stalled_ms_max) {
   uv_tcp_nodelay(tcp, 1);
-  uv_tcp_keepalive(tcp, 1, kKeepaliveSeconds);
   uv_os_fd_t fd = 0;
-  if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) == 0) {
-    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &stalled_ms_max, sizeof stalled_ms_max);
-  }
+  if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) != 0) return;
+  const auto set = [fd](int level, int option, unsigned value) {
+    setsockopt(fd, level, option, &value, sizeof value);
+  };
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT, stalled_ms_max);
+  // That timeout also ends an idle connection, however few probes were sent (tcp(7)). So five of
+  // them go into its second half.
+  const unsigned seconds = stalled_ms_max / 1000;
+  set(IPPROTO_TCP, TCP_KEEPIDLE, std::max(seconds / 2, 1U));
+  set(IPPROTO_TCP, TCP_KEEPINTVL, std::max(seconds / 10, 1U));
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
 }
 
 void limit_unsent(uv_tcp_t* tcp, unsigned bytes) {

@@ -9,7 +9,8 @@
 namespace torc::shell {
 
 // The kernel breaks the connection when data has waited for `stalled_ms_max` without being
-// acknowledged, or without room at the receiver. REQUIRES: connected or accepted.
+// acknowledged, or without room at the receiver, and an idle one when the other side has answered
+// no probe for as long. REQUIRES: connected or accepted.
 void set_stream_options(uv_tcp_t* tcp, unsigned stalled_ms_max);
 
 // The kernel holds about `bytes` that the receiver has no room for, instead of megabytes.
