@@ -27,10 +27,11 @@ using namespace std::chrono_literals;
 constexpr auto kAliveWithin = 5s;
 constexpr auto kStatusWait = 2000ms;
 constexpr auto kStopKnockEvery = 5ms;
-// Each connection occupies one thread. Clients that send half a request, or nothing, must not block
-// health checks for long.
-constexpr const char* kThreads = "64";
-constexpr const char* kRequestTimeoutMs = "300";
+// Each connection occupies one thread.
+constexpr size_t kHttpThreads = 64;
+constexpr const char* kRequestTimeoutMs = "5000";
+// Silent connections wait there, too.
+constexpr const char* kHttpBacklog = "4096";
 constexpr const char* kPlain = "text/plain; charset=utf-8";
 
 // The library's first error on this thread. It opens its listener on the caller's thread.
@@ -118,7 +119,18 @@ int send(mg_connection* connection, const Page& page) {
   return page.code;
 }
 
+HttpStatus& server_of(const mg_connection* connection) {
+  return *static_cast<HttpStatus*>(mg_get_user_data(mg_get_context(connection)));
+}
+
 }  // namespace
+
+HttpStatus::HttpStatus(const Address& address, StatusBoard& board,
+                       std::shared_ptr<Accounts> accounts)
+    : address_(address),
+      board_(board),
+      accounts_(std::move(accounts)),
+      connections_(address, kHttpThreads) {}
 
 bool HttpStatus::Quota::run(const std::string& host, const std::function<void()>& work) {
   std::unique_lock lock(mutex_);
@@ -159,7 +171,7 @@ void HttpStatus::note_failed_login(const std::string& host, std::string_view why
 }
 
 int HttpStatus::answer(mg_connection* connection) {
-  auto& self = *static_cast<HttpStatus*>(mg_get_user_data(mg_get_context(connection)));
+  HttpStatus& self = server_of(connection);
   // Else the library waits for the rest of a request's body, however slowly that comes.
   mg_disable_connection_keep_alive(connection);
   const mg_request_info* request = mg_get_request_info(connection);
@@ -181,12 +193,22 @@ int HttpStatus::answer(mg_connection* connection) {
   return code;
 }
 
+std::expected<void, std::string> HttpStatus::check(const Address& address) {
+  if (address.is_v4() || mg_check_feature(MG_FEATURES_IPV6) != 0) return {};
+  return std::unexpected("cannot listen for HTTP on " + address.to_string() +
+                         ": the library civetweb of this system was built without IPv6; give "
+                         "--http an IPv4 address, like 127.0.0.1:" +
+                         std::to_string(address.port));
+}
+
 std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
     const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts) {
+  if (auto usable = check(address); !usable) return std::unexpected(std::move(usable.error()));
   std::unique_ptr<HttpStatus> http(new HttpStatus(address, board, std::move(accounts)));
   const std::string listen = address.to_string();
-  const char* options[] = {"listening_ports", listen.c_str(), "num_threads", kThreads,
-                           "request_timeout_ms", kRequestTimeoutMs,
+  const std::string threads = std::to_string(kHttpThreads);
+  const char* options[] = {"listening_ports", listen.c_str(), "num_threads", threads.c_str(),
+                           "request_timeout_ms", kRequestTimeoutMs, "listen_backlog", kHttpBacklog,
                            // Else a request for "http://host:port/path" gets no answer.
                            "enable_auth_domain_check", "no", nullptr};
   mg_callbacks callbacks{};
@@ -194,6 +216,16 @@ std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
     spdlog::debug("http: {}", message);
     if (first_message.empty()) first_message = message;
     return 1;
+  };
+  callbacks.init_connection = [](const mg_connection* connection, void** /*data*/) {
+    server_of(connection).connections_.on_open();
+    return 0;
+  };
+  callbacks.connection_close = [](const mg_connection* connection) {
+    server_of(connection).connections_.before_close();
+  };
+  callbacks.connection_closed = [](const mg_connection* connection) {
+    server_of(connection).connections_.after_close();
   };
   // A handler of paths would not see every request: none that asks for a WebSocket.
   callbacks.begin_request = answer;
@@ -208,6 +240,7 @@ std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
   if (http->server_ == nullptr) {
     return std::unexpected("cannot listen for HTTP on " + listen + ": " + first_message);
   }
+  http->connections_.defer_silent();
   return http;
 }
 
@@ -215,6 +248,7 @@ std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
 // connection.
 HttpStatus::~HttpStatus() {
   if (server_ == nullptr) return;
+  connections_.stop_waiting();
   std::atomic<bool> stopped = false;
   std::thread stopper([&] {
     mg_stop(server_);

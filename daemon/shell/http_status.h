@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "daemon/shell/accounts.h"
+#include "daemon/shell/http_connections.h"
 #include "daemon/shell/status_board.h"
 #include "membership/address.h"
 
@@ -27,6 +28,8 @@ namespace torc::shell {
 
 class HttpStatus {
  public:
+  // Fails if this system can never serve HTTP at such an address. Opens nothing.
+  static std::expected<void, std::string> check(const Address& address);
   // `board` must outlive it. Without `accounts` everybody may read.
   static std::expected<std::unique_ptr<HttpStatus>, std::string> open(
       const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts);
@@ -50,8 +53,7 @@ class HttpStatus {
     std::multiset<std::string> hosts_;
   };
 
-  HttpStatus(const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts)
-      : address_(address), board_(board), accounts_(std::move(accounts)) {}
+  HttpStatus(const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts);
 
   static int answer(mg_connection* connection);
   // Why this request is refused, as an HTTP code; 200 if it is not.
@@ -62,6 +64,7 @@ class HttpStatus {
   const Address address_;
   StatusBoard& board_;
   const std::shared_ptr<Accounts> accounts_;
+  HttpConnections connections_;
   // Neither may take all threads from /healthz. Checks of passwords wait for each other, and other
   // pages for their readers.
   Quota logins_{8, 2};
