@@ -5,7 +5,7 @@
 
 namespace torc {
 
-// RELEASE+DATE.TIME.gCOMMIT. A later build has a greater one, by Debian's order.
+// At most 64 bytes. A build of later sources has a greater one, by Debian's order.
 std::string version();
 
 }  // namespace torc
