@@ -45,6 +45,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           action: "See `systemctl status torcd` and `journalctl -u torcd` on that machine."
+      - alert: TorcDaemonRestarts
+        expr: changes(process_start_time_seconds{job="torc"}[15m]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has started {{ $value }} times in a quarter of an hour"
+          action: "systemd starts it again without a limit. See why it ends: `journalctl -u torcd` on that machine."
       - alert: TorcMemberDead
         expr: min by (member) (torc_member_up) == 0
         for: 1m
