@@ -239,6 +239,7 @@ int run(Config config) {
     if (!parsed) return fail(kBadConfig, "--crash-at " + config.crash_at + ": " + parsed.error());
     crash_at = *std::move(parsed);
   }
+  if (const auto http = shell::HttpStatus::check(config.http); !http) return fail(kBadConfig, http.error());
   Secrets secrets;
   if (!config.users.empty()) {
     auto accounts = shell::Accounts::open(config.users);

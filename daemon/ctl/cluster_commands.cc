@@ -97,6 +97,15 @@ std::string settled_text(const Json& status) {
   return "no" + reasons;
 }
 
+// Of the daemon that has answered.
+std::string version_text(const Json& status) {
+  for (const Json& member : status.value("members", Json::array())) {
+    if (member.is_object() && cell(member, "name") == cell(status, "me"))
+      return cell(member, "version");
+  }
+  return "unknown";
+}
+
 // "all compared", "12 partitions to compare, 340 missed writes to repeat"
 std::string repair_text(const Json& status) {
   const auto partitions = status.value("to_compare", uint64_t{0});
@@ -133,6 +142,7 @@ Outcome status(Client& client, const Display& display) {
       cell(*status, "shortfall") + unplaced + repair_text(*status));
   say("settled    " + settled_text(*status));
   say("answered   by " + cell(*status, "me"));
+  say("version    " + version_text(*status));
   if (is_moving) say("moving     " + migration_line(*status));
   for (const Json& alarm : status->value("alarms", Json::array())) {
     say("ALARM      " + (alarm.is_string() ? alarm.get<std::string>() : alarm.dump()));
