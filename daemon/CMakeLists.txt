@@ -26,7 +26,7 @@ torc_library(torc_version SOURCES ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 torc_library(torc_password SOURCES password.cc LINK OpenSSL::Crypto)
 
 # The files of settings and of users.
-torc_library(torc_toml SOURCES toml_text.cc LINK tomlplusplus::tomlplusplus)
+torc_library(torc_toml SOURCES toml_text.cc LINK torc_input tomlplusplus::tomlplusplus)
 
 # The shell: sockets, threads, clocks and files.
 file(GLOB shell_sources CONFIGURE_DEPENDS shell/*.cc)
@@ -45,12 +45,15 @@ torc_library(torc_shell SOURCES ${shell_sources} ${CMAKE_CURRENT_BINARY_DIR}/pag
                   ${CIVETWEB_CPP} ${CIVETWEB} Threads::Threads)
 
 # Flags and the config file, apart from the program so that tests can reach them.
-torc_library(torc_config SOURCES config.cc settings.cc
+torc_library(torc_config SOURCES config.cc expansion.cc settings.cc
              LINK torc_input torc_placement torc_membership torc_toml torc_version CLI11::CLI11)
+
+# The files that the settings name: opened for a start, checked, and watched.
+torc_library(torc_start_files SOURCES check_command.cc secrets.cc start_watch.cc LINK torc_config torc_shell)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(torcd loop_config.cc main.cc open_store.cc)
-  target_link_libraries(torcd PRIVATE torc_flags torc_shell torc_config)
+  target_link_libraries(torcd PRIVATE torc_flags torc_shell torc_config torc_start_files)
   # Most of what a daemon allocates is small and freed soon; sanitizers bring their own allocator.
   if(NOT TORC_ASAN AND NOT TORC_TSAN)
     target_link_libraries(torcd PRIVATE PkgConfig::JEMALLOC)

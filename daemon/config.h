@@ -1,6 +1,5 @@
 // Config: the settings of one torcd, from its command line and TOML file, with all host names
-// resolved. A Config that parse() returned is valid and needs no further checks. Called once, at
-// start.
+// resolved. A Config in which read_config() found no error is valid and needs no further checks.
 #pragma once
 
 #include <chrono>
@@ -11,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/expansion.h"
+#include "daemon/settings.h"
 #include "membership/address.h"
 
 namespace torc {
@@ -65,23 +66,22 @@ struct Config {
   std::string crash_at;  // of a test: a shell::CrashPoint; empty = none
 };
 
-// Why there is no Config: one line for standard error, or, with exit code 0, the text that was
-// requested (--help, --version).
-struct ConfigError {
-  int exit_code = 2;
-  std::string text;
-};
-
-// What parse() needs to know about the machine.
+// What read_config() needs to know about the machine.
 struct Machine {
   std::string host_name;
-  // Resolves a host name; from any thread.
+  // Resolves a host name; from any thread. Null: addresses that are given by name stay unset.
   std::function<HostAddresses(const std::string& host, uint16_t port)> resolve;
+  Environment environment{};
 };
-// Uses gethostname and getaddrinfo: up to 32 IPv4 addresses of a name, or else IPv6 ones.
+// Uses gethostname and getaddrinfo: up to 32 IPv4 addresses of a name, or else IPv6 ones. Its
+// environment has HOME and HOSTNAME also where the process was not given them.
 Machine this_machine();
 
-std::expected<Config, ConfigError> parse(int argc, const char* const* argv, const Machine& machine);
+struct CheckedConfig {
+  Config config;  // after an error: as far as it could be read
+  Findings findings;
+};
+CheckedConfig read_config(const CommandLine& command_line, const Machine& machine);
 
 // Looks up all `join_names` at once, and adds their addresses to `join`. One that takes longer than
 // `patience` counts as failed; its thread runs on.

@@ -11,11 +11,14 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "daemon/check_command.h"
 #include "daemon/config.h"
 #include "daemon/loop_config.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/open_store.h"
+#include "daemon/secrets.h"
 #include "daemon/shell/background_sink.h"
 #include "daemon/shell/cluster_key_file.h"
 #include "daemon/shell/datagram_seal.h"
@@ -27,6 +30,7 @@
 #include "daemon/shell/recent_log.h"
 #include "daemon/shell/stderr_sink.h"
 #include "daemon/shell/stop_signals.h"
+#include "daemon/start_watch.h"
 #include "daemon/version.h"
 #include "storage/batch_executor.h"
 #include "storage/checkpoint_reader.h"
@@ -93,12 +97,6 @@ struct Ending {
   bool reopens = false;      // the same store is to be opened again
 };
 
-// What others need to talk to this daemon.
-struct Secrets {
-  shell::ClientAccess clients;
-  shell::ClusterKeyFile peers;
-};
-
 // As RocksEngine::finish(), with some seconds for a full disk.
 bool finish_store(storage::RocksEngine& engine) {
   constexpr int kSecondsMax = 7;  // RocksDB looks for room every 5 s (sst_file_manager_impl.cc)
@@ -113,7 +111,7 @@ bool finish_store(storage::RocksEngine& engine) {
 }
 
 // Runs the daemon on the store as it is.
-Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
+Ending serve(const Config& config, Secrets& secrets, StartWatch& watch, const StorePast& past,
              shell::CrashPoint crash_at) {
   shell::EventLoopConfig settings = loop_config(config);
   storage::StoreMemory memory;
@@ -152,6 +150,7 @@ Ending serve(const Config& config, Secrets& secrets, const StorePast& past,
   settings.access = secrets.clients;
   settings.crash_at = std::move(crash_at);
   settings.cluster_key = secrets.peers;
+  settings.start_alarm = [&watch] { return watch.alarm(); };
   if (secrets.peers.keys())
     settings.node.gossip.packet_bytes_max -= shell::DatagramSeal::kOverheadBytes;
   auto loop = shell::EventLoop::open(std::move(settings), executor);
@@ -230,7 +229,7 @@ std::optional<pb::Place> place_to_take(const shell::LostStore& lost) {
   return place;
 }
 
-int run(Config config) {
+int run(Config config, StartWatch watch) {
   // A disk that damages one store after the other is not worth another copy.
   constexpr int kDamagedMax = 3;
   shell::CrashPoint crash_at;
@@ -239,21 +238,16 @@ int run(Config config) {
     if (!parsed) return fail(kBadConfig, "--crash-at " + config.crash_at + ": " + parsed.error());
     crash_at = *std::move(parsed);
   }
-  Secrets secrets;
-  if (!config.users.empty()) {
-    auto accounts = shell::Accounts::open(config.users);
-    if (!accounts) return fail(kBadConfig, accounts.error());
-    secrets.clients.accounts = *std::move(accounts);
+  std::vector<std::string> errors;
+  Secrets secrets = open_secrets(config, errors);
+  if (!errors.empty()) return fail(kBadConfig, errors.front());
+  if (secrets.clients.accounts) {
+    for (const std::string& mistake : secrets.clients.accounts->mistakes())
+      spdlog::warn("{}", mistake);
   }
-  if (!config.tls_cert.empty()) {
-    auto tls = shell::TlsFiles::open({config.tls_cert, config.tls_key, config.tls_ca});
-    if (!tls) return fail(kBadConfig, tls.error());
-    secrets.clients.tls = *std::move(tls);
-  }
-  if (!config.cluster_key.empty()) {
-    auto opened = shell::ClusterKeyFile::open(config.cluster_key);
-    if (!opened) return fail(kBadConfig, "--cluster-key " + opened.error());
-    secrets.peers = *std::move(opened);
+  if (secrets.peers.keys()) {
+    if (const std::string exposed = secrets.peers.warning(); !exposed.empty())
+      spdlog::warn("{}", exposed);
     spdlog::info("cluster keys: {}", secrets.peers.keys()->to_string());
   }
   if (const Status files = storage::check_no_special_files(config.data_dir); !files.ok())
@@ -288,7 +282,7 @@ int run(Config config) {
           *reason + "; what is left of the store lies in " + lost.path() +
           " until this daemon has a copy of its data from the others, or until the copy needs "
           "its room";
-      ending = serve(place ? as_heir(config, *place) : as_member(config), secrets,
+      ending = serve(place ? as_heir(config, *place) : as_member(config), secrets, watch,
                      {.repairs = repairs, .place = place.value_or(pb::Place()), .has_copies = true},
                      crash_at);
     } else if (!config.bootstrap && config.join.empty() && config.join_names.empty() && is_new) {
@@ -298,7 +292,7 @@ int run(Config config) {
       const StorePast past{.is_known = known.has_value(),
                            .name = known ? known->name() : "",
                            .has_copies = place.has_value()};
-      ending = serve(known ? with_others(config, *known) : config, secrets, past, crash_at);
+      ending = serve(known ? with_others(config, *known) : config, secrets, watch, past, crash_at);
     }
     if (ending.reopens) continue;
     if (!ending.is_lost) {
@@ -348,6 +342,25 @@ int run(Config config) {
   }
 }
 
+int tell(const ConfigError& error) {
+  if (error.exit_code == 0) {
+    std::fputs(error.text.c_str(), stdout);
+  } else {
+    std::fprintf(stderr, "%s\n", error.text.c_str());
+  }
+  return error.exit_code;
+}
+
+int start(const CommandLine& command_line) {
+  const Machine machine = this_machine();
+  CheckedConfig checked = read_config(command_line, machine);
+  if (command_line.only_checks) return check_files(std::move(checked), machine) ? 0 : kBadConfig;
+  if (!checked.findings.errors.empty()) return tell(bad_config(checked.findings.errors.front()));
+  start_log(checked.config.log_level);
+  for (const std::string& warning : checked.findings.warnings) spdlog::warn("{}", warning);
+  return run(std::move(checked.config), StartWatch(command_line, machine));
+}
+
 }  // namespace
 }  // namespace torc
 
@@ -372,16 +385,10 @@ int main(int argc, char** argv) {
   std::signal(SIGHUP, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // a write beyond ulimit -f then fails, and says why
   torc::shell::exit_at_stop_signals();
-  const auto config = torc::parse(argc, argv, torc::this_machine());
-  if (!config) {
-    const torc::ConfigError& error = config.error();
-    if (error.exit_code == 0) {
-      std::fputs(error.text.c_str(), stdout);
-    } else {
-      std::fprintf(stderr, "%s\n", error.text.c_str());
-    }
-    return error.exit_code;
+  const auto command_line = torc::read_command_line(argc, argv);
+  if (!command_line) return torc::tell(command_line.error());
+  if (command_line->only_checks) {  // a check that is cut short has not passed
+    for (const int number : {SIGTERM, SIGINT}) std::signal(number, SIG_DFL);
   }
-  torc::start_log(config->log_level);
-  return torc::run(*config);
+  return torc::start(*command_line);
 }

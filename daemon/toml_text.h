@@ -14,6 +14,6 @@ namespace torc {
 constexpr int kTomlDotsMax = 256;
 
 // The error begins with the number of its line.
-std::expected<toml::table, std::string> parse_toml(std::string_view text);
+std::expected<toml::table, std::string> parse_toml(std::string_view saved);
 
 }  // namespace torc

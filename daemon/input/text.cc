@@ -13,6 +13,14 @@ std::string plain_text(std::string_view saved) {
   return text;
 }
 
+std::expected<std::string, std::string> utf8_text(std::string_view saved) {
+  if (saved.starts_with("\xFF\xFE") || saved.starts_with("\xFE\xFF") ||
+      saved.substr(0, 2).contains('\0')) {
+    return std::unexpected("it looks like UTF-16 or UTF-32; save it as UTF-8");
+  }
+  return plain_text(saved);
+}
+
 std::string_view trimmed(std::string_view text) {
   constexpr std::string_view kBlanks = " \t\r\n";
   const size_t first = text.find_first_not_of(kBlanks);

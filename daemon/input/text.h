@@ -1,6 +1,7 @@
 // Text as editors save it and people type it. Pure.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
 
@@ -8,6 +9,9 @@ namespace torc::input {
 
 // The text of a file without a UTF-8 byte order mark at its start, and with LF for each CRLF.
 std::string plain_text(std::string_view saved);
+
+// The same, or an error for a file in UTF-16 or UTF-32, which a reader of UTF-8 takes for garbage.
+std::expected<std::string, std::string> utf8_text(std::string_view saved);
 
 // Without the spaces, tabs and line ends around it.
 std::string_view trimmed(std::string_view text);

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/input/nearest.h"
+#include "daemon/input/text.h"
 #include "daemon/password.h"
 #include "daemon/shell/text_file.h"
 #include "daemon/toml_text.h"
@@ -40,16 +42,32 @@ std::optional<std::vector<std::string>> texts_of(const toml::node* node) {
   return texts;
 }
 
-std::expected<resp::UserPtr, std::string> parse_user(std::string name, const toml::node& node) {
+// What is wrong with a pattern in the words of Redis's ACL; empty for any other.
+std::string redis_mistake(const std::string& pattern) {
+  if (pattern == "allkeys") return R"(is one key of that name; all keys are "*")";
+  const size_t tilde = pattern.starts_with('%') ? pattern.find_first_not_of("RW", 1) : 0;
+  if (tilde >= pattern.size() || pattern[tilde] != '~') return "";
+  const std::string prefix = pattern.substr(0, tilde + 1);
+  const std::string rest = pattern.substr(tilde + 1);
+  return "matches only keys that begin with " + prefix + ", unlike in Redis; write \"" + rest +
+         "\", or \"" + pattern.substr(0, tilde) + "[~]" + rest + "\" if that is meant";
+}
+
+std::expected<resp::UserPtr, std::string> parse_user(std::string name, const toml::node& node,
+                                                     std::vector<std::string>& mistakes) {
+  const auto note = [&](const std::string& what) {
+    mistakes.push_back("user '" + name + "': " + what);
+  };
   const auto wrong = [&](const std::string& why) {
     return std::unexpected("user '" + name + "': " + why);
   };
-  if (!is_user_name(name)) return std::unexpected(kUserNameRule);
+  if (!is_user_name(name)) return wrong(kUserNameRule);
   const toml::table* table = node.as_table();
   if (table == nullptr) return wrong("expected { password = ..., rights = [...], keys = [...] }");
   for (const auto& [key, value] : *table) {
     if (key != "password" && key != "rights" && key != "keys") {
-      return wrong("unknown key " + std::string(key.str()));
+      return wrong("unknown key " + std::string(key.str()) +
+                   input::did_you_mean(key.str(), {"password", "rights", "keys"}));
     }
   }
   resp::User user;
@@ -59,9 +77,10 @@ std::expected<resp::UserPtr, std::string> parse_user(std::string name, const tom
   if (!is_password_hash(user.password)) return wrong("password: expected what `torc user` prints");
   const auto rights = texts_of(table->get("rights"));
   if (!rights) return wrong("rights: expected a list of read, write, admin");
-  for (const std::string& right : *rights) {
+  for (const std::string& written : *rights) {
+    const std::string right = input::lower_case(written);
     if (right != "read" && right != "write" && right != "admin") {
-      return wrong("rights: '" + right + "' is none of read, write, admin");
+      return wrong("rights: '" + written + "' is none of read, write, admin");
     }
     (right == "read" ? user.may_read : right == "write" ? user.may_write : user.is_admin) = true;
   }
@@ -72,7 +91,16 @@ std::expected<resp::UserPtr, std::string> parse_user(std::string name, const tom
       return wrong("keys: a pattern has at most " + std::to_string(kUserPatternBytesMax) +
                    " bytes");
     }
+    if (const std::string mistake = redis_mistake(pattern); !mistake.empty()) {
+      note("keys: \"" + pattern + "\" " + mistake);
+    }
     user.keys.emplace_back(pattern);
+  }
+  if (!table->contains("rights")) {
+    note(R"(without rights it may do nothing; add rights = ["read", "write"], or fewer)");
+  }
+  if (!table->contains("keys") && (user.may_read || user.may_write)) {
+    note(R"(without keys it may use no key; add keys = ["*"] for all, or keys = [] for none)");
   }
   user.name = std::move(name);
   return std::make_shared<const resp::User>(std::move(user));
@@ -80,17 +108,25 @@ std::expected<resp::UserPtr, std::string> parse_user(std::string name, const tom
 
 }  // namespace
 
-std::expected<Users, std::string> parse_users(std::string_view toml) {
+std::expected<UsersFile, std::string> parse_users(std::string_view toml) {
+  constexpr size_t kNamedMax = 20;
   const auto table = parse_toml(toml);
   if (!table) return std::unexpected(table.error());
-  Users users;
+  UsersFile file;
+  std::string errors;
+  size_t wrong = 0;
   for (const auto& [name, node] : *table) {
-    auto user = parse_user(std::string(name.str()), node);
-    if (!user) return std::unexpected(std::move(user.error()));
-    users.emplace((*user)->name, *user);
+    const auto user = parse_user(std::string(name.str()), node, file.mistakes);
+    if (user) {
+      file.users.emplace((*user)->name, *user);
+    } else if (++wrong <= kNamedMax) {
+      errors += (errors.empty() ? "" : "; ") + user.error();
+    }
   }
-  if (users.empty()) return std::unexpected("there are no users in it; `torc user` makes one");
-  return users;
+  if (wrong > kNamedMax) errors += "; and " + std::to_string(wrong - kNamedMax) + " more";
+  if (wrong > 0) return std::unexpected(errors);
+  if (file.users.empty()) return std::unexpected("there are no users in it; `torc user` makes one");
+  return file;
 }
 
 Accounts::Accounts(const std::string& path) : path_(path), file_({path}) {
@@ -99,18 +135,20 @@ Accounts::Accounts(const std::string& path) : path_(path), file_({path}) {
 
 std::expected<std::shared_ptr<Accounts>, std::string> Accounts::open(const std::string& path) {
   std::shared_ptr<Accounts> accounts(new Accounts(path));
-  auto users = accounts->read();
-  if (!users) return std::unexpected(std::move(users.error()));
-  accounts->users_ = *std::move(users);
+  auto file = accounts->read();
+  if (!file) return std::unexpected(std::move(file.error()));
+  accounts->users_ = std::move(file->users);
+  accounts->mistakes_ = std::move(file->mistakes);
   return accounts;
 }
 
-std::expected<Users, std::string> Accounts::read() const {
+std::expected<UsersFile, std::string> Accounts::read() const {
   const auto text = read_text(path_);
   if (!text) return std::unexpected("--users " + path_ + ": " + text.error());
-  auto users = parse_users(*text);
-  if (!users) return std::unexpected("--users " + path_ + ": " + users.error());
-  return users;
+  auto file = parse_users(*text);
+  if (!file) return std::unexpected("--users " + path_ + ": " + file.error());
+  for (std::string& mistake : file->mistakes) mistake.insert(0, "--users " + path_ + ": ");
+  return file;
 }
 
 Accounts::Mark Accounts::mark_of(std::string_view name, std::string_view password) const {
@@ -174,18 +212,21 @@ resp::UserPtr Accounts::check(const std::string& name, const std::string& passwo
 
 void Accounts::reload() {
   if (!file_.has_changed()) return;
-  auto users = read();
-  if (!users) {
-    spdlog::error("{}; the users stay as they are", users.error());
+  auto file = read();
+  if (!file) {
+    spdlog::error("{}; the users stay as they are", file.error());
     return;
   }
-  spdlog::info("--users {} was read again: {} users", path_, users->size());
+  Users& users = file->users;
+  spdlog::info("--users {} was read again: {} users", path_, users.size());
+  mistakes_ = std::move(file->mistakes);
+  for (const std::string& mistake : mistakes_) spdlog::warn("{}", mistake);
   const std::lock_guard lock(mutex_);
   std::erase_if(proven_, [&](const auto& proven) {
-    const auto user = users->find(proven.first);
-    return user == users->end() || user->second->password != users_.at(proven.first)->password;
+    const auto user = users.find(proven.first);
+    return user == users.end() || user->second->password != users_.at(proven.first)->password;
   });
-  users_ = *std::move(users);
+  users_ = std::move(users);
   ++times_read_;
 }
 

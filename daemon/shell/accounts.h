@@ -14,6 +14,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "daemon/resp/user.h"
 #include "daemon/shell/file_watch.h"
@@ -22,9 +23,16 @@ namespace torc::shell {
 
 using Users = std::map<std::string, resp::UserPtr, std::less<>>;
 
+struct UsersFile {
+  Users users;
+  // Lines about users who get less than was evidently meant. They get what is written: to guess
+  // would give rights that nobody has granted.
+  std::vector<std::string> mistakes;
+};
+
 // NAME = { password = "$scrypt$...", rights = ["read", "write", "admin"], keys = ["app:*"] }
-// The error names the line or the user.
-std::expected<Users, std::string> parse_users(std::string_view toml);
+// The error names the line, or each user that is wrong.
+std::expected<UsersFile, std::string> parse_users(std::string_view toml);
 
 class Accounts {
  public:
@@ -42,6 +50,8 @@ class Accounts {
   // Reads the file again if it has changed. A file with a mistake changes nothing, and the log says
   // why. Called by one thread, now and then.
   void reload();
+  // As in UsersFile, of the users in force; each names the file. For the thread that reloads.
+  const std::vector<std::string>& mistakes() const { return mistakes_; }
   // When this has changed, call renewed() for every user that is in use.
   uint64_t times_read() const { return times_read_; }
   // The user as it is now; null if it is gone, or has another password.
@@ -63,12 +73,13 @@ class Accounts {
   };
 
   explicit Accounts(const std::string& path);
-  std::expected<Users, std::string> read() const;
+  std::expected<UsersFile, std::string> read() const;
   Mark mark_of(std::string_view name, std::string_view password) const;
 
   const std::string path_;
   Mark secret_{};  // of this process
   FileWatch file_;
+  std::vector<std::string> mistakes_;
 
   std::atomic<uint64_t> times_read_ = 0;
   std::mutex checking_;

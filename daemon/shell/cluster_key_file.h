@@ -19,6 +19,8 @@ class ClusterKeyFile {
   static std::expected<ClusterKeyFile, std::string> open(const std::string& path);
 
   const SharedKeys& keys() const { return keys_; }
+  // Empty unless every user of the machine can read the file.
+  std::string warning() const;
   // Reads the file again if it was changed. True: keys() has changed. Logs what it finds.
   bool refresh();
 

@@ -85,6 +85,8 @@ void EventLoop::on_tick() {
   check_data_dir();
   if (running_) node_->restate_alarm(rights_alarm_, rights_alarm(config_.data_dir), now());
   if (config_.cluster_key.refresh()) use_cluster_key();
+  if (running_ && config_.start_alarm)
+    node_->restate_alarm(start_alarm_, config_.start_alarm(), now());
   const node::DiskPace pace = disk_watch_.pace();
   disk_watch_.on_tick(storage_->counters());
   if (running_ && disk_watch_.pace() != pace) node_->on_disk_pace(disk_watch_.pace(), now());

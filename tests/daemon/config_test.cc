@@ -13,7 +13,8 @@ namespace torc::config_test {
 namespace {
 
 Machine test_machine() {
-  return {"box", [](const std::string& host, uint16_t port) -> HostAddresses {
+  return {"box",
+          [](const std::string& host, uint16_t port) -> HostAddresses {
             const auto with_port = [port](const std::string& ip) {
               return *Address::parse(ip + ":" + std::to_string(port));
             };
@@ -21,13 +22,23 @@ Machine test_machine() {
             if (host == "far") return std::vector{with_port("10.0.0.7")};
             if (host == "pods") return std::vector{with_port("10.0.1.1"), with_port("10.0.1.2")};
             return std::unexpected("cannot resolve '" + host + "'");
-          }};
+          },
+          {{"HOME", "/home/me"}, {"HOSTNAME", "box"}, {"EMPTY", ""}}};
 }
 
-std::expected<Config, ConfigError> parse_flags(std::vector<const char*> flags) {
+std::expected<CheckedConfig, ConfigError> check_flags(std::vector<const char*> flags) {
   flags.insert(flags.begin(), "torcd");
-  auto config = parse(static_cast<int>(flags.size()), flags.data(), test_machine());
-  if (config) resolve_seeds(*config, test_machine(), std::chrono::minutes(1));
+  const auto command_line = read_command_line(static_cast<int>(flags.size()), flags.data());
+  if (!command_line) return std::unexpected(command_line.error());
+  return read_config(*command_line, test_machine());
+}
+
+std::expected<Config, ConfigError> parse_flags(const std::vector<const char*>& flags) {
+  auto checked = check_flags(flags);
+  if (!checked) return std::unexpected(checked.error());
+  auto& [config, findings] = *checked;
+  if (!findings.errors.empty()) return std::unexpected(bad_config(findings.errors.front()));
+  resolve_seeds(config, test_machine(), std::chrono::minutes(1));
   return config;
 }
 
@@ -46,6 +57,17 @@ class TomlFile {
  private:
   std::string path_;
 };
+
+CheckedConfig check_file(const std::string& text) {
+  const TomlFile file(text);
+  return check_flags({"--config", file.path()}).value();
+}
+
+Config config_of(const std::string& text) {
+  const auto [config, findings] = check_file(text);
+  for (const std::string& error : findings.errors) FAIL_CHECK(error);
+  return config;
+}
 
 Address at(const char* text) {
   return Address::parse(text).value();
@@ -151,8 +173,16 @@ TEST_CASE("config: a bad value is told with its flag, in one line, and exits wit
       {{"--data-dir", "d", "--policy", "modulo"}, "--policy modulo: expected balanced, rendezvous"},
       {{"--data-dir", "d", "--durability", "never"},
        "--durability never: expected sync or interval"},
-      {{"--data-dir", "d", "--cache-mib", "0"}, "--cache-mib 0: expected a number 16..1048576"},
-      {{"--data-dir", "d", "--memory", "1000"}, "--memory 1000: expected a number 1024..16777216"},
+      {{"--data-dir", "d", "--cache-mib", "0"}, "--cache-mib 0: expected 16MiB..1048576MiB"},
+      {{"--data-dir", "d", "--memory", "1000"}, "--memory 1000: expected 1024MiB..16777216MiB"},
+      {{"--data-dir", "d", "--memory", "1GB"}, "this is 953MiB"},
+      {{"--data-dir", "d", "--memory", "lots"}, "'lots' is no size"},
+      {{"--data-dir", "d", "--cleanup-grace", "2d"}, "at most 86400 seconds"},
+      {{"--data-dir", "d", "--wieght=2"}, "unknown flag; did you mean --weight?"},
+      {{"--data-dir", "d", "check"}, "did you mean --check?"},
+      {{"--data-dir", "d", "--join", "10.0.1"}, "--join 10.0.1: expected HOST:PORT"},
+      {{"--data-dir", "d", "--join", "far:"}, "--join far:: expected HOST:PORT"},
+      {{"--data-dir", "~you/d"}, "only ~/ stands for a home directory"},
       {{"--data-dir", "d", "--memory", "2048", "--cache-mib", "1025"},
        "--cache-mib 1025: expected at most half of --memory"},
       {{"--data-dir", "d", "--log-level", "loud"}, "--log-level loud: expected debug, info"},
@@ -278,15 +308,25 @@ TEST_CASE("config: a mistake in the file names the file and the key") {
     const char* text;
     const char* words;
   };
-  for (const Row& row : std::vector<Row>{{"colour = 'red'", "colour: unknown key"},
-                                         {"config = 'x'", "config: unknown key"},
-                                         {"weight = 'heavy'", "weight: expected an integer"},
-                                         {"name = 5", "name: expected a string"},
-                                         {"bootstrap = 'yes'", "bootstrap: expected true or false"},
-                                         {"join = [1]", "join: expected a string or a list"},
-                                         {"weight = 0", "weight 0: expected a number"},
-                                         {"[client]\nport = 1", "client: expected a string"},
-                                         {"weight = ", "line 1"}}) {
+  for (const Row& row :
+       std::vector<Row>{{"colour = 'red'", "colour: unknown key"},
+                        {"config = 'x'", "config: unknown key"},
+                        {"weight = 'heavy'", "weight heavy: expected a number"},
+                        {"weight = 1.5", "weight 1.5: expected a number"},
+                        {"memroy = 1", "unknown key; did you mean memory?"},
+                        {"memory = 2GB", "stand in quotes"},
+                        {"tls_ca = 'a'\ntls-ca = 'b'", "tls-ca is given twice"},
+                        {"name = '${NONE}'", "variable NONE is not set"},
+                        {"users = '$EMPTY/u'", "variable EMPTY is not set"},
+                        {"name = '${NONE:-n}'", "written ${NAME}"},
+                        {"name = '$(hostname)'", "written ${NAME}"},
+                        {"\xFF\xFEn", "UTF-16"},
+                        {"name = 5", "name: expected a string"},
+                        {"bootstrap = 'maybe'", "bootstrap: expected true or false"},
+                        {"join = [1]", "join: expected a string or a list"},
+                        {"weight = 0", "weight 0: expected a number"},
+                        {"[client]\nport = 1", "client: expected a string"},
+                        {"weight = ", "line 1"}}) {
     const TomlFile file(row.text);
     const auto config = parse_flags({"--data-dir", "d", "--config", file.path()});
     CAPTURE(row.text);
@@ -296,6 +336,109 @@ TEST_CASE("config: a mistake in the file names the file and the key") {
     CHECK(config.error().text.find(file.path()) != std::string::npos);
     CHECK(config.error().text.find('\n') == std::string::npos);
   }
+}
+
+TEST_CASE("config: keys, quantities and words are read as people write them") {
+  const Config config = config_of(
+      "\xEF\xBB\xBF"
+      "data_dir = 'd'\r\nMemory = '2GB'\ncache_mib = '512mb'\ncleanup-grace = '5m'\nweight = '3'\n"
+      "log-level = 'WARN'\ndurability = 'Sync'\npolicy = 'token_ring'\nbootstrap = 'yes'");
+  CHECK(config.data_dir == "d");
+  CHECK(config.memory_mib == 1907);
+  CHECK(config.cache_mib == 488);
+  CHECK(config.cleanup_grace_s == 300);
+  CHECK(config.weight == 3);
+  CHECK(config.log_level == "warning");
+  CHECK(config.durability_sync);
+  CHECK(config.policy == "token-ring");
+  CHECK(config.bootstrap);
+
+  const Config bare = config_of("data-dir = 'd'\nmemory = 2048\ncleanup-grace = '7'");
+  CHECK(bare.memory_mib == 2048);
+  CHECK(bare.cleanup_grace_s == 7);
+
+  const auto flags = parse_flags({"--data_dir", "--log_level", "--log_level=INFO", "--memory=2G"});
+  REQUIRE(flags);
+  CHECK(flags->data_dir == "--log_level");
+  CHECK(flags->log_level == "info");
+  CHECK(flags->memory_mib == 2048);
+}
+
+TEST_CASE("config: an address without a port has that of its kind, or of its listener") {
+  const auto config = parse_flags({"--data-dir", "d", "--client", "localhost", "--peer", "::1",
+                                   "--http", "[::1]", "--join", "10.0.0.1, far, fd00::2"});
+  REQUIRE(config);
+  CHECK(config->client == at("127.0.0.1:7001"));
+  CHECK(config->peer == at("[::1]:7101"));
+  CHECK(config->http == at("[::1]:7201"));
+  CHECK(config->join ==
+        std::vector{at("10.0.0.1:7101"), at("[fd00::2]:7101"), at("10.0.0.7:7101")});
+  CHECK(config_of("data-dir = 'd'\npeer = '127.0.0.1:9'\nadvertise-peer = 'far'").advertise_peer ==
+        at("10.0.0.7:9"));
+
+  // It could be an address without a port, too.
+  const auto [both, findings] = check_file("data-dir = 'd'\npeer = '::1:9'");
+  CHECK(both.peer == at("[::1]:9"));
+  REQUIRE(findings.warnings.size() == 1);
+  CHECK(findings.warnings[0].contains("read as [::1]:9"));
+}
+
+TEST_CASE("config: it tells which host name is advertised, and whether weight and rack are given") {
+  const auto host_of = [](const std::string& lines) {
+    return config_of("data-dir = 'd'\n" + lines).advertise_client_host;
+  };
+  CHECK(host_of("") == "");
+  CHECK(host_of("client = 'localhost:9'") == "localhost");
+  CHECK(host_of("client = 'localhost'\nadvertise-client = 'far'") == "far");
+  CHECK(host_of("client = 'localhost'\nadvertise-client = '10.0.0.7'") == "");
+  CHECK(host_of("client = '[::1]:9'") == "");
+
+  const Config weighed = config_of("data-dir = 'd'\nweight = 1");
+  CHECK(weighed.is_weight_given);
+  CHECK_FALSE(weighed.is_rack_given);
+  const Config racked = config_of("data-dir = 'd'\nrack = ''");
+  CHECK_FALSE(racked.is_weight_given);
+  CHECK(racked.is_rack_given);
+}
+
+TEST_CASE("config: ~ and variables are expanded") {
+  const Config config =
+      config_of("data-dir = '~/data'\nname = '${HOSTNAME}-1'\nusers = '$HOME/u'\nrack = '~$1$'");
+  CHECK(config.data_dir == "/home/me/data");
+  CHECK(config.name == "box-1");
+  CHECK(config.users == "/home/me/u");
+  CHECK(config.rack == "~$1$");
+  CHECK(config_of("data-dir = 'd'\nname = '$${HOSTNAME}'").name == "${HOSTNAME}");
+
+  const auto flags = parse_flags({"--data-dir=~/d", "--name", "${HOSTNAME}", "--rack", "a$b$$"});
+  REQUIRE(flags);
+  CHECK(flags->data_dir == "/home/me/d");
+  CHECK(flags->name == "box");
+  CHECK(flags->rack == "a$b$$");
+}
+
+TEST_CASE("config: a store under a literal path stays in use, and starts with any name") {
+  namespace fs = std::filesystem;
+  const fs::path top = fs::temp_directory_path() / ("torc_config_" + std::to_string(getpid()));
+  const std::string literal = top / "${HOSTNAME}";
+  const std::string text = "data-dir = '" + literal + "'\nname = '${NONE}'";
+  fs::create_directories(literal);
+  const CheckedConfig empty = check_file(text);
+  CHECK(empty.config.data_dir == top / "box");
+  CHECK(empty.findings.errors.size() == 1);
+
+  std::ofstream(literal + "/FORMAT") << "2";
+  const CheckedConfig stored = check_file(text);
+  CHECK(stored.config.data_dir == literal);
+  CHECK(stored.config.name == "${NONE}");
+  CHECK(stored.findings.errors.empty());
+  CHECK(stored.findings.warnings.size() == 2);
+  fs::remove_all(top);
+}
+
+TEST_CASE("config: every wrong setting is found, each once") {
+  const auto checked = check_file("data-dir = 'd'\ncolour = 1\nweight = 0\nmemory = '${NONE}'");
+  CHECK(checked.findings.errors.size() == 3);
 }
 
 TEST_CASE("config: help and version are no errors") {

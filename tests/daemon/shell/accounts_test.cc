@@ -57,9 +57,10 @@ TEST_CASE("password: what is no hash fits no password, whatever it asks for") {
 }
 
 TEST_CASE("accounts: a file is taken whole or refused, and the error names the mistake") {
-  const auto users = parse_users(line("alice", kCheapHash, "rights = [\"read\", \"admin\"]") +
-                                 line("'b*b'", kCheapHash, "keys = [\"app:*\"]"));
-  REQUIRE(users);
+  const auto file = parse_users(line("alice", kCheapHash, "rights = [\"read\", \"admin\"]") +
+                                line("'b*b'", kCheapHash, "keys = [\"app:*\"]"));
+  REQUIRE(file);
+  const Users* users = &file->users;
   REQUIRE(users->size() == 2);
   const resp::User& alice = *users->at("alice");
   CHECK(alice.may_read);
@@ -77,8 +78,32 @@ TEST_CASE("accounts: a file is taken whole or refused, and the error names the m
   CHECK(error_of(line("a", kCheapHash, "rights = [\"reed\"]")).contains("'reed'"));
   CHECK(error_of(line("a", kCheapHash, "rights = \"read\"")).contains("rights: expected a list"));
   CHECK(error_of(line("a", kCheapHash, "keys = [1]")).contains("keys: expected a list"));
-  CHECK(error_of(line("a", kCheapHash, "right = []")).contains("unknown key right"));
+  CHECK(error_of(line("a", kCheapHash, "right = []")).contains("right; did you mean rights?"));
   CHECK(error_of(line("'a b'", kCheapHash)).contains("name"));
+}
+
+TEST_CASE("accounts: every wrong user is named") {
+  const std::string error = error_of(line("a", "plain") + line("b", kCheapHash, "keys = 1"));
+  CHECK(error.contains("user 'a': password"));
+  CHECK(error.contains("user 'b': keys"));
+}
+
+TEST_CASE("accounts: a user who gets less than was meant is named, and gets no more") {
+  const auto mistake_in = [](const std::string& rest) {
+    const auto file = parse_users(line("a", kCheapHash, rest));
+    REQUIRE(file);
+    uint64_t steps = 0;
+    CHECK_FALSE(any_matches(file->users.at("a")->keys, "app:1", steps));
+    return file->mistakes.empty() ? "" : file->mistakes.front();
+  };
+  CHECK(mistake_in("rights = ['READ']").contains("user 'a': without keys"));
+  CHECK(mistake_in("keys = ['x']").contains("without rights"));
+  CHECK(mistake_in("rights = ['read'], keys = ['~app:*']").contains("write \"app:*\""));
+  CHECK(mistake_in("rights = ['read'], keys = ['%R~app:*']").contains("write \"app:*\""));
+  CHECK(mistake_in("rights = ['read'], keys = ['allkeys']").contains("all keys are \"*\""));
+  CHECK(mistake_in("rights = ['read'], keys = ['[~]app:*', '%', '']") == "");
+  CHECK(mistake_in("rights = ['read'], keys = []") == "");
+  CHECK(mistake_in("rights = ['admin']") == "");
 }
 
 TEST_CASE("accounts: a password is known at once after it was right, until it changes") {

@@ -102,6 +102,13 @@ TEST_CASE("cluster key file: a new content counts, a bad one leaves the keys as 
   CHECK_FALSE(changes());
 }
 
+TEST_CASE("cluster key file: a byte order mark and CRLF do not change the key") {
+  const KeyFile file("\xEF\xBB\xBF" + kA + "\r\n");
+  const auto opened = ClusterKeyFile::open(file.path);
+  REQUIRE(opened);
+  CHECK(opened->keys()->first().id == ClusterKeys::parse(kA)->first().id);
+}
+
 TEST_CASE("cluster key file: one that cannot be used is an error that names it") {
   const KeyFile file("x");
   for (const std::string& path : {file.path, file.path + "_none", std::string("/")}) {
