@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/input/quantity.h"
 #include "daemon/resp/handlers.h"
 #include "daemon/resp/words.h"
 
@@ -51,14 +52,14 @@ void migration(const Arguments& arguments, Connection&, Action& action) {
       return answer_error("ERR syntax error: TORC.MIGRATION [RATE bytes/s | PAUSE | RESUME]",
                           action);
     }
-    const std::optional<int64_t> rate = parse_integer(arguments[i]);
-    if (!rate || *rate < static_cast<int64_t>(node::kMigrationRateMin)) {
+    const auto rate = input::parse_rate(arguments[i], input::kByte);
+    if (!rate || *rate < node::kMigrationRateMin) {
       return answer_error("ERR '" + escaped(arguments[i], 32) + "' is no rate of at least " +
                               std::to_string(node::kMigrationRateMin) +
                               " bytes per second; to stop a move, pause it",
                           action);
     }
-    request.rate = static_cast<uint64_t>(*rate);
+    request.rate = *rate;
   }
   request_document(request, action);
 }

@@ -18,6 +18,15 @@ bool refuse(const User& user, const Command& command, std::string_view right, Ac
   return false;
 }
 
+// The two slips in a users file that refuse every key.
+std::string_view likely_cause(const User& user, std::string_view key) {
+  if (user.keys.empty()) return ": the users file gives it no keys";
+  uint64_t steps = 0;
+  return node::any_matches(user.keys, "~" + std::string(key), steps)
+             ? ": its pattern begins with ~, which the users file takes for a part of the key"
+             : "";
+}
+
 }  // namespace
 
 bool is_permitted(const User& user, const Command& command, const Arguments& arguments,
@@ -55,7 +64,8 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
     }
     if (node::any_matches(user.keys, arguments[i], steps)) continue;
     answer_error("NOPERM user '" + user.name + "' may not use the key '" +
-                     escaped(arguments[i], kQuotedBytesMax) + "'",
+                     escaped(arguments[i], kQuotedBytesMax) + "'" +
+                     std::string(likely_cause(user, arguments[i])),
                  action);
     return false;
   }

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <random>
@@ -48,6 +49,7 @@ struct EventLoopConfig {
   Address http;
   std::vector<SeedName> seed_names;
   ClusterKeyFile cluster_key;
+  std::function<std::string()> start_alarm;  // why the next start would fail; asked once a second
   bool durability_sync = true;
   PeerLimits peers;
   ClientLimits clients;
@@ -141,6 +143,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::string clients_alarm_;  // empty: none
   std::string place_alarm_;    // likewise
   std::string rights_alarm_;   // likewise
+  std::string start_alarm_;    // likewise
   std::string log_alarm_;      // likewise
   std::string tls_alarm_;      // likewise
   uint64_t damaged_logs_ = 0;  // that it has warned of
