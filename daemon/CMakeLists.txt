@@ -8,9 +8,13 @@ torc_library(torc_node SOURCES ${node_sources}
              LINK torc_membership torc_placement torc_storage torc_node_proto
                   nlohmann_json::nlohmann_json)
 
+# Readers for what people type and save, for the daemon and the tool.
+file(GLOB input_sources CONFIGURE_DEPENDS input/*.cc)
+torc_library(torc_input SOURCES ${input_sources})
+
 # The Redis protocol: bytes to typed requests and back, also without I/O.
 file(GLOB resp_sources CONFIGURE_DEPENDS resp/*.cc)
-torc_library(torc_resp SOURCES ${resp_sources} LINK torc_node)
+torc_library(torc_resp SOURCES ${resp_sources} LINK torc_input torc_node)
 
 # The version is a source of its own, so that a new commit recompiles nothing else.
 add_custom_target(torc_version_source
@@ -37,12 +41,12 @@ const std::string_view kPage = R\"html(@page_html@)html\";
 }
 ")
 torc_library(torc_shell SOURCES ${shell_sources} ${CMAKE_CURRENT_BINARY_DIR}/page.cc
-             LINK torc_resp torc_rocks torc_password torc_toml PkgConfig::LIBUV OpenSSL::SSL spdlog::spdlog prometheus-cpp::core
+             LINK torc_input torc_resp torc_rocks torc_password torc_toml PkgConfig::LIBUV OpenSSL::SSL spdlog::spdlog prometheus-cpp::core
                   ${CIVETWEB_CPP} ${CIVETWEB} Threads::Threads)
 
 # Flags and the config file, apart from the program so that tests can reach them.
 torc_library(torc_config SOURCES config.cc settings.cc
-             LINK torc_placement torc_membership torc_toml torc_version CLI11::CLI11)
+             LINK torc_input torc_placement torc_membership torc_toml torc_version CLI11::CLI11)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(torcd loop_config.cc main.cc open_store.cc)
@@ -58,7 +62,7 @@ file(GLOB ctl_placement_sources CONFIGURE_DEPENDS ctl/placement_*.cc)
 torc_library(torc_ctl_placement
              SOURCES ${ctl_placement_sources} ctl/backup_parts.cc ctl/files.cc ctl/migration_text.cc ctl/plan_words.cc ctl/ring_check.cc
                      ctl/table.cc ctl/terminal.cc ctl/top_text.cc
-             LINK torc_placement nlohmann_json::nlohmann_json)
+             LINK torc_input torc_placement nlohmann_json::nlohmann_json)
 
 file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|files|migration_text|plan_words|ring_check|table|terminal|top_text)\\.cc$")
