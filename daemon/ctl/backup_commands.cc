@@ -44,7 +44,7 @@ void on_interrupt(int signal) {
 // A daemon and the backups on its disk, or why it does not tell.
 struct Holder {
   std::string name;
-  std::string address;
+  MemberAddress address;
   Json cluster_id;
   bool is_stuck = false;  // it waits for its disk
   std::expected<Json, std::string> told{};
@@ -83,10 +83,10 @@ std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
   }
   // Older daemons do not tell it.
   if (told.value("cluster_id", holder.cluster_id) != holder.cluster_id) {
-    return std::unexpected("a daemon of another cluster runs at " + holder.address);
+    return std::unexpected("a daemon of another cluster runs at " + holder.address.numeric);
   }
   if (const Json me = told.value("me", Json()); me != holder.name) {
-    return std::unexpected(holder.address + " is now the address of " + me.dump());
+    return std::unexpected(holder.address.numeric + " is now the address of " + me.dump());
   }
   return told;
 }
@@ -95,12 +95,12 @@ std::vector<Holder> members_of(const Json& status) {
   const Json stuck = status.value("waiting_for_disks", Json::array());
   std::vector<Holder> holders;
   for (const Json& member : status["members"]) {
-    Holder holder{member["name"].get<std::string>(), member.value("client", std::string()),
+    Holder holder{member["name"].get<std::string>(), address_of(member),
                   status.value("cluster_id", Json())};
     holder.is_stuck = std::find(stuck.begin(), stuck.end(), holder.name) != stuck.end();
     // While a daemon takes the place of a member at its address, both are members.
     const auto is_same = [&](const Holder& other) {
-      return other.name == holder.name && other.address == holder.address;
+      return other.name == holder.name && other.address.numeric == holder.address.numeric;
     };
     if (std::ranges::none_of(holders, is_same)) holders.push_back(std::move(holder));
   }
@@ -123,7 +123,7 @@ std::expected<std::vector<Holder>, std::string> survey(Client& client, bool may_
   const auto other = fetch_status(*further);
   if (!other) return std::unexpected(other.error());
   if (other->value("cluster_id", Json()) != status->value("cluster_id", Json())) {
-    return std::unexpected(furthest->address + " is now the address of another cluster's " +
+    return std::unexpected(furthest->address.numeric + " is now the address of another cluster's " +
                            furthest->name);
   }
   client = *std::move(further);
@@ -234,7 +234,7 @@ Json parts_json(const std::vector<Holder>& holders, const std::string& name) {
     const Json* held = holder.find(name);
     if (held == nullptr) continue;
     parts.push_back({{"member", holder.name},
-                     {"client", holder.address},
+                     {"client", holder.address.numeric},
                      {"bytes", held->at("bytes")},
                      {"damaged", !holder.has_whole(name)},
                      {"path", (*holder.told)["path"].get<std::string>() + "/" + name}});
@@ -337,6 +337,13 @@ Outcome list_backups(Client& client, bool json) {
   auto holders = survey(client);
   if (!holders) return std::unexpected(holders.error());
   const std::vector<std::string> names = names_of(*holders);
+  std::string silent;
+  for (const Holder& holder : *holders) {
+    if (!holder.told) silent += "; " + holder.name + " does not tell: " + holder.told.error();
+  }
+  const Outcome outcome =
+      silent.empty() ? Outcome() : std::unexpected("the list is not complete" + silent);
+  if (names.empty() && !outcome) return outcome;
   if (json) {
     Json list = Json::array();
     for (const std::string& name : names) {
@@ -345,7 +352,7 @@ Outcome list_backups(Client& client, bool json) {
           !lacking_parts(client, *holders, name, Silent::kHaveParts).empty();
     }
     print_json(list);
-    return {};
+    return outcome;
   }
   Table table({{"NAME"}, {"BYTES", kRight}, {"PARTS"}});
   for (const std::string& name : names) {
@@ -363,17 +370,18 @@ Outcome list_backups(Client& client, bool json) {
     table.add({name, std::to_string(bytes), members});
   }
   print(names.empty() ? "no backups\n" : table.to_string());
-  for (const Holder& holder : *holders) {
-    if (!holder.told) print(holder.name + " does not tell: " + holder.told.error() + "\n", stderr);
-  }
-  return {};
+  return outcome;
 }
 
 Outcome delete_backup(Client& client, const std::string& name, bool json) {
   auto holders = survey(client);
   if (!holders) return std::unexpected(holders.error());
   const auto held = std::ranges::count_if(*holders, [&](const Holder& h) { return h.has(name); });
-  if (held == 0) return std::unexpected("no member has a backup '" + name + "'");
+  if (held == 0) {
+    const std::string silent = untold(*holders);
+    return std::unexpected(std::string("no member ") + (silent.empty() ? "" : "that answers ") +
+                           "has a backup '" + name + "'" + silent);
+  }
   const std::string failures = delete_everywhere(client, *holders, name) + untold(*holders);
   if (!failures.empty()) return std::unexpected("not deleted everywhere" + failures);
   json ? print_json({{"deleted_parts", held}}) : print("deleted " + counted(held, "part") + "\n");

@@ -1,11 +1,13 @@
 #include "daemon/ctl/client.h"
 
+#include <netdb.h>
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <chrono>
 #include <new>
+#include <thread>
 #include <utility>
 
 namespace torc::ctl {
@@ -16,29 +18,21 @@ constexpr int kConnectTimeoutS = 1;
 constexpr int kAnswerTimeoutS = 15;
 // From the first bytes of an answer to its last. The largest ones have some ten megabytes.
 constexpr std::chrono::seconds kWholeAnswerMax(60);
-constexpr int kDefaultPort = 7001;
 
-std::expected<Endpoint, std::string> parse_endpoint(std::string_view text) {
-  const auto wrong = [&](std::string_view why) {
-    return std::unexpected("bad address '" + std::string(text) + "': " + std::string(why));
-  };
-  const size_t colon = text.rfind(':');
-  const bool has_port = colon != std::string_view::npos && !text.ends_with(']');
-  std::string_view host = has_port ? text.substr(0, colon) : text;
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
-    return wrong("an IPv6 address stands in brackets");
+// The numeric addresses of a host; none if it does not resolve.
+std::vector<std::string> addresses_of(const std::string& host) {
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(host.c_str(), nullptr, nullptr, &found) != 0) return {};
+  const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owned(found, ::freeaddrinfo);
+  std::vector<std::string> addresses;
+  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
+    std::array<char, NI_MAXHOST> text{};
+    if (::getnameinfo(one->ai_addr, one->ai_addrlen, text.data(), text.size(), nullptr, 0,
+                      NI_NUMERICHOST) == 0) {
+      addresses.emplace_back(text.data());
+    }
   }
-  if (host.empty()) return wrong("the host is missing");
-  if (!has_port) return Endpoint{std::string(host), kDefaultPort};
-  const std::string_view digits = text.substr(colon + 1);
-  int port = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), port);
-  if (error != std::errc() || end != digits.end() || port < 1 || port > 65535) {
-    return wrong("the port must be 1..65535");
-  }
-  return Endpoint{std::string(host), port};
+  return addresses;
 }
 
 // The daemon has done none of this, and another one may. A part of it is not sent again: commands
@@ -65,23 +59,6 @@ std::string failure_of(const redisContext& context, const std::optional<TlsStrea
 
 }  // namespace
 
-std::string Endpoint::to_string() const {
-  const bool v6 = host.find(':') != std::string::npos;
-  return (v6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
-}
-
-std::expected<std::vector<Endpoint>, std::string> parse_endpoints(std::string_view list) {
-  std::vector<Endpoint> endpoints;
-  while (true) {
-    const size_t comma = list.find(',');
-    auto endpoint = parse_endpoint(list.substr(0, comma));
-    if (!endpoint) return std::unexpected(endpoint.error());
-    endpoints.push_back(std::move(*endpoint));
-    if (comma == std::string_view::npos) return endpoints;
-    list.remove_prefix(comma + 1);
-  }
-}
-
 Client::Client(Context context, Endpoint endpoint, Credentials credentials)
     : context_(std::move(context)),
       endpoint_(std::move(endpoint)),
@@ -91,8 +68,9 @@ std::expected<Client, std::string> Client::connect(const std::vector<Endpoint>& 
                                                    const Credentials& credentials) {
   std::string failures;
   for (size_t i = 0; i < endpoints.size(); ++i) {
-    auto client = connect_to(endpoints[i], credentials);
+    auto client = connect_to(endpoints[i], endpoints[i].host, credentials);
     if (client) {
+      client->given_ = endpoints;
       client->endpoints_ = endpoints;
       std::ranges::rotate(client->endpoints_, client->endpoints_.begin() + i + 1);
       return client;
@@ -102,14 +80,37 @@ std::expected<Client, std::string> Client::connect(const std::vector<Endpoint>& 
   return std::unexpected("no daemon answers: " + failures);
 }
 
-std::expected<Client, std::string> Client::connect_to(std::string_view address) const {
-  if (address.empty()) return std::unexpected("it has moved, and not told its address since");
-  const auto endpoints = parse_endpoints(address);
-  if (!endpoints) return std::unexpected(endpoints.error());
-  return connect_to(endpoints->front(), credentials_);
+std::expected<Client, std::string> Client::connect_to(const MemberAddress& member) const {
+  if (member.numeric.empty()) return std::unexpected("it has moved, and not told its address since");
+  const auto numeric = parse_endpoint(member.numeric);
+  if (!numeric) return std::unexpected(numeric.error());
+  std::optional<Client> client;
+  std::string failures;
+  const auto reaches = [&](const std::string& dialled, const std::string& certified) {
+    auto tried = connect_to({dialled, numeric->port}, certified, credentials_);
+    if (tried) {
+      client = *std::move(tried);
+      client->given_ = given_;
+    } else if (!failures.contains(tried.error())) {
+      failures += (failures.empty() ? "" : "; ") + tried.error();
+    }
+    return client.has_value();
+  };
+  // One name may stand for several members, so it is not dialled again.
+  const auto reaches_as = [&](const Endpoint& given) {
+    return credentials_.tls.on && given.host != numeric->host &&
+           std::ranges::count(addresses_of(given.host), numeric->host) > 0 &&
+           reaches(numeric->host, given.host);
+  };
+  if ((!member.host.empty() && reaches(member.host, member.host)) ||
+      std::ranges::any_of(given_, reaches_as) || reaches(numeric->host, numeric->host)) {
+    return *std::move(client);
+  }
+  return std::unexpected(failures);
 }
 
 std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
+                                                      const std::string& certified,
                                                       const Credentials& credentials) {
   const auto failed = [&](std::string_view why) {
     return std::unexpected(endpoint.to_string() + ": " + std::string(why));
@@ -120,7 +121,7 @@ std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
   redisSetTimeout(context.get(), {kConnectTimeoutS, 0});
   Client client(std::move(context), endpoint, credentials);
   if (credentials.tls.on) {
-    auto tls = TlsStream::open(client.context_->fd, endpoint.host, credentials.tls);
+    auto tls = TlsStream::open(client.context_->fd, certified, credentials.tls);
     if (!tls) return failed(tls.error());
     client.tls_ = *std::move(tls);
   }
@@ -137,6 +138,14 @@ std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
   if (!pong) return failed(failure_of(*client.context_, client.tls_));
   if (pong->type == REDIS_REPLY_ERROR) return failed(text_of(*pong));
   redisSetTimeout(client.context_.get(), {kAnswerTimeoutS, 0});
+  if (credentials.database.value_or(0) != 0) {
+    const std::string number = std::to_string(*credentials.database);
+    const Reply chosen = client.exchange({"SELECT", number});
+    if (!chosen) return failed(failure_of(*client.context_, client.tls_));
+    if (chosen->type == REDIS_REPLY_ERROR) {
+      return failed("database " + number + ": " + std::string(text_of(*chosen)));
+    }
+  }
   return client;
 }
 
@@ -263,6 +272,16 @@ bool is_transient(const redisReply& reply) {
   return reply.type == REDIS_REPLY_ERROR &&
          (words.starts_with("TIMEOUT") || words.starts_with("UNAVAILABLE") ||
           words.starts_with("BUSY"));
+}
+
+std::expected<std::vector<Reply>, std::string> ask_with_retries(
+    Client& client, const std::vector<std::vector<std::string_view>>& commands) {
+  for (int tries = 1;; ++tries) {
+    auto replies = client.ask_all(commands);
+    const auto may_pass = [](const Reply& reply) { return is_transient(*reply); };
+    if (!replies || tries == kTriesMax || std::ranges::none_of(*replies, may_pass)) return replies;
+    std::this_thread::sleep_for(kRetryDelay);
+  }
 }
 
 }  // namespace torc::ctl

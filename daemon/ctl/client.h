@@ -14,26 +14,17 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/ctl/endpoint.h"
 #include "daemon/ctl/tls_stream.h"
 
 namespace torc::ctl {
-
-struct Endpoint {
-  std::string host;
-  int port = 0;
-
-  std::string to_string() const;
-};
-
-// "HOST:PORT,HOST,..."; the default port is 7001; IPv6 addresses in brackets. The error names the
-// invalid part.
-std::expected<std::vector<Endpoint>, std::string> parse_endpoints(std::string_view list);
 
 // How the daemons know this client.
 struct Credentials {
   TlsOptions tls;
   std::string user;      // empty: the default user
   std::string password;  // empty: logs in nowhere
+  std::optional<uint32_t> database;  // of a Redis, if one was chosen
 };
 
 struct FreeReply {
@@ -52,9 +43,15 @@ class Client {
   static std::expected<Client, std::string> connect(const std::vector<Endpoint>& endpoints,
                                                     const Credentials& credentials);
 
-  // The same for one member at "HOST:PORT", with the credentials of this client; the error begins
-  // with the address.
-  std::expected<Client, std::string> connect_to(std::string_view address) const;
+  // The same for one member, with the credentials of this client; the error begins with the
+  // address. It is dialled and verified by the name that it advertises. Where that fails, or it has
+  // none, its numeric address is dialled, and verified as a name that the user gave for that
+  // address, or else as it is.
+  std::expected<Client, std::string> connect_to(const MemberAddress& member) const;
+
+  // From now on no command goes on to another address.
+  void stay() { endpoints_.clear(); }
+  const Credentials& credentials() const { return credentials_; }
 
   // For each answer from now on, instead of 15 seconds.
   void wait_up_to(int seconds) const { redisSetTimeout(context_.get(), {seconds, 0}); }
@@ -81,7 +78,9 @@ class Client {
   using Context = std::unique_ptr<redisContext, Close>;
 
   Client(Context context, Endpoint endpoint, Credentials credentials);
+  // `certified`: the host for which its certificate must be.
   static std::expected<Client, std::string> connect_to(const Endpoint& endpoint,
+                                                       const std::string& certified,
                                                        const Credentials& credentials);
 
   // At this daemon only.
@@ -97,6 +96,7 @@ class Client {
   Context context_;
   Endpoint endpoint_;
   std::vector<Endpoint> endpoints_;  // to connect to next, in this order; the last one is in use
+  std::vector<Endpoint> given_;      // by the user
   Credentials credentials_;
   std::optional<TlsStream> tls_;  // over the context's socket
 };
@@ -112,5 +112,9 @@ std::string_view text_of(const redisReply& reply);
 bool is_transient(const redisReply& reply);
 constexpr int kTriesMax = 10;
 constexpr auto kRetryDelay = std::chrono::seconds(1);
+
+// Client::ask_all(), which outlasts short trouble: an export cannot go on where it has stopped.
+std::expected<std::vector<Reply>, std::string> ask_with_retries(
+    Client& client, const std::vector<std::vector<std::string_view>>& commands);
 
 }  // namespace torc::ctl

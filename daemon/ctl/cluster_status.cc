@@ -35,6 +35,22 @@ std::expected<Json, std::string> fetch_status(Client& client) {
   return status;
 }
 
+MemberAddress address_of(const Json& member) {
+  const auto text = [&](const char* name) {
+    const Json value = member.value(name, Json());
+    return value.is_string() ? value.get<std::string>() : std::string();
+  };
+  return {text("client"), text("client_host")};
+}
+
+std::expected<bool, std::string> is_redis(Client& client) {
+  const auto info = only(ask_with_retries(client, {{"INFO", "server"}}));
+  if (info) return !text_of(**info).contains("torc_version:");
+  const std::string& error = info.error();
+  if (error.starts_with("NOPERM") || error.starts_with("ERR unknown command")) return true;
+  return std::unexpected(error);
+}
+
 std::expected<void, std::string> service_of(const Json& status) {
   const auto is_some = [&](const char* name) {
     const Json partitions = status.value(name, Json());

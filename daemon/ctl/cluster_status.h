@@ -15,6 +15,12 @@ std::expected<std::string, std::string> fetch_document(Client& client, std::stri
 
 std::expected<nlohmann::json, std::string> fetch_status(Client& client);
 
+// Of one of the members in a status.
+MemberAddress address_of(const nlohmann::json& member);
+
+// Whether the server is a Redis, and no daemon. One that denies INFO is taken for a Redis.
+std::expected<bool, std::string> is_redis(Client& client);
+
 // An error, in the cluster's words, when a part of the keys can be neither read nor written.
 std::expected<void, std::string> service_of(const nlohmann::json& status);
 

@@ -47,12 +47,18 @@ Outcome put(Client& client, const std::string& key, const std::string& value, bo
 Outcome del(Client& client, const std::string& key, bool json);
 
 // transfer_commands.cc: all plain keys as SET commands on standard output, which `import` and
-// `redis-cli --pipe` read. Works at a Redis as well.
-Outcome export_keys(Client& client);
+// `redis-cli --pipe` read. Of a Redis they are those of the client's database, at all masters of
+// its cluster, and it fails if it leaves out keys that it was not told to.
+Outcome export_keys(Client& client, bool strings_only);
 // Likewise those of one store, as visit_store() finds them.
 Outcome salvage_keys(const std::string& dir, bool ignores_lead);
-// Runs the commands on standard input. Stops at the first that is refused.
-Outcome import_keys(Client& client);
+
+// import_command.cc: runs the SET commands of a file. Stops at the first that is refused.
+struct ImportOptions {
+  std::string file = "-";      // standard input
+  bool skips_refused = false;  // it names them, and goes on
+};
+Outcome import_keys(Client& client, const ImportOptions& options);
 
 // backup_commands.cc: has every member copy its store on its own disk, as the backup `name`, or
 // named after the time. When it fails, nothing of it is left. Then deletes all but the newest
@@ -68,6 +74,7 @@ struct RestoreOptions {
   bool merges = false;        // the cluster may hold data; keys deleted since the backup come back
   bool is_partial = false;    // parts may be missing
   bool ignores_lead = false;  // the clocks were behind at the time of the backup
+  std::vector<std::string> typed{};  // the command line, for the advice on how to resume
 };
 Outcome restore(Client& client, const RestoreOptions& options);
 

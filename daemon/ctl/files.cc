@@ -11,21 +11,26 @@
 namespace torc::ctl {
 namespace {
 
-struct CloseFile {
-  void operator()(std::FILE* file) const { std::fclose(file); }
-};
-using File = std::unique_ptr<std::FILE, CloseFile>;
-
 std::unexpected<std::string> failure_of(const std::string& file) {
   return std::unexpected(file + ": " + std::strerror(errno));
 }
 
 }  // namespace
 
+void CloseFile::operator()(std::FILE* file) const {
+  if (file != stdin) std::fclose(file);
+}
+
+std::expected<File, std::string> open_input(const std::string& name) {
+  File file(name == "-" ? stdin : std::fopen(name.c_str(), "rb"));
+  if (!file) return failure_of(name);
+  return file;
+}
+
 std::expected<std::string, std::string> read_file(const std::string& name, size_t bytes_max) {
-  const File opened(name == "-" ? nullptr : std::fopen(name.c_str(), "rb"));
-  if (name != "-" && !opened) return failure_of(name);
-  std::FILE* file = opened ? opened.get() : stdin;
+  const auto opened = open_input(name);
+  if (!opened) return std::unexpected(opened.error());
+  std::FILE* file = opened->get();
   std::string text;
   char buffer[65536];
   while (const size_t got = std::fread(buffer, 1, sizeof buffer, file)) {

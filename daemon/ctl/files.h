@@ -5,13 +5,21 @@
 #include <cstddef>
 #include <cstdio>
 #include <expected>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 
 namespace torc::ctl {
 
-// "-" is standard input.
+// Leaves standard input open.
+struct CloseFile {
+  void operator()(std::FILE* file) const;
+};
+using File = std::unique_ptr<std::FILE, CloseFile>;
+
+// "-" is standard input, for both.
+std::expected<File, std::string> open_input(const std::string& name);
 std::expected<std::string, std::string> read_file(const std::string& name, size_t bytes_max);
 
 std::expected<void, std::string> write_file(const std::string& name, std::string_view text);

@@ -15,9 +15,10 @@
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
-#include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/offline_commands.h"
 #include "daemon/ctl/plan_words.h"
+#include "daemon/input/nearest.h"
+#include "daemon/input/quantity.h"
 #include "daemon/version.h"
 
 namespace {
@@ -110,8 +111,11 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
   moving->add_option_function<std::string>(
       "--rate",
       [&given](const std::string& text) {
-        const auto rate = parse_rate(text);
+        const auto rate = torc::input::parse_rate(text, torc::input::kByte);
         if (!rate) throw CLI::ValidationError("--rate", rate.error());
+        if (*rate == 0) {
+          throw CLI::ValidationError("--rate", "a rate is above 0; --pause stops the moving of data");
+        }
         given.migration.rate = *rate;
       },
       "of each stream at most, like 50MB/s; for the whole cluster");
@@ -188,6 +192,50 @@ void add_credentials(CLI::App& app, Credentials& credentials, std::string& passw
                  "holds the password; else TORC_PASSWORD in the environment does");
 }
 
+// What the address says goes before flags and the environment, but it never turns TLS off.
+Outcome add_login(const UrlLogin& login, Credentials& credentials) {
+  credentials.tls.on = credentials.tls.on || login.tls;
+  if (!login.user.empty() || !login.password.empty()) credentials.user = login.user;
+  if (!login.password.empty()) credentials.password = login.password;
+  if (!login.user.empty() && credentials.password.empty()) {
+    return std::unexpected(
+        "the user in the address needs a password: redis://USER:PASSWORD@HOST, or "
+        "redis://:PASSWORD@HOST for the default user");
+  }
+  if (!login.database) return {};
+  if (credentials.database.value_or(*login.database) != *login.database) {
+    return std::unexpected("--db and the address name different databases");
+  }
+  credentials.database = login.database;
+  return {};
+}
+
+// Names the first word that is no command or option, and the nearest one that is. CLI11 would only
+// report what is missing in its place. Empty if there is no such word.
+std::string unknown_word(const CLI::App& app) {
+  std::vector<std::string> options;
+  const CLI::App* chosen = &app;
+  while (true) {
+    for (const CLI::Option* option : chosen->get_options()) {
+      for (const std::string& name : option->get_lnames()) options.push_back("--" + name);
+    }
+    if (chosen->get_subcommands().empty()) break;
+    chosen = chosen->get_subcommands().front();
+  }
+  std::vector<std::string> commands;
+  for (const CLI::App* command : chosen->get_subcommands(nullptr)) {
+    commands.push_back(command->get_name());
+  }
+  const std::vector<std::string> words = app.remaining(true);
+  if (words.empty() || words.front() == "--") return {};
+  const bool is_option = words.front().starts_with('-');
+  if (!is_option && commands.empty()) return {};
+  const std::string word = words.front().substr(0, is_option ? words.front().find('=') : SIZE_MAX);
+  return std::string("unknown ") + (is_option ? "option" : "command") + " '" +
+         without_passwords(word) + "'" +
+         torc::input::did_you_mean(word, is_option ? options : commands);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -202,7 +250,9 @@ int main(int argc, char** argv) {
   std::string addresses = "127.0.0.1:7001";
   bool json = false;
   bool verbose = false;
-  app.add_option("-c,--connect", addresses, "daemons to try in turn, HOST:PORT,...")
+  app.add_option("-c,--connect", addresses,
+                 "daemons to try in turn, HOST[:PORT],..., or "
+                 "redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE]")
       ->envname("TORC_ADDR")
       ->capture_default_str();
   app.add_flag("--json", json, "print JSON");
@@ -251,9 +301,25 @@ int main(int argc, char** argv) {
       ->add_option("KEY", key)
       ->required();
 
-  command("export", "print all plain keys as SET commands, for `import` and `redis-cli --pipe`",
-          export_keys);
-  command("import", "run the SET commands on standard input, as `export` prints them", import_keys);
+  bool strings_only = false;
+  CLI::App* export_command = command(
+      "export",
+      "print all plain keys, also of a Redis, as SET commands for `import` and `redis-cli --pipe`",
+      [&](Client& client) { return export_keys(client, strings_only); });
+  export_command
+      ->add_option("--db", credentials.database,
+                   "of a Redis: only this database [0, and it fails if others hold keys]")
+      ->check(at_least(0));
+  export_command->add_flag("--strings-only", strings_only,
+                           "of a Redis: it is no failure that keys of other types are left out");
+
+  ImportOptions imported;
+  CLI::App* import_command =
+      command("import", "run SET commands, as `export` prints them or as redis-cli takes them",
+              [&](Client& client) { return import_keys(client, imported); });
+  import_command->add_option("FILE", imported.file, "[standard input]");
+  import_command->add_flag("--skip-refused", imported.skips_refused,
+                           "name each command that is refused, and go on");
 
   std::string backup_name;
   std::optional<size_t> keep;
@@ -276,7 +342,7 @@ int main(int argc, char** argv) {
       ->needs(name_option)
       ->excludes(keep_option);
 
-  RestoreOptions restored;
+  RestoreOptions restored{.typed = {argv, argv + argc}};
   CLI::App* restore_command =
       command("restore", "write the keys of a backup to a new cluster of any size",
               [&](Client& client) { return restore(client, restored); });
@@ -285,7 +351,7 @@ int main(int argc, char** argv) {
       ->required();
   restore_command->add_flag("--merge", restored.merges,
                             "into a cluster with data: restore the keys that it does not have, "
-                            "also those deleted since the backup");
+                            "also those deleted since the backup; resumes an interrupted restore");
   restore_command->add_flag("--partial", restored.is_partial, "though parts are missing");
   restore_command->add_flag(
       "--ignore-lead", restored.ignores_lead,
@@ -300,13 +366,9 @@ int main(int argc, char** argv) {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0 && app.exit(error) == 0) return succeed();
-    // For an unknown command, CLI11 only reports that a command is missing.
-    const auto words = app.remaining();
-    if (app.get_subcommands().empty() && !words.empty()) {
-      const std::string what = words.front().starts_with('-') ? "option" : "command";
-      return fail("unknown " + what + " '" + words.front() + "' (torc --help)", kUsage);
-    }
-    return fail(std::string(error.what()) + " (torc --help)", kUsage);
+    const std::string unknown = unknown_word(app);
+    return fail((unknown.empty() ? without_passwords(error.what()) : unknown) + " (torc --help)",
+                kUsage);
   }
   for (const std::string name : {"top", "export", "import", "restore", "salvage", "user"}) {
     if (json && app.got_subcommand(name)) return fail(name + " has no --json", kUsage);
@@ -316,12 +378,15 @@ int main(int argc, char** argv) {
     if (const int code = succeed(); code != 0 || result) return code;
     return fail(result.error().words, result.error().is_usage ? kUsage : kRefused);
   }
-  const auto endpoints = parse_endpoints(addresses);
-  if (!endpoints) return fail(endpoints.error(), kUsage);
+  const auto target = parse_addresses(addresses);
+  if (!target) return fail(target.error(), kUsage);
 
   auto password = find_password(password_file);
   if (!password) return fail(password.error(), kUsage);
   credentials.password = *std::move(password);
+  if (const Outcome added = add_login(target->login, credentials); !added) {
+    return fail(added.error(), kUsage);
+  }
   if (!credentials.user.empty() && credentials.password.empty()) {
     return fail("--user needs a password: TORC_PASSWORD or --password-file", kUsage);
   }
@@ -330,7 +395,7 @@ int main(int argc, char** argv) {
     return fail("--tls-cert needs --tls or --tls-ca", kUsage);
   }
 
-  auto client = Client::connect(*endpoints, credentials);
+  auto client = Client::connect(target->endpoints, credentials);
   if (!client) return fail(client.error(), kRefused);
   try {
     if (const Outcome outcome = run(*client); !outcome) return fail(outcome.error(), kRefused);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <cstdio>
 #include <nlohmann/json.hpp>
@@ -15,15 +14,6 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr size_t kBarWidth = 40;
-constexpr double kRateMax = 1e15;  // far above any disk
-
-struct Unit {
-  std::string_view name;
-  double factor;
-};
-constexpr std::array kUnits = {Unit{"", 1},          Unit{"B", 1},           Unit{"kB", 1e3},
-                               Unit{"MB", 1e6},      Unit{"GB", 1e9},        Unit{"KiB", 1024},
-                               Unit{"MiB", 1048576}, Unit{"GiB", 1073741824}};
 
 // Null when it is not there.
 Json field(const Json& object, const char* name) {
@@ -76,25 +66,6 @@ std::string throttle(const Json& migration) {
 }
 
 }  // namespace
-
-std::expected<uint64_t, std::string> parse_rate(std::string_view text) {
-  const std::string wrong =
-      "'" + std::string(text) +
-      "' is no rate; one is written like 500kB/s, 50MB/s or 1GiB/s, or in bytes per second";
-  std::string_view rest = text;
-  if (rest.ends_with("/s")) rest.remove_suffix(2);
-  double value = 0;
-  const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), value);
-  if (error != std::errc() || !std::isfinite(value)) return std::unexpected(wrong);
-  rest.remove_prefix(static_cast<size_t>(end - rest.data()));
-  while (rest.starts_with(' ')) rest.remove_prefix(1);
-  const auto unit = std::ranges::find(kUnits, rest, &Unit::name);
-  if (unit == kUnits.end()) return std::unexpected(wrong);
-  const double bytes = value * unit->factor;
-  if (bytes < 1) return std::unexpected("a rate is above 0; --pause stops the moving of data");
-  if (bytes > kRateMax) return std::unexpected(wrong);
-  return static_cast<uint64_t>(bytes);
-}
 
 std::string bytes_text(const Json& bytes) {
   if (!bytes.is_number()) return "?";

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/input/nearest.h"
 #include "placement/claim.h"
 #include "placement/key_placer.h"
 
@@ -133,7 +134,8 @@ class Reader {
     }
     for (std::string& policy : split(flags_.policies)) {
       if (!placement::is_policy(policy) && !placement::is_key_algorithm(policy)) {
-        return refuse("--policies", "unknown policy " + in_quotes(policy));
+        return refuse("--policies", "unknown policy " + in_quotes(policy) +
+                                        input::did_you_mean(policy, {kAll.begin(), kAll.end()}));
       }
       auto& known = scenario_.policies;
       if (std::find(known.begin(), known.end(), policy) != known.end()) {

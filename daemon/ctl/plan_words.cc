@@ -2,6 +2,8 @@
 
 #include <map>
 
+#include "daemon/input/nearest.h"
+
 namespace torc::ctl {
 namespace {
 
@@ -22,9 +24,12 @@ std::expected<std::vector<std::string>, std::string> plan_words(
     const std::string& verb = typed[at++];
     const auto known = kVerbs.find(verb);
     if (known == kVerbs.end()) {
+      std::vector<std::string> names;
+      for (const auto& [name, operands] : kVerbs) names.push_back(name);
       return std::unexpected(
           "'" + verb +
-          "' is not a change; use leave, remove, reweight, rack, replication or rebalance");
+          "' is not a change; use leave, remove, reweight, rack, replication or rebalance" +
+          input::did_you_mean(verb, names));
     }
     words.push_back(verb);
     if (known->second == Operands::kNone) continue;

@@ -13,6 +13,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/resume_advice.h"
 
 namespace torc::ctl {
 namespace {
@@ -221,9 +222,7 @@ class Restorer {
           continue;
         }
         why = words;
-        if (!is_transient(reply) || tries >= kTriesMax) {
-          return std::unexpected(why + " (start it again with --merge; what is there stays)");
-        }
+        if (!is_transient(reply) || tries >= kTriesMax) return std::unexpected(why);
         failed.push_back(std::move(commands[i]));
       }
       if (!failed.empty()) {
@@ -283,7 +282,7 @@ Outcome restore(Client& client, const RestoreOptions& options) {
     if (!status) return std::unexpected(status.error());
     constexpr const char* kAdvice =
         ": keys that were deleted since the backup would come back. --merge restores all keys that "
-        "the cluster does not have";
+        "the cluster does not have, and so resumes a restore that was interrupted";
     if (status->value("cluster_id", std::string()) == backup->cluster_id()) {
       return std::unexpected(std::string("this is the cluster that the backup is of") + kAdvice);
     }
@@ -294,10 +293,15 @@ Outcome restore(Client& client, const RestoreOptions& options) {
   const uint64_t lead_ms = options.ignores_lead ? 0 : backup->lead_ms();
   print(lead_warning(lead_ms, "restore into an empty cluster with --ignore-lead"), stderr);
   Restorer restorer(client);
+  const ResumeAdvice advice(options.typed, static_cast<int>(kWriteTimeMax.count()));
+  const auto advised = [&advice](const Outcome& written) -> Outcome {
+    if (written) return {};
+    return std::unexpected("the restore is interrupted: " + written.error() + "\n" + advice.words());
+  };
   const Outcome read =
-      backup->visit(lead_ms, [&](const BackupKey& key) { return restorer.add(key); });
+      backup->visit(lead_ms, [&](const BackupKey& key) { return advised(restorer.add(key)); });
   if (!read) return read;
-  if (const Outcome written = restorer.flush(); !written) return written;
+  if (const Outcome written = advised(restorer.flush()); !written) return written;
   print(restorer.summary());
   return restorer.report_refused();
 }

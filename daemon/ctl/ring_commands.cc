@@ -77,8 +77,8 @@ std::string field(const Json& member, const char* name) {
   return found != member.end() && found->is_string() ? found->get<std::string>() : std::string();
 }
 
-std::expected<std::string, std::string> ask_ring(const Client& asker, const std::string& address) {
-  auto client = asker.connect_to(address);
+std::expected<std::string, std::string> ask_ring(const Client& asker, const Json& member) {
+  auto client = asker.connect_to(address_of(member));
   if (!client) return std::unexpected(client.error());
   return fetch_document(*client, "TORC.RING");
 }
@@ -92,7 +92,7 @@ std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
     const bool is_down = liveness == "dead" || liveness == "left";
     if (is_leaving && is_down) continue;
     AskedDaemon& daemon = daemons.emplace_back(field(member, "name"), field(member, "client"));
-    daemon.ring = ask_ring(asker, daemon.address);
+    daemon.ring = ask_ring(asker, member);
     if (!is_down || !daemon.ring) continue;
     const auto ring = read_live_ring(*daemon.ring);
     if (ring && ring->cluster_id != field(status, "cluster_id")) {
@@ -128,7 +128,7 @@ std::vector<std::string> violations_seen_by_others(const Client& asker, const Js
   for (const Json& member : status["members"]) {
     const std::string name = field(member, "name");
     if (name == field(status, "me") || field(member, "state") != "active") continue;
-    auto client = asker.connect_to(field(member, "client"));
+    auto client = asker.connect_to(address_of(member));
     const auto seen = client ? fetch_status(*client) : std::unexpected(client.error());
     const Outcome served = seen ? all_copies_serve(*seen) : std::unexpected(seen.error());
     if (!served) violations.push_back("by " + name + ": " + served.error());

@@ -31,46 +31,57 @@ class Members {
 
   TrafficByMember ask(const Json& status) {
     TrafficByMember traffic;
+    uncounted_.clear();
     for (const Json& member : status["members"]) {
       const std::string name = member["name"];
       if (member.value("liveness", Json()) != Json("alive")) {
         clients_.erase(name);
         continue;
       }
-      Client* client = connect(name, member.value("client", std::string()));
-      if (client == nullptr) continue;
-      const auto info = client->run({"INFO", "stats", "latency"});
-      if (info && (*info)->type == REDIS_REPLY_STRING) {
-        traffic.emplace(name, Traffic::parse(text_of(**info)));
-      } else {
-        forget(name);
+      if (Client* client = connect(name, address_of(member))) {
+        const auto info = client->run({"INFO", "stats", "latency"});
+        if (info && (*info)->type == REDIS_REPLY_STRING) {
+          traffic.emplace(name, Traffic::parse(text_of(**info)));
+          continue;
+        }
+        forget(name, info ? "the answer to INFO is not understood" : info.error());
       }
+      uncounted_ += "the traffic of " + name + " is not counted: " + absent_[name].why + "\n";
     }
     return traffic;
   }
 
+  // A line for each live member that the last ask() has left out.
+  const std::string& uncounted() const { return uncounted_; }
+
  private:
-  Client* connect(const std::string& name, const std::string& address) {
+  struct Absence {
+    Clock::time_point until;
+    std::string why;
+  };
+
+  Client* connect(const std::string& name, const MemberAddress& address) {
     const auto known = clients_.find(name);
     if (known != clients_.end()) return &known->second;
-    const auto absent = absent_until_.find(name);
-    if (absent != absent_until_.end() && Clock::now() < absent->second) return nullptr;
+    const auto absent = absent_.find(name);
+    if (absent != absent_.end() && Clock::now() < absent->second.until) return nullptr;
     auto client = client_.connect_to(address);
     if (!client) {
-      forget(name);
+      forget(name, client.error());
       return nullptr;
     }
     client->wait_up_to(1);
     return &clients_.emplace(name, *std::move(client)).first->second;
   }
-  void forget(const std::string& name) {
+  void forget(const std::string& name, std::string why) {
     clients_.erase(name);
-    absent_until_[name] = Clock::now() + kAbsentFor;
+    absent_[name] = {Clock::now() + kAbsentFor, std::move(why)};
   }
 
   const Client& client_;
   std::map<std::string, Client> clients_;
-  std::map<std::string, Clock::time_point> absent_until_;
+  std::map<std::string, Absence> absent_;
+  std::string uncounted_;
 };
 
 }  // namespace
@@ -82,6 +93,8 @@ Outcome top(Client& client, std::optional<uint32_t> looks) {
   if (!status) return std::unexpected(status.error());
   TrafficByMember before = members.ask(*status);
   Clock::time_point asked_at = Clock::now();
+  std::string warned;
+  bool has_counted = false;
   for (uint32_t look = 0; !looks || look < *looks; ++look) {
     std::this_thread::sleep_until(asked_at + kRefreshInterval);
     status = fetch_status(client);
@@ -94,9 +107,13 @@ Outcome top(Client& client, std::optional<uint32_t> looks) {
     print(in_place ? "\x1b[H\x1b[J" + fit_to_terminal(top_picture(*status, traffic, seconds))
                    : top_line(*status, traffic, seconds));
     if (Outcome written = flush_output(); !written) return written;
+    if (in_place || members.uncounted() != warned) print(members.uncounted(), stderr);
+    warned = members.uncounted();
+    has_counted = has_counted || !now.empty();
     before = std::move(now);
     asked_at = at;
   }
+  if (!has_counted) return std::unexpected("no member has told its traffic");
   return {};
 }
 

@@ -1,13 +1,9 @@
 #include <algorithm>
-#include <array>
-#include <cctype>
 #include <cstdio>
 #include <cstdlib>
-#include <deque>
-#include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -16,6 +12,8 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/redis_layout.h"
+#include "daemon/ctl/top_text.h"
 
 namespace torc::ctl {
 namespace {
@@ -24,11 +22,6 @@ constexpr std::string_view kScanCount = "500";
 // Values are up to 16 MiB, and those of one group are in memory together.
 constexpr size_t kReadAtOnce = 16;
 constexpr long long kNoKey = -2;  // says PEXPIRETIME
-constexpr size_t kImportedAtOnce = 256;
-constexpr size_t kImportedBytesAtOnce = 1 << 20;
-
-constexpr const char* kNoCommands =
-    "the input is no list of commands, as `torc export` writes it: only SET is taken";
 
 // A SET that stores the key as it is, with its expiry.
 std::string set_command(std::string_view key, std::string_view value, long long expires_at_ms) {
@@ -55,17 +48,6 @@ std::string summary_of(const Exported& done) {
 
 bool is_unreadable(std::string_view error) {
   return error.starts_with("ERR storage failed");
-}
-
-// An export cannot go on where it has stopped, so it outlasts short trouble.
-std::expected<std::vector<Reply>, std::string> ask_with_retries(
-    Client& client, const std::vector<std::vector<std::string_view>>& commands) {
-  for (int tries = 1;; ++tries) {
-    auto replies = client.ask_all(commands);
-    const auto may_pass = [](const Reply& reply) { return is_transient(*reply); };
-    if (!replies || tries == kTriesMax || std::ranges::none_of(*replies, may_pass)) return replies;
-    std::this_thread::sleep_for(kRetryDelay);
-  }
 }
 
 // What GET and PEXPIRETIME answer for a key. Either can be an error.
@@ -107,6 +89,13 @@ std::expected<std::vector<Read>, std::string> read_keys(Client& client,
   const size_t each = commands.size() / keys.size();
   for (size_t last = each - 1; last < commands.size(); last += each) {
     Reply& reply = (*replies)[last];
+    // EXEC only says that a command before it was refused.
+    for (size_t i = last + 1 - each; server == Server::kRedis && i < last; ++i) {
+      if ((*replies)[i]->type != REDIS_REPLY_ERROR) continue;
+      const std::string error(text_of(*(*replies)[i]));
+      const bool is_old = error.starts_with("ERR unknown command");
+      return std::unexpected(error + (is_old ? " (an export needs Redis 7 or later)" : ""));
+    }
     reads.push_back(server == Server::kOlderTorc
                         ? Read{std::move((*replies)[last - 1]), std::move(reply)}
                         : Read{std::move(reply)});
@@ -139,69 +128,11 @@ Outcome export_group(Client& client, const std::vector<std::string_view>& keys, 
   return flush_output();
 }
 
-struct FreeReader {
-  void operator()(redisReader* reader) const { redisReaderFree(reader); }
-};
-
-// The arguments of a command as a client sends it; empty when it is none.
-std::vector<std::string_view> arguments_of(const redisReply& command) {
-  std::vector<std::string_view> arguments;
-  if (command.type != REDIS_REPLY_ARRAY) return arguments;
-  for (size_t i = 0; i < command.elements; ++i) {
-    if (command.element[i]->type != REDIS_REPLY_STRING) return {};
-    arguments.push_back(text_of(*command.element[i]));
-  }
-  return arguments;
-}
-
-bool is_set(std::string_view command) {
-  return std::ranges::equal(command, std::string_view("SET"), {},
-                            [](unsigned char c) { return std::toupper(c); });
-}
-
-// Commands that wait to be sent together.
-struct Waiting {
-  std::vector<Reply> owned{};
-  std::vector<std::vector<std::string_view>> commands{};
-  size_t bytes = 0;
-};
-
-Outcome send_all(Client& client, Waiting& waiting, size_t& done) {
-  const auto fail = [&done](std::string_view why) {
-    return std::unexpected(std::string(why) + " (after " + std::to_string(done) +
-                           " commands; it can be started again)");
-  };
-  ExpiryLead lead(client);
-  std::deque<std::string> expiries;  // the commands point to them
-  for (std::vector<std::string_view>& command : waiting.commands) {
-    if (command.size() != 5 || command[0] != "SET" || command[3] != "PXAT") continue;
-    const long long given_ms = std::strtoll(std::string(command[4]).c_str(), nullptr, 10);
-    if (given_ms <= 0) continue;
-    const auto at_ms = lead.added_to(given_ms);
-    if (!at_ms) return fail(at_ms.error());
-    if (*at_ms != given_ms) command[4] = expiries.emplace_back(std::to_string(*at_ms));
-  }
-  const auto replies = client.run_all(waiting.commands);
-  if (!replies) return std::unexpected(replies.error());
-  for (const Reply& reply : *replies) {
-    if (reply->type == REDIS_REPLY_ERROR) return fail(text_of(*reply));
-    ++done;
-  }
-  waiting = {};
-  return {};
-}
-
-}  // namespace
-
-Outcome export_keys(Client& client) {
-  Exported done;
-  const auto fail = [&done](const std::string& why) {
-    return std::unexpected("the export ends after " + std::to_string(done.keys) +
-                           " keys, and is not complete: " + why);
-  };
+// The keys that a scan at this server finds.
+Outcome export_scanned(Client& client, Exported& done) {
   std::string cursor = "0";
   // Redis, older versions and users with patterns of keys have only SCAN.
-  std::string_view scan = "TORC.SCAN";
+  std::string_view scan = done.server == Server::kRedis ? "SCAN" : "TORC.SCAN";
   const auto next_page = [&] {
     return only(ask_with_retries(client, {{scan, cursor, "COUNT", kScanCount}}));
   };
@@ -218,7 +149,7 @@ Outcome export_keys(Client& client) {
       ++done.unreadable_partitions;
       continue;
     }
-    if (!page) return fail(page.error());
+    if (!page) return std::unexpected(page.error());
     if ((*page)->type != REDIS_REPLY_ARRAY || (*page)->elements != 2) {
       return std::unexpected("the answer to SCAN is not understood");
     }
@@ -229,13 +160,117 @@ Outcome export_keys(Client& client) {
     for (size_t i = 0; i < keys.elements; ++i) {
       group.push_back(text_of(*keys.element[i]));
       if (group.size() < kReadAtOnce && i + 1 < keys.elements) continue;
-      if (const Outcome outcome = export_group(client, group, lead, done); !outcome)
-        return fail(outcome.error());
+      if (const Outcome outcome = export_group(client, group, lead, done); !outcome) return outcome;
       group.clear();
     }
     done.lead_ms = std::max(done.lead_ms, lead.used_ms());
   } while (cursor != "0");
+  return {};
+}
+
+std::expected<std::vector<RedisMaster>, std::string> fetch_masters(Client& client) {
+  const auto nodes = client.ask({"CLUSTER", "NODES"});
+  if (!nodes) return std::unexpected("CLUSTER NODES: " + nodes.error());
+  return read_masters(text_of(**nodes));
+}
+
+// What the export of a Redis lacks.
+struct RedisGaps {
+  KeysByDatabase databases{};  // all of them, with the one that is read
+  std::vector<std::string> others{};
+};
+
+Outcome export_master(Client& client, const RedisMaster& master, Exported& done, RedisGaps& gaps) {
+  if (const Outcome scanned = export_scanned(client, done); !scanned) return scanned;
+  const auto info = client.ask({"INFO", "keyspace"});
+  if (!info) return std::unexpected(info.error());
+  for (const auto& [number, keys] : read_keyspace(text_of(**info))) gaps.databases[number] += keys;
+  const auto told = fetch_masters(client);
+  if (!told) return std::unexpected(told.error());
+  if (!has_kept_slots(master, *told)) {
+    gaps.others.push_back("slots of the master " + master.address.numeric +
+                          " move or have moved: export again when that is over");
+  }
+  return {};
+}
+
+Outcome export_masters(Client& client, Exported& done, RedisGaps& gaps) {
+  const auto masters = fetch_masters(client);
+  if (!masters) return std::unexpected(masters.error());
+  RedisSlots served;
+  for (const RedisMaster& master : *masters) {
+    served |= master.slots;
+    std::optional<Client> other;
+    if (!master.has_answered) {
+      auto reached = client.connect_to(master.address);
+      if (!reached) return std::unexpected("a master does not answer: " + reached.error());
+      other = *std::move(reached);
+    }
+    if (const Outcome read = export_master(other ? *other : client, master, done, gaps); !read) {
+      return std::unexpected("at the master " + master.address.numeric + ": " + read.error());
+    }
+  }
+  if (!served.all()) gaps.others.push_back("no master has " + counted((~served).count(), "slot"));
+  return {};
+}
+
+Outcome export_redis(Client& client, Exported& done, RedisGaps& gaps) {
+  client.stay();  // a cursor means nothing to another Redis
+  done.server = Server::kRedis;
+  const auto info = client.ask({"INFO"});
+  if (!info) {
+    gaps.others.push_back("other databases and masters are unknown without INFO: " + info.error());
+  } else if (info_field(text_of(**info), "cluster_enabled") == "1") {
+    return export_masters(client, done, gaps);
+  } else {
+    gaps.databases = read_keyspace(text_of(**info));
+  }
+  return export_scanned(client, done);
+}
+
+// Keys that the user has chosen to leave out are only mentioned.
+Outcome report_gaps(RedisGaps gaps, const Exported& done, std::optional<uint32_t> database,
+                    bool strings_only) {
+  gaps.databases.erase(database.value_or(0));
+  std::string elsewhere;
+  for (const auto& [number, keys] : gaps.databases) {
+    elsewhere += (elsewhere.empty() ? "" : ", ") + counted(keys, "key") + " of database " +
+                 std::to_string(number);
+  }
+  if (!elsewhere.empty() && database) {
+    print("left out " + elsewhere + "\n", stderr);
+  } else if (!elsewhere.empty()) {
+    gaps.others.push_back("it has database 0, and lacks " + elsewhere +
+                          ": export each with --db N, also database 0");
+  }
+  if (done.left_out > 0 && !strings_only) {
+    gaps.others.push_back("it lacks " + counted(done.left_out, "key") +
+                          " of other types than string, which torc cannot store: --strings-only "
+                          "accepts that");
+  }
+  std::string words;
+  for (const std::string& gap : gaps.others) words += (words.empty() ? "" : "; ") + gap;
+  if (words.empty()) return {};
+  return std::unexpected("the export is not complete: " + words);
+}
+
+}  // namespace
+
+Outcome export_keys(Client& client, bool strings_only) {
+  Exported done;
+  RedisGaps gaps;
+  const auto reads_redis = is_redis(client);
+  const Outcome read = !reads_redis   ? std::unexpected(reads_redis.error())
+                       : *reads_redis ? export_redis(client, done, gaps)
+                                      : export_scanned(client, done);
+  if (!read) {
+    return std::unexpected("the export ends after " + std::to_string(done.keys) +
+                           " keys, and is not complete: " + read.error());
+  }
   print(summary_of(done) + lead_warning(done.lead_ms, "correct them, and export again"), stderr);
+  if (*reads_redis) {
+    return report_gaps(std::move(gaps), done, client.credentials().database, strings_only);
+  }
   if (done.unreadable_keys + done.unreadable_partitions == 0) return {};
   std::string what =
       done.unreadable_keys == 0 ? "" : std::to_string(done.unreadable_keys) + " of the keys";
@@ -274,45 +309,6 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
                          "; the dump has the rest: keep it. If many are missing, a whole table "
                          "may hide the older ones. " +
                          ldb_advice(dir));
-}
-
-Outcome import_keys(Client& client) {
-  const std::unique_ptr<redisReader, FreeReader> reader(redisReaderCreate());
-  std::array<char, 65536> buffer;
-  Waiting waiting;
-  size_t done = 0;
-  while (const size_t got = std::fread(buffer.data(), 1, buffer.size(), stdin)) {
-    redisReaderFeed(reader.get(), buffer.data(), got);
-    while (true) {
-      void* found = nullptr;
-      if (redisReaderGetReply(reader.get(), &found) != REDIS_OK)
-        return std::unexpected(kNoCommands);
-      if (found == nullptr) break;
-      Reply command(static_cast<redisReply*>(found));
-      auto arguments = arguments_of(*command);
-      // Others, such as MULTI, can answer OK for what is never stored.
-      if (arguments.empty() || !is_set(arguments.front())) return std::unexpected(kNoCommands);
-      for (const std::string_view argument : arguments) waiting.bytes += argument.size();
-      waiting.commands.push_back(std::move(arguments));
-      waiting.owned.push_back(std::move(command));
-      if (waiting.commands.size() < kImportedAtOnce && waiting.bytes < kImportedBytesAtOnce)
-        continue;
-      if (const Outcome sent = send_all(client, waiting, done); !sent) return sent;
-    }
-  }
-  if (std::ferror(stdin)) return std::unexpected("standard input cannot be read");
-  if (const Outcome sent = send_all(client, waiting, done); !sent) return sent;
-  // Behind a whole command this is an answer of its own, in the middle of one a part of it.
-  constexpr std::string_view kEnd = "+END\r\n";
-  void* end = nullptr;
-  redisReaderFeed(reader.get(), kEnd.data(), kEnd.size());
-  redisReaderGetReply(reader.get(), &end);
-  const Reply last(static_cast<redisReply*>(end));
-  if (!last || last->type != REDIS_REPLY_STATUS) {
-    return std::unexpected("the input ends in the middle of a command");
-  }
-  print("imported " + std::to_string(done) + " keys\n", stderr);
-  return {};
 }
 
 }  // namespace torc::ctl

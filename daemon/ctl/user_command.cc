@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "daemon/ctl/files.h"
+#include "daemon/input/text.h"
 #include "daemon/password.h"
 
 namespace torc::ctl {
@@ -94,7 +95,7 @@ std::expected<void, std::string> make_user(const UserFlags& flags) {
     return std::unexpected("a pattern of keys is UTF-8, and has at most " +
                            std::to_string(kUserPatternBytesMax) + " bytes");
   }
-  const std::string password = read_password();
+  const std::string password = input::plain_text(read_password());
   if (password.empty()) return std::unexpected("there is no password on standard input");
   std::string salt(kSaltBytes, '\0');
   if (RAND_bytes(reinterpret_cast<unsigned char*>(salt.data()), kSaltBytes) != 1) {
@@ -115,7 +116,7 @@ std::expected<std::string, std::string> find_password(const std::string& file) {
   if (!text) return text;
   if (text->size() > kFileBytesMax)
     return std::unexpected(file + ": more than " + std::to_string(kFileBytesMax) + " bytes");
-  std::string line = text->substr(0, text->find_first_of("\r\n"));
+  std::string line = input::plain_text(text->substr(0, text->find_first_of("\r\n")));
   if (line.empty()) return std::unexpected("--password-file " + file + " holds no password");
   return line;
 }

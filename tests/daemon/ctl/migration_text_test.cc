@@ -31,24 +31,6 @@ json half_done() {
                {"eta_s", 15}}}}}}};
 }
 
-TEST_CASE("migration text: rates are read with their units") {
-  CHECK(parse_rate("1048576") == 1'048'576);
-  CHECK(parse_rate("50MB/s") == 50'000'000);
-  CHECK(parse_rate("1.5 MiB") == 1'572'864);
-  CHECK(parse_rate("800kB/s") == 800'000);
-}
-
-TEST_CASE("migration text: nonsense is no rate") {
-  for (const char* const text : {"", "fast", "50 furlongs", "MB/s", "1e300", "nan", "inf"}) {
-    CAPTURE(text);
-    CHECK(parse_rate(text).error().find("is no rate") != std::string::npos);
-  }
-  for (const char* const text : {"0", "-5MB", "0.1"}) {
-    CAPTURE(text);
-    CHECK(parse_rate(text).error().starts_with("a rate is above 0"));
-  }
-}
-
 TEST_CASE("migration text: bytes and times are short") {
   CHECK(bytes_text(999) == "999 B");
   CHECK(bytes_text(61'249'000) == "61.2 MB");

@@ -1,0 +1,191 @@
+#include "daemon/ctl/command_reader.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <cstring>
+#include <utility>
+
+#include "daemon/input/text.h"
+
+namespace torc::ctl {
+namespace {
+
+// What a Redis takes by default in one argument.
+constexpr size_t kCommandBytesMax = size_t{512} << 20;
+constexpr size_t kCommandWordsMax = size_t{1} << 20;
+constexpr size_t kLengthLineBytesMax = 32;
+constexpr size_t kMarkBytes = 3;  // of a byte order mark
+constexpr size_t kQuotedBytesMax = 100;
+constexpr std::string_view kCrLf = "\r\n";
+constexpr std::string_view kWordGaps = " \t\r\n";
+constexpr std::string_view kEscapeLetters = "nrtba";
+constexpr std::string_view kEscapedBytes = "\n\r\t\b\a";
+
+// What to do with a file that holds no commands, by its first line. Empty for other files.
+std::string advice_for_file(std::string_view start) {
+  if (start.starts_with("REDIS0") || start.starts_with("VALKEY0")) {
+    return "this is an RDB file, which only a Redis reads. Start one on a copy of it (redis-server "
+           "--bind 127.0.0.1 --port 6390 --dir FOLDER --dbfilename FILE), then: torc -c "
+           "redis://127.0.0.1:6390 export >dump; torc import dump";
+  }
+  if (start.starts_with("\x1f\x8b")) return "this is compressed: zcat FILE | torc import";
+  if (start.starts_with("\xff\xfe") || start.starts_with("\xfe\xff")) {
+    return "this is UTF-16: iconv -f UTF-16 -t UTF-8 FILE | torc import";
+  }
+  return {};
+}
+
+// The number in "*3\r\n" or "$5\r\n".
+std::optional<size_t> declared_length(std::string_view line, char mark) {
+  if (!line.starts_with(mark)) return std::nullopt;
+  size_t length = 0;
+  const auto [end, error] = std::from_chars(line.begin() + 1, line.end(), length);
+  if (error != std::errc() || std::string_view(end, line.end()) != kCrLf) return std::nullopt;
+  return length;
+}
+
+// Takes what follows a backslash between double quotes. REQUIRES: `rest` is not empty.
+char take_escaped(std::string_view& rest) {
+  const char letter = rest.front();
+  rest.remove_prefix(1);
+  if (letter == 'x' && rest.size() >= 2) {
+    uint8_t byte = 0;
+    const char* const end = rest.data() + 2;
+    if (std::from_chars(rest.data(), end, byte, 16).ptr == end) {
+      rest.remove_prefix(2);
+      return static_cast<char>(byte);
+    }
+  }
+  const size_t known = kEscapeLetters.find(letter);
+  return known == std::string_view::npos ? letter : kEscapedBytes[known];
+}
+
+// Quotes may open anywhere in a word, and end it.
+std::expected<std::string, std::string> take_word(std::string_view& rest) {
+  std::string word(rest.substr(0, rest.find_first_of(" \t\r\n\"'")));
+  rest.remove_prefix(word.size());
+  if (rest.empty() || kWordGaps.contains(rest.front())) return word;
+  const char quote = rest.front();
+  rest.remove_prefix(1);
+  while (!rest.empty() && rest.front() != quote) {
+    const char byte = rest.front();
+    rest.remove_prefix(1);
+    const bool escapes = byte == '\\' && !rest.empty() && (quote == '"' || rest.front() == quote);
+    word += escapes ? take_escaped(rest) : byte;
+  }
+  if (rest.empty()) return std::unexpected("a quote is not closed");
+  rest.remove_prefix(1);
+  if (rest.empty() || kWordGaps.contains(rest.front())) return word;
+  return std::unexpected("a blank must follow a closing quote");
+}
+
+void split_inline(std::string_view text, InputCommand& command) {
+  for (text = input::trimmed(text); !text.empty(); text = input::trimmed(text)) {
+    auto word = take_word(text);
+    if (!word) {
+      command.flaw = word.error();
+      return;
+    }
+    command.words.push_back(*std::move(word));
+  }
+}
+
+}  // namespace
+
+std::expected<std::optional<InputCommand>, std::string> CommandReader::next() {
+  auto command = read_command();
+  if (std::ferror(file_) == 0) return command;
+  return std::unexpected(std::string("it cannot be read: ") + std::strerror(errno));
+}
+
+std::expected<std::optional<InputCommand>, std::string> CommandReader::read_command() {
+  InputCommand command;
+  const auto fail = [&command](const std::string& why) {
+    return std::unexpected("line " + std::to_string(command.line) + ": " + why);
+  };
+  while (command.words.empty() && command.flaw.empty()) {
+    command.line = line_;
+    std::string text = read_line(kCommandBytesMax);
+    if (text.empty()) return std::nullopt;
+    if (command.line == 1) {
+      if (std::string advice = advice_for_file(text); !advice.empty()) {
+        return std::unexpected(std::move(advice));
+      }
+    }
+    if (text.size() == kCommandBytesMax) return fail("it is longer than 512 MiB");
+    // On any line, since files that begin with a mark get joined.
+    if (input::plain_text(text.substr(0, kMarkBytes)).empty()) text.erase(0, kMarkBytes);
+    if (text.starts_with('$')) return fail("the command before it has more words than it declares");
+    if (text.starts_with('*')) {
+      auto words = read_array(text);
+      if (!words) return fail(words.error());
+      command.words = *std::move(words);
+    } else {
+      split_inline(text, command);
+    }
+  }
+  return command;
+}
+
+std::string CommandReader::read_line(size_t bytes_max) {
+  std::string text;
+  while (text.size() < bytes_max && !text.ends_with('\n')) {
+    const int byte = getc_unlocked(file_);
+    if (byte == EOF) break;
+    text += static_cast<char>(byte);
+  }
+  if (text.ends_with('\n')) ++line_;
+  return text;
+}
+
+std::expected<std::vector<std::string>, std::string> CommandReader::read_array(
+    std::string_view head) {
+  std::vector<std::string> words;
+  const auto fail = [&](const std::string& why) {
+    const std::string key = words.size() > 1 ? " (key " + quoted_word(words[1]) + ")" : "";
+    const bool is_cut = std::feof(file_) != 0;
+    return std::unexpected((is_cut ? "the input ends in the middle of a command" : why) + key);
+  };
+  const auto count = declared_length(head, '*');
+  if (!count || *count > kCommandWordsMax) {
+    return fail("expected *COUNT and CRLF, not " + quoted_word(head));
+  }
+  size_t room = kCommandBytesMax;
+  while (words.size() < *count) {
+    const std::string text = read_line(kLengthLineBytesMax);
+    const auto length = declared_length(text, '$');
+    if (!length) return fail("expected $LENGTH and CRLF, not " + quoted_word(text));
+    if (*length > room) return fail("the command is longer than 512 MiB");
+    room -= *length;
+    std::string word(*length + kCrLf.size(), '\0');
+    if (std::fread(word.data(), 1, word.size(), file_) != word.size() || !word.ends_with(kCrLf)) {
+      return fail("a word does not have the " + std::to_string(*length) + " bytes that it declares");
+    }
+    line_ += static_cast<uint64_t>(std::ranges::count(word, '\n'));
+    word.resize(*length);
+    words.push_back(std::move(word));
+  }
+  return words;
+}
+
+std::string quoted_word(std::string_view word) {
+  std::string text = "\"";
+  for (const char byte : word.substr(0, kQuotedBytesMax)) {
+    if (byte == '"' || byte == '\\') {
+      text += {'\\', byte};
+    } else if (const size_t known = kEscapedBytes.find(byte); known != std::string_view::npos) {
+      text += {'\\', kEscapeLetters[known]};
+    } else if (byte >= ' ' && byte <= '~') {
+      text += byte;
+    } else {
+      std::array<char, 5> code{};
+      std::snprintf(code.data(), code.size(), "\\x%02x", static_cast<uint8_t>(byte));
+      text += code.data();
+    }
+  }
+  return text + (word.size() > kQuotedBytesMax ? "\"..." : "\"");
+}
+
+}  // namespace torc::ctl
