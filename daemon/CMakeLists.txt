@@ -60,12 +60,12 @@ endif()
 # What the torc tool can do without a cluster, apart from the program so that tests can reach it.
 file(GLOB ctl_placement_sources CONFIGURE_DEPENDS ctl/placement_*.cc)
 torc_library(torc_ctl_placement
-             SOURCES ${ctl_placement_sources} ctl/backup_parts.cc ctl/files.cc ctl/migration_text.cc ctl/plan_words.cc ctl/ring_check.cc
-                     ctl/table.cc ctl/terminal.cc ctl/top_text.cc
+             SOURCES ${ctl_placement_sources} ctl/backup_parts.cc ctl/command_reader.cc ctl/endpoint.cc ctl/files.cc ctl/migration_text.cc ctl/plan_words.cc
+                     ctl/redis_layout.cc ctl/ring_check.cc ctl/table.cc ctl/terminal.cc ctl/top_text.cc
              LINK torc_input torc_placement nlohmann_json::nlohmann_json)
 
 file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
-list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|files|migration_text|plan_words|ring_check|table|terminal|top_text)\\.cc$")
+list(FILTER ctl_sources EXCLUDE REGEX "/(placement_[a-z]+|backup_parts|command_reader|endpoint|files|migration_text|plan_words|redis_layout|ring_check|table|terminal|top_text)\\.cc$")
 if(ctl_sources)
   add_executable(torc ${ctl_sources})
   torc_unit_per_folder(torc)
