@@ -22,13 +22,13 @@ OwnersReply owners_reply(const NodeContext& context, std::string_view key) {
 
 std::string client_text(const NodeContext& context, NodeId id) {
   const Address client = context.client_address_of(id);
-  if (!client) return {};
+  return client ? client.to_string() : "";
+}
+
+std::string client_host_of(const NodeContext& context, NodeId id) {
+  if (id == context.self) return context.config.client_host;
   const membership::MemberInfo* const heard = context.heard_of(id);
-  const std::string_view host = id == context.self  ? context.config.client_host
-                                : heard != nullptr ? heard->client_host
-                                                   : std::string_view();
-  if (host.empty() || !is_printable(host)) return client.to_string();
-  return std::string(host) + ":" + std::to_string(client.port);
+  return heard != nullptr && is_printable(heard->client_host) ? heard->client_host : "";
 }
 
 }  // namespace torc::node

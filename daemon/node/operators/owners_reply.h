@@ -14,5 +14,7 @@ OwnersReply owners_reply(const NodeContext& context, std::string_view key);
 
 // Where clients reach the member, as HOST:PORT; empty while that is unknown after a move.
 std::string client_text(const NodeContext& context, NodeId id);
+// The host name that the member advertises to clients; empty if it has none.
+std::string client_host_of(const NodeContext& context, NodeId id);
 
 }  // namespace torc::node

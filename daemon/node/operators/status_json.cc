@@ -151,6 +151,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
         {"state", state_of(member.role())},
         {"liveness", membership::to_string(liveness)},
         {"client", client_text(context, id)},
+        {"client_host", client_host_of(context, id)},
         {"peer", context.address_of(id).to_string()},
         {"weight", member.weight()},
         {"rack", member.rack()},
