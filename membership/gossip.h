@@ -34,9 +34,9 @@ struct MemberInfo {
   Address client;
   uint64_t incarnation = 0;
   Liveness liveness = Liveness::kDead;
-  Instant since;          // when liveness last changed
-  std::string version{};  // of torc, as the member reports it; empty when unknown
-  uint64_t start = 0;     // a random number of the member's process; 0 when unknown
+  Instant since;              // when liveness last changed
+  std::string version{};      // of torc, as the member reports it; empty when unknown
+  uint64_t start = 0;         // a random number of the member's process; 0 when unknown
   std::string client_host{};  // the host name by which clients call `client`; empty: it has none
 };
 

@@ -85,8 +85,8 @@ std::optional<Rumor> decode(const pb::MemberState& state) {
   rumor.member.client = Address::from_bytes(state.client());
   const bool client_is_garbage = !rumor.member.client && !state.client().empty();
   if (state.id() == 0 || state.name().size() > kNameBytesMax ||
-      state.client_host().size() > kNameBytesMax || state.version().size() > kVersionBytesMax || !rumor.member.peer ||
-      rumor.member.peer.is_unspecified() || client_is_garbage || !liveness ||
+      state.client_host().size() > kNameBytesMax || state.version().size() > kVersionBytesMax ||
+      !rumor.member.peer || rumor.member.peer.is_unspecified() || client_is_garbage || !liveness ||
       state.incarnation() == 0 || state.incarnation() > kIncarnationMax) {
     return std::nullopt;
   }

@@ -15,7 +15,6 @@
 #include "storage/data_dir.h"
 #include "storage/log_holes.h"
 #include "storage/manifest.h"
-#include "storage/rocks_engine.h"
 #include "storage/rocks_open.h"
 #include "storage/rocks_scan.h"
 #include "storage/rocks_status.h"
@@ -182,12 +181,8 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open(const std::string& dir, L
   if (!*format) {
     return std::unexpected(Status(StatusCode::kInvalidArgument, "there is no backup in " + dir));
   }
-  if (**format != RocksEngine::kFormatVersion) {
-    return std::unexpected(
-        Status(StatusCode::kUnsupported, called + " has format " + std::to_string(**format) +
-                                             ", this program knows " +
-                                             std::to_string(RocksEngine::kFormatVersion)));
-  }
+  if (Status known = check_format(called, **format); !known.ok())
+    return std::unexpected(std::move(known));
   return open_any_format(dir, logs);
 }
 

@@ -10,7 +10,6 @@
 
 #include "storage/checkpoint_reader.h"
 #include "storage/data_dir.h"
-#include "storage/rocks_engine.h"
 #include "storage/rocks_status.h"
 #include "storage/store_files.h"
 
@@ -138,8 +137,11 @@ Status Checkpoints::create(const BackupStep& step) {
   if (Status status = write_file(draft() / kAboutFile, step.about); !status.ok()) return status;
   const std::string sum = CheckpointReader::checksum_of(step.about);
   if (Status status = write_file(draft() / kAboutSumFile, sum); !status.ok()) return status;
+  // It has the format of the store, or the latest if that cannot be read.
+  const bool is_older = read_format(db_.GetName()).value_or(std::nullopt) == kFormatOfNewStore;
   // It syncs the directory, too.
-  if (Status status = write_format(draft(), RocksEngine::kFormatVersion); !status.ok()) {
+  if (Status status = write_format(draft(), is_older ? kFormatOfNewStore : kFormatWithLevels);
+      !status.ok()) {
     return status;
   }
   fs::rename(draft(), path, error);

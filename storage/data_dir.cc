@@ -105,6 +105,19 @@ Status write_format(const fs::path& dir, uint32_t format) {
   return sync_path(dir);
 }
 
+Status check_format(const std::string& called, uint32_t format) {
+  if (format == kFormatOfNewStore || format == kFormatWithLevels) return {};
+  return {StatusCode::kUnsupported, called + " has format " + std::to_string(format) +
+                                        ", this program knows " +
+                                        std::to_string(kFormatWithLevels)};
+}
+
+Status raise_format(const fs::path& dir) {
+  const auto format = read_format(dir);
+  if (!format) return format.error();
+  return *format == kFormatOfNewStore ? write_format(dir, kFormatWithLevels) : Status();
+}
+
 bool is_store_file(std::string_view name) {
   // RocksDB's are in file/filename.cc.
   constexpr std::array<std::string_view, 6> kNumbered{".sst",  ".ldb",   ".log",

@@ -81,7 +81,8 @@ bool RecordView::operator==(const RecordView& other) const {
   const auto without_value = [](const RecordView& record) {
     // Does not compile when a field is added.
     const auto& [written, deleted, bytes, lifetime, siblings, round, steps, claim, rest] = record;
-    return std::tuple(written, deleted, bytes.size(), lifetime, siblings, round, steps, claim, rest);
+    return std::tuple(written, deleted, bytes.size(), lifetime, siblings, round, steps, claim,
+                      rest);
   };
   return without_value(*this) == without_value(other) &&
          (value.data() == other.value.data() || value == other.value);

@@ -227,7 +227,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
     }
     if (status.ok()) {
       engine->impl_->mark_synced();  // from now on a store without a mark has lost it
-      status = write_format(dir, kFormatVersion);
+      status = write_format(dir, kFormatOfNewStore);
     }
     if (!status.ok()) return std::unexpected(status);
   }

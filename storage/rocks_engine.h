@@ -29,10 +29,6 @@ enum class LogLoss {
 
 class RocksEngine : public Engine {
  public:
-  // The format of the data directory that this program writes. A directory of a newer one is
-  // refused, and so is one of format 1 until it is migrated (format_migration.h).
-  static constexpr uint32_t kFormatVersion = 2;
-
   // No store was ever created there.
   static bool is_new(const std::string& dir);
 

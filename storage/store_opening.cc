@@ -15,7 +15,6 @@
 #include "storage/engine.h"
 #include "storage/log_holes.h"
 #include "storage/manifest.h"
-#include "storage/rocks_engine.h"
 #include "storage/rocks_open.h"
 #include "storage/rocks_status.h"
 #include "storage/special_files.h"
@@ -274,10 +273,10 @@ Result<std::optional<LostWrites>> try_reading(const fs::path& dir, const fs::pat
 }  // namespace
 
 Status check_before_opening(const std::string& dir, std::optional<uint32_t> format) {
-  if (format && *format != RocksEngine::kFormatVersion) {
-    return {StatusCode::kUnsupported,
-            "data directory " + dir + " has format " + std::to_string(*format) +
-                ", this program knows " + std::to_string(RocksEngine::kFormatVersion) +
+  if (const Status known = format ? check_format("data directory " + dir, *format) : Status();
+      !known.ok()) {
+    return {known.code(),
+            known.message() +
                 ": run the version that wrote it. If that is this one, its file FORMAT is damaged"};
   }
   if (Status status = check_room_to_open(dir); !status.ok()) return status;

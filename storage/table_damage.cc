@@ -17,7 +17,6 @@
 #include "storage/data_dir.h"
 #include "storage/engine.h"
 #include "storage/manifest.h"
-#include "storage/rocks_engine.h"
 #include "storage/rocks_open.h"
 #include "storage/rocks_status.h"
 #include "storage/special_files.h"
@@ -176,7 +175,7 @@ void TableDamage::look_last(rocksdb::DB& db) {
 void TableDamage::look(rocksdb::DB& db) {
   const fs::path dir = db.GetName();
   const auto format = read_format(dir);
-  const bool is_bad = format ? *format && **format != RocksEngine::kFormatVersion
+  const bool is_bad = format ? *format && !check_format(dir, **format).ok()
                              : format.error().code() == StatusCode::kCorruption;
   // Twice in a row: somebody may be writing the same bytes to it.
   if (had_bad_format_.exchange(is_bad) && is_bad)

@@ -81,7 +81,8 @@ std::expected<Client, std::string> Client::connect(const std::vector<Endpoint>& 
 }
 
 std::expected<Client, std::string> Client::connect_to(const MemberAddress& member) const {
-  if (member.numeric.empty()) return std::unexpected("it has moved, and not told its address since");
+  if (member.numeric.empty())
+    return std::unexpected("it has moved, and not told its address since");
   const auto numeric = parse_endpoint(member.numeric);
   if (!numeric) return std::unexpected(numeric.error());
   std::optional<Client> client;

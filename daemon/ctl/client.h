@@ -22,8 +22,8 @@ namespace torc::ctl {
 // How the daemons know this client.
 struct Credentials {
   TlsOptions tls;
-  std::string user;      // empty: the default user
-  std::string password;  // empty: logs in nowhere
+  std::string user;                  // empty: the default user
+  std::string password;              // empty: logs in nowhere
   std::optional<uint32_t> database;  // of a Redis, if one was chosen
 };
 

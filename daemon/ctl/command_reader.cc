@@ -161,7 +161,8 @@ std::expected<std::vector<std::string>, std::string> CommandReader::read_array(
     room -= *length;
     std::string word(*length + kCrLf.size(), '\0');
     if (std::fread(word.data(), 1, word.size(), file_) != word.size() || !word.ends_with(kCrLf)) {
-      return fail("a word does not have the " + std::to_string(*length) + " bytes that it declares");
+      return fail("a word does not have the " + std::to_string(*length) +
+                  " bytes that it declares");
     }
     line_ += static_cast<uint64_t>(std::ranges::count(word, '\n'));
     word.resize(*length);

@@ -26,7 +26,8 @@ std::string percent_decoded(std::string_view text) {
   std::string bytes;
   for (size_t at = 0; at < text.size(); ++at) {
     const bool may_be_code = text[at] == '%' && at + 2 < text.size();
-    const auto code = may_be_code ? whole_number<uint8_t>(text.substr(at + 1, 2), 16) : std::nullopt;
+    const auto code =
+        may_be_code ? whole_number<uint8_t>(text.substr(at + 1, 2), 16) : std::nullopt;
     bytes += code ? static_cast<char>(*code) : text[at];
     if (code) at += 2;
   }

@@ -116,9 +116,9 @@ class Importer {
       if (answer != nullptr && answer->type != REDIS_REPLY_ERROR) {
         ++imported_;
       } else if (outcome) {
-        outcome = answer == nullptr
-                      ? refuse(command, command.flaw, true)
-                      : refuse(command, std::string(text_of(*answer)), is_refusal(text_of(*answer)));
+        outcome = answer == nullptr ? refuse(command, command.flaw, true)
+                                    : refuse(command, std::string(text_of(*answer)),
+                                             is_refusal(text_of(*answer)));
       }
     }
     return outcome;
@@ -139,7 +139,8 @@ class Importer {
   Outcome refuse(const InputCommand& command, const std::string& why, bool may_be_skipped) {
     const std::string words = place_of(command) + ": " + why;
     if (!may_be_skipped) return std::unexpected(words + "; the import can be started again");
-    if (!skips_refused_) return std::unexpected(words + "; --skip-refused goes on after such lines");
+    if (!skips_refused_)
+      return std::unexpected(words + "; --skip-refused goes on after such lines");
     print("skipped " + words + "\n", stderr);
     ++skipped_;
     return {};
@@ -166,7 +167,8 @@ Outcome import_keys(Client& client, const ImportOptions& options) {
   if (read || importer.imported() > 0) {
     print("imported " + std::to_string(importer.imported()) + " keys\n", stderr);
   }
-  if (importer.skipped() > 0) print("skipped " + counted(importer.skipped(), "command") + "\n", stderr);
+  if (importer.skipped() > 0)
+    print("skipped " + counted(importer.skipped(), "command") + "\n", stderr);
   if (!read) return std::unexpected(name + ": " + read.error());
   if (importer.imported() == 0 && importer.skipped() > 0) {
     return std::unexpected(name + ": every command was refused");

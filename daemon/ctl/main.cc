@@ -114,7 +114,8 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
         const auto rate = torc::input::parse_rate(text, torc::input::kByte);
         if (!rate) throw CLI::ValidationError("--rate", rate.error());
         if (*rate == 0) {
-          throw CLI::ValidationError("--rate", "a rate is above 0; --pause stops the moving of data");
+          throw CLI::ValidationError("--rate",
+                                     "a rate is above 0; --pause stops the moving of data");
         }
         given.migration.rate = *rate;
       },

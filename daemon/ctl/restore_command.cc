@@ -296,7 +296,8 @@ Outcome restore(Client& client, const RestoreOptions& options) {
   const ResumeAdvice advice(options.typed, static_cast<int>(kWriteTimeMax.count()));
   const auto advised = [&advice](const Outcome& written) -> Outcome {
     if (written) return {};
-    return std::unexpected("the restore is interrupted: " + written.error() + "\n" + advice.words());
+    return std::unexpected("the restore is interrupted: " + written.error() + "\n" +
+                           advice.words());
   };
   const Outcome read =
       backup->visit(lead_ms, [&](const BackupKey& key) { return advised(restorer.add(key)); });

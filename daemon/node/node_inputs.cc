@@ -224,7 +224,8 @@ void Node::Impl::on_command(RequestId id, Request request) {
       !std::holds_alternative<RingRequest>(request)) {
     return refuse(id, std::string("this daemon is ") + kStrayWords);
   }
-  if (auto refusal = features_.refusal(request)) return context_.env.answer(id, *std::move(refusal));
+  if (auto refusal = features_.refusal(request))
+    return context_.env.answer(id, *std::move(refusal));
   if (operations_running() >= config_.operations_max) {
     return refuse(
         id, "this daemon already runs " + std::to_string(config_.operations_max) + " requests");

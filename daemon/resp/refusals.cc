@@ -15,7 +15,8 @@ constexpr auto kGroups = std::to_array<Group>({
     {"is a script or function, and torc runs none",
      " EVAL EVALSHA EVALSHA_RO EVAL_RO FCALL FCALL_RO FUNCTION SCRIPT "},
     {"is not available in this version of torc",
-     " BITCOUNT BITFIELD BITFIELD_RO BITOP BITPOS GETBIT LCS OBJECT RANDOMKEY SETBIT SUBSTR TOUCH "},
+     " BITCOUNT BITFIELD BITFIELD_RO BITOP BITPOS GETBIT LCS OBJECT RANDOMKEY SETBIT SUBSTR "
+     "TOUCH "},
     {"is refused: it would delete all data of the cluster", " FLUSHALL FLUSHDB SWAPDB "},
     {"is for lists, and torc stores strings only",
      " BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH LINDEX LINSERT LLEN LMOVE LMPOP LPOP LPOS LPUSH LPUSHX "

@@ -22,10 +22,10 @@ struct Transaction {
   static constexpr const char* kUnreadWords = ": the key that it watches could not be read";
   static constexpr const char* kPreviousErrorsWords = " because of previous errors.";
 
-  bool is_open = false;              // between MULTI and EXEC
-  std::optional<std::string> key{};  // of everything below
-  pb::AtomicCommand command{};       // with the watched version, and the steps
-  node::Level level{};               // the highest of their writes
+  bool is_open = false;                    // between MULTI and EXEC
+  std::optional<std::string> key{};        // of everything below
+  pb::AtomicCommand command{};             // with the watched version, and the steps
+  node::Level level{};                     // the highest of their writes
   std::vector<QueuedAnswer> answers{};     // one for each queued command
   std::vector<node::Request> questions{};  // of those that ask the Node, and have no key
   std::optional<ClientNames> names{};      // of the connection after EXEC, if they change

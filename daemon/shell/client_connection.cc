@@ -142,8 +142,8 @@ void ClientConnection::on_login(resp::LoginResult result) {
   mark_dirty();
 }
 
-// Input is thrown away from now on, and not left in the socket: a client that writes before it reads
-// would never take its answers.
+// Input is thrown away from now on, and not left in the socket: a client that writes before it
+// reads would never take its answers.
 void ClientConnection::stop(ClientStop step) {
   stop_ = step;
   step == ClientStop::kGiveUp ? session_.give_up() : session_.stop();

@@ -290,8 +290,10 @@ void EventLoop::flush() {
   if (running_ && !was_ready_ && node_->is_ready()) publish();  // /readyz need not wait for a tick
   if (running_ && std::exchange(placed_epoch_, node_->epoch()) != node_->epoch()) {
     lost_store_.set_place_soon(node_->place());
+    const node::NodeMetrics metrics = node_->metrics();
     // Before anybody is told: until then a damaged store is deleted as an unfinished copy.
-    if (node_->metrics().has_its_data) lost_store_.retire();
+    if (metrics.has_its_data) lost_store_.retire();
+    raise_format(metrics.feature_level);
   }
   if (running_ && stop_signal_ != nullptr) stop_when_drained();
   peers_->flush();

@@ -65,6 +65,13 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   if (running_ && node_->epoch() != 0) lost_store_.make_room(free, total);
 }
 
+// After a failure, as on a full disk, the next tick tries again. The other members turn an older
+// program away meanwhile.
+void EventLoop::raise_format(uint64_t feature_level) {
+  if (feature_level > 0 && !is_format_raised_)
+    is_format_raised_ = storage::raise_format(config_.data_dir).ok();
+}
+
 void EventLoop::check_data_dir() {
   // The first file that a new store lacks: RocksDB may have written others since.
   if (const auto format = storage::read_format(config_.data_dir); format && !*format) {
@@ -111,6 +118,7 @@ void EventLoop::publish() {
   if (running_) node_->restate_alarm(log_alarm_, log_alarm(snapshot.storage.engine), now());
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
+  if (running_) raise_format(snapshot.node.feature_level);
   if (running_) node_->restate_alarm(place_alarm_, lost_store_.keep_place(node_->place()), now());
   if (running_ && snapshot.node.has_its_data) lost_store_.retire();
   if (!snapshot.node.ready || snapshot.node.members_dead > 0) seed_names_.look_up(now().at);

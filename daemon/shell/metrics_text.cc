@@ -21,6 +21,8 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
                  "1 when this daemon can coordinate requests for most partitions, as in /readyz.",
                  node.is_useful());
   families.gauge("torc_epoch", "Epoch of the topology this daemon acts on.", node.epoch);
+  families.gauge("torc_feature_level", "Feature level that all members have agreed on.",
+                 node.feature_level);
   families.gauge("torc_members_alive", "Members that answer, as this daemon sees it.",
                  node.members_alive);
   families.gauge("torc_members_suspect", "Members under suspicion.", node.members_suspect);

@@ -7,9 +7,11 @@ import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
+from typing import Any
 
 from . import history
-from .daemon import Daemon
+from .daemon import REFUSED, Daemon
+from .resp import Connection, ReplyError
 from .run import Run, RunFailed
 
 Steps = Iterator[float]
@@ -19,6 +21,9 @@ STEP_SECONDS = 120   # for a daemon to stop, for the cluster to settle, for data
 LOAD_SECONDS = 3     # of load on each mix of versions
 # Its expiry times have another unit, on the wire too, so its daemons cannot run beside later ones.
 FIRST_FORMAT = "torc data format 1\n"
+# The latest feature level, and a command that needs it.
+NEW_LEVEL = 1
+NEW_COMMAND = ("SETRANGE", "upgrade:patched", "2", "cd")
 
 PLAIN_KINDS = {history.READ: "read", history.WRITE: "write"}
 ALL_KINDS = PLAIN_KINDS | {history.COUNT: "increment", history.LOCK: "lock"}
@@ -31,6 +36,7 @@ class Upgrade:
         self._cluster = run.cluster
         self._old, self._new = old, new
         self.is_rolling = True
+        self._old_level = 0
         # (words, from, to in monotonic ns, the kinds of operation that must have succeeded then)
         self._phases: list[tuple[str, int, int, dict[int, str]]] = []
         for index in range(1, NODES + 1):
@@ -38,6 +44,7 @@ class Upgrade:
 
     def steps(self) -> Steps:
         self.is_rolling = (self._cluster.daemons[1].data / "FORMAT").read_text() != FIRST_FORMAT
+        self._old_level = self._level_at(self._cluster.daemons[1])
         yield from self._serve("before the upgrade", ALL_KINDS if self.is_rolling else PLAIN_KINDS)
         yield from self._roll() if self.is_rolling else self._stop_and_start_all()
         yield from self._check_after_upgrade()
@@ -58,11 +65,37 @@ class Upgrade:
         versions = ", ".join(f"{each.name} {self._age(each.programs)}" for each in self._cluster.members())
         yield from self._serve(f"with {versions}", ALL_KINDS)
         yield from self._tool("check")
+        members = self._cluster.members()
+        if any(self._level_at(each) != self._old_level for each in members):
+            raise RunFailed(f"the feature level has risen with {versions}")
+        if self._old_level < NEW_LEVEL:
+            old = ", ".join(each.name for each in members if each.programs == self._old)
+            reply = self._ask_new_command(next(each for each in members if each.programs == self._new))
+            if not (isinstance(reply, ReplyError) and str(reply).endswith(f"upgrade or start {old}")):
+                raise RunFailed(f"{NEW_COMMAND[0]} is not refused for {old}: {reply!r}")
 
     def _check_after_upgrade(self) -> Steps:
         """The cluster is settled, and all members run this build."""
+        members = self._cluster.members()
+        yield from self._until(lambda: all(self._level_at(each) >= NEW_LEVEL for each in members),
+                               "the feature level does not rise")
+        if isinstance(reply := self._ask_new_command(members[0]), ReplyError):
+            raise RunFailed(f"{NEW_COMMAND[0]} is refused after the upgrade: {reply}")
+        if self._old_level < NEW_LEVEL:
+            yield from self._try_old_program(members[0])
         yield from self._serve("after the upgrade", ALL_KINDS)
         yield from self._tool("check")
+
+    def _try_old_program(self, daemon: Daemon) -> Steps:
+        self._say(f"{daemon.name} tries the old program, which must refuse to start")
+        daemon.ask_to_stop()
+        yield from self._until(daemon.has_ended, "a daemon does not stop")
+        daemon.programs, daemon.may_end_with = self._old, (REFUSED,)
+        daemon.start()
+        yield from self._until(lambda: daemon.state == "ended", "the old program runs at a higher feature level")
+        daemon.programs, daemon.may_end_with = self._new, ()
+        daemon.start()
+        yield from self._settle()
 
     # --- The two courses -----------------------------------------------------------------------
 
@@ -135,11 +168,22 @@ class Upgrade:
                 raise RunFailed(f"{words} ({STEP_SECONDS} s)")
             yield 0.1
 
+    def _ask_new_command(self, daemon: Daemon) -> object:
+        with Connection(daemon.address, STEP_SECONDS) as connection:
+            return connection.command(*NEW_COMMAND)
+
+    def _status(self, daemon: Daemon) -> dict[str, Any]:
+        status: dict[str, Any] | None = self._cluster.status(daemon, timeout=STEP_SECONDS)
+        if status is None:
+            raise RunFailed(f"{daemon.name} tells no status")
+        return status
+
+    def _level_at(self, daemon: Daemon) -> int:
+        return int(self._status(daemon).get("feature_level", 0))
+
     def _member_ids(self) -> set[str]:
         """With that of the cluster."""
-        status = self._cluster.status(self._cluster.up()[0], timeout=STEP_SECONDS)
-        if status is None:
-            raise RunFailed("a daemon tells no status")
+        status = self._status(self._cluster.up()[0])
         return {status["cluster_id"], *(each["id"] for each in status["members"])}
 
     def _age(self, programs: Path) -> str:

@@ -29,8 +29,9 @@ struct UpgradeStory : Story {
     return node(i).running() && node(i).metrics().feature_level == std::to_underlying(level);
   }
   bool all_rise() {
-    return run_until([this] { return has_level(0, kNew) && has_level(1, kNew) && has_level(2, kNew); },
-                     seconds(30));
+    return run_until(
+        [this] { return has_level(0, kNew) && has_level(1, kNew) && has_level(2, kNew); },
+        seconds(30));
   }
   // "done", or the error.
   std::string set_range(size_t i, const std::string& key) {

@@ -149,7 +149,8 @@ TEST_CASE("record: fields of a later version are passed over") {
 TEST_CASE("record: a join keeps the fields of a later version, with their value") {
   const std::string long_field = "\x7a\xc8\x01" + std::string(200, 'f');  // field 15, 200 bytes
   const Version version{7, NodeId{1}};
-  const std::string later = encode({.version = version, .value = "v", .unknown_fields = long_field});
+  const std::string later =
+      encode({.version = version, .value = "v", .unknown_fields = long_field});
   CHECK(RecordView::parse(later)->unknown_fields == long_field);
 
   std::string joined = encode({.expiry = {{8, NodeId{1}}, version, 5}});

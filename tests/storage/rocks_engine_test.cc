@@ -312,7 +312,13 @@ TEST_CASE("rocks engine: the directory says its format, and another one is refus
   std::getline(std::ifstream(format), line);
   CHECK(line == "torc data format 2");
 
-  std::ofstream(format) << "torc data format 3\n";
+  REQUIRE(raise_format(temp.data()).ok());
+  std::getline(std::ifstream(format), line);
+  CHECK(line == "torc data format 3");
+  CHECK(open_code(temp.data()) == StatusCode::kOk);
+
+  std::ofstream(format) << "torc data format 4\n";
+  REQUIRE(raise_format(temp.data()).ok());
   CHECK(open_code(temp.data()) == StatusCode::kUnsupported);
   for (const char* damaged :
        {"", "torc data format ", "torc data format 1x\n", "1\n", "torc data format 0\n"}) {

@@ -227,7 +227,7 @@ TEST_CASE("rocks: a small file that is changed under the open store is damage") 
         break;
       }
       std::fstream(file.path(), std::ios::in | std::ios::out | std::ios::binary)
-          << (i == 4 ? "torc data format 3" : "damage");
+          << (i == 4 ? "torc data format 9" : "damage");
       if (i < 2) fs::resize_file(file, 0);
     }
   }

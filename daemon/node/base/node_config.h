@@ -31,12 +31,12 @@ struct RepairConfig {
 };
 
 struct NodeConfig {
-  std::string version = "unknown";  // of torc; shown to peers and operators
+  std::string version = "unknown";                // of torc; shown to peers and operators
   FeatureLevel feature_level = kFeatureLevelMax;  // lower only where a test plays an older program
   std::string name;
-  Address peer;     // as others reach it
-  Address client;   // as clients reach it
-  Address listens;  // for peers, where `peer` is forwarded to; empty: the same, or unknown
+  Address peer;             // as others reach it
+  Address client;           // as clients reach it
+  Address listens;          // for peers, where `peer` is forwarded to; empty: the same, or unknown
   std::string client_host;  // the host name by which clients call `client`; empty: it has none
   uint32_t weight = 1;
   std::string rack;

@@ -33,7 +33,7 @@ class FeatureGate final : public Part {
  private:
   struct Heard {
     FeatureLevel level = FeatureLevel::kFirst;
-    bool is_refused = false;         // its last message was
+    bool is_refused = false;        // its last message was
     std::optional<Address> tell{};  // where it has been refused since the last look
   };
 

@@ -245,8 +245,7 @@ void JoinDesk::drop_all(const std::string& reason) {
 void JoinDesk::on_view_changed() {
   const ClusterView& view = *context_.view;
   const FeatureLevel level = level_of(view.topology());
-  if (std::exchange(level_, level) != level)
-    drop_all("the feature level of the cluster has risen");
+  if (std::exchange(level_, level) != level) drop_all("the feature level of the cluster has risen");
   for (auto* const waiting : {&joins_, &heirs_}) {
     std::erase_if(*waiting, [&](const pb::TopologyMember& join) {
       return view.topology().find(NodeId{join.id()}) != nullptr;

@@ -68,10 +68,11 @@ void TopologyKeeper::warn_of_ignored_settings() const {
   const auto warn = [&](const std::string& setting, const std::string& command,
                         const std::string& given, const std::string& agreed) {
     if (given == agreed) return;
-    context_.env.log(LogLevel::kWarning,
-                     "the setting " + setting + " = " + given + " counts only when a daemon joins, and " +
-                         self.name() + " has " + agreed + ". To apply it: torc " + command + " " +
-                         shell_word(self.name()) + " " + given);
+    context_.env.log(LogLevel::kWarning, "the setting " + setting + " = " + given +
+                                             " counts only when a daemon joins, and " +
+                                             self.name() + " has " + agreed +
+                                             ". To apply it: torc " + command + " " +
+                                             shell_word(self.name()) + " " + given);
   };
   if (config.is_weight_given)
     warn("weight", "reweight", std::to_string(config.weight), std::to_string(self.weight()));

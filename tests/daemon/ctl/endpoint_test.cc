@@ -52,7 +52,8 @@ TEST_CASE("endpoint: errors name the cause, and no password") {
 }
 
 TEST_CASE("endpoint: passwords are hidden in a command line") {
-  CHECK(without_passwords("-credis://u:a@b@h:1,rediss://:c@i") == "-credis://u:***@h:1,rediss://:***@i");
+  CHECK(without_passwords("-credis://u:a@b@h:1,rediss://:c@i") ==
+        "-credis://u:***@h:1,rediss://:***@i");
   CHECK(without_passwords("redis://u@h:1/2") == "redis://u@h:1/2");
   CHECK(without_passwords("parts/a:b@c") == "parts/a:b@c");
 }

@@ -125,8 +125,8 @@ TEST_CASE("transaction: a write that counts as made earlier is refused, and the 
 
 TEST_CASE("transaction: what is no step on one key is refused by EXEC, and does nothing before") {
   for (const std::string& bytes :
-       {command({"MGET", "k", "j"}), command({"DEL", "k", "j"}),
-        command({"HELLO", "3"}), command({"TORC.GETV", "k"}), command({"KEYS", "*"})}) {
+       {command({"MGET", "k", "j"}), command({"DEL", "k", "j"}), command({"HELLO", "3"}),
+        command({"TORC.GETV", "k"}), command({"KEYS", "*"})}) {
     Talk talk;
     talk.say({"MULTI"});
     talk.say({"SET", "k", "v"});
@@ -142,9 +142,10 @@ TEST_CASE("transaction: what is no step on one key is refused by EXEC, and does 
 TEST_CASE("transaction: after an error nothing of it is carried out") {
   for (const std::string& bytes :
        {command({"NOSUCH"}), command({"GET"}), command({"LPUSH", "k", "v"}),
-        command({"CLIENT", "NOSUCH"}), command({"CLIENT", "SETNAME"}), command({"GET", std::string(70'000, 'k')}),
-        command({"MULTI", "x"}), command({"DISCARD", "x"}), command({"WATCH"}),
-        command({"UNWATCH", "x"}), command({"RESET", "x"})}) {
+        command({"CLIENT", "NOSUCH"}), command({"CLIENT", "SETNAME"}),
+        command({"GET", std::string(70'000, 'k')}), command({"MULTI", "x"}),
+        command({"DISCARD", "x"}), command({"WATCH"}), command({"UNWATCH", "x"}),
+        command({"RESET", "x"})}) {
     Talk talk;
     talk.say({"MULTI"});
     talk.say({"SET", "k", "v"});

@@ -39,7 +39,9 @@ class Visitor {
   Visitor(const Visitor&) = delete;
   ~Visitor() { ::close(fd_); }
 
-  void say(const std::string& words) const { ::send(fd_, words.data(), words.size(), MSG_NOSIGNAL); }
+  void say(const std::string& words) const {
+    ::send(fd_, words.data(), words.size(), MSG_NOSIGNAL);
+  }
   bool is_waiting() const {
     char byte = 0;
     return ::recv(fd_, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && errno == EAGAIN;
