@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "daemon/ctl/placement_commands.h"
+#include "daemon/ctl/placement/placement_commands.h"
 #include "daemon/ctl/user_command.h"
 
 namespace torc::ctl {

@@ -11,7 +11,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
-#include "daemon/ctl/placement_table.h"
+#include "daemon/ctl/placement/placement_table.h"
 #include "daemon/ctl/terminal.h"
 
 namespace torc::ctl {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/ctl/placement_table.h"
+#include "daemon/ctl/placement/placement_table.h"
 
 namespace torc::ctl {
 

@@ -10,7 +10,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
-#include "daemon/ctl/placement_svg.h"
+#include "daemon/ctl/placement/placement_svg.h"
 #include "daemon/ctl/ring_check.h"
 #include "daemon/ctl/table.h"
 #include "daemon/ctl/terminal.h"

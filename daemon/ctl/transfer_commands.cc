@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/ctl/backup_reader.h"
+#include "daemon/ctl/backup/backup_reader.h"
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"

@@ -13,7 +13,7 @@
 #include "daemon/node/base/node_metrics.h"
 #include "daemon/node/base/peer.pb.h"
 #include "daemon/node/base/request.h"
-#include "daemon/node/epochs/identity.pb.h"
+#include "daemon/node/identity/identity.pb.h"
 #include "membership/address.h"
 #include "membership/instant.h"
 #include "storage/request.h"

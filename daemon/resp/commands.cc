@@ -4,7 +4,7 @@
 #include <array>
 #include <string>
 
-#include "daemon/resp/handlers.h"
+#include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/permissions.h"
 #include "daemon/resp/refusals.h"
 #include "daemon/resp/words.h"

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/resp/handlers.h"
+#include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/words.h"
 
 namespace torc::resp {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "daemon/node/base/request.h"
-#include "daemon/resp/expiry_rule.h"
+#include "daemon/resp/commands/expiry_rule.h"
 #include "daemon/resp/key_order.h"
 #include "daemon/resp/record_guess.h"
 #include "daemon/resp/rendering.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "daemon/resp/expiry_rule.h"
+#include "daemon/resp/commands/expiry_rule.h"
 
 namespace torc::resp {
 namespace {

@@ -10,7 +10,7 @@
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/base/turns.h"
 #include "daemon/shell/stop_signals.h"
-#include "storage/data_dir.h"
+#include "storage/rocks/data_dir.h"
 
 namespace torc::shell {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "daemon/node/base/disk_state.h"
 #include "daemon/shell/event_loop.h"
-#include "storage/data_dir.h"
+#include "storage/rocks/data_dir.h"
 
 namespace torc::shell {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstddef>
 
 #include "daemon/shell/event_loop.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace torc::shell {
 

@@ -15,8 +15,8 @@
 
 #include "daemon/node/moves/copy_receiver.h"
 #include "daemon/shell/text_file.h"
-#include "storage/data_dir.h"
-#include "storage/special_files.h"
+#include "storage/recovery/special_files.h"
+#include "storage/rocks/data_dir.h"
 
 namespace torc::shell {
 namespace {

@@ -15,7 +15,7 @@
 #include <system_error>
 #include <thread>
 
-#include "daemon/node/epochs/identity.pb.h"
+#include "daemon/node/identity/identity.pb.h"
 #include "membership/instant.h"
 #include "storage/status.h"
 

@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <vector>
 
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace {
 

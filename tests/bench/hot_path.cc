@@ -19,7 +19,7 @@
 #include "daemon/node/node.h"
 #include "daemon/resp/session.h"
 #include "storage/batch_executor.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace {
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "daemon/node/base/clock_watch.h"
+#include "daemon/node/time/clock_watch.h"
 #include "tests/scenarios/expiry_story.h"
 
 namespace torc::sim::low_guess_test {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "daemon/node/base/durable_counter.h"
-#include "daemon/node/base/expiry_clock.h"
+#include "daemon/node/time/expiry_clock.h"
 #include "storage/key_codec.h"
 #include "tests/scenarios/expiry_story.h"
 #include "tests/scenarios/move_story.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/atomic/steps.h"
+#include "daemon/node/values/steps.h"
 #include "membership/instant.h"
 
 namespace torc::sim {

@@ -7,10 +7,10 @@
 #include <variant>
 
 #include "daemon/node/base/durable_counter.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/frame.h"
 #include "daemon/node/base/needed_level.h"
 #include "daemon/node/epochs/durable_state.h"
+#include "daemon/node/time/expiry_clock.h"
 #include "storage/record.h"
 #include "tests/sim/describe.h"
 

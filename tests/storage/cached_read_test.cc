@@ -2,7 +2,7 @@
 
 #include "storage/batch_executor.h"
 #include "storage/record.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage::cached_read_test {

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "storage/memory_engine.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage::engine_contract_test {

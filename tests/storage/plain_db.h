@@ -5,8 +5,8 @@
 
 #include <memory>
 
-#include "storage/rocks_open.h"
-#include "storage/store_files.h"
+#include "storage/rocks/rocks_open.h"
+#include "storage/rocks/store_files.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::storage {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/atomic/steps.h"
+#include "daemon/node/values/steps.h"
 
 namespace torc::node {
 namespace {

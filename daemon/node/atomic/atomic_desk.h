@@ -12,13 +12,13 @@
 
 #include "daemon/node/atomic/atomic_leader.h"
 #include "daemon/node/atomic/level_operation.h"
-#include "daemon/node/base/clock_keeper.h"
 #include "daemon/node/base/context.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/base/slot_table.h"
 #include "daemon/node/base/turns.h"
 #include "daemon/node/data/coordinator.h"
+#include "daemon/node/time/clock_keeper.h"
+#include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 

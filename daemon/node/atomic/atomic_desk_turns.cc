@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "daemon/node/atomic/atomic_desk.h"
-#include "daemon/node/atomic/steps.h"
+#include "daemon/node/values/steps.h"
 
 namespace torc::node {
 namespace {

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "daemon/node/atomic/atomic_log.h"
-#include "daemon/node/atomic/steps.h"
 #include "daemon/node/data/operation.h"
 #include "daemon/node/data/quorum_tally.h"
+#include "daemon/node/values/steps.h"
 #include "storage/record.h"
 
 namespace torc::node {

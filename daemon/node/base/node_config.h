@@ -30,6 +30,14 @@ struct RepairConfig {
   Duration scrub_interval = std::chrono::days(7);
 };
 
+// A newcomer asks one member after the other to admit it.
+constexpr Duration kJoinInterval = std::chrono::milliseconds(500);
+
+// Daemons on different machines may share such a client address.
+inline bool is_for_own_machine(const Address& client, const Address& peer) {
+  return client.is_loopback() && !peer.is_loopback();
+}
+
 struct NodeConfig {
   std::string version = "unknown";                // of torc; shown to peers and operators
   FeatureLevel feature_level = kFeatureLevelMax;  // lower only where a test plays an older program

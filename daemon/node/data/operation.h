@@ -15,9 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/clock_keeper.h"
 #include "daemon/node/base/context.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/slot_table.h"
 #include "daemon/node/data/fetch_meter.h"
 #include "daemon/node/data/missed_writes.h"
@@ -27,6 +25,8 @@
 #include "daemon/node/data/request_rules.h"
 #include "daemon/node/data/shared_repairs.h"
 #include "daemon/node/data/topology_hooks.h"
+#include "daemon/node/time/clock_keeper.h"
+#include "daemon/node/time/expiry_clock.h"
 #include "storage/causal.h"
 
 namespace torc::node {

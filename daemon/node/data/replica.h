@@ -14,14 +14,14 @@
 #include <vector>
 
 #include "daemon/node/base/cleared_partitions.h"
-#include "daemon/node/base/clock_keeper.h"
 #include "daemon/node/base/context.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/purge_fence.h"
 #include "daemon/node/base/slot_table.h"
 #include "daemon/node/data/key_promises.h"
 #include "daemon/node/data/recent_deletions.h"
 #include "daemon/node/data/topology_hooks.h"
+#include "daemon/node/time/clock_keeper.h"
+#include "daemon/node/time/expiry_clock.h"
 #include "storage/record.h"
 
 namespace torc::node {

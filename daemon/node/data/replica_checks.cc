@@ -12,7 +12,7 @@ namespace torc::node {
 namespace {
 
 // A compaction takes the room of 16 tables, which have 4 MiB on a small disk
-// (storage/rocks_options.cc), unless their records are larger.
+// (storage/rocks/rocks_options.cc), unless their records are larger.
 uint64_t room_to_compact(size_t record_bytes) {
   return record_bytes > (4 << 20) ? 16 * record_bytes : 0;
 }

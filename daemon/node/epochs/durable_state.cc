@@ -3,12 +3,12 @@
 #include <tuple>
 
 #include "daemon/node/base/cleared_partitions.h"
-#include "daemon/node/base/clock_keeper.h"
 #include "daemon/node/base/durable_counter.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/purge_fence.h"
-#include "daemon/node/epochs/address_book.h"
-#include "daemon/node/epochs/identity.pb.h"
+#include "daemon/node/identity/address_book.h"
+#include "daemon/node/identity/identity.pb.h"
+#include "daemon/node/time/clock_keeper.h"
+#include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "daemon/node/epochs/availability.h"
+#include "daemon/node/health/availability.h"
 
 namespace torc::node {
 

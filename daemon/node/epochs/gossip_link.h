@@ -12,7 +12,7 @@
 
 #include "daemon/node/base/context.h"
 #include "daemon/node/epochs/topology_keeper.h"
-#include "daemon/node/epochs/twin.h"
+#include "daemon/node/identity/twin.h"
 #include "membership/gossip.h"
 
 namespace torc::node {

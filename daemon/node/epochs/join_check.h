@@ -19,9 +19,4 @@ std::string check_newcomer(const pb::TopologyMember& member);
 // The same for a rack's name.
 std::string check_rack(std::string_view rack);
 
-// Daemons on different machines may share such a client address.
-inline bool is_for_own_machine(const Address& client, const Address& peer) {
-  return client.is_loopback() && !peer.is_loopback();
-}
-
 }  // namespace torc::node

@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "daemon/node/base/needed_level.h"
-#include "daemon/node/epochs/availability.h"
 #include "daemon/node/epochs/join_check.h"
 #include "daemon/node/epochs/next_epoch.h"
-#include "daemon/node/epochs/spare_copies.h"
-#include "daemon/node/epochs/table_change.h"
+#include "daemon/node/health/availability.h"
+#include "daemon/node/identity/doubles.h"
+#include "daemon/node/identity/spare_copies.h"
 
 namespace torc::node {
 namespace {

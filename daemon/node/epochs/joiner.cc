@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "daemon/node/base/text.h"
-#include "daemon/node/epochs/address_book.h"
 #include "daemon/node/epochs/bootstrap.h"
 #include "daemon/node/epochs/join_check.h"
+#include "daemon/node/identity/address_book.h"
 
 namespace torc::node {
 namespace {

@@ -15,7 +15,7 @@ namespace torc::node {
 
 class Joiner final : public Part {
  public:
-  static constexpr Duration kAskInterval = std::chrono::milliseconds(500);
+  static constexpr Duration kAskInterval = kJoinInterval;
   static constexpr uint32_t kAsksPerLogLine = 20;  // about ten seconds
   static constexpr size_t kSeedsMax = 64;          // more are not learnt
   // Members call their seeds more often than this while they miss another one.

@@ -4,8 +4,9 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/epochs/availability.h"
 #include "daemon/node/epochs/table_change.h"
+#include "daemon/node/health/availability.h"
+#include "daemon/node/identity/doubles.h"
 #include "membership/epoch_agreement.h"
 #include "placement/claim.h"
 #include "placement/hash.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <ranges>
 
-#include "daemon/node/epochs/availability.h"
 #include "daemon/node/epochs/joiner.h"
+#include "daemon/node/health/availability.h"
 
 namespace torc::node {
 

@@ -8,8 +8,8 @@
 #pragma once
 
 #include "daemon/node/base/context.h"
-#include "daemon/node/epochs/disk_doubt.h"
-#include "daemon/node/epochs/disk_marks.h"
+#include "daemon/node/identity/disk_doubt.h"
+#include "daemon/node/identity/disk_marks.h"
 
 namespace torc::node {
 

@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <set>
 #include <vector>
 
 #include "daemon/node/base/cluster_view.h"
@@ -38,18 +37,6 @@ class TableChange {
 // The same table, in which the owners of each partition changed last in the epoch `changed_at`.
 placement::RingSnapshot stamped(const placement::RingSnapshot& ring,
                                 const std::function<uint64_t(uint32_t)>& changed_at);
-
-// Where one member takes over another's name and both own something, both stand in one table. Of
-// two such members one gets another name, under which it can be removed: the one that is `down`, or
-// else that was there first.
-void rename_doubles(pb::TopologyBody& body, const std::set<NodeId>& down = {});
-bool has_made_up_name(const pb::TopologyMember& member);
-// A member that has lost this name and is still there; null if there is none.
-const pb::TopologyMember* find_renamed(const pb::TopologyBody& body, const std::string& name);
-// Whether one of the two has come to take the other's place, also if one was renamed since.
-bool are_doubles(const pb::TopologyMember& one, const pb::TopologyMember& other);
-// It joins in the place of another member.
-bool is_heir(const pb::TopologyBody& body, const pb::TopologyMember& member);
 
 // The owners of this moment, in a transition of which some partitions are settled, as a table of
 // the members of `body`. Partitions that were not settled have changed their owners' roles in its

@@ -6,7 +6,7 @@
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/next_epoch.h"
-#include "daemon/node/epochs/spare_copies.h"
+#include "daemon/node/identity/spare_copies.h"
 
 namespace torc::node {
 namespace {

@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "daemon/node/base/context.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/partition_set.h"
 #include "daemon/node/base/purge_fence.h"
 #include "daemon/node/base/throttle.h"
@@ -23,6 +22,7 @@
 #include "daemon/node/moves/copy_stream.h"
 #include "daemon/node/moves/cutover.h"
 #include "daemon/node/moves/flow_rate.h"
+#include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 

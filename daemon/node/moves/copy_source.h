@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "daemon/node/base/context.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/throttle.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/epochs/topology_keeper.h"
+#include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 

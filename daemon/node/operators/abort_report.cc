@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "daemon/node/epochs/table_change.h"
+#include "daemon/node/identity/doubles.h"
 
 namespace torc::node {
 namespace {

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "daemon/node/epochs/availability.h"
+#include "daemon/node/health/availability.h"
 
 namespace torc::node {
 namespace {

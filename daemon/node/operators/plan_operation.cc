@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/base/clock_watch.h"
 #include "daemon/node/base/text.h"
-#include "daemon/node/epochs/availability.h"
+#include "daemon/node/health/availability.h"
+#include "daemon/node/time/clock_watch.h"
 
 namespace torc::node {
 namespace {

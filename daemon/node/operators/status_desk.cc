@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "daemon/node/base/clock_watch.h"
-#include "daemon/node/epochs/availability.h"
+#include "daemon/node/health/availability.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/status_json.h"
+#include "daemon/node/time/clock_watch.h"
 
 namespace torc::node {
 

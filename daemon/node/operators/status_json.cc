@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "daemon/node/base/text.h"
-#include "daemon/node/epochs/availability.h"
+#include "daemon/node/health/availability.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/owners_reply.h"
 

@@ -19,7 +19,6 @@
 #include <vector>
 
 #include "daemon/node/base/context.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/partition_set.h"
 #include "daemon/node/base/throttle.h"
 #include "daemon/node/base/token_bucket.h"
@@ -27,6 +26,7 @@
 #include "daemon/node/repair/digest_desk.h"
 #include "daemon/node/repair/healer.h"
 #include "daemon/node/repair/purge_hold.h"
+#include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 

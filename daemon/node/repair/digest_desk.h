@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "daemon/node/base/context.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/purge_fence.h"
 #include "daemon/node/data/replica.h"
 #include "daemon/node/data/topology_hooks.h"
+#include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 

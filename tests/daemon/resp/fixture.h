@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/atomic/steps.h"
+#include "daemon/node/values/steps.h"
 #include "daemon/resp/session.h"
 
 namespace torc::resp {

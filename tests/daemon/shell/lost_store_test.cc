@@ -11,7 +11,7 @@
 #include <fstream>
 #include <thread>
 
-#include "storage/data_dir.h"
+#include "storage/rocks/data_dir.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::shell::lost_store_test {

@@ -5,8 +5,8 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include "daemon/shell/client_server.h"
-#include "tests/daemon/shell/peer_fixture.h"
+#include "daemon/shell/clients/client_server.h"
+#include "tests/daemon/shell/peers/peer_fixture.h"
 
 namespace torc::shell::socket_options_test {
 namespace {

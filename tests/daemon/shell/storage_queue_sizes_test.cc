@@ -7,7 +7,7 @@
 #include "daemon/shell/storage_queue.h"
 #include "storage/key_codec.h"
 #include "storage/record.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "tests/storage/temp_dir.h"
 
 namespace torc::shell::storage_queue_sizes_test {

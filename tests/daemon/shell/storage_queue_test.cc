@@ -10,7 +10,7 @@
 
 #include "storage/memory_engine.h"
 #include "storage/record.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "tests/daemon/shell/gated_engine.h"
 #include "tests/storage/temp_dir.h"
 

@@ -13,14 +13,14 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/clock_keeper.h"
-#include "daemon/node/base/clock_watch.h"
 #include "daemon/node/base/context.h"
 #include "daemon/node/base/env.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/data/coordinator.h"
 #include "daemon/node/data/redialer.h"
 #include "daemon/node/data/replica.h"
+#include "daemon/node/time/clock_keeper.h"
+#include "daemon/node/time/clock_watch.h"
+#include "daemon/node/time/expiry_clock.h"
 #include "membership/gossip.h"
 #include "placement/claim.h"
 #include "storage/batch_executor.h"

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "daemon/node/epochs/identity.pb.h"
+#include "daemon/node/identity/identity.pb.h"
 #include "storage/engine.h"
 #include "tests/daemon/node/fake_env.h"
 

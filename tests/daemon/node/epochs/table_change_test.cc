@@ -1,4 +1,5 @@
 #include "daemon/node/epochs/table_change.h"
+#include "daemon/node/identity/doubles.h"
 
 #include <doctest/doctest.h>
 

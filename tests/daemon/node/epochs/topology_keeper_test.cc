@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "daemon/node/epochs/durable_state.h"
-#include "daemon/node/epochs/identity.pb.h"
+#include "daemon/node/identity/identity.pb.h"
 #include "tests/daemon/node/fake_env.h"
 
 namespace torc::node::topology_keeper_test {

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/clock_watch.h"
-#include "daemon/node/base/expiry_clock.h"
 #include "daemon/node/base/peer.pb.h"
 #include "daemon/node/base/throttle.h"
+#include "daemon/node/time/clock_watch.h"
+#include "daemon/node/time/expiry_clock.h"
 #include "membership/gossip.h"
 #include "tests/daemon/node/fake_env.h"
 

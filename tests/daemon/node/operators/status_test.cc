@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/node/epochs/gossip_link.h"
-#include "daemon/node/operators/flap_watch.h"
-#include "daemon/node/operators/service_watch.h"
+#include "daemon/node/health/flap_watch.h"
+#include "daemon/node/health/service_watch.h"
 #include "daemon/node/operators/status_desk.h"
 #include "daemon/node/operators/status_json.h"
 #include "tests/daemon/node/fake_env.h"

@@ -1,0 +1,391 @@
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <ctime>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <random>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "daemon/ctl/backup/backup_parts.h"
+#include "daemon/ctl/cluster_status.h"
+#include "daemon/ctl/commands.h"
+#include "daemon/ctl/counted.h"
+#include "daemon/ctl/files.h"
+#include "daemon/ctl/ring_check.h"
+#include "daemon/ctl/table.h"
+
+namespace torc::ctl {
+namespace {
+
+using Json = nlohmann::json;
+using enum Table::Align;
+
+// A daemon first writes to disk what it has in memory.
+constexpr int kCreateTimeoutS = 600;
+// For all else, at a daemon whose disk hangs.
+constexpr int kStuckTimeoutS = 5;
+constexpr const char* kChangedWords = "the topology has changed meanwhile; start it again";
+
+volatile std::sig_atomic_t interrupted = 0;
+
+void on_interrupt(int signal) {
+  interrupted = 1;
+  std::signal(signal, SIG_DFL);
+  constexpr std::string_view kWords =
+      "torc: deletes the parts when the daemons have answered; interrupt again to leave them\n";
+  [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, kWords.data(), kWords.size());
+}
+
+// A daemon and the backups on its disk, or why it does not tell.
+struct Holder {
+  std::string name;
+  MemberAddress address;
+  Json cluster_id;
+  bool is_stuck = false;  // it waits for its disk
+  std::expected<Json, std::string> told{};
+  bool may_have_made = false;  // a part for this run of the tool
+
+  uint64_t epoch() const { return told ? told->value("epoch", uint64_t{0}) : 0; }
+  bool has(const std::string& backup) const { return find(backup) != nullptr; }
+  // Older daemons do not look.
+  bool has_whole(const std::string& backup) const {
+    return has(backup) && find(backup)->value("is_whole", true);
+  }
+  const Json* find(const std::string& backup) const {
+    if (!told) return nullptr;
+    for (const Json& held : (*told)["backups"]) {
+      if (held.at("name") == backup) return &held;
+    }
+    return nullptr;
+  }
+};
+
+std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
+                                     const std::vector<std::string>& words) {
+  auto member = client.connect_to(holder.address);
+  if (!member) return std::unexpected(member.error());
+  const bool creates = !words.empty() && words.front() == "CREATE";
+  member->wait_up_to(holder.is_stuck && !creates ? kStuckTimeoutS : kCreateTimeoutS);
+  std::vector<std::string_view> command{"TORC.BACKUP"};
+  command.insert(command.end(), words.begin(), words.end());
+  const auto reply = member->run(command);
+  if (!reply) return std::unexpected(reply.error());
+  Json told =
+      (*reply)->type == REDIS_REPLY_STRING ? Json::parse(text_of(**reply), nullptr, false) : Json();
+  if (!told.is_object() || !told.value("backups", Json()).is_array() ||
+      !told.value("path", Json()).is_string()) {
+    return std::unexpected("the answer to TORC.BACKUP is not understood");
+  }
+  // Older daemons do not tell it.
+  if (told.value("cluster_id", holder.cluster_id) != holder.cluster_id) {
+    return std::unexpected("a daemon of another cluster runs at " + holder.address.numeric);
+  }
+  if (const Json me = told.value("me", Json()); me != holder.name) {
+    return std::unexpected(holder.address.numeric + " is now the address of " + me.dump());
+  }
+  return told;
+}
+
+std::vector<Holder> members_of(const Json& status) {
+  const Json stuck = status.value("waiting_for_disks", Json::array());
+  std::vector<Holder> holders;
+  for (const Json& member : status["members"]) {
+    Holder holder{member["name"].get<std::string>(), address_of(member),
+                  status.value("cluster_id", Json())};
+    holder.is_stuck = std::find(stuck.begin(), stuck.end(), holder.name) != stuck.end();
+    // While a daemon takes the place of a member at its address, both are members.
+    const auto is_same = [&](const Holder& other) {
+      return other.name == holder.name && other.address.numeric == holder.address.numeric;
+    };
+    if (std::ranges::none_of(holders, is_same)) holders.push_back(std::move(holder));
+  }
+  return holders;
+}
+
+// All members, with what they tell. A daemon that has missed epochs may not know them all: then
+// `client` goes on to one that is further.
+std::expected<std::vector<Holder>, std::string> survey(Client& client, bool may_go_on = true) {
+  const auto status = fetch_status(client);
+  if (!status) return std::unexpected(status.error());
+  std::vector<Holder> holders = members_of(*status);
+  for (Holder& holder : holders) holder.told = ask(client, holder, {});
+  const auto furthest = std::ranges::max_element(holders, {}, &Holder::epoch);
+  if (furthest == holders.end() || furthest->epoch() <= status->value("epoch", uint64_t{0}))
+    return holders;
+  if (!may_go_on) return std::unexpected(kChangedWords);
+  auto further = client.connect_to(furthest->address);
+  if (!further) return std::unexpected(further.error());
+  const auto other = fetch_status(*further);
+  if (!other) return std::unexpected(other.error());
+  if (other->value("cluster_id", Json()) != status->value("cluster_id", Json())) {
+    return std::unexpected(furthest->address.numeric + " is now the address of another cluster's " +
+                           furthest->name);
+  }
+  client = *std::move(further);
+  return survey(client, false);
+}
+
+std::expected<LiveRing, std::string> fetch_ring(Client& client) {
+  const auto text = fetch_document(client, "TORC.RING");
+  if (!text) return std::unexpected(text.error());
+  return read_live_ring(*text);
+}
+
+// Errors of the daemons that have the backup and cannot delete it.
+std::string delete_everywhere(const Client& client, std::vector<Holder>& holders,
+                              const std::string& name) {
+  std::string failures;
+  for (Holder& holder : holders) {
+    if (!holder.has(name)) continue;
+    auto left = ask(client, holder, {"DELETE", name});
+    if (left) {
+      holder.told = std::move(left);
+    } else {
+      failures += "; " + holder.name + " still has its part: " + left.error();
+    }
+  }
+  return failures;
+}
+
+// Likewise of those that have not told what they have.
+std::string untold(const std::vector<Holder>& holders) {
+  std::string failures;
+  for (const Holder& holder : holders) {
+    if (!holder.told) failures += "; " + holder.name + " may have a part: " + holder.told.error();
+  }
+  return failures;
+}
+
+// Has every member that has listed its backups make its part. The error says why the backup would
+// not be whole.
+Outcome create_parts(Client& client, std::vector<Holder>& holders, const std::string& name,
+                     std::string& warning) {
+  const auto before = fetch_ring(client);
+  if (!before) return std::unexpected(before.error());
+  const std::string id = std::to_string(std::random_device()());
+  std::vector<std::string> present;
+  std::string absent;
+  std::ranges::stable_partition(holders, [](const Holder& holder) { return !holder.is_stuck; });
+  for (Holder& holder : holders) {
+    // Parts of different epochs do not fit together. It may have got this one since it was asked.
+    if (holder.told && holder.epoch() < before->epoch) holder.told = ask(client, holder, {});
+    if (holder.told && holder.epoch() < before->epoch) {
+      holder.told = std::unexpected("it is in epoch " + std::to_string(holder.epoch()) + ", not " +
+                                    std::to_string(before->epoch));
+    } else if (holder.is_stuck && missing_parts(before->saved.table, present).empty()) {
+      holder.told = std::unexpected("it waits for its disk");
+    } else if (holder.is_stuck && holder.told) {
+      print("waits up to " + std::to_string(kCreateTimeoutS / 60) + " min for the disk of " +
+                holder.name + ", whose part is needed\n",
+            stderr);
+    }
+    if (holder.told) {
+      std::vector<std::string> words{"CREATE", name};
+      if (holder.told->value("takes_id", Json()) == true) words.insert(words.end(), {"ID", id});
+      holder.told = ask(client, holder, words);
+      // All runs ask the members in one order, so of two with the same name one goes on.
+      if (!holder.told && holder.told.error().ends_with("exists already")) {
+        // A part where this run has failed may be of the other one.
+        for (Holder& other : holders) other.may_have_made &= other.told.has_value();
+        return std::unexpected("another run makes a backup '" + name + "' just now");
+      }
+      holder.may_have_made = true;
+    }
+    if (interrupted != 0) return std::unexpected("interrupted");
+    if (holder.epoch() > before->epoch) return std::unexpected(kChangedWords);
+    if (holder.told) {
+      present.push_back(holder.name);
+      if (holder.told->value("is_damaged", Json()) == true) {
+        warning += holder.name + " cannot read all of its data: its part is damaged likewise\n";
+      }
+    } else {
+      absent += (absent.empty() ? "" : "; ") + holder.name + ": " + holder.told.error();
+    }
+  }
+  if (!missing_parts(before->saved.table, present).empty()) return std::unexpected(absent);
+  const auto after = fetch_ring(client);
+  if (!after) return std::unexpected(after.error());
+  if (after->epoch != before->epoch) return std::unexpected(kChangedWords);
+  if (!absent.empty()) {
+    warning += "it is whole without the part of " + absent + "\n";
+  }
+  return {};
+}
+
+void print_parts(const std::vector<Holder>& holders, const std::string& name) {
+  Table table({{"MEMBER"}, {"BYTES", kRight}, {"DIRECTORY"}});
+  for (const Holder& holder : holders) {
+    const Json* held = holder.find(name);
+    if (held == nullptr) continue;
+    table.add({holder.name, held->at("bytes").dump(),
+               (*holder.told)["path"].get<std::string>() + "/" + name});
+  }
+  print(table.to_string());
+}
+
+Json parts_json(const std::vector<Holder>& holders, const std::string& name) {
+  Json parts = Json::array();
+  for (const Holder& holder : holders) {
+    const Json* held = holder.find(name);
+    if (held == nullptr) continue;
+    parts.push_back({{"member", holder.name},
+                     {"client", holder.address.numeric},
+                     {"bytes", held->at("bytes")},
+                     {"damaged", !holder.has_whole(name)},
+                     {"path", (*holder.told)["path"].get<std::string>() + "/" + name}});
+  }
+  return {{"name", name}, {"parts", std::move(parts)}};
+}
+
+std::vector<std::string> names_of(const std::vector<Holder>& holders) {
+  std::set<std::string> names;
+  for (const Holder& holder : holders) {
+    if (!holder.told) continue;
+    for (const Json& held : (*holder.told)["backups"])
+      names.insert(held.at("name").get<std::string>());
+  }
+  return {names.begin(), names.end()};
+}
+
+// Who owned the keys when a backup was made. Older daemons do not tell.
+std::optional<LiveRing> ring_of(const Client& client, const std::vector<Holder>& holders,
+                                const std::string& name) {
+  for (const Holder& holder : holders) {
+    if (!holder.has(name) || holder.is_stuck) continue;
+    const auto told = ask(client, holder, {"ABOUT", name});
+    if (!told) continue;
+    if (auto ring = read_live_ring(told->value("about", std::string()))) return *std::move(ring);
+  }
+  return std::nullopt;
+}
+
+// What is assumed of members that do not tell their backups.
+enum class Silent { kHaveParts, kHaveNone };
+
+// The members without whose parts a backup cannot be restored, as when its tool was killed; empty
+// if the whole parts are enough. Where the owners are unknown, only all parts are sure to be.
+std::string lacking_parts(const Client& client, const std::vector<Holder>& holders,
+                          const std::string& name, Silent silent) {
+  std::vector<std::string> present;
+  std::string absent;
+  for (const Holder& holder : holders) {
+    if (holder.told ? holder.has_whole(name) : silent == Silent::kHaveParts) {
+      present.push_back(holder.name);
+    } else {
+      absent += (absent.empty() ? "" : ", ") + holder.name;
+    }
+  }
+  const auto ring = ring_of(client, holders, name);
+  if (ring) return missing_parts(ring->saved.table, present);
+  return silent == Silent::kHaveNone || present.empty() ? absent : std::string();
+}
+
+}  // namespace
+
+Outcome backup(Client& client, std::string name, std::optional<size_t> keep, bool json) {
+  auto holders = survey(client);
+  if (!holders) return std::unexpected(holders.error());
+  // A cluster that has lost the time may need a backup all the more.
+  long long time_ms = std::time(nullptr) * 1000;
+  if (name.empty() || keep) time_ms = fetch_time_ms(client).value_or(time_ms);
+  const std::string now = backup_name(time_ms / 1000);
+  if (name.empty()) name = now;
+  for (const Holder& holder : *holders) {
+    if (holder.has(name)) {
+      return std::unexpected(holder.name + " has a backup '" + name + "' already");
+    }
+  }
+  // What there is of it is deleted before the tool ends.
+  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, on_interrupt);
+  std::string warning;
+  if (const Outcome made = create_parts(client, *holders, name, warning); !made) {
+    std::erase_if(*holders, [](const Holder& holder) { return !holder.may_have_made; });
+    for (Holder& holder : *holders) {
+      if (!holder.told)
+        holder.told = ask(client, holder, {});  // it may have made its part all the same
+    }
+    return std::unexpected("there is no backup: " + made.error() +
+                           delete_everywhere(client, *holders, name) + untold(*holders));
+  }
+  std::string failures;
+  if (keep) {
+    const auto is_whole = [&](const std::string& other) {
+      return lacking_parts(client, *holders, other, Silent::kHaveNone).empty();
+    };
+    for (const std::string& old : outdated_backups(names_of(*holders), *keep, now, is_whole)) {
+      if (old != name) failures += delete_everywhere(client, *holders, old);
+    }
+  }
+  if (json) {
+    print_json(parts_json(*holders, name));
+    print(warning, stderr);
+  } else {
+    print("backup " + name + "\n\n");
+    print_parts(*holders, name);
+    print(warning + "\nEach part lies on its member's disk: copy them to another place.\n");
+  }
+  if (!failures.empty()) return std::unexpected("an old backup is left" + failures);
+  return {};
+}
+
+Outcome list_backups(Client& client, bool json) {
+  auto holders = survey(client);
+  if (!holders) return std::unexpected(holders.error());
+  const std::vector<std::string> names = names_of(*holders);
+  std::string silent;
+  for (const Holder& holder : *holders) {
+    if (!holder.told) silent += "; " + holder.name + " does not tell: " + holder.told.error();
+  }
+  const Outcome outcome =
+      silent.empty() ? Outcome() : std::unexpected("the list is not complete" + silent);
+  if (names.empty() && !outcome) return outcome;
+  if (json) {
+    Json list = Json::array();
+    for (const std::string& name : names) {
+      list.push_back(parts_json(*holders, name));
+      list.back()["incomplete"] =
+          !lacking_parts(client, *holders, name, Silent::kHaveParts).empty();
+    }
+    print_json(list);
+    return outcome;
+  }
+  Table table({{"NAME"}, {"BYTES", kRight}, {"PARTS"}});
+  for (const std::string& name : names) {
+    uint64_t bytes = 0;
+    std::string members;
+    for (const Holder& holder : *holders) {
+      const Json* held = holder.find(name);
+      if (held == nullptr) continue;
+      bytes += held->at("bytes").get<uint64_t>();
+      members += (members.empty() ? "" : " ") + holder.name;
+      if (!holder.has_whole(name)) members += " (damaged)";
+    }
+    const std::string lacking = lacking_parts(client, *holders, name, Silent::kHaveParts);
+    if (!lacking.empty()) members += " (incomplete: lacks " + lacking + ")";
+    table.add({name, std::to_string(bytes), members});
+  }
+  print(names.empty() ? "no backups\n" : table.to_string());
+  return outcome;
+}
+
+Outcome delete_backup(Client& client, const std::string& name, bool json) {
+  auto holders = survey(client);
+  if (!holders) return std::unexpected(holders.error());
+  const auto held = std::ranges::count_if(*holders, [&](const Holder& h) { return h.has(name); });
+  if (held == 0) {
+    const std::string silent = untold(*holders);
+    return std::unexpected(std::string("no member ") + (silent.empty() ? "" : "that answers ") +
+                           "has a backup '" + name + "'" + silent);
+  }
+  const std::string failures = delete_everywhere(client, *holders, name) + untold(*holders);
+  if (!failures.empty()) return std::unexpected("not deleted everywhere" + failures);
+  json ? print_json({{"deleted_parts", held}}) : print("deleted " + counted(held, "part") + "\n");
+  return {};
+}
+
+}  // namespace torc::ctl

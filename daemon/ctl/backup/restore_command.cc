@@ -1,0 +1,310 @@
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <set>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "daemon/ctl/backup/backup_reader.h"
+#include "daemon/ctl/backup/resume_advice.h"
+#include "daemon/ctl/cluster_status.h"
+#include "daemon/ctl/commands.h"
+#include "daemon/ctl/files.h"
+
+namespace torc::ctl {
+namespace {
+
+constexpr size_t kWrittenAtOnce = 512;
+constexpr size_t kWrittenBytesAtOnce = 4 << 20;
+// After a connection broke: so long its last writes may still run.
+constexpr auto kWriteTimeMax = std::chrono::seconds(5);
+constexpr auto kProgressInterval = std::chrono::seconds(1);
+// A restored value counts as written so long before the cluster was asked for its key. So a
+// client's write that came in between wins, even if the clocks of the daemons differ.
+constexpr long long kHeadStartMs = 10'000;
+
+using Command = std::vector<std::string>;
+
+std::expected<bool, std::string> is_empty(Client& client) {
+  std::string cursor = "0";
+  do {
+    const auto page = client.ask({"SCAN", cursor, "COUNT", "1000"});
+    if (!page) return std::unexpected(page.error());
+    if ((*page)->type != REDIS_REPLY_ARRAY || (*page)->elements != 2) {
+      return std::unexpected("the answer to SCAN is not understood");
+    }
+    if ((*page)->element[1]->elements > 0) return false;
+    cursor = text_of(*(*page)->element[0]);
+  } while (cursor != "0");
+  return true;
+}
+
+std::vector<std::vector<std::string_view>> views_of(const std::vector<Command>& commands) {
+  std::vector<std::vector<std::string_view>> views;
+  views.reserve(commands.size());
+  for (const Command& command : commands) views.emplace_back(command.begin(), command.end());
+  return views;
+}
+
+// Of a TORC.SETV, whose other options come in pairs.
+bool is_oversize(const Command& command) {
+  return command.size() % 2 == 0;
+}
+
+// Daemons that wrote a causal key at once may have taken it beyond the limits of one write.
+bool is_beyond_limits(const Command& command, std::string_view error) {
+  return error.starts_with("TOOBIG") ||
+         (is_oversize(command) && (error.starts_with("NOPERM") || error.starts_with("ERR syntax")));
+}
+
+// Writes keys in groups, each after asking which of them the cluster has.
+class Restorer {
+ public:
+  explicit Restorer(Client& client) : client_(client) {}
+
+  Outcome add(const BackupKey& key) {
+    for (const std::string& value : key.values) bytes_ += value.size();
+    bytes_ += key.key.size();
+    group_.push_back({std::string(key.key), key.is_causal, key.values, key.expires_at_ms});
+    const bool is_full = group_.size() >= kWrittenAtOnce || bytes_ >= kWrittenBytesAtOnce;
+    return is_full ? flush() : Outcome();
+  }
+
+  Outcome flush() {
+    if (group_.empty()) return {};
+    const auto now_ms = fetch_time_ms(client_);
+    if (!now_ms) return std::unexpected(now_ms.error());
+    std::vector<std::string> keys;
+    keys.reserve(group_.size());
+    for (const Key& key : group_) keys.push_back(key.key);
+    const auto types = types_of(keys);
+    if (!types) return std::unexpected(types.error());
+    ExpiryLead lead(client_);
+    std::vector<Command> writes;
+    std::vector<std::string> written;
+    for (size_t i = 0; i < group_.size(); ++i) {
+      Key& key = group_[i];
+      if (key.expires_at_ms != 0 && key.expires_at_ms <= static_cast<uint64_t>(*now_ms)) {
+        ++expired_;
+        continue;
+      }
+      if ((*types)[i] != "none") {
+        ++kept_;
+        continue;
+      }
+      const auto at_ms =
+          key.expires_at_ms == 0 ? 0LL : lead.added_to(static_cast<long long>(key.expires_at_ms));
+      if (!at_ms) return std::unexpected(at_ms.error());
+      written.push_back(key.key);
+      writes.push_back(write_of(key, *now_ms, *at_ms));
+    }
+    group_.clear();
+    bytes_ = 0;
+    if (const Outcome done = write(std::move(writes)); !done) return done;
+    std::erase_if(written, [this](const std::string& key) { return refused_.contains(key); });
+    if (const Outcome counted = count(written); !counted) return counted;
+    show_progress();
+    return {};
+  }
+
+  std::string summary() const {
+    std::string words = "restored " + std::to_string(restored_) + " keys\n";
+    if (kept_ > 0) words += "left " + std::to_string(kept_) + " as they are in the cluster\n";
+    if (expired_ > 0) words += "left out " + std::to_string(expired_) + " that have expired\n";
+    if (deleted_ > 0) {
+      words += "left " + std::to_string(deleted_) +
+               " deleted: they were deleted in the last ten seconds, or while versions were ahead, "
+               "as after wrong clocks or many restarts; "
+               "try again later\n";
+    }
+    return words;
+  }
+
+  // An error unless the cluster took all keys.
+  Outcome report_refused() const {
+    for (const auto& [key, why] : refused_) {
+      print("not restored: " +
+                nlohmann::json(key).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) +
+                ": " + why + "\n",
+            stderr);
+    }
+    if (refused_.empty()) return {};
+    return std::unexpected(std::to_string(refused_.size()) + " keys were refused");
+  }
+
+ private:
+  struct Key {
+    std::string key;
+    bool is_causal;
+    std::vector<std::string> values;
+    uint64_t expires_at_ms;
+  };
+
+  std::expected<std::vector<std::string>, std::string> types_of(
+      const std::vector<std::string>& keys) {
+    std::vector<Command> questions;
+    questions.reserve(keys.size());
+    for (const std::string& key : keys) questions.push_back({"TYPE", key});
+    const auto replies = client_.ask_all(views_of(questions));
+    if (!replies) return std::unexpected(replies.error());
+    std::vector<std::string> types;
+    for (const Reply& reply : *replies) {
+      types.emplace_back(text_of(*reply));
+      if (reply->type == REDIS_REPLY_ERROR) return std::unexpected(types.back());
+    }
+    return types;
+  }
+
+  // A write of former times leaves a newer deletion as it is, and is answered OK all the same.
+  Outcome count(const std::vector<std::string>& written) {
+    const auto types = types_of(written);
+    if (!types) return std::unexpected(types.error());
+    for (size_t i = 0; i < written.size(); ++i) {
+      const bool is_absent = (*types)[i] == "none";
+      if (!of_other_kind_.contains(written[i])) {
+        ++(is_absent ? deleted_ : restored_);
+      } else if (is_absent) {
+        refused_.emplace(written[i],
+                         "it was deleted as a key of another kind, and does not take this one yet");
+      } else {
+        ++kept_;  // a client has written it meanwhile
+      }
+    }
+    of_other_kind_.clear();
+    return {};
+  }
+
+  static Command write_of(Key& key, long long now_ms, long long expires_at_ms) {
+    Command command{key.is_causal ? "TORC.SETV" : "TORC.SET", key.key,
+                    std::move(key.values.front())};
+    if (key.is_causal) {
+      // Together, since a key that is there is left as it is.
+      for (size_t i = 1; i < key.values.size(); ++i) {
+        command.insert(command.end(), {"AND", std::move(key.values[i])});
+      }
+      return command;
+    }
+    command.insert(command.end(), {"AT", std::to_string(now_ms - kHeadStartMs)});
+    if (expires_at_ms != 0) command.insert(command.end(), {"PXAT", std::to_string(expires_at_ms)});
+    return command;
+  }
+
+  // What fails is written again after a while, unless a second attempt could not go better.
+  Outcome write(std::vector<Command> commands) {
+    for (int tries = 1; !commands.empty(); ++tries) {
+      const auto replies = client_.run_all(views_of(commands));
+      std::vector<Command> failed;
+      if (!replies) {
+        if (tries >= kTriesMax || !client_.reconnect()) return std::unexpected(replies.error());
+        failed = std::move(commands);
+        commands.clear();
+      }
+      std::string why;
+      for (size_t i = 0; i < commands.size(); ++i) {
+        const redisReply& reply = *(*replies)[i];
+        if (reply.type != REDIS_REPLY_ERROR) continue;
+        const std::string_view words = text_of(reply);
+        if (words.starts_with("WRONGTYPE")) {
+          of_other_kind_.insert(commands[i][1]);
+          continue;
+        }
+        if (commands[i].front() == "TORC.SETV" && is_beyond_limits(commands[i], words)) {
+          if (is_oversize(commands[i])) {
+            refused_.emplace(commands[i][1], words);
+          } else {
+            failed.push_back(std::move(commands[i]));
+            failed.back().emplace_back("OVERSIZE");
+          }
+          continue;
+        }
+        why = words;
+        if (!is_transient(reply) || tries >= kTriesMax) return std::unexpected(why);
+        failed.push_back(std::move(commands[i]));
+      }
+      if (!failed.empty()) {
+        std::this_thread::sleep_for(replies ? kRetryDelay : kWriteTimeMax);
+        if (const Outcome left = drop_written(failed); !left) return left;
+      }
+      commands = std::move(failed);
+    }
+    return {};
+  }
+
+  // Siblings whose outcome is unknown must not be written twice.
+  Outcome drop_written(std::vector<Command>& commands) {
+    std::vector<Command> left;
+    for (Command& command : commands) {
+      bool is_there = false;
+      if (command.front() == "TORC.SETV") {
+        const auto values = client_.ask({"TORC.GETV", command[1]});
+        const bool is_plain = !values && values.error().starts_with("WRONGTYPE");
+        if (!values && !is_plain) return std::unexpected(values.error());
+        if (is_plain) of_other_kind_.insert(command[1]);
+        is_there = is_plain || (*values)->elements > 1;
+      }
+      if (!is_there) left.push_back(std::move(command));
+    }
+    commands = std::move(left);
+    return {};
+  }
+
+  void show_progress() {
+    const auto now = std::chrono::steady_clock::now();
+    if (!is_terminal_ || now - shown_at_ < kProgressInterval) return;
+    shown_at_ = now;
+    print("\r" + std::to_string(restored_) + " keys", stderr);
+  }
+
+  Client& client_;
+  std::vector<Key> group_;
+  size_t bytes_ = 0;  // of the group
+  size_t restored_ = 0;
+  size_t kept_ = 0;
+  size_t expired_ = 0;
+  size_t deleted_ = 0;
+  std::map<std::string, std::string> refused_;  // keys, and why
+  std::set<std::string> of_other_kind_;         // keys of the group that have answered WRONGTYPE
+  const bool is_terminal_ = isatty(STDERR_FILENO) != 0;
+  std::chrono::steady_clock::time_point shown_at_{};
+};
+
+}  // namespace
+
+Outcome restore(Client& client, const RestoreOptions& options) {
+  const auto backup = BackupReader::open(options.dirs, options.is_partial);
+  if (!backup) return std::unexpected(backup.error());
+  if (!options.merges) {
+    const auto status = fetch_status(client);
+    if (!status) return std::unexpected(status.error());
+    constexpr const char* kAdvice =
+        ": keys that were deleted since the backup would come back. --merge restores all keys that "
+        "the cluster does not have, and so resumes a restore that was interrupted";
+    if (status->value("cluster_id", std::string()) == backup->cluster_id()) {
+      return std::unexpected(std::string("this is the cluster that the backup is of") + kAdvice);
+    }
+    const auto empty = is_empty(client);
+    if (!empty) return std::unexpected(empty.error());
+    if (!*empty) return std::unexpected(std::string("the cluster holds data") + kAdvice);
+  }
+  const uint64_t lead_ms = options.ignores_lead ? 0 : backup->lead_ms();
+  print(lead_warning(lead_ms, "restore into an empty cluster with --ignore-lead"), stderr);
+  Restorer restorer(client);
+  const ResumeAdvice advice(options.typed, static_cast<int>(kWriteTimeMax.count()));
+  const auto advised = [&advice](const Outcome& written) -> Outcome {
+    if (written) return {};
+    return std::unexpected("the restore is interrupted: " + written.error() + "\n" +
+                           advice.words());
+  };
+  const Outcome read =
+      backup->visit(lead_ms, [&](const BackupKey& key) { return advised(restorer.add(key)); });
+  if (!read) return read;
+  if (const Outcome written = advised(restorer.flush()); !written) return written;
+  print(restorer.summary());
+  return restorer.report_refused();
+}
+
+}  // namespace torc::ctl

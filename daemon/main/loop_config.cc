@@ -1,0 +1,53 @@
+#include "daemon/main/loop_config.h"
+
+#include "daemon/shell/socket_address.h"
+#include "daemon/version.h"
+
+namespace torc {
+
+shell::EventLoopConfig loop_config(const Config& config) {
+  shell::EventLoopConfig loop;
+  loop.data_dir = config.data_dir;
+  loop.node.version = version();
+  loop.node.name = config.name;
+  loop.node.peer = config.advertise_peer;
+  loop.node.client = config.advertise_client;
+  loop.node.client_host = config.advertise_client_host;
+  loop.node.listens = config.peer;
+  if (config.peer.is_unspecified() && !config.join.empty()) {
+    // Where the answers of the cluster arrive, whatever this daemon advertises.
+    loop.node.listens = shell::address_towards(config.join.front());
+    loop.node.listens.port = config.peer.port;
+  }
+  if (loop.node.listens == loop.node.peer || loop.node.listens.is_unspecified())
+    loop.node.listens = {};
+  loop.node.weight = config.weight;
+  loop.node.rack = config.rack;
+  loop.node.is_weight_given = config.is_weight_given;
+  loop.node.is_rack_given = config.is_rack_given;
+  loop.node.bootstrap = config.bootstrap;
+  loop.node.join = config.join;
+  for (const HostName& name : config.join_names) {
+    loop.node.join_names.push_back(name.host + ":" + std::to_string(name.port));
+    const auto resolve = [name] {
+      return this_machine().resolve(name.host, name.port).value_or(std::vector<Address>());
+    };
+    loop.seed_names.push_back({name.addresses.value_or(std::vector<Address>()), resolve});
+  }
+  loop.node.left = config.left;
+  loop.node.replace = config.replace;
+  loop.node.self_repair = config.self_repair;
+  loop.node.replication = config.replication;
+  loop.node.partitions = config.partitions;
+  loop.node.policy = config.policy;
+  loop.node.cleanup_grace = std::chrono::seconds(config.cleanup_grace_s);
+  loop.client = config.client;
+  loop.peer = config.peer;
+  loop.http = config.http;
+  loop.peers.clients = config.advertise_client;
+  loop.durability_sync = config.durability_sync;
+  loop.clients.threads = config.client_threads;
+  return loop;
+}
+
+}  // namespace torc

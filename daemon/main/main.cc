@@ -1,0 +1,396 @@
+// torcd: one daemon of a torc cluster.
+#include <fcntl.h>
+#include <spdlog/spdlog.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "daemon/main/check_command.h"
+#include "daemon/main/config.h"
+#include "daemon/main/loop_config.h"
+#include "daemon/main/open_store.h"
+#include "daemon/main/secrets.h"
+#include "daemon/main/start_watch.h"
+#include "daemon/node/epochs/durable_state.h"
+#include "daemon/shell/background_sink.h"
+#include "daemon/shell/event_loop.h"
+#include "daemon/shell/file_plan.h"
+#include "daemon/shell/limited_sink.h"
+#include "daemon/shell/lost_store.h"
+#include "daemon/shell/memory_plan.h"
+#include "daemon/shell/peers/cluster_key_file.h"
+#include "daemon/shell/peers/datagram_seal.h"
+#include "daemon/shell/recent_log.h"
+#include "daemon/shell/stderr_sink.h"
+#include "daemon/shell/stop_signals.h"
+#include "daemon/version.h"
+#include "storage/batch_executor.h"
+#include "storage/rocks/checkpoint_reader.h"
+#include "storage/rocks/data_dir.h"
+#include "storage/rocks/rocks_engine.h"
+
+namespace torc {
+namespace {
+
+constexpr int kBadConfig = 2;
+constexpr int kFailed = static_cast<int>(node::ExitCode::kFailed);
+constexpr int kRefused = static_cast<int>(node::ExitCode::kRefused);
+
+void start_log(const std::string& level) {
+  const auto to_stderr =
+      std::make_shared<shell::BackgroundSink>(std::make_shared<shell::StderrSink>());
+  const spdlog::sinks_init_list sinks = {std::make_shared<shell::LimitedSink>(to_stderr),
+                                         shell::recent_log()};
+  auto logger = std::make_shared<spdlog::logger>("torcd", sinks);
+  logger->set_pattern("%Y-%m-%d %H:%M:%S.%e %l %v");
+  logger->set_level(spdlog::level::from_str(level));
+  spdlog::set_default_logger(std::move(logger));
+}
+
+// Raises the number of files to what the system allows, and returns it.
+rlim_t raise_file_limit() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 1024;
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &limit);
+  getrlimit(RLIMIT_NOFILE, &limit);
+  return limit.rlim_cur;
+}
+
+// A standard stream that is closed would be the next file that is opened, and the log go into it.
+void open_standard_streams() {
+  int file = 0;
+  do {
+    file = ::open("/dev/null", O_RDWR);
+  } while (file >= 0 && file <= STDERR_FILENO);
+  if (file >= 0) ::close(file);
+}
+
+int fail(int exit_code, const std::string& why) {
+  spdlog::default_logger()->flush();  // this is to be the last line
+  ::alarm(5);                         // ends the process if standard error hangs
+  std::fprintf(stderr, "torcd: %s\n", why.c_str());
+  ::alarm(0);
+  return exit_code;
+}
+
+int exit_code_of(const Status& status) {
+  const bool refused =
+      status.code() == StatusCode::kInUse || status.code() == StatusCode::kUnsupported;
+  return refused ? kRefused : kFailed;
+}
+
+// How a daemon ended, or why it did not begin.
+struct Ending {
+  int exit_code = kFailed;
+  std::string error;         // for standard error; empty when it has been logged
+  bool is_lost = false;      // the store lacks data that others may have
+  bool is_replaced = false;  // so it does, and the disk is not to blame
+  bool reopens = false;      // the same store is to be opened again
+};
+
+// As RocksEngine::finish(), with some seconds for a full disk.
+bool finish_store(storage::RocksEngine& engine) {
+  constexpr int kSecondsMax = 7;  // RocksDB looks for room every 5 s (sst_file_manager_impl.cc)
+  for (int seconds = 0; !engine.finish(); ++seconds) {
+    if (seconds == kSecondsMax) return false;
+    if (seconds == 0)
+      spdlog::error("waits up to {} s for the disk to take the writes of a damaged log",
+                    kSecondsMax);
+    ::sleep(1);
+  }
+  return true;
+}
+
+// Runs the daemon on the store as it is.
+Ending serve(const Config& config, Secrets& secrets, StartWatch& watch, const StorePast& past,
+             shell::CrashPoint crash_at) {
+  shell::EventLoopConfig settings = loop_config(config);
+  storage::StoreMemory memory;
+  size_t value_bytes_max = storage::BatchExecutor::kValueBytesMax;
+  if (config.memory_mib != 0) {
+    value_bytes_max = shell::plan_memory(size_t{config.memory_mib} << 20, settings, memory);
+  }
+  if (config.cache_mib != 0) memory.cache_bytes = size_t{config.cache_mib} << 20;
+  const rlim_t files = raise_file_limit();
+  if (const size_t needed = shell::files_min(config.client_threads); files < needed) {
+    return {kBadConfig,
+            fmt::format(
+                "only {} open files are allowed, and it needs {}: raise the limit (ulimit -n){}",
+                files, needed, config.client_threads > 0 ? ", or lower --client-threads" : "")};
+  }
+  const size_t clients_max = settings.clients.clients_max;
+  shell::plan_files(files, settings, memory);
+  if (settings.clients.clients_max < clients_max) {
+    spdlog::warn("only {} open files are allowed: at most {} clients", files,
+                 settings.clients.clients_max);
+  }
+  shell::LostStore lost(config.data_dir);
+  const bool gets_copy = lost.has_copy();
+  const auto store = open_store(config, past, memory);
+  if (!store) {
+    const Status& error = store.error();
+    const std::string advice = error.code() == StatusCode::kDiskFull ? lost.room_advice() : "";
+    return {exit_code_of(error), error.message() + advice, error.code() == StatusCode::kCorruption};
+  }
+  if (gets_copy) lost.note_copy();
+  storage::BatchExecutor executor(*store->engine, value_bytes_max);
+
+  settings.node.repairs = past.repairs;
+  settings.node.former_cluster = past.place.cluster_id();
+  settings.node.former_id = {past.place.node_id()};
+  settings.access = secrets.clients;
+  settings.crash_at = std::move(crash_at);
+  settings.cluster_key = secrets.peers;
+  settings.start_alarm = [&watch] { return watch.alarm(); };
+  if (secrets.peers.keys())
+    settings.node.gossip.packet_bytes_max -= shell::DatagramSeal::kOverheadBytes;
+  auto loop = shell::EventLoop::open(std::move(settings), executor);
+  if (!loop) return {kFailed, loop.error()};
+  spdlog::info("listens: clients {}, peers {}, http {}", config.client.to_string(),
+               config.peer.to_string(), config.http.to_string());
+  const node::ExitCode code = (*loop)->run();
+  secrets.peers = (*loop)->cluster_key();  // its keys may have changed
+  if ((*loop)->reopens()) return {.error = {}, .reopens = true};
+  if ((*loop)->is_store_lost()) {
+    const std::string cause = store->damage.empty() ? "" : "at its start, " + store->damage + "; ";
+    return {kFailed, cause + (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};
+  }
+  shell::ignore_stop_signals();
+  loop->reset();  // its threads may log and write until they have ended
+  if (!finish_store(*store->engine)) {
+    return {kFailed, fmt::format("a write-ahead log in {} is damaged, and the disk is full or "
+                                 "read-only: its writes may be lost here",
+                                 config.data_dir)};
+  }
+  if (code == node::ExitCode::kStopped) {
+    if (const std::string damage = store->engine->damage(); !damage.empty())
+      spdlog::error("stops with a damaged store: {}", damage);
+  }
+  spdlog::info("stopped with exit code {}", static_cast<int>(code));
+  return {static_cast<int>(code), {}};
+}
+
+// The same settings, with the last addresses of the other members: the topology knows only where
+// each of them joined.
+Config with_others(Config config, const pb::Place& place) {
+  for (const std::string& bytes : place.left()) {
+    const Address left = Address::from_bytes(bytes);
+    if (std::erase(config.join, left) == 0) continue;
+    config.left.push_back(left);
+    spdlog::info("--join {} is left out: the cluster has moved away from there", left.to_string());
+  }
+  for (const auto* addresses : {&place.seeds(), &place.others()}) {
+    for (const std::string& bytes : *addresses) {
+      const Address other = Address::from_bytes(bytes);
+      if (other && std::ranges::find(config.join, other) == config.join.end()) {
+        config.join.push_back(other);
+      }
+    }
+  }
+  return config;
+}
+
+// The same daemon with an empty store: it takes over the name that its data directory belongs to,
+// whatever the settings say now, and gets a copy of its data.
+Config as_heir(Config config, pb::Place place) {
+  // It has moved again, and the others may be back where they were.
+  if (Address::from_bytes(place.peer()) != config.advertise_peer) place.clear_left();
+  if (config.name != place.name()) {
+    spdlog::warn("the file PLACE of this data directory is of '{}'; the name '{}' is ignored",
+                 place.name(), config.name);
+  }
+  config.name = place.name();
+  config.bootstrap = false;
+  config.replace = true;
+  return with_others(std::move(config), place);
+}
+
+// The same settings for a daemon that does not know whose name it takes: only its store can tell.
+Config as_member(Config config) {
+  config.bootstrap = false;
+  config.join.clear();
+  config.join_names.clear();
+  return config;
+}
+
+// This daemon's place in the cluster, if others can give it a copy of its data.
+std::optional<pb::Place> place_to_take(const shell::LostStore& lost) {
+  auto place = lost.place();
+  if (place && place->others_size() == 0) place.reset();
+  return place;
+}
+
+int run(Config config, StartWatch watch) {
+  // A disk that damages one store after the other is not worth another copy.
+  constexpr int kDamagedMax = 3;
+  shell::CrashPoint crash_at;
+  if (!config.crash_at.empty()) {
+    auto parsed = shell::CrashPoint::parse(config.crash_at);
+    if (!parsed) return fail(kBadConfig, "--crash-at " + config.crash_at + ": " + parsed.error());
+    crash_at = *std::move(parsed);
+  }
+  if (const auto http = shell::HttpStatus::check(config.http); !http)
+    return fail(kBadConfig, http.error());
+  std::vector<std::string> errors;
+  Secrets secrets = open_secrets(config, errors);
+  if (!errors.empty()) return fail(kBadConfig, errors.front());
+  if (secrets.clients.accounts) {
+    for (const std::string& mistake : secrets.clients.accounts->mistakes())
+      spdlog::warn("{}", mistake);
+  }
+  if (secrets.peers.keys()) {
+    if (const std::string exposed = secrets.peers.warning(); !exposed.empty())
+      spdlog::warn("{}", exposed);
+    spdlog::info("cluster keys: {}", secrets.peers.keys()->to_string());
+  }
+  if (const Status files = storage::check_no_special_files(config.data_dir); !files.ok())
+    return fail(kFailed, files.message());
+  if (storage::CheckpointReader::is_backup(config.data_dir)) {
+    return fail(kRefused, config.data_dir +
+                              " is a part of a backup, and no data directory: "
+                              "start a new cluster, and give it the parts with torc restore");
+  }
+  shell::LostStore lost(config.data_dir);
+  if (const Status files = lost.check_no_pipes(); !files.ok())
+    return fail(kFailed, files.message());
+  resolve_seeds(config, this_machine(), std::chrono::seconds(1));
+  for (const HostName& name : config.join_names) {
+    if (!name.addresses)
+      spdlog::warn("--join: {}; it is looked up again while needed", name.addresses.error());
+  }
+  spdlog::info("torcd {} '{}' opens {}", version(), config.name, config.data_dir);
+  lost.drop_void_draft();
+
+  for (int damaged = 0;;) {
+    const auto place = place_to_take(lost);
+    const auto reason = lost.reason();
+    const bool is_new = storage::RocksEngine::is_new(config.data_dir);
+    Ending ending;
+    if (lost.is_unfinished() || (place && is_new && !reason && config.self_repair)) {
+      ending = {kFailed, "data directory " + config.data_dir + " has lost its store", true};
+    } else if (reason && !place && is_new) {
+      ending = {kFailed, *reason, true};
+    } else if (reason) {
+      const std::string repairs =
+          *reason + "; what is left of the store lies in " + lost.path() +
+          " until this daemon has a copy of its data from the others, or until the copy needs "
+          "its room";
+      ending = serve(place ? as_heir(config, *place) : as_member(config), secrets, watch,
+                     {.repairs = repairs, .place = place.value_or(pb::Place()), .has_copies = true},
+                     crash_at);
+    } else if (!config.bootstrap && config.join.empty() && config.join_names.empty() && is_new) {
+      return fail(kRefused, std::string(node::kNoClusterWords));
+    } else {
+      const auto known = lost.place();
+      const StorePast past{.is_known = known.has_value(),
+                           .name = known ? known->name() : "",
+                           .has_copies = place.has_value()};
+      ending = serve(known ? with_others(config, *known) : config, secrets, watch, past, crash_at);
+    }
+    if (ending.reopens) continue;
+    if (!ending.is_lost) {
+      return ending.error.empty() ? ending.exit_code : fail(ending.exit_code, ending.error);
+    }
+
+    damaged += !ending.is_replaced;
+    const int others = lost.place().value_or(pb::Place()).others_size();
+    const bool has_copies = others > 0;
+    if (!config.self_repair || !has_copies || damaged == kDamagedMax) {
+      // To open what is left would hide writes that others have.
+      if (has_copies) ending.error = facts_of(ending.error);
+      if (ending.error.find(storage::kDamageAdvice) == std::string::npos) {
+        ending.error += ". " + std::string(storage::kDamageAdvice);
+      }
+      if (has_copies && damaged == kDamagedMax) {
+        ending.error +=
+            ". This is the third damaged store since the start, so it does not repair itself "
+            "again: check the disk";
+      }
+      if (has_copies && !config.self_repair) ending.error += node::kSelfRepairAdvice;
+      if (others == 1) {
+        ending.error +=
+            ". In a cluster of two, the other member can admit it only after torc remove --force: "
+            "then leave out --replace, and keep this directory";
+      }
+      if (!has_copies && ending.error.ends_with(storage::kDamageAdvice)) {  // it names no other way
+        ending.error +=
+            ". If no other member has the data, docs/OPERATIONS.md says how to repair it";
+      }
+      if (config.self_repair && lost.is_place_damaged())
+        ending.error += ". It cannot repair itself, since its file PLACE is damaged, too";
+      return fail(ending.exit_code, ending.error);
+    }
+    // This daemon does now what the advice says.
+    const std::string facts = facts_of(ending.error);
+    spdlog::error("{}: {}", facts,
+                  lost.has_copy()
+                      ? "the unfinished copy is deleted, and this daemon asks for another one"
+                      : "the store is set aside, and this daemon waits until the others give it "
+                        "a copy of its data. If too many of them are lost, docs/OPERATIONS.md "
+                        "says how to repair the store");
+    if (Status aside = lost.set_aside(facts); !aside.ok()) {
+      return fail(exit_code_of(aside),
+                  "data directory " + config.data_dir + ": " + aside.message());
+    }
+  }
+}
+
+int tell(const ConfigError& error) {
+  if (error.exit_code == 0) {
+    std::fputs(error.text.c_str(), stdout);
+  } else {
+    std::fprintf(stderr, "%s\n", error.text.c_str());
+  }
+  return error.exit_code;
+}
+
+int start(const CommandLine& command_line) {
+  const Machine machine = this_machine();
+  CheckedConfig checked = read_config(command_line, machine);
+  if (command_line.only_checks) return check_files(std::move(checked), machine) ? 0 : kBadConfig;
+  if (!checked.findings.errors.empty()) return tell(bad_config(checked.findings.errors.front()));
+  start_log(checked.config.log_level);
+  for (const std::string& warning : checked.findings.warnings) spdlog::warn("{}", warning);
+  return run(std::move(checked.config), StartWatch(command_line, machine));
+}
+
+}  // namespace
+}  // namespace torc
+
+// Read by jemalloc before main: memory that was freed goes back to the system although nothing is
+// allocated any more, and large values reuse theirs like small ones.
+extern "C" {
+// Freed pages go back within 1 s: in the default of 10 s a burst can exceed --memory.
+extern const char* malloc_conf;
+const char* malloc_conf = "background_thread:true,oversize_threshold:0,dirty_decay_ms:1000";
+// Null under a sanitizer, which has its own allocator.
+[[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_size, void* value, size_t size);
+}
+
+int main(int argc, char** argv) {
+  // jemalloc 5.3 makes the arena of this thread before it applies oversize_threshold.
+  size_t never = SIZE_MAX;
+  if (mallctl != nullptr)
+    mallctl("arena.0.oversize_threshold", nullptr, nullptr, &never, sizeof never);
+  torc::open_standard_streams();
+  // A closed pipe or terminal must not end the daemon.
+  std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGHUP, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);  // a write beyond ulimit -f then fails, and says why
+  torc::shell::exit_at_stop_signals();
+  const auto command_line = torc::read_command_line(argc, argv);
+  if (!command_line) return torc::tell(command_line.error());
+  if (command_line->only_checks) {  // a check that is cut short has not passed
+    for (const int number : {SIGTERM, SIGINT}) std::signal(number, SIG_DFL);
+  }
+  return torc::start(*command_line);
+}

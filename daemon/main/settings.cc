@@ -1,0 +1,275 @@
+#include "daemon/main/settings.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "daemon/input/nearest.h"
+#include "daemon/input/text.h"
+#include "daemon/input/toml_text.h"
+#include "daemon/version.h"
+
+namespace torc {
+namespace {
+
+enum class Kind { kText, kPath, kNumber, kSwitch, kList };
+
+struct Option {
+  const char* name;
+  Kind kind;
+  const char* help;  // empty: only for tests, and not shown
+};
+
+// Every one is a flag and a key of the file.
+constexpr std::array kOptions = {
+    Option{"data-dir", Kind::kPath, "where the data lives"},
+    Option{"bootstrap", Kind::kSwitch, "create a new cluster, if the data directory has no store"},
+    Option{"join", Kind::kList, "HOST:PORT,... of members of the cluster"},
+    Option{"replace", Kind::kSwitch, "take over the name of a dead member"},
+    Option{"no-self-repair", Kind::kSwitch,
+           "stop, if the store is damaged or old, instead of getting a copy from the others"},
+    Option{"name", Kind::kText, "placement identity [host name and peer port]"},
+    Option{"client", Kind::kText, "HOST:PORT for clients [127.0.0.1:7001]"},
+    Option{"peer", Kind::kText, "HOST:PORT for other daemons [127.0.0.1:7101]"},
+    Option{"http", Kind::kText, "HOST:PORT for status and metrics [127.0.0.1:7201]"},
+    Option{"advertise-client", Kind::kText, "HOST:PORT at which clients reach it [--client]"},
+    Option{"advertise-peer", Kind::kText, "HOST:PORT at which daemons reach it [--peer]"},
+    Option{"cluster-key", Kind::kPath,
+           "FILE with the key that all daemons of the cluster share; their network is then safe"},
+    Option{"weight", Kind::kNumber, "share of the data, 1..1000000 [1]"},
+    Option{"rack", Kind::kText, "rack name; replicas avoid sharing one"},
+    Option{"replication", Kind::kNumber, "copies of each key, 1..16, for --bootstrap [3]"},
+    Option{"partitions", Kind::kNumber, "a power of two, 1..65536, for --bootstrap [4096]"},
+    Option{"policy", Kind::kText,
+           "claim policy, for --bootstrap: balanced, rendezvous or token-ring [balanced]"},
+    Option{"durability", Kind::kText,
+           "sync (each write is on disk before its answer) or interval [sync]"},
+    Option{"cleanup-grace", Kind::kNumber,
+           "how long data that has moved away is kept: like 5m, or in seconds [60]"},
+    Option{"memory", Kind::kNumber,
+           "for the whole daemon: like 4GB, or in MiB; at least 1GiB. Without it, each part has a "
+           "limit of its own"},
+    Option{"cache-mib", Kind::kNumber,
+           "of this, for what was lately read or written [320, or a quarter of --memory]"},
+    Option{"client-threads", Kind::kNumber,
+           "threads that serve clients beside the main one, 0..64 [0]"},
+    Option{"users", Kind::kPath, "file of the users, who then must log in (see `torc user`)"},
+    Option{"tls-cert", Kind::kPath, "certificate file: clients must use TLS"},
+    Option{"tls-key", Kind::kPath, "its private key file"},
+    Option{"tls-ca", Kind::kPath,
+           "file of the authorities that must have signed clients' certificates"},
+    Option{"log-level", Kind::kText, "debug, info, warning or error [info]"},
+    Option{"insecure", Kind::kSwitch, "allow listeners beyond loopback: the network is trusted"},
+    Option{"crash-at", Kind::kText, ""},  // daemon/shell/crash_point.h
+};
+
+const Option* find_option(std::string_view word) {
+  const std::string name = usual_spelling(word);
+  const auto* option = std::ranges::find(kOptions, name, &Option::name);
+  return option == kOptions.end() ? nullptr : option;
+}
+
+std::vector<std::string> shown_names(const std::string& prefix) {
+  std::vector<std::string> names;
+  for (const Option& option : kOptions) {
+    if (*option.help != '\0') names.push_back(prefix + option.name);
+  }
+  return names;
+}
+
+std::optional<std::string> number_text(const toml::node& node) {
+  if (const auto whole = node.value_exact<int64_t>()) return std::to_string(*whole);
+  if (const auto number = node.value_exact<double>()) {
+    std::array<char, 32> digits{};
+    return std::string(digits.data(),
+                       std::to_chars(digits.data(), digits.data() + digits.size(), *number).ptr);
+  }
+  return node.value_exact<std::string>();
+}
+
+std::optional<std::string> switch_text(const toml::node& node) {
+  if (const auto on = node.value_exact<bool>()) return *on ? "true" : "false";
+  const std::string word = input::lower_case(number_text(node).value_or(""));
+  if (word == "true" || word == "yes" || word == "on" || word == "1") return "true";
+  if (word == "false" || word == "no" || word == "off" || word == "0") return "false";
+  return std::nullopt;
+}
+
+// The value of one key of the file in the words of the command line; nullopt when it is of another
+// kind.
+std::optional<std::string> text_of(const toml::node& node, Kind kind) {
+  switch (kind) {
+    case Kind::kText:
+    case Kind::kPath:
+      return node.value_exact<std::string>();
+    case Kind::kNumber:
+      return number_text(node);
+    case Kind::kSwitch:
+      return switch_text(node);
+    case Kind::kList: {
+      const toml::array* array = node.as_array();
+      if (array == nullptr) return node.value_exact<std::string>();
+      std::string all;
+      for (const toml::node& item : *array) {
+        const auto text = item.value_exact<std::string>();
+        if (!text) return std::nullopt;
+        all += (all.empty() ? "" : ",") + *text;
+      }
+      return all;
+    }
+  }
+  return std::nullopt;
+}
+
+const char* kind_name(Kind kind) {
+  switch (kind) {
+    case Kind::kText:
+    case Kind::kPath:
+      return "a string";
+    case Kind::kNumber:
+      return "a number";
+    case Kind::kSwitch:
+      return "true or false";
+    case Kind::kList:
+      return "a string or a list of strings";
+  }
+  return "";
+}
+
+// It may be a pipe.
+std::expected<std::string, std::string> read_file(const std::string& path) {
+  // A directory can be opened, and reads as an empty file.
+  std::error_code unknown;
+  if (std::filesystem::is_directory(path, unknown)) {
+    return std::unexpected("a directory, not a file");
+  }
+  std::ifstream file(path, std::ios::binary);
+  if (!file) return std::unexpected("File could not be opened for reading");
+  constexpr size_t kBytesMax = 16 << 20;  // a device may have no end
+  std::string content;
+  for (char c = 0; content.size() <= kBytesMax && file.get(c);) content += c;
+  if (!file.eof()) return std::unexpected("cannot be read to its end");
+  return content;
+}
+
+// With each flag in its usual spelling, and last to first, as CLI11 takes them.
+std::vector<std::string> arguments_of(int argc, const char* const* argv) {
+  std::vector<std::string> arguments;
+  bool is_value = false;
+  for (int i = 1; i < argc; ++i) {
+    std::string& word = arguments.emplace_back(argv[i]);
+    if (std::exchange(is_value, false) || !word.starts_with("--")) continue;
+    const size_t length = std::min(word.find('='), word.size()) - 2;
+    const Option* option = find_option(word.substr(2, length));
+    if (option == nullptr) continue;
+    word.replace(2, length, option->name);
+    is_value = option->kind != Kind::kSwitch && !word.contains('=');
+  }
+  std::ranges::reverse(arguments);
+  return arguments;
+}
+
+std::string unknown_argument(const std::string& word) {
+  std::vector<std::string> flags = shown_names("--");
+  flags.insert(flags.end(), {"--config", "--check", "--help", "--version"});
+  return word + (word.starts_with('-') ? ": unknown flag" : ": no flag takes this value") +
+         input::did_you_mean(word.substr(0, word.find('=')), flags);
+}
+
+}  // namespace
+
+ConfigError bad_config(const std::string& what) {
+  std::string line = "torcd: " + what;
+  std::replace(line.begin(), line.end(), '\n', ' ');
+  return {2, std::move(line)};
+}
+
+std::string usual_spelling(std::string_view word) {
+  std::string name = input::lower_case(input::trimmed(word));
+  std::ranges::replace(name, '_', '-');
+  return name;
+}
+
+std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* const* argv) {
+  CLI::App app{"torcd: one daemon of a torc cluster", "torcd"};
+  std::array<std::string, kOptions.size()> texts;
+  std::array<bool, kOptions.size()> switches{};
+  std::array<CLI::Option*, kOptions.size()> options{};
+  std::string file;
+  for (size_t i = 0; i < kOptions.size(); ++i) {
+    const std::string flag = std::string("--") + kOptions[i].name;
+    options[i] = kOptions[i].kind == Kind::kSwitch
+                     ? app.add_flag(flag, switches[i], kOptions[i].help)
+                     : app.add_option(flag, texts[i], kOptions[i].help);
+    if (*kOptions[i].help == '\0') options[i]->group("");
+  }
+  const CLI::Option* file_option =
+      app.add_option("--config", file, "TOML file with the same names; flags override it");
+  CommandLine command_line;
+  app.add_flag("--check", command_line.only_checks,
+               "validate the settings, users, keys and certificates, and exit");
+  app.allow_extras();
+  app.set_version_flag("--version", "torcd " + version());
+  try {
+    app.parse(arguments_of(argc, argv));
+  } catch (const CLI::CallForHelp&) {
+    return std::unexpected(ConfigError{0, app.help()});
+  } catch (const CLI::CallForVersion&) {
+    return std::unexpected(ConfigError{0, "torcd " + version() + "\n"});
+  } catch (const CLI::ParseError& error) {
+    return std::unexpected(bad_config(error.what()));
+  }
+  for (const std::string& word : app.remaining()) {
+    if (word != "--") return std::unexpected(bad_config(unknown_argument(word)));
+  }
+
+  for (size_t i = 0; i < kOptions.size(); ++i) {
+    if (options[i]->count() == 0) continue;
+    std::string text = kOptions[i].kind != Kind::kSwitch ? texts[i]
+                       : switches[i]                     ? "true"
+                                                         : "false";
+    command_line.flags[kOptions[i].name] = {.text = std::move(text),
+                                            .where = std::string("--") + kOptions[i].name,
+                                            .is_flag = true,
+                                            .is_path = kOptions[i].kind == Kind::kPath};
+  }
+  if (file_option->count() > 0) command_line.file = SettingsFile{file, read_file(file)};
+  return command_line;
+}
+
+std::optional<Settings> read_settings(const CommandLine& command_line, Findings& findings) {
+  Settings settings = command_line.flags;
+  if (!command_line.file) return settings;
+  const auto& [path, content] = *command_line.file;
+  const auto table = content ? parse_toml(*content) : std::unexpected(content.error());
+  if (!table) {
+    findings.errors.push_back("--config " + path + ": " + table.error());
+    return std::nullopt;
+  }
+  std::set<std::string_view> seen;
+  for (const auto& [key, node] : *table) {
+    const std::string where = path + ": " + std::string(key.str());
+    const Option* option = find_option(key.str());
+    if (option == nullptr) {
+      findings.errors.push_back(where + ": unknown key" +
+                                input::did_you_mean(key.str(), shown_names("")));
+    } else if (!seen.insert(option->name).second) {
+      findings.errors.push_back(where + ": " + option->name + " is given twice, in two spellings");
+    } else if (auto text = text_of(node, option->kind)) {
+      settings.try_emplace(option->name, Setting{.text = std::move(*text),
+                                                 .where = where,
+                                                 .is_path = option->kind == Kind::kPath});
+    } else {
+      findings.errors.push_back(where + ": expected " + kind_name(option->kind));
+    }
+  }
+  return settings;
+}
+
+}  // namespace torc

@@ -1,0 +1,94 @@
+// ServiceWatch: keeps the gauges of what the cluster can serve, and an alarm while copies are
+// missing, or this daemon waits for its disk. A member that is only restarted raises none. Another
+// alarm stands while daemons of another cluster call this one, as when it was a member there and
+// has founded a new cluster on an empty disk. Driven by its Node.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "daemon/node/base/context.h"
+#include "daemon/node/health/availability.h"
+
+namespace torc::node {
+
+class ServiceWatch final : public Part {
+ public:
+  static constexpr Duration kInterval = std::chrono::seconds(1);
+  static constexpr Duration kPatience = std::chrono::seconds(5);
+  // A suspect that runs has said so by then. A member that hears nobody accuses all others.
+  static constexpr Duration kRefutation = std::chrono::milliseconds(600);
+  // Without a further call. Members call a dead one at least so often.
+  static constexpr Duration kForeignMax = std::chrono::minutes(2);
+  static constexpr Duration kStartMax = std::chrono::minutes(1);  // see is_misplaced()
+  // Gossip uses a stream when a probe has failed. So often in a row, in different intervals, that
+  // is no bad luck.
+  static constexpr uint32_t kDetoursMax = 8;
+
+  explicit ServiceWatch(NodeContext& context) : context_(context) {}
+
+  // REQUIRES, as the next: the view is set.
+  void start() {
+    started_at_ = context_.now.at;
+    on_deadline(kTick);
+  }
+  // The view, or who lives, has changed.
+  void look();
+  // What another member refuses, as in Refusals; `partitions` are PartitionSet::bytes().
+  void on_gossip(const pb::Envelope& message);
+  void on_damage(NodeId member, const std::string& partitions);
+  // Whether its disk is in doubt, so that it serves nothing. Each of its messages tells. True: that
+  // has changed.
+  bool on_doubt(NodeId member, bool is_doubtful);
+  // A daemon that has lost the store of this member asks to take its place.
+  void on_heir(NodeId member);
+  void on_foreign_call(const Address& caller);
+  // The daemon at this address has refused a stream, since it is of another cluster.
+  void on_foreign_peer(const Address& peer);
+  // It is stray, and the calls began with its start: it runs in the place of their member.
+  bool is_misplaced() const { return context_.is_stray() && is_called_from_start_; }
+  void on_deadline(uint64_t cookie) override;
+
+ private:
+  enum Timer : uint64_t { kTick, kAgain };
+
+  // A member runs again, and the move waits for a daemon that was taking its place.
+  void show_returned();
+  // Daemons that have lost their stores are not let in.
+  void show_heirs();
+  // This daemon advertises an address of another member.
+  void show_shared_address();
+  // Members that are alive by their streams alone.
+  void show_lost_datagrams();
+
+  NodeContext& context_;
+  std::map<NodeId, Refusals> refusals_;  // of the others
+  Instant doubted_at_;                   // when the last of them became doubtful
+  Deadlines::Handle again_ = 0;          // until a suspect counts as down
+  std::optional<Instant> missing_since_;
+  std::string raised_;
+  std::string pace_;     // likewise an alarm; empty: none
+  std::string foreign_;  // likewise
+  Instant foreign_at_;   // the last call
+  Instant started_at_;
+  bool is_called_from_start_ = false;
+  std::string returned_;  // an alarm
+  Duration returned_for_{};
+  std::string shared_;  // likewise
+  Duration shared_for_{};
+  struct Heir {
+    Instant first_at;  // of its requests
+    Instant last_at;
+  };
+  std::map<NodeId, Heir> heirs_;
+  std::string waiting_heirs_;  // an alarm
+  struct Detours {
+    uint32_t count = 0;
+    Instant last_at{};
+  };
+  std::map<NodeId, Detours> detours_;  // since the last datagram of each
+  std::string lost_datagrams_;         // an alarm
+};
+
+}  // namespace torc::node

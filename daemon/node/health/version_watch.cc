@@ -1,0 +1,40 @@
+#include "daemon/node/health/version_watch.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "daemon/node/base/text.h"
+#include "membership/rumor.h"
+
+namespace torc::node {
+
+void VersionWatch::start() {
+  context_.deadlines.set(context_.now.at + kInterval, *this, 0);
+}
+
+void VersionWatch::on_deadline(uint64_t /*cookie*/) {
+  start();
+  context_.restate(raised_, difference());
+}
+
+std::string VersionWatch::difference() const {
+  const std::string& own = context_.config.version;
+  std::vector<std::string> others;
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    const membership::MemberInfo* heard = context_.heard_of({member.id()});
+    if (heard == nullptr || !membership::is_live(heard->liveness) || heard->version == own)
+      continue;
+    const std::string version = heard->version.empty()
+                                    ? "an unknown version"
+                                    : printable(heard->version, membership::kVersionBytesMax);
+    others.push_back(member.name() + " runs " + version);
+  }
+  if (others.empty()) return {};
+  std::ranges::sort(others);
+  const size_t more = others.size() - std::min(others.size(), kNamedMax);
+  others.resize(others.size() - more);
+  return "other versions of torc than this daemon's " + own + ": " + list_of(std::move(others)) +
+         (more > 0 ? " and " + std::to_string(more) + " more" : "");
+}
+
+}  // namespace torc::node

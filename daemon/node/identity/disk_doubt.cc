@@ -1,0 +1,373 @@
+#include "daemon/node/identity/disk_doubt.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "daemon/node/identity/doubles.h"
+#include "daemon/node/identity/spare_copies.h"
+#include "storage/engine.h"
+
+namespace torc::node {
+
+// In place of a mark that others saw: the store itself shows that something may be missing.
+constexpr uint64_t kSeenByItself = 1;
+
+std::string DiskDoubt::note_loss(const std::string& stored) {
+  pb::DiskHistory history;
+  static_cast<void>(history.ParseFromString(stored));
+  history.set_seen(std::max<uint64_t>(history.seen(), kSeenByItself));
+  return history.SerializeAsString();
+}
+
+void DiskDoubt::start() {
+  context_.is_doubtful = true;
+  context_.restate(repairs_, context_.config.repairs);
+  context_.submit(*this, kRead,
+                  storage::ReadMeta{{std::string(kName), std::string(DiskMarks::kName)}});
+}
+
+void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+  if (cookie == kStart) ready_ = true;  // if it failed, the next write stops the daemon
+  if (cookie == kAcceptance) on_acceptance_stored(result.status);
+  if (cookie != kRead) return;
+  if (result.status.ok()) {
+    const auto& values = std::get<storage::ReadMetaResult>(result.value).values;
+    static_cast<void>(history_.ParseFromString(values[0].value_or("")));
+    marks_.start(values[1].value_or(""));
+  }
+  context_.disk_mark.start = static_cast<uint32_t>(context_.env.random()) | 1;
+  if (history_.starts_size() == kStartsMax) {
+    history_.mutable_starts()->erase(history_.starts().begin() + kStartsMax / 2);
+  }
+  pb::DiskMark& present = *history_.add_starts();
+  present.set_start(context_.disk_mark.start);
+  present.set_mark(result.disk_mark);
+  store(kStart);
+}
+
+void DiskDoubt::store(Request request) {
+  context_.submit(
+      *this, request,
+      storage::WriteMeta{{{std::string(kName), history_.SerializeAsString()}}, {}, disk_mark_min_});
+}
+
+void DiskDoubt::on_view_changed() {
+  if (is_sound() || timer_ != 0) return show();
+  since_ = context_.now.at;
+  judge();
+  if (!is_sound()) keep_asking();
+}
+
+bool DiskDoubt::has_its_data() const {
+  const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
+  if (self == nullptr || self->role() != pb::ACTIVE || !is_sound()) return false;
+  const ClusterView& view = *context_.view;
+  for (uint32_t p = 0; p < view.partitions() && view.transition_id() != 0; ++p) {
+    if (view.is_new_owner(p, context_.self)) return false;
+  }
+  return find_renamed(view.topology().body(), self->name()) == nullptr;
+}
+
+// ---- Asking
+
+void DiskDoubt::ask() {
+  has_told_damage_ = !context_.unreadable.empty();
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    if (member.id() != context_.self.value) ask({member.id()});
+  }
+  timer_ = context_.deadlines.set(context_.now.at + interval_, *this, kAskTimer);
+  interval_ = std::min(interval_ * 2, kAskLast);
+}
+
+void DiskDoubt::ask(NodeId member) {
+  if (context_.named_in_topology(member) == nullptr) return;
+  pb::Envelope message;
+  pb::DiskQuestion& question = *message.mutable_disk_question();
+  question.set_asker(context_.disk_mark.start);
+  question.set_is_doubtful(context_.is_doubtful);
+  question.set_is_damaged(is_damaged());
+  question.set_has_open_loss(has_loss_to_accept() || is_storing_acceptance_);
+  if (!lost_.empty() || !context_.config.self_repair) {
+    question.set_unreadable(context_.unreadable.bytes());
+  }
+  const auto answer = answers_.find(member);
+  const bool is_judged = answer != answers_.end() && !context_.is_doubtful && !twin_.is_contested();
+  question.set_judged_start(is_judged ? answer->second.seen.start : 0);
+  context_.send(context_.address_of(member), Channel::kStream, message);
+}
+
+void DiskDoubt::on_deadline(uint64_t cookie) {
+  if (cookie == kAcceptTimer) return expire_acceptances();
+  if (cookie == kStoreTimer) return store(kAcceptance);
+  timer_ = 0;
+  if (wants_all()) update_doubt();  // a source may have died
+  judge();
+  repair();
+  show();
+  if (!is_sound() || has_told_damage_) keep_asking();
+}
+
+void DiskDoubt::keep_asking() {
+  if (timer_ == 0) ask();
+}
+
+void DiskDoubt::on_message(const pb::Envelope& message) {
+  message.has_disk_question() ? on_question(message) : on_answer(message);
+}
+
+void DiskDoubt::on_answer(const pb::Envelope& message) {
+  const pb::DiskAnswer& answer = message.disk_answer();
+  const NodeId member{message.from()};
+  const bool is_for_another = answer.asker() != context_.disk_mark.start;
+  if (is_for_another || context_.named_in_topology(member) == nullptr) return;
+  marks_.learn(answer.others());
+  if (answer.is_sound()) end_sparing(member);
+  const auto before = answers_.find(member);
+  DiskMark seen{answer.seen(), answer.start()};
+  // An older version does not tell starts apart, so only its first answer is about earlier ones.
+  if (seen.start == 0 && before != answers_.end()) seen = before->second.seen;
+  // Otherwise it hears of the verdict when the doubt ends.
+  const bool wants_verdict =
+      (answer.is_unasked() || before == answers_.end()) && !context_.is_doubtful;
+  answers_[member] = {.seen = seen,
+                      .is_sound = answer.is_sound(),
+                      .skips_damage = answer.skips_damage(),
+                      .at = context_.now.at,
+                      .epoch = answer.epoch(),
+                      .serves_catch_up = answer.serves_catch_up()};
+  for (const uint64_t id : answer.unreached()) {
+    if (context_.named_in_topology({id}) != nullptr) answers_[member].unreached.insert({id});
+  }
+  if (!answer.serves_catch_up()) {
+    silent_.insert(member);
+    if (sources_.contains(member)) on_caught_up(member, false);
+  } else if (!answer.is_unasked() && silent_.erase(member) > 0) {
+    catch_up_with(member);
+  }
+  if (answer.accepts_loss()) return accept();
+  judge();
+  if (wants_verdict && !context_.is_doubtful) ask(member);
+}
+
+void DiskDoubt::on_answer_across_fork(const pb::Envelope& message) {
+  const pb::DiskAnswer& answer = message.disk_answer();
+  const NodeId from{message.from()};
+  const pb::RemovedMember* const removed = context_.view->topology().find_removed(from);
+  const DiskMark seen{answer.seen(), answer.start()};
+  if (removed != nullptr && removed->by_force()) return;
+  if (answer.asker() != context_.disk_mark.start || !is_behind(seen)) return;
+  answers_[from] = {.seen = seen};  // as an old answer: it can give no copy
+  judge();
+}
+
+bool DiskDoubt::knows_start(uint32_t start) const {
+  return std::ranges::count(history_.starts(), start, &pb::DiskMark::start) > 0;
+}
+
+uint64_t DiskDoubt::held_of(uint32_t start) const {
+  const auto& starts = history_.starts();
+  if (start == 0) return starts.rbegin()->mark();  // that member does not tell starts apart
+  const auto known = std::ranges::find(starts, start, &pb::DiskMark::start);
+  if (known == starts.end()) return starts.begin()->mark();
+  const auto next = std::next(known);
+  return next != starts.end() ? next->mark() : context_.disk_mark.stored;
+}
+
+bool DiskDoubt::is_behind(const DiskMark& seen) const {
+  const bool is_given_up = std::ranges::any_of(history_.given_up(), [&](const pb::DiskMark& lost) {
+    return lost.start() == seen.start && lost.mark() >= seen.stored;
+  });
+  return !is_given_up && seen.stored > held_of(seen.start);
+}
+
+void DiskDoubt::judge() {
+  if (context_.has_lost_writes) return;
+  uint64_t seen = history_.seen();
+  for (const auto& [member, answer] : answers_) {
+    if (is_behind(answer.seen)) seen = std::max(seen, answer.seen.stored);
+  }
+  context_.is_behind = seen > 0 && !was_confirmed_;
+  if (seen > 0) {
+    set_confirmed(false);
+    // Others may have seen another process, which is still there.
+    if (twin_.is_contested()) return keep_asking();
+    context_.has_lost_writes = true;
+    if (seen > history_.seen()) {
+      history_.set_seen(seen);
+      store(kNote);
+    }
+    return lose(
+        seen == kSeenByItself
+            ? "the disk of this daemon may have gone back in time: its "
+              "store was not whole when it opened (see the daemon's log), or had a file ACCEPT-LOSS"
+            : "the disk of this daemon has gone back in time: it lacks "
+              "writes that others saw it store");
+  }
+  if (twin_.is_contested() || twin_.awaits_search()) return;
+  if (is_confirmed_) return forget_starts();
+
+  const std::vector<NodeId> voters = membership::voters(context_.view->topology());
+  size_t heard = 0;
+  bool may_hear_more = false;
+  for (const NodeId voter : voters) {
+    const bool is_heard = voter == context_.self || answers_.contains(voter);
+    heard += is_heard;
+    may_hear_more |= !is_heard && context_.may_live(voter);
+  }
+  if (heard < membership::majority_of(voters.size())) return;
+  if (may_hear_more && context_.now.at - since_ < kPatience) return;
+  set_confirmed(true);
+  show();
+  // From now on the marks of this start count.
+  for (const auto& [member, answer] : answers_) ask(member);
+}
+
+void DiskDoubt::set_confirmed(bool is_confirmed) {
+  is_confirmed_ = is_confirmed;
+  was_confirmed_ |= is_confirmed;
+  update_doubt();
+}
+
+void DiskDoubt::update_doubt() {
+  const bool is_doubtful = !is_confirmed_ || awaited_source();
+  if (context_.is_doubtful == is_doubtful) return;
+  context_.is_doubtful = is_doubtful;
+  changed_ = true;
+  since_ = context_.now.at;
+  if (is_doubtful || !history_.wants_all()) return;
+  history_.clear_wants_all();
+  store(kNote);
+}
+
+void DiskDoubt::forget_starts() {
+  if (history_.starts_size() == 1) return;
+  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+    const auto answer = answers_.find({member.id()});
+    const bool knows_present =
+        answer != answers_.end() && answer->second.seen.start == context_.disk_mark.start;
+    if (member.id() != context_.self.value && !knows_present) return;
+  }
+  auto& starts = *history_.mutable_starts();
+  starts.erase(starts.begin(), std::prev(starts.end()));
+  store(kNote);
+}
+
+// ---- A loss
+
+void DiskDoubt::on_damage(const std::string& words) {
+  if (!context_.config.self_repair) return keep_asking();  // the questions tell of the damage
+  if (lost_.empty()) lose(words);
+}
+
+void DiskDoubt::lose(std::string words) {
+  if (!context_.config.self_repair) {
+    return context_.env.stop(
+        ExitCode::kFailed, words + ". " + std::string(storage::kDamageAdvice) + kSelfRepairAdvice);
+  }
+  context_.env.log(LogLevel::kError, words);
+  lost_ = std::move(words);
+  since_ = context_.now.at;
+  interval_ = kAskFirst;
+  context_.deadlines.cancel(std::exchange(timer_, 0));
+  ask();
+}
+
+void DiskDoubt::repair() {
+  if (context_.has_lost_writes && context_.is_forked && !history_.is_forked()) {
+    history_.set_is_forked(true);
+    store(kNote);
+  }
+  // In a fork, those who would give the copy may have theirs from this old disk.
+  if (lost_.empty() || context_.is_forked || history_.is_forked()) return;
+  // A copy must not take the place of an original that can object only through others.
+  if (twin_.is_contested() || (twin_.may_be_copy() && context_.now.at - since_ < kFresh)) return;
+  const auto can_give = [&](NodeId member) {
+    if (!answers(member)) return false;
+    if (answers_.at(member).is_sound) return true;
+    // A disk that is behind hands nothing on, and may hold what that member cannot read.
+    if (!answers_.at(member).skips_damage || context_.has_lost_writes) return false;
+    // Of two that would copy from each other, the one with the lower id goes first.
+    return !context_.skips_damage || context_.self < member;
+  };
+  // If all sources lack some blocks, this store may have the last copy of what was in them.
+  const auto is_whole = [&](NodeId member) {
+    return answers(member) && answers_.at(member).is_sound;
+  };
+  const bool may_be_last = is_damaged() && !has_spare_copy(*context_.view, context_.self, is_whole);
+  // A store with a bad block serves nearly all keys, and an empty one none.
+  const bool is_needed =
+      is_damaged() &&
+      (would_copy_wait() || !has_spare_quorum(*context_.view, context_.self, can_give));
+  if (others_majority() != Majority::kLinked || may_be_last || is_needed ||
+      !has_spare_copies(*context_.view, context_.self, can_give)) {
+    comparison_ = Comparison::kNone;
+    return;
+  }
+  // A store that is only damaged may hold writes that the others lack.
+  if (!context_.has_lost_writes && comparison_ != Comparison::kDone) {
+    if (!context_.is_doubtful && comparison_ == Comparison::kNone) comparison_ = Comparison::kDue;
+    return;
+  }
+  // The comparison has made the others read their copies, which may have turned out damaged.
+  for (const auto& [member, answer] : answers_) {
+    if (answers(member) && answer.at <= compared_at_) return;
+  }
+  if (lacks_epoch()) return;  // in that one it may be the only owner
+  // Nobody can take the place of one that leaves; the others have its data. But if its place was
+  // being taken at its own address, that daemon has ended, and the copy begins again.
+  const pb::TopologyMember& holder =
+      *context_.view->topology().find(context_.name_of(context_.self));
+  const bool is_here = holder.id() == context_.self.value ||
+                       context_.address_of({holder.id()}) == context_.config.peer;
+  const bool leaves = holder.role() == pb::LEAVING || !is_here;
+  if (holder.role() == pb::LEAVING) {
+    lost_ += "; it was leaving, and the others have its data";
+  } else if (!is_here) {
+    lost_ += "; the daemon at " + context_.address_of({holder.id()}).to_string() +
+             " takes its place. If that one is lost: `torc abort`, and start this one again";
+  }
+  context_.gossip->leave(context_.now.at);
+  context_.env.stop(leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_);
+}
+
+bool DiskDoubt::answers(NodeId member) const {
+  const auto answer = answers_.find(member);
+  return answer != answers_.end() && answer->second.at > since_ &&
+         context_.now.at - answer->second.at < kFresh && context_.may_live(member);
+}
+
+DiskDoubt::Majority DiskDoubt::others_majority() const {
+  std::vector<NodeId> voters = membership::voters(context_.view->topology());
+  const size_t majority = membership::majority_of(voters.size());
+  std::erase_if(voters, [this](NodeId voter) { return !answers(voter); });
+  if (voters.size() < majority) return Majority::kMissing;
+  for (const NodeId proposer : voters) {
+    const auto votes = std::ranges::count_if(voters, [&](NodeId voter) {
+      return !answers_.at(proposer).unreached.contains(voter) &&
+             !answers_.at(voter).unreached.contains(proposer);
+    });
+    if (std::cmp_greater_equal(votes, majority)) return Majority::kLinked;
+  }
+  return Majority::kCut;
+}
+
+bool DiskDoubt::lacks_epoch() const {
+  return std::ranges::any_of(answers_, [this](const auto& answer) {
+    return context_.now.at - answer.second.at < kFresh &&
+           answer.second.epoch > context_.view->epoch();
+  });
+}
+
+bool DiskDoubt::take_wants_comparison() {
+  if (comparison_ != Comparison::kDue) return false;
+  comparison_ = Comparison::kRuns;
+  return true;
+}
+
+void DiskDoubt::on_compared() {
+  if (comparison_ != Comparison::kRuns) return;
+  comparison_ = Comparison::kDone;
+  compared_at_ = context_.now.at;
+}
+
+}  // namespace torc::node

@@ -1,0 +1,48 @@
+// TimeDesk: answers TIME with the cluster's time, and never with this daemon's own clock: clients
+// compute expiries from it. A request waits while the time is not known. Driven by its Node.
+#pragma once
+
+#include <algorithm>
+#include <deque>
+
+#include "daemon/node/base/context.h"
+#include "daemon/node/time/clock_watch.h"
+
+namespace torc::node {
+
+class TimeDesk final : public Part {
+ public:
+  static constexpr Duration kWaitMax = std::chrono::seconds(5);
+
+  TimeDesk(NodeContext& context, const ClockWatch& watch) : context_(context), watch_(watch) {}
+
+  // Answered by follow_up(), or refused after kWaitMax.
+  void on_request(RequestId id) {
+    waiting_.push_back({id, context_.deadlines.set(context_.now.at + kWaitMax, *this, id)});
+  }
+  void follow_up() {
+    for (; !waiting_.empty() && watch_.may_end_keys(); waiting_.pop_front()) {
+      context_.deadlines.cancel(waiting_.front().timer);
+      context_.env.answer(waiting_.front().id, IntegerReply{*context_.cluster_ms()});
+    }
+  }
+  void on_deadline(uint64_t id) override {
+    waiting_.erase(std::ranges::find(waiting_, id, &Waiting::id));
+    context_.env.answer(id, ErrorReply{ErrorReply::kUnavailable,
+                                       "this daemon has heard too few clocks to tell the time"});
+  }
+
+  size_t running() const { return waiting_.size(); }
+
+ private:
+  struct Waiting {
+    RequestId id;
+    Deadlines::Handle timer;
+  };
+
+  NodeContext& context_;
+  const ClockWatch& watch_;
+  std::deque<Waiting> waiting_;
+};
+
+}  // namespace torc::node

@@ -1,0 +1,106 @@
+// Changes of the topology, and other work of operators.
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "daemon/input/quantity.h"
+#include "daemon/resp/commands/handlers.h"
+#include "daemon/resp/words.h"
+
+namespace torc::resp::handlers {
+namespace {
+
+void request_document(node::Request request, Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kDocument;
+  action.request = std::move(request);
+}
+
+}  // namespace
+
+void plan_change(const Arguments& arguments, Connection&, Action& action) {
+  std::vector<std::string_view> words;
+  for (size_t i = 1; i < arguments.size(); ++i) words.push_back(arguments[i]);
+  auto steps = node::ChangeSteps::parse(words);
+  if (!steps) return answer_error("ERR " + steps.error(), action);
+  request_document(node::PlanRequest{*std::move(steps)}, action);
+}
+
+void commit_plan(const Arguments& arguments, Connection&, Action& action) {
+  request_document(node::CommitRequest{std::string(arguments[1])}, action);
+}
+
+void abort_change(const Arguments&, Connection&, Action& action) {
+  request_document(node::AbortRequest{}, action);
+}
+
+void accept_loss(const Arguments& arguments, Connection&, Action& action) {
+  request_document(node::AcceptLossRequest{std::string(arguments[1])}, action);
+}
+
+// [RATE bytes/s] [PAUSE | RESUME]
+void migration(const Arguments& arguments, Connection&, Action& action) {
+  node::MigrationRequest request;
+  for (size_t i = 1; i < arguments.size(); ++i) {
+    const bool is_pause = equals_word(arguments[i], "PAUSE");
+    if (is_pause || equals_word(arguments[i], "RESUME")) {
+      request.paused = is_pause;
+      continue;
+    }
+    if (!equals_word(arguments[i], "RATE") || ++i == arguments.size()) {
+      return answer_error("ERR syntax error: TORC.MIGRATION [RATE bytes/s | PAUSE | RESUME]",
+                          action);
+    }
+    const auto rate = input::parse_rate(arguments[i], input::kByte);
+    if (!rate || *rate < node::kMigrationRateMin) {
+      return answer_error("ERR '" + escaped(arguments[i], 32) + "' is no rate of at least " +
+                              std::to_string(node::kMigrationRateMin) +
+                              " bytes per second; to stop a move, pause it",
+                          action);
+    }
+    request.rate = *rate;
+  }
+  request_document(request, action);
+}
+
+// [CREATE name [ID number] | DELETE name | ABOUT name]
+void backup(const Arguments& arguments, Connection&, Action& action) {
+  storage::BackupStep step;
+  std::optional<int64_t> id = 0;
+  if (arguments.size() > 1) {
+    const bool creates = equals_word(arguments[1], "CREATE");
+    const bool deletes = equals_word(arguments[1], "DELETE");
+    const bool has_id = creates && arguments.size() == 5 && equals_word(arguments[3], "ID");
+    if (has_id) id = parse_integer(arguments[4]);
+    if ((arguments.size() != 3 && !has_id) || !id ||
+        !(creates || deletes || equals_word(arguments[1], "ABOUT"))) {
+      return answer_error(
+          "ERR syntax error: TORC.BACKUP [CREATE name [ID number] | DELETE name | ABOUT name]",
+          action);
+    }
+    using enum storage::BackupStep::Kind;
+    step.kind = creates ? kCreate : deletes ? kDelete : kAbout;
+    step.name = arguments[2];
+  }
+  request_document(node::BackupRequest{std::move(step), *id}, action);
+}
+
+// [PARTITION p]
+void repair(const Arguments& arguments, Connection&, Action& action) {
+  node::RepairRequest request;
+  if (arguments.size() > 1) {
+    const bool is_partition = arguments.size() == 3 && equals_word(arguments[1], "PARTITION");
+    const std::optional<int64_t> partition =
+        is_partition ? parse_integer(arguments[2]) : std::nullopt;
+    if (!partition || *partition < 0 || *partition > INT32_MAX) {
+      return answer_error("ERR syntax error: TORC.REPAIR [PARTITION number]", action);
+    }
+    request.partition = static_cast<uint32_t>(*partition);
+  }
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kNumber;
+  action.request = request;
+}
+
+}  // namespace torc::resp::handlers

@@ -1,0 +1,268 @@
+// The commands about the connection itself.
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "daemon/resp/commands/handlers.h"
+#include "daemon/resp/words.h"
+
+namespace torc::resp {
+namespace {
+
+constexpr size_t kNameBytesMax = 256;
+constexpr std::string_view kNoUsers =
+    "ERR Client sent AUTH, but no password is set: this daemon runs without --users";
+// Of AUTH with a password alone. Where there are no users it has any password, as in Redis.
+constexpr std::string_view kDefaultUser = "default";
+
+// A name that CLIENT LIST can show without ambiguity.
+bool is_name(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c >= '!' && c <= '~'; });
+}
+
+// The error for an invalid name.
+std::optional<std::string_view> objection_to_name(std::string_view name) {
+  if (name.size() > kNameBytesMax) return "ERR Client names may have at most 256 bytes";
+  if (!is_name(name)) {
+    return "ERR Client names cannot contain spaces, newlines or special characters.";
+  }
+  return std::nullopt;
+}
+
+std::string_view name_of_user(const Connection& connection) {
+  return connection.user == nullptr ? kDefaultUser : connection.user->name;
+}
+
+void request_login(std::string_view user, std::string_view password, const Connection& connection,
+                   Action& action) {
+  action.kind = Action::Kind::kLogIn;
+  action.login = {.user = std::string(user),
+                  .password = std::string(password),
+                  .protocol = connection.protocol,
+                  .name = std::nullopt};
+}
+
+// The fields of Redis 7.0 in their order, and the two of CLIENT SETINFO. Those about subscriptions
+// and tracking, which torc does not have, say that there are none.
+std::string description(const Arguments& arguments, const Connection& connection) {
+  const Usage usage = connection.usage();
+  const Transaction& transaction = connection.transaction;
+  size_t argument_bytes = 0;
+  for (size_t i = 0; i < arguments.size(); ++i) argument_bytes += arguments[i].size();
+  using std::to_string;
+  const std::pair<std::string_view, std::string> fields[] = {
+      {"id", to_string(connection.info.id)},
+      {"addr", connection.info.remote},
+      {"laddr", connection.info.local},
+      {"fd", to_string(usage.socket.descriptor)},
+      {"name", connection.names.name},
+      {"age", to_string(usage.socket.age_seconds)},
+      {"idle", "0"},
+      {"flags", transaction.is_open ? "x" : "N"},
+      {"db", "0"},
+      {"sub", "0"},
+      {"psub", "0"},
+      {"ssub", "0"},
+      {"multi", transaction.is_open ? to_string(transaction.answers.size() + 1) : "-1"},
+      {"qbuf", to_string(usage.input_bytes)},
+      {"qbuf-free", to_string(usage.input_capacity - usage.input_bytes)},
+      {"argv-mem", to_string(argument_bytes)},
+      {"multi-mem", to_string(transaction.held_bytes())},
+      {"rbs", to_string(usage.output_capacity)},
+      {"rbp", to_string(usage.output_capacity)},
+      {"obl", to_string(usage.output_bytes)},
+      {"oll", "0"},
+      {"omem", to_string(usage.waiting_answer_bytes)},
+      {"tot-mem", to_string(usage.held_bytes)},
+      {"events", "r"},
+      {"cmd", transaction.is_open ? "exec" : "client|" + lower_case(arguments[1])},
+      {"user", std::string(name_of_user(connection))},
+      {"redir", "-1"},
+      {"resp", to_string(static_cast<int>(connection.protocol))},
+      {"lib-name", connection.names.library},
+      {"lib-ver", connection.names.library_version}};
+  std::string text;
+  for (const auto& [name, value] : fields) text.append(name).append("=").append(value).append(" ");
+  text.back() = '\n';
+  return text;
+}
+
+void client_setinfo(const Arguments& arguments, Connection& connection, Action& action) {
+  const bool name = equals_word(arguments[2], "LIB-NAME");
+  if (!name && !equals_word(arguments[2], "LIB-VER")) {
+    return answer_error("ERR Unrecognized option '" + escaped(arguments[2], 64) + "'", action);
+  }
+  if (arguments[3].size() > kNameBytesMax || !is_name(arguments[3])) {
+    return answer_error(
+        "ERR lib-name and lib-ver cannot contain spaces, newlines or special characters, "
+        "nor be longer than 256 bytes",
+        action);
+  }
+  (name ? connection.names.library : connection.names.library_version) = arguments[3];
+  answer_ok(connection, action);
+}
+
+}  // namespace
+
+namespace handlers {
+
+void ping(const Arguments& arguments, Connection& connection, Action& action) {
+  ReplyWriter writer(action.answer, connection.protocol);
+  if (arguments.size() > 2) {
+    return writer.error("ERR wrong number of arguments for 'ping' command");
+  }
+  if (arguments.size() == 2) return writer.bulk(arguments[1]);
+  writer.simple("PONG");
+}
+
+void echo(const Arguments& arguments, Connection& connection, Action& action) {
+  ReplyWriter(action.answer, connection.protocol).bulk(arguments[1]);
+}
+
+void quit(const Arguments&, Connection& connection, Action& action) {
+  action.kind = Action::Kind::kAnswerAndClose;
+  answer_ok(connection, action);
+}
+
+void reset(const Arguments&, Connection& connection, Action& action) {
+  connection = Connection{.info = std::move(connection.info),
+                          .usage = std::move(connection.usage),
+                          .protocol = Protocol::kResp2,
+                          .names = {},
+                          .read_level = {},
+                          .write_level = {},
+                          .transaction = {},
+                          .user = nullptr};
+  ReplyWriter(action.answer, connection.protocol).simple("RESET");
+}
+
+void select(const Arguments& arguments, Connection& connection, Action& action) {
+  const std::optional<int64_t> index = parse_integer(arguments[1]);
+  if (!index) return answer_error("ERR value is not an integer or out of range", action);
+  if (*index != 0) return answer_error("ERR DB index is out of range", action);
+  answer_ok(connection, action);
+}
+
+void auth(const Arguments& arguments, Connection& connection, Action& action) {
+  if (arguments.size() > 3) return answer_error("ERR syntax error", action);
+  const bool has_name = arguments.size() == 3;
+  if (connection.info.needs_user) {
+    request_login(has_name ? arguments[1] : kDefaultUser, arguments[has_name ? 2 : 1], connection,
+                  action);
+  } else if (!has_name || arguments[1] != kDefaultUser) {
+    return answer_error(kNoUsers, action);
+  }
+  answer_ok(connection, action);
+}
+
+void acl(const Arguments& arguments, Connection& connection, Action& action) {
+  if (!equals_word(arguments[1], "WHOAMI")) {
+    return answer_refusal("ERR torc has ACL WHOAMI only: its users are in the file of --users",
+                          action);
+  }
+  ReplyWriter(action.answer, connection.protocol).bulk(name_of_user(connection));
+}
+
+// HELLO [version [AUTH user password] [SETNAME name]]: applies all of it, or nothing after an
+// error.
+void hello(const Arguments& arguments, Connection& connection, Action& action) {
+  Protocol protocol = connection.protocol;
+  std::optional<std::string_view> name;
+  bool has_login = false;
+  if (arguments.size() > 1) {
+    const std::optional<int64_t> version = parse_integer(arguments[1]);
+    if (!version) {
+      return answer_error("ERR Protocol version is not an integer or out of range", action);
+    }
+    if (*version != 2 && *version != 3) {
+      return answer_error("NOPROTO unsupported protocol version", action);
+    }
+    protocol = *version == 3 ? Protocol::kResp3 : Protocol::kResp2;
+  }
+  for (size_t i = 2; i < arguments.size(); ++i) {
+    if (equals_word(arguments[i], "AUTH") && i + 2 < arguments.size()) {
+      has_login = connection.info.needs_user;
+      if (has_login) request_login(arguments[i + 1], arguments[i + 2], connection, action);
+      if (!has_login && arguments[i + 1] != kDefaultUser) return answer_error(kNoUsers, action);
+      i += 2;
+      continue;
+    }
+    if (!equals_word(arguments[i], "SETNAME") || i + 1 == arguments.size()) {
+      return answer_error("ERR Syntax error in HELLO option '" + escaped(arguments[i], 64) + "'",
+                          action);
+    }
+    name = arguments[++i];
+    if (const auto objection = objection_to_name(*name)) return answer_error(*objection, action);
+  }
+  if (has_login) {
+    action.login.protocol = protocol;
+    action.login.name = name;
+  } else if (connection.is_stranger()) {
+    return answer_error(
+        "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
+        "<proto> AUTH <user> <pass> option can be used",
+        action);
+  } else {
+    connection.protocol = protocol;
+    if (name) connection.names.name = *name;
+  }
+
+  ReplyWriter writer(action.answer, protocol);
+  writer.map(7);
+  writer.bulk("server");
+  writer.bulk("torc");
+  writer.bulk("version");
+  // Libraries take it for three numbers, so the build's own part is left out.
+  writer.bulk(connection.info.version.substr(0, connection.info.version.find('+')));
+  writer.bulk("proto");
+  writer.integer(static_cast<int>(protocol));
+  writer.bulk("id");
+  writer.integer(connection.info.id);
+  writer.bulk("mode");
+  writer.bulk("standalone");
+  writer.bulk("role");
+  writer.bulk("master");
+  writer.bulk("modules");
+  writer.array(0);
+}
+
+void client(const Arguments& arguments, Connection& connection, Action& action) {
+  const std::string_view what = arguments[1];
+  const size_t size = arguments.size();
+  ReplyWriter writer(action.answer, connection.protocol);
+  if (equals_word(what, "SETNAME") && size == 3) {
+    if (const auto objection = objection_to_name(arguments[2])) {
+      return answer_error(*objection, action);
+    }
+    connection.names.name = arguments[2];
+    return answer_ok(connection, action);
+  }
+  if (equals_word(what, "GETNAME") && size == 2) {
+    return connection.names.name.empty() ? writer.null() : writer.bulk(connection.names.name);
+  }
+  if (equals_word(what, "ID") && size == 2) return writer.integer(connection.info.id);
+  if (equals_word(what, "SETINFO") && size == 4)
+    return client_setinfo(arguments, connection, action);
+  // Lists this connection only; the others belong to other sessions.
+  if (equals_word(what, "LIST") || (equals_word(what, "INFO") && size == 2)) {
+    return writer.verbatim(description(arguments, connection));
+  }
+  // torc evicts nothing and tracks no access times, so both options hold without any action.
+  if ((equals_word(what, "NO-EVICT") || equals_word(what, "NO-TOUCH")) && size == 3) {
+    if (equals_word(arguments[2], "ON") || equals_word(arguments[2], "OFF")) {
+      return answer_ok(connection, action);
+    }
+    return answer_error("ERR syntax error", action);
+  }
+  for (const char* known :
+       {"SETNAME", "GETNAME", "ID", "SETINFO", "INFO", "NO-EVICT", "NO-TOUCH"}) {
+    if (equals_word(what, known)) return answer_wrong_arity("client|" + lower_case(known), action);
+  }
+  answer_refusal("ERR unknown subcommand '" + escaped(what, 64) +
+                     "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO NO-EVICT NO-TOUCH",
+                 action);
+}
+
+}  // namespace handlers
+}  // namespace torc::resp

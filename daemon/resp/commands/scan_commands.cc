@@ -1,0 +1,92 @@
+// The commands that list keys.
+#include <algorithm>
+#include <charconv>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "daemon/resp/commands/expiry_option.h"
+#include "daemon/resp/commands/handlers.h"
+#include "daemon/resp/words.h"
+
+namespace torc::resp {
+namespace {
+
+std::optional<uint64_t> parse_cursor(std::string_view text) {
+  uint64_t cursor = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return cursor;
+}
+
+node::VisibleKeys keys_of(const UserPtr& user) {
+  return user && !user->may_use_all() ? node::VisibleKeys(user, &user->keys) : nullptr;
+}
+
+// The cursor of an exhaustive scan is a number, or a number, a colon and a key.
+void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& connection,
+                Action& action) {
+  const size_t colon = is_exhaustive ? arguments[1].find(':') : std::string_view::npos;
+  const std::optional<uint64_t> cursor = parse_cursor(arguments[1].substr(0, colon));
+  if (!cursor) return answer_error("ERR invalid cursor", action);
+  node::ScanRequest request{.cursor = *cursor,
+                            .level = connection.read_level,
+                            .visible = keys_of(connection.user),
+                            .is_exhaustive = is_exhaustive};
+  if (colon != std::string_view::npos) request.after = arguments[1].substr(colon + 1);
+  if (request.after && request.after->size() > node::kKeyBytesMax) {
+    return answer_error("ERR invalid cursor", action);
+  }
+  bool has_type = true;
+  for (size_t i = 2; i < arguments.size(); i += 2) {
+    const bool has_value = i + 1 < arguments.size();
+    if (has_value && equals_word(arguments[i], "COUNT")) {
+      const std::optional<int64_t> count = parse_number(arguments[i + 1], action);
+      if (!count) return;
+      if (*count < 1) return answer_error("ERR syntax error", action);
+      request.count =
+          static_cast<uint32_t>(std::min<int64_t>(*count, std::numeric_limits<uint32_t>::max()));
+    } else if (has_value && equals_word(arguments[i], "MATCH")) {
+      request.pattern = arguments[i + 1];
+    } else if (has_value && equals_word(arguments[i], "TYPE")) {
+      const bool is_causal = equals_word(arguments[i + 1], "CAUSAL");
+      has_type = is_causal || equals_word(arguments[i + 1], "STRING");
+      request.wanted = is_causal ? node::ValueKind::kCausal : node::ValueKind::kPlain;
+    } else {
+      return answer_error("ERR syntax error", action);
+    }
+  }
+  if (!has_type) {  // there are no others
+    ReplyWriter writer(action.answer, connection.protocol);
+    writer.array(2);
+    writer.bulk("0");
+    return writer.array(0);
+  }
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kScan;
+  action.request = std::move(request);
+}
+
+}  // namespace
+
+namespace handlers {
+
+void scan(const Arguments& arguments, Connection& connection, Action& action) {
+  begin_scan(arguments, false, connection, action);
+}
+
+void scan_all(const Arguments& arguments, Connection& connection, Action& action) {
+  begin_scan(arguments, true, connection, action);
+}
+
+void keys(const Arguments& arguments, Connection& connection, Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kKeys;
+  action.request =
+      node::KeysRequest{std::string(arguments[1]), connection.read_level, keys_of(connection.user)};
+}
+
+}  // namespace handlers
+}  // namespace torc::resp

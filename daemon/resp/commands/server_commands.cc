@@ -1,0 +1,235 @@
+// The commands about the daemon.
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/base/glob.h"
+#include "daemon/resp/commands.h"
+#include "daemon/resp/commands/handlers.h"
+#include "daemon/resp/words.h"
+
+namespace torc::resp {
+namespace {
+
+constexpr size_t kPatternsMax = 64;
+
+// Settings that Redis clients read, with the values that describe torc.
+struct Setting {
+  std::string_view name;
+  std::string_view value;
+};
+constexpr auto kSettings = std::to_array<Setting>({
+    {"appendfsync", "always"},
+    {"appendonly", "yes"},
+    {"cluster-enabled", "no"},
+    {"databases", "1"},
+    {"maxmemory", "0"},
+    {"maxmemory-policy", "noeviction"},
+    {"proto-max-bulk-len", "16777216"},
+    {"save", ""},
+    {"timeout", "0"},
+});
+
+void write_lower(std::string_view upper, ReplyWriter& writer) {
+  writer.bulk(lower_case(upper));
+}
+
+// Of words with a blank between them.
+void write_set(std::string_view words, ReplyWriter& writer) {
+  writer.set(static_cast<size_t>(1 + std::ranges::count(words, ' ')));
+  while (!words.empty()) {
+    const size_t end = std::min(words.find(' '), words.size());
+    writer.simple(words.substr(0, end));
+    words.remove_prefix(std::min(end + 1, words.size()));
+  }
+}
+
+// As Redis's ACL names them.
+std::string categories_of(const Command& command) {
+  const auto is_among = [name = " " + std::string(command.name) + " "](std::string_view names) {
+    return names.contains(name);
+  };
+  const bool is_keyspace = is_among(
+      " DBSIZE DEL EXISTS EXPIRE EXPIREAT EXPIRETIME KEYS PERSIST PEXPIRE PEXPIREAT PEXPIRETIME"
+      " PTTL SCAN TORC.DEL TORC.OWNERS TORC.SCAN TTL TYPE UNLINK ");
+  const bool is_transaction = is_among(" DISCARD EXEC MULTI UNWATCH WATCH ");
+  const bool is_admin = command.flags.starts_with("admin");
+  std::string words = is_keyspace ? "@keyspace " : "";
+  if (command.flags.starts_with("readonly")) words += "@read ";
+  if (command.flags.starts_with("write")) words += "@write ";
+  if (command.first_key != 0 && !is_keyspace && !is_transaction) words += "@string ";
+  if (is_admin) words += "@admin ";
+  words += command.flags.contains("fast") ? "@fast" : "@slow";
+  if (is_admin || is_among(" INFO KEYS ")) words += " @dangerous";
+  if (is_among(" AUTH CLIENT COMMAND ECHO HELLO PING QUIT RESET SELECT TORC.CONSISTENCY "))
+    words += " @connection";
+  if (is_transaction) words += " @transaction";
+  return words;
+}
+
+// The positions of the keys once more, in the form of Redis 7.
+void write_key_specs(const Command& command, ReplyWriter& writer) {
+  if (command.first_key == 0) return writer.set(0);
+  const auto begin_part = [&](std::string_view name, std::string_view type, size_t fields) {
+    writer.bulk(name);
+    writer.map(2);
+    writer.bulk("type");
+    writer.bulk(type);
+    writer.bulk("spec");
+    writer.map(fields);
+  };
+  const auto field = [&](std::string_view name, int value) {
+    writer.bulk(name);
+    writer.integer(value);
+  };
+  writer.set(1);
+  writer.map(3);
+  writer.bulk("flags");
+  write_set(command.flags.starts_with("write") ? "RW" : "RO", writer);
+  begin_part("begin_search", "index", 1);
+  field("index", command.first_key);
+  begin_part("find_keys", "range", 3);
+  field("lastkey", command.last_key < 0 ? command.last_key : command.last_key - command.first_key);
+  field("keystep", command.key_step);
+  field("limit", 0);
+}
+
+void write_command(const Command& command, ReplyWriter& writer) {
+  writer.array(10);
+  write_lower(command.name, writer);
+  writer.integer(command.arity);
+  write_set(command.flags, writer);
+  writer.integer(command.first_key);
+  writer.integer(command.last_key);
+  writer.integer(command.key_step);
+  write_set(categories_of(command), writer);
+  writer.set(0);  // tips for the clients of a Redis Cluster
+  write_key_specs(command, writer);
+  writer.set(0);  // subcommands have no entries of their own
+}
+
+// COMMAND DOCS, from which redis-cli completes and explains names.
+void write_docs(const Command& command, ReplyWriter& writer) {
+  write_lower(command.name, writer);
+  writer.map(2);
+  writer.bulk("summary");
+  writer.bulk(command.summary);
+  writer.bulk("group");
+  writer.bulk(command.name.starts_with("TORC.") ? "torc" : "generic");
+}
+
+void answer_docs(const Arguments& arguments, ReplyWriter& writer) {
+  std::vector<const Command*> wanted;
+  for (const Command& each : commands()) {
+    bool named = arguments.size() == 2;
+    for (size_t i = 2; i < arguments.size() && !named; ++i) {
+      named = equals_word(arguments[i], each.name);
+    }
+    if (named) wanted.push_back(&each);
+  }
+  writer.map(wanted.size());
+  for (const Command* command : wanted) write_docs(*command, writer);
+}
+
+void write_commands(ReplyWriter& writer) {
+  writer.array(commands().size());
+  for (const Command& command : commands()) write_command(command, writer);
+}
+
+}  // namespace
+
+namespace handlers {
+
+void command(const Arguments& arguments, Connection& connection, Action& action) {
+  ReplyWriter writer(action.answer, connection.protocol);
+  if (arguments.size() == 1) return write_commands(writer);
+  const std::string_view what = arguments[1];
+  if (equals_word(what, "COUNT")) {
+    if (arguments.size() > 2) return answer_wrong_arity("command|count", action);
+    return writer.integer(static_cast<int64_t>(commands().size()));
+  }
+  if (equals_word(what, "DOCS")) return answer_docs(arguments, writer);
+  if (equals_word(what, "LIST") && arguments.size() == 2) {
+    writer.array(commands().size());
+    for (const Command& each : commands()) write_lower(each.name, writer);
+    return;
+  }
+  if (!equals_word(what, "INFO")) {
+    return answer_refusal("ERR unknown subcommand '" + escaped(what, 64) +
+                              "': torc knows COMMAND COUNT DOCS INFO LIST",
+                          action);
+  }
+  if (arguments.size() == 2) return write_commands(writer);
+  if (arguments.size() - 2 > commands().size()) {
+    return answer_error("ERR COMMAND INFO was asked about more commands than there are", action);
+  }
+  writer.array(arguments.size() - 2);
+  for (size_t i = 2; i < arguments.size(); ++i) {
+    if (const Command* found = find_command(arguments[i])) {
+      write_command(*found, writer);
+    } else {
+      writer.null_array();
+    }
+  }
+}
+
+void config(const Arguments& arguments, Connection& connection, Action& action) {
+  if (!equals_word(arguments[1], "GET")) {
+    return answer_refusal(
+        "ERR torc has CONFIG GET only: it is set by the flags and the configuration file of torcd",
+        action);
+  }
+  if (arguments.size() < 3) return answer_wrong_arity("config|get", action);
+  if (arguments.size() - 2 > kPatternsMax) {
+    return answer_error("ERR CONFIG GET takes at most 64 patterns", action);
+  }
+  std::array<bool, kSettings.size()> wanted{};
+  size_t pattern_bytes = 0;
+  for (size_t i = 2; i < arguments.size(); ++i) {
+    pattern_bytes += arguments[i].size();
+    if (pattern_bytes > node::kPatternBytesMax) {
+      return answer_error("TOOBIG all patterns together have at most " +
+                              std::to_string(node::kPatternBytesMax) + " bytes",
+                          action);
+    }
+    const node::Glob glob(lower_case(arguments[i]));
+    for (size_t s = 0; s < kSettings.size(); ++s) {
+      wanted[s] = wanted[s] || glob.matches(kSettings[s].name);
+    }
+  }
+  ReplyWriter writer(action.answer, connection.protocol);
+  writer.map(static_cast<size_t>(std::ranges::count(wanted, true)));
+  for (size_t s = 0; s < kSettings.size(); ++s) {
+    if (!wanted[s]) continue;
+    writer.bulk(kSettings[s].name);
+    writer.bulk(kSettings[s].value);
+  }
+}
+
+void dbsize(const Arguments&, Connection&, Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kNumber;
+  action.request = node::SizeRequest{};
+}
+
+void info(const Arguments& arguments, Connection&, Action& action) {
+  if (arguments.size() > kPatternsMax) return answer_error("ERR syntax error", action);
+  node::InfoRequest request;
+  for (size_t i = 1; i < arguments.size(); ++i) {
+    request.sections.push_back(lower_case(arguments[i].substr(0, 64)));
+  }
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kVerbatim;
+  action.request = std::move(request);
+}
+
+void time(const Arguments&, Connection&, Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kTime;
+  action.request = node::TimeRequest{};
+}
+
+}  // namespace handlers
+}  // namespace torc::resp

@@ -1,0 +1,165 @@
+// torc's own commands.
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "daemon/resp/commands/handlers.h"
+#include "daemon/resp/words.h"
+
+namespace torc::resp {
+namespace {
+
+constexpr int64_t kLevelCountMax = 255;
+constexpr int64_t kTimeMsMax = (int64_t{1} << 48) - 1;  // of a version
+
+// Returns nothing if the action holds an error.
+std::optional<node::Level> parse_level(std::string_view text, bool is_read, Action& action) {
+  if (equals_word(text, "ONE")) return node::Level{.kind = node::Level::kOne};
+  if (equals_word(text, "QUORUM")) return node::Level{.kind = node::Level::kQuorum};
+  if (equals_word(text, "LINEAR")) return node::Level{.kind = node::Level::kLinear};
+  if (equals_word(text, "ALL")) return node::Level{.kind = node::Level::kAll};
+  if (equals_word(text, "SLOPPY")) {
+    if (!is_read) return node::Level{.kind = node::Level::kSloppy};
+    answer_error("ERR the level 'sloppy' is for writes", action);
+    return std::nullopt;
+  }
+  const std::optional<int64_t> count = parse_integer(text);
+  if (!count || *count < 1 || *count > kLevelCountMax) {
+    answer_error("ERR a level is one, quorum, all, linear or a number of replicas", action);
+    return std::nullopt;
+  }
+  return node::Level{.kind = node::Level::kCount, .count = static_cast<uint8_t>(*count)};
+}
+
+std::string name_of(node::Level level) {
+  switch (level.kind) {
+    case node::Level::kOne:
+      return "one";
+    case node::Level::kQuorum:
+      return "quorum";
+    case node::Level::kAll:
+      return "all";
+    case node::Level::kLinear:
+      return "linear";
+    case node::Level::kSloppy:
+      return "sloppy";
+    case node::Level::kCount:
+      break;
+  }
+  return std::to_string(level.count);
+}
+
+// [LEVEL l] from argument number `from` to the end; `otherwise` if it is not there.
+std::optional<node::Level> level_option(const Arguments& arguments, size_t from, bool is_read,
+                                        node::Level otherwise, Action& action) {
+  if (arguments.size() == from) return otherwise;
+  if (arguments.size() != from + 2 || !equals_word(arguments[from], "LEVEL")) {
+    answer_error("ERR syntax error: only LEVEL and a level may follow", action);
+    return std::nullopt;
+  }
+  return parse_level(arguments[from + 1], is_read, action);
+}
+
+}  // namespace
+
+namespace handlers {
+
+void consistency(const Arguments& arguments, Connection& connection, Action& action) {
+  ReplyWriter writer(action.answer, connection.protocol);
+  if (arguments.size() == 1) {
+    writer.map(2);
+    writer.bulk("read");
+    writer.bulk(name_of(connection.read_level));
+    writer.bulk("write");
+    return writer.bulk(name_of(connection.write_level));
+  }
+  node::Level read_level = connection.read_level;
+  node::Level write_level = connection.write_level;
+  for (size_t i = 1; i < arguments.size(); i += 2) {
+    const bool read = equals_word(arguments[i], "READ");
+    if ((!read && !equals_word(arguments[i], "WRITE")) || i + 1 == arguments.size()) {
+      return answer_error("ERR syntax error: TORC.CONSISTENCY [READ level] [WRITE level]", action);
+    }
+    const std::optional<node::Level> level = parse_level(arguments[i + 1], read, action);
+    if (!level) return;
+    (read ? read_level : write_level) = *level;
+  }
+  connection.read_level = read_level;
+  connection.write_level = write_level;
+  answer_ok(connection, action);
+}
+
+void owners(const Arguments& arguments, Connection&, Action& action) {
+  if (!check_key(arguments[1], action)) return;
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kOwners;
+  action.request = node::OwnersRequest{std::string(arguments[1])};
+}
+
+void ring(const Arguments&, Connection&, Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kDocument;
+  action.request = node::RingRequest{};
+}
+
+void status(const Arguments&, Connection&, Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kDocument;
+  action.request = node::StatusRequest{};
+}
+
+// [WITHEXPIRY] [LEVEL l]
+void get_at(const Arguments& arguments, Connection& connection, Action& action) {
+  const bool with_expiry = arguments.size() > 2 && equals_word(arguments[2], "WITHEXPIRY");
+  const auto level =
+      level_option(arguments, with_expiry ? 3 : 2, true, connection.read_level, action);
+  if (!level) return;
+  request_get(arguments[1], *level, with_expiry ? Rendering::kValueAndExpiry : Rendering::kValue,
+              action);
+}
+
+// [LEVEL l] [PXAT ms] [AT ms]
+void set_at(const Arguments& arguments, Connection& connection, Action& action) {
+  node::PutRequest put;
+  put.level = connection.write_level;
+  for (size_t i = 3; i < arguments.size(); i += 2) {
+    const bool is_expiry = equals_word(arguments[i], "PXAT");
+    if (i + 1 == arguments.size() ||
+        (!is_expiry && !equals_word(arguments[i], "AT") && !equals_word(arguments[i], "LEVEL"))) {
+      return answer_error("ERR syntax error: TORC.SET key value [LEVEL level] [PXAT ms] [AT ms]",
+                          action);
+    }
+    if (equals_word(arguments[i], "LEVEL")) {
+      const auto level = parse_level(arguments[i + 1], false, action);
+      if (!level) return;
+      put.level = *level;
+      continue;
+    }
+    const std::optional<int64_t> ms = parse_integer(arguments[i + 1]);
+    if (!ms || *ms <= 0 || (!is_expiry && *ms > kTimeMsMax)) {
+      return answer_error("ERR a time is in milliseconds since the Unix epoch", action);
+    }
+    (is_expiry ? put.expires_at_ms : put.written_at_ms) = *ms;
+  }
+  if (!check_key(arguments[1], action) || !check_value(arguments[2], action)) return;
+  put.key = arguments[1];
+  put.value = arguments[2];
+  if (put.written_at_ms && put.level.kind == node::Level::kLinear) {
+    return answer_error("ERR a write at the level 'linear' is made now, not AT another time",
+                        action);
+  }
+  request_put(std::move(put), Rendering::kKept, action);
+}
+
+void del_at(const Arguments& arguments, Connection& connection, Action& action) {
+  const auto level = level_option(arguments, 2, false, connection.write_level, action);
+  if (!level || !check_key(arguments[1], action)) return;
+  node::PutRequest put;
+  put.key = arguments[1];
+  put.tombstone = true;
+  put.level = *level;
+  request_put(std::move(put), Rendering::kExisted, action);
+}
+
+}  // namespace handlers
+}  // namespace torc::resp

@@ -1,0 +1,383 @@
+#include "daemon/shell/clients/client_connection.h"
+
+#include <algorithm>
+#include <cassert>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/turns.h"
+#include "daemon/shell/socket_address.h"
+#include "daemon/shell/socket_options.h"
+
+namespace torc::shell {
+namespace {
+
+// A session may have to keep the bytes of one read, so a read is small compared with its other
+// limits.
+constexpr size_t kReadBytesMax = 64 * 1024;
+// When the turn has no time left: enough to get in line, and little for thousands of clients.
+constexpr size_t kLateReadBytesMax = 4 * 1024;
+// To send more to a client that has asked for still more takes as long as many commands.
+constexpr size_t kQuickAnswerBytesMax = 16 * 1024;
+// The most bytes kept from a client that does not read its answers yet.
+constexpr size_t kInputBytesMax = 64 * 1024 * 1024;
+// Until the client has held up an answer for so long, it may be reading it: then only so many.
+constexpr uint64_t kUnreadMs = 200;
+constexpr size_t kInputBytesFirst = 2 * 1024 * 1024;
+// The most bytes accepted from a client after its connection was closed for writing.
+constexpr size_t kThrownAwayBytesMax = 16 * 1024 * 1024;
+// A client that has sent nothing for so long is not in the middle of a pipeline.
+constexpr uint64_t kQuietMs = 200;
+// A prompt client has taken more than the buffers of its socket usually hold, and takes each write
+// within so long.
+constexpr uint64_t kPromptBytesMin = 1'000'000;
+constexpr uint64_t kPromptMs = 500;
+// An unfinished command or transaction of this size has stalled, until so much more of it has come.
+constexpr size_t kUnfinishedBytesMin = 2 * 1024;
+constexpr size_t kProgressBytes = 64 * 1024;
+
+constexpr char kTlsHandshake = 0x16;  // the first byte of every TLS connection
+constexpr std::string_view kPlainWords =
+    "-ERR this daemon speaks TLS only (redis-cli --tls, torc --tls)\r\n";
+
+}  // namespace
+
+ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
+                                   const std::string& version, bool needs_user,
+                                   std::unique_ptr<TlsChannel> tls, ReadBuffer& buffer,
+                                   Owner& owner, resp::CommandCounts& counts)
+    : id_(id),
+      needs_user_(needs_user),
+      buffer_(buffer),
+      owner_(owner),
+      tls_(std::move(tls)),
+      socket_(std::move(socket)),
+      remote_(remote_address(socket_.get())),
+      writer_(as_stream(socket_.get()), SocketWriter::kSliceOfMany,
+              [this](int error) {
+                if (error != 0) break_off(error);
+                mark_dirty();
+              }),
+      session_({id, remote(), local_address(socket_.get()).to_string(), version, needs_user}, {},
+               *this, &counts) {
+  socket_->data = this;
+  accepted_ms_ = uv_now(socket_->loop);
+}
+
+bool ClientConnection::start_reading() {
+  reading_ = uv_read_start(
+                 as_stream(socket_.get()),
+                 [](uv_handle_t* handle, size_t, uv_buf_t* out) {
+                   *out = static_cast<ClientConnection*>(handle->data)->begin_read();
+                 },
+                 [](uv_stream_t* stream, ssize_t bytes, const uv_buf_t* read) {
+                   static_cast<ClientConnection*>(stream->data)->on_read(bytes, read->base);
+                 }) == 0;
+  return reading_;
+}
+
+void ClientConnection::stop_reading() {
+  if (reading_) uv_read_stop(as_stream(socket_.get()));
+  reading_ = false;
+}
+
+void ClientConnection::mark_dirty() {
+  if (dirty_) return;
+  dirty_ = true;
+  owner_.on_client_dirty(id_);
+}
+
+void ClientConnection::break_off(int error) {
+  if (std::exchange(state_, State::kBroken) != State::kBroken && error == UV_ETIMEDOUT)
+    owner_.on_client_refused(remote(), "it reads too little of its replies, or cannot be reached");
+}
+
+void ClientConnection::submit(node::RequestId id, node::Request request) {
+  ++running_;
+  is_hang_up_told_ = false;
+  if (auto* const get = std::get_if<node::GetRequest>(&request)) get->is_prompt = is_prompt();
+  owner_.on_client_command(id, std::move(request));
+}
+
+void ClientConnection::on_submitted_bytes(size_t bytes) {
+  owner_.on_client_submitted_bytes(std::exchange(submitted_bytes_, bytes), bytes);
+}
+
+bool ClientConnection::has_had_its_share() const {
+  return running_ > 0 && owner_.is_crowded(running_, submitted_bytes_);
+}
+
+resp::SocketFacts ClientConnection::socket_facts() const {
+  resp::SocketFacts facts{.age_seconds = (uv_now(socket_->loop) - accepted_ms_) / 1000};
+  uv_fileno(reinterpret_cast<const uv_handle_t*>(socket_.get()), &facts.descriptor);
+  return facts;
+}
+
+bool ClientConnection::on_reply(node::RequestId id, node::Reply reply) {
+  assert(running_ > 0);
+  --running_;
+  const auto* const read = std::get_if<node::GetReply>(&reply);
+  const bool is_large = read != nullptr && read->record.size() > node::kSmallBytesMax;
+  if (is_large) reads_huge_ = node::is_huge(read->record.size());
+  session_.on_reply(id, std::move(reply));
+  mark_dirty();
+  return is_large;
+}
+
+std::optional<resp::LoginResult> ClientConnection::log_in(const std::string& user,
+                                                          const std::string& password) {
+  auto result = owner_.on_client_login(id_, user, password);
+  is_logging_in_ = !result;
+  if (!result) ++running_;
+  return result;
+}
+
+void ClientConnection::on_login(resp::LoginResult result) {
+  assert(running_ > 0);
+  --running_;
+  is_logging_in_ = false;
+  session_.on_login(std::move(result));
+  mark_dirty();
+}
+
+// Input is thrown away from now on, and not left in the socket: a client that writes before it
+// reads would never take its answers.
+void ClientConnection::stop(ClientStop step) {
+  stop_ = step;
+  step == ClientStop::kGiveUp ? session_.give_up() : session_.stop();
+  if (state_ == State::kOpen && !reading_) {
+    last_read_ms_ = uv_now(socket_->loop);
+    if (!start_reading()) state_ = State::kBroken;
+  }
+  mark_dirty();
+}
+
+uv_buf_t ClientConnection::begin_read() {
+  if (stop_ != ClientStop::kNone) return buffer_.slice(kReadBytesMax);
+  if (is_in_handshake() && !owner_.handshakes().admit()) return {};
+  has_time_ = owner_.has_time();
+  if (has_time_) return buffer_.slice(kReadBytesMax);
+  // The rest of a large value takes no time to parse.
+  const size_t missing = session_.missing_bytes();
+  has_time_ = missing > kLateReadBytesMax && owner_.may_read_more();
+  return buffer_.slice(has_time_ ? std::min(missing, kReadBytesMax) : kLateReadBytesMax);
+}
+
+void ClientConnection::on_read(ssize_t bytes, const char* data) {
+  if (bytes == 0 || bytes == UV_ENOBUFS) return;
+  mark_dirty();
+  if (bytes < 0) {
+    stop_reading();
+    if (bytes != UV_EOF || state_ != State::kOpen) return break_off(static_cast<int>(bytes));
+    state_ = State::kHalfClosed;
+    return;
+  }
+  last_read_ms_ = uv_now(socket_->loop);
+  if (stop_ != ClientStop::kNone) return;
+  if (state_ == State::kDraining) {
+    thrown_away_ += static_cast<size_t>(bytes);
+    if (thrown_away_ > kThrownAwayBytesMax) state_ = State::kBroken;
+    return;
+  }
+  // It cannot finish the handshake any more, whose first step takes milliseconds.
+  if (tls_ && !tls_begun_ && *data == kTlsHandshake && shell::has_hung_up(socket_.get()))
+    return on_read(UV_EOF, nullptr);
+  std::string_view received(data, static_cast<size_t>(bytes));
+  if (tls_) received = decrypt(received);
+  // If more waits in the socket, it is not the client that is slow.
+  if (!has_time_ && static_cast<size_t>(bytes) == kLateReadBytesMax) unfinished_since_ms_ = 0;
+  received_since_ += received.size();
+  has_time_ ? session_.on_bytes(received) : session_.keep(received);
+  owner_.on_client_read(static_cast<size_t>(bytes));
+  const bool may_go_on = owner_.may_read_more() && has_time_;
+  has_one_command_ = !may_go_on && !paused_ && session_.input_bytes() >= kLateReadBytesMax &&
+                     session_.has_one_command();
+  if (tls_ && tls_->is_ended()) on_read(UV_EOF, nullptr);
+  const bool keeps_up = session_.wants_bytes() && !session_.is_behind() && !session_.closing();
+  if (keeps_up && may_go_on && !tls_failed_) return;
+  paused_ = true;
+  if (!may_go_on || !sends_before_it_reads()) stop_reading();
+}
+
+bool ClientConnection::sends_before_it_reads() const {
+  const bool is_unread = uv_now(socket_->loop) - writer_.behind_since_ms() >= kUnreadMs;
+  return writer_.busy() && !is_stranger() && !session_.closing() && !tls_failed_ &&
+         session_.input_bytes() < (is_unread ? kInputBytesMax : kInputBytesFirst);
+}
+
+bool ClientConnection::on_time() {
+  trim();
+  // A read shows a reset only after all input, and a write only after a command has run.
+  if (const int error = paused_ ? take_error(socket_.get()) : 0; error != 0) {
+    break_off(error);
+    return false;
+  }
+  if (running_ > 0 && has_hung_up()) {  // it may not be read
+    tell_hang_up();
+    if (unanswered_since_ms_ == 0) unanswered_since_ms_ = uv_now(socket_->loop);
+  }
+  if (paused_ && !reading_ && sends_before_it_reads()) mark_dirty();
+  return true;
+}
+
+std::string_view ClientConnection::decrypt(std::string_view bytes) {
+  std::string& plain = buffer_.decrypted;
+  plain.clear();
+  const bool is_plain = !tls_begun_ && bytes.front() != kTlsHandshake;
+  tls_begun_ = true;
+  const uint64_t began_ns = is_in_handshake() ? uv_hrtime() : 0;
+  const bool is_sound = !is_plain && tls_->receive(bytes, plain);
+  if (began_ns != 0) owner_.handshakes().spend(uv_hrtime() - began_ns);
+  if (is_sound) return plain;
+  tls_failed_ = true;
+  if (is_plain) tls_->output() = kPlainWords;
+  owner_.on_client_refused(remote(), is_plain ? "it does not speak TLS" : "TLS: " + tls_->error());
+  return {};
+}
+
+bool ClientConnection::is_prompt() const {
+  return writer_.sent_bytes() >= kPromptBytesMin && writer_.delay_ms() <= kPromptMs;
+}
+
+node::ClientBytes ClientConnection::answer_bytes_by_kind() {
+  const size_t bytes = answer_bytes();
+  return {bytes, reads_huge_ ? bytes : 0, is_prompt() ? bytes : 0};
+}
+
+bool ClientConnection::write_output() {
+  if (!session_.output().empty()) unanswered_since_ms_ = input_since_ms_ = 0;
+  if (writer_.busy()) return true;
+  if (tls_ && !tls_failed_ && !session_.output().empty()) tls_->send(session_.output());
+  if (!writer_.write(tls_ ? tls_->output() : session_.output())) return false;
+  // While memory is tight, a client with more than its share gets no second value to hold.
+  session_.on_output_taken(writer_.busy() && !owner_.has_room_to_hold(writer_.held_bytes()));
+  return true;
+}
+
+bool ClientConnection::flush(size_t commands_max) {
+  dirty_ = false;
+  if (state_ == State::kDraining) return !may_close();
+  while (true) {
+    if (state_ == State::kBroken || session_.overflowed()) return false;
+    if (!write_output()) return false;
+    if (tls_failed_) {
+      if (writer_.busy()) return true;
+      if (state_ != State::kOpen) return false;
+      drain();
+      return state_ != State::kBroken;
+    }
+    if (!paused_ || session_.closing() || !session_.wants_bytes()) break;
+    // There is room again for commands received earlier; they may fill the output or the pipeline
+    // anew.
+    paused_ = has_one_command_ = false;
+    session_.resume(commands_max);
+    if (!session_.wants_bytes() || session_.closing()) {
+      paused_ = true;
+    } else if (session_.is_behind()) {
+      paused_ = true;
+      mark_dirty();
+      break;
+    } else if (state_ == State::kOpen && !reading_ && !start_reading()) {
+      return false;
+    }
+  }
+  if (paused_ && !reading_ && state_ == State::kOpen && sends_before_it_reads()) {
+    if (!start_reading()) return false;
+  }
+  note_unfinished();
+  if (state_ == State::kHalfClosed) tell_hang_up();
+  const bool awaits_replies = running_ > 0 && stop_ != ClientStop::kGiveUp;
+  const bool all_said = !awaits_replies && session_.output().empty() && !writer_.busy();
+  if (!all_said) return true;
+  if (session_.closing()) {
+    if (state_ != State::kOpen) return false;
+    const bool is_idle = may_close();
+    if (tls_) {
+      tls_->end();
+      if (!write_output()) return false;
+    }
+    if (is_idle) return false;
+    drain();
+    return state_ != State::kBroken;
+  }
+  if (state_ != State::kHalfClosed || paused_) return true;
+  if (tls_ && tls_->is_ended()) {  // it may wait for the same from this side
+    tls_->end();
+    write_output();
+  }
+  return false;
+}
+
+void ClientConnection::note_unfinished() {
+  const bool waits_for_client = running_ == 0 && !paused_;
+  if (session_.input_bytes() < kUnfinishedBytesMin) {
+    input_since_ms_ = 0;
+  } else if (input_since_ms_ == 0) {
+    input_since_ms_ = uv_now(socket_->loop);
+  }
+  if (!waits_for_client ||
+      session_.input_bytes() + session_.waiting_bytes() < kUnfinishedBytesMin) {
+    unfinished_since_ms_ = 0;
+  } else if (unfinished_since_ms_ == 0 || received_since_ >= kProgressBytes) {
+    unfinished_since_ms_ = uv_now(socket_->loop);
+    received_since_ = 0;
+  }
+}
+
+bool ClientConnection::has_bulk_output() {
+  return (running_ > 0 || session_.input_bytes() > 0) && answer_bytes() >= kQuickAnswerBytesMax;
+}
+
+bool ClientConnection::has_backlog() const {
+  if (!paused_ || session_.missing_bytes() > 0) return false;
+  return session_.is_behind() || (!has_one_command_ && session_.input_bytes() >= kLateReadBytesMax);
+}
+
+bool ClientConnection::has_hung_up() {
+  if (state_ != State::kOpen) return state_ == State::kHalfClosed;
+  return !reading_ && shell::has_hung_up(socket_.get());
+}
+
+void ClientConnection::tell_hang_up() {
+  if (running_ > 0 && !std::exchange(is_hang_up_told_, true)) owner_.on_client_hang_up(id_);
+}
+
+void ClientConnection::trim() {
+  session_.trim();
+  if (tls_) tls_->trim();
+}
+
+size_t ClientConnection::held_bytes() {
+  return session_.held_bytes() + writer_.held_bytes() + (tls_ ? tls_->held_bytes() : 0);
+}
+
+bool ClientConnection::may_close() const {
+  return stop_ != ClientStop::kNone && uv_now(socket_->loop) - last_read_ms_ >= kQuietMs &&
+         !writer_.busy() && unacknowledged_bytes(socket_.get()) == 0;
+}
+
+bool ClientConnection::is_drained(uint64_t wait_ms) const {
+  if (state_ != State::kDraining) return false;
+  if (stop_ != ClientStop::kNone) return may_close();
+  return uv_now(socket_->loop) - draining_since_ms_ > wait_ms;
+}
+
+// If the socket were closed while the client is still sending, the kernel would discard the last
+// output.
+void ClientConnection::drain() {
+  state_ = State::kDraining;
+  draining_since_ms_ = uv_now(socket_->loop);
+  auto request = std::make_unique<uv_shutdown_t>();
+  const int error = uv_shutdown(request.get(), as_stream(socket_.get()),
+                                [](uv_shutdown_t* done, int) { delete done; });
+  if (error != 0) {
+    state_ = State::kBroken;
+    return;
+  }
+  static_cast<void>(request.release());
+  if (!reading_ && !start_reading()) state_ = State::kBroken;
+}
+
+}  // namespace torc::shell

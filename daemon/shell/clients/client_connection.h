@@ -1,0 +1,205 @@
+// ClientConnection: one client's socket with its resp::Session. It reads while the session wants
+// bytes, and writes the session's output once per turn of the loop. Owned by ClientServer, on the
+// loop's thread.
+#pragma once
+
+#include <uv.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "daemon/resp/session.h"
+#include "daemon/shell/clients/handshake_budget.h"
+#include "daemon/shell/read_buffer.h"
+#include "daemon/shell/socket_writer.h"
+#include "daemon/shell/tls_channel.h"
+#include "daemon/shell/uv_handle.h"
+#include "membership/address.h"
+
+namespace torc::shell {
+
+// The steps by which clients are let go when the daemon stops, in order.
+enum class ClientStop {
+  kNone,
+  kFinish,  // as resp::Session::stop; each connection closes after its last answer
+  kGiveUp,  // as resp::Session::give_up
+};
+
+class ClientConnection : private resp::SessionEnv {
+ public:
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    virtual void on_client_command(node::RequestId id, node::Request request) = 0;
+    virtual void on_client_hang_up(uint32_t id) = 0;
+    // The submitted_bytes() of a client have changed.
+    virtual void on_client_submitted_bytes(size_t before, size_t now) = 0;
+    // Whether a client with so much running has to wait, since all together have much.
+    virtual bool is_crowded(size_t running, size_t submitted_bytes) const = 0;
+    // As in resp::SessionEnv.
+    virtual bool has_room_to_hold(size_t bytes) const = 0;
+    // flush() is to be called before the loop sleeps.
+    virtual void on_client_dirty(uint32_t id) = 0;
+    // Whether commands may still run in this turn of the loop.
+    virtual bool has_time() = 0;
+    virtual HandshakeBudget& handshakes() = 0;
+    virtual void on_client_read(size_t bytes) = 0;
+    // False: enough was read in this turn of the loop, others wait.
+    virtual bool may_read_more() const = 0;
+    // As resp::SessionEnv::log_in.
+    virtual std::optional<resp::LoginResult> on_client_login(uint32_t id, const std::string& user,
+                                                             const std::string& password) = 0;
+    // The connection ends because the client does not speak TLS as it must; `why` in words.
+    virtual void on_client_refused(const std::string& remote, std::string_view why) = 0;
+  };
+
+  // Of an accepted socket. `tls` is null if the client speaks plainly.
+  ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id, const std::string& version,
+                   bool needs_user, std::unique_ptr<TlsChannel> tls, ReadBuffer& buffer,
+                   Owner& owner, resp::CommandCounts& counts);
+
+  bool start_reading();
+  // Returns whether it is a large value.
+  bool on_reply(node::RequestId id, node::Reply reply);
+  void on_login(resp::LoginResult result);
+  // REQUIRES: not kNone.
+  void stop(ClientStop step);
+  bool is_logging_in() const { return is_logging_in_; }  // it waits for that
+  // Gives back memory that is not in use.
+  void trim();
+  // To be called some times a second. False: as for flush().
+  bool on_time();
+  const resp::UserPtr& user() const { return session_.user(); }
+  bool set_user(resp::UserPtr user) { return session_.set_user(std::move(user)); }
+  resp::CommandNumber command_of(node::RequestId id) const { return session_.command_of(id); }
+  // Runs so many of the commands that have waited, and writes. False: the connection has ended and
+  // must be destroyed.
+  bool flush(size_t commands_max);
+  // Many of its commands wait.
+  bool has_backlog() const;
+  // Large answers are ready, and it has asked for more.
+  bool has_bulk_output();
+  // Its commands wait: for EXEC, or while it has yet to get answers to earlier ones.
+  bool asks_ahead() const {
+    // One large answer pauses it, too, though it has asked for nothing else.
+    const size_t asked = running_ + (counted_answers.all > 0) + (session_.input_bytes() > 0);
+    return session_.is_in_transaction() || (paused_ && asked > 1);
+  }
+  // As in resp::SessionEnv::on_submitted_bytes.
+  size_t submitted_bytes() const { return submitted_bytes_; }
+  // Of a value that has yet to arrive.
+  size_t announced_bytes() const { return session_.missing_bytes(); }
+  // Memory of unparsed input, running requests, waiting replies and unsent output.
+  size_t held_bytes();
+  // Of these, answers that wait for nothing but the client.
+  size_t answer_bytes() { return session_.output().size() + writer_.held_bytes(); }
+  node::ClientBytes answer_bytes_by_kind();
+  // Both as its owner last counted them.
+  size_t counted_bytes = 0;
+  node::ClientBytes counted_answers{};
+
+  // It must log in, or begin TLS, before anything else.
+  bool is_stranger() const {
+    return (needs_user_ && session_.user() == nullptr) || is_in_handshake();
+  }
+  // Since when, as its owner last counted it; 0 when it is none.
+  uint64_t stranger_since_ms = 0;
+  std::string remote() const { return remote_.to_string(); }
+
+  // Since when memory is held because the client does not go on: it takes output too slowly,
+  // or leaves a command or transaction unfinished. 0: it is not.
+  uint64_t stalled_since_ms() const {
+    if (writer_.busy()) return writer_.behind_since_ms();
+    return paused_ ? 0 : unfinished_since_ms_;
+  }
+
+  // Since when it holds much input and has got no answer, whoever is slow. 0: it does not.
+  uint64_t input_since_ms() const { return input_since_ms_; }
+
+  // It has closed its side, and still has commands or answers here. It may wait for these, or be
+  // gone. May cost a system call.
+  bool has_hung_up();
+  // Tells the owner that it has, if requests run that began after it last did so.
+  void tell_hang_up();
+  // Since when it has hung up and got no answer; 0: it has not. Only a write would show it gone.
+  uint64_t unanswered_since_ms() const { return unanswered_since_ms_; }
+
+  // All output has been sent, and the client has had its time to close: `wait_ms`, unless the
+  // daemon stops.
+  bool is_drained(uint64_t wait_ms) const;
+
+ private:
+  enum class State {
+    kOpen,
+    kHalfClosed,  // the client has closed its side; replies still go out
+    kDraining,    // this side is closed; further input is discarded
+    kBroken,
+  };
+
+  void submit(node::RequestId id, node::Request request) override;
+  bool has_room_to_hold(size_t bytes) const override { return owner_.has_room_to_hold(bytes); }
+  void on_submitted_bytes(size_t bytes) override;
+  bool has_had_its_share() const override;
+  resp::SocketFacts socket_facts() const override;
+  std::optional<resp::LoginResult> log_in(const std::string& user,
+                                          const std::string& password) override;
+  bool is_in_handshake() const { return tls_ && !tls_->is_ready(); }
+  // Empty: nothing is read in this turn.
+  uv_buf_t begin_read();
+  void on_read(ssize_t bytes, const char* data);
+  // What the client said; nothing when the connection has to end.
+  std::string_view decrypt(std::string_view bytes);
+  // Many clients send a whole pipeline before they read the first answer. If nothing was read from
+  // them until they do, both sides would wait for ever.
+  bool sends_before_it_reads() const;
+  // As node::GetRequest::is_prompt.
+  bool is_prompt() const;
+  // False: the connection is broken.
+  bool write_output();
+  void note_unfinished();
+  void stop_reading();
+  void drain();
+  // The daemon stops, and no answer would be lost if the socket were closed now.
+  bool may_close() const;
+  void mark_dirty();
+  // After this error of libuv.
+  void break_off(int error);
+
+  const uint32_t id_;
+  const bool needs_user_;
+  ReadBuffer& buffer_;
+  Owner& owner_;
+  State state_ = State::kOpen;
+  ClientStop stop_ = ClientStop::kNone;
+  bool dirty_ = false;
+  bool reading_ = false;
+  bool has_time_ = false;  // the last read may be parsed at once
+  bool paused_ = false;    // the session did not want bytes, or others had to have their turn
+  bool has_one_command_ = false;  // a long one, that was kept for lack of time
+  bool is_hang_up_told_ = true;   // no request was sent since
+  bool is_logging_in_ = false;
+  bool reads_huge_ = false;  // its last large value was huge (node::is_huge)
+  size_t submitted_bytes_ = 0;
+  uint32_t running_ = 0;    // requests and logins without a reply
+  size_t thrown_away_ = 0;  // bytes, while draining
+  uint64_t accepted_ms_ = 0;
+  uint64_t last_read_ms_ = 0;
+  uint64_t draining_since_ms_ = 0;
+  uint64_t unfinished_since_ms_ = 0;
+  uint64_t input_since_ms_ = 0;
+  uint64_t unanswered_since_ms_ = 0;
+  size_t received_since_ = 0;  // bytes, since then
+  bool tls_begun_ = false;
+  bool tls_failed_ = false;
+  std::unique_ptr<TlsChannel> tls_;
+  UvHandle<uv_tcp_t> socket_;
+  const Address remote_;  // a socket that was reset no longer tells
+  SocketWriter writer_;
+  resp::Session session_;
+};
+
+}  // namespace torc::shell

@@ -1,0 +1,65 @@
+// ClientPool: the listener for clients, and those who serve them: one ClientServer on the loop's
+// own thread, or some ClientThreads, in turn. Where a daemon has few cores, threads only cost: each
+// command then wakes another one. Used only on the loop's thread.
+#pragma once
+
+#include <uv.h>
+
+#include <algorithm>
+#include <expected>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "daemon/shell/clients/client_server.h"
+#include "daemon/shell/clients/client_thread.h"
+#include "daemon/shell/listener.h"
+#include "daemon/shell/wake.h"
+#include "membership/address.h"
+
+namespace torc::shell {
+
+class ClientPool {
+ public:
+  ClientPool(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
+             const ClientAccess& access, const std::string& version, CommandSink& sink);
+  ~ClientPool();
+
+  std::expected<Address, std::string> listen(const Address& address);
+  // Accepts no more clients, and lets the others go. A step that was taken has no effect. The loop
+  // has a turn when the last client has gone.
+  void stop(ClientStop step);
+  // In this order: a thread counts a client as connected before it no longer counts as arriving.
+  bool has_clients() const { return totals_.arriving > 0 || totals_.connected > 0; }
+
+  void on_reply(node::RequestId id, node::Reply reply);
+  // Writes ready output, or passes it on. Call once per turn of the loop.
+  void flush();
+
+  // Of answers that clients have not taken.
+  node::ClientBytes answer_bytes() const {
+    const size_t all = totals_.answer_bytes;  // threads change one, and then the other
+    return {all, std::min<size_t>(all, totals_.huge_bytes),
+            std::min<size_t>(all, totals_.prompt_bytes)};
+  }
+  ClientStats stats() const;
+
+ private:
+  void accept(uv_os_sock_t socket);
+  void take_commands();
+
+  uv_loop_t* loop_;
+  const ClientAccess access_;
+  CommandSink& sink_;
+  ClientTotals totals_;
+  std::unique_ptr<ClientServer> server_;  // null when there are threads
+  std::unique_ptr<Wake> wake_;
+  std::vector<std::unique_ptr<ClientThread>> threads_;
+  size_t accepted_ = 0;
+  ClientStop stop_ = ClientStop::kNone;
+  ClientCommands commands_;  // keeps its capacity between turns
+  std::unique_ptr<Listener> listener_;
+  UvHandle<uv_timer_t> reloader_;
+};
+
+}  // namespace torc::shell

@@ -1,0 +1,217 @@
+// ClientServer: the connections of clients that one loop serves. The high half of a request's id
+// names its connection, so that the reply finds it; a reply to a closed connection is dropped.
+// Owned by a ClientPool, or by a ClientThread, on that loop's thread.
+#pragma once
+
+#include <uv.h>
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/base/latency.h"
+#include "daemon/node/base/request.h"
+#include "daemon/shell/clients/accounts.h"
+#include "daemon/shell/clients/client_connection.h"
+#include "daemon/shell/clients/login_queue.h"
+#include "daemon/shell/clients/tls_files.h"
+#include "daemon/shell/read_buffer.h"
+#include "daemon/shell/uv_handle.h"
+
+namespace torc::shell {
+
+struct ClientLimits {
+  unsigned threads = 0;  // that serve clients; 0: the loop's own
+  size_t clients_max = 10'000;
+  // While so many requests run, those of closed connections included, pipelines are kept short.
+  size_t running_crowded = 8192;
+  // Or so many that their replies, judged by the last ones, would fill the queues of the peers.
+  size_t reply_bytes_crowded = 8 << 20;
+  // Likewise what they send to the peers, as in resp::SessionEnv::on_submitted_bytes.
+  size_t request_bytes_crowded = 8 << 20;
+  size_t held_bytes_max = size_t{1} << 30;  // of all clients; beyond it the largest is closed
+  // Beyond this, clients are closed that have stalled for `unsent_ms_max`, as in
+  // ClientConnection::stalled_since_ms().
+  size_t held_bytes_tight = 256 << 20;
+  uint64_t unsent_ms_max = 3000;
+  unsigned stalled_ms_max = 60'000;  // how long a client may leave its answers unread
+  uint64_t drain_ms_max = 1000;      // how long a closed client may keep its socket
+  // Clients that have not logged in, although they must: so many, the oldest leaves first, and for
+  // so long.
+  size_t strangers_max = 1000;
+  uint64_t stranger_ms_max = 30'000;
+};
+
+// What clients must show. Null: nothing.
+struct ClientAccess {
+  std::shared_ptr<Accounts> accounts;
+  std::shared_ptr<TlsFiles> tls;
+};
+
+// Counters since start.
+struct ClientStats {
+  uint64_t accepted = 0;
+  uint64_t refused = 0;    // over the limit
+  uint64_t cut_off = 0;    // closed because all together held too much memory
+  uint64_t strangers = 0;  // closed because they did not log in
+  uint64_t wrong_passwords = 0;
+  uint64_t commands = 0;    // requests handed to the node
+  uint64_t connected = 0;   // now
+  uint64_t held_bytes = 0;  // now
+  node::Latency reads{};    // of GET and the like, one key each
+  node::Latency writes{};
+  resp::CommandCounts by_command{};
+  std::array<node::Latency, resp::kCommandNumbers> latencies{};  // likewise, of keys
+
+  void add(const ClientStats& other);
+};
+
+// What all servers of a daemon hold together. Each changes it on its own thread.
+struct ClientTotals {
+  std::atomic<size_t> arriving = 0;  // accepted, and waiting for a thread or for their handshake
+  std::atomic<size_t> connected = 0;
+  std::atomic<size_t> held_bytes = 0;     // as last counted
+  std::atomic<size_t> answer_bytes = 0;   // of these
+  std::atomic<size_t> huge_bytes = 0;     // of those, as in node::ClientBytes
+  std::atomic<size_t> prompt_bytes = 0;   // likewise
+  std::atomic<size_t> passing_bytes = 0;  // of replies on their way to a thread
+  LoginQueue logins;
+};
+
+class CommandSink {
+ public:
+  virtual ~CommandSink() = default;
+  // Answered by on_reply() of the server, never before it returns; a HangUp is not.
+  virtual void on_command(node::RequestId id, node::Request request) = 0;
+};
+
+class ClientServer : private ClientConnection::Owner {
+ public:
+  // Requests with this high half do not come from clients.
+  static constexpr uint32_t kNoClient = 0;
+  // The ids of one server's clients all leave the same remainder, by which ClientPool finds the
+  // server, also when the numbers begin anew.
+  static constexpr uint32_t next_id(uint32_t last, uint32_t servers) {
+    return last > UINT32_MAX - servers ? last % servers : last + servers;
+  }
+
+  // Of the servers of a daemon it is number `number`, from 0: the ids of its connections are that
+  // modulo their count, which is `limits.threads` or 1.
+  ClientServer(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
+               const ClientAccess& access, std::string version, unsigned number,
+               ClientTotals& totals, CommandSink& sink);
+  ~ClientServer() override;
+
+  // A client that was accepted.
+  void add(UvHandle<uv_tcp_t> socket);
+
+  void on_reply(node::RequestId id, node::Reply reply);
+  // Writes ready output and ends finished connections. Call once per turn of the loop.
+  void flush();
+  // REQUIRES: not kNone; no client is added afterwards.
+  void stop(ClientStop step);
+  bool has_clients() const { return !connections_.empty(); }
+
+  // Without `connected` and `held_bytes`, which are among the totals.
+  const ClientStats& stats() const { return stats_; }
+
+ private:
+  void on_client_command(node::RequestId id, node::Request request) override;
+  void on_client_hang_up(uint32_t id) override {
+    sink_.on_command(node::first_request_of(id), node::HangUp{});
+  }
+  void on_client_submitted_bytes(size_t before, size_t now) override {
+    submitted_bytes_ += now - before;
+    submitters_ += (now != 0) - (before != 0);
+  }
+  bool is_crowded(size_t running, size_t submitted_bytes) const override;
+  bool has_room_to_hold(size_t bytes) const override;
+  void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
+  bool has_time() override;
+  HandshakeBudget& handshakes() override { return handshakes_; }
+  void on_client_read(size_t bytes) override { read_bytes_ += bytes; }
+  bool may_read_more() const override { return read_bytes_ < kReadBytesPerTurn; }
+  std::optional<resp::LoginResult> on_client_login(uint32_t id, const std::string& user,
+                                                   const std::string& password) override;
+  // Logs the first ones of each second.
+  void on_client_refused(const std::string& remote, std::string_view why) override;
+  using Connections = std::unordered_map<uint32_t, std::unique_ptr<ClientConnection>>;
+
+  // Flushes the clients of this line, as many as the turn has time for.
+  void serve(std::vector<uint32_t>& line);
+  void sweep();
+  void count_held(ClientConnection& connection, bool is_open = true);
+  void count_stranger(uint32_t id, ClientConnection& connection, bool is_stranger);
+  void end_strangers();
+  uint32_t stranger_to_end() const;  // REQUIRES: there is one
+  void on_login(uint32_t id, resp::UserPtr user);
+  void note_failed_login(const std::string& remote, std::string_view why);
+  void renew_users();
+  Connections::iterator end(Connections::iterator at);
+  void cut_off(Connections::iterator at, std::string_view why);
+  void cut_off_heaviest();
+  void cut_off_slowest(uint64_t now_ms);
+  void end_hung_up();
+
+  // One request in so many is timed, and counts for all of them.
+  static constexpr uint64_t kTimedEvery = 8;
+  struct Timed {
+    node::Latency* latency;  // of all reads, or writes
+    resp::CommandNumber command;
+    uint64_t since_ns;
+  };
+
+  // Clients that have hung up may take one in so many of the places for clients.
+  static constexpr size_t kHungUpShare = 8;
+  // Beyond this each client is read from once in a turn of the loop, so that large uploads neither
+  // hold up everybody else nor take more memory than is counted.
+  static constexpr size_t kReadBytesPerTurn = 4 << 20;
+  // Requests that a client may have running in a crowd; fewer if there are too many clients.
+  static constexpr size_t kShareMax = 16;
+
+  uv_loop_t* loop_;
+  ReadBuffer& buffer_;
+  const ClientLimits limits_;
+  const ClientAccess access_;
+  const std::string version_;
+  const unsigned servers_;
+  const size_t strangers_max_;  // here; they never take more than half of the places
+  ClientTotals& totals_;
+  CommandSink& sink_;
+  ClientStats stats_;
+  HandshakeBudget handshakes_{totals_.arriving};
+
+  Connections connections_;
+  size_t held_bytes_ = 0;             // of all connections, as last counted
+  size_t running_ = 0;                // requests without a reply
+  size_t submitted_bytes_ = 0;        // of all connections
+  size_t submitters_ = 0;             // connections that have some
+  size_t reply_bytes_ = 0;            // a moving average, each up to kSmallBytesMax
+  size_t read_bytes_ = 0;             // in this turn of the loop
+  std::optional<uint64_t> began_ns_;  // the reads of this turn, or its flush()
+  uint32_t last_id_;
+  uint64_t users_read_ = 0;  // the state of the users' file that the clients' users are of
+  std::unordered_map<node::RequestId, Timed> timed_;   // running
+  std::set<std::pair<uint64_t, uint32_t>> strangers_;  // since when, and their ids
+  std::unique_ptr<LoginQueue::Desk> logins_;
+  uint64_t refusals_second_ = 0;  // of the loop's time
+  uint64_t refusals_ = 0;         // in it
+  // Clients to flush. Those with bulk output and those with many commands left have a line each, so
+  // that thousands of them keep no client with a single request waiting.
+  std::vector<uint32_t> dirty_;
+  std::vector<uint32_t> bulk_line_;
+  std::vector<uint32_t> busy_line_;
+  std::vector<uint32_t> flushing_;  // keeps its capacity between turns
+  UvHandle<uv_idle_t> busy_;        // active while clients have commands left for the next turn
+  UvHandle<uv_timer_t> sweeper_;
+};
+
+}  // namespace torc::shell

@@ -1,0 +1,175 @@
+#include "daemon/shell/clients/client_thread.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <iterator>
+
+namespace torc::shell {
+namespace {
+
+constexpr uint64_t kStatsMs = 250;
+// Short commands can have long answers, which the Node makes faster than threads send them.
+constexpr size_t kPassingBytesMax = 16 << 20;
+
+// Not of reads: these begin only while there is room for their answers.
+size_t passing_bytes(const std::vector<std::pair<node::RequestId, node::Reply>>& replies) {
+  size_t bytes = 0;
+  for (const auto& [id, reply] : replies) {
+    if (const auto* const atomic = std::get_if<node::AtomicReply>(&reply)) {
+      for (const pb::StepOutcome& step : atomic->outcome.steps()) bytes += step.value().size();
+    } else if (const auto* const scan = std::get_if<node::ScanReply>(&reply)) {
+      for (const std::string& key : scan->keys) bytes += sizeof(key) + key.size();
+    } else if (const auto* const text = std::get_if<node::TextReply>(&reply)) {
+      bytes += text->text.size();
+    }
+  }
+  return bytes;
+}
+
+}  // namespace
+
+ClientThread::ClientThread(const ClientLimits& limits, const ClientAccess& access,
+                           std::string version, unsigned number, ClientTotals& totals,
+                           std::function<void()> wake)
+    : wake_main_(std::move(wake)), totals_(totals) {
+  uv_loop_init(&loop_);
+  wake_ = std::make_unique<Wake>(&loop_, [this] { on_wake(); });
+  before_sleep_ = make_handle(uv_prepare_init, &loop_, this);
+  uv_prepare_start(before_sleep_.get(), [](uv_prepare_t* handle) {
+    static_cast<ClientThread*>(handle->data)->on_turn();
+  });
+  ticker_ = make_handle(uv_timer_init, &loop_, this);
+  uv_timer_start(
+      ticker_.get(),
+      [](uv_timer_t* timer) {
+        auto* const self = static_cast<ClientThread*>(timer->data);
+        const std::lock_guard lock(self->stats_mutex_);
+        self->stats_ = self->server_->stats();
+      },
+      kStatsMs, kStatsMs);
+  server_ = std::make_unique<ClientServer>(&loop_, buffer_, limits, access, std::move(version),
+                                           number, totals, static_cast<CommandSink&>(*this));
+  thread_ = std::thread([this] { run(); });
+}
+
+ClientThread::~ClientThread() {
+  flush();
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+    wake_->notify();  // the thread may not see the one and close the other
+  }
+  thread_.join();
+  uv_loop_close(&loop_);
+}
+
+void ClientThread::run() {
+  uv_run(&loop_, UV_RUN_DEFAULT);
+  server_.reset();
+  wake_.reset();
+  before_sleep_.reset();
+  ticker_.reset();
+  uv_run(&loop_, UV_RUN_DEFAULT);  // lets go of every handle
+}
+
+void ClientThread::add(uv_os_sock_t socket) {
+  ++totals_.arriving;
+  {
+    const std::lock_guard lock(mutex_);
+    sockets_in_.push_back(socket);
+  }
+  wake_->notify();
+}
+
+void ClientThread::flush() {
+  if (replies_.empty()) return;
+  if (const size_t bytes = passing_bytes(replies_); bytes > 0) {
+    for (size_t passing = 0; (passing = totals_.passing_bytes) > kPassingBytesMax;)
+      totals_.passing_bytes.wait(passing);
+    totals_.passing_bytes += bytes;
+  }
+  bool is_first = false;
+  {
+    const std::lock_guard lock(mutex_);
+    is_first = replies_in_.empty();
+    if (is_first) {
+      replies_in_.swap(replies_);
+    } else {
+      std::ranges::move(replies_, std::back_inserter(replies_in_));
+    }
+  }
+  replies_.clear();
+  if (is_first) wake_->notify();
+}
+
+void ClientThread::stop(ClientStop step) {
+  flush();
+  {
+    const std::lock_guard lock(mutex_);
+    stop_in_ = step;
+  }
+  wake_->notify();
+}
+
+void ClientThread::take_commands(ClientCommands& taken) {
+  const std::lock_guard lock(mutex_);
+  taken.swap(commands_out_);
+}
+
+ClientStats ClientThread::stats() const {
+  const std::lock_guard lock(stats_mutex_);
+  return stats_;
+}
+
+void ClientThread::on_wake() {
+  std::vector<uv_os_sock_t> sockets;
+  ClientStop step = ClientStop::kNone;
+  bool is_stopping = false;
+  {
+    const std::lock_guard lock(mutex_);
+    sockets.swap(sockets_in_);
+    replying_.swap(replies_in_);
+    step = std::exchange(stop_in_, ClientStop::kNone);
+    is_stopping = is_stopping_;
+  }
+  for (const uv_os_sock_t socket : sockets) {
+    if (auto handle = adopt_socket(&loop_, socket, this)) server_->add(std::move(handle));
+  }
+  totals_.arriving -= sockets.size();
+  const size_t bytes = passing_bytes(replying_);
+  for (auto& [id, reply] : replying_) server_->on_reply(id, std::move(reply));
+  replying_.clear();
+  if (bytes > 0) {
+    totals_.passing_bytes -= bytes;
+    totals_.passing_bytes.notify_one();
+  }
+  if (step != ClientStop::kNone) {
+    server_->stop(step);
+    tells_when_empty_ = true;
+  }
+  if (is_stopping) {
+    server_->flush();
+    uv_stop(&loop_);
+  }
+}
+
+void ClientThread::on_turn() {
+  server_->flush();
+  if (!server_->has_clients() && std::exchange(tells_when_empty_, false)) wake_main_();
+  if (commands_.empty()) return;
+  bool is_first = false;
+  {
+    const std::lock_guard lock(mutex_);
+    is_first = commands_out_.empty();
+    if (is_first) {
+      commands_out_.swap(commands_);
+    } else {
+      std::ranges::move(commands_, std::back_inserter(commands_out_));
+    }
+  }
+  commands_.clear();
+  if (is_first) wake_main_();
+}
+
+}  // namespace torc::shell

@@ -1,0 +1,73 @@
+// StatusBoard: how the HTTP threads see the loop: the loop leaves snapshots here, and the threads
+// leave requests for it. The loop never waits, and its own state is never shared. Each method says
+// which side calls it.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "daemon/node/node.h"
+#include "daemon/shell/clients/client_server.h"
+#include "daemon/shell/http/traffic_history.h"
+#include "daemon/shell/peers/gossip_socket.h"
+#include "daemon/shell/peers/peer_transport.h"
+#include "daemon/shell/storage_queue.h"
+
+namespace torc::shell {
+
+// The daemon's counters at one moment.
+struct MetricsSnapshot {
+  node::NodeMetrics node;
+  PeerStats peers;
+  GossipStats gossip;
+  ClientStats clients;
+  StorageQueue::Counters storage;
+  std::string version{};         // of torc
+  uint64_t disk_free_bytes = 0;  // of the disk that holds the data; both 0: unknown
+  uint64_t disk_total_bytes = 0;
+};
+
+class StatusBoard {
+ public:
+  // JSON, or the reason why there is none.
+  using Answer = std::expected<std::string, std::string>;
+  using Question = std::shared_ptr<std::promise<Answer>>;
+  static constexpr size_t kQuestionsMax = 16;
+
+  // `wake` makes the loop call take_questions(); it is called from any thread until close().
+  explicit StatusBoard(std::function<void()> wake) : wake_(std::move(wake)) {}
+
+  // The loop: publishes a snapshot, which also shows that the loop is running.
+  void publish(const MetricsSnapshot& snapshot);
+  // The loop: takes the requests since the last call.
+  std::vector<Question> take_questions();
+  // The loop, before it ends: releases all waiting threads and refuses new requests.
+  void close();
+
+  // HTTP: null before the first publish().
+  std::shared_ptr<const MetricsSnapshot> snapshot() const;
+  // HTTP: the loop has published within `age`.
+  bool is_alive(std::chrono::steady_clock::duration age) const;
+  // HTTP: the last quarter of an hour, as TrafficHistory tells it.
+  std::string traffic() const;
+  // HTTP: the answer to TORC.STATUS.
+  Answer ask_status(std::chrono::milliseconds wait);
+
+ private:
+  const std::function<void()> wake_;
+  mutable std::mutex mutex_;
+  std::shared_ptr<const MetricsSnapshot> snapshot_;
+  std::chrono::steady_clock::time_point published_at_;
+  TrafficHistory traffic_;
+  std::vector<Question> questions_;
+  bool closed_ = false;
+};
+
+}  // namespace torc::shell

@@ -1,0 +1,258 @@
+#include "storage/rocks/format_migration.h"
+
+#include <rocksdb/env.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "storage/key_codec.h"
+#include "storage/rocks/checkpoint_reader.h"
+#include "storage/rocks/data_dir.h"
+#include "storage/rocks/format_1.h"
+#include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/rocks_status.h"
+#include "storage/rocks/store_files.h"
+
+namespace torc::storage {
+namespace {
+
+namespace fs = std::filesystem;
+
+class FormatMigration {
+ public:
+  static constexpr std::string_view kDraftFolder = "format-2.draft";
+  static constexpr std::string_view kReadyFolder = "format-2.ready";
+
+  // REQUIRES: the caller has the DirLock.
+  FormatMigration(const fs::path& dir, const MigrationWatcher& watch)
+      : dir_(dir), draft_(dir / kDraftFolder), ready_(dir / kReadyFolder), watch_(watch) {}
+  ~FormatMigration() {
+    if (old_lock_ != nullptr) rocksdb::Env::Default()->UnlockFile(old_lock_);
+  }
+  FormatMigration(const FormatMigration&) = delete;
+  FormatMigration& operator=(const FormatMigration&) = delete;
+
+  Status run() {
+    const auto format = read_format(dir_);
+    if (!format) return format.error();
+    Status status;
+    if (*format == 1) {
+      status = copy();
+      if (status.ok()) status = write_format(dir_, kFormatInMigration);
+    } else if (*format != kFormatInMigration) {
+      return {};  // another process has done it meanwhile
+    }
+    if (status.ok() && !is_missing(draft_)) status = delete_old();
+    if (status.ok()) status = move_new();
+    if (status.ok()) watch_({.step = MigrationStep::kDone});
+    return status;
+  }
+
+ private:
+  static constexpr size_t kBatchBytes = 512 << 10;
+  static constexpr StoreMemory kMemory{.cache_bytes = 8 << 20, .memtable_bytes = 48 << 20};
+  // The copy ends when less is free: RocksDB may abort the process on a full disk.
+  static constexpr uint64_t kFreeBytesMin = 32 << 20;
+
+  static Status failed(const std::string& what, const fs::path& path, std::error_code error) {
+    return {StatusCode::kIoError, "cannot " + what + " " + path.string() + ": " + error.message()};
+  }
+
+  Status check_room(uint64_t needed) const {
+    std::error_code error;
+    const uint64_t free = fs::space(dir_, error).available;
+    if (error || free >= needed) return {};
+    return {StatusCode::kDiskFull,
+            "its disk has no room for a second copy of the store: " + std::to_string(free >> 20) +
+                " MiB are free, " + std::to_string((needed >> 20) + 1) + " are needed"};
+  }
+
+  Status delete_folders() const {
+    for (const fs::path& folder : {draft_, ready_}) {
+      std::error_code error;
+      fs::remove_all(folder, error);
+      if (error) return failed("delete", folder, error);
+    }
+    return {};
+  }
+
+  // ---- MigrationStep::kCopy
+
+  Status copy() {
+    if (Status deleted = delete_folders(); !deleted.ok()) return deleted;
+    const uint64_t stored = bytes_in(
+        dir_, [](const fs::path& file) { return is_store_file(file.filename().native()); });
+    // Half as much again for the longer keys and for compactions, and the logs of the new store.
+    const uint64_t needed = stored + stored / 2 + kMemory.memtable_bytes / 3 * 4 + kFreeBytesMin;
+    if (Status room = check_room(needed); !room.ok()) return room;
+    const auto old = open_old();
+    if (!old) return old.error();
+    watch_({});
+    Status status = write_draft(**old);
+    if (status.ok()) status = seal_draft();
+    if (!status.ok()) static_cast<void>(delete_folders());
+    return status;
+  }
+
+  // The program of format 1 knows no DirLock, only RocksDB's lock. The reader takes that one for a
+  // moment, so it is taken afterwards; a start in between would have begun another manifest.
+  Result<std::unique_ptr<Engine>> open_old() {
+    const std::string manifest = manifest_of(dir_);
+    auto old = CheckpointReader::open_any_format(dir_, CheckpointReader::Logs::kReplay);
+    const rocksdb::Status locked = rocksdb::Env::Default()->LockFile(dir_ / "LOCK", &old_lock_);
+    if (!locked.ok())
+      return std::unexpected(is_lock_refused(locked) ? in_use(dir_, locked) : from_rocks(locked));
+    if (manifest_of(dir_) != manifest)
+      return std::unexpected(Status(StatusCode::kInUse, "another process has just opened it"));
+    if (const std::string lost = old ? (*old)->damage() : ""; !lost.empty())
+      return std::unexpected(Status(StatusCode::kCorruption, lost));
+    return old;
+  }
+
+  // One above the last partition that has records. An error is left to the copy.
+  static uint32_t partitions_of(Engine& old) {
+    uint32_t low = 0;
+    for (uint32_t high = kPartitionsMax; low < high;) {
+      const uint32_t middle = (low + high) / 2;
+      bool has_more = false;
+      static_cast<void>(old.scan(data_key(middle, {}).substr(0, kPartitionPrefixBytes),
+                                 data_range().end, [&](auto, auto) { return !(has_more = true); }));
+      has_more ? low = middle + 1 : high = middle;
+    }
+    return low;
+  }
+
+  Status write_draft(Engine& old) const {
+    const auto draft = RocksEngine::open(draft_, kMemory);
+    if (!draft) return draft.error();
+    const uint32_t partitions = partitions_of(old);
+    Format1Translator translator;
+    MigrationProgress progress;
+    std::vector<Mutation> batch;
+    size_t batch_bytes = 0;
+    const auto write_batch = [&](bool sync) {
+      Status written = check_room(kFreeBytesMin);
+      if (written.ok()) written = (*draft)->write(batch, sync);
+      if (written.ok()) watch_(progress);
+      batch.clear();
+      batch_bytes = 0;
+      return written;
+    };
+    Status status;
+    const Status read = old.scan({}, {}, [&](std::string_view key, std::string_view value) {
+      status = translator.translate(key, value, batch);
+      ++progress.entries;
+      batch_bytes += key.size() + value.size();
+      if (!status.ok() || batch_bytes < kBatchBytes) return status.ok();
+      if (const auto partition = Format1Translator::partition_of(key); partition && partitions > 0)
+        progress.percent = *partition * 100 / partitions;
+      status = write_batch(false);
+      return status.ok();
+    });
+    if (!read.ok()) return read;
+    if (!status.ok()) return status;
+    translator.finish(batch);
+    progress.percent = 100;
+    return write_batch(true);
+  }
+
+  // Leaves in the closed draft only the files that move, and makes them durable.
+  Status seal_draft() const {
+    std::error_code error;
+    for (const char* const name : {"LOCK", "LOG"}) {
+      if (fs::remove(draft_ / name, error); error) return failed("delete", draft_ / name, error);
+    }
+    auto paths = list_files(draft_, nullptr);
+    if (!paths) return paths.error();
+    paths->insert(paths->end(), {draft_, dir_});
+    for (const fs::path& path : *paths) {
+      if (Status synced = sync_path(path); !synced.ok()) return synced;
+    }
+    return {};
+  }
+
+  // ---- MigrationStep::kDeleteOld
+
+  Status delete_old() const {
+    const MigrationProgress progress{.step = MigrationStep::kDeleteOld};
+    watch_(progress);
+    if (Status there = check_has_store(draft_); !there.ok()) return there;
+    const auto files = list_files(dir_, nullptr);
+    if (!files) return files.error();
+    std::error_code error;
+    for (const fs::path& file : *files) {
+      // Without SYNCED, a program of format 2 would report damage instead of the format. LOG may be
+      // an operator's link.
+      const fs::path name = file.filename();
+      if (name == kFormatFile || name == kSyncedFile || name == "LOG") continue;
+      if (fs::remove_all(file, error); error) return failed("delete", file, error);
+      watch_(progress);
+    }
+    if (Status synced = sync_path(dir_); !synced.ok()) return synced;
+    fs::rename(draft_, ready_, error);
+    return error ? failed("rename", draft_, error) : sync_path(dir_);
+  }
+
+  static Status check_has_store(const fs::path& folder) {
+    if (!is_missing(folder / kFormatFile)) return {};
+    return {StatusCode::kCorruption, "the new store is gone from " + folder.string()};
+  }
+
+  // ---- MigrationStep::kMoveNew
+
+  Status move_new() const {
+    watch_({.step = MigrationStep::kMoveNew});
+    if (Status there = check_has_store(ready_); !there.ok()) return there;
+    const auto files = list_files(ready_, nullptr);
+    if (!files) return files.error();
+    Status status;
+    for (const fs::path& file : *files) {
+      if (status.ok() && file.filename() != kFormatFile) status = move_up(file);
+    }
+    if (status.ok()) status = sync_path(dir_);
+    if (status.ok()) status = move_up(ready_ / kFormatFile);
+    return status.ok() ? sync_path(dir_) : status;
+  }
+
+  Status move_up(const fs::path& file) const {
+    std::error_code error;
+    fs::rename(file, dir_ / file.filename(), error);
+    if (error) return failed("move", file, error);
+    watch_({.step = MigrationStep::kMoveNew});
+    return {};
+  }
+
+  const fs::path dir_;
+  const fs::path draft_;
+  const fs::path ready_;
+  const MigrationWatcher& watch_;
+  rocksdb::FileLock* old_lock_ = nullptr;
+};
+
+}  // namespace
+
+bool needs_migration(const fs::path& dir) {
+  const std::optional<uint32_t> format = read_format(dir).value_or(std::nullopt);
+  return format == 1 || format == kFormatInMigration;
+}
+
+Status migrate_format(const fs::path& dir, const MigrationWatcher& watch) {
+  if (needs_migration(dir)) {
+    const DirLock lock(dir);
+    if (!lock.status().ok()) return lock.status();
+    if (const Status status = FormatMigration(dir, watch).run(); !status.ok()) {
+      return {status.code(), "data directory " + dir.string() +
+                                 " cannot be migrated from format 1: " + status.message()};
+    }
+  }
+  // Also if a crash has left it. A folder that is not empty stays.
+  std::error_code ignored;
+  fs::remove(dir / FormatMigration::kReadyFolder, ignored);
+  return {};
+}
+
+}  // namespace torc::storage

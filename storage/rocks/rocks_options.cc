@@ -1,0 +1,159 @@
+#include "storage/rocks/rocks_options.h"
+
+#include <rocksdb/cache.h>
+#include <rocksdb/convenience.h>
+#include <rocksdb/filter_policy.h>
+#include <rocksdb/flush_block_policy.h>
+#include <rocksdb/table.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "storage/key_codec.h"
+#include "storage/recovery/bad_sectors.h"
+#include "storage/recovery/special_files.h"
+#include "storage/recovery/table_footer.h"
+#include "storage/rocks/info_log.h"
+
+namespace torc::storage {
+namespace {
+
+// A memtable is a skip list, whose search is the largest part of a write. In one of 4 MiB it takes
+// two thirds of the time that it takes in one of 64 MiB, since the processor's caches hold more of
+// it. So many become one table, and three times as many may wait.
+constexpr int kMemtablesOfTable = 16;
+constexpr int kMemtablesMax = 3 * kMemtablesOfTable;
+
+// A compaction writes its tables anew before it deletes the old ones. What it may take then, about
+// 16 tables of this size, has to fit into the reserve that the daemon keeps free (Replica).
+constexpr uint64_t kTableBytesMin = 4 << 20;
+constexpr uint64_t kTableBytesMax = 64 << 20;
+constexpr uint64_t kTablesOfDisk = 160;
+
+// The index of a table stays in memory, and holds the first and last key of each block. So one
+// begins or ends with a long key only after so many times its length: else all long keys would be
+// in memory.
+constexpr size_t kBytesPerIndexByte = 64;
+// Such a value begins a block, or a look at any partition of the keys before it would read it.
+constexpr size_t kOwnBlockBytesMin = 16 << 10;
+// A pass over all partitions reads a block once for each that it spans, also for empty ones. So a
+// large block ends before that comes to so many times the length of the key. This cuts more often
+// than the rule above only where blocks span 8 partitions, so at most once in 8 partitions.
+constexpr size_t kReadBytesPerIndexByte = 8 * kBytesPerIndexByte;
+
+class BlockPolicy : public rocksdb::FlushBlockPolicy {
+ public:
+  explicit BlockPolicy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
+  // True: this record begins a block.
+  bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+    const size_t longest = std::max(key.size(), std::exchange(last_key_bytes_, key.size()));
+    const size_t bytes_min = longest * kBytesPerIndexByte;
+    const bool is_large = value.size() >= std::max(kOwnBlockBytesMin, bytes_min);
+    const size_t grown = bytes_ + key.size() + value.size();
+    const auto data = decode_data_key(key.ToStringView());
+    const uint32_t partition = data ? data->partition : first_partition_;
+    const bool is_wide = grown >= kOwnBlockBytesMin &&
+                         grown * (partition - first_partition_) >= longest * kReadBytesPerIndexByte;
+    const bool begins = (by_size_->Update(key, value) && bytes_ >= bytes_min) ||
+                        ((is_large || is_wide) && bytes_ > 0);
+    if (begins || bytes_ == 0) first_partition_ = partition;
+    bytes_ = begins ? grown - bytes_ : grown;
+    return begins;
+  }
+
+ private:
+  const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+  size_t bytes_ = 0;              // of the present block
+  uint32_t first_partition_ = 0;  // likewise
+  size_t last_key_bytes_ = 0;
+};
+
+// Keeps the name of its base, so that RocksDB's tools understand the store's options.
+struct BlockPolicyFactory : rocksdb::FlushBlockBySizePolicyFactory {
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(
+      const rocksdb::BlockBasedTableOptions& options,
+      const rocksdb::BlockBuilder& block) const override {
+    return new BlockPolicy(FlushBlockBySizePolicyFactory::NewFlushBlockPolicy(options, block));
+  }
+};
+
+}  // namespace
+
+rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
+  const uint64_t table_bytes =
+      std::clamp(disk_bytes / kTablesOfDisk, kTableBytesMin, kTableBytesMax);
+  memory.memtable_bytes = std::min<size_t>(memory.memtable_bytes, table_bytes * 3);
+  rocksdb::Options options;
+  // Never destroyed, like RocksDB's own: its threads may outlive main().
+  static rocksdb::Env* const env =
+      rocksdb::NewCompositeEnv(
+          with_lenient_info_log(with_checked_footers(
+              with_bad_sectors_as_damage(without_pipes(rocksdb::FileSystem::Default())))))
+          .release();
+  options.env = env;
+  options.target_file_size_base = table_bytes;
+  options.max_bytes_for_level_base = table_bytes * 4;
+  options.max_compaction_bytes = table_bytes * 8;
+  // The log must be recovered completely. A tail torn by a crash was never acknowledged and is cut.
+  // With damage before the tail the store does not open; RocksDB's default mode would silently drop
+  // everything after it. A damaged length near the end looks like a torn tail; the synced mark
+  // detects it. LogHoles changes the mode for damage beyond that mark.
+  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  options.write_dbid_to_manifest = true;  // for log_stamp.h; the file IDENTITY has no checksum
+  options.paranoid_checks = true;
+
+  // One thread writes, in batches that are synced: machinery for many writers would only cost.
+  options.allow_concurrent_memtable_write = false;
+  options.enable_write_thread_adaptive_yield = false;
+  options.write_buffer_size = memory.memtable_bytes / kMemtablesMax;
+  options.max_write_buffer_number = kMemtablesMax;
+  options.min_write_buffer_number_to_merge = kMemtablesOfTable;
+  // A filter spares most searches for keys that are not there. Insert hints
+  // (memtable_insert_with_hint_prefix_extractor) must stay off: a range deletion would follow a
+  // hint into the list of the records, and damage both.
+  options.memtable_whole_key_filtering = true;
+  options.memtable_prefix_bloom_size_ratio = 0.02;
+  options.max_total_wal_size = memory.memtable_bytes / 3 * 4;
+  options.bytes_per_sync = 1 << 20;
+  options.wal_bytes_per_sync = 1 << 20;
+  options.max_background_jobs = 2;
+  options.level_compaction_dynamic_level_bytes = true;
+  options.max_open_files = static_cast<int>(memory.tables_max);
+  options.skip_stats_update_on_db_open = true;
+
+  const auto compressions = rocksdb::GetSupportedCompressions();
+  options.compression = rocksdb::kNoCompression;
+  for (const auto type : {rocksdb::kLZ4Compression, rocksdb::kZSTD, rocksdb::kSnappyCompression}) {
+    if (std::ranges::find(compressions, type) == compressions.end()) continue;
+    options.compression = type;
+    break;
+  }
+
+  rocksdb::BlockBasedTableOptions table;
+  table.block_cache =
+      rocksdb::NewLRUCache(memory.cache_bytes - value_cache_bytes(memory.cache_bytes));
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  // Filters and indexes stay in memory as long as their table is open. To look them up among the
+  // cached blocks took a third of a read.
+  table.cache_index_and_filter_blocks = false;
+  // The index has the first key of each block, so an iterator whose range ends before it does not
+  // read the block. Else each look at an empty partition reads the next value, of up to 16 MiB.
+  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearchWithFirstKey;
+  // And the last one, so that a range that begins behind it does not read the block either.
+  table.index_shortening = rocksdb::BlockBasedTableOptions::IndexShorteningMode::kNoShortening;
+  table.flush_block_policy_factory = std::make_shared<BlockPolicyFactory>();
+  // table_footer.cc knows these two.
+  table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+
+  options.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
+  options.max_log_file_size = 4 << 20;
+  options.keep_log_file_num = 4;
+  options.stats_dump_period_sec = 0;
+  options.stats_persist_period_sec = 0;
+  return options;
+}
+
+}  // namespace torc::storage

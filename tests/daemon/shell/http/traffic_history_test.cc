@@ -1,0 +1,49 @@
+#include "daemon/shell/http/traffic_history.h"
+
+#include <doctest/doctest.h>
+
+#include <nlohmann/json.hpp>
+
+namespace torc::shell::traffic_history_test {
+
+using namespace std::chrono_literals;
+
+TEST_CASE("latency: a quantile is the end of the bucket that holds it") {
+  node::Latency latency;
+  CHECK(latency.quantile_us(0.5) == 0);
+  latency.add(40, 98);
+  latency.add(1'000, 1);
+  latency.add(60'000'000, 1);
+  CHECK(latency.count() == 100);
+  CHECK(latency.sum_us() == 98 * 40 + 1'000 + 60'000'000);
+  CHECK(latency.quantile_us(0.5) == 50);
+  CHECK(latency.quantile_us(0.99) == 1'000);
+  CHECK(latency.quantile_us(1) == 7'000'000);  // beyond the last end
+}
+
+TEST_CASE("traffic history: steps hold what came in them, and the oldest goes") {
+  TrafficHistory history;
+  TrafficHistory::Time now{1h};
+  Traffic traffic;
+  const auto steps = [&] { return nlohmann::json::parse(history.to_json())["steps"]; };
+  history.add(now, traffic);
+  CHECK(steps().empty());
+  for (uint64_t step = 1; step <= TrafficHistory::kStepsMax + 5; ++step) {
+    traffic.reads += 10 * step;
+    traffic.errors += 5;
+    traffic.read_latency.add(step == 1 ? 1'000 : 90, 10 * step);
+    history.add(now + 1s, traffic);  // in the middle of a step
+    now += TrafficHistory::kStep;
+    history.add(now, traffic);
+    if (step != 1) continue;
+    CHECK(steps()[0]["reads_per_s"] == 2);
+    CHECK(steps()[0]["errors_per_s"] == 1);
+    CHECK(steps()[0]["writes_per_s"] == 0);
+    CHECK(steps()[0]["read_p99_ms"] == 1);
+  }
+  CHECK(steps().size() == TrafficHistory::kStepsMax);
+  CHECK(steps().back()["reads_per_s"] == 2 * (TrafficHistory::kStepsMax + 5));
+  CHECK(steps().back()["read_p99_ms"] == 0.1);
+}
+
+}  // namespace torc::shell::traffic_history_test

@@ -1,0 +1,37 @@
+#include "storage/recovery/loose_tables.h"
+
+#include <doctest/doctest.h>
+
+#include <filesystem>
+#include <map>
+
+#include "storage/key_codec.h"
+#include "storage/record.h"
+#include "tests/storage/plain_db.h"
+
+namespace torc::storage::loose_tables_test {
+namespace {
+
+TEST_CASE("loose tables: each key comes once, with its newest record from whichever table") {
+  using Versions = std::map<std::string, uint64_t>;
+  const TempDir dir;
+  const auto db = open_plain_db(dir);
+  for (const Versions& table : {Versions{{"a", 1}, {"b", 4}}, {{"a", 3}, {"b", 2}, {"c", 5}}}) {
+    for (const auto& [key, hlc] : table)
+      REQUIRE(db->Put({}, data_key(0, key), encode({.version = {hlc, NodeId{1}}})).ok());
+    REQUIRE(db->Put({}, meta_key("name"), "no record").ok());
+    REQUIRE(db->Flush({}).ok());
+  }
+  Versions found;
+  const auto add = [&](std::string_view key, std::string_view record) {
+    found[std::string(decode_data_key(key)->key)] += RecordView::parse(record)->version.hlc;
+    return true;
+  };
+  CHECK(scan_loose_tables(dir.data(), add).ok());
+  CHECK((found == Versions{{"a", 3}, {"b", 4}, {"c", 5}}));
+  std::filesystem::resize_file(files_of(dir.data(), ".sst").at(0), 100);
+  CHECK(scan_loose_tables(dir.data(), add).code() == StatusCode::kCorruption);
+}
+
+}  // namespace
+}  // namespace torc::storage::loose_tables_test
