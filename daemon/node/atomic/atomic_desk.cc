@@ -1,8 +1,12 @@
 #include "daemon/node/atomic/atomic_desk.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
+#include <vector>
 
+#include "daemon/node/atomic/reach.h"
+#include "daemon/node/base/owners.h"
 #include "daemon/node/values/steps.h"
 
 namespace torc::node {
@@ -19,6 +23,23 @@ bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& co
   if (outcome.refused_bytes() > 0) return command.returned_bytes_max() > 0;
   return outcome.is_changed() ? command.is_watched() : outcome.steps_size() == command.steps_size();
 }
+
+// More wait for the next bundle. One command is always taken, so a bundle fits a frame (frame.h).
+constexpr size_t kBundleBytesMax = kValueBytesMax;
+constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
+// What a step counts for. The slowest one is INCRBYFLOAT near 1e308, with its 309 digits.
+constexpr size_t kStepBytes = 4 << 10;
+// Only its reply tells the limits of the clients that a plain GET, SET or DEL was atomic. For the
+// first burst, each takes a turn of kPlainBytes while kCrowdedKeys keys or more have commands.
+constexpr size_t kPlainBytes = kSmallBytesMax / 2;
+constexpr size_t kPlainBytesMin = 512;  // what it counts for once the records prove to be tiny
+constexpr size_t kCrowdedKeys = 1024;
+constexpr size_t kHungUpMax = 4096;
+
+enum class Reach { kNone, kBad, kGood };  // of a majority of the owners, by a leader
+
+// Commands whose deadlines are so close wait for their level together.
+constexpr Duration kDeadlinesApart = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -322,6 +343,255 @@ void AtomicDesk::on_liveness_changed() {
     if (queue != nullptr && !queue->sent.empty() && !context_.is_live(queue->leader)) {
       send(queues_.id_at(slot));
     }
+  }
+}
+
+// ---- How commands with large records, large answers or many steps wait for each other in an
+// AtomicDesk.
+
+size_t AtomicDesk::work_bytes_of(const Command& command) const {
+  const size_t steps = static_cast<size_t>(command.command.steps_size());
+  const size_t bytes = std::max(command.bytes, steps * kStepBytes);
+  if (bytes > kSmallBytesMax) return bytes;
+  const bool was_plain = command.as == AtomicTurn::As::kGet || command.as == AtomicTurn::As::kPut;
+  return was_plain && by_key_.size() >= kCrowdedKeys ? kPlainBytes : 0;
+}
+
+size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) const {
+  return std::max(context_.large_records.noted_bytes_of(queue.key), command.work_bytes);
+}
+
+bool AtomicDesk::take_turn(Queues::Id id, bool is_called) {
+  Queue& queue = *queues_.find(id);
+  const size_t bytes = large_bytes_of(queue, queue.waiting.front());
+  if (turns_.line_for(bytes) != turns_.line_for(queue.line_bytes)) leave_line(queue);
+  if (queue.line_bytes != 0) return false;
+  if (!(is_called ? turns_.has_room(bytes) : turns_.is_free(bytes))) {
+    queue.line_bytes = bytes;
+    queue.place = turns_.wait(bytes, id, first_client_of(queue));
+    return false;
+  }
+  if (by_key_.size() < kCrowdedKeys) recent_record_bytes_ = kSmallBytesMax;  // unknown again
+  const size_t guess = std::max(recent_record_bytes_, queue.waiting.front().bytes);
+  queue.large_bytes = bytes == kPlainBytes ? std::clamp(guess, kPlainBytesMin, bytes) : bytes;
+  turns_.begin(queue.large_bytes);
+  return true;
+}
+
+void AtomicDesk::note_record(size_t bytes) {
+  recent_record_bytes_ = std::max(std::min(bytes, kSmallBytesMax), recent_record_bytes_ * 63 / 64);
+}
+
+void AtomicDesk::leave_line(Queue& queue) {
+  const size_t bytes = std::exchange(queue.line_bytes, 0);
+  if (bytes != 0) turns_.leave(bytes, queue.place);
+}
+
+Client AtomicDesk::client_of(const Command& command) const {
+  const uint32_t connection = connection_of(command.request);
+  return hung_up_.contains(connection) ? Client() : connection;
+}
+
+Client AtomicDesk::first_client_of(const Queue& queue) const {
+  return client_of(*std::ranges::min_element(queue.waiting, {}, [&](const Command& command) {
+    return turns_.round_for(queue.line_bytes, client_of(command));
+  }));
+}
+
+void AtomicDesk::on_hang_up(uint32_t connection) {
+  if (running_ == 0 || hung_up_.size() >= kHungUpMax) hung_up_.clear();
+  hung_up_.insert(connection);
+  turns_.hang_up(connection, [&](Queues::Id id) {
+    const Queue& queue = *queues_.find(id);
+    turns_.share(queue.line_bytes, queue.place, first_client_of(queue));
+  });
+}
+
+void AtomicDesk::fill_bundle(Queue& queue) const {
+  auto end = queue.waiting.begin();
+  const auto last =
+      end + static_cast<std::ptrdiff_t>(std::min(queue.waiting.size(), queue.commands_max));
+  queue.bytes = 0;
+  int steps = 0;
+  const auto fits = [&](const Command& command) {
+    return queue.bytes + command.bytes <= kBundleBytesMax &&
+           steps + command.command.steps_size() <= kBundleStepsMax &&
+           turns_.line_for(command.work_bytes) <= turns_.line_for(queue.large_bytes);
+  };
+  do {
+    queue.bytes += end->bytes;
+    steps += end->command.steps_size();
+  } while (++end != last && fits(*end));
+  queue.sent.assign(std::make_move_iterator(queue.waiting.begin()), std::make_move_iterator(end));
+  queue.waiting.erase(queue.waiting.begin(), end);
+}
+
+// A transaction can return a small value a thousand times. Its leader refuses it if that is more
+// than was counted for it here; then it comes again, with a turn.
+void AtomicDesk::limit_answer(const Queue& queue, Command& command) {
+  const auto values = std::ranges::count_if(command.command.steps(), returns_value);
+  if (values < 2) return;
+  size_t limit = command.returned_bytes_max;
+  // It may have grown since. No answer has more than kValueBytesMax, whatever it asks for.
+  if (const size_t counted = std::max({kSmallBytesMax, command.bytes, 2 * queue.large_bytes});
+      counted < kValueBytesMax && (limit == 0 || counted < limit)) {
+    limit = counted;
+  }
+  command.command.set_returned_bytes_max(limit);
+}
+
+bool AtomicDesk::needs_turn(Command& command, const pb::AtomicOutcome& outcome) {
+  const size_t bytes = outcome.refused_bytes();
+  const bool is_too_much = command.returned_bytes_max != 0 && bytes > command.returned_bytes_max;
+  if (bytes == 0 || is_too_much) return false;
+  command.work_bytes = std::max(command.work_bytes, std::min(bytes, kValueBytesMax));
+  return true;
+}
+
+// ---- Which member an AtomicDesk asks to lead a key.
+
+NodeId AtomicDesk::choose_leader(const Queue& queue) const {
+  std::vector<NodeId> living;
+  std::vector<NodeId> reachable;
+  ptrdiff_t quick = 0;  // so many of these have sound disks and links; the others are a last resort
+  Reach worst = Reach::kGood;
+  const uint32_t partition = context_.view->partition_of(queue.key);
+  const auto owners = context_.view->owners(partition);
+  // Small commands pass a bad link, and two leaders hinder each other.
+  const bool avoids_bad_links =
+      queue.tries > 0 ||
+      context_.stream_for(std::max(queue.bytes, queue.large_bytes)) != Channel::kStream;
+  const auto reach_by = [&](NodeId member) {
+    if (is_cut_off(context_, member, partition)) return Reach::kNone;
+    return avoids_bad_links && needs_bad_link(context_, member, partition) ? Reach::kBad
+                                                                           : Reach::kGood;
+  };
+  for (const NodeId owner : owners) {
+    const membership::Liveness liveness = context_.liveness_of(owner);
+    if (!membership::is_live(liveness)) continue;
+    living.push_back(owner);
+    const Reach reach = reach_by(owner);
+    worst = std::min(worst, reach);
+    if (reach == Reach::kNone) continue;
+    if (context_.doubtful_members.contains(owner)) continue;  // it mints no ballot
+    // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
+    const bool is_doubtful = queue.tries > 0 && liveness != membership::Liveness::kAlive;
+    if (context_.has_just_lost(owner) || is_doubtful || context_.without_streams.contains(owner))
+      continue;
+    if (lacks_time(queue, owner)) continue;
+    const auto told = context_.refusals.find(owner);
+    const bool has_told = told != context_.refusals.end();
+    const bool is_slow =
+        reach == Reach::kBad || (has_told && told->second.pace != DiskPace::kSound);
+    reachable.insert(is_slow ? reachable.end() : reachable.begin() + quick++, owner);
+  }
+  // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
+  if (living.size() < membership::majority_of(owners.size())) return context_.self;
+  // It may reach the owners that do not reach each other.
+  const bool may_lead = reachable.empty() || (!context_.is_doubtful && !context_.reports_no_time());
+  if (quick == 0 && may_lead && reach_by(context_.self) > worst) return context_.self;
+  const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
+  if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
+  const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;
+  return leaders[queue.tries / kTriesMax % leaders.size()];
+}
+
+bool AtomicDesk::lacks_time(const Queue& queue, NodeId member) const {
+  const auto told = context_.refusals.find(member);
+  return contains(queue.without_time, member) ||
+         (told != context_.refusals.end() && told->second.time == Refusals::Time::kUnknown);
+}
+
+bool AtomicDesk::pass_on(Queues::Id id, NodeId from) {
+  Queue& queue = *queues_.find(id);
+  if (context_.named_in_topology(from) == nullptr) return false;
+  if (!contains(queue.without_time, from)) queue.without_time.push_back(from);
+  if (from != queue.leader) return true;  // another one has been asked since
+  if (lacks_time(queue, choose_leader(queue))) return false;
+  send(id);
+  return true;
+}
+
+// ---- How an AtomicDesk answers its commands.
+
+Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, size_t record_bytes,
+                           pb::AtomicOutcome& outcome) const {
+  switch (command.as) {
+    case AtomicTurn::As::kAtomic:
+      return AtomicReply{std::move(outcome), now_ms, record_bytes};
+    case AtomicTurn::As::kHeal:
+      return IntegerReply{1};
+    case AtomicTurn::As::kGet: {
+      pb::StepOutcome& step = *outcome.mutable_steps(0);
+      GetReply reply;
+      reply.found = step.existed();
+      reply.is_atomic = reply.is_of_leader = true;
+      reply.record = std::move(*step.mutable_value());
+      reply.expires_at_ms = step.expires_at_ms();
+      reply.now_ms = now_ms;
+      reply.version = {outcome.hlc(), NodeId{outcome.node()}};
+      if (!reply.version) reply.read_at = context_.clock();
+      return reply;
+    }
+    default:
+      // Only a change of the expiry can be left undone: the value has ended since it was read.
+      if (!outcome.steps(0).is_done() && !outcome.steps(0).existed()) return GetReply{};
+      return PutReply{.existed = outcome.steps(0).existed(), .is_of_leader = true};
+  }
+}
+
+void AtomicDesk::answer_done(const Queue& queue, Command& command, Reply reply,
+                             std::vector<Decided>& decided) {
+  const auto* const atomic = std::get_if<AtomicReply>(&reply);
+  const bool is_refused = atomic != nullptr && atomic->outcome.refused_bytes() > 0;
+  if (is_refused || !LevelOperation::is_needed(*context_.view, queue.key, command.level))
+    return answer(command, std::move(reply));
+  release(command);
+  auto group = std::ranges::find_if(decided, [&](const Decided& other) {
+    return other.level.kind == command.level.kind && other.level.count == command.level.count &&
+           other.deadline <= command.deadline &&
+           command.deadline < other.deadline + kDeadlinesApart;
+  });
+  if (group == decided.end()) group = decided.insert(group, {command.level, command.deadline});
+  group->bytes += sizeof(reply) + (atomic != nullptr ? atomic->outcome.ByteSizeLong() : 0);
+  group->answers.emplace_back(command.request, std::move(reply));
+}
+
+void AtomicDesk::await_level(const Queue& queue, Decided decided) {
+  const size_t bytes = queue.key.size() + decided.bytes;
+  coordinator_.run(
+      [&](OperationServices& services) {
+        return std::make_unique<LevelOperation>(services, queue.key, std::move(decided));
+      },
+      bytes);
+}
+
+void AtomicDesk::release(Command& command) {
+  command.is_answered = true;
+  held_.remove(command.held_bytes);
+  --running_;
+}
+
+void AtomicDesk::answer(Command& command, Reply reply) {
+  release(command);
+  const bool is_repair =
+      command.as == AtomicTurn::As::kHandoff || command.as == AtomicTurn::As::kHeal;
+  if (is_repair) return coordinator_.add_healed(command.request, std::move(reply));
+  auto* const error = std::get_if<ErrorReply>(&reply);
+  // Both tell a client that nothing was written.
+  if (error != nullptr && command.may_be_done &&
+      (error->code == ErrorReply::kUnavailable || error->code == ErrorReply::kWrongType)) {
+    const bool has_raced = error->code == ErrorReply::kWrongType;
+    const std::string race = has_raced ? "the write met an atomic command on its key, and " : "";
+    *error = {ErrorReply::kTimeout, "outcome unknown: " + race + error->message};
+  }
+  context_.answer(command.request, std::move(reply), command.deadline);
+}
+
+void AtomicDesk::answer_all(std::vector<Command>& commands, ErrorReply::Code code,
+                            const std::string& why) {
+  for (Command& command : commands) {
+    if (!command.is_answered) answer(command, ErrorReply{code, why});
   }
 }
 

@@ -6,8 +6,41 @@
 
 #include "daemon/node/base/owners.h"
 #include "daemon/node/data/causal_context.h"
+#include "storage/reconcile.h"
 
 namespace torc::node {
+namespace {
+
+// Of the outcomes in one reply, beside the largest one, so that it fits a frame (frame.h). The
+// commands behind those wait for the next bundle.
+constexpr size_t kOutcomeBytesTarget = 256 * 1024;
+// A write after a WATCH can have a version this much before it: a daemon that restarts skips 4 s.
+constexpr int64_t kClockLagMs = 10'000;
+
+// Whether it has written to the key, be it the value that was there.
+bool has_written(const pb::AtomicCommand& command, const pb::AtomicOutcome& outcome) {
+  for (int i = 0; i < outcome.steps_size(); ++i) {
+    const pb::AtomicStep::Kind kind = command.steps(i).kind();
+    const pb::StepOutcome& step = outcome.steps(i);
+    if (kind == pb::AtomicStep::GET || !step.is_done()) continue;
+    if (kind != pb::AtomicStep::DELETE || step.existed()) return true;
+  }
+  return false;
+}
+
+// The records from `first` to `newest` all hold the last write. Without `first`, that is unknown:
+// it may have been purged, at or below `purged` (HLC).
+bool is_as_watched(const pb::AtomicCommand& command, const AtomicState& state,
+                   const storage::Version& first, const storage::Version& newest, uint64_t purged) {
+  const storage::Version watched{command.watched_hlc(), NodeId{command.watched_node()}};
+  if (watched && !first && watched.hlc <= purged) return false;
+  const uint64_t since = command.watched_at();
+  if (since != 0 && !first && since <= purged + storage::Hlc::from_ms(kClockLagMs)) return false;
+  if (watched < first || watched > newest || (command.had_value() && !state.value)) return false;
+  return !command.has_watched_expiry() || command.watched_expiry() == state.expires_at_ms;
+}
+
+}  // namespace
 
 using storage::RecordView;
 
@@ -395,6 +428,228 @@ void AtomicRound::reply_all(pb::AtomicReply::Result result, const std::string& w
 void AtomicRound::deliver() {
   done_.push_back(std::move(work_));
   finish();
+}
+
+// ---- How an AtomicRound gets promises, and the newest record. A large value crosses the network
+// only if the leader lacks it.
+
+using storage::RecordView;
+
+bool AtomicRound::call() {
+  const auto hlc = services().clock.mint();
+  if (!hlc) return false;
+  work_.lead.emplace();
+  work_.lead->ballot = {*hlc, context().self};
+  work_.lead->epoch = epoch();
+  prepare();
+  return true;
+}
+
+void AtomicRound::prepare() {
+  work_.lead->record.clear();
+  work_.lead->purged = 0;
+  work_.lead->closed = UINT64_MAX;
+  work_.lead->claimed_until.reset();
+  work_.lead->known = 0;
+  work_.lead->plain.clear();
+  expiry_floor_ = 0;
+  holders_ = 0;
+  summaries_.clear();
+  const auto self = index_of(context().self);
+  whole_ = self && is_compared(*self) ? 1u << *self : ~ReplicaSet{0};
+  replies_ = QuorumTally(majority());
+  ask_.mutable_read()->set_ballot(work_.lead->ballot.hlc);
+  // Else plain writes could keep the key from ever becoming atomic.
+  ask_.mutable_read()->set_yields(!has_proposed_);
+  stage_ = Stage::kPreparing;
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if (reachable(i)) ask(i);
+  }
+}
+
+void AtomicRound::ask(uint32_t index) {
+  if (summaries_.contains(index)) return;
+  ask_.mutable_read()->set_summary((whole_ >> index & 1) == 0);
+  if (send_read(index, ask_) == pb::PROMISED) note_failure(index, pb::PROMISED);
+}
+
+void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
+  const auto index = index_of(from);
+  if (!index) return;
+  if (stage_ == Stage::kAccepting && is_claiming_) note_late_promise(*index, outcome);
+  if (stage_ != Stage::kPreparing && !is_self(*index)) return;
+  if (outcome.left_out > 0 && (whole_ >> *index & 1) != 0) return;  // a repeated summary
+  heard_from(*index);
+  if (stage_ != Stage::kPreparing) {
+    // The others were quicker than this daemon's disk, and its write has waited for this read.
+    if (stage_ == Stage::kAccepting) write(*index);
+    return advance();
+  }
+  const auto record = RecordView::parse(outcome.record);
+  if (outcome.status == pb::OK && record) {
+    if (record->version && !record->ballot) {
+      const ExpiryClock& expiry = services().expiry;
+      work_.lead->plain.push_back({record->is_live(expiry.past_at(expiry.now_for(partition()))),
+                                   record->version, record->expiry.version.hlc});
+      if (outcome.replaced.version) work_.lead->plain.push_back(outcome.replaced);
+    }
+    if (outcome.left_out > 0 && is_compared(*index)) {
+      summaries_[*index] = std::move(outcome);
+    } else {
+      join_in(*index, std::move(outcome.record));
+      count_promise(*index, outcome);
+    }
+  } else if (outcome.status == pb::OK || !note_refusal(*index, outcome.status, outcome.epoch)) {
+    note_failure(*index, outcome.status == pb::OK ? pb::STORAGE_ERROR : outcome.status);
+    if (outcome.status == pb::PROMISED) context().observe(outcome.promised);
+  }
+  advance();
+}
+
+void AtomicRound::count_promise(uint32_t index, const ReadOutcome& outcome) {
+  work_.lead->known |= 1u << index;
+  work_.lead->purged = std::max(work_.lead->purged, outcome.closed);
+  work_.lead->closed = std::min(work_.lead->closed, outcome.closed);
+  expiry_floor_ = std::max(expiry_floor_, outcome.expiry_floor);
+  replies_.agree(index);
+}
+
+void AtomicRound::use_summaries() {
+  if (summaries_.empty() || waits_for_room()) return;
+  const uint32_t self = *index_of(context().self);
+  if (is_awaited(self) && silence_of(self) < kReadWaitMax) return;
+  for (const auto& [index, summary] : std::exchange(summaries_, {})) {
+    if (summary.is_summary_of(work_.lead->record)) {
+      holders_ |= 1u << index;
+      count_promise(index, summary);
+    } else {
+      whole_ |= 1u << index;
+    }
+  }
+  // The others may be enough.
+  if (replies_.state() == QuorumTally::State::kMet && differing_ == 0) return;
+  const ReplicaSet unasked = whole_ & ~awaited() & ~replies_.agreed_set() & ~replies_.failed_set();
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if ((unasked >> i & 1) != 0) ask(i);
+  }
+}
+
+void AtomicRound::join_in(uint32_t index, std::string record) {
+  if (!is_compared(index)) return;
+  std::string& base = work_.lead->record;
+  const uint32_t bit = 1u << index;
+  if (record == base) {
+    holders_ |= bit;
+    return;
+  }
+  if (base.empty()) {
+    holders_ = bit;
+    base = std::move(record);
+    return;
+  }
+  std::string siblings;
+  std::string joined = storage::encode(
+      storage::join(*RecordView::parse(base), *RecordView::parse(record), siblings));
+  if (joined != base) holders_ = joined == record ? bit : 0;
+  base = std::move(joined);
+}
+
+// ---- How an AtomicRound claims a plain key. Until then owners can forget their promises, or let
+// them give way, and take plain writes. None of those that was acknowledged may be lost.
+
+using storage::RecordView;
+
+void AtomicRound::claim(const RecordView& base) {
+  RecordView claimed = base;
+  if (!base.version) {
+    // One owner is enough to spread it, and the others may have taken any write by then.
+    claimed.version = storage::kNeverWritten;
+    claimed.tombstone = true;
+  }
+  claimed.claimed_at = std::max(base.claimed_at, work_.lead->ballot.hlc);
+  is_claiming_ = true;
+  std::string siblings;
+  propose(storage::join(claimed, {}, siblings));  // without an expiry that is dead
+}
+
+void AtomicRound::note_late_promise(uint32_t index, const ReadOutcome& outcome) {
+  const auto held = RecordView::parse(outcome.record);
+  if (outcome.status != pb::OK || !held) return;
+  const RecordView base = *RecordView::parse(work_.lead->record);
+  std::string siblings;
+  RecordView joined = storage::join(base, *held, siblings);
+  joined.claimed_at = base.claimed_at;
+  (joined == base ? work_.lead->known : differing_) |= 1u << index;
+}
+
+// An owner can have taken a plain write before its promise, and another one after its own.
+bool AtomicRound::counts(uint32_t index) const {
+  return !is_claiming_ || (work_.lead->known >> index & 1) != 0;
+}
+
+// ---- What an AtomicRound does with the commands of a bundle.
+
+using storage::RecordView;
+
+bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
+                      AtomicLog::LastWrite& last, uint64_t now_ms) {
+  pb::AtomicReply& reply = bundle.reply;
+  const auto& commands = bundle.commands.commands();
+  const bool is_read = std::ranges::all_of(commands, only_reads);
+  // The round has begun again, and its earlier write has taken effect: the reply still holds.
+  if (log.is_cut_from(bundle.from, bundle.commands.id(), bundle.attempt)) return false;
+  bundle.attempt = 0;
+  reply.Clear();
+  reply.set_is_final(true);
+  reply.set_now_ms(now_ms);
+  reply.set_record_bytes(static_cast<uint32_t>(work_.lead->record.size()));
+  switch (!is_read && context().keeps(Rule::kFindInLog)
+              ? log.find(bundle.from, bundle.commands.id(), *reply.mutable_outcomes())
+              : AtomicLog::Found::kNothing) {
+    case AtomicLog::Found::kOutcomes:
+      return false;
+    case AtomicLog::Found::kUnknown:
+      reply.set_result(pb::AtomicReply::UNKNOWN);
+      reply.set_why("it was too long ago, or its answer is lost");
+      return false;
+    case AtomicLog::Found::kNothing:
+      break;
+  }
+  bool is_written = false;
+  const storage::Version version = RecordView::parse(work_.lead->record)->version;
+  size_t bytes = 0;
+  for (const pb::AtomicCommand& command : commands) {
+    if (bytes > kOutcomeBytesTarget) break;
+    pb::AtomicOutcome& outcome = *reply.add_outcomes();
+    const storage::Version kept{command.kept_hlc(), NodeId{command.kept_node()}};
+    const bool is_late = kept && last.made >= kept;
+    if (command.is_watched() &&
+        !is_as_watched(command, state, last.stored, version, work_.lead->purged)) {
+      outcome.set_is_changed(true);
+    } else if (is_late || log.has_plain(bundle.from, command)) {
+      outcome.add_steps()->set_is_done(true);
+      const bool has_removed = !is_late && command.expiry_of() == 0 && log.has_plain_removed();
+      outcome.mutable_steps(0)->set_existed(has_removed);
+    } else {
+      outcome = apply(command, state, now_ms, static_cast<uint64_t>(context().guess_margin_ms));
+      if (only_reads(command) && last.stored != kThisRound && version != storage::kNeverWritten) {
+        outcome.set_hlc(version.hlc);
+        outcome.set_node(version.node.value);
+      }
+      if (kept || has_written(command, outcome)) {
+        is_written = true;
+        last = {kThisRound, kept ? kept : kThisRound};
+      }
+    }
+    bytes += outcome.ByteSizeLong();
+  }
+  if (is_written) return true;
+  if (is_read) return false;
+  // That nothing has changed must be written down if another sending, or an earlier attempt of this
+  // round, could yet change something.
+  const bool is_noted = may_be_done_ || bundle.commands.is_repeated() || bundle.has_rewrite();
+  reply.set_is_final(is_noted);
+  return is_noted;
 }
 
 }  // namespace torc::node

@@ -1,8 +1,11 @@
 #include "daemon/node/data/get_operation.h"
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "daemon/node/data/causal_context.h"
 #include "storage/reconcile.h"
@@ -339,6 +342,191 @@ void GetOperation::tell_client() {
     stage_ = Stage::kRepairing;
   } else {
     finish();
+  }
+}
+
+// ---- How a GetOperation gets a large value from one owner, the source, and summaries from the
+// others.
+
+using storage::RecordView;
+
+namespace {
+
+// As much of this summary's record as a join with `known` needs, if that is at hand: an older plain
+// value is not needed, and the same one, as after an EXPIRE, is in `known`.
+std::optional<std::string> completed(const ReadOutcome& summary, const std::string& known) {
+  const auto mine = RecordView::parse(known);
+  const auto theirs = RecordView::parse(summary.record);
+  if (!mine || !theirs || mine->ballot || theirs->ballot) return std::nullopt;
+  if (mine->version > theirs->version) return summary.record;
+  if (mine->version != theirs->version || mine->value.size() != summary.left_out)
+    return std::nullopt;
+  return std::string(summary.record).append(mine->value);
+}
+
+}  // namespace
+
+bool GetOperation::is_source_late() const {
+  if (!source_) return false;
+  const Duration silence = silence_of(*source_);
+  // This daemon's own reads do not get lost, but wait for others. To read the record elsewhere,
+  // too, would make all of them slower.
+  if (index_of(context().self) == source_) return silence >= kReadWaitMax;
+  // Likewise, a member that keeps sending large records has a queue of them.
+  const auto sending = services().sending_until.find(owner(*source_));
+  const bool has_queue =
+      sending != services().sending_until.end() && context().now.at < sending->second;
+  const size_t bytes = summaries_.front().second.left_out;
+  const Duration patience = carrying_time(bytes) + (has_queue ? kReadWaitMax : Duration(0));
+  // The next needs time, too. But on a link that is slow for all, it would only delay the first.
+  return silence >= std::min(patience, carrying_time(kValueBytesMax)) &&
+         services().fetches.is_overdue(context().now.at, bytes, silence, time_limit() * 3 / 5);
+}
+
+bool GetOperation::is_fetching() const {
+  return stage_ == Stage::kReading &&
+         (source_ ? awaits_source() && !is_source_guessed_ : replies_.agreed_set() == 0);
+}
+
+void GetOperation::choose_source(ReplicaSet asked) {
+  const auto self = index_of(context().self);
+  if (self && (asked >> *self & 1) != 0) return set_source(*self);  // needs no network
+  // A large record comes from the owner whose summary is first. That takes one more round trip, but
+  // to tell a silent source from one that is sending takes seconds.
+  is_source_guessed_ = context().large_records.bytes_of(ask_.read().key()) == 0;
+  source_.reset();
+  if (is_source_guessed_) source_ = static_cast<uint32_t>(std::countr_zero(asked));
+}
+
+void GetOperation::use_summaries() {
+  if (summaries_.empty()) return;
+  for (auto& [index, summary] : std::exchange(summaries_, {})) {
+    if (replies_.agreed(index) || replies_.failed(index)) continue;
+    if (summary.is_summary_of(read_)) {
+      note_holder(index);
+    } else if (auto record = completed(summary, read_)) {
+      note_record(index, *std::move(record));
+    } else if (no_room_ || waits_for_room() || awaits_source()) {
+      summaries_.emplace_back(index, std::move(summary));
+    } else {
+      set_source(index);
+      ask(index, true);
+    }
+  }
+}
+
+// ---- How a GetOperation finds out whether what it read has expired (expiry_clock.h).
+
+using storage::RecordView;
+
+GetOperation::Expiry GetOperation::judge_expiry() const {
+  Expiry judged;
+  ReplicaSet reached = 0;
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if (!replies_.agreed(i)) continue;
+    if (expiry_times_[i] >= expires_at_) reached |= 1u << i;
+    if (expiry_floors_[i] >= expires_at_) {
+      judged.past |= 1u << i;
+    } else if (expiry_times_[i] != 0 && expiry_times_[i] < expires_at_) {
+      judged.ahead |= 1u << i;
+    }
+  }
+  if (weak_times_ == 0) return judged;
+  // A weak guess may be one wrong clock. It counts only with a second one, and overrules no daemon
+  // that knows the time.
+  const std::optional<uint64_t> own = services().expiry.now_ms();
+  const bool is_own_ahead = own && *own < expires_at_;
+  const auto self = index_of(context().self);
+  const ReplicaSet others = judged.ahead & ~(self ? 1u << *self : 0);
+  const bool has_second = std::popcount(others) + is_own_ahead > 1;
+  const bool is_overruled =
+      (reached & ~weak_times_) != 0 || (services().expiry.may_end_keys() && !is_own_ahead);
+  if (!has_second || is_overruled) judged.ahead &= ~weak_times_;
+  return judged;
+}
+
+bool GetOperation::expiry_is_settled() const {
+  if (expires_at_ == 0) return true;
+  if (!services().expiry.now_ms()) return false;
+  const Expiry judged = judge_expiry();
+  return majority().is_met_by(judged.past) || majority().is_blocked_by(judged.ahead);
+}
+
+bool GetOperation::needs_leader() const {
+  if (wanted_ == ValueKind::kCausal || expires_at_ == 0) return false;
+  // Owners that run an older version do not say it.
+  if (!is_atomic_ && !RecordView::parse(read_)->ballot) return false;
+  return majority().is_met_by(judge_expiry().past) && context().keeps(Rule::kEndByLeader);
+}
+
+void GetOperation::ask_expiry() {
+  const ReplicaSet past = judge_expiry().past;
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if ((past >> i & 1) == 0 && reachable(i)) ask(i, false);
+  }
+}
+
+// ---- How a GetOperation writes its result back to owners that lack it.
+
+void GetOperation::repair(uint32_t index) {
+  ++context().metrics.read_repairs;
+  write_back(index);
+}
+
+std::optional<SharedRepairs::Repair> GetOperation::repair_to_share(uint32_t index) const {
+  const size_t value_bytes = storage::RecordView::parse(read_)->value.size();
+  if (is_self(index) || value_bytes <= context().config.summary_bytes_min) return std::nullopt;
+  return SharedRepairs::Repair{
+      .to = owner(index),
+      .epoch = epoch(),
+      .closed = write_back_.has_merge() ? write_back_.merge().closed() : closed_,
+      .head = read_.substr(0, read_.size() - value_bytes),
+      .key = ask_.read().key()};
+}
+
+void GetOperation::write_back(uint32_t index) {
+  SharedRepairs& shared = services().shared_repairs;
+  const Instant now = context().now.at;
+  auto repair = repair_to_share(index);
+  if (repair && shared.share(*repair, id(), now)) {
+    await(index);
+    return note_sent(index);
+  }
+  if (!write_back_.has_merge()) write_back_ = repair_of(ask_.read().key(), read_, closed_);
+  const pb::ReplicaStatus status = send_repair(index, write_back_);
+  if (repair && has_just_sent(index) && !has_changed_result_)
+    shared.on_sent(*std::move(repair), id(), now + kRetryDelayFirst + carrying_time(read_.size()));
+  if (status == pb::PROMISED || status == pb::DISK_FULL) note_failed_write(index, status);
+}
+
+void GetOperation::note_failed_write(uint32_t index, pb::ReplicaStatus status) {
+  if (status == pb::PROMISED && storage::RecordView::parse(read_)->has_siblings()) {
+    // A claim at a minority of the owners can be one that has lost to these causal values. Its
+    // owner takes them when that round is over.
+    claimed_ |= 1u << index;
+    if (majority().is_met_by(~claimed_ | placed_.agreed_set())) return;
+  }
+  placed_.fail(index);
+  if (status == pb::DISK_FULL) note_full_disks(1u << index);
+  if (status == pb::PROMISED) note_promise();
+}
+
+bool GetOperation::read_from_full_owners() {
+  const bool are_enough = majority().is_met_by(full()) && quorum_of(level_)->is_met_by(full());
+  if (!are_enough || std::exchange(reads_full_owners_, true)) return false;
+  std::vector<NodeId> others;
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if ((full() >> i & 1) == 0) others.push_back(owner(i));
+  }
+  leave_out(std::move(others));
+  restart();
+  return true;
+}
+
+void GetOperation::ask_unheard(ReplicaSet owners) {
+  owners &= reachable() & ~replies_.agreed_set() & ~replies_.failed_set();
+  for (uint32_t i = 0; i < owner_count(); ++i) {
+    if ((owners >> i & 1) != 0) ask(i, false);
   }
 }
 

@@ -1,6 +1,7 @@
 #include "daemon/node/data/put_operation.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "daemon/node/data/causal_context.h"
@@ -385,6 +386,102 @@ void PutOperation::try_a_newer_version() {
 void PutOperation::make_anew() {
   needs_version_ = true;
   stage_ = Stage::kAddressing;
+}
+
+// ---- From when a PutOperation counts the lifetime of its value.
+
+bool PutOperation::prepare() {
+  if (!expires_in_ms_ || counted_from_ != 0) return true;
+  if (*expires_in_ms_ <= 0) {  // it only ends the key, whatever the time is
+    expires_at_ = expiry_in(*expires_in_ms_, 0);
+    return true;
+  }
+  if (context().refuses_lifetimes()) {
+    give_up();
+    return false;
+  }
+  const ExpiryClock& expiry = services().expiry;
+  const auto now = expiry.now_for(partition());
+  if (!now || expiry.has_just_woken() || expiry.may_be_behind(partition())) return false;
+  counted_from_ = *now;
+  expires_at_ = expiry_in(*expires_in_ms_, *now);
+  return true;
+}
+
+bool PutOperation::begins_lifetime_anew() {
+  if (counted_from_ == 0 || !services().expiry.was_behind(counted_from_, age())) return false;
+  counted_from_ = 0;
+  may_have_ended_ |= may_be_taken();
+  make_anew();
+  return true;
+}
+
+// ---- How a PutOperation finds out whether its deletion has removed a value.
+
+void PutOperation::note_before(const MergeOutcome& outcome) {
+  // A record of an earlier attempt is this request's own.
+  const Replaced& found = outcome.before;
+  const bool is_own = found.version.node == context().self && found.version >= first_version_;
+  if (!is_own && found.version) before_.join(found);
+  past_ms_ = std::max(past_ms_, services().expiry.past_by(outcome.expiry_floor, partition()));
+}
+
+bool PutOperation::has_existed() const {
+  const auto now = before_.expires_at == 0 ? std::nullopt : services().expiry.now_for(partition());
+  // The time of one owner may be far ahead.
+  return now ? before_.expires_at > std::max(*now, past_ms_) : before_.existed;
+}
+
+bool PutOperation::waits_for_time() const {
+  return before_.existed && !is_handoff_ && services().expiry.cannot_tell(before_.expires_at) &&
+         !context().has_no_time && age() + kRetryDelayMax < time_limit() &&
+         level_.kind != Level::kSloppy && majority().is_met_by(tally_.agreed_set());
+}
+
+// ---- How a PutOperation at level sloppy lets other members stand in for owners.
+
+// What a stand-in keeps can come back after a deletion, so none is asked without need.
+void PutOperation::choose_stand_ins() {
+  const ReplicaSet away = (majority().members() & ~reachable()) | silent_ | without_room_;
+  if (majority().is_met_by(~away)) return;
+  address_stand_ins(away);
+  if (const ReplicaSet asked = stand_ins() & ~without_room_) asked_to_keep_ = names(asked);
+}
+
+std::string PutOperation::kept_by() const {
+  const ReplicaSet keepers = tally_.agreed_set() & stand_ins();
+  return keepers != 0 ? names(keepers) : asked_to_keep_;
+}
+
+bool PutOperation::replace_silent() {
+  const ReplicaSet members = reachable() & ~tally_.agreed_set() & ~stale_ & ~without_room_;
+  if (level_.kind != Level::kSloppy || (members & ~silent_) == 0) return false;
+  silent_ |= members;
+  stage_ = Stage::kAddressing;
+  return true;
+}
+
+bool PutOperation::replace_full() {
+  const ReplicaSet members = full() & ~without_room_;
+  if (level_.kind != Level::kSloppy || members == 0 || !lacks_room(quorum_)) return false;
+  without_room_ |= members;
+  stage_ = Stage::kAddressing;
+  return true;
+}
+
+void PutOperation::send_to_stand_in(uint32_t index) {
+  note_sent();
+  if (!is_self(index)) {
+    pb::Envelope message;
+    *message.mutable_handoff() = merge_.merge();
+    return send(index, message);
+  }
+  if (is_awaited(index)) return;  // storage always answers
+  const pb::ReplicaStatus status = services().missed.keep(merge_.merge());
+  if (status == pb::OK) return await(index);
+  if (note_refusal(index, status, view().epoch())) return;
+  tally_.fail(index);
+  if (status == pb::DISK_FULL) note_full_disks(1u << index);
 }
 
 }  // namespace torc::node

@@ -150,7 +150,6 @@ class CopyReceiver final : public Part {
   Block receive(Source& source, pb::CopyReply& reply);
   void store(Source& source, Block block);
   void on_stored(Source& source, const storage::StorageResult& result);
-  // copy_progress.cc
   void confirm_soon(Duration delay);
   void confirm();
   void on_confirmed(const storage::StorageResult& result);
