@@ -3,6 +3,7 @@
 
 #include "daemon/node/base/durable_counter.h"
 #include "daemon/node/time/clock_watch.h"
+#include "tests/daemon/node/data/data_env.h"
 #include "tests/daemon/node/moves/moves_bench.h"
 
 namespace torc::node::clock_watch_search_test {
