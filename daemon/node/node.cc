@@ -33,9 +33,9 @@ void Node::Impl::follow_up() {
   // As when a compaction has met it: only reads tell in which partitions it is.
   if (status_.take_new_damage()) {
     repairer_.survey_damage();
-    if (context_.unreadable.empty()) repairer_.read_all_again();
+    if (disk_.unreadable.empty()) repairer_.read_all_again();
   }
-  if (!is_store_checked_ && is_member() && !context_.awaits_damage_report &&
+  if (!is_store_checked_ && is_member() && !disk_.awaits_damage_report &&
       !repairer_.surveys_damage()) {
     is_store_checked_ = true;
     service_.look();
@@ -63,9 +63,9 @@ void Node::Impl::follow_up() {
   scanner_.follow_up();
   atomic_.follow_up();
   repairer_.follow_up();
-  time_.follow_up();
-  const NodeMetrics& counted = context_.metrics;
-  drain_.advance(context_.now.at,
+  time_desk_.follow_up();
+  const NodeMetrics& counted = runtime_.metrics;
+  drain_.advance(runtime_.now.at,
                  {.replica_requests = counted.replica_merges + counted.replica_reads,
                   .leads_keys = atomic_.leads_keys(),
                   .lacks_majority = counted.partitions_unavailable > 0});
@@ -85,7 +85,7 @@ void Node::Impl::follow_catch_up() {
 }
 
 void Node::Impl::on_state_ready() {
-  context_.self = state_.id();
+  cluster_.self = state_.id();
   config_.name = state_.name();
   clock_.start(state_.hlc_ceiling());
   expiry_clock_.start(state_.expiry_floor(), state_.majority_floor());
@@ -95,38 +95,38 @@ void Node::Impl::on_state_ready() {
   if (state_.topology()) {
     keeper_.resume(*state_.topology());
   } else if (!config_.bootstrap && !config_.joins()) {
-    context_.env.stop(ExitCode::kRefused, kNoClusterWords);
+    runtime_.env.stop(ExitCode::kRefused, kNoClusterWords);
   } else if (config_.bootstrap && !config_.join.empty()) {
     // The settings cannot have both: the addresses come from the data directory.
-    context_.env.stop(ExitCode::kRefused,
+    runtime_.env.stop(ExitCode::kRefused,
                       "the data directory has lost its store, and belongs to a member of a "
                       "cluster: start it with --replace and --join instead of --bootstrap");
   } else if (config_.bootstrap) {
-    bootstrap(context_, keeper_);
+    bootstrap(runtime_, cluster_, keeper_);
   } else {
     joiner_.start(state_.addresses());
   }
 }
 
 void Node::Impl::on_view_changed(const ClusterView* before) {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   replica_.on_view_changed();  // first: others may write to it at once
   expiry_clock_.on_view_changed(before);
-  context_.metrics.epoch = view.epoch();
-  context_.metrics.digest = view.digest();
+  runtime_.metrics.epoch = view.epoch();
+  runtime_.metrics.digest = view.digest();
   const uint64_t level = view.topology().body().feature_level();
-  if (std::exchange(context_.metrics.feature_level, level) != level && before != nullptr) {
-    context_.env.log(LogLevel::kInfo, "every member supports feature level " +
+  if (std::exchange(runtime_.metrics.feature_level, level) != level && before != nullptr) {
+    runtime_.env.log(LogLevel::kInfo, "every member supports feature level " +
                                           std::to_string(level) + "; older versions are refused");
   }
-  context_.env.log(LogLevel::kInfo,
+  runtime_.env.log(LogLevel::kInfo,
                    "epoch " + std::to_string(view.epoch()) +
                        ", members: " + std::to_string(view.topology().body().members_size()) +
                        (view.transition_id() != 0
                             ? ", partitions to move: " + std::to_string(view.unsettled_count())
                             : ""));
   if (before == nullptr) {
-    context_.env.set_cluster(view.topology().cluster_id());
+    runtime_.env.set_cluster(view.topology().cluster_id());
     addresses_.start(state_.addresses());
     joiner_.finish();
     clock_.keep_ahead();
@@ -179,7 +179,7 @@ void Node::Impl::on_seed_moved(const Address& former, const Address& present) {
 
 void Node::Impl::on_time() {
   Deadlines::Due due;
-  while (context_.deadlines.pop(context_.now.at, due)) due.fire();
+  while (runtime_.deadlines.pop(runtime_.now.at, due)) due.fire();
   agreement_.on_time();
   gossip_.on_time();
 }
@@ -187,28 +187,28 @@ void Node::Impl::on_time() {
 Node::Impl::Unready Node::Impl::unready() const {
   const auto loading = [](std::string_view why) { return Unready{why, true}; };
   if (drain_.stage() != Drain::Stage::kServing) return {"the daemon is stopping"};
-  if (!context_.self) return loading("the daemon is starting");
+  if (!cluster_.self) return loading("the daemon is starting");
   if (!is_member()) return loading("not a member of a cluster yet");
-  if (context_.dismissal != nullptr) return {"no longer a member of the cluster"};
-  if (context_.is_stray()) return {kStrayWords};
+  if (cluster_.dismissal != nullptr) return {"no longer a member of the cluster"};
+  if (health_.is_stray()) return {kStrayWords};
   if (disk_doubt_.awaited_source()) return loading("the disk catches up with what it has lost");
-  if (context_.has_lost_writes) return {"the disk has lost writes; torc status tells what follows"};
-  if (context_.is_doubtful)
+  if (disk_.has_lost_writes) return {"the disk has lost writes; torc status tells what follows"};
+  if (disk_.is_doubtful)
     return loading("others have yet to confirm that the disk is not an old one");
-  if (context_.is_disk_stuck()) return {"the disk takes no writes or reads, or only after seconds"};
-  if (context_.clock_lead_ms) return {"the clock is too far ahead to coordinate writes"};
-  if (context_.reports_no_time()) return {kNoClocksWords};
+  if (disk_.is_disk_stuck()) return {"the disk takes no writes or reads, or only after seconds"};
+  if (time_.clock_lead_ms) return {"the clock is too far ahead to coordinate writes"};
+  if (time_.reports_no_time()) return {kNoClocksWords};
   if (!clock_ready_ || !is_store_checked_) return loading("the daemon is starting");
   if (flaps_.serves_nothing()) return {"the last requests through this daemon have all timed out"};
   return {};
 }
 
 NodeMetrics Node::Impl::metrics() const {
-  NodeMetrics metrics = context_.metrics;
+  NodeMetrics metrics = runtime_.metrics;
   metrics.unready = unready().why;
   metrics.ready = metrics.unready.empty();
   metrics.has_its_data = is_member() && disk_doubt_.has_its_data();
-  metrics.partitions_moving = is_member() ? context_.view->unsettled_count() : 0;
+  metrics.partitions_moving = is_member() ? cluster_.view->unsettled_count() : 0;
   metrics.copy_rate = copy_receiver_.bytes_per_second();
   metrics.operations_running = operations_running();
   metrics.operation_bytes = coordinator_.held_bytes();

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/disk_space.h"
 #include "daemon/node/base/env.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/base/node_metrics.h"
@@ -59,7 +59,7 @@ class Node {
   void on_disk_space(DiskSpace space, Now now);
   // Told when it has changed.
   void on_disk_pace(DiskPace pace, Now now);
-  // An alarm about what only the shell knows, as in NodeContext::restate.
+  // An alarm about what only the shell knows, as in Runtime::restate.
   void restate_alarm(std::string& raised, std::string text, Now now);
 
   // When on_time must be called next; kNever when no timer is set.

@@ -7,7 +7,11 @@
 #include <variant>
 
 #include "daemon/node/atomic/atomic_desk.h"
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/data/coordinator.h"
 #include "daemon/node/data/redialer.h"
 #include "daemon/node/data/replica.h"
@@ -29,6 +33,7 @@
 #include "daemon/node/identity/address_book.h"
 #include "daemon/node/identity/disk_doubt.h"
 #include "daemon/node/identity/disk_marks.h"
+#include "daemon/node/identity/frame_gate.h"
 #include "daemon/node/identity/return_check.h"
 #include "daemon/node/identity/spare_copies.h"
 #include "daemon/node/identity/twin.h"
@@ -59,16 +64,17 @@ namespace torc::node {
 // by creating a cluster or joining one. From its first view on it gossips and serves requests.
 class Node::Impl final : public TopologyHooks, public MissedWrites {
  public:
-  Impl(NodeConfig config, Env& env) : config_(std::move(config)), context_{env, config_} {}
+  Impl(NodeConfig config, Env& env)
+      : config_(std::move(config)), runtime_(env, config_, cluster_, time_, disk_) {}
 
   void start() {
-    started_ = context_.now.at;
+    started_ = runtime_.now.at;
     disk_doubt_.start();
   }
 
   void on_peer_message(pb::Envelope& message);
   void on_command(RequestId id, Request request);
-  void on_storage_done(storage::StorageResult& result) { context_.complete(result); }
+  void on_storage_done(storage::StorageResult& result) { runtime_.complete(result); }
   void on_time();
 
   void on_peer_lost(const Address& peer) {
@@ -79,7 +85,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     repairer_.on_peer_lost(peer);
   }
   void on_seed_moved(const Address& former, const Address& present);
-  void on_client_bytes(ClientBytes bytes) { context_.client_bytes = bytes; }
+  void on_client_bytes(ClientBytes bytes) { runtime_.client_bytes = bytes; }
   void on_foreign_peer(const Address& peer) {
     if (is_member()) service_.on_foreign_peer(peer);
   }
@@ -87,23 +93,23 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     if (is_member()) service_.on_foreign_call(caller);
   }
   void on_disk_space(DiskSpace space) {
-    context_.disk = space;
+    disk_.space = space;
     replica_.on_disk_space();
   }
   void on_disk_pace(DiskPace pace) {
-    context_.disk_pace = pace;
+    disk_.pace = pace;
     if (is_member()) service_.look();
   }
   void restate_alarm(std::string& raised, std::string text) {
-    context_.restate(raised, std::move(text));
+    runtime_.restate(raised, std::move(text));
   }
-  void drain() { drain_.begin(context_.now.at); }
+  void drain() { drain_.begin(runtime_.now.at); }
   void on_clients_gone() { drain_.on_clients_gone(); }
   bool is_drained() const { return drain_.stage() == Drain::Stage::kDrained; }
   void shutdown() { gossip_.leave(); }
 
   Instant next_deadline() const {
-    return std::min({context_.deadlines.next(), gossip_.next_deadline(), agreement_.next_deadline(),
+    return std::min({runtime_.deadlines.next(), gossip_.next_deadline(), agreement_.next_deadline(),
                      drain_.next_deadline()});
   }
   NodeMetrics metrics() const;
@@ -113,20 +119,20 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   };
   Unready unready() const;
   bool has_room_for_reports() const { return status_.running() < StatusDesk::kCrowdedFrom; }
-  uint64_t epoch() const { return context_.metrics.epoch; }
+  uint64_t epoch() const { return runtime_.metrics.epoch; }
   pb::Place place() const {
-    return is_member() ? place_of_self(context_, context_.dismissal.get()) : pb::Place();
+    return is_member() ? place_of_self(runtime_, cluster_, cluster_.dismissal.get()) : pb::Place();
   }
 
   template <typename Handle>
   void input(Now now, Handle handle) {
-    const Instant before = std::exchange(context_.now, now).at;
-    context_.wall_jumps.look(now.at, now.wall_ms);
+    const Instant before = std::exchange(runtime_.now, now).at;
+    time_.wall_jumps.look(now.at, now.wall_ms);
     if (now.at - before >= ClockWatch::kOversleptMin) wake(now.at - before);
     handle();
     follow_up();
-    if (context_.dismissal != nullptr) {
-      proposer_.on_dismissed(*context_.dismissal);
+    if (cluster_.dismissal != nullptr) {
+      proposer_.on_dismissed(*cluster_.dismissal);
       if (repairer_.finish()) keeper_.finish();
     }
     for (const ProposalOutcome& outcome : proposer_.take_outcomes()) changes_.on_outcome(outcome);
@@ -140,12 +146,16 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   pb::ReplicaStatus keep(const pb::MergeRequest& write) override { return repairer_.keep(write); }
 
  private:
-  bool is_member() const { return context_.view != nullptr; }
+  bool is_member() const { return cluster_.view != nullptr; }
   size_t operations_running() const {
     return coordinator_.running() + atomic_.running() + scanner_.running() + status_.running() +
-           changes_.running() + backups_.running() + time_.running();
+           changes_.running() + backups_.running() + time_desk_.running();
   }
 
+  void on_heard(const pb::Envelope& message, bool tells_health);
+  void answer(pb::Envelope& message, Judgment::Outsider outsider);
+  void take_as_newcomer(pb::Envelope& message);
+  void take(pb::Envelope& message, bool tells_health);
   // Before an input that comes so long after the one before.
   void wake(Duration slept);
   // Passes on what one part has changed and other parts need to know.
@@ -154,58 +164,67 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void on_state_ready();
   void on_view_changed(const ClusterView* before);
   void refuse(RequestId id, std::string words) {
-    context_.env.answer(id, ErrorReply{ErrorReply::kUnavailable, std::move(words)});
+    runtime_.env.answer(id, ErrorReply{ErrorReply::kUnavailable, std::move(words)});
   }
 
   NodeConfig config_;
-  NodeContext context_;
+  Runtime runtime_;
+  ClusterState cluster_{config_};
+  TimeState time_{runtime_.now, cluster_};
+  HealthState health_{cluster_};
+  DiskState disk_{cluster_};
   Instant started_;
   bool clock_ready_ = false;
   bool is_store_checked_ = false;  // since the start: it is known whether and where it is damaged
 
-  DiskMarks disk_marks_{context_};
-  Twin twin_{context_};
-  DiskDoubt disk_doubt_{context_, disk_marks_, twin_};
-  ReturnCheck return_check_{context_, disk_marks_};
-  DurableState state_{context_};
-  TopologyKeeper keeper_{context_};
-  AgreementLink agreement_{context_, keeper_};
-  EpochProposer proposer_{context_, keeper_, agreement_};
-  Joiner joiner_{context_};
-  GossipLink gossip_{context_, keeper_, twin_};
-  AddressBook addresses_{context_, twin_, config_};
-  SeedCaller seeds_{context_, disk_marks_, disk_doubt_};
-  Redialer redialer_{context_};
-  ClockWatch clock_watch_{context_};
-  VersionWatch version_watch_{context_};
-  ClockKeeper clock_{context_};
-  ExpiryClock expiry_clock_{context_, clock_watch_};
-  PurgeFence fence_{context_};
-  Replica replica_{context_, clock_, expiry_clock_, fence_, *this};
-  Coordinator coordinator_{context_, clock_, expiry_clock_, replica_, *this, *this, redialer_};
-  AtomicDesk atomic_{context_, clock_, expiry_clock_, coordinator_};
-  Scanner scanner_{context_, coordinator_};
+  DiskMarks disk_marks_{runtime_, cluster_};
+  Twin twin_{runtime_, cluster_, disk_};
+  DiskDoubt disk_doubt_{runtime_, cluster_, health_, disk_, disk_marks_, twin_};
+  ReturnCheck return_check_{runtime_, cluster_, disk_, disk_marks_};
+  FrameGate gate_{runtime_, cluster_, twin_, disk_doubt_, return_check_};
+  DurableState state_{runtime_};
+  TopologyKeeper keeper_{runtime_, cluster_};
+  AgreementLink agreement_{runtime_, cluster_, disk_, keeper_};
+  EpochProposer proposer_{runtime_, cluster_, health_, disk_, keeper_, agreement_};
+  Joiner joiner_{runtime_, cluster_};
+  GossipLink gossip_{runtime_, cluster_, time_, disk_, keeper_, twin_};
+  AddressBook addresses_{runtime_, cluster_, disk_, twin_, config_};
+  SeedCaller seeds_{runtime_, cluster_, disk_marks_, disk_doubt_};
+  Redialer redialer_{runtime_, cluster_};
+  ClockWatch clock_watch_{runtime_, cluster_, time_, disk_};
+  VersionWatch version_watch_{runtime_, cluster_};
+  ClockKeeper clock_{runtime_, time_, disk_};
+  ExpiryClock expiry_clock_{runtime_, cluster_, time_, clock_watch_};
+  PurgeFence fence_{runtime_};
+  Replica replica_{runtime_, cluster_, time_, disk_, clock_, expiry_clock_, fence_, *this};
+  Coordinator coordinator_{runtime_,      cluster_, time_, health_, disk_,    clock_,
+                           expiry_clock_, replica_, *this, *this,   redialer_};
+  AtomicDesk atomic_{runtime_, cluster_, time_,         health_,
+                     disk_,    clock_,   expiry_clock_, coordinator_};
+  Scanner scanner_{runtime_, cluster_, coordinator_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
-  FeatureGate features_{context_, keeper_, propose_};
-  Cutover cutover_{context_, propose_};
-  Throttle throttle_{context_};
-  CopyReceiver copy_receiver_{context_, expiry_clock_, fence_, cutover_, throttle_};
-  CopySource copy_source_{context_, expiry_clock_, keeper_, throttle_};
-  CatchUp catch_up_{context_, fence_};
-  Cleanup cleanup_{context_};
-  Repairer repairer_{context_, expiry_clock_, fence_, replica_, coordinator_, throttle_, *this};
-  MoveLog move_log_{context_};
-  StatusDesk status_{context_, [this](pb::StatusReply& reply) {
+  FeatureGate features_{runtime_, cluster_, keeper_, propose_};
+  Cutover cutover_{runtime_, cluster_, propose_};
+  Throttle throttle_{runtime_, cluster_, disk_};
+  CopyReceiver copy_receiver_{runtime_,      cluster_, health_,  disk_,
+                              expiry_clock_, fence_,   cutover_, throttle_};
+  CopySource copy_source_{runtime_, cluster_, disk_, expiry_clock_, keeper_, throttle_};
+  CatchUp catch_up_{runtime_, cluster_, health_, disk_, fence_};
+  Cleanup cleanup_{runtime_, cluster_, health_};
+  Repairer repairer_{runtime_, cluster_, time_,        health_,   disk_, expiry_clock_,
+                     fence_,   replica_, coordinator_, throttle_, *this};
+  MoveLog move_log_{runtime_, cluster_};
+  StatusDesk status_{runtime_, cluster_, time_, health_, disk_, [this](pb::StatusReply& reply) {
                        copy_receiver_.describe(reply);
                        repairer_.describe(reply);
                      }};
-  ChangeDesk changes_{context_, status_, propose_};
-  RingJson ring_{context_};
-  BackupDesk backups_{context_, ring_};
-  TimeDesk time_{context_, clock_watch_};
-  ServiceWatch service_{context_};
-  StreamWatch streams_{context_, twin_};
-  FlapWatch flaps_{context_};
+  ChangeDesk changes_{runtime_, cluster_, time_, status_, propose_};
+  RingJson ring_{cluster_};
+  BackupDesk backups_{runtime_, cluster_, time_, disk_, ring_};
+  TimeDesk time_desk_{runtime_, time_, clock_watch_};
+  ServiceWatch service_{runtime_, cluster_, time_, health_, disk_};
+  StreamWatch streams_{runtime_, cluster_, health_, twin_};
+  FlapWatch flaps_{runtime_, cluster_, health_};
   Drain drain_;
 };
 

@@ -8,7 +8,7 @@
 #include <csignal>
 #include <cstdlib>
 
-#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/disk_space.h"
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/base/turns.h"
 #include "daemon/shell/stop_signals.h"

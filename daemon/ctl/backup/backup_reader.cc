@@ -185,7 +185,7 @@ std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
 }
 
 uint64_t estimate_lead_ms(storage::Engine& store) {
-  constexpr uint64_t kUsualMsMax = 12'000;  // as in NodeContext::expiry_lead_ms()
+  constexpr uint64_t kUsualMsMax = 12'000;  // as in TimeState::expiry_lead_ms()
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   const uint64_t now_ms =
       std::max<uint64_t>(wall / std::chrono::milliseconds(1), stored_ms(store, kTimeName));

@@ -54,18 +54,18 @@ void AtomicDesk::on_request(AtomicTurn turn) {
                   .may_be_done = turn.command.command.sent_as_size() > 0};
   ++running_;
   if (key.size() > kKeyBytesMax) return answer(command, long_key_error());
-  if (LevelOperation::is_needed(*context_.view, key, command.level)) {
-    auto refusal = LevelOperation::refusal_of(context_, key, command.level);
+  if (LevelOperation::is_needed(*cluster_.view, key, command.level)) {
+    auto refusal = LevelOperation::refusal_of(runtime_, cluster_, key, command.level);
     if (refusal) return answer(command, *std::move(refusal));
   }
   const HeldBytes held = held_ + coordinator_.held();
-  if (!held.has_room(held_bytes, context_.config.operation_bytes_max)) {
+  if (!held.has_room(held_bytes, runtime_.config.operation_bytes_max)) {
     return answer(command, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
                                                                     std::to_string(held.all()) +
                                                                     " bytes of running requests"});
   }
   if (command.deadline == Instant{}) {
-    command.deadline = context_.now.at + request_timeout(*context_.view);
+    command.deadline = runtime_.now.at + request_timeout(*cluster_.view);
   }
   command.command = std::move(turn.command.command);
   command.returned_bytes_max = command.command.returned_bytes_max();
@@ -95,7 +95,7 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
     refuse_waiting(queue, kLargeRoundTime);
   if (queue.waiting.empty()) {
     leave_line(queue);
-    context_.deadlines.cancel(queue.timer);
+    runtime_.deadlines.cancel(queue.timer);
     by_key_.erase(queue.key);
     queues_.erase(id);
     return;
@@ -109,7 +109,7 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
   bundle.set_operation(id);
   bundle.set_id(*bundle_id);
   bundle.set_key(queue.key);
-  bundle.set_has_turn(context_.large_records.noted_bytes_of(queue.key) > 0);
+  bundle.set_has_turn(runtime_.large_records.noted_bytes_of(queue.key) > 0);
   for (Command& command : queue.sent) {
     limit_answer(queue, command);
     *bundle.add_commands() = std::move(command.command);
@@ -124,25 +124,25 @@ void AtomicDesk::send(Queues::Id id) {
   const NodeId former = std::exchange(queue.leader, choose_leader(queue));
   const Duration delay = kResendFirst * (1u << std::min(queue.tries++, 4u));
   arm(id, std::min(delay, kResendMax) + carrying_time(std::max(queue.bytes, queue.large_bytes)));
-  const Address to = context_.address_of(queue.leader);
-  const Duration waited = context_.now.at - queue.sent_at;
+  const Address to = cluster_.address_of(queue.leader);
+  const Duration waited = runtime_.now.at - queue.sent_at;
   if (queue.times_sent > 0 && queue.leader == former && waited >= kResendFirst &&
-      may_be_queued(context_.backlog(to, value_bytes(queue.bundle)), waited)) {
+      may_be_queued(runtime_.backlog(to, value_bytes(queue.bundle)), waited)) {
     return;  // it is still in the queue
   }
-  queue.sent_at = context_.now.at;
+  queue.sent_at = runtime_.now.at;
   queue.has_reply = false;
   queue.bundle.mutable_atomic_bundle()->set_is_repeated(queue.times_sent++ > 0);
-  if (queue.leader == context_.self) {
-    leader_.add({.from = context_.self, .commands = queue.bundle.atomic_bundle()});
+  if (queue.leader == cluster_.self) {
+    leader_.add({.from = cluster_.self, .commands = queue.bundle.atomic_bundle()});
   } else {
-    context_.send(to, Channel::kStream, queue.bundle);
+    runtime_.send(to, Channel::kStream, queue.bundle);
   }
 }
 
 void AtomicDesk::arm(Queues::Id id, Duration delay) {
   Queue& queue = *queues_.find(id);
-  Instant at = context_.now.at + delay;
+  Instant at = runtime_.now.at + delay;
   for (const auto* commands : {&queue.sent, &queue.waiting}) {
     for (const Command& command : *commands) {
       if (!command.is_answered) at = std::min(at, command.deadline);
@@ -153,8 +153,8 @@ void AtomicDesk::arm(Queues::Id id, Duration delay) {
 
 void AtomicDesk::wake_at(Queues::Id id, Instant at) {
   Queue& queue = *queues_.find(id);
-  context_.deadlines.cancel(queue.timer);
-  queue.timer = context_.deadlines.set(at, *this, Queues::slot_of(id));
+  runtime_.deadlines.cancel(queue.timer);
+  queue.timer = runtime_.deadlines.set(at, *this, Queues::slot_of(id));
   queue.wakes_at = at;
 }
 
@@ -167,16 +167,16 @@ void AtomicDesk::on_deadline(uint64_t cookie) {
     queue.sent.clear();  // should it be carried out yet, nobody hears of it
     return go_on(id);
   }
-  if (queue.leader == context_.self && !queue.has_reply) return arm(id, kResendMax);  // one comes
+  if (queue.leader == cluster_.self && !queue.has_reply) return arm(id, kResendMax);  // one comes
   send(id);
 }
 
 void AtomicDesk::expire(Queue& queue) {
-  const Instant now = context_.now.at;
+  const Instant now = runtime_.now.at;
   for (Command& command : queue.sent) {
     if (command.is_answered || now < command.deadline) continue;
     answer(command, ErrorReply{ErrorReply::kTimeout,
-                               "outcome unknown: " + context_.name_of(queue.leader) +
+                               "outcome unknown: " + cluster_.name_of(queue.leader) +
                                    " leads the key, and it or other owners did not answer"});
   }
   refuse_waiting(queue, {});
@@ -184,10 +184,10 @@ void AtomicDesk::expire(Queue& queue) {
 
 void AtomicDesk::refuse_waiting(Queue& queue, Duration large_needs) {
   std::erase_if(queue.waiting, [&](Command& command) {
-    const Duration left = command.deadline - context_.now.at;
+    const Duration left = command.deadline - runtime_.now.at;
     const Duration needs = only_reads(command.command) ? large_needs / 2 : large_needs;
     if (left > needs || (left > Duration() && large_bytes_of(queue, command) == 0)) return false;
-    const std::string why = context_.is_doubtful ? kDoubtWords : "earlier commands took too long";
+    const std::string why = disk_.is_doubtful ? kDoubtWords : "earlier commands took too long";
     const char* const outcome = command.may_be_done ? "" : "nothing has happened: ";
     answer(command, ErrorReply{ErrorReply::kUnavailable, outcome + why});
     return true;
@@ -198,18 +198,18 @@ void AtomicDesk::on_bundle(pb::Envelope& message) {
   pb::AtomicBundle& commands = *message.mutable_atomic_bundle();
   const Address sender = Address::from_bytes(message.sender());
   if (commands.key().size() > kKeyBytesMax || commands.id() == 0 ||
-      !context_.observe(commands.id())) {
+      !runtime_.observe(commands.id())) {
     return;
   }
-  const size_t bytes_max = context_.config.operation_bytes_max;
-  if (coordinator_.running() >= context_.config.operations_max ||
+  const size_t bytes_max = runtime_.config.operation_bytes_max;
+  if (coordinator_.running() >= runtime_.config.operations_max ||
       (coordinator_.held_bytes() >= bytes_max &&
        !coordinator_.held().has_reserve(commands.ByteSizeLong(), bytes_max))) {
     pb::Envelope busy;
     busy.mutable_atomic_reply()->set_operation(commands.operation());
     busy.mutable_atomic_reply()->set_id(commands.id());
     busy.mutable_atomic_reply()->set_result(pb::AtomicReply::BUSY);
-    context_.send(sender, Channel::kStream, busy);
+    runtime_.send(sender, Channel::kStream, busy);
     return;
   }
   leader_.add(
@@ -229,14 +229,14 @@ void AtomicDesk::follow_up() {
       bundle.reply.set_operation(bundle.commands.operation());
       bundle.reply.set_id(bundle.commands.id());
       if (bundle.reply.result() == pb::AtomicReply::DONE) {  // else it may not have seen the record
-        bundle.reply.set_large_bytes(context_.large_records.noted_bytes_of(bundle.commands.key()));
+        bundle.reply.set_large_bytes(runtime_.large_records.noted_bytes_of(bundle.commands.key()));
       }
-      if (bundle.from == context_.self) {
-        on_reply(context_.self, bundle.reply);
+      if (bundle.from == cluster_.self) {
+        on_reply(cluster_.self, bundle.reply);
       } else {
         pb::Envelope message;
         *message.mutable_atomic_reply() = std::move(bundle.reply);
-        context_.send(bundle.reply_to, Channel::kStream, message);
+        runtime_.send(bundle.reply_to, Channel::kStream, message);
       }
     }
   }
@@ -250,7 +250,7 @@ void AtomicDesk::on_reply(NodeId from, pb::AtomicReply& reply) {
   }
   if (reply.lacks_time() && pass_on(id, from)) return;
   queue->has_reply = true;
-  if (reply.has_large_bytes()) context_.large_records.note(queue->key, reply.large_bytes());
+  if (reply.has_large_bytes()) runtime_.large_records.note(queue->key, reply.large_bytes());
   // What an earlier sending has found may not be what a later one does.
   const bool is_only_one = queue->times_sent == 1;
   if (reply.result() == pb::AtomicReply::DONE && !is_only_one && !reply.is_final()) return;
@@ -289,7 +289,7 @@ void AtomicDesk::take_outcomes(Queue& queue, pb::AtomicReply& reply) {
       !std::equal(outcomes.begin(), outcomes.end(), commands.begin(), is_outcome_of)) {
     return;
   }
-  const uint32_t partition = context_.view->partition_of(queue.key);
+  const uint32_t partition = cluster_.view->partition_of(queue.key);
   const auto now_ms = static_cast<int64_t>(
       std::min<uint64_t>(expiry_.now_for(partition).value_or(reply.now_ms()), INT64_MAX));
   const size_t twice = std::min(2 * static_cast<size_t>(count), kBundleCommandsMax);
@@ -321,12 +321,12 @@ void AtomicDesk::on_clock_ready() {
 }
 
 void AtomicDesk::on_peer_lost(const Address& peer) {
-  std::erase_if(context_.streams_lost_at,
-                [this](const auto& entry) { return !context_.has_just_lost(entry.first); });
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  std::erase_if(runtime_.streams_lost_at,
+                [this](const auto& entry) { return !runtime_.has_just_lost(entry.first); });
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (context_.address_of(id) != peer) continue;
-    if (!context_.streams_lost_at.insert_or_assign(id, context_.now.at).second)
+    if (cluster_.address_of(id) != peer) continue;
+    if (!runtime_.streams_lost_at.insert_or_assign(id, runtime_.now.at).second)
       return;  // no other owner could be asked
     for (size_t slot = 0; slot < queues_.slots(); ++slot) {
       const Queue* const queue = queues_.at(slot);
@@ -340,7 +340,7 @@ void AtomicDesk::on_peer_lost(const Address& peer) {
 void AtomicDesk::on_liveness_changed() {
   for (size_t slot = 0; slot < queues_.slots(); ++slot) {
     const Queue* const queue = queues_.at(slot);
-    if (queue != nullptr && !queue->sent.empty() && !context_.is_live(queue->leader)) {
+    if (queue != nullptr && !queue->sent.empty() && !cluster_.is_live(queue->leader)) {
       send(queues_.id_at(slot));
     }
   }
@@ -358,7 +358,7 @@ size_t AtomicDesk::work_bytes_of(const Command& command) const {
 }
 
 size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) const {
-  return std::max(context_.large_records.noted_bytes_of(queue.key), command.work_bytes);
+  return std::max(runtime_.large_records.noted_bytes_of(queue.key), command.work_bytes);
 }
 
 bool AtomicDesk::take_turn(Queues::Id id, bool is_called) {
@@ -455,56 +455,56 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   std::vector<NodeId> reachable;
   ptrdiff_t quick = 0;  // so many of these have sound disks and links; the others are a last resort
   Reach worst = Reach::kGood;
-  const uint32_t partition = context_.view->partition_of(queue.key);
-  const auto owners = context_.view->owners(partition);
+  const uint32_t partition = cluster_.view->partition_of(queue.key);
+  const auto owners = cluster_.view->owners(partition);
   // Small commands pass a bad link, and two leaders hinder each other.
   const bool avoids_bad_links =
       queue.tries > 0 ||
-      context_.stream_for(std::max(queue.bytes, queue.large_bytes)) != Channel::kStream;
+      runtime_.stream_for(std::max(queue.bytes, queue.large_bytes)) != Channel::kStream;
   const auto reach_by = [&](NodeId member) {
-    if (is_cut_off(context_, member, partition)) return Reach::kNone;
-    return avoids_bad_links && needs_bad_link(context_, member, partition) ? Reach::kBad
-                                                                           : Reach::kGood;
+    if (is_cut_off(cluster_, health_, member, partition)) return Reach::kNone;
+    return avoids_bad_links && needs_bad_link(cluster_, health_, member, partition) ? Reach::kBad
+                                                                                    : Reach::kGood;
   };
   for (const NodeId owner : owners) {
-    const membership::Liveness liveness = context_.liveness_of(owner);
+    const membership::Liveness liveness = cluster_.liveness_of(owner);
     if (!membership::is_live(liveness)) continue;
     living.push_back(owner);
     const Reach reach = reach_by(owner);
     worst = std::min(worst, reach);
     if (reach == Reach::kNone) continue;
-    if (context_.doubtful_members.contains(owner)) continue;  // it mints no ballot
+    if (health_.doubtful_members.contains(owner)) continue;  // it mints no ballot
     // A suspect one is asked once: others may not suspect it, and two leaders hinder each other.
     const bool is_doubtful = queue.tries > 0 && liveness != membership::Liveness::kAlive;
-    if (context_.has_just_lost(owner) || is_doubtful || context_.without_streams.contains(owner))
+    if (runtime_.has_just_lost(owner) || is_doubtful || health_.without_streams.contains(owner))
       continue;
     if (lacks_time(queue, owner)) continue;
-    const auto told = context_.refusals.find(owner);
-    const bool has_told = told != context_.refusals.end();
+    const auto told = health_.refusals.find(owner);
+    const bool has_told = told != health_.refusals.end();
     const bool is_slow =
         reach == Reach::kBad || (has_told && told->second.pace != DiskPace::kSound);
     reachable.insert(is_slow ? reachable.end() : reachable.begin() + quick++, owner);
   }
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
-  if (living.size() < membership::majority_of(owners.size())) return context_.self;
+  if (living.size() < membership::majority_of(owners.size())) return cluster_.self;
   // It may reach the owners that do not reach each other.
-  const bool may_lead = reachable.empty() || (!context_.is_doubtful && !context_.reports_no_time());
-  if (quick == 0 && may_lead && reach_by(context_.self) > worst) return context_.self;
-  const bool can_wait = queue.sent.front().deadline - context_.now.at > kLargeRoundTime;
+  const bool may_lead = reachable.empty() || (!disk_.is_doubtful && !time_.reports_no_time());
+  if (quick == 0 && may_lead && reach_by(cluster_.self) > worst) return cluster_.self;
+  const bool can_wait = queue.sent.front().deadline - runtime_.now.at > kLargeRoundTime;
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;
   return leaders[queue.tries / kTriesMax % leaders.size()];
 }
 
 bool AtomicDesk::lacks_time(const Queue& queue, NodeId member) const {
-  const auto told = context_.refusals.find(member);
+  const auto told = health_.refusals.find(member);
   return contains(queue.without_time, member) ||
-         (told != context_.refusals.end() && told->second.time == Refusals::Time::kUnknown);
+         (told != health_.refusals.end() && told->second.time == Refusals::Time::kUnknown);
 }
 
 bool AtomicDesk::pass_on(Queues::Id id, NodeId from) {
   Queue& queue = *queues_.find(id);
-  if (context_.named_in_topology(from) == nullptr) return false;
+  if (cluster_.named_in_topology(from) == nullptr) return false;
   if (!contains(queue.without_time, from)) queue.without_time.push_back(from);
   if (from != queue.leader) return true;  // another one has been asked since
   if (lacks_time(queue, choose_leader(queue))) return false;
@@ -530,7 +530,7 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, size_t record
       reply.expires_at_ms = step.expires_at_ms();
       reply.now_ms = now_ms;
       reply.version = {outcome.hlc(), NodeId{outcome.node()}};
-      if (!reply.version) reply.read_at = context_.clock();
+      if (!reply.version) reply.read_at = runtime_.clock();
       return reply;
     }
     default:
@@ -544,7 +544,7 @@ void AtomicDesk::answer_done(const Queue& queue, Command& command, Reply reply,
                              std::vector<Decided>& decided) {
   const auto* const atomic = std::get_if<AtomicReply>(&reply);
   const bool is_refused = atomic != nullptr && atomic->outcome.refused_bytes() > 0;
-  if (is_refused || !LevelOperation::is_needed(*context_.view, queue.key, command.level))
+  if (is_refused || !LevelOperation::is_needed(*cluster_.view, queue.key, command.level))
     return answer(command, std::move(reply));
   release(command);
   auto group = std::ranges::find_if(decided, [&](const Decided& other) {
@@ -585,7 +585,7 @@ void AtomicDesk::answer(Command& command, Reply reply) {
     const std::string race = has_raced ? "the write met an atomic command on its key, and " : "";
     *error = {ErrorReply::kTimeout, "outcome unknown: " + race + error->message};
   }
-  context_.answer(command.request, std::move(reply), command.deadline);
+  runtime_.answer(command.request, std::move(reply), command.deadline);
 }
 
 void AtomicDesk::answer_all(std::vector<Command>& commands, ErrorReply::Code code,

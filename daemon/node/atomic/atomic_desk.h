@@ -12,9 +12,13 @@
 
 #include "daemon/node/atomic/atomic_leader.h"
 #include "daemon/node/atomic/level_operation.h"
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
 #include "daemon/node/base/key_hash.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/slot_table.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/base/turns.h"
 #include "daemon/node/data/coordinator.h"
 #include "daemon/node/time/clock_keeper.h"
@@ -24,13 +28,18 @@ namespace torc::node {
 
 class AtomicDesk final : public Part {
  public:
-  AtomicDesk(NodeContext& context, ClockKeeper& clock, const ExpiryClock& expiry,
-             Coordinator& coordinator)
-      : context_(context),
+  AtomicDesk(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+             const HealthState& health, const DiskState& disk, ClockKeeper& clock,
+             const ExpiryClock& expiry, Coordinator& coordinator)
+      : runtime_(runtime),
+        cluster_(cluster),
+        time_(time),
+        health_(health),
+        disk_(disk),
         clock_(clock),
         expiry_(expiry),
         coordinator_(coordinator),
-        leader_(context, coordinator) {}
+        leader_(cluster, coordinator) {}
 
   // REQUIRES: the view is set.
   void on_request(AtomicTurn turn);
@@ -146,7 +155,11 @@ class AtomicDesk final : public Part {
   Reply reply_of(const Command& command, int64_t now_ms, size_t record_bytes,
                  pb::AtomicOutcome& outcome) const;
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
+  const HealthState& health_;
+  const DiskState& disk_;
   ClockKeeper& clock_;
   const ExpiryClock& expiry_;
   Coordinator& coordinator_;

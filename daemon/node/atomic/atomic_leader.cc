@@ -19,7 +19,7 @@ bool AtomicLeader::is_new(Bundle& bundle) {
     return false;
   }
   // If it has been sent again, the sender takes only what a record holds as final.
-  if (bundle.from == context_.self || bundle.commands.is_repeated()) return true;
+  if (bundle.from == cluster_.self || bundle.commands.is_repeated()) return true;
   const uint64_t id = bundle.commands.id();
   const uint64_t* const answered = answered_.empty() ? nullptr : answered_.find(source_of(bundle));
   if (answered != nullptr) return id > *answered;
@@ -35,7 +35,7 @@ void AtomicLeader::refuse(Bundle& bundle) {
 
 void AtomicLeader::note_answered(const Bundle& bundle) {
   const bool is_done = bundle.reply.result() == pb::AtomicReply::DONE;
-  if (bundle.from == context_.self || bundle.commands.is_repeated() ||
+  if (bundle.from == cluster_.self || bundle.commands.is_repeated() ||
       (is_done && bundle.reply.is_final())) {
     return;
   }
@@ -70,7 +70,7 @@ void AtomicLeader::start(const std::string& key, std::vector<Bundle> bundles) {
   const bool is_rewrite = std::ranges::any_of(work.bundles, &Bundle::has_rewrite);
   if (Lead* lead = leads_.find(key); lead != nullptr && !is_rewrite) work.lead = std::move(*lead);
   leads_.erase(key);
-  const uint32_t partition = context_.view->partition_of(key);
+  const uint32_t partition = cluster_.view->partition_of(key);
   size_t bytes = 0;
   for (const Bundle& bundle : work.bundles) bytes += bundle.commands.ByteSizeLong();
   // Only these: a round whose owners are silent keeps the next ones of all desks waiting.

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "daemon/node/atomic/atomic_round.h"
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/generations.h"
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/data/coordinator.h"
@@ -19,8 +19,8 @@ namespace torc::node {
 
 class AtomicLeader {
  public:
-  AtomicLeader(NodeContext& context, Coordinator& coordinator)
-      : context_(context), coordinator_(coordinator) {}
+  AtomicLeader(const ClusterState& cluster, Coordinator& coordinator)
+      : cluster_(cluster), coordinator_(coordinator) {}
 
   // A second copy of a message is ignored. REQUIRES: the key is not too long.
   void add(Bundle bundle);
@@ -44,7 +44,7 @@ class AtomicLeader {
   void note_answered(const Bundle& bundle);
   void start(const std::string& key, std::vector<Bundle> bundles);
 
-  NodeContext& context_;
+  const ClusterState& cluster_;
   Coordinator& coordinator_;
   // Keys with a round that runs, and what waits for the next: at most one bundle of each daemon.
   std::unordered_map<std::string, std::vector<Bundle>, KeyHash> waiting_;

@@ -153,14 +153,14 @@ bool AtomicRound::is_confirmed() const {
 
 bool AtomicRound::decide() {
   const auto now_ms = services().expiry.now_for(partition());
-  if (!now_ms && context().has_no_time) {
+  if (!now_ms && time().has_no_time) {
     give_up();  // it has waited long enough before, and another leader can still be in time
     for (Bundle& bundle : done_.back().bundles) bundle.reply.set_lacks_time(true);
   }
   if (!now_ms || services().expiry.has_just_woken()) return false;
   const auto base = RecordView::parse(work_.lead->record);
   assert(base.has_value());
-  context().large_records.note(work_.key, work_.lead->record.size());
+  runtime().large_records.note(work_.key, work_.lead->record.size());
   if (base->has_siblings()) {
     if (!is_prepared_) {
       prepare();  // they may have been deleted since
@@ -176,7 +176,7 @@ bool AtomicRound::decide() {
     return false;
   }
   if (services().expiry.may_be_behind(partition()) && begins_lifetime(work_)) {
-    if (context().refuses_lifetimes()) give_up();
+    if (time().refuses_lifetimes()) give_up();
     return false;
   }
   if (!may_be_done_) decided_at_ms_ = *now_ms;
@@ -195,7 +195,7 @@ bool AtomicRound::decide() {
   for (Bundle& bundle : work_.bundles) {
     if (!run(bundle, log, state, last, *now_ms)) continue;
     // A tag of the ballot: under each, a bundle is written once.
-    bundle.attempt = work_.lead->ballot.hlc ^ context().self.value;
+    bundle.attempt = work_.lead->ballot.hlc ^ cluster().self.value;
     log.add(bundle.from, bundle.commands.id(), bundle.reply.outcomes(), bundle.attempt);
     is_changed = true;
   }
@@ -215,18 +215,18 @@ bool AtomicRound::decide() {
     return true;
   }
 
-  if (!context().observe(base->version.hlc)) {
+  if (!runtime().observe(base->version.hlc)) {
     fail(ErrorReply::kUnavailable, "the key was written by a clock that is far ahead of this one");
     return false;
   }
   if (!base->ballot && work_.lead->claimed_until != alive_until_ &&
-      context().keeps(Rule::kClaimFirst)) {
+      runtime().keeps(Rule::kClaimFirst)) {
     claim(*base);
     return true;
   }
   const auto hlc = services().clock.mint();
   if (!hlc) return false;
-  const storage::Version version{*hlc, context().self};
+  const storage::Version version{*hlc, cluster().self};
   log.set_last_write(version, {std::min(last.stored, version), std::min(last.made, version)});
   const std::string log_bytes = log.encode();
   RecordView record{.version = version,
@@ -311,7 +311,7 @@ void AtomicRound::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
     counts(*index) ? replies_.agree(*index) : note_failure(*index, pb::OUTDATED);
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     note_failure(*index, outcome.status);
-    context().observe(outcome.stale.hlc);
+    runtime().observe(outcome.stale.hlc);
   }
   advance();
 }
@@ -341,15 +341,15 @@ void AtomicRound::start_over() {
   // Daemons that want the same key would else end each other's attempts for ever.
   const uint64_t most_ms = std::min<uint64_t>(uint64_t{2} << std::min(refusals_, 7u), 200);
   stage_ = Stage::kResting;
-  wake_after(std::chrono::milliseconds(1 + context().env.random() % most_ms));
+  wake_after(std::chrono::milliseconds(1 + runtime().env.random() % most_ms));
 }
 
 bool AtomicRound::may_get_majority() const {
   ReplicaSet may_agree = expected() & reachable();
   for (uint32_t i = 0; i < owner_count(); ++i) {
     // Only once: the stream may be back.
-    const bool seems_down = refusals_ == 0 && context().has_just_lost(owner(i));
-    if (seems_down || context().without_streams.contains(owner(i))) may_agree &= ~(1u << i);
+    const bool seems_down = refusals_ == 0 && runtime().has_just_lost(owner(i));
+    if (seems_down || health().without_streams.contains(owner(i))) may_agree &= ~(1u << i);
   }
   may_agree |= replies_.agreed_set();
   for (const auto& [index, summary] : summaries_) may_agree |= 1u << index;
@@ -392,13 +392,13 @@ void AtomicRound::give_up() {
   }
   if (!services().expiry.may_end_keys()) {
     return fail(ErrorReply::kTimeout,
-                context().config.name + " leads the key, and says: " + kNoClocksWords);
+                runtime().config.name + " leads the key, and says: " + kNoClocksWords);
   }
   const auto is_slow = [this](const auto& told) {
     return told.second.pace != DiskPace::kSound && contains(view().owners(partition()), told.first);
   };
   const char* const why = storage_failed_ != 0 ? kDamageWords
-                          : std::ranges::any_of(context().refusals, is_slow)
+                          : std::ranges::any_of(health().refusals, is_slow)
                               ? "; the disk of an owner is slow, see torc status"
                           : refusals_ > 0
                               ? "; the owners have differed, or promised the key to another leader"
@@ -439,7 +439,7 @@ bool AtomicRound::call() {
   const auto hlc = services().clock.mint();
   if (!hlc) return false;
   work_.lead.emplace();
-  work_.lead->ballot = {*hlc, context().self};
+  work_.lead->ballot = {*hlc, cluster().self};
   work_.lead->epoch = epoch();
   prepare();
   return true;
@@ -455,7 +455,7 @@ void AtomicRound::prepare() {
   expiry_floor_ = 0;
   holders_ = 0;
   summaries_.clear();
-  const auto self = index_of(context().self);
+  const auto self = index_of(cluster().self);
   whole_ = self && is_compared(*self) ? 1u << *self : ~ReplicaSet{0};
   replies_ = QuorumTally(majority());
   ask_.mutable_read()->set_ballot(work_.lead->ballot.hlc);
@@ -501,7 +501,7 @@ void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
     }
   } else if (outcome.status == pb::OK || !note_refusal(*index, outcome.status, outcome.epoch)) {
     note_failure(*index, outcome.status == pb::OK ? pb::STORAGE_ERROR : outcome.status);
-    if (outcome.status == pb::PROMISED) context().observe(outcome.promised);
+    if (outcome.status == pb::PROMISED) runtime().observe(outcome.promised);
   }
   advance();
 }
@@ -516,7 +516,7 @@ void AtomicRound::count_promise(uint32_t index, const ReadOutcome& outcome) {
 
 void AtomicRound::use_summaries() {
   if (summaries_.empty() || waits_for_room()) return;
-  const uint32_t self = *index_of(context().self);
+  const uint32_t self = *index_of(cluster().self);
   if (is_awaited(self) && silence_of(self) < kReadWaitMax) return;
   for (const auto& [index, summary] : std::exchange(summaries_, {})) {
     if (summary.is_summary_of(work_.lead->record)) {
@@ -603,7 +603,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
   reply.set_is_final(true);
   reply.set_now_ms(now_ms);
   reply.set_record_bytes(static_cast<uint32_t>(work_.lead->record.size()));
-  switch (!is_read && context().keeps(Rule::kFindInLog)
+  switch (!is_read && runtime().keeps(Rule::kFindInLog)
               ? log.find(bundle.from, bundle.commands.id(), *reply.mutable_outcomes())
               : AtomicLog::Found::kNothing) {
     case AtomicLog::Found::kOutcomes:
@@ -631,7 +631,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
       const bool has_removed = !is_late && command.expiry_of() == 0 && log.has_plain_removed();
       outcome.mutable_steps(0)->set_existed(has_removed);
     } else {
-      outcome = apply(command, state, now_ms, static_cast<uint64_t>(context().guess_margin_ms));
+      outcome = apply(command, state, now_ms, static_cast<uint64_t>(time().guess_margin_ms));
       if (only_reads(command) && last.stored != kThisRound && version != storage::kNeverWritten) {
         outcome.set_hlc(version.hlc);
         outcome.set_node(version.node.value);

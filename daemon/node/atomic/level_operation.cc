@@ -25,19 +25,20 @@ bool LevelOperation::is_needed(const ClusterView& view, const std::string& key, 
   });
 }
 
-std::optional<ErrorReply> LevelOperation::refusal_of(const NodeContext& context,
+std::optional<ErrorReply> LevelOperation::refusal_of(const Runtime& runtime,
+                                                     const ClusterState& cluster,
                                                      const std::string& key, Level level) {
-  for (const auto owners : owners_of(*context.view, key)) {
+  for (const auto owners : owners_of(*cluster.view, key)) {
     const auto size = static_cast<uint32_t>(owners.size());
     const auto needed = replicas_needed(level, size);
     if (!needed) return ErrorReply{ErrorReply::kError, needed.error()};
     uint32_t living = 0;
     std::string missing;
     for (const NodeId owner : owners) {
-      if (context.is_live(owner) || may_yet_be_heard(context, owner)) {
+      if (cluster.is_live(owner) || may_yet_be_heard(runtime, cluster, owner)) {
         ++living;
       } else {
-        missing += (missing.empty() ? "" : " ") + context.name_of(owner);
+        missing += (missing.empty() ? "" : " ") + cluster.name_of(owner);
       }
     }
     if (living < *needed) return too_few_replicas_error(*needed, size, missing);
@@ -46,8 +47,8 @@ std::optional<ErrorReply> LevelOperation::refusal_of(const NodeContext& context,
 }
 
 LevelOperation::LevelOperation(OperationServices& services, std::string key, Decided decided)
-    : Operation(services, 0, services.context.view->partition_of(key)),
-      time_limit_(decided.deadline - services.context.now.at),
+    : Operation(services, 0, services.cluster.view->partition_of(key)),
+      time_limit_(decided.deadline - services.runtime.now.at),
       decided_(std::move(decided)) {
   ask_.mutable_read()->set_key(std::move(key));
   ask_.mutable_read()->set_summary(true);
@@ -71,7 +72,7 @@ void LevelOperation::advance() {
   }
   if (!wanted_) return;
   if (quorum_->is_met_by(holders()) || has_written_nothing()) {
-    for (auto& [id, reply] : decided_.answers) context().answer(id, std::move(reply));
+    for (auto& [id, reply] : decided_.answers) runtime().answer(id, std::move(reply));
     return finish();
   }
   // Mostly the leader's write is about to be synced there.
@@ -113,7 +114,7 @@ void LevelOperation::give_up() {
 }
 
 void LevelOperation::answer(Reply reply) {
-  for (const auto& decided : decided_.answers) context().answer(decided.first, reply);
+  for (const auto& decided : decided_.answers) runtime().answer(decided.first, reply);
 }
 
 // A change makes the key atomic. But a plain write may have been found done as it was.

@@ -27,8 +27,8 @@ class LevelOperation final : public Operation {
   // Whether the level needs more of the key's owners than a majority.
   static bool is_needed(const ClusterView& view, const std::string& key, Level level);
   // Why a write of the key cannot meet the level now; nothing if it may.
-  static std::optional<ErrorReply> refusal_of(const NodeContext& context, const std::string& key,
-                                              Level level);
+  static std::optional<ErrorReply> refusal_of(const Runtime& runtime, const ClusterState& cluster,
+                                              const std::string& key, Level level);
 
   LevelOperation(OperationServices& services, std::string key, Decided decided);
 

@@ -4,13 +4,16 @@
 
 #include <cstdint>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/health_state.h"
 
 namespace torc::node {
 
 // Whether cut links keep the member from a majority of the partition's present or next owners.
-bool is_cut_off(const NodeContext& context, NodeId member, uint32_t partition);
+bool is_cut_off(const ClusterState& cluster, const HealthState& health, NodeId member,
+                uint32_t partition);
 // Whether it reaches these, or this daemon, only by a link that is slow or loses large messages.
-bool needs_bad_link(const NodeContext& context, NodeId member, uint32_t partition);
+bool needs_bad_link(const ClusterState& cluster, const HealthState& health, NodeId member,
+                    uint32_t partition);
 
 }  // namespace torc::node

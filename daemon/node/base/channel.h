@@ -1,6 +1,6 @@
 // Channel: the ways from one daemon to another. Each stream is a connection of its own, so a
 // message waits only behind those of about its size, and may overtake larger ones.
-// NodeContext::send chooses.
+// Runtime::send chooses.
 #pragma once
 
 #include <cstddef>

@@ -7,7 +7,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -16,7 +17,8 @@ class ClearedPartitions final : public Part {
   // The durable name of the last transition that this was done for, as a durable_counter.
   static constexpr std::string_view kName = "copy_ready";
 
-  explicit ClearedPartitions(NodeContext& context) : context_(context) {}
+  ClearedPartitions(Runtime& runtime, const ClusterState& cluster)
+      : runtime_(runtime), cluster_(cluster) {}
 
   void start(uint64_t stored) { transition_ = stored; }
   void on_view_changed();
@@ -28,7 +30,8 @@ class ClearedPartitions final : public Part {
  private:
   enum Request : uint64_t { kDrop, kNote };
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   uint64_t transition_ = 0;
   uint32_t dropping_ = 0;  // requests that the disk has not answered
 };

@@ -1,45 +1,60 @@
-// What the shell tells a Node of the disk that holds the data. Plain values.
+// DiskState: whether this daemon's disk can be trusted, and what it can take. Each field has one
+// writer; all other parts get the state as const.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
+#include <optional>
+
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_space.h"
+#include "daemon/node/base/partition_set.h"
+#include "storage/status.h"
 
 namespace torc::node {
 
-struct DiskSpace {
-  static constexpr uint64_t kReserveMax = uint64_t{1} << 30;
-  static constexpr uint64_t kReserveMin = uint64_t{64} << 20;
-  // A record takes room in the log, and then in a table.
-  static constexpr uint64_t kTimesWritten = 2;
-  // The reserve does for compactions that keep up with the writes. One that is behind takes more:
-  // up to so many reserves were seen under a client that writes without a pause.
-  static constexpr uint64_t kBacklogReserves = 6;
+// Follows storage::kDamageAdvice.
+constexpr const char* kSelfRepairAdvice = ", or as it is without --no-self-repair";
 
-  uint64_t free = 0;  // bytes
-  uint64_t total = 0;
-  bool lacks_inodes = false;  // then nothing counts as free
-  bool is_read_only = false;  // likewise: the daemon may not create files in its directory
+// Why a daemon in doubt has not served a request.
+constexpr const char* kDoubtWords = "the disk of this daemon is in doubt (see torc status)";
 
-  // What stays free for RocksDB's own work, which a full disk can end.
-  constexpr uint64_t reserve() const {
-    return std::clamp(total / 10, std::min(kReserveMin, total / 4), kReserveMax);
-  }
-  // The part of a reserve that not even deletions may take.
-  static constexpr uint64_t floor_of(uint64_t reserve) { return reserve / 4; }
-  // An alarm about less than `limit` free bytes ends at so many, or it would change all the time.
-  static constexpr uint64_t alarm_end(uint64_t limit) { return limit + limit / 4; }
-  // Counts records of so many bytes as stored: the shell looks only once a second.
-  void take(uint64_t bytes) { free -= std::min(free, kTimesWritten * bytes); }
-  // Counts the room for compactions that have so many bytes yet to rewrite.
-  void take_backlog(uint64_t bytes) {
-    free -= std::min({free, bytes, kBacklogReserves * reserve()});
-  }
-};
+class DiskState {
+ public:
+  explicit DiskState(const ClusterState& cluster) : cluster_(cluster) {}
 
-enum class DiskPace : uint8_t {
-  kSound,
-  kSlow,   // writes take so long that requests can time out
-  kStuck,  // it has taken no write, or no read, for some seconds
+  // How long requests of clients wait for this daemon's disk, smoothed over the last few dozen, and
+  // how many have waited so far. Set by the Replica.
+  Duration storage_wait{};
+  uint64_t storage_waits = 0;
+  // This daemon's disk may have gone back in time: until that is known, it serves no reads, takes
+  // no writes, is no source of copies and does not vote. Set by DiskDoubt.
+  bool is_doubtful = false;
+  // It has: this disk lacks writes that others saw it store. Set by DiskDoubt.
+  bool has_lost_writes = false;
+  // It has lacked them since its start; they may be those of another process with this node id.
+  bool is_behind = false;
+  // Partitions of which this daemon could not read something when it last tried.
+  PartitionSet unreadable{};
+  // The store is damaged, also if all records can still be read. Set by StatusDesk.
+  bool is_damaged = false;
+  bool awaits_damage_report = false;  // the first one since the start; likewise
+  // An operator has given up what cannot be read: copies from here leave it out. Set by DiskDoubt.
+  bool skips_damage = false;
+  // No write that this daemon keeps for other owners is older (HLC); 0: it keeps none. Set by
+  // Handoff.
+  uint64_t kept_hlc = 0;
+  // It refuses new values. Set by the Replica.
+  bool is_disk_low = false;
+  // As the shell has told. Set by the Node; the parts that write count what they take of the space.
+  DiskPace pace = DiskPace::kSound;
+  std::optional<DiskSpace> space{};
+
+  bool is_disk_stuck() const { return pace == DiskPace::kStuck; }
+  // Notes in `unreadable` how a read of the partition has ended. What is whole was read to its end.
+  void note_read(uint32_t partition, const Status& status, bool is_whole);
+
+ private:
+  const ClusterState& cluster_;
 };
 
 }  // namespace torc::node

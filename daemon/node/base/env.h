@@ -12,10 +12,15 @@
 #include "daemon/node/base/peer.pb.h"
 #include "daemon/node/base/request.h"
 #include "membership/address.h"
+#include "membership/instant.h"
 #include "membership/node_id.h"
 #include "storage/request.h"
 
 namespace torc::node {
+
+inline int64_t ms_of(Instant at) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(at.time_since_epoch()).count();
+}
 
 enum class LogLevel { kDebug, kInfo, kWarning, kError };
 // The daemon's exit codes, as people see them.

@@ -9,7 +9,7 @@ namespace torc::node {
 // The clock follows, so that the versions of this daemon's own writes are always above.
 void PurgeFence::start(uint64_t stored) {
   closed_ = refused_ = all_purged_under_ = stored;
-  context_.hlc.observe(stored);
+  runtime_.hlc.observe(stored);
 }
 
 std::pair<std::string, std::string> PurgeFence::refuse(uint64_t hlc) {
@@ -30,10 +30,10 @@ std::pair<std::string, std::string> PurgeFence::durable() const {
 
 bool PurgeFence::close(uint64_t hlc) {
   if (hlc <= closed_) return true;
-  if (context_.observe(hlc)) refused_ = std::max(refused_, hlc);
+  if (runtime_.observe(hlc)) refused_ = std::max(refused_, hlc);
   if (storing_ != 0 || refused_ < hlc) return false;
   storing_ = refused_;
-  context_.submit(*this, 0, storage::WriteMeta{{durable()}});
+  runtime_.submit(*this, 0, storage::WriteMeta{{durable()}});
   return false;
 }
 

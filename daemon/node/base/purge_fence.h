@@ -26,7 +26,7 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -35,7 +35,7 @@ class PurgeFence final : public Part {
   // The durable name under which it is kept, as a durable_counter.
   static constexpr std::string_view kName = "closed";
 
-  explicit PurgeFence(NodeContext& context) : context_(context) {}
+  explicit PurgeFence(Runtime& runtime) : runtime_(runtime) {}
 
   // `stored` is what the disk holds, 0 on an empty one.
   void start(uint64_t stored);
@@ -62,7 +62,7 @@ class PurgeFence final : public Part {
  private:
   std::pair<std::string, std::string> durable() const;
 
-  NodeContext& context_;
+  Runtime& runtime_;
   uint64_t closed_ = 0;  // durable
   uint64_t refused_ = 0;
   uint64_t storing_ = 0;  // 0: no write is in flight

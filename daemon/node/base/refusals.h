@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/disk_space.h"
 #include "daemon/node/base/partition_set.h"
 
 namespace torc::node {
@@ -20,9 +20,9 @@ struct Refusals {
   // No stream works between it and some member other than this daemon, which cannot count on it.
   bool is_cut = false;
   bool has_bad_link_elsewhere = false;  // likewise, but small or late messages pass
-  bool is_flapping = false;             // as in NodeContext
+  bool is_flapping = false;             // as in HealthState
   bool has_bad_link = false;            // likewise
-  bool lifetimes = false;               // new ones: NodeContext::refuses_lifetimes
+  bool lifetimes = false;               // new ones: TimeState::refuses_lifetimes
 
   // Whether it can be counted on when another member fails.
   bool is_reliable() const {

@@ -6,19 +6,19 @@
 namespace torc::node {
 
 void Throttle::take(TokenBucket& bucket, uint64_t bytes) {
-  if (context_.now.at - looked_at_ >= kInterval) adapt();
+  if (runtime_.now.at - looked_at_ >= kInterval) adapt();
   bytes_ += bytes;
-  const uint64_t rate = std::min(rate_, context_.view->migration_rate());
-  bucket.take(bytes, std::max<uint64_t>(rate, 1), context_.now.at);
+  const uint64_t rate = std::min(rate_, cluster_.view->migration_rate());
+  bucket.take(bytes, std::max<uint64_t>(rate, 1), runtime_.now.at);
 }
 
 void Throttle::adapt() {
-  const Duration since = context_.now.at - std::exchange(looked_at_, context_.now.at);
+  const Duration since = runtime_.now.at - std::exchange(looked_at_, runtime_.now.at);
   const uint64_t bytes = std::exchange(bytes_, 0);
-  const bool has_clients = std::exchange(waits_, context_.storage_waits) != context_.storage_waits;
-  const uint64_t cluster_rate = context_.view->migration_rate();
+  const bool has_clients = std::exchange(waits_, disk_.storage_waits) != disk_.storage_waits;
+  const uint64_t cluster_rate = cluster_.view->migration_rate();
   if (rate_ == 0 || since >= kRestAfter) {
-    wait_at_rest_ = context_.storage_wait;
+    wait_at_rest_ = disk_.storage_wait;
     rate_ = cluster_rate;
     return;
   }
@@ -27,7 +27,7 @@ void Throttle::adapt() {
       Duration(static_cast<int64_t>(static_cast<double>(wait_at_rest_.count()) * kWaitFactor)));
   if (!has_clients) {
     rate_ = cluster_rate;
-  } else if (context_.storage_wait <= wait_max) {
+  } else if (disk_.storage_wait <= wait_max) {
     rate_ = std::min(rate_ + kIncrease, cluster_rate);
   } else {
     // A rate that the streams do not reach slows nothing down.

@@ -5,7 +5,9 @@
 
 #include <cstdint>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/token_bucket.h"
 
 namespace torc::node {
@@ -22,7 +24,8 @@ class Throttle {
   static constexpr uint64_t kIncrease = 1 << 20;  // bytes/s in each interval
   static constexpr uint64_t kRateMin = 4 << 20;   // bytes/s, if the cluster's rate allows it
 
-  explicit Throttle(const NodeContext& context) : context_(context) {}
+  Throttle(const Runtime& runtime, const ClusterState& cluster, const DiskState& disk)
+      : runtime_(runtime), cluster_(cluster), disk_(disk) {}
 
   // A stream has moved so many bytes: its bucket is told, at the present rate.
   void take(TokenBucket& bucket, uint64_t bytes);
@@ -30,7 +33,9 @@ class Throttle {
  private:
   void adapt();
 
-  const NodeContext& context_;
+  const Runtime& runtime_;
+  const ClusterState& cluster_;
+  const DiskState& disk_;
   uint64_t rate_ = 0;   // bytes/s of one stream; may exceed the cluster's
   uint64_t bytes_ = 0;  // of all streams since looked_at_
   uint64_t waits_ = 0;  // of requests, until then

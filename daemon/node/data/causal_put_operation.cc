@@ -36,7 +36,7 @@ ErrorReply large_siblings_error(size_t limit_factor) {
 CausalPutOperation::CausalPutOperation(OperationServices& services, RequestId request_id,
                                        uint32_t partition, CausalPutRequest request)
     : PutOperation(services, request_id, partition, put_of(request.key)),
-      context_(decode_context(request.context, request.key)),
+      seen_before_(decode_context(request.context, request.key)),
       values_(std::move(request.values)),
       is_deletion_(values_.empty()),
       limit_factor_(request.is_oversize ? kOversizeFactor : 1),
@@ -58,7 +58,7 @@ CausalPutOperation::~CausalPutOperation() {
 bool CausalPutOperation::prepare() {
   switch (reading_) {
     case Reading::kToBegin:
-      if (!context_) {
+      if (!seen_before_) {
         fail(ErrorReply::kError, "the context is not one that TORC.GETV gave for this key");
         return false;
       }
@@ -193,7 +193,7 @@ bool CausalPutOperation::use_read() {
   const uint64_t now = expiry.past_at(expiry.now_for(partition()));
   const bool is_plain = !record->has_siblings() && (record->is_live(now) || met_atomic_);
   // The new version must be above it.
-  if (is_plain || !context().observe(record->version.hlc)) {
+  if (is_plain || !runtime().observe(record->version.hlc)) {
     if (may_be_stored()) {
       give_up();
     } else if (is_plain && expiry.cannot_tell(record->expires_at())) {
@@ -222,7 +222,7 @@ void CausalPutOperation::build_on(CausalValue read) {
   // fence.
   for (const CausalValue::Sibling& sibling : writes.newest.siblings) {
     const Version& version = sibling.version;
-    const bool is_recent = version.node == context().self && version.hlc > closed_lowest_;
+    const bool is_recent = version.node == cluster().self && version.hlc > closed_lowest_;
     if (is_recent || std::ranges::count(writes.running, version) > 0) read.add(sibling);
   }
   writes.newest = std::move(read);
@@ -235,7 +235,7 @@ bool CausalPutOperation::check_room() {
   size_t bytes = 0;
   for (const std::string& value : values_) bytes += value.size();
   for (const CausalValue::Sibling& sibling : running_->second.newest.siblings) {
-    if (storage::covers(*context_, sibling.version)) continue;
+    if (storage::covers(*seen_before_, sibling.version)) continue;
     ++count;
     bytes += sibling.value.size();
   }
@@ -254,7 +254,7 @@ bool CausalPutOperation::check_room() {
   }
   if (unseen > 0 && unseen < kSiblingsWarned && count >= kSiblingsWarned) {
     constexpr size_t kQuotedBytesMax = 64;
-    context().warn_of_client("the causal key '" + printable(running_->first, kQuotedBytesMax) +
+    runtime().warn_of_client("the causal key '" + printable(running_->first, kQuotedBytesMax) +
                              "' gets " + std::to_string(count) +
                              " values: its writers do not pass on the context of a read");
   }
@@ -266,24 +266,24 @@ bool CausalPutOperation::mint_versions() {
   while (versions_.size() + 1 < values_.size()) {
     const auto hlc = services().clock.mint();
     if (!hlc) return false;
-    versions_.push_back({*hlc, context().self});
+    versions_.push_back({*hlc, cluster().self});
   }
   return true;
 }
 
 bool CausalPutOperation::replaces() const {
   return std::ranges::any_of(running_->second.newest.siblings, [this](const auto& sibling) {
-    return storage::covers(*context_, sibling.version);
+    return storage::covers(*seen_before_, sibling.version);
   });
 }
 
 std::string CausalPutOperation::make_record(const Version& version) {
   CausalValue& newest = running_->second.newest;
   note_causal(replaces());
-  if (values_.empty() && !changes_nothing()) newest.write(*context_, version, std::nullopt);
+  if (values_.empty() && !changes_nothing()) newest.write(*seen_before_, version, std::nullopt);
   versions_.push_back(version);
   for (size_t i = 0; i < values_.size(); ++i) {
-    newest.write(*context_, versions_[i], std::move(values_[i]));
+    newest.write(*seen_before_, versions_[i], std::move(values_[i]));
     written_.push_back(versions_[i]);
     running_->second.running.push_back(versions_[i]);
   }

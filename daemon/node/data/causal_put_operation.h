@@ -72,7 +72,7 @@ class CausalPutOperation final : public PutOperation {
   bool replaces() const;
   bool changes_nothing() const { return is_deletion_ && !replaces(); }
 
-  const std::optional<storage::VersionVector> context_;  // nothing: it is malformed
+  const std::optional<storage::VersionVector> seen_before_;  // nothing: it is malformed
   std::vector<std::string> values_;
   const bool is_deletion_;
   const size_t limit_factor_;

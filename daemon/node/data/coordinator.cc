@@ -62,40 +62,43 @@ size_t turn_bytes_min(const OperationEntry& entry) {
 
 // Ids start at a random generation, so that a reply to a request from before a restart matches no
 // new operation.
-Coordinator::Coordinator(NodeContext& context, ClockKeeper& clock, const ExpiryClock& expiry,
-                         Replica& replica, TopologyHooks& hooks, MissedWrites& missed,
-                         Redialer& redialer)
-    : services_{context, clock, expiry, replica, hooks, missed, redialer, *this, table_},
-      table_(context.env.random()) {
+Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+                         const HealthState& health, const DiskState& disk, ClockKeeper& clock,
+                         const ExpiryClock& expiry, Replica& replica, TopologyHooks& hooks,
+                         MissedWrites& missed, Redialer& redialer)
+    : runtime_(runtime),
+      cluster_(cluster),
+      services_{runtime, cluster, time,   health,   disk,  clock, expiry,
+                replica, hooks,   missed, redialer, *this, table_},
+      table_(runtime.env.random()) {
   replica.attach(*this);
 }
 
 Coordinator::~Coordinator() = default;
 
 void Coordinator::on_get(RequestId id, GetRequest request) {
-  NodeContext& context = services_.context;
-  if (is_too_far_ahead(context.large_records.noted_bytes_of(request.key), request.record_bytes_max))
-    return context.env.answer(id, no_room_error());
-  ++context.metrics.gets;
-  OperationEntry entry{.purpose = purpose_of(request, *context.view),
+  if (is_too_far_ahead(runtime_.large_records.noted_bytes_of(request.key),
+                       request.record_bytes_max))
+    return runtime_.env.answer(id, no_room_error());
+  ++runtime_.metrics.gets;
+  OperationEntry entry{.purpose = purpose_of(request, *cluster_.view),
                        .is_prompt = request.is_prompt,
                        .record_bytes_max = request.record_bytes_max};
   if (takes_key(id, request.key)) run<GetOperation>(id, std::move(request), std::move(entry));
 }
 
 void Coordinator::on_put(RequestId id, PutRequest request) {
-  ++services_.context.metrics.puts;
+  ++runtime_.metrics.puts;
   const size_t bytes = request.value.size();
   if (takes_key(id, request.key)) on_write(id, std::move(request), bytes);
 }
 
 void Coordinator::on_causal_put(RequestId id, CausalPutRequest request) {
-  ++services_.context.metrics.puts;
+  ++runtime_.metrics.puts;
   size_t bytes = request.context.size();
   for (const std::string& value : request.values) bytes += value.size();
   if (bytes > kValueBytesMax) {
-    return services_.context.answer(
-        id, large_siblings_error(request.is_oversize ? kOversizeFactor : 1));
+    return runtime_.answer(id, large_siblings_error(request.is_oversize ? kOversizeFactor : 1));
   }
   if (takes_key(id, request.key)) on_write(id, std::move(request), bytes);
 }
@@ -106,11 +109,11 @@ void Coordinator::on_write(RequestId id, Write request, size_t bytes) {
   OperationEntry entry{
       .bytes = bytes,
       .key_bytes = std::visit([](const auto& put) { return put.key.size(); }, request),
-      .purpose = plain != nullptr ? purpose_of(*plain, *services_.context.view) : Purpose::kCausal};
+      .purpose = plain != nullptr ? purpose_of(*plain, *cluster_.view) : Purpose::kCausal};
   if (!takes_value(id, bytes, is_rewrite)) return;
   if (is_rewrite && is_large(bytes)) {
     // In the line of its read, which goes by the size of the whole record.
-    entry.turn_bytes = std::max(bytes, services_.context.large_records.noted_bytes_of(plain->key));
+    entry.turn_bytes = std::max(bytes, runtime_.large_records.noted_bytes_of(plain->key));
     line_of(entry).turn_bytes += entry.turn_bytes;
   }
   entry.value_bytes =
@@ -149,16 +152,16 @@ void Coordinator::refuse_waiting(size_t bytes) {
   while (auto write = writes_.take_first(bytes)) {
     end_wait(*write);
     end_turn(write->entry);
-    services_.context.answer(write->id,
-                             ErrorReply{ErrorReply::kUnavailable,
-                                        "nothing was written: earlier large writes took too long"});
+    runtime_.answer(write->id,
+                    ErrorReply{ErrorReply::kUnavailable,
+                               "nothing was written: earlier large writes took too long"});
   }
 }
 
 template <typename Kind, typename Request>
 void Coordinator::run(RequestId request_id, Request request, OperationEntry entry) {
   entry.key_bytes = request.key.size();
-  const uint32_t partition = services_.context.view->partition_of(request.key);
+  const uint32_t partition = cluster_.view->partition_of(request.key);
   entry.operation = std::make_unique<Kind>(services_, request_id, partition, std::move(request));
   start(std::move(entry));
 }
@@ -168,7 +171,7 @@ void Coordinator::read_page(RequestId id, uint32_t partition, PageQuery query) {
 }
 
 void Coordinator::heal(RequestId id, HealRequest request) {
-  const uint32_t partition = services_.context.view->partition_of(request.key);
+  const uint32_t partition = cluster_.view->partition_of(request.key);
   start({.operation = std::make_unique<HealOperation>(services_, id, partition, std::move(request)),
          .purpose = Purpose::kHeal});
 }
@@ -179,7 +182,7 @@ void Coordinator::hand_off(RequestId id, PutRequest request) {
 }
 
 void Coordinator::relay(RequestId id, pb::MergeRequest write) {
-  const uint32_t partition = services_.context.view->partition_of(write.key());
+  const uint32_t partition = cluster_.view->partition_of(write.key());
   const size_t bytes = write.record().size();
   start({.operation = std::make_unique<RelayOperation>(services_, id, partition, std::move(write)),
          .bytes = bytes});
@@ -210,14 +213,13 @@ void Coordinator::on_merge_reply(pb::Envelope& message) {
                  .expiry = reply.before_expiry(),
                  .expires_at = reply.before_expires_at()},
       .expiry_floor = reply.expiry_floor()};
-  const auto others =
-      services_.shared_repairs.on_reply(from, reply.operation(), services_.context.now.at);
+  const auto others = services_.shared_repairs.on_reply(from, reply.operation(), runtime_.now.at);
   on_merge_outcome(from, reply.operation(), outcome);
   for (const OperationId other : others) on_merge_outcome(from, other, outcome);
 }
 
 void Coordinator::note_arrival(NodeId from, const pb::ReadReply& reply) {
-  const Instant now = services_.context.now.at;
+  const Instant now = runtime_.now.at;
   const size_t bytes = reply.record().size();
   std::erase_if(services_.sending_until, [&](const auto& one) { return one.second <= now; });
   Instant& until = services_.sending_until[from];
@@ -262,7 +264,7 @@ void Coordinator::on_page_reply(pb::Envelope& message) {
 }
 
 void Coordinator::on_local_page(uint64_t operation_id, PageOutcome outcome) {
-  on_page_outcome(services_.context.self, operation_id, std::move(outcome));
+  on_page_outcome(cluster_.self, operation_id, std::move(outcome));
 }
 
 void Coordinator::on_page_outcome(NodeId from, OperationId id, PageOutcome outcome) {
@@ -273,7 +275,7 @@ void Coordinator::on_page_outcome(NodeId from, OperationId id, PageOutcome outco
 }
 
 void Coordinator::on_local_merge(uint64_t operation_id, const MergeOutcome& outcome) {
-  on_merge_outcome(services_.context.self, operation_id, outcome);
+  on_merge_outcome(cluster_.self, operation_id, outcome);
 }
 
 void Coordinator::on_merge_outcome(NodeId from, OperationId id, const MergeOutcome& outcome) {
@@ -284,7 +286,7 @@ void Coordinator::on_merge_outcome(NodeId from, OperationId id, const MergeOutco
 }
 
 void Coordinator::on_local_read(uint64_t operation_id, ReadOutcome outcome) {
-  on_read_outcome(services_.context.self, operation_id, std::move(outcome));
+  on_read_outcome(cluster_.self, operation_id, std::move(outcome));
 }
 
 void Coordinator::on_read_outcome(NodeId from, OperationId id, ReadOutcome outcome) {
@@ -316,8 +318,7 @@ void Coordinator::on_deadline(uint64_t cookie) {
   entry.operation->on_timer();
   if (entry.is_remote() && entry.turn_bytes != 0 && entry.place == 0 && !entry.has_record &&
       entry.operation->finished()) {
-    services_.fetches.on_failed(services_.context.now.at, entry.record_bytes(),
-                                entry.operation->age());
+    services_.fetches.on_failed(runtime_.now.at, entry.record_bytes(), entry.operation->age());
   }
   // Else each of them would use up its whole time, one after the other.
   if (entry.value_bytes > 0 && entry.operation->finished()) refuse_waiting(entry.value_bytes);
@@ -337,7 +338,7 @@ void Coordinator::on_doubt_changed() {
 }
 
 void Coordinator::on_peer_lost(const Address& peer) {
-  services_.shared_repairs.on_peer_lost(services_.context, peer);
+  services_.shared_repairs.on_peer_lost(runtime_, cluster_, peer);
   for_each([&](Operation& operation) { operation.on_peer_lost(peer); });
 }
 
@@ -392,27 +393,26 @@ void Coordinator::for_each(Event event) {
 // ---- How a Coordinator shares its memory: what it refuses, and the lines for large records.
 
 bool Coordinator::takes_key(RequestId id, const std::string& key) {
-  NodeContext& context = services_.context;
   if (key.size() > kKeyBytesMax) {
-    context.answer(id, long_key_error());
+    runtime_.answer(id, long_key_error());
     return false;
   }
-  if (key.size() <= kShortKeyBytesMax || key_bytes_ < context.config.operation_bytes_max)
+  if (key.size() <= kShortKeyBytesMax || key_bytes_ < runtime_.config.operation_bytes_max)
     return true;
-  context.answer(id, ErrorReply{ErrorReply::kUnavailable,
-                                "this daemon already holds " + std::to_string(key_bytes_) +
-                                    " bytes of keys of running requests"});
+  runtime_.answer(id, ErrorReply{ErrorReply::kUnavailable,
+                                 "this daemon already holds " + std::to_string(key_bytes_) +
+                                     " bytes of keys of running requests"});
   return false;
 }
 
 bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
   if (bytes > kValueBytesMax) {
-    services_.context.answer(
-        id, ErrorReply{ErrorReply::kTooBig,
-                       "a value has at most " + std::to_string(kValueBytesMax) + " bytes"});
+    runtime_.answer(id,
+                    ErrorReply{ErrorReply::kTooBig,
+                               "a value has at most " + std::to_string(kValueBytesMax) + " bytes"});
     return false;
   }
-  const size_t bytes_max = services_.context.config.operation_bytes_max * (was_read ? 2 : 1);
+  const size_t bytes_max = runtime_.config.operation_bytes_max * (was_read ? 2 : 1);
   // Else writes would take all the room that becomes free, and the line would stand still.
   size_t kept = 0;
   size_t with_turns = 0;
@@ -420,16 +420,15 @@ bool Coordinator::takes_value(RequestId id, size_t bytes, bool was_read) {
     with_turns += line.turn_bytes;
     if (!is_large(bytes) || line.slots.empty()) continue;
     const size_t awaited = next_in(line).turn_bytes;
-    kept = std::max(kept, awaited + services_.context.client_bytes.all);
+    kept = std::max(kept, awaited + runtime_.client_bytes.all);
   }
-  kept = std::min(kept, services_.context.config.operation_bytes_max / 2);
+  kept = std::min(kept, runtime_.config.operation_bytes_max / 2);
   // The first of each line may exceed the half that the lines have. Writes keep a quarter even so.
   const bool has_reserve = held_bytes() + bytes <= with_turns + bytes_max / 4;
   if (!has_reserve && !held_.has_room(bytes, bytes_max - kept)) {
-    services_.context.answer(
-        id, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
-                                                     std::to_string(held_bytes()) +
-                                                     " bytes of running requests"});
+    runtime_.answer(id, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
+                                                                 std::to_string(held_bytes()) +
+                                                                 " bytes of running requests"});
     return false;
   }
   return true;
@@ -445,7 +444,7 @@ void Coordinator::note_size(const OperationEntry& entry, const ReadOutcome& outc
   if (outcome.status != pb::OK || (bytes < LargeRecords::kNotedBytesMin && entry.turn_bytes == 0))
     return;
   const std::string* const key = entry.operation->key_to_read();
-  if (key != nullptr) services_.context.large_records.note(*key, std::min(bytes, kRecordBytesMax));
+  if (key != nullptr) runtime_.large_records.note(*key, std::min(bytes, kRecordBytesMax));
 }
 
 bool Coordinator::takes_record(size_t slot, const ReadOutcome& outcome) {
@@ -477,7 +476,7 @@ bool Coordinator::has_room_for(const OperationEntry& entry, size_t bytes) const 
   const bool has_begun = entry.has_record || entry.turn_bytes != 0;
   HeldBytes others = held_;
   others.remove(entry.bytes);
-  return others.has_room(bytes, services_.context.config.operation_bytes_max * (has_begun ? 2 : 1));
+  return others.has_room(bytes, runtime_.config.operation_bytes_max * (has_begun ? 2 : 1));
 }
 
 bool Coordinator::take_turn(size_t slot, size_t record_bytes) {
@@ -503,7 +502,7 @@ void Coordinator::take_turn_if_large(size_t slot) {
   const OperationEntry& entry = *table_.at(slot);
   const std::string* const key = entry.operation->key_to_read();
   if (key == nullptr || !entry.running || entry.turn_bytes != 0) return;
-  const size_t bytes = services_.context.large_records.noted_bytes_of(*key);
+  const size_t bytes = runtime_.large_records.noted_bytes_of(*key);
   if (bytes >= turn_bytes_min(entry)) take_turn(slot, bytes);
 }
 
@@ -527,8 +526,7 @@ bool Coordinator::keeps_pace(const OperationEntry& entry) {
   if (entry.is_remote()) {
     // Not only those that are fetching: one that an owner has refused asks the next.
     const size_t begun = line_of(entry).turn_bytes;
-    return begun == 0 ||
-           services_.fetches.carries(services_.context.now.at, begun + entry.turn_bytes);
+    return begun == 0 || services_.fetches.carries(runtime_.now.at, begun + entry.turn_bytes);
   }
   if (!writes_back(entry) && entry.purpose != Purpose::kHeal &&
       entry.purpose != Purpose::kPacedAtomic)
@@ -540,35 +538,32 @@ bool Coordinator::is_late(const OperationEntry& entry) {
   // While it has to wait for the link, the next record may show that this is faster.
   const bool is_next = entry.is_remote() && keeps_pace(entry);
   return entry.operation->is_late(
-      is_next ? services_.fetches.time_for(services_.context.now.at, entry.turn_bytes)
-              : Duration());
+      is_next ? services_.fetches.time_for(runtime_.now.at, entry.turn_bytes) : Duration());
 }
 
 bool Coordinator::has_prompt_room(const OperationEntry& entry) const {
   if (!entry.is_prompt) return false;
-  const NodeContext& context = services_.context;
-  size_t others = context.client_bytes.prompt;
+  size_t others = runtime_.client_bytes.prompt;
   for (const Line& line : lines_) others += line.prompt_bytes;
-  return others == 0 || others + entry.turn_bytes <= context.config.operation_bytes_max / 8;
+  return others == 0 || others + entry.turn_bytes <= runtime_.config.operation_bytes_max / 8;
 }
 
 // A few dozen slow readers of huge values take all the room, or a few hundred of smaller ones.
 // Prompt readers then have an eighth more, which only they can fill; and so have smaller answers.
 size_t Coordinator::client_bytes_before(const OperationEntry& entry) const {
-  const NodeContext& context = services_.context;
-  if (has_prompt_room(entry)) return context.client_bytes.prompt;
-  if (is_huge(entry.record_bytes())) return context.client_bytes.all;
-  const size_t smaller = context.client_bytes.all - context.client_bytes.huge;
+  if (has_prompt_room(entry)) return runtime_.client_bytes.prompt;
+  if (is_huge(entry.record_bytes())) return runtime_.client_bytes.all;
+  const size_t smaller = runtime_.client_bytes.all - runtime_.client_bytes.huge;
   size_t with_turns = smaller + entry.turn_bytes;
   for (size_t i = 0; i < kLines; ++i) {
     if (i % kSizeClasses != kSizeClasses - 1) with_turns += lines_[i].turn_bytes;
   }
-  return with_turns <= context.config.operation_bytes_max / 8 ? smaller : context.client_bytes.all;
+  return with_turns <= runtime_.config.operation_bytes_max / 8 ? smaller
+                                                               : runtime_.client_bytes.all;
 }
 
 bool Coordinator::reserve(OperationEntry& entry) {
-  const NodeContext& context = services_.context;
-  const size_t bytes_max = context.config.operation_bytes_max;
+  const size_t bytes_max = runtime_.config.operation_bytes_max;
   const size_t more = entry.turn_bytes - std::min(entry.turn_bytes, entry.bytes);
   Line& line = line_of(entry);
   const bool has_own_room = has_prompt_room(entry);
@@ -591,10 +586,10 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const uint32_t connection = connection_of(entry.operation->request());
   Stuck& stuck = stuck_[connection % stuck_.size()];
   const bool is_stuck = !is_huge(entry.record_bytes()) && stuck.connection == connection &&
-                        context.now.at < stuck.until;
-  const Duration patience = context.now.at < line.moves_until ? kMovingPatience
-                            : is_stuck                        ? Duration()
-                                                              : kClientPatience;
+                        runtime_.now.at < stuck.until;
+  const Duration patience = runtime_.now.at < line.moves_until ? kMovingPatience
+                            : is_stuck                         ? Duration()
+                                                               : kClientPatience;
   const bool has_waited = !may_return_record || client_bytes == 0 || waited >= patience;
   const bool may_be_first = (fits_without_clients && has_waited) || more <= kOverdraftBytes;
   // The other half is for writes and small records.
@@ -606,9 +601,9 @@ bool Coordinator::reserve(OperationEntry& entry) {
   const bool may_begin = is_first ? fits || may_be_first : fits && with_turns <= bytes_max / 2;
   if (!may_begin) return false;
   // Only room that clients have given back shows that they read.
-  if (fits && entry.place != 0 && !has_own_room) line.moves_until = context.now.at + kMovingGapMax;
+  if (fits && entry.place != 0 && !has_own_room) line.moves_until = runtime_.now.at + kMovingGapMax;
   if (!fits && has_waited && may_return_record && !is_huge(entry.record_bytes()))
-    stuck = {connection, context.now.at + kStuckGapMax};
+    stuck = {connection, runtime_.now.at + kStuckGapMax};
   hold(entry, entry.bytes + more);
   line.turn_bytes += entry.turn_bytes;
   if (entry.is_prompt) line.prompt_bytes += entry.turn_bytes;
@@ -640,9 +635,8 @@ void Coordinator::move_line(Line& line) {
 
 // Among readers that are all alike, those that were served first must not stay ahead for good.
 bool Coordinator::may_pass(const OperationEntry& entry, const OperationEntry& next) const {
-  const NodeContext& context = services_.context;
-  const size_t of_slower = context.client_bytes.all - context.client_bytes.prompt;
-  const bool has_reason = of_slower >= context.config.operation_bytes_max / 2 ||
+  const size_t of_slower = runtime_.client_bytes.all - runtime_.client_bytes.prompt;
+  const bool has_reason = of_slower >= runtime_.config.operation_bytes_max / 2 ||
                           2 * entry.record_bytes() < next.record_bytes();
   return has_reason && has_prompt_room(entry);
 }

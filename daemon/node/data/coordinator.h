@@ -24,8 +24,10 @@ namespace torc::node {
 class Coordinator final : public ReplicaSink, public Part {
  public:
   // Attaches itself to `replica`.
-  Coordinator(NodeContext& context, ClockKeeper& clock, const ExpiryClock& expiry, Replica& replica,
-              TopologyHooks& hooks, MissedWrites& missed, Redialer& redialer);
+  Coordinator(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+              const HealthState& health, const DiskState& disk, ClockKeeper& clock,
+              const ExpiryClock& expiry, Replica& replica, TopologyHooks& hooks,
+              MissedWrites& missed, Redialer& redialer);
   ~Coordinator() override;
 
   // REQUIRES: the view is set; fewer than 2^19 requests are running.
@@ -120,7 +122,7 @@ class Coordinator final : public ReplicaSink, public Part {
 
   void on_write(RequestId id, Write request, size_t bytes);
   void run_write(RequestId id, Write request, OperationEntry entry);
-  bool is_large(size_t bytes) const { return bytes > services_.context.config.summary_bytes_min; }
+  bool is_large(size_t bytes) const { return bytes > runtime_.config.summary_bytes_min; }
   // From now on the operation holds so many bytes.
   void hold(OperationEntry& entry, size_t bytes);
   void end_wait(const Waiting& write);
@@ -180,6 +182,8 @@ class Coordinator final : public ReplicaSink, public Part {
   template <typename Event>
   void for_each(Event event);
 
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   OperationServices services_;  // outlives the operations
   OperationTable table_;
   size_t running_ = 0;

@@ -239,7 +239,7 @@ bool GetOperation::may_be_purged() const {
   if (closed_ == closed_highest_ || holders_ == replies_.agreed_set()) return false;
   const auto record = RecordView::parse(read_);
   assert(record.has_value());
-  return storage::oldest_hlc(*record) <= closed_highest_ && context().keeps(Rule::kFenceRepairs);
+  return storage::oldest_hlc(*record) <= closed_highest_ && runtime().keeps(Rule::kFenceRepairs);
 }
 
 void GetOperation::ask_leader() {
@@ -314,7 +314,7 @@ void GetOperation::tell_client() {
   assert(record.has_value());
   GetReply reply;
   if (record->version != storage::kNeverWritten) reply.version = record->version;
-  if (!reply.version) reply.read_at = context().clock();
+  if (!reply.version) reply.read_at = runtime().clock();
   reply.found = storage::is_key(*record);
   reply.causal = record->has_siblings();
   reply.is_atomic = bool{record->ballot};
@@ -371,16 +371,16 @@ bool GetOperation::is_source_late() const {
   const Duration silence = silence_of(*source_);
   // This daemon's own reads do not get lost, but wait for others. To read the record elsewhere,
   // too, would make all of them slower.
-  if (index_of(context().self) == source_) return silence >= kReadWaitMax;
+  if (index_of(cluster().self) == source_) return silence >= kReadWaitMax;
   // Likewise, a member that keeps sending large records has a queue of them.
   const auto sending = services().sending_until.find(owner(*source_));
   const bool has_queue =
-      sending != services().sending_until.end() && context().now.at < sending->second;
+      sending != services().sending_until.end() && runtime().now.at < sending->second;
   const size_t bytes = summaries_.front().second.left_out;
   const Duration patience = carrying_time(bytes) + (has_queue ? kReadWaitMax : Duration(0));
   // The next needs time, too. But on a link that is slow for all, it would only delay the first.
   return silence >= std::min(patience, carrying_time(kValueBytesMax)) &&
-         services().fetches.is_overdue(context().now.at, bytes, silence, time_limit() * 3 / 5);
+         services().fetches.is_overdue(runtime().now.at, bytes, silence, time_limit() * 3 / 5);
 }
 
 bool GetOperation::is_fetching() const {
@@ -389,11 +389,11 @@ bool GetOperation::is_fetching() const {
 }
 
 void GetOperation::choose_source(ReplicaSet asked) {
-  const auto self = index_of(context().self);
+  const auto self = index_of(cluster().self);
   if (self && (asked >> *self & 1) != 0) return set_source(*self);  // needs no network
   // A large record comes from the owner whose summary is first. That takes one more round trip, but
   // to tell a silent source from one that is sending takes seconds.
-  is_source_guessed_ = context().large_records.bytes_of(ask_.read().key()) == 0;
+  is_source_guessed_ = runtime().large_records.bytes_of(ask_.read().key()) == 0;
   source_.reset();
   if (is_source_guessed_) source_ = static_cast<uint32_t>(std::countr_zero(asked));
 }
@@ -436,7 +436,7 @@ GetOperation::Expiry GetOperation::judge_expiry() const {
   // that knows the time.
   const std::optional<uint64_t> own = services().expiry.now_ms();
   const bool is_own_ahead = own && *own < expires_at_;
-  const auto self = index_of(context().self);
+  const auto self = index_of(cluster().self);
   const ReplicaSet others = judged.ahead & ~(self ? 1u << *self : 0);
   const bool has_second = std::popcount(others) + is_own_ahead > 1;
   const bool is_overruled =
@@ -456,7 +456,7 @@ bool GetOperation::needs_leader() const {
   if (wanted_ == ValueKind::kCausal || expires_at_ == 0) return false;
   // Owners that run an older version do not say it.
   if (!is_atomic_ && !RecordView::parse(read_)->ballot) return false;
-  return majority().is_met_by(judge_expiry().past) && context().keeps(Rule::kEndByLeader);
+  return majority().is_met_by(judge_expiry().past) && runtime().keeps(Rule::kEndByLeader);
 }
 
 void GetOperation::ask_expiry() {
@@ -469,13 +469,13 @@ void GetOperation::ask_expiry() {
 // ---- How a GetOperation writes its result back to owners that lack it.
 
 void GetOperation::repair(uint32_t index) {
-  ++context().metrics.read_repairs;
+  ++runtime().metrics.read_repairs;
   write_back(index);
 }
 
 std::optional<SharedRepairs::Repair> GetOperation::repair_to_share(uint32_t index) const {
   const size_t value_bytes = storage::RecordView::parse(read_)->value.size();
-  if (is_self(index) || value_bytes <= context().config.summary_bytes_min) return std::nullopt;
+  if (is_self(index) || value_bytes <= runtime().config.summary_bytes_min) return std::nullopt;
   return SharedRepairs::Repair{
       .to = owner(index),
       .epoch = epoch(),
@@ -486,7 +486,7 @@ std::optional<SharedRepairs::Repair> GetOperation::repair_to_share(uint32_t inde
 
 void GetOperation::write_back(uint32_t index) {
   SharedRepairs& shared = services().shared_repairs;
-  const Instant now = context().now.at;
+  const Instant now = runtime().now.at;
   auto repair = repair_to_share(index);
   if (repair && shared.share(*repair, id(), now)) {
     await(index);

@@ -21,7 +21,7 @@ HealOperation::HealOperation(OperationServices& services, RequestId request_id, 
     : Operation(services, request_id, partition), member_(request.member) {
   ask_.mutable_read()->set_key(std::move(request.key));
   // They serve no reads, for as long as it takes an operator to decide.
-  for (const NodeId doubtful : context().doubtful_members) {
+  for (const NodeId doubtful : health().doubtful_members) {
     if (doubtful != member_) request.left_out.push_back(doubtful);
   }
   leave_out(std::move(request.left_out));
@@ -123,10 +123,10 @@ void HealOperation::ask(uint32_t index, bool whole) {
 }
 
 void HealOperation::end_equal() {
-  if (failed_) return fail(ErrorReply::kError, "storage failed: " + context().name_of(failed_));
+  if (failed_) return fail(ErrorReply::kError, "storage failed: " + cluster().name_of(failed_));
   const auto index = index_of(member_);
   if (index && (done_ >> *index & 1) == 0) {
-    return fail(ErrorReply::kUnavailable, context().name_of(member_) + " does not answer");
+    return fail(ErrorReply::kUnavailable, cluster().name_of(member_) + " does not answer");
   }
   answer(IntegerReply{written_});
   finish();
@@ -196,7 +196,7 @@ void HealOperation::place() {
 }
 
 void HealOperation::write_to(uint32_t index) {
-  ++context().metrics.healed_records;
+  ++runtime().metrics.healed_records;
   const pb::ReplicaStatus status = send_repair(index, merge_);
   if (status == pb::PROMISED) note_promise();
   if (status == pb::DISK_FULL) note_full_disks(1u << index);

@@ -20,8 +20,8 @@ Operation::~Operation() {
 
 void Operation::start(OperationId id) {
   id_ = id;
-  deadline_ = context().now.at + time_limit();
-  arm(context().now.at + kRetryDelayFirst);
+  deadline_ = runtime().now.at + time_limit();
+  arm(runtime().now.at + kRetryDelayFirst);
   go_on();
 }
 
@@ -30,21 +30,21 @@ void Operation::go_on() {
 }
 
 void Operation::put_off() {
-  context().env.answer(request_, no_room_error());
+  runtime().env.answer(request_, no_room_error());
   finish();
 }
 
 void Operation::on_room() {
   waits_for_room_ = false;
   retry_delay_ = kRetryDelayFirst;
-  arm(context().now.at + retry_delay_);
+  arm(runtime().now.at + retry_delay_);
   resend();
   go_on();
 }
 
 void Operation::on_timer() {
   timer_ = 0;
-  const Instant now = context().now.at;
+  const Instant now = runtime().now.at;
   if (now >= deadline_) {
     if (redialled_for_) {
       fail_unreachable();
@@ -75,7 +75,7 @@ void Operation::on_doubt_changed() {
 }
 
 bool Operation::is_at_owner() const {
-  return contains(view().owners(partition_), context().self);
+  return contains(view().owners(partition_), cluster().self);
 }
 
 bool Operation::has_other_owners() const {
@@ -85,7 +85,7 @@ bool Operation::has_other_owners() const {
 void Operation::on_peer_lost(const Address& peer) {
   for (uint32_t waiting = awaited_; waiting != 0; waiting &= waiting - 1) {
     const auto index = static_cast<uint32_t>(std::countr_zero(waiting));
-    if (!is_self(index) && context().address_of(owners_[index]) == peer) {
+    if (!is_self(index) && cluster().address_of(owners_[index]) == peer) {
       stream_lost_ |= 1u << index;
     }
   }
@@ -110,10 +110,10 @@ void Operation::address_owners(Rule joint) {
     return members;
   };
   from_ = add(view().owners(partition_));
-  const bool is_joint = !view().is_settled(partition_) && context().keeps(joint);
+  const bool is_joint = !view().is_settled(partition_) && runtime().keeps(joint);
   to_ = is_joint ? add(view().next_owners(partition_)) : from_;
   // Replies to the former owners' requests would count if the id stayed the same.
-  if (!has_other_owners() || context().keeps(Rule::kFreshTally)) id_ = services_.table.renew(id_);
+  if (!has_other_owners() || runtime().keeps(Rule::kFreshTally)) id_ = services_.table.renew(id_);
   epoch_ = view().epoch();
   awaited_ = 0;
   full_ = 0;
@@ -131,7 +131,7 @@ void Operation::address_stand_ins(ReplicaSet away) {
     const auto at = (partition_ + static_cast<uint32_t>(i)) % static_cast<uint32_t>(members.size());
     const NodeId id{members[static_cast<int>(at)].id()};
     const bool leaves = members[static_cast<int>(at)].role() == pb::LEAVING;
-    if (leaves || index_of(id) || !context().is_live(id)) continue;
+    if (leaves || index_of(id) || !cluster().is_live(id)) continue;
     stand_ins_ |= 1u << owner_count_;
     wanted += away >> owner_count_ & 1;
     owners_[owner_count_++] = id;
@@ -157,7 +157,7 @@ std::optional<uint32_t> Operation::index_of(NodeId id) const {
 }
 
 bool Operation::reachable(uint32_t index) const {
-  return context().is_live(owners_[index]) && !contains(left_out_, owners_[index]);
+  return cluster().is_live(owners_[index]) && !contains(left_out_, owners_[index]);
 }
 
 ReplicaSet Operation::reachable() const {
@@ -174,13 +174,13 @@ bool Operation::check_reachable(const Quorum& quorum) {
   if (quorum.is_met_by(found)) return true;
 
   redialled_for_ = quorum;
-  const Instant now = context().now.at;
+  const Instant now = runtime().now.at;
   if (redialling_until_ == Instant{}) redialling_until_ = now + kRedialMax;
   ReplicaSet hopeful = 0;
   for (uint32_t i = 0; i < owner_count_; ++i) {
     if ((found >> i & 1) != 0) continue;
     const bool may_answer = now < redialling_until_ && services_.redialer.redial(owners_[i]);
-    if (may_answer || may_yet_be_heard(context(), owners_[i])) hopeful |= 1u << i;
+    if (may_answer || may_yet_be_heard(runtime(), cluster(), owners_[i])) hopeful |= 1u << i;
   }
   if (!quorum.is_met_by(found | hopeful)) {
     fail_unreachable();
@@ -192,8 +192,8 @@ bool Operation::check_reachable(const Quorum& quorum) {
 
 void Operation::note_round_trip(uint32_t index) {
   const auto took =
-      std::chrono::duration_cast<std::chrono::microseconds>(context().now.at - sent_at_[index]);
-  context().metrics.replica_round_trips.add(static_cast<uint64_t>(took.count()), 1);
+      std::chrono::duration_cast<std::chrono::microseconds>(runtime().now.at - sent_at_[index]);
+  runtime().metrics.replica_round_trips.add(static_cast<uint64_t>(took.count()), 1);
 }
 
 void Operation::fail_unreachable() {
@@ -215,7 +215,7 @@ bool Operation::note_refusal(uint32_t index, pb::ReplicaStatus status, uint64_t 
   }
   if (status == pb::BUSY && !waits_for_room_) refused_ |= 1u << index;
   if (epoch > view().epoch()) {
-    services_.hooks.behind(context().address_of(owners_[index]), epoch);
+    services_.hooks.behind(cluster().address_of(owners_[index]), epoch);
   }
   if (!hurried_) sent_at_[index] = {};  // allows an early retry
   hurry();
@@ -223,7 +223,7 @@ bool Operation::note_refusal(uint32_t index, pb::ReplicaStatus status, uint64_t 
 }
 
 void Operation::hurry() {
-  const Instant soon = context().now.at + kRetryDelayRefused;
+  const Instant soon = runtime().now.at + kRetryDelayRefused;
   if (hurried_ || retry_at_ <= soon) return;
   hurried_ = true;
   retry_delay_ = kRetryDelayFirst / 2;
@@ -231,17 +231,17 @@ void Operation::hurry() {
 }
 
 void Operation::send(uint32_t index, pb::Envelope& message) {
-  const Address to = context().address_of(owners_[index]);
+  const Address to = cluster().address_of(owners_[index]);
   const size_t bytes = value_bytes(message);
-  const Backlog backlog = context().backlog(to, bytes);
-  const Instant now = context().now.at;
+  const Backlog backlog = runtime().backlog(to, bytes);
+  const Instant now = runtime().now.at;
   // To repeat a message that is still in the queue would make a slow link slower.
   if (is_resending_ && (expected() >> index & 1) != 0 &&
       may_be_queued(backlog, now - sent_at_[index]))
     return;
   await(index);
   if (comes_in_time(backlog, bytes, time_for_message()) &&
-      context().send(to, Channel::kStream, message)) {
+      runtime().send(to, Channel::kStream, message)) {
     note_sent(index);
   } else {
     stream_lost_ |= 1u << index;
@@ -301,11 +301,11 @@ pb::ReplicaStatus Operation::send_repair(uint32_t index, pb::Envelope& message) 
 bool Operation::may_resend(uint32_t index, size_t bytes) const {
   // Messages on a broken stream are lost, so sending again duplicates nothing.
   if ((stream_lost_ >> index & 1) != 0 || sent_at_[index] == Instant{}) return true;
-  return context().now.at - sent_at_[index] >= carrying_time(bytes);
+  return runtime().now.at - sent_at_[index] >= carrying_time(bytes);
 }
 
 Duration Operation::silence_of(uint32_t index) const {
-  return is_awaited(index) ? context().now.at - awaited_since_[index] : Duration(0);
+  return is_awaited(index) ? runtime().now.at - awaited_since_[index] : Duration(0);
 }
 
 bool Operation::are_silent_for(Duration time) const {
@@ -319,7 +319,7 @@ bool Operation::are_silent_for(Duration time) const {
 std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,
                                     ReplicaSet wanted) const {
   // Before the deadline, the answers of others may be on their way.
-  const ReplicaSet coming = context().now.at < deadline_ ? expected() & reachable() : 0;
+  const ReplicaSet coming = runtime().now.at < deadline_ ? expected() & reachable() : 0;
   const ReplicaSet silent = (from_ | to_) & wanted & ~coming & ~answered & ~failed;
   std::string text;
   const auto add = [&](ReplicaSet owners, const char* did) {
@@ -347,7 +347,7 @@ void Operation::go_on_as(AtomicTurn::As as, std::string key, pb::AtomicCommand c
 void Operation::answer(Reply reply) {
   const bool is_strict =
       std::holds_alternative<ErrorReply>(reply) && exceeds_majority(asked_level(), view());
-  context().answer(request_, std::move(reply), deadline_, is_strict);
+  runtime().answer(request_, std::move(reply), deadline_, is_strict);
 }
 
 void Operation::fail(ErrorReply error) {
@@ -370,13 +370,13 @@ bool Operation::go_on_in_background(size_t bytes) {
 
 void Operation::finish() {
   finished_ = true;
-  context().deadlines.cancel(std::exchange(timer_, 0));
+  runtime().deadlines.cancel(std::exchange(timer_, 0));
 }
 
 void Operation::arm(Instant at) {
-  context().deadlines.cancel(timer_);
+  runtime().deadlines.cancel(timer_);
   retry_at_ = std::min(at, deadline_);
-  timer_ = context().deadlines.set(retry_at_, services_.owner, OperationTable::slot_of(id_));
+  timer_ = runtime().deadlines.set(retry_at_, services_.owner, OperationTable::slot_of(id_));
 }
 
 std::string Operation::names(ReplicaSet owners) const {
@@ -384,7 +384,7 @@ std::string Operation::names(ReplicaSet owners) const {
   for (; owners != 0; owners &= owners - 1) {
     if (!text.empty()) text += ' ';
     const NodeId id = owners_[static_cast<size_t>(std::countr_zero(owners))];
-    const std::string name = context().name_of(id);
+    const std::string name = cluster().name_of(id);
     const pb::TopologyMember* const heir = view().topology().find(name);
     text += heir != nullptr && heir->id() != id.value ? name + " (replaced)" : name;
   }

@@ -15,8 +15,12 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/slot_table.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/data/fetch_meter.h"
 #include "daemon/node/data/missed_writes.h"
 #include "daemon/node/data/quorum_tally.h"
@@ -126,7 +130,11 @@ using OperationTable = SlotTable<OperationEntry, 20>;
 
 // What operations use.
 struct OperationServices {
-  NodeContext& context;
+  Runtime& runtime;
+  const ClusterState& cluster;
+  const TimeState& time;
+  const HealthState& health;
+  const DiskState& disk;
   ClockKeeper& clock;
   const ExpiryClock& expiry;
   Replica& replica;
@@ -181,13 +189,13 @@ class Operation {
   // How long it has run; 0 before start().
   Duration age() const {
     return deadline_ == Instant{} ? Duration()
-                                  : context().now.at + time_limit() + extension_ - deadline_;
+                                  : runtime().now.at + time_limit() + extension_ - deadline_;
   }
   // It has too little time left to begin with a large record, which `needs` so long if that is
   // known. One that has hardly waited may always try.
   bool is_late(Duration needs = {}) const {
     const Duration fifth = time_limit() / 5;
-    return context().now.at + std::clamp(needs, fifth, 4 * fifth) > deadline_;
+    return runtime().now.at + std::clamp(needs, fifth, 4 * fifth) > deadline_;
   }
   // Whether this daemon stores its key.
   bool is_at_owner() const;
@@ -231,9 +239,13 @@ class Operation {
     if (time > extension_) deadline_ += time - std::exchange(extension_, time);
   }
 
-  NodeContext& context() const { return services_.context; }
+  Runtime& runtime() const { return services_.runtime; }
+  const ClusterState& cluster() const { return services_.cluster; }
+  const TimeState& time() const { return services_.time; }
+  const HealthState& health() const { return services_.health; }
+  const DiskState& disk() const { return services_.disk; }
   OperationServices& services() const { return services_; }
-  const ClusterView& view() const { return *services_.context.view; }
+  const ClusterView& view() const { return *services_.cluster.view; }
   bool waits_for_room() const { return waits_for_room_; }
   uint32_t partition() const { return partition_; }
   // The epoch that this attempt's requests are stamped with.
@@ -256,9 +268,9 @@ class Operation {
   // Of a quorum, the part whose records a read compares: while data moves, the old owners. What was
   // acknowledged is there; a new owner may have only a write that failed.
   Quorum to_compare(const Quorum& quorum) const {
-    return context().keeps(Rule::kReadOldOwners) ? quorum.of_old() : quorum;
+    return runtime().keeps(Rule::kReadOldOwners) ? quorum.of_old() : quorum;
   }
-  bool is_self(uint32_t index) const { return owners_[index] == context().self; }
+  bool is_self(uint32_t index) const { return owners_[index] == cluster().self; }
   // nullopt: not one of the addressed owners.
   std::optional<uint32_t> index_of(NodeId id) const;
   // The owner is not considered dead. A suspect counts as reachable.
@@ -274,7 +286,7 @@ class Operation {
   ReplicaSet awaited() const { return awaited_; }
   bool is_awaited(uint32_t index) const { return (awaited_ >> index & 1) != 0; }
   void await(uint32_t index) {
-    if ((expected() >> index & 1) == 0) awaited_since_[index] = context().now.at;
+    if ((expected() >> index & 1) == 0) awaited_since_[index] = runtime().now.at;
     awaited_ |= 1u << index;
   }
   void heard_from(uint32_t index) {
@@ -286,7 +298,7 @@ class Operation {
   // Brings the next resend forward, once.
   void hurry();
   // The next resend comes then.
-  void wake_after(Duration delay) { arm(context().now.at + delay); }
+  void wake_after(Duration delay) { arm(runtime().now.at + delay); }
   // BEHIND, AHEAD, NOT_OWNER and BUSY are refusals: the owner has done nothing and may be asked
   // again. Asks for a newer view where there is one, and retries soon; false for any other status.
   bool note_refusal(uint32_t index, pb::ReplicaStatus status, uint64_t epoch);
@@ -296,9 +308,9 @@ class Operation {
   // As after a send() that has succeeded; and whether the last one has, in this instant.
   void note_sent(uint32_t index) {
     stream_lost_ &= ~(1u << index);
-    sent_at_[index] = context().now.at;
+    sent_at_[index] = runtime().now.at;
   }
-  bool has_just_sent(uint32_t index) const { return sent_at_[index] == context().now.at; }
+  bool has_just_sent(uint32_t index) const { return sent_at_[index] == runtime().now.at; }
   // Sends a ReadRequest of this attempt. This daemon's own replica is asked directly; PROMISED: it
   // refuses for good, and anything else is OK.
   pb::ReplicaStatus send_read(uint32_t index, pb::Envelope& message);
@@ -358,7 +370,7 @@ class Operation {
   bool has_other_owners() const;
   void arm(Instant at);
   // The time left. An extension is for carrying a record, not for filling a stream further.
-  Duration time_for_message() const { return std::min(deadline_ - context().now.at, time_limit()); }
+  Duration time_for_message() const { return std::min(deadline_ - runtime().now.at, time_limit()); }
   void fail_unreachable();
   // One operation in eight, by Fibonacci hashing: the low bits of an id are its slot, and in calm
   // times all have the first one.

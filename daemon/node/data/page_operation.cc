@@ -49,7 +49,7 @@ void PageOperation::advance() {
         if (replies_.state() == QuorumTally::State::kPending) return;
         if (replies_.state() == QuorumTally::State::kLost) return give_up();
         if (lacks_time()) {
-          if (context().has_no_time) give_up();  // it has waited long enough before
+          if (time().has_no_time) give_up();  // it has waited long enough before
           return;
         }
         answer(query_.wants_differences ? find_differences() : join_pages());

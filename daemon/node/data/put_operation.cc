@@ -99,7 +99,7 @@ void PutOperation::on_merge_outcome(NodeId from, const MergeOutcome& outcome) {
     tally_.fail(*index);
     if (outcome.status == pb::OUTDATED) purged_hlc_ = std::max(purged_hlc_, outcome.stale.hlc);
     // The next version will be above it.
-    if (context().observe(outcome.stale.hlc) && tally_.failed(*index)) stale_ |= 1u << *index;
+    if (runtime().observe(outcome.stale.hlc) && tally_.failed(*index)) stale_ |= 1u << *index;
     if (outcome.status == pb::STALE) told_version_ |= stale_ & 1u << *index;
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     tally_.fail(*index);
@@ -154,15 +154,14 @@ void PutOperation::give_up() {
     return fail_for_room(tally_);
   }
   if (sent_.empty()) {
-    if (context().is_doubtful) return fail(ErrorReply::kUnavailable, kDoubtWords);
+    if (disk().is_doubtful) return fail(ErrorReply::kUnavailable, kDoubtWords);
     const bool lacks_time = expires_in_ms_ > 0 && counted_from_ == 0;
     if (lacks_time && services().expiry.may_be_behind(partition())) {
       return fail(ErrorReply::kUnavailable, services().expiry.behind_words());
     }
     if (lacks_time || services().clock.may_lag())
       return fail(ErrorReply::kUnavailable, kNoClocksWords);
-    if (context().is_disk_stuck())
-      return fail(ErrorReply::kUnavailable, "this daemon's disk hangs");
+    if (disk().is_disk_stuck()) return fail(ErrorReply::kUnavailable, "this daemon's disk hangs");
     return fail(ErrorReply::kUnavailable,
                 "this daemon's disk is too slow or too full, or it found the time too late");
   }
@@ -196,9 +195,9 @@ bool PutOperation::choose_owners() {
 
 bool PutOperation::mint() {
   // Once a replica may have the record, its outcome matters more. A kept write has its time.
-  if (context().clock_lead_ms && sent_.empty() && !is_handoff_) {
+  if (time().clock_lead_ms && sent_.empty() && !is_handoff_) {
     fail(ErrorReply::kUnavailable,
-         "this daemon's clock runs " + std::to_string(*context().clock_lead_ms / 1000) +
+         "this daemon's clock runs " + std::to_string(*time().clock_lead_ms / 1000) +
              " s ahead of its peers': it coordinates no plain writes until it is right");
     return false;
   }
@@ -206,13 +205,13 @@ bool PutOperation::mint() {
   if (!is_kept_version_) {
     const auto hlc = services().clock.mint();
     if (!hlc) return false;
-    version_ = {*hlc, context().self};
+    version_ = {*hlc, cluster().self};
     if (written_at_ms_) {
       const int64_t at_ms = std::max(*written_at_ms_, storage::Hlc::to_ms(purged_hlc_) + 1);
       // A version has one value, and this time may have been given before: so it gets a node id
       // that no other write has.
       version_ = {std::min(*hlc, storage::Hlc::from_ms(at_ms + 1) - 1),
-                  NodeId{context().env.random()}};
+                  NodeId{runtime().env.random()}};
       // It is from before a purge: what the replicas still hold may be newer.
       is_kept_version_ = static_cast<bool>(first_version_);
     }
@@ -375,7 +374,7 @@ void PutOperation::note_missed() {
 }
 
 void PutOperation::try_a_newer_version() {
-  ++context().metrics.stale_retries;
+  ++runtime().metrics.stale_retries;
   const ReplicaSet known = tally_.agreed_set() | told_version_;
   is_above_earlier_ |=
       asked_to_keep_.empty() && majority().is_met_by(known) && quorum_.is_met_by(known);
@@ -396,7 +395,7 @@ bool PutOperation::prepare() {
     expires_at_ = expiry_in(*expires_in_ms_, 0);
     return true;
   }
-  if (context().refuses_lifetimes()) {
+  if (time().refuses_lifetimes()) {
     give_up();
     return false;
   }
@@ -421,7 +420,7 @@ bool PutOperation::begins_lifetime_anew() {
 void PutOperation::note_before(const MergeOutcome& outcome) {
   // A record of an earlier attempt is this request's own.
   const Replaced& found = outcome.before;
-  const bool is_own = found.version.node == context().self && found.version >= first_version_;
+  const bool is_own = found.version.node == cluster().self && found.version >= first_version_;
   if (!is_own && found.version) before_.join(found);
   past_ms_ = std::max(past_ms_, services().expiry.past_by(outcome.expiry_floor, partition()));
 }
@@ -434,7 +433,7 @@ bool PutOperation::has_existed() const {
 
 bool PutOperation::waits_for_time() const {
   return before_.existed && !is_handoff_ && services().expiry.cannot_tell(before_.expires_at) &&
-         !context().has_no_time && age() + kRetryDelayMax < time_limit() &&
+         !time().has_no_time && age() + kRetryDelayMax < time_limit() &&
          level_.kind != Level::kSloppy && majority().is_met_by(tally_.agreed_set());
 }
 

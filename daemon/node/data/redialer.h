@@ -6,7 +6,8 @@
 
 #include <map>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -14,7 +15,7 @@ class Redialer {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(1);
 
-  explicit Redialer(NodeContext& context) : context_(context) {}
+  Redialer(Runtime& runtime, const ClusterState& cluster) : runtime_(runtime), cluster_(cluster) {}
 
   // True while the member may still answer. Gossip reports when it has.
   bool redial(NodeId id);
@@ -27,7 +28,8 @@ class Redialer {
     bool refused = false;
   };
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   std::map<NodeId, Attempt> attempts_;  // of the topology's members only
 };
 

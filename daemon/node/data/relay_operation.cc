@@ -11,15 +11,15 @@ RelayOperation::RelayOperation(OperationServices& services, RequestId request_id
   *message_.mutable_handoff() = std::move(write);
   // The view of a daemon that has left stays behind.
   const pb::TopologyBody& newest =
-      (context().dismissal != nullptr ? *context().dismissal : view().topology()).body();
+      (cluster().dismissal != nullptr ? *cluster().dismissal : view().topology()).body();
   for (const pb::TopologyMember& member : newest.members()) {
     const NodeId id{member.id()};
-    if (id != context().self && member.role() != pb::LEAVING) members_.push_back(id);
+    if (id != cluster().self && member.role() != pb::LEAVING) members_.push_back(id);
   }
   if (members_.empty()) return;
   // From a member on that depends on the partition, so that all get their share; the living first.
   std::ranges::rotate(members_, members_.begin() + partition % members_.size());
-  std::ranges::stable_partition(members_, [this](NodeId id) { return context().reaches(id); });
+  std::ranges::stable_partition(members_, [this](NodeId id) { return health().reaches(id); });
   const size_t owners = newest.parameters().replication();
   needed_ = membership::majority_of(std::min(owners, members_.size()));
   wanted_ = needed_;
@@ -33,7 +33,7 @@ void RelayOperation::advance() {
   }
   for (; asked_ < std::min(wanted_, members_.size()); ++asked_) {
     message_.mutable_handoff()->set_operation(id());
-    context().send(context().address_of(members_[asked_]), Channel::kStream, message_);
+    runtime().send(cluster().address_of(members_[asked_]), Channel::kStream, message_);
   }
 }
 

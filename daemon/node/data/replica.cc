@@ -52,7 +52,7 @@ void Replica::on_merge(pb::Envelope& message) {
     // A version is stored even if its time is far ahead, unless it is implausible. This daemon's
     // next version must be above it.
     if (record && !command.record.empty() && command.record.size() <= kRecordBytesMax &&
-        context_.observe(std::max(record->version.hlc, record->expiry.version.hlc))) {
+        runtime_.observe(std::max(record->version.hlc, record->expiry.version.hlc))) {
       command.describe(*record);
       if (request.kind() == pb::MergeRequest::ATOMIC) {
         command.ballot = {request.ballot(), NodeId{message.from()}};
@@ -61,7 +61,7 @@ void Replica::on_merge(pb::Envelope& message) {
       }
       status = check_write(request.key(), command);
     } else {
-      ++context_.metrics.replica_refusals;
+      ++runtime_.metrics.replica_refusals;
       status = pb::STORAGE_ERROR;
     }
   }
@@ -123,11 +123,11 @@ void Replica::on_page(const pb::Envelope& message) {
   if (request.epoch() > own_epoch()) {
     hooks_.behind(sender, request.epoch());
     status = pb::AHEAD;
-  } else if (context_.view && sender && request.partition() < context_.view->partitions()) {
+  } else if (cluster_.view && sender && request.partition() < cluster_.view->partitions()) {
     status = check_stamp(request.epoch(), request.partition());
     if (status == pb::OK) status = check_page_room();
   } else {
-    ++context_.metrics.replica_refusals;
+    ++runtime_.metrics.replica_refusals;
   }
   if (status != pb::OK) {
     reply_page(sender, request.operation(), {.status = status, .epoch = own_epoch()});
@@ -169,7 +169,7 @@ pb::ReplicaStatus Replica::read_local(uint64_t operation, uint64_t epoch, uint32
   if (status == pb::OK) status = check_room(false, seen_bytes(command.key));
   if (status == pb::OK) {
     status =
-        prepare_read(command.key, command.closed, {command.ballot, context_.self}, command.yields);
+        prepare_read(command.key, command.closed, {command.ballot, cluster_.self}, command.yields);
   }
   if (status != pb::OK) return status;
   const Pending pending{.local = true,
@@ -208,7 +208,7 @@ uint64_t Replica::key_of(const Pending& request) {
 
 uint64_t Replica::admit(Pending request) {
   pending_bytes_ += request.bytes;
-  request.since = context_.now.at;
+  request.since = runtime_.now.at;
   request.closed = fence_.closed();
   if (request.is_timed()) read_since_[std::to_underlying(request.lane)].push_back(request.since);
   return pending_.insert(std::move(request));
@@ -224,7 +224,7 @@ Replica::Pending Replica::release(uint64_t cookie) {
 
 void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command,
                            bool is_resumed) {
-  if (!is_resumed) ++context_.metrics.replica_merges;
+  if (!is_resumed) ++runtime_.metrics.replica_merges;
   ++writes_[partition % writes_.size()];
   const bool is_clients =
       command.kind == pb::MergeRequest::WRITE || command.kind == pb::MergeRequest::EXPIRY;
@@ -237,11 +237,11 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
   // A small one may lose to a large one; the result tells.
   const bool brings_large = command.record.size() >= storage::kLargeRecordBytes;
   const bool was_large = brings_large || seen_bytes(command.key) > 0;
-  if (brings_large || !was_large) context_.large_records.note(command.key, command.record.size());
+  if (brings_large || !was_large) runtime_.large_records.note(command.key, command.record.size());
   const bool is_plain =
       !command.ballot && !command.is_causal &&
       (command.kind == pb::MergeRequest::WRITE || command.kind == pb::MergeRequest::REPAIR);
-  context_.submit(
+  runtime_.submit(
       *this, cookie,
       storage::MergeRecord{.partition = partition,
                            .key = std::move(command.key),
@@ -256,17 +256,17 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
 void Replica::submit_read(Pending request, storage::ReadRecord read) {
   read.seen_bytes = seen_bytes(read.key);
   request.lane = storage::read_lane(read.seen_bytes);
-  if (request.summary) read.record_bytes_max = context_.config.summary_bytes_min;
-  ++context_.metrics.replica_reads;
-  context_.submit(*this, admit(std::move(request)), std::move(read));
+  if (request.summary) read.record_bytes_max = runtime_.config.summary_bytes_min;
+  ++runtime_.metrics.replica_reads;
+  runtime_.submit(*this, admit(std::move(request)), std::move(read));
 }
 
 void Replica::submit_page(uint64_t cookie, const pb::PageRequest& request) {
-  ++context_.metrics.replica_reads;
+  ++runtime_.metrics.replica_reads;
   storage::ReadPage page{request.partition(), request.from(),
                          std::min(request.count(), kPageKeysMax), kPageBytesMax};
   if (request.has_after()) page.after = request.after().substr(0, kKeyBytesMax);
-  context_.submit(*this, cookie, std::move(page));
+  runtime_.submit(*this, cookie, std::move(page));
 }
 
 void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
@@ -277,11 +277,11 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   Pending request = release(cookie);
   if (request.is_merge) ++writes_[request.partition % writes_.size()];
   constexpr int kSmoothing = 32;
-  context_.storage_wait += (context_.now.at - request.since - context_.storage_wait) / kSmoothing;
-  ++context_.storage_waits;
+  disk_.storage_wait += (runtime_.now.at - request.since - disk_.storage_wait) / kSmoothing;
+  ++disk_.storage_waits;
 
   watch_disk(request, result.status);
-  if (!request.is_merge) context_.note_read(request.partition, result.status, false);
+  if (!request.is_merge) disk_.note_read(request.partition, result.status, false);
   if (request.is_merge) {
     finish_merge(request, result);
     if (request.is_resumed) on_resumed_done(result);
@@ -298,21 +298,21 @@ void Replica::watch_disk(const Pending& request, const Status& status) {
     case StatusCode::kBusy:
       return;
     case StatusCode::kOk:
-      if (!failing_disk_.empty() && context_.now.at - failed_at_ > kErrorShown)
-        context_.restate(failing_disk_, {});
+      if (!failing_disk_.empty() && runtime_.now.at - failed_at_ > kErrorShown)
+        runtime_.restate(failing_disk_, {});
       if (request.is_merge && !full_disk_.empty()) {
-        context_.withdraw(full_disk_);
+        runtime_.withdraw(full_disk_);
         full_disk_.clear();
       }
       return;
     case StatusCode::kDiskFull:
       if (!full_disk_.empty()) return;
       full_disk_ = text();
-      context_.alarm(full_disk_);
+      runtime_.alarm(full_disk_);
       return;
     default:
-      failed_at_ = context_.now.at;
-      if (failing_disk_.empty()) context_.restate(failing_disk_, text());
+      failed_at_ = runtime_.now.at;
+      if (failing_disk_.empty()) runtime_.restate(failing_disk_, text());
   }
 }
 
@@ -320,12 +320,12 @@ void Replica::finish_read(Pending request, storage::StorageResult& result) {
   if (!result.status.ok()) {
     const auto* large = std::get_if<storage::RecordSeemsLarge>(&result.value);
     if (large != nullptr && seen_bytes(large->key) == 0)
-      context_.large_records.note(large->key, std::min(large->bytes, kRecordBytesMax));
+      runtime_.large_records.note(large->key, std::min(large->bytes, kRecordBytesMax));
     return tell_read(request, {}, {.status = refusal_of(result.status), .epoch = own_epoch()});
   }
   auto& read = std::get<storage::ReadRecordResult>(result.value);
   const size_t bytes = read.record.size() + read.left_out;
-  if (storage::read_lane(bytes) != request.lane) context_.large_records.note(read.key, bytes);
+  if (storage::read_lane(bytes) != request.lane) runtime_.large_records.note(read.key, bytes);
   // A malformed one is the coordinator's to refuse.
   const auto record = storage::RecordView::parse(read.record).value_or(storage::RecordView());
   const uint64_t expires_at = record.expires_at();
@@ -338,8 +338,8 @@ void Replica::finish_read(Pending request, storage::StorageResult& result) {
   if (request.ballot != 0 && record.tombstone && !record.ballot) {
     // The search takes time, and the client of an older deletion has its answer.
     const int64_t age_ms =
-        storage::Hlc::to_ms(context_.clock()) - storage::Hlc::to_ms(record.version.hlc);
-    if (std::chrono::milliseconds(age_ms) < request_timeout(*context_.view))
+        storage::Hlc::to_ms(runtime_.clock()) - storage::Hlc::to_ms(record.version.hlc);
+    if (std::chrono::milliseconds(age_ms) < request_timeout(*cluster_.view))
       outcome.replaced = deletions_.find(record.version);
   }
   switch (judge(request, expires_at)) {
@@ -392,7 +392,7 @@ void Replica::tell_read(const Pending& request, const std::string& key, ReadOutc
   if (outcome.status == pb::OK) {
     outcome.expiry_floor = expiry_.floor();
     outcome.expiry_time = expiry_.now_ms().value_or(0);
-    outcome.is_time_weak = context_.is_time_weak;
+    outcome.is_time_weak = time_.is_time_weak;
     // A claim may have been accepted since the record was read, before the floor rose.
     outcome.is_atomic = outcome.is_atomic || promises_.has_accepted(key, request.closed);
     outcome.closed = request.closed;
@@ -423,33 +423,33 @@ void Replica::on_disk_space() {
 }
 
 void Replica::judge_disk_space() {
-  const uint64_t reserve = context_.disk->reserve();
+  const uint64_t reserve = disk_.space->reserve();
   const uint64_t needed = low_disk_.empty() ? reserve : DiskSpace::alarm_end(reserve);
-  context_.is_disk_low = context_.disk->free < needed;
-  context_.restate(low_disk_, context_.is_disk_low ? low_disk_words(*context_.disk) : "");
+  disk_.is_disk_low = disk_.space->free < needed;
+  runtime_.restate(low_disk_, disk_.is_disk_low ? low_disk_words(*disk_.space) : "");
 }
 
 void Replica::take_disk_room(size_t bytes) {
-  if (!context_.disk) return;
-  context_.disk->take(bytes);
-  if (!is_disk_low() && context_.disk->free < context_.disk->reserve()) judge_disk_space();
+  if (!disk_.space) return;
+  disk_.space->take(bytes);
+  if (!is_disk_low() && disk_.space->free < disk_.space->reserve()) judge_disk_space();
 }
 
 pb::ReplicaStatus Replica::check_stamp(uint64_t epoch, uint32_t partition) const {
   if (epoch > own_epoch()) return pb::AHEAD;
   // Since then neither the partition's owners nor their roles have changed: the sender addresses
   // the same ones as this daemon would.
-  const bool is_old = epoch < context_.view->changed_at(partition);
-  if (epoch == 0 || (is_old && context_.keeps(Rule::kStamp))) return pb::BEHIND;
-  const ClusterView& view = *context_.view;
-  const bool owns = contains(view.owners(partition), context_.self) ||
-                    contains(view.next_owners(partition), context_.self);
+  const bool is_old = epoch < cluster_.view->changed_at(partition);
+  if (epoch == 0 || (is_old && runtime_.keeps(Rule::kStamp))) return pb::BEHIND;
+  const ClusterView& view = *cluster_.view;
+  const bool owns = contains(view.owners(partition), cluster_.self) ||
+                    contains(view.next_owners(partition), cluster_.self);
   return owns ? pb::OK : pb::NOT_OWNER;
 }
 
 pb::ReplicaStatus Replica::check_room(bool is_write, size_t read_bytes) const {
-  const bool has_room = pending_.size() < context_.config.replica_requests_max &&
-                        pending_bytes_ < context_.config.replica_bytes_max;
+  const bool has_room = pending_.size() < runtime_.config.replica_requests_max &&
+                        pending_bytes_ < runtime_.config.replica_bytes_max;
   if (!has_room) return pb::BUSY;
   return is_write || (!is_late(storage::read_lane(read_bytes)) && can_read()) ? pb::OK : pb::BUSY;
 }
@@ -462,7 +462,7 @@ pb::ReplicaStatus Replica::check_page_room() const {
 
 bool Replica::is_late(storage::Lane lane) const {
   const std::deque<Instant>& since = read_since_[std::to_underlying(lane)];
-  return !since.empty() && context_.now.at - since.front() > kReadWaitMax;
+  return !since.empty() && runtime_.now.at - since.front() > kReadWaitMax;
 }
 
 pb::ReplicaStatus Replica::check_peer(const Address& sender, uint64_t epoch, uint32_t partition,
@@ -472,9 +472,9 @@ pb::ReplicaStatus Replica::check_peer(const Address& sender, uint64_t epoch, uin
     return pb::AHEAD;
   }
   // Without a view the own epoch is 0, and so is that of a request which gets here.
-  if (!context_.view || !sender || partition >= context_.view->partitions() ||
-      key.size() > kKeyBytesMax || context_.view->partition_of(key) != partition) {
-    ++context_.metrics.replica_refusals;
+  if (!cluster_.view || !sender || partition >= cluster_.view->partitions() ||
+      key.size() > kKeyBytesMax || cluster_.view->partition_of(key) != partition) {
+    ++runtime_.metrics.replica_refusals;
     return pb::STORAGE_ERROR;
   }
   const pb::ReplicaStatus status = check_stamp(epoch, partition);
@@ -494,16 +494,15 @@ pb::ReplicaStatus Replica::check_write(const std::string& key, const MergeComman
   const bool is_repair = command.kind == pb::MergeRequest::REPAIR;
   // A disk that has gone back in time would take what is older than the writes that it has lost.
   // And it would join causal values with older ones whose deletion it has lost.
-  if ((!is_repair || command.is_causal) && context_.is_doubtful) return pb::BUSY;
+  if ((!is_repair || command.is_causal) && disk_.is_doubtful) return pb::BUSY;
   if (!is_repair && !command.is_claim && command.newest_hlc <= fence_.refused()) return pb::CLOSED;
   return has_disk_room(command) ? check_promise(key, command) : pb::DISK_FULL;
 }
 
 bool Replica::has_disk_room(const MergeCommand& command) const {
-  if (!context_.disk) return true;
-  const uint64_t free = context_.disk->free;
-  const uint64_t reserve =
-      std::max(context_.disk->reserve(), room_to_compact(command.record.size()));
+  if (!disk_.space) return true;
+  const uint64_t free = disk_.space->free;
+  const uint64_t reserve = std::max(disk_.space->reserve(), room_to_compact(command.record.size()));
   const uint64_t floor = DiskSpace::floor_of(reserve);
   // The tombstone of an absent key takes room, too. A claim writes the whole record again.
   if (command.is_deletion && !command.is_claim) return free >= floor;
@@ -523,17 +522,17 @@ pb::ReplicaStatus Replica::check_promise(const std::string& key, const MergeComm
     // What has purged the key since may have let plain writes in.
     if (is_closed_to(command.ballot)) return pb::CLOSED;
     const bool is_alive = command.alive_until == 0 || command.alive_until > expiry_.floor();
-    const Instant round_ends = context_.now.at + request_timeout(*context_.view);
+    const Instant round_ends = runtime_.now.at + request_timeout(*cluster_.view);
     may_store = (is_alive && promises_.accept(key, command.ballot, command.version, round_ends)) ||
-                !context_.keeps(Rule::kPromiseAccepts);
+                !runtime_.keeps(Rule::kPromiseAccepts);
   } else {
     const bool is_repair = command.kind == pb::MergeRequest::REPAIR;
-    if (!context_.keeps(is_repair ? Rule::kPromiseRepairs : Rule::kPromiseWrites)) return pb::OK;
+    if (!runtime_.keeps(is_repair ? Rule::kPromiseRepairs : Rule::kPromiseWrites)) return pb::OK;
     // A record that is only an expiry has no version of a value.
     const auto version =
         command.version ? command.version : storage::Version{command.newest_hlc, {}};
     may_store = command.is_causal && !command.ballot
-                    ? promises_.give_way(key, is_repair, context_.now.at, fence_.refused())
+                    ? promises_.give_way(key, is_repair, runtime_.now.at, fence_.refused())
                 : is_repair ? promises_.pass_on(key, command.ballot, version)
                             : promises_.let_pass(key, version);
   }
@@ -551,7 +550,7 @@ bool Replica::may_be_purged(uint32_t partition, const MergeCommand& command) con
   const bool is_of_owners =
       command.kind == pb::MergeRequest::REPAIR && command.closed != 0 && !command.is_causal;
   const uint64_t fence = is_of_owners ? fence_.purged_under(partition) : fence_.closed();
-  if (command.closed >= fence || !context_.keeps(Rule::kFenceRepairs)) return false;
+  if (command.closed >= fence || !runtime_.keeps(Rule::kFenceRepairs)) return false;
   const auto record = storage::RecordView::parse(command.record);
   return record && storage::oldest_hlc(*record) <= fence_.closed();
 }
@@ -572,7 +571,7 @@ void Replica::resume_merges() {
         .record = std::move(merge.record)};
     // A malformed one is for storage to refuse.
     command.describe(storage::RecordView::parse(command.record).value_or(storage::RecordView()));
-    const bool is_late = context_.now.at - request.since > request_timeout(*context_.view);
+    const bool is_late = runtime_.now.at - request.since > request_timeout(*cluster_.view);
     pb::ReplicaStatus status = is_late ? pb::BUSY : check_stamp(request.epoch, request.partition);
     if (status == pb::OK) status = check_write(command.key, command);
     if (status != pb::OK) {
@@ -598,13 +597,13 @@ void Replica::on_resumed_done(const storage::StorageResult& result) {
 bool Replica::is_on_its_way(const Pending& request, size_t bytes) const {
   if (request.waited == Duration(0)) return false;
   return request.waited < carrying_time(bytes) ||
-         may_be_queued(context_.backlog(request.reply_to, bytes), request.waited);
+         may_be_queued(runtime_.backlog(request.reply_to, bytes), request.waited);
 }
 
 bool Replica::is_too_late(const Pending& request, size_t bytes) const {
   if (request.local || bytes == 0) return false;
-  return !comes_in_time(context_.backlog(request.reply_to, bytes), bytes,
-                        request_timeout(*context_.view) - request.age);
+  return !comes_in_time(runtime_.backlog(request.reply_to, bytes), bytes,
+                        request_timeout(*cluster_.view) - request.age);
 }
 
 pb::ReplicaStatus Replica::refusal_of(const Status& status) {
@@ -615,7 +614,7 @@ void Replica::finish_merge(const Pending& request, const storage::StorageResult&
   MergeOutcome outcome{.status = refusal_of(result.status), .epoch = own_epoch()};
   if (result.status.ok()) {
     const auto& merged = std::get<storage::MergeRecordResult>(result.value);
-    if (merged.key) context_.large_records.note(*merged.key, merged.record_bytes);
+    if (merged.key) runtime_.large_records.note(*merged.key, merged.record_bytes);
     outcome.before = {merged.existed, merged.before, merged.before_expiry,
                       merged.before_expires_at};
     if (merged.before && merged.before != merged.stored) {
@@ -665,7 +664,7 @@ void Replica::reply_merge(const Address& to, uint64_t operation, const MergeOutc
   reply.set_expiry_floor(outcome.expiry_floor);
   reply.set_before_hlc(outcome.before.version.hlc);
   reply.set_before_node(outcome.before.version.node.value);
-  context_.send(to, Channel::kStream, reply_);
+  runtime_.send(to, Channel::kStream, reply_);
 }
 
 void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outcome) {
@@ -686,11 +685,11 @@ void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outc
   reply.set_replaced_node(outcome.replaced.version.node.value);
   reply.set_replaced_value(outcome.replaced.existed);
   reply.set_replaced_expiry(outcome.replaced.expiry);
-  const bool is_large = reply.record().size() > context_.config.summary_bytes_min;
-  if (!context_.send(to, Channel::kStream, reply_)) {
+  const bool is_large = reply.record().size() > runtime_.config.summary_bytes_min;
+  if (!runtime_.send(to, Channel::kStream, reply_)) {
     reply.set_status(pb::BUSY);  // else the reader would wait for it
     reply.clear_record();
-    context_.send(to, Channel::kStream, reply_);
+    runtime_.send(to, Channel::kStream, reply_);
   }
   if (is_large) reply_.clear_message();  // and its memory
 }
@@ -710,7 +709,7 @@ void Replica::reply_page(const Address& to, uint64_t operation, PageOutcome outc
     added.set_key(std::move(key));
     added.set_record(std::move(record));
   }
-  context_.send(to, Channel::kStream, reply_);
+  runtime_.send(to, Channel::kStream, reply_);
   reply_.clear_message();
 }
 

@@ -14,9 +14,12 @@
 #include <vector>
 
 #include "daemon/node/base/cleared_partitions.h"
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/purge_fence.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/slot_table.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/data/key_promises.h"
 #include "daemon/node/data/recent_deletions.h"
 #include "daemon/node/data/topology_hooks.h"
@@ -122,9 +125,16 @@ struct MergeCommand {
 
 class Replica final : public Part {
  public:
-  Replica(NodeContext& context, ClockKeeper& clock, ExpiryClock& expiry, PurgeFence& fence,
-          TopologyHooks& hooks)
-      : context_(context), clock_(clock), expiry_(expiry), fence_(fence), hooks_(hooks) {}
+  Replica(Runtime& runtime, const ClusterState& cluster, const TimeState& time, DiskState& disk,
+          ClockKeeper& clock, ExpiryClock& expiry, PurgeFence& fence, TopologyHooks& hooks)
+      : runtime_(runtime),
+        cluster_(cluster),
+        time_(time),
+        disk_(disk),
+        clock_(clock),
+        expiry_(expiry),
+        fence_(fence),
+        hooks_(hooks) {}
 
   // What the disk holds of ClearedPartitions and of the ClockKeeper.
   void start(uint64_t cleared, uint64_t ceiling) {
@@ -156,9 +166,9 @@ class Replica final : public Part {
   bool is_closed_to(const storage::Version& ballot) const { return ballot.hlc <= fence_.refused(); }
   pb::ReplicaStatus read_page_local(const pb::PageRequest& request);
 
-  // NodeContext::disk has changed. New values are refused while less than its reserve is free.
+  // DiskState::space has changed. New values are refused while less than its reserve is free.
   void on_disk_space();
-  bool is_disk_low() const { return context_.is_disk_low; }
+  bool is_disk_low() const { return disk_.is_disk_low; }
 
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
   // An attempt to raise the expiry clock's floor has ended.
@@ -207,14 +217,14 @@ class Replica final : public Part {
     storage::MergeDeferred merge;
   };
 
-  uint64_t own_epoch() const { return context_.view ? context_.view->epoch() : 0; }
+  uint64_t own_epoch() const { return cluster_.view ? cluster_.view->epoch() : 0; }
   // Whether a request stamped with `epoch` may enter the partition's queue: OK, or the reason
   // against it.
   pb::ReplicaStatus check_stamp(uint64_t epoch, uint32_t partition) const;
   pb::ReplicaStatus check_room(bool is_write, size_t read_bytes = 0) const;
   pb::ReplicaStatus check_page_room() const;
   bool is_late(storage::Lane lane) const;  // see kReadWaitMax
-  bool can_read() const { return !context_.is_doubtful && cleared_.may_read(); }
+  bool can_read() const { return !disk_.is_doubtful && cleared_.may_read(); }
   // OK, or why a peer's request does not enter the queue; tells the hooks of a newer epoch.
   pb::ReplicaStatus check_peer(const Address& sender, uint64_t epoch, uint32_t partition,
                                const std::string& key, bool is_write);
@@ -222,7 +232,7 @@ class Replica final : public Part {
   // The cookie for the storage queue.
   uint64_t admit(Pending request);
   Pending release(uint64_t cookie);
-  size_t seen_bytes(const std::string& key) const { return context_.large_records.bytes_of(key); }
+  size_t seen_bytes(const std::string& key) const { return runtime_.large_records.bytes_of(key); }
   // Closes as far as another replica, and promises the key to the ballot; OK, or why not now.
   pb::ReplicaStatus prepare_read(const std::string& key, uint64_t closed,
                                  const storage::Version& ballot, bool yields);
@@ -262,17 +272,20 @@ class Replica final : public Part {
   void reply_read(const Address& to, uint64_t operation, ReadOutcome outcome);
   void reply_page(const Address& to, uint64_t operation, PageOutcome outcome);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
+  DiskState& disk_;
   ClockKeeper& clock_;
   ExpiryClock& expiry_;
   PurgeFence& fence_;
   TopologyHooks& hooks_;
-  ClearedPartitions cleared_{context_};
+  ClearedPartitions cleared_{runtime_, cluster_};
   KeyPromises promises_;
   RecentDeletions deletions_;
   ReplicaSink* sink_ = nullptr;
-  SlotTable<Pending, 32, NodeContext::kCookieBits> pending_;  // by cookie
-  size_t pending_bytes_ = 0;                                  // and those of expired_
+  SlotTable<Pending, 32, Runtime::kCookieBits> pending_;  // by cookie
+  size_t pending_bytes_ = 0;                              // and those of expired_
   std::vector<Expired> expired_;
   std::deque<Deferred> deferred_;
   size_t resumed_ = 0;                           // merges in the storage queue

@@ -43,10 +43,10 @@ ErrorReply too_few_replicas_error(uint32_t needed, uint32_t owners, const std::s
   return {ErrorReply::kUnavailable, std::move(message)};
 }
 
-bool may_yet_be_heard(const NodeContext& context, NodeId member) {
-  const membership::MemberInfo* heard = context.heard_of(member);
+bool may_yet_be_heard(const Runtime& runtime, const ClusterState& cluster, NodeId member) {
+  const membership::MemberInfo* heard = cluster.heard_of(member);
   return heard != nullptr && heard->incarnation == 0 &&
-         context.now.at - heard->since < kFirstWordMax;
+         runtime.now.at - heard->since < kFirstWordMax;
 }
 
 bool exceeds_majority(Level level, const ClusterView& view) {

@@ -5,8 +5,9 @@
 #include <expected>
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/request.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -33,7 +34,7 @@ std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owner
 // UNAVAILABLE. `missing`: the names of those that are down.
 ErrorReply too_few_replicas_error(uint32_t needed, uint32_t owners, const std::string& missing);
 // The member has not been heard from yet, but this daemon has known it for a short time only.
-bool may_yet_be_heard(const NodeContext& context, NodeId member);
+bool may_yet_be_heard(const Runtime& runtime, const ClusterState& cluster, NodeId member);
 
 // Such a request can wait for an owner that those at quorum do without.
 bool exceeds_majority(Level level, const ClusterView& view);

@@ -41,7 +41,7 @@ void Scanner::on_scan(RequestId id, ScanRequest request) {
   const uint32_t count = std::clamp(request.count, 1u, kCountMax);
   // As many partitions as should hold so many keys, by what this daemon holds itself.
   const uint64_t batch =
-      uint64_t{count} * context_.view->partitions() / (1 + context_.metrics.keys);
+      uint64_t{count} * cluster_.view->partitions() / (1 + runtime_.metrics.keys);
   add({.client = id,
        .count = count,
        .pattern = std::move(request.pattern),
@@ -66,14 +66,14 @@ void Scanner::on_keys(RequestId id, KeysRequest request) {
 }
 
 void Scanner::add(Call call) {
-  call.is_strict = exceeds_majority(call.level, *context_.view);
+  call.is_strict = exceeds_majority(call.level, *cluster_.view);
   if (call.pattern.size() > kPatternBytesMax) {
     finish(call, ErrorReply{ErrorReply::kTooBig, "a pattern has at most " +
                                                      std::to_string(kPatternBytesMax) + " bytes"});
   } else if (call.after &&
              storage::position_of(*call.after) != static_cast<uint32_t>(call.cursor)) {
     finish(call, ErrorReply{ErrorReply::kError, "invalid cursor"});
-  } else if (call.cursor >> kPositionBits >= context_.view->partitions()) {
+  } else if (call.cursor >> kPositionBits >= cluster_.view->partitions()) {
     finish(call, ScanReply{});  // as Redis, which takes any number for a cursor
   } else if (waiting_.size() >= (call.is_strict   ? kStrictWaitingMax
                                  : call.wants_all ? kKeysWaitingMax
@@ -84,7 +84,7 @@ void Scanner::add(Call call) {
       refuse(hung_up_.back());
       hung_up_.pop_back();
     }
-    call.came_at = context_.now.at;
+    call.came_at = runtime_.now.at;
     waiting_.push_back(std::move(call));
     admit();
   }
@@ -131,9 +131,9 @@ void Scanner::admit(std::deque<Call>& line) {
     at = line.erase(at);
     keys_calls += call.wants_all;
     strict_calls += call.is_strict;
-    call.ends_at = call.wants_all ? call.came_at + kKeysTimeMax : context_.now.at + kScanTimeMax;
-    call.timer = context_.deadlines.set(
-        call.came_at + request_timeout(*context_.view) + kPagesFirst, *this, last_number_);
+    call.ends_at = call.wants_all ? call.came_at + kKeysTimeMax : runtime_.now.at + kScanTimeMax;
+    call.timer = runtime_.deadlines.set(
+        call.came_at + request_timeout(*cluster_.view) + kPagesFirst, *this, last_number_);
     call.glob.emplace(call.pattern);
     call.batch_max = batch_max_;
     read_on(last_number_, call);
@@ -168,7 +168,7 @@ void Scanner::read_on(uint32_t number, Call& call) {
   const uint32_t left = kPagesAtOnce - std::min(pages_awaited_, kPagesAtOnce - 1);
   const uint32_t share = std::min(left, share_of(call));
   const uint32_t count =
-      std::min({call.batch, call.batch_max, share, context_.view->partitions() - first});
+      std::min({call.batch, call.batch_max, share, cluster_.view->partitions() - first});
   call.pages.assign(count, std::nullopt);
   call.awaited = count;
   call.taken = call.steps = 0;
@@ -185,7 +185,7 @@ void Scanner::read_on(uint32_t number, Call& call) {
 
 void Scanner::follow_up() {
   for (std::deque<Call>* const line : {&waiting_, &hung_up_}) {
-    while (!line->empty() && context_.now.at - line->front().came_at >= kWaitMax) {
+    while (!line->empty() && runtime_.now.at - line->front().came_at >= kWaitMax) {
       refuse(line->front());
       line->pop_front();
     }
@@ -202,8 +202,8 @@ void Scanner::follow_up() {
     }
     if (!pages.empty()) continue;
     if (ready_.empty() || timer_ != 0) return;
-    if (steps_.free_at() > context_.now.at) {
-      timer_ = context_.deadlines.set(steps_.free_at(), *this, 0);
+    if (steps_.free_at() > runtime_.now.at) {
+      timer_ = runtime_.deadlines.set(steps_.free_at(), *this, 0);
       return;
     }
     const uint32_t number = ready_.front();
@@ -243,7 +243,7 @@ Scanner::Next Scanner::take_pages(Call& call) {
   bool is_cut_short = false;
   for (uint64_t steps = 0; call.taken < call.pages.size();) {
     if (steps >= kStepsOfTurn) {
-      if (context_.now.at < call.ends_at) return Next::kTurn;
+      if (runtime_.now.at < call.ends_at) return Next::kTurn;
       break;
     }
     std::optional<Reply> reply = std::exchange(call.pages[call.taken++], std::nullopt);
@@ -256,12 +256,12 @@ Scanner::Next Scanner::take_pages(Call& call) {
     const std::optional<uint64_t> page_steps = take_keys(call, page->keys);
     const uint64_t taken = page_steps.value_or(kUserStepsMax);
     steps += taken;
-    if (call.steps >= kStepsOfTurn) steps_.take(taken, kStepsPerSecond, context_.now.at);
+    if (call.steps >= kStepsOfTurn) steps_.take(taken, kStepsPerSecond, runtime_.now.at);
     if (!page_steps) return finish(call, ErrorReply{ErrorReply::kTooBig, kTooManyStepsWords});
     const uint64_t partition = call.cursor >> kPositionBits;
     if (page->after && call.is_exhaustive) return finish_behind(call, *std::move(page->after));
     if (page->after) {
-      context_.warn_of_client(
+      runtime_.warn_of_client(
           "a scan leaves out keys of partition " + std::to_string(partition) +
           ": over 1 MiB of them have one hash, so a client has chosen them for it");
       ++page->cursor;
@@ -270,7 +270,7 @@ Scanner::Next Scanner::take_pages(Call& call) {
     const bool ends = page->cursor == storage::kPositionsEnd;
     call.cursor =
         ends ? (partition + 1) << kPositionBits : partition << kPositionBits | page->cursor;
-    if (call.cursor >> kPositionBits == context_.view->partitions()) {
+    if (call.cursor >> kPositionBits == cluster_.view->partitions()) {
       return finish(call, ScanReply{0, std::move(call.keys)});
     }
     // A page that does not end its partition would leave a gap before the next one.
@@ -312,7 +312,7 @@ Scanner::Next Scanner::finish_behind(Call& call, std::string key) {
 Scanner::Next Scanner::end_batch(Call& call) {
   const bool enough = call.looked_at >= call.count;
   const bool is_full = found_bytes_ >= kFoundBytesMax;
-  if (!enough && !is_full && context_.now.at < call.ends_at) {
+  if (!enough && !is_full && runtime_.now.at < call.ends_at) {
     // As many partitions as should hold the rest, by those that this call has read.
     const uint64_t passed = 1 + ((call.cursor - call.begin) >> kPositionBits);
     const uint64_t rest = (call.count - call.looked_at) * passed / std::max(call.looked_at, 1u);
@@ -331,10 +331,10 @@ Scanner::Next Scanner::end_batch(Call& call) {
 
 Scanner::Next Scanner::finish(Call& call, Reply reply) {
   call.is_answered = true;
-  context_.deadlines.cancel(std::exchange(call.timer, 0));
+  runtime_.deadlines.cancel(std::exchange(call.timer, 0));
   found_bytes_ -= call.found_bytes;
-  context_.count_error(reply);
-  context_.env.answer(call.client, std::move(reply));
+  runtime_.count_error(reply);
+  runtime_.env.answer(call.client, std::move(reply));
   return Next::kNothing;
 }
 

@@ -12,8 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/glob.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/data/coordinator.h"
 
@@ -50,8 +51,8 @@ class Scanner final : public Part {
   static constexpr uint64_t kStepsPerSecond = 100'000'000;
   static constexpr uint64_t kStepsOfTurn = 250'000;
 
-  Scanner(NodeContext& context, Coordinator& coordinator)
-      : context_(context), coordinator_(coordinator) {}
+  Scanner(Runtime& runtime, const ClusterState& cluster, Coordinator& coordinator)
+      : runtime_(runtime), cluster_(cluster), coordinator_(coordinator) {}
 
   // REQUIRES: the view is set.
   void on_scan(RequestId id, ScanRequest request);
@@ -118,7 +119,8 @@ class Scanner final : public Part {
   Next end_batch(Call& call);
   Next finish(Call& call, Reply reply);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   Coordinator& coordinator_;
   std::map<uint32_t, Call> calls_;  // by number
   std::deque<Call> waiting_;        // in the order of their arrival

@@ -12,7 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -61,10 +62,10 @@ class SharedRepairs {
     return others;
   }
   // What was sent there may be lost, so no more reads wait for it.
-  void on_peer_lost(const NodeContext& context, const Address& peer) {
+  void on_peer_lost(const Runtime& runtime, const ClusterState& cluster, const Address& peer) {
     for (Sent& sent : sent_) {
-      if (context.address_of(sent.repair.to) == peer)
-        sent.until = std::min(sent.until, context.now.at);
+      if (cluster.address_of(sent.repair.to) == peer)
+        sent.until = std::min(sent.until, runtime.now.at);
     }
   }
   // Replies to it may be about another record from now on.

@@ -13,44 +13,44 @@ constexpr std::string_view kDamaged =
     "the stored vote of this daemon is damaged: it abstains until the next epoch is decided";
 
 void AgreementLink::start(const std::string& stored) {
-  agreement_ = std::make_unique<membership::EpochAgreement>(context_.self, *this);
-  agreement_->set_abstaining(context_.is_doubtful);
+  agreement_ = std::make_unique<membership::EpochAgreement>(cluster_.self, *this);
+  agreement_->set_abstaining(disk_.is_doubtful);
   if (stored.empty() || agreement_->resume(stored)) return;
   abstains_ = true;
   agreement_->set_abstaining(true);
-  context_.alarm(std::string(kDamaged));
+  runtime_.alarm(std::string(kDamaged));
 }
 
 void AgreementLink::on_view_changed() {
   if (abstains_ && has_view_) {
     abstains_ = false;
-    agreement_->set_abstaining(context_.is_doubtful);
-    context_.withdraw(kDamaged);
+    agreement_->set_abstaining(disk_.is_doubtful);
+    runtime_.withdraw(kDamaged);
   }
   has_view_ = true;
   // The pointer keeps the whole view alive.
-  agreement_->set_topology({context_.view, &context_.view->topology()}, context_.now.at);
+  agreement_->set_topology({cluster_.view, &cluster_.view->topology()}, runtime_.now.at);
 }
 
 void AgreementLink::on_doubt_changed() {
-  agreement_->set_abstaining(abstains_ || context_.is_doubtful);
+  agreement_->set_abstaining(abstains_ || disk_.is_doubtful);
 }
 
 void AgreementLink::on_message(const pb::Envelope& message) {
   progress_ = true;
   if (keeper_.forked()) return;
-  agreement_->on_message({message.from()}, message.agreement(), context_.now.at);
+  agreement_->on_message({message.from()}, message.agreement(), runtime_.now.at);
 }
 
 void AgreementLink::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   progress_ = true;
   if (!result.status.ok()) {
-    context_.env.log(LogLevel::kError,
+    runtime_.env.log(LogLevel::kError,
                      "a vote on an epoch cannot be stored: " + result.status.message());
-    context_.deadlines.set(context_.now.at + kStoreRetry, *this, 0);
+    runtime_.deadlines.set(runtime_.now.at + kStoreRetry, *this, 0);
     return;
   }
-  agreement_->on_persisted(context_.now.at);
+  agreement_->on_persisted(runtime_.now.at);
 }
 
 void AgreementLink::on_deadline(uint64_t /*cookie*/) {
@@ -58,13 +58,13 @@ void AgreementLink::on_deadline(uint64_t /*cookie*/) {
 }
 
 void AgreementLink::on_time() {
-  if (agreement_ != nullptr && !keeper_.forked()) agreement_->on_time(context_.now.at);
+  if (agreement_ != nullptr && !keeper_.forked()) agreement_->on_time(runtime_.now.at);
 }
 
 std::string AgreementLink::holdouts() const {
   std::vector<std::string> names;
   for (const auto& [voter, why] : agreement_->holdouts()) {
-    names.push_back(context_.name_of(voter));
+    names.push_back(cluster_.name_of(voter));
     if (why == Proposer::Holdout::kAbstains) names.back() += " (abstains)";
     if (why == Proposer::Holdout::kUnfit) names.back() += " (cannot use the record)";
   }
@@ -74,7 +74,7 @@ std::string AgreementLink::holdouts() const {
 void AgreementLink::send(NodeId to, const pb::Agreement& message) {
   pb::Envelope envelope;
   *envelope.mutable_agreement() = message;
-  context_.send(context_.address_of(to), Channel::kStream, envelope);
+  runtime_.send(cluster_.address_of(to), Channel::kStream, envelope);
 }
 
 void AgreementLink::persist(std::string bytes) {
@@ -83,13 +83,13 @@ void AgreementLink::persist(std::string bytes) {
 }
 
 void AgreementLink::store() {
-  context_.submit(*this, 0,
+  runtime_.submit(*this, 0,
                   storage::WriteMeta{{{std::string(DurableState::kAgreementName), storing_}}});
 }
 
 void AgreementLink::elsewhere(NodeId who, uint64_t epoch, uint64_t digest) {
-  const Address address = context_.address_of(who);
-  if (epoch < context_.view->epoch()) return keeper_.tell(address);
+  const Address address = cluster_.address_of(who);
+  if (epoch < cluster_.view->epoch()) return keeper_.tell(address);
   keeper_.on_epoch_heard(address, epoch, digest);
 }
 

@@ -8,7 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/epochs/topology_keeper.h"
 #include "membership/epoch_agreement.h"
 
@@ -18,8 +20,9 @@ class AgreementLink final : public membership::AgreementEnv, public Part {
  public:
   static constexpr Duration kStoreRetry = std::chrono::seconds(1);
 
-  AgreementLink(NodeContext& context, TopologyKeeper& keeper)
-      : context_(context), keeper_(keeper) {}
+  AgreementLink(Runtime& runtime, const ClusterState& cluster, const DiskState& disk,
+                TopologyKeeper& keeper)
+      : runtime_(runtime), cluster_(cluster), disk_(disk), keeper_(keeper) {}
 
   // `stored` is what persist() stored last, or empty. If it is damaged, this daemon may have
   // forgotten a promise: it abstains until the next epoch, and raises an alarm. REQUIRES: the
@@ -47,7 +50,7 @@ class AgreementLink final : public membership::AgreementEnv, public Part {
   bool is_unfinished() const { return agreement_->is_unfinished(); }
   bool own_is_out() const { return agreement_->own_is_out(); }
   void propose(membership::TopologyPtr topology) {
-    agreement_->propose(std::move(topology), context_.now.at);
+    agreement_->propose(std::move(topology), runtime_.now.at);
   }
   bool withdraw() { return agreement_->withdraw(); }
   // The digest of the record last decided here; 0 when there is none.
@@ -57,14 +60,16 @@ class AgreementLink final : public membership::AgreementEnv, public Part {
 
   void send(NodeId to, const pb::Agreement& message) override;
   void persist(std::string bytes) override;
-  uint64_t random() override { return context_.env.random(); }
+  uint64_t random() override { return runtime_.env.random(); }
   void elsewhere(NodeId who, uint64_t epoch, uint64_t digest) override;
   void decided(membership::TopologyPtr topology) override;
 
  private:
   void store();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const DiskState& disk_;
   TopologyKeeper& keeper_;
   std::unique_ptr<membership::EpochAgreement> agreement_;
   std::string storing_;  // being stored; not yet confirmed

@@ -7,38 +7,38 @@
 
 namespace torc::node {
 
-pb::TopologyMember self_as_member(const NodeContext& context) {
+pb::TopologyMember self_as_member(const Runtime& runtime, const ClusterState& cluster) {
   pb::TopologyMember member;
-  member.set_id(context.self.value);
-  member.set_name(context.config.name);
-  member.set_peer(context.config.peer.to_bytes());
-  member.set_client(context.config.client.to_bytes());
-  member.set_weight(context.config.weight);
-  member.set_rack(context.config.rack);
+  member.set_id(cluster.self.value);
+  member.set_name(runtime.config.name);
+  member.set_peer(runtime.config.peer.to_bytes());
+  member.set_client(runtime.config.client.to_bytes());
+  member.set_weight(runtime.config.weight);
+  member.set_rack(runtime.config.rack);
   return member;
 }
 
-void bootstrap(NodeContext& context, TopologyKeeper& keeper) {
-  NewCluster cluster;
-  while (cluster.cluster_id == 0) cluster.cluster_id = context.env.random();
-  cluster.hash_seed = context.env.random();
-  cluster.founder = self_as_member(context);
-  cluster.replication = context.config.replication;
-  cluster.partitions = context.config.partitions;
-  cluster.policy = context.config.policy;
-  cluster.feature_level = context.config.feature_level;
+void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& keeper) {
+  NewCluster founded;
+  while (founded.cluster_id == 0) founded.cluster_id = runtime.env.random();
+  founded.hash_seed = runtime.env.random();
+  founded.founder = self_as_member(runtime, cluster);
+  founded.replication = runtime.config.replication;
+  founded.partitions = runtime.config.partitions;
+  founded.policy = runtime.config.policy;
+  founded.feature_level = runtime.config.feature_level;
 
-  std::string wrong = check_newcomer(cluster.founder);
+  std::string wrong = check_newcomer(founded.founder);
   if (wrong.empty()) {
-    auto topology = first_epoch(cluster);
+    auto topology = first_epoch(founded);
     if (topology) {
-      context.env.log(LogLevel::kInfo,
+      runtime.env.log(LogLevel::kInfo,
                       "the data directory has no cluster: creating a new, empty one");
       return keeper.offer(*std::move(topology));
     }
     wrong = topology.error();
   }
-  context.env.stop(ExitCode::kRefused, "cannot create a cluster: " + wrong);
+  runtime.env.stop(ExitCode::kRefused, "cannot create a cluster: " + wrong);
 }
 
 }  // namespace torc::node

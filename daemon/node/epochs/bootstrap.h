@@ -2,15 +2,16 @@
 // of each epoch decide the next one. Called once, by the Node of an empty data directory.
 #pragma once
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/epochs/topology_keeper.h"
 
 namespace torc::node {
 
 // Stops the daemon if the parameters are invalid.
-void bootstrap(NodeContext& context, TopologyKeeper& keeper);
+void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& keeper);
 
 // This daemon as a member, as its configuration describes it.
-pb::TopologyMember self_as_member(const NodeContext& context);
+pb::TopologyMember self_as_member(const Runtime& runtime, const ClusterState& cluster);
 
 }  // namespace torc::node

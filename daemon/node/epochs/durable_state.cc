@@ -21,7 +21,7 @@ std::string DurableState::encode_identity(NodeId id, uint64_t cluster_id, const 
 }
 
 void DurableState::fail(const std::string& why, bool is_damaged) {
-  is_damaged ? context_.stop_damaged(why) : context_.env.stop(ExitCode::kFailed, why);
+  is_damaged ? runtime_.stop_damaged(why) : runtime_.env.stop(ExitCode::kFailed, why);
 }
 
 std::vector<std::string> DurableState::names() {
@@ -38,7 +38,7 @@ std::vector<std::string> DurableState::names() {
 }
 
 void DurableState::start() {
-  context_.submit(*this, 0, storage::ReadMeta{names()});
+  runtime_.submit(*this, 0, storage::ReadMeta{names()});
 }
 
 Status DurableState::explain(const Status& error) {
@@ -61,15 +61,15 @@ void DurableState::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& 
     return fail("the data directory is damaged: " + wrong, true);
   }
   if (!id_) {
-    while (!id_) id_.value = context_.env.random();
-    name_ = context_.config.name;
-  } else if (name_ != context_.config.name) {
-    context_.env.log(LogLevel::kWarning, "this data directory belongs to '" + name_ +
-                                             "'; the name '" + context_.config.name +
+    while (!id_) id_.value = runtime_.env.random();
+    name_ = runtime_.config.name;
+  } else if (name_ != runtime_.config.name) {
+    runtime_.env.log(LogLevel::kWarning, "this data directory belongs to '" + name_ +
+                                             "'; the name '" + runtime_.config.name +
                                              "' is ignored");
   }
   ++restarts_;
-  context_.submit(
+  runtime_.submit(
       *this, 0,
       storage::WriteMeta{{{std::string(kIdentityName), encode_identity(id_, cluster_id_, name_)},
                           {std::string(kRestartsName), encode_counter(restarts_)}}});

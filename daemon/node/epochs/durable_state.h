@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/runtime.h"
 #include "membership/topology.pb.h"
 
 namespace torc::node {
@@ -23,7 +23,7 @@ class DurableState final : public Part {
   static constexpr std::string_view kTopologyName = "topology";    // TopologyRecord
   static constexpr std::string_view kAgreementName = "agreement";  // AcceptorState
 
-  explicit DurableState(NodeContext& context) : context_(context) {}
+  explicit DurableState(Runtime& runtime) : runtime_(runtime) {}
 
   // Of the values without which a daemon cannot start.
   static std::vector<std::string> names();
@@ -62,7 +62,7 @@ class DurableState final : public Part {
   // Returns what is wrong with the directory, or nothing.
   std::string take(const storage::ReadMetaResult& stored);
 
-  NodeContext& context_;
+  Runtime& runtime_;
   bool ready_ = false;
   NodeId id_;
   std::string name_;

@@ -4,7 +4,7 @@
 #include <set>
 #include <string_view>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/join_check.h"
 #include "placement/claim.h"
@@ -339,9 +339,9 @@ std::string liveness_objection(const membership::Topology& before, const EpochCh
   return {};
 }
 
-std::string liveness_objection(const NodeContext& context, const EpochChange& change) {
-  return liveness_objection(context.view->topology(), change,
-                            [&](NodeId member) { return context.liveness_of(member); });
+std::string liveness_objection(const ClusterState& cluster, const EpochChange& change) {
+  return liveness_objection(cluster.view->topology(), change,
+                            [&](NodeId member) { return cluster.liveness_of(member); });
 }
 
 }  // namespace torc::node

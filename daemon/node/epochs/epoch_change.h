@@ -19,7 +19,7 @@
 
 namespace torc::node {
 
-class NodeContext;
+class ClusterState;
 
 // The cluster-wide throttle of moving data.
 struct MigrationSettings {
@@ -83,7 +83,7 @@ void finish_roles(pb::TopologyBody& body);
 std::string liveness_objection(const membership::Topology& before, const EpochChange& change,
                                const std::function<membership::Liveness(NodeId)>& liveness_of);
 // The same in the epoch of this daemon, with the liveness that it knows.
-std::string liveness_objection(const NodeContext& context, const EpochChange& change);
+std::string liveness_objection(const ClusterState& cluster, const EpochChange& change);
 
 // The message that `who` is no longer a member, and how it can join again.
 std::string removed_words(const std::string& who, bool is_name_taken);

@@ -18,7 +18,7 @@ std::optional<uint64_t> digest_of(const membership::TopologyPtr& topology) {
 }  // namespace
 
 void EpochProposer::propose(Proposal proposal) {
-  const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
+  const pb::TopologyMember* const self = cluster_.named_in_topology(cluster_.self);
   std::string wrong;
   Kind kind = Kind::kNotHere;
   if (keeper_.forked()) {
@@ -26,7 +26,7 @@ void EpochProposer::propose(Proposal proposal) {
     kind = Kind::kRefused;  // the others should not change the topology, either
   } else if (!membership::is_voter(*self)) {
     wrong = std::string("this daemon has no vote yet; ask another member. If all are lost, ") +
-            (context_.config.repairs.empty() ? "torc salvage reads the keys that it has got"
+            (runtime_.config.repairs.empty() ? "torc salvage reads the keys that it has got"
                                              : "its folder lost-store may hold the keys") +
             " (docs/OPERATIONS.md)";
   } else if (proposals_.size() == kProposalsMax) {
@@ -36,7 +36,7 @@ void EpochProposer::propose(Proposal proposal) {
     outcomes_.push_back({.id = proposal.id, .kind = kind, .words = std::move(wrong)});
     return;
   }
-  const Instant until = context_.now.at + proposal.patience;
+  const Instant until = runtime_.now.at + proposal.patience;
   // When a majority is lost, no other proposal can finish.
   const bool is_force = proposal.change.steps.force;
   if (is_force && run_ == Run::kProposal && proposals_.front().proposal.id == 0) {
@@ -75,7 +75,7 @@ void EpochProposer::give_way_to_force() {
 
 void EpochProposer::drop_stale_joins() {
   if (!joins_.has_any() || (run_ == Run::kJoins && agreement_.own_is_out())) return;
-  std::string why = liveness_objection(context_, joins_.change());
+  std::string why = liveness_objection(cluster_, joins_.change());
   if (joins_.has_silent()) why = "no majority of the members has agreed yet";
   if (why.empty()) return;
   joins_.drop_all(why);
@@ -86,9 +86,9 @@ void EpochProposer::drop_stale_joins() {
 }
 
 SealedTopology EpochProposer::make(const EpochChange& change) const {
-  std::string objection = liveness_objection(context_, change);
+  std::string objection = liveness_objection(cluster_, change);
   if (!objection.empty()) return std::unexpected(std::move(objection));
-  return next_epoch(*context_.view, change);
+  return next_epoch(*cluster_.view, change);
 }
 
 void EpochProposer::begin_proposal() {
@@ -113,8 +113,8 @@ void EpochProposer::begin_joins() {
 
 void EpochProposer::begin(Run run, membership::TopologyPtr topology) {
   run_ = run;
-  run_since_ = context_.now.at;
-  own_epoch_ = context_.view->epoch() + 1;
+  run_since_ = runtime_.now.at;
+  own_epoch_ = cluster_.view->epoch() + 1;
   own_digest_ = topology != nullptr ? topology->digest() : 0;
   agreement_.propose(std::move(topology));
 }
@@ -122,12 +122,12 @@ void EpochProposer::begin(Run run, membership::TopologyPtr topology) {
 // ---- Outcomes ----
 
 void EpochProposer::on_view_changed() {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   if (std::exchange(run_, Run::kNone) == Run::kProposal) settle_proposal();
   if (agreement_.decided_digest() == view.digest()) {
     for (const pb::TopologyMember& member : view.topology().body().members()) {
       const NodeId id{member.id()};
-      if (id != context_.self) keeper_.tell(context_.address_of(id));
+      if (id != cluster_.self) keeper_.tell(cluster_.address_of(id));
     }
   }
   finish_at_.reset();
@@ -144,7 +144,7 @@ void EpochProposer::on_dismissed(const membership::Topology& topology) {
 
 // The first proposal was being voted on, and its epoch has been decided.
 void EpochProposer::settle_proposal() {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   const bool is_next = view.epoch() == own_epoch_;
   const bool is_after_next = view.epoch() == own_epoch_ + 1;
   const uint64_t decided = is_next         ? view.digest()
@@ -183,9 +183,9 @@ void EpochProposer::look_later() {
   const bool idle = run_ == Run::kNone && proposals_.empty() && !agreement_.is_unfinished() &&
                     !(keeper_.forked() && joins_.has_any());
   if (idle || look_timer_ != 0) return;
-  Instant at = context_.now.at + kLookInterval;
+  Instant at = runtime_.now.at + kLookInterval;
   for (const Waiting& waiting : proposals_) at = std::min(at, waiting.until);
-  look_timer_ = context_.deadlines.set(at, *this, kLookTimer);
+  look_timer_ = runtime_.deadlines.set(at, *this, kLookTimer);
 }
 
 void EpochProposer::look() {
@@ -196,18 +196,18 @@ void EpochProposer::look() {
 
 void EpochProposer::expire_proposals() {
   for (size_t i = 0; i < proposals_.size();) {
-    if (context_.now.at < proposals_[i].until) {
+    if (runtime_.now.at < proposals_[i].until) {
       ++i;
       continue;
     }
     std::string missing = who_is_missing();
     if (agreement_.abstains()) missing = "this daemon abstains until the next epoch";
     if (keeper_.forked()) missing = kForkedWords;
-    if (missing.empty() && context_.is_doubtful) {
+    if (missing.empty() && disk_.is_doubtful) {
       missing =
           "this daemon does not vote while its disk is in doubt; if the others are lost: "
           "torc accept-loss " +
-          context_.name_of(context_.self);
+          cluster_.name_of(cluster_.self);
     }
     if (missing.empty()) missing = "other changes were decided first, repeatedly";
     // Only the first proposal can have been sent to voters.
@@ -236,16 +236,16 @@ void EpochProposer::finish_what_others_began() {
   }
   if (!finish_at_) {
     finish_at_ =
-        context_.now.at + kFinishAfter + kFinishStep * static_cast<int64_t>(voters_before_self());
+        runtime_.now.at + kFinishAfter + kFinishStep * static_cast<int64_t>(voters_before_self());
   }
-  if (context_.now.at >= *finish_at_) begin(Run::kFinishing, nullptr);
+  if (runtime_.now.at >= *finish_at_) begin(Run::kFinishing, nullptr);
 }
 
 size_t EpochProposer::voters_before_self() const {
   size_t count = 0;
-  for (const NodeId voter : membership::voters(context_.view->topology())) {
-    if (voter == context_.self) break;
-    count += context_.liveness_of(voter) == membership::Liveness::kAlive;
+  for (const NodeId voter : membership::voters(cluster_.view->topology())) {
+    if (voter == cluster_.self) break;
+    count += cluster_.liveness_of(voter) == membership::Liveness::kAlive;
   }
   return count;
 }
@@ -253,16 +253,16 @@ size_t EpochProposer::voters_before_self() const {
 void EpochProposer::show_what_is_stuck() {
   std::string words;
   if (run_ != Run::kNone && agreement_.is_running() && !keeper_.forked() &&
-      context_.now.at - run_since_ >= kStuckAfter) {
+      runtime_.now.at - run_since_ >= kStuckAfter) {
     words =
         "the agreement on epoch " + std::to_string(own_epoch_) + " is stuck: " + who_is_missing();
   }
-  context_.restate(stuck_, std::move(words));
+  runtime_.restate(stuck_, std::move(words));
 }
 
 std::string EpochProposer::who_is_missing() const {
   // It stores its own promise before it asks the others.
-  if (context_.is_disk_stuck()) return "waits for the disk of " + context_.config.name;
+  if (disk_.is_disk_stuck()) return "waits for the disk of " + runtime_.config.name;
   const std::string who = agreement_.is_running() ? agreement_.holdouts() : "";
   return who.empty() ? "" : "waits for " + who;
 }

@@ -10,7 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/join_desk.h"
 #include "daemon/node/epochs/next_epoch.h"
@@ -31,8 +34,14 @@ class EpochProposer final : public Part {
   // How often the time limits are checked.
   static constexpr Duration kLookInterval = std::chrono::milliseconds(250);
 
-  EpochProposer(NodeContext& context, TopologyKeeper& keeper, AgreementLink& agreement)
-      : context_(context), keeper_(keeper), agreement_(agreement), joins_(context, keeper, *this) {}
+  EpochProposer(Runtime& runtime, const ClusterState& cluster, const HealthState& health,
+                const DiskState& disk, TopologyKeeper& keeper, AgreementLink& agreement)
+      : runtime_(runtime),
+        cluster_(cluster),
+        disk_(disk),
+        keeper_(keeper),
+        agreement_(agreement),
+        joins_(runtime, cluster, health, disk, keeper, *this) {}
 
   // All methods below REQUIRE that the view is set. A change that an operator asked of this daemon;
   // its outcome comes later. Proposals are tried one at a time, in order.
@@ -86,7 +95,9 @@ class EpochProposer final : public Part {
   void settle(size_t which, ProposalOutcome::Kind kind, std::string words, uint64_t epoch = 0);
   std::string who_is_missing() const;
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const DiskState& disk_;
   TopologyKeeper& keeper_;
   AgreementLink& agreement_;
 

@@ -8,53 +8,53 @@
 namespace torc::node {
 
 void Farewell::begin(std::shared_ptr<const membership::Topology> topology) {
-  if (context_.dismissal != nullptr && context_.dismissal->epoch() >= topology->epoch()) return;
-  context_.dismissal = std::move(topology);
+  if (cluster_.dismissal != nullptr && cluster_.dismissal->epoch() >= topology->epoch()) return;
+  cluster_.dismissal = std::move(topology);
   holders_.clear();
   is_done_ = false;
-  groups_ = {membership::voters(*context_.dismissal)};
+  groups_ = {membership::voters(*cluster_.dismissal)};
   // A newcomer may be removed before it has its first view.
-  const auto after = ClusterView::build(context_.dismissal);
-  if (context_.view != nullptr && after) {
-    for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
-      if (!contains(context_.view->owners(partition), context_.self)) continue;
+  const auto after = ClusterView::build(cluster_.dismissal);
+  if (cluster_.view != nullptr && after) {
+    for (uint32_t partition = 0; partition < cluster_.view->partitions(); ++partition) {
+      if (!contains(cluster_.view->owners(partition), cluster_.self)) continue;
       const auto owners = (*after)->owners(partition);
       groups_.emplace(owners.begin(), owners.end());
     }
   }
-  context_.env.log(
+  runtime_.env.log(
       LogLevel::kWarning,
-      "epoch " + std::to_string(context_.dismissal->epoch()) +
+      "epoch " + std::to_string(cluster_.dismissal->epoch()) +
           " no longer names this daemon, which stops once enough of the others hold it");
-  context_.deadlines.cancel(timer_);
+  runtime_.deadlines.cancel(timer_);
   tell();
 }
 
 void Farewell::tell() {
   pb::Envelope record;
-  *record.mutable_topology() = context_.dismissal->record();
-  for (const NodeId voter : membership::voters(*context_.dismissal)) {
+  *record.mutable_topology() = cluster_.dismissal->record();
+  for (const NodeId voter : membership::voters(*cluster_.dismissal)) {
     if (!holders_.contains(voter))
-      context_.send(context_.address_of(voter), Channel::kStream, record);
+      runtime_.send(cluster_.address_of(voter), Channel::kStream, record);
   }
-  timer_ = context_.deadlines.set(context_.now.at + kTellAgain, *this, 0);
+  timer_ = runtime_.deadlines.set(runtime_.now.at + kTellAgain, *this, 0);
 }
 
 void Farewell::on_addresses(const pb::MemberAddresses& told) {
-  if (context_.dismissal == nullptr) return;
+  if (cluster_.dismissal == nullptr) return;
   for (const pb::MemberAddresses::Member& member : told.members()) {
     const NodeId id{member.id()};
     const Address address = Address::from_bytes(member.peer());
-    if (address && context_.dismissal->find(id) != nullptr)
-      context_.dismissal_addresses[id] = address;
+    if (address && cluster_.dismissal->find(id) != nullptr)
+      cluster_.dismissal_addresses[id] = address;
   }
 }
 
 void Farewell::on_held(NodeId voter, uint64_t epoch) {
-  if (context_.dismissal == nullptr || epoch < context_.dismissal->epoch()) return;
-  if (context_.dismissal->find(voter) == nullptr || !holders_.insert(voter).second) return;
+  if (cluster_.dismissal == nullptr || epoch < cluster_.dismissal->epoch()) return;
+  if (cluster_.dismissal->find(voter) == nullptr || !holders_.insert(voter).second) return;
   if (!is_held_by_enough()) return;
-  context_.deadlines.cancel(std::exchange(timer_, 0));
+  runtime_.deadlines.cancel(std::exchange(timer_, 0));
   is_done_ = true;
 }
 
@@ -62,8 +62,8 @@ bool Farewell::is_held_by_enough() const {
   const auto holds = [this](NodeId id) { return holders_.contains(id); };
   // On an old copy of its disk, this daemon may run where its successor would have to answer.
   const auto may_answer = [&](NodeId id) {
-    return holds(id) || context_.named_in_topology(id) != nullptr ||
-           context_.address_of(id) != context_.config.peer;
+    return holds(id) || cluster_.named_in_topology(id) != nullptr ||
+           cluster_.address_of(id) != runtime_.config.peer;
   };
   return std::ranges::all_of(groups_, [&](const std::vector<NodeId>& group) {
     const auto size = static_cast<size_t>(std::ranges::count_if(group, may_answer));

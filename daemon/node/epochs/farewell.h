@@ -9,7 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 #include "membership/topology.h"
 
 namespace torc::node {
@@ -18,10 +19,10 @@ class Farewell final : public Part {
  public:
   static constexpr Duration kTellAgain = std::chrono::milliseconds(300);
 
-  explicit Farewell(NodeContext& context) : context_(context) {}
+  Farewell(Runtime& runtime, ClusterState& cluster) : runtime_(runtime), cluster_(cluster) {}
 
   // The daemon has learnt of an epoch that does not name it. The newest such epoch is kept as
-  // NodeContext::dismissal.
+  // ClusterState::dismissal.
   void begin(std::shared_ptr<const membership::Topology> topology);
   void on_addresses(const pb::MemberAddresses& told);
   // A voter holds this epoch, durably.
@@ -35,7 +36,8 @@ class Farewell final : public Part {
   void tell();
   bool is_held_by_enough() const;
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  ClusterState& cluster_;
   std::set<std::vector<NodeId>> groups_;  // of which a majority has to hold it
   std::set<NodeId> holders_;
   bool is_done_ = false;

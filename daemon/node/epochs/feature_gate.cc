@@ -9,27 +9,26 @@
 namespace torc::node {
 
 void FeatureGate::start() {
-  context_.deadlines.set(context_.now.at + kInterval, *this, 0);
+  runtime_.deadlines.set(runtime_.now.at + kInterval, *this, 0);
 }
 
-bool FeatureGate::admits(const pb::Envelope& message) {
-  if (message.has_join()) return true;  // the JoinDesk tells a newcomer why not
-  const FeatureLevel cluster = level_of(context_.view->topology());
+void FeatureGate::on_heard(const pb::Envelope& message) {
+  if (message.has_join()) return;  // the JoinDesk tells a newcomer why not
+  const FeatureLevel cluster = level_of(cluster_.view->topology());
   const bool is_too_old = level_of(message) < cluster;
   // The usual case: nothing is left to raise.
-  if (!is_too_old && cluster >= context_.config.feature_level && raised_.empty()) return true;
-  if (context_.named_in_topology({message.from()}) != nullptr) {
+  if (!is_too_old && cluster >= runtime_.config.feature_level && raised_.empty()) return;
+  if (cluster_.named_in_topology({message.from()}) != nullptr) {
     Heard& heard = heard_[{message.from()}];
     heard.level = level_of(message);
     heard.is_refused = is_too_old;
     if (is_too_old) heard.tell = Address::from_bytes(message.sender());
   }
-  return !is_too_old;
 }
 
 std::optional<ErrorReply> FeatureGate::refusal(const Request& request) const {
   const FeatureLevel needed = needed_level(request);
-  if (needed <= level_of(context_.view->topology())) return std::nullopt;
+  if (needed <= level_of(cluster_.view->topology())) return std::nullopt;
   std::vector<std::string> names = lacking(needed);
   if (names.empty()) {
     return ErrorReply{ErrorReply::kUnavailable,
@@ -45,7 +44,7 @@ std::optional<ErrorReply> FeatureGate::refusal(const Request& request) const {
 void FeatureGate::on_deadline(uint64_t /*cookie*/) {
   start();
   std::erase_if(heard_, [this](const auto& heard) {
-    return context_.named_in_topology(heard.first) == nullptr;
+    return cluster_.named_in_topology(heard.first) == nullptr;
   });
   raise();
   turn_away();
@@ -53,22 +52,22 @@ void FeatureGate::on_deadline(uint64_t /*cookie*/) {
 
 std::vector<std::string> FeatureGate::lacking(FeatureLevel level) const {
   std::vector<std::string> names;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
     const auto heard = heard_.find(id);
     // One that is down may come back with its former program.
-    const bool supports = id == context_.self
-                              ? context_.config.feature_level >= level
+    const bool supports = id == cluster_.self
+                              ? runtime_.config.feature_level >= level
                               : heard != heard_.end() && heard->second.level >= level &&
-                                    context_.liveness_of(id) == membership::Liveness::kAlive;
+                                    cluster_.liveness_of(id) == membership::Liveness::kAlive;
     if (!supports) names.push_back(member.name());
   }
   return names;
 }
 
 void FeatureGate::raise() {
-  const membership::Topology& topology = context_.view->topology();
-  EpochChange::Raise raise{.level = context_.config.feature_level, .supporters = {context_.self}};
+  const membership::Topology& topology = cluster_.view->topology();
+  EpochChange::Raise raise{.level = runtime_.config.feature_level, .supporters = {cluster_.self}};
   for (const auto& [id, heard] : heard_) {
     raise.level = std::min(raise.level, heard.level);
     raise.supporters.insert(id);
@@ -79,11 +78,11 @@ void FeatureGate::raise() {
   }
   // The voters take turns, so that as a rule only the first one proposes.
   const std::vector<NodeId> voters = membership::voters(topology);
-  const auto turn = std::ranges::find(voters, context_.self);
+  const auto turn = std::ranges::find(voters, cluster_.self);
   if (turn == voters.end()) return;
-  if (!propose_at_) propose_at_ = context_.now.at + 2 * kInterval * (turn - voters.begin());
-  if (context_.now.at < *propose_at_) return;
-  propose_at_ = context_.now.at + kProposalPatience;
+  if (!propose_at_) propose_at_ = runtime_.now.at + 2 * kInterval * (turn - voters.begin());
+  if (runtime_.now.at < *propose_at_) return;
+  propose_at_ = runtime_.now.at + kProposalPatience;
   propose_({.change = {.raise = std::move(raise)}});
 }
 
@@ -92,9 +91,9 @@ void FeatureGate::turn_away() {
   std::vector<std::string> names;
   for (auto& [id, heard] : heard_) {
     if (const auto address = std::exchange(heard.tell, {})) keeper_.tell(*address);
-    if (heard.is_refused) names.push_back(context_.name_of(id));
+    if (heard.is_refused) names.push_back(cluster_.name_of(id));
   }
-  context_.restate(raised_, names.empty() ? ""
+  runtime_.restate(raised_, names.empty() ? ""
                                           : "too old a version of torc for this cluster, and not "
                                             "counted until it is upgraded: " +
                                                 list_of(std::move(names)));

@@ -9,7 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/epochs/proposal.h"
 #include "daemon/node/epochs/topology_keeper.h"
 
@@ -19,13 +20,14 @@ class FeatureGate final : public Part {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(1);
 
-  FeatureGate(NodeContext& context, TopologyKeeper& keeper, const Propose& propose)
-      : context_(context), keeper_(keeper), propose_(propose) {}
+  FeatureGate(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& keeper,
+              const Propose& propose)
+      : runtime_(runtime), cluster_(cluster), keeper_(keeper), propose_(propose) {}
 
   // All methods REQUIRE that the view is set. Called once.
   void start();
-  // Notes the level of the sender. False: its program is too old, and the message must not count.
-  bool admits(const pb::Envelope& message);
+  // Notes the level of the sender. If that is too old, it is told so.
+  void on_heard(const pb::Envelope& message);
   // Nullopt: the cluster's level allows the request.
   std::optional<ErrorReply> refusal(const Request& request) const;
   void on_deadline(uint64_t cookie) override;
@@ -42,7 +44,8 @@ class FeatureGate final : public Part {
   void raise();
   void turn_away();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   TopologyKeeper& keeper_;
   const Propose& propose_;
   std::map<NodeId, Heard> heard_;  // of members

@@ -22,35 +22,35 @@ bool is_named(const ClusterView* view, NodeId id) {
 
 void GossipLink::start(uint64_t restarts) {
   MemberInfo self;
-  self.id = context_.self;
-  self.name = context_.config.name;
-  self.peer = context_.config.peer;
-  self.client = context_.config.client;
-  self.client_host = context_.config.client_host;
+  self.id = cluster_.self;
+  self.name = runtime_.config.name;
+  self.peer = runtime_.config.peer;
+  self.client = runtime_.config.client;
+  self.client_host = runtime_.config.client_host;
   self.incarnation = restarts << 32;
   self.liveness = Liveness::kAlive;
-  self.since = context_.now.at;
-  self.version = context_.config.version;
-  self.start = context_.disk_mark.start;
-  gossip_ = std::make_unique<membership::Gossip>(context_.config.gossip, std::move(self), *this);
-  context_.gossip = gossip_.get();
-  gossip_->start(context_.now.at);
+  self.since = runtime_.now.at;
+  self.version = runtime_.config.version;
+  self.start = runtime_.disk_mark.start;
+  gossip_ = std::make_unique<membership::Gossip>(runtime_.config.gossip, std::move(self), *this);
+  cluster_.gossip = gossip_.get();
+  gossip_->start(runtime_.now.at);
 }
 
 void GossipLink::on_view_changed(const ClusterView* before, uint64_t restarts) {
-  const ClusterView* view = context_.view.get();
+  const ClusterView* view = cluster_.view.get();
   if (gossip_ == nullptr) start(restarts);
   gossip_->set_topology(view->epoch(), view->digest());
   for (const pb::TopologyMember& named : view->topology().body().members()) {
     const NodeId id{named.id()};
-    if (id == context_.self || !is_named(view, id) || is_named(before, id)) continue;
+    if (id == cluster_.self || !is_named(view, id) || is_named(before, id)) continue;
     MemberInfo member;
     member.id = id;
     member.name = named.name();
-    member.peer = context_.last_address_of(id);
+    member.peer = cluster_.last_address_of(id);
     member.client = Address::from_bytes(named.client());
-    member.since = context_.now.at;
-    gossip_->add_member(member, context_.now.at);
+    member.since = runtime_.now.at;
+    gossip_->add_member(member, runtime_.now.at);
     on_member_changed(*gossip_->find(id));  // gossip may have known it before
   }
   if (before == nullptr) return;
@@ -65,10 +65,10 @@ void GossipLink::on_view_changed(const ClusterView* before, uint64_t restarts) {
 void GossipLink::on_packet(const pb::Envelope& message) {
   const Address sender = Address::from_bytes(message.sender());
   const pb::GossipPacket& packet = message.gossip();
-  gossip_->on_packet({message.from()}, sender, packet, context_.now.at);
+  gossip_->on_packet({message.from()}, sender, packet, runtime_.now.at);
   keeper_.on_epoch_heard(sender, packet.topology_epoch(), packet.topology_digest());
   const NodeId from{message.from()};
-  if (!is_named(context_.view.get(), from)) return;
+  if (!is_named(cluster_.view.get(), from)) return;
   epochs_[from] = packet.topology_epoch();
   greet_if_moved(message);
 }
@@ -77,29 +77,29 @@ void GossipLink::greet_if_moved(const pb::Envelope& message) {
   const Address sender = Address::from_bytes(message.sender());
   const MemberInfo* const known = gossip_->find({message.from()});
   if (known != nullptr && known->incarnation == 0 && known->peer != sender &&
-      context_.now.at >= greet_at_) {
-    greet_at_ = context_.now.at + kGreetInterval;
+      runtime_.now.at >= greet_at_) {
+    greet_at_ = runtime_.now.at + kGreetInterval;
     gossip_->greet(sender);
   }
 }
 
 bool GossipLink::is_fresh(const pb::GossipPacket& packet) const {
   return packet.has_ack() && std::ranges::any_of(pings_, [&](const auto& ping) {
-           return ping.first == packet.ack().sequence() && context_.now.at - ping.second <= kFresh;
+           return ping.first == packet.ack().sequence() && runtime_.now.at - ping.second <= kFresh;
          });
 }
 
 void GossipLink::on_push_pull(const pb::Envelope& message) {
   const Address sender = Address::from_bytes(message.sender());
   const pb::PushPull& state = message.push_pull();
-  gossip_->on_push_pull({message.from()}, sender, state, context_.now.at);
+  gossip_->on_push_pull({message.from()}, sender, state, runtime_.now.at);
   keeper_.on_epoch_heard(sender, state.topology_epoch(), state.topology_digest());
 }
 
 void GossipLink::answer_removed(const pb::Envelope& message) {
   const Address sender = Address::from_bytes(message.sender());
   const pb::GossipPacket& packet = message.gossip();
-  keeper_.on_epoch_of_removed(sender, *context_.view->topology().find_removed({message.from()}),
+  keeper_.on_epoch_of_removed(sender, *cluster_.view->topology().find_removed({message.from()}),
                               packet.topology_epoch(), packet.topology_digest());
   if (packet.has_ping()) tell_epoch(sender);
   if (message.has_push_pull() || message.has_topology_pull() || message.has_agreement() ||
@@ -110,19 +110,19 @@ void GossipLink::answer_removed(const pb::Envelope& message) {
 
 void GossipLink::tell_epoch(const Address& to) {
   pb::GossipPacket word;
-  word.set_topology_epoch(context_.view->epoch());
-  word.set_topology_digest(context_.view->digest());
+  word.set_topology_epoch(cluster_.view->epoch());
+  word.set_topology_digest(cluster_.view->digest());
   send_packet(to, word);
 }
 
 void GossipLink::on_time() {
-  if (gossip_ != nullptr && gossip_->next_deadline() <= context_.now.at) {
-    gossip_->on_time(context_.now.at);
+  if (gossip_ != nullptr && gossip_->next_deadline() <= runtime_.now.at) {
+    gossip_->on_time(runtime_.now.at);
   }
 }
 
 void GossipLink::leave() {
-  if (gossip_ != nullptr) gossip_->leave(context_.now.at);
+  if (gossip_ != nullptr) gossip_->leave(runtime_.now.at);
 }
 
 Instant GossipLink::next_deadline() const {
@@ -135,16 +135,16 @@ void GossipLink::count_members(NodeMetrics& metrics) const {
     metrics.probes_failed = gossip_->counters().suspicions;
     metrics.refutations = gossip_->counters().refutations;
   }
-  if (context_.view == nullptr) return;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  if (cluster_.view == nullptr) return;
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    const Liveness liveness = context_.liveness_of(id);
+    const Liveness liveness = cluster_.liveness_of(id);
     const auto heard = epochs_.find(id);
-    const uint64_t epoch = id == context_.self      ? context_.view->epoch()
+    const uint64_t epoch = id == cluster_.self      ? cluster_.view->epoch()
                            : heard == epochs_.end() ? 0
                                                     : heard->second;
     uint64_t round_trip_us = 0;
-    if (gossip_ != nullptr && id != context_.self) {
+    if (gossip_ != nullptr && id != cluster_.self) {
       const Duration trip = gossip_->hearing(id).round_trip.value_or(Duration());
       round_trip_us = static_cast<uint64_t>(
           std::chrono::duration_cast<std::chrono::microseconds>(trip).count());
@@ -167,51 +167,51 @@ void GossipLink::count_members(NodeMetrics& metrics) const {
 
 void GossipLink::wrap(const pb::GossipPacket& packet, pb::Envelope& message) const {
   *message.mutable_gossip() = packet;
-  tell_refusals(context_, message);
+  tell_refusals(time_, disk_, message);
   message.set_answers_stream_probes(true);
-  message.set_kept_hlc(context_.kept_hlc);
+  message.set_kept_hlc(disk_.kept_hlc);
 }
 
 void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) {
-  while (!pings_.empty() && context_.now.at - pings_.front().second > kFresh) pings_.pop_front();
-  if (packet.has_ping()) pings_.emplace_back(packet.ping().sequence(), context_.now.at);
+  while (!pings_.empty() && runtime_.now.at - pings_.front().second > kFresh) pings_.pop_front();
+  if (packet.has_ping()) pings_.emplace_back(packet.ping().sequence(), runtime_.now.at);
   wrap(packet, packet_);
-  packet_.set_wall_ms(context_.now.wall_ms);
-  packet_.set_wall_jumps(context_.wall_jumps.count(context_.now.at));
-  const int64_t monotonic_ms = context_.monotonic_ms();
+  packet_.set_wall_ms(runtime_.now.wall_ms);
+  packet_.set_wall_jumps(time_.wall_jumps.count(runtime_.now.at));
+  const int64_t monotonic_ms = runtime_.monotonic_ms();
   packet_.clear_time();
-  if (context_.is_time_sure) {
-    packet_.set_cluster_ms(*context_.cluster_ms());
-  } else if (context_.reached_ahead_ms) {
-    packet_.set_reached_ms(monotonic_ms + *context_.reached_ahead_ms);
+  if (time_.is_time_sure) {
+    packet_.set_cluster_ms(*time_.cluster_ms());
+  } else if (time_.reached_ahead_ms) {
+    packet_.set_reached_ms(monotonic_ms + *time_.reached_ahead_ms);
   }
-  packet_.set_unconfirmed_ms(context_.unconfirmed_ms);
-  packet_.set_expiry_floor(context_.own_floor.at(monotonic_ms));
-  context_.send(to, Channel::kDatagram, packet_);
+  packet_.set_unconfirmed_ms(time_.unconfirmed_ms);
+  packet_.set_expiry_floor(time_.own_floor.at(monotonic_ms));
+  runtime_.send(to, Channel::kDatagram, packet_);
 }
 
 void GossipLink::send_packet_by_stream(const Address& to, const pb::GossipPacket& packet) {
   pb::Envelope message;
   wrap(packet, message);
-  context_.send(to, Channel::kStream, message);
+  runtime_.send(to, Channel::kStream, message);
 }
 
 void GossipLink::send_push_pull(const Address& to, const pb::PushPull& state) {
   pb::Envelope message;
   *message.mutable_push_pull() = state;
-  context_.send(to, Channel::kStream, message);
+  runtime_.send(to, Channel::kStream, message);
 }
 
 void GossipLink::on_member_changed(const MemberInfo& member) {
   // Ignore members that the topology does not name: rumors about them can be forged in any number.
-  if (!is_named(context_.view.get(), member.id)) return;
+  if (!is_named(cluster_.view.get(), member.id)) return;
   const Told before = std::exchange(told_[member.id], {member.liveness, member.peer});
   if (before.peer && before.peer != member.peer) moved_.push_back(member.id);
   if (before.liveness == member.liveness) return;
   liveness_changed_ = true;
   const bool is_bad = member.liveness == Liveness::kDead;
-  context_.env.log(is_bad ? LogLevel::kWarning : LogLevel::kInfo,
-                   membership::to_sentence(context_.name_of(member.id), member.liveness));
+  runtime_.env.log(is_bad ? LogLevel::kWarning : LogLevel::kInfo,
+                   membership::to_sentence(cluster_.name_of(member.id), member.liveness));
 }
 
 }  // namespace torc::node

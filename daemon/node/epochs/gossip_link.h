@@ -10,7 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/epochs/topology_keeper.h"
 #include "daemon/node/identity/twin.h"
 #include "membership/gossip.h"
@@ -19,8 +22,14 @@ namespace torc::node {
 
 class GossipLink final : public membership::GossipEnv {
  public:
-  GossipLink(NodeContext& context, TopologyKeeper& keeper, Twin& twin)
-      : context_(context), keeper_(keeper), twin_(twin) {}
+  GossipLink(Runtime& runtime, ClusterState& cluster, const TimeState& time, const DiskState& disk,
+             TopologyKeeper& keeper, Twin& twin)
+      : runtime_(runtime),
+        cluster_(cluster),
+        time_(time),
+        disk_(disk),
+        keeper_(keeper),
+        twin_(twin) {}
 
   // `restarts` is the durable restart counter; incarnations start from it.
   void on_view_changed(const ClusterView* before, uint64_t restarts);
@@ -49,7 +58,7 @@ class GossipLink final : public membership::GossipEnv {
   void send_packet(const Address& to, const pb::GossipPacket& packet) override;
   void send_packet_by_stream(const Address& to, const pb::GossipPacket& packet) override;
   void send_push_pull(const Address& to, const pb::PushPull& state) override;
-  uint64_t random() override { return context_.env.random(); }
+  uint64_t random() override { return runtime_.env.random(); }
   void on_member_changed(const membership::MemberInfo& member) override;
   void on_twin(const membership::MemberInfo& other) override { twin_.heard_of(other); }
 
@@ -67,7 +76,10 @@ class GossipLink final : public membership::GossipEnv {
   // Sends the current epoch and digest in a datagram, without rumors.
   void tell_epoch(const Address& to);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  ClusterState& cluster_;
+  const TimeState& time_;
+  const DiskState& disk_;
   TopologyKeeper& keeper_;
   Twin& twin_;
   std::unique_ptr<membership::Gossip> gossip_;      // null until this daemon is a member

@@ -20,17 +20,17 @@ Address address_of(const pb::TopologyMember& newcomer) {
 }
 
 // In words; empty unless a living member with another name and peer address has it.
-std::string taken_client_address(const NodeContext& context, const pb::TopologyMember& newcomer) {
+std::string taken_client_address(const ClusterState& cluster, const pb::TopologyMember& newcomer) {
   const Address client = Address::from_bytes(newcomer.client());
   if (is_for_own_machine(client, address_of(newcomer))) return {};
-  for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (member.name() == newcomer.name() || context.address_of(id) == address_of(newcomer))
+    if (member.name() == newcomer.name() || cluster.address_of(id) == address_of(newcomer))
       continue;
-    if (!context.is_live(id)) continue;
-    if (context.address_of(id) == client)
+    if (!cluster.is_live(id)) continue;
+    if (cluster.address_of(id) == client)
       return client.to_string() + " is the peer address of " + member.name();
-    if (context.client_address_of(id) == client)
+    if (cluster.client_address_of(id) == client)
       return client.to_string() + " is the client address of " + member.name();
   }
   return {};
@@ -45,11 +45,11 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   }
   const Address to = address_of(newcomer);
   const NodeId id{newcomer.id()};
-  const membership::Topology& topology = context_.view->topology();
+  const membership::Topology& topology = cluster_.view->topology();
   if (level_of(message) < level_of(topology)) {
     return refuse(Address::from_bytes(message.sender()), newcomer,
-                  "this version of torc is too old for the cluster; " + context_.config.name +
-                      " runs " + context_.config.version,
+                  "this version of torc is too old for the cluster; " + runtime_.config.name +
+                      " runs " + runtime_.config.version,
                   JoinRefused::FOR_GOOD);
   }
   // Its directory is a member's: from before that was let in, or with a lost store. Only that
@@ -57,30 +57,30 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   const NodeId former{message.join().former_id()};
   const bool is_named = topology.find(id) != nullptr;
   const NodeId original = is_named ? id : former;
-  if (original == context_.self) {
-    if (context_.is_doubtful) return;  // this one may be the copy
+  if (original == cluster_.self) {
+    if (disk_.is_doubtful) return;  // this one may be the copy
     return refuse(to, newcomer,
-                  "'" + context_.config.name + "' runs at " + context_.config.peer.to_string() +
+                  "'" + runtime_.config.name + "' runs at " + runtime_.config.peer.to_string() +
                       ", and this data directory is a copy of its own: start with an empty one",
                   JoinRefused::FOR_GOOD);
   }
-  const bool may_run = topology.find(original) != nullptr && context_.is_live(original) &&
-                       context_.address_of(original) != to;
+  const bool may_run = topology.find(original) != nullptr && cluster_.is_live(original) &&
+                       cluster_.address_of(original) != to;
   if (may_run && NodeId{message.from()} == id) {
     pb::Envelope passed_on = message;
-    context_.send(context_.address_of(original), Channel::kStream, passed_on);
+    runtime_.send(cluster_.address_of(original), Channel::kStream, passed_on);
   }
   if (is_named) {
     // If it is an old copy of that member, it finds that out as any other does.
-    if (!context_.is_elsewhere(id, to) || !context_.is_live(id)) return keeper_.tell(to);
-    if (context_.liveness_of(id) != membership::Liveness::kAlive) return;
+    if (!cluster_.is_elsewhere(id, to) || !cluster_.is_live(id)) return keeper_.tell(to);
+    if (cluster_.liveness_of(id) != membership::Liveness::kAlive) return;
     return refuse(to, newcomer,
-                  context_.name_of(id) +
+                  cluster_.name_of(id) +
                       " has the same node id: is this data directory a copy? "
                       "Start with an empty one",
                   JoinRefused::UNLESS_IT_PASSES);
   }
-  if (is_waiting(id)) asked_at_[id] = context_.now.at;
+  if (is_waiting(id)) asked_at_[id] = runtime_.now.at;
   // It listens elsewhere, and is told there.
   const Address listens = Address::from_bytes(message.join().listens());
   if (const std::string owner = living_member_at(to); listens && !owner.empty()) {
@@ -94,8 +94,8 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
                   JoinRefused::FOR_GOOD);
   }
   if (keeper_.forked()) return refuse(to, newcomer, kForkedWords, JoinRefused::WAIT);
-  if (context_.is_stray()) {
-    return refuse(to, newcomer, context_.config.name + " is alone, and has met another cluster",
+  if (health_.is_stray()) {
+    return refuse(to, newcomer, runtime_.config.name + " is alone, and has met another cluster",
                   JoinRefused::WAIT);
   }
   // It has left or was removed; what its daemon had to repair is with others.
@@ -110,7 +110,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
                               "': start with an empty data directory and " + how;
     if (!may_have_missed(former)) return refuse(to, newcomer, words, JoinRefused::FOR_GOOD);
     return refuse(to, newcomer,
-                  context_.config.name + " may have missed an epoch; if it has not, " + words,
+                  runtime_.config.name + " may have missed an epoch; if it has not, " + words,
                   JoinRefused::WAIT);
   }
 
@@ -128,15 +128,15 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   }
 
   // A repair must not wait for that. And that member may just have moved, or died.
-  if (const std::string taken = taken_client_address(context_, newcomer);
+  if (const std::string taken = taken_client_address(cluster_, newcomer);
       !taken.empty() && !message.join().replace())
     return refuse(to, newcomer, taken, JoinRefused::UNLESS_IT_PASSES);
 
-  const pb::TopologyMember* const self = topology.find(context_.self);
+  const pb::TopologyMember* const self = topology.find(cluster_.self);
   if (!membership::is_voter(*self)) {
-    return refuse(to, newcomer, context_.config.name + " has no vote yet", JoinRefused::WAIT);
+    return refuse(to, newcomer, runtime_.config.name + " has no vote yet", JoinRefused::WAIT);
   }
-  if (context_.view->transition_id() != 0 && !message.join().replace()) {
+  if (cluster_.view->transition_id() != 0 && !message.join().replace()) {
     return refuse(to, newcomer, kBusyWords, JoinRefused::WAIT);
   }
   if (!wait.empty()) return refuse(to, newcomer, wait, JoinRefused::WAIT);
@@ -148,15 +148,15 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   EpochChange trial = change();
   (message.join().replace() ? trial.replaces : trial.joins).push_back(newcomer);
   // A request that cannot be granted must not spoil the epoch for the others.
-  std::string wrong = liveness_objection(context_, trial);
+  std::string wrong = liveness_objection(cluster_, trial);
   if (wrong.empty()) {
-    const auto next = next_epoch(*context_.view, trial);
+    const auto next = next_epoch(*cluster_.view, trial);
     if (!next) {
       wrong = next.error();
     } else if (const auto after = ClusterView::build(*next)) {
-      const std::string lost = service_lost(*context_.view, **after, [this](NodeId member) {
-        const bool is_new = context_.view->topology().find(member) == nullptr;
-        return is_new || context_.is_live(member);
+      const std::string lost = service_lost(*cluster_.view, **after, [this](NodeId member) {
+        const bool is_new = cluster_.view->topology().find(member) == nullptr;
+        return is_new || cluster_.is_live(member);
       });
       if (!lost.empty()) return refuse(to, newcomer, lost, JoinRefused::WAIT);
     }
@@ -165,17 +165,17 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   if (!wrong.empty()) return refuse(to, newcomer, wrong, JoinRefused::UNLESS_IT_PASSES);
   joins_ = std::move(trial.joins);
   heirs_ = std::move(trial.replaces);
-  asked_at_[id] = context_.now.at;
+  asked_at_[id] = runtime_.now.at;
   if (window_timer_ == 0) {
-    window_timer_ = context_.deadlines.set(context_.now.at + kWindow, owner_, kWindowTimer);
+    window_timer_ = runtime_.deadlines.set(runtime_.now.at + kWindow, owner_, kWindowTimer);
   }
 }
 
 EpochChange JoinDesk::change() const {
   EpochChange change{.joins = joins_, .replaces = heirs_};
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    const EpochChange::Addresses now{context_.address_of(id), context_.client_address_of(id)};
+    const EpochChange::Addresses now{cluster_.address_of(id), cluster_.client_address_of(id)};
     if (now.peer != address_of(member) || now.client != Address::from_bytes(member.client()))
       change.moved.emplace(id, now);
   }
@@ -183,30 +183,30 @@ EpochChange JoinDesk::change() const {
 }
 
 bool JoinDesk::may_have_missed(NodeId member) const {
-  const membership::Topology& topology = context_.view->topology();
+  const membership::Topology& topology = cluster_.view->topology();
   if (member) return topology.find(member) == nullptr && topology.find_removed(member) == nullptr;
   const auto voters = membership::voters(topology);
   const auto up =
-      std::ranges::count_if(voters, [this](NodeId id) { return context_.may_live(id); });
-  return context_.is_doubtful || 2 * up <= std::ssize(voters);
+      std::ranges::count_if(voters, [this](NodeId id) { return cluster_.may_live(id); });
+  return disk_.is_doubtful || 2 * up <= std::ssize(voters);
 }
 
 bool JoinDesk::is_superseded(const pb::JoinRequest& join) const {
-  const membership::Topology& topology = context_.view->topology();
+  const membership::Topology& topology = cluster_.view->topology();
   const pb::TopologyMember* const holder = topology.find(join.member().name());
   if (holder == nullptr || topology.find_removed(NodeId{join.former_id()}) == nullptr) return false;
   // At the holder's address it is the holder's machine, with an old copy of its directory.
-  return address_of(join.member()) != context_.address_of({holder->id()});
+  return address_of(join.member()) != cluster_.address_of({holder->id()});
 }
 
 std::string JoinDesk::copy_objection(const std::string& name) const {
-  const pb::TopologyMember* const old = context_.view->topology().find(name);
+  const pb::TopologyMember* const old = cluster_.view->topology().find(name);
   const auto is_not_down = [this](NodeId member) {
-    const membership::MemberInfo* const heard = context_.heard_of(member);
+    const membership::MemberInfo* const heard = cluster_.heard_of(member);
     return heard == nullptr || membership::is_live(heard->liveness);
   };
-  if (has_spare_copies(*context_.view, NodeId{old->id()}, is_not_down)) return {};
-  if (!has_spare_copies(*context_.view, NodeId{old->id()})) {
+  if (has_spare_copies(*cluster_.view, NodeId{old->id()}, is_not_down)) return {};
+  if (!has_spare_copies(*cluster_.view, NodeId{old->id()})) {
     return "no other members have all the data of '" + name +
            "': start it with its own directory, or give up that data with torc remove " + name +
            " --force";
@@ -221,19 +221,19 @@ bool JoinDesk::is_waiting(NodeId newcomer) const {
 }
 
 bool JoinDesk::may_have_just_joined(const std::string& name) const {
-  const pb::TopologyMember* const holder = context_.view->topology().find(name);
-  if (holder == nullptr || context_.now.at >= hears_all_at_) return false;
-  return !context_.is_live({holder->id()}) && context_.may_live({holder->id()});
+  const pb::TopologyMember* const holder = cluster_.view->topology().find(name);
+  if (holder == nullptr || runtime_.now.at >= hears_all_at_) return false;
+  return !cluster_.is_live({holder->id()}) && cluster_.may_live({holder->id()});
 }
 
 bool JoinDesk::has_silent() const {
   return std::ranges::any_of(asked_at_, [this](const auto& asked) {
-    return context_.now.at - asked.second > kSilenceMax;
+    return runtime_.now.at - asked.second > kSilenceMax;
   });
 }
 
 void JoinDesk::drop_all(const std::string& reason) {
-  context_.deadlines.cancel(std::exchange(window_timer_, 0));
+  runtime_.deadlines.cancel(std::exchange(window_timer_, 0));
   asked_at_.clear();
   for (auto* const waiting : {&joins_, &heirs_}) {
     for (const auto& join : std::exchange(*waiting, {})) {
@@ -243,7 +243,7 @@ void JoinDesk::drop_all(const std::string& reason) {
 }
 
 void JoinDesk::on_view_changed() {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   const FeatureLevel level = level_of(view.topology());
   if (std::exchange(level_, level) != level) drop_all("the feature level of the cluster has risen");
   for (auto* const waiting : {&joins_, &heirs_}) {
@@ -251,7 +251,7 @@ void JoinDesk::on_view_changed() {
       return view.topology().find(NodeId{join.id()}) != nullptr;
     });
   }
-  hears_all_at_ = context_.now.at + kUnheardMax;
+  hears_all_at_ = runtime_.now.at + kUnheardMax;
   // Another has got the place. They ask again.
   std::erase_if(heirs_, [this](const auto& heir) { return may_have_just_joined(heir.name()); });
   if (view.transition_id() != 0) {
@@ -269,20 +269,20 @@ void JoinDesk::refuse(const Address& to, const pb::TopologyMember& newcomer,
   message.mutable_join_refused()->set_newcomer(newcomer.id());
   message.mutable_join_refused()->set_kind(kind);
   if (kind != JoinRefused::FOR_GOOD) {
-    message.mutable_join_refused()->set_cluster_id(context_.view->topology().cluster_id());
+    message.mutable_join_refused()->set_cluster_id(cluster_.view->topology().cluster_id());
     add_others(*message.mutable_join_refused());
-    const pb::TopologyMember* const namesake = context_.view->topology().find(newcomer.name());
+    const pb::TopologyMember* const namesake = cluster_.view->topology().find(newcomer.name());
     message.mutable_join_refused()->set_is_name_in_use(namesake != nullptr &&
-                                                       context_.liveness_of({namesake->id()}) ==
+                                                       cluster_.liveness_of({namesake->id()}) ==
                                                            membership::Liveness::kAlive);
   }
-  context_.send(to, Channel::kStream, message);
+  runtime_.send(to, Channel::kStream, message);
 }
 
 std::string JoinDesk::living_member_at(const Address& address) const {
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (context_.is_live(id) && context_.address_of(id) == address) {
+    if (cluster_.is_live(id) && cluster_.address_of(id) == address) {
       return member.name();
     }
   }
@@ -291,11 +291,11 @@ std::string JoinDesk::living_member_at(const Address& address) const {
 
 // The newcomer may know no address but this daemon's, which may leave before it is let in.
 void JoinDesk::add_others(pb::JoinRefused& message) const {
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     if (message.members_size() == kOthersMax) return;
     const NodeId id{member.id()};
-    if (id == context_.self || !context_.is_live(id)) continue;
-    message.add_members(context_.address_of(id).to_bytes());
+    if (id == cluster_.self || !cluster_.is_live(id)) continue;
+    message.add_members(cluster_.address_of(id).to_bytes());
   }
 }
 

@@ -8,7 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/epochs/epoch_change.h"
 #include "daemon/node/epochs/topology_keeper.h"
 
@@ -31,8 +34,14 @@ class JoinDesk {
   static constexpr uint64_t kWindowTimer = 0;
 
   // `owner` is told when the window is over, by the timer kWindowTimer.
-  JoinDesk(NodeContext& context, TopologyKeeper& keeper, Part& owner)
-      : context_(context), keeper_(keeper), owner_(owner) {}
+  JoinDesk(Runtime& runtime, const ClusterState& cluster, const HealthState& health,
+           const DiskState& disk, TopologyKeeper& keeper, Part& owner)
+      : runtime_(runtime),
+        cluster_(cluster),
+        health_(health),
+        disk_(disk),
+        keeper_(keeper),
+        owner_(owner) {}
 
   // A non-empty `wait` is a reason to ask again later, unless the request is refused for good.
   // REQUIRES: the view is set.
@@ -66,7 +75,10 @@ class JoinDesk {
   // Its name; empty when there is none.
   std::string living_member_at(const Address& address) const;
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const HealthState& health_;
+  const DiskState& disk_;
   TopologyKeeper& keeper_;
   Part& owner_;
   std::vector<pb::TopologyMember> joins_;

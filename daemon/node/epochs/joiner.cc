@@ -25,17 +25,17 @@ std::vector<std::string> given_in(const NodeConfig& config) {
 }  // namespace
 
 void Joiner::start(const std::string& stored) {
-  std::string wrong = check_newcomer(self_as_member(context_));
-  std::ranges::remove_copy(context_.config.join, std::back_inserter(seeds_), context_.config.peer);
-  if (seeds_.empty() && context_.config.join_names.empty())
+  std::string wrong = check_newcomer(self_as_member(runtime_, cluster_));
+  std::ranges::remove_copy(runtime_.config.join, std::back_inserter(seeds_), runtime_.config.peer);
+  if (seeds_.empty() && runtime_.config.join_names.empty())
     wrong = "--join names only this daemon itself";
-  if (!wrong.empty()) return context_.env.stop(ExitCode::kRefused, "cannot join: " + wrong);
+  if (!wrong.empty()) return runtime_.env.stop(ExitCode::kRefused, "cannot join: " + wrong);
   // The addresses that it knows may be those of another cluster by now.
-  if (context_.config.former_cluster != 0) context_.env.set_cluster(context_.config.former_cluster);
+  if (runtime_.config.former_cluster != 0) runtime_.env.set_cluster(runtime_.config.former_cluster);
   pb::Addresses book;
   static_cast<void>(book.ParseFromString(stored));
   // Another --join may mean another cluster.
-  if (std::ranges::equal(book.given(), given_in(context_.config))) {
+  if (std::ranges::equal(book.given(), given_in(runtime_.config))) {
     for (const std::string& seed : book.seeds()) learn(Address::from_bytes(seed));
   }
   seeds_kept_ = seeds_.size();
@@ -44,10 +44,10 @@ void Joiner::start(const std::string& stored) {
 
 void Joiner::store_seeds() {
   pb::Addresses book;
-  for (const std::string& given : given_in(context_.config)) book.add_given(given);
+  for (const std::string& given : given_in(runtime_.config)) book.add_given(given);
   for (const Address& seed : seeds_) book.add_seeds(seed.to_bytes());
   seeds_kept_ = seeds_.size();
-  context_.submit(
+  runtime_.submit(
       *this, 0, storage::WriteMeta{{{std::string(AddressBook::kName), book.SerializeAsString()}}});
 }
 
@@ -59,26 +59,26 @@ void Joiner::ask() {
   if (!seeds_.empty()) {
     ask_next_seed();
   } else if (turns_without_seeds_++ % kAsksPerLogLine == 0) {
-    context_.env.log(LogLevel::kWarning,
+    runtime_.env.log(LogLevel::kWarning,
                      "waits to join until a name in --join has the address of another daemon: " +
-                         list_of(context_.config.join_names));
+                         list_of(runtime_.config.join_names));
   }
-  const Duration jitter(context_.env.random() % static_cast<uint64_t>(kAskInterval.count() / 2));
-  timer_ = context_.deadlines.set(context_.now.at + kAskInterval * 3 / 4 + jitter, *this, 0);
+  const Duration jitter(runtime_.env.random() % static_cast<uint64_t>(kAskInterval.count() / 2));
+  timer_ = runtime_.deadlines.set(runtime_.now.at + kAskInterval * 3 / 4 + jitter, *this, 0);
 }
 
 void Joiner::ask_next_seed() {
   const Address& seed = seeds_[asked_ % seeds_.size()];
   if (asked_ == 0) {
-    context_.env.log(LogLevel::kInfo, "asks " + seed.to_string() + " to join its cluster");
+    runtime_.env.log(LogLevel::kInfo, "asks " + seed.to_string() + " to join its cluster");
   } else if (asked_ % kAsksPerLogLine == 0) {
     const std::string unheard =
         ": no member has answered. --join must name their peer addresses, a majority of them must "
         "be up, and they must reach this daemon at " +
-        context_.config.peer.to_string();
+        runtime_.config.peer.to_string();
     std::string words = "still waits to join, asks";
     for (const Address& one : seeds_) words += " " + one.to_string();
-    context_.env.log(LogLevel::kWarning, words + (cluster_id_ == 0 ? unheard : ""));
+    runtime_.env.log(LogLevel::kWarning, words + (cluster_id_ == 0 ? unheard : ""));
     has_logged_reason_ = false;
   }
   ++asked_;
@@ -88,40 +88,40 @@ void Joiner::ask_next_seed() {
 void Joiner::request(const Address& member) {
   pb::Envelope message;
   pb::JoinRequest& join = *message.mutable_join();
-  *join.mutable_member() = self_as_member(context_);
-  join.set_replace(context_.config.replace);
+  *join.mutable_member() = self_as_member(runtime_, cluster_);
+  join.set_replace(runtime_.config.replace);
   join.set_cluster_id(cluster_id_);
-  join.set_former_id(context_.config.former_id.value);
-  if (context_.config.listens) join.set_listens(context_.config.listens.to_bytes());
+  join.set_former_id(runtime_.config.former_id.value);
+  if (runtime_.config.listens) join.set_listens(runtime_.config.listens.to_bytes());
   std::erase_if(callers_, [this](const auto& caller) {
-    return context_.now.at - caller.second > kCallerKeptMax;
+    return runtime_.now.at - caller.second > kCallerKeptMax;
   });
   for (const auto& [caller, at] : callers_) join.add_callers(caller.to_bytes());
-  context_.send(member, Channel::kStream, message);
+  runtime_.send(member, Channel::kStream, message);
 }
 
 void Joiner::on_deadline(uint64_t /*cookie*/) {
   // A former member has its seeds in pb::Place.
-  if (seeds_.size() > seeds_kept_ && context_.config.former_cluster == 0) store_seeds();
+  if (seeds_.size() > seeds_kept_ && runtime_.config.former_cluster == 0) store_seeds();
   ask();
 }
 
 void Joiner::on_refused(const pb::Envelope& message) {
   using pb::JoinRefused;
   const JoinRefused& refusal = message.join_refused();
-  if (timer_ == 0 || NodeId{refusal.newcomer()} != context_.self) return;
+  if (timer_ == 0 || NodeId{refusal.newcomer()} != cluster_.self) return;
   const std::string reason = printable(refusal.reason(), kRefusalBytesMax);
   const JoinRefused::Kind kind = refusal.kind();
   if (kind != JoinRefused::UNLESS_IT_PASSES) refused_since_.reset();
-  if (kind == JoinRefused::UNLESS_IT_PASSES && !refused_since_) refused_since_ = context_.now.at;
+  if (kind == JoinRefused::UNLESS_IT_PASSES && !refused_since_) refused_since_ = runtime_.now.at;
   // One that has lost its data has nothing better to do than to ask on. But a damaged copy of a
   // member that runs would take its place at its next restart.
-  const bool is_patient = !context_.config.repairs.empty() && !refusal.is_name_in_use();
-  if (is_patient && refused_since_) refused_since_ = context_.now.at;
-  const bool passes = refused_since_ && context_.now.at - *refused_since_ < kRefusedMax;
+  const bool is_patient = !runtime_.config.repairs.empty() && !refusal.is_name_in_use();
+  if (is_patient && refused_since_) refused_since_ = runtime_.now.at;
+  const bool passes = refused_since_ && runtime_.now.at - *refused_since_ < kRefusedMax;
   if (kind != JoinRefused::WAIT && !passes) {
     finish();
-    context_.env.stop(ExitCode::kRefused, "the cluster refused this daemon: " + reason);
+    runtime_.env.stop(ExitCode::kRefused, "the cluster refused this daemon: " + reason);
     return;
   }
   for (const std::string& member : refusal.members()) learn(Address::from_bytes(member));
@@ -130,8 +130,8 @@ void Joiner::on_refused(const pb::Envelope& message) {
     return request(Address::from_bytes(message.sender()));
   }
   if (!reason.empty() && !std::exchange(has_logged_reason_, true)) {
-    const bool is_itself = !context_.config.repairs.empty() && refusal.is_name_in_use();
-    context_.env.log(
+    const bool is_itself = !runtime_.config.repairs.empty() && refusal.is_name_in_use();
+    runtime_.env.log(
         LogLevel::kWarning,
         "must wait: " + (is_itself ? "the others take the member with its name for alive; after a "
                                      "restart that is its own former process"
@@ -142,20 +142,20 @@ void Joiner::on_refused(const pb::Envelope& message) {
 void Joiner::on_gossip(const pb::Envelope& message) {
   if (timer_ == 0) return;
   const Address sender = Address::from_bytes(message.sender());
-  const NodeConfig& config = context_.config;
+  const NodeConfig& config = runtime_.config;
   const bool is_former = config.former_cluster != 0 && std::ranges::count(config.left, sender) == 0;
   // With an empty disk it cannot tell its cluster from a clone, except by the addresses it was
   // given.
   const bool is_given =
       config.former_cluster == 0 && config.replace && std::ranges::count(config.join, sender) > 0;
-  if ((is_former || is_given) && callers_.size() < kSeedsMax) callers_[sender] = context_.now.at;
+  if ((is_former || is_given) && callers_.size() < kSeedsMax) callers_[sender] = runtime_.now.at;
   const bool has_moved = is_former && cluster_id_ == 0 && asked_ > seeds_.size();
-  if (has_moved || message.gossip().ping().target() == context_.self.value) learn(sender);
+  if (has_moved || message.gossip().ping().target() == cluster_.self.value) learn(sender);
 }
 
 void Joiner::on_seed_found(const Address& seed) {
   const auto is_not_given = [this](const Address& one) {
-    return std::ranges::count(context_.config.join, one) == 0;
+    return std::ranges::count(runtime_.config.join, one) == 0;
   };
   const auto oldest = std::ranges::find_if(seeds_, is_not_given);
   if (seeds_.size() >= kSeedsMax && oldest != seeds_.end()) seeds_.erase(oldest);
@@ -164,12 +164,12 @@ void Joiner::on_seed_found(const Address& seed) {
 
 void Joiner::learn(const Address& member) {
   const bool is_known = std::ranges::find(seeds_, member) != seeds_.end();
-  if (!member || member == context_.config.peer || is_known || seeds_.size() >= kSeedsMax) return;
+  if (!member || member == runtime_.config.peer || is_known || seeds_.size() >= kSeedsMax) return;
   seeds_.push_back(member);
 }
 
 void Joiner::finish() {
-  context_.deadlines.cancel(std::exchange(timer_, 0));
+  runtime_.deadlines.cancel(std::exchange(timer_, 0));
 }
 
 }  // namespace torc::node

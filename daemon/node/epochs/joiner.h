@@ -9,7 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -24,7 +25,7 @@ class Joiner final : public Part {
   // that a member whose name is to be taken over is dead.
   static constexpr Duration kRefusedMax = std::chrono::seconds(10);
 
-  explicit Joiner(NodeContext& context) : context_(context) {}
+  Joiner(Runtime& runtime, const ClusterState& cluster) : runtime_(runtime), cluster_(cluster) {}
 
   // Stops the daemon if it was given neither another daemon nor a host name, which may get an
   // address later. `stored`: DurableState::addresses().
@@ -48,7 +49,8 @@ class Joiner final : public Part {
   void store_seeds();
   void request(const Address& member);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   std::vector<Address> seeds_;
   size_t seeds_kept_ = 0;               // so many of them will be known after a restart
   std::map<Address, Instant> callers_;  // of its former cluster, with their last call

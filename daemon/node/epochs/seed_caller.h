@@ -7,7 +7,8 @@
 // members. An original has not been through the starts of its clone, and ignores it.
 #pragma once
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/identity/disk_doubt.h"
 #include "daemon/node/identity/disk_marks.h"
 
@@ -26,8 +27,9 @@ class SeedCaller final : public Part {
   // Between two answers to searches: the address of a sender can be forged.
   static constexpr Duration kAnswerInterval = std::chrono::milliseconds(20);
 
-  SeedCaller(NodeContext& context, const DiskMarks& marks, const DiskDoubt& disk)
-      : context_(context), marks_(marks), disk_(disk) {}
+  SeedCaller(Runtime& runtime, const ClusterState& cluster, const DiskMarks& marks,
+             const DiskDoubt& doubt)
+      : runtime_(runtime), cluster_(cluster), marks_(marks), doubt_(doubt) {}
 
   // REQUIRES: the view and gossip are set.
   void start() { on_deadline(0); }
@@ -45,9 +47,10 @@ class SeedCaller final : public Part {
   void greet(const Address& seed);
   void search();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   const DiskMarks& marks_;
-  const DiskDoubt& disk_;
+  const DiskDoubt& doubt_;
   Instant answer_at_{};  // not before
   Duration wait_ = kFirstWait;
 };

@@ -39,7 +39,7 @@ bool changes_only_throttle_or_level(const ClusterView& before, const Topology& n
 void TopologyKeeper::resume(const pb::TopologyRecord& record) {
   auto topology = Topology::decode(record);
   if (!topology) {
-    return context_.stop_damaged("the stored topology is damaged: " + topology.error());
+    return runtime_.stop_damaged("the stored topology is damaged: " + topology.error());
   }
   if (stops_for_level(**topology)) return;
   if (!names_self(**topology)) {
@@ -47,15 +47,15 @@ void TopologyKeeper::resume(const pb::TopologyRecord& record) {
   }
   auto view = ClusterView::build(*topology);
   if (!view) {
-    return context_.stop_damaged("the stored topology is damaged: " + view.error());
+    return runtime_.stop_damaged("the stored topology is damaged: " + view.error());
   }
   publish(*std::move(view));
 }
 
 bool TopologyKeeper::stops_for_level(const Topology& topology) {
-  if (level_of(topology) <= context_.config.feature_level) return false;
-  context_.env.stop(ExitCode::kRefused,
-                    "torc " + context_.config.version +
+  if (level_of(topology) <= runtime_.config.feature_level) return false;
+  runtime_.env.stop(ExitCode::kRefused,
+                    "torc " + runtime_.config.version +
                         " is too old for this cluster, which has feature level " +
                         std::to_string(topology.body().feature_level()) +
                         ": install the version that the other members run");
@@ -63,12 +63,12 @@ bool TopologyKeeper::stops_for_level(const Topology& topology) {
 }
 
 void TopologyKeeper::warn_of_ignored_settings() const {
-  const NodeConfig& config = context_.config;
-  const pb::TopologyMember& self = *context_.named_in_topology(context_.self);
+  const NodeConfig& config = runtime_.config;
+  const pb::TopologyMember& self = *cluster_.named_in_topology(cluster_.self);
   const auto warn = [&](const std::string& setting, const std::string& command,
                         const std::string& given, const std::string& agreed) {
     if (given == agreed) return;
-    context_.env.log(LogLevel::kWarning, "the setting " + setting + " = " + given +
+    runtime_.env.log(LogLevel::kWarning, "the setting " + setting + " = " + given +
                                              " counts only when a daemon joins, and " +
                                              self.name() + " has " + agreed +
                                              ". To apply it: torc " + command + " " +
@@ -81,47 +81,47 @@ void TopologyKeeper::warn_of_ignored_settings() const {
 
 const pb::TopologyMember* TopologyKeeper::heir_in(const Topology& topology) const {
   // An abort may have renamed this daemon.
-  const pb::TopologyMember* const heir = topology.find(context_.name_of(context_.self));
-  return heir != nullptr ? heir : topology.find(context_.config.name);
+  const pb::TopologyMember* const heir = topology.find(cluster_.name_of(cluster_.self));
+  return heir != nullptr ? heir : topology.find(runtime_.config.name);
 }
 
 bool TopologyKeeper::has_address_of(const pb::TopologyMember& heir) const {
-  const auto told = context_.dismissal_addresses.find({heir.id()});
-  return heir.peer() == context_.config.peer.to_bytes() &&
-         (told == context_.dismissal_addresses.end() || told->second == context_.config.peer);
+  const auto told = cluster_.dismissal_addresses.find({heir.id()});
+  return heir.peer() == runtime_.config.peer.to_bytes() &&
+         (told == cluster_.dismissal_addresses.end() || told->second == runtime_.config.peer);
 }
 
 // It has the address of the member that has taken its place, so it has overwritten its store. A
 // newcomer that was to replace that member, until this was aborted, is no copy.
 bool TopologyKeeper::is_old_copy(const Topology& topology) const {
   const pb::TopologyMember* const heir = heir_in(topology);
-  const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
+  const pb::TopologyMember* const self = cluster_.named_in_topology(cluster_.self);
   return heir != nullptr && has_address_of(*heir) && self != nullptr &&
-         (self->role() != pb::JOINING || context_.named_in_topology({heir->id()}) == nullptr);
+         (self->role() != pb::JOINING || cluster_.named_in_topology({heir->id()}) == nullptr);
 }
 
 void TopologyKeeper::dismiss(const Topology& topology) {
   const pb::TopologyMember* const heir = heir_in(topology);
   if (heir == nullptr)
-    return context_.env.stop(ExitCode::kRefused, removed_words("this daemon", false));
-  const NodeConfig& config = context_.config;
+    return runtime_.env.stop(ExitCode::kRefused, removed_words("this daemon", false));
+  const NodeConfig& config = runtime_.config;
   if (config.self_repair && is_old_copy(topology)) {
-    return context_.env.stop(
+    return runtime_.env.stop(
         ExitCode::kReplaced,
         "the data directory is an old copy, from before '" + config.name + "' was replaced");
   }
   // The member is this daemon before it lost its data.
   const bool is_former = heir->id() == config.former_id.value || has_address_of(*heir);
   if (config.self_repair && !config.repairs.empty() && is_former) {
-    return context_.env.stop(
+    return runtime_.env.stop(
         ExitCode::kReplaced,
         "an operator has aborted the copy of the data of '" + config.name + "' to this daemon");
   }
-  context_.env.stop(ExitCode::kRefused, removed_words("this daemon", true));
+  runtime_.env.stop(ExitCode::kRefused, removed_words("this daemon", true));
 }
 
 void TopologyKeeper::publish(std::shared_ptr<const ClusterView> view) {
-  view_change_ = std::exchange(context_.view, std::move(view));
+  view_change_ = std::exchange(cluster_.view, std::move(view));
   if (*view_change_ == nullptr) warn_of_ignored_settings();
   show_force();
 }
@@ -132,10 +132,10 @@ void TopologyKeeper::on_record(const pb::Envelope& message) {
       (waiting_ != nullptr && digest == waiting_->digest())) {
     return;
   }
-  if (context_.view != nullptr && digest == context_.view->digest()) return;
+  if (cluster_.view != nullptr && digest == cluster_.view->digest()) return;
   auto topology = Topology::decode(message.topology());
   if (!topology) {
-    context_.env.log(LogLevel::kWarning, "ignored a topology record of " +
+    runtime_.env.log(LogLevel::kWarning, "ignored a topology record of " +
                                              NodeId{message.from()}.to_string() + ": " +
                                              printable(topology.error(), kReasonBytesMax));
     return;
@@ -150,30 +150,30 @@ void TopologyKeeper::finish() {
   if (storing_ != nullptr || !farewell_.take_done()) return;
   // With this epoch on its disk, a restart could not tell that it is an old copy. But one that
   // keeps its store must have the epoch, or it would serve again.
-  const bool drops_store = context_.config.self_repair && is_old_copy(*context_.dismissal) &&
-                           has_spare_copies(*context_.view, context_.self);
-  if (drops_store) return dismiss(*context_.dismissal);
-  waiting_ = context_.dismissal;
+  const bool drops_store = runtime_.config.self_repair && is_old_copy(*cluster_.dismissal) &&
+                           has_spare_copies(*cluster_.view, cluster_.self);
+  if (drops_store) return dismiss(*cluster_.dismissal);
+  waiting_ = cluster_.dismissal;
   store_next();
 }
 
 void TopologyKeeper::offer(std::shared_ptr<const Topology> topology) {
-  const ClusterView* newest = storing_ != nullptr ? storing_.get() : context_.view.get();
+  const ClusterView* newest = storing_ != nullptr ? storing_.get() : cluster_.view.get();
   if (newest != nullptr && topology->cluster_id() != newest->topology().cluster_id()) {
-    context_.env.log(LogLevel::kWarning, "ignored a topology record of another cluster");
+    runtime_.env.log(LogLevel::kWarning, "ignored a topology record of another cluster");
     return;
   }
   if (newest == nullptr && !names_self(*topology)) return;
   // Whatever this daemon has decided since does not count then.
-  const pb::RemovedMember* const removed = topology->find_removed(context_.self);
+  const pb::RemovedMember* const removed = topology->find_removed(cluster_.self);
   if (removed != nullptr && (removed->by_force() || is_old_copy(*topology))) {
     return farewell_.begin(std::move(topology));
   }
   if (notice_fork(*topology) || topology->epoch() <= newest_epoch()) return;
-  if (context_.dismissal != nullptr && names_self(*topology)) return;
+  if (cluster_.dismissal != nullptr && names_self(*topology)) return;
   if (stops_for_level(*topology)) return;
 
-  context_.deadlines.cancel(std::exchange(pull_timer_, 0));
+  runtime_.deadlines.cancel(std::exchange(pull_timer_, 0));
   if (newest != nullptr && !names_self(*topology)) {
     return farewell_.begin(std::move(topology));
   }
@@ -182,10 +182,10 @@ void TopologyKeeper::offer(std::shared_ptr<const Topology> topology) {
 }
 
 bool TopologyKeeper::notice_fork(const Topology& topology) {
-  for (const ClusterView* known : {context_.view.get(), storing_.get()}) {
+  for (const ClusterView* known : {cluster_.view.get(), storing_.get()}) {
     if (known != nullptr && (topology.contradicts(known->epoch(), known->digest()) ||
                              known->topology().contradicts(topology.epoch(), topology.digest()))) {
-      if (context_.view != nullptr) fork(std::min(known->epoch(), topology.epoch()));
+      if (cluster_.view != nullptr) fork(std::min(known->epoch(), topology.epoch()));
       return true;
     }
   }
@@ -197,11 +197,11 @@ void TopologyKeeper::store_next() {
   const std::shared_ptr<const Topology> topology = std::exchange(waiting_, nullptr);
   auto view = ClusterView::build(topology);
   if (!view) {
-    context_.restate(unusable_, "epoch " + std::to_string(topology->epoch()) +
+    runtime_.restate(unusable_, "epoch " + std::to_string(topology->epoch()) +
                                     " cannot be used: " + printable(view.error(), kReasonBytesMax));
     return;
   }
-  const ClusterView* before = context_.view.get();
+  const ClusterView* before = cluster_.view.get();
   if (before != nullptr && topology->epoch() == before->epoch() + 1) {
     // The record is authoritative; a claim policy that disagrees with itself must not go unseen.
     // Later epochs of a transition and its end have the table it began with.
@@ -209,13 +209,13 @@ void TopologyKeeper::store_next() {
     const bool is_claimed =
         before->transition_id() == 0 && !changes_only_throttle_or_level(*before, *topology);
     if (is_claimed && (!ring || ring->placement_digest() != (*view)->ring().placement_digest())) {
-      context_.restate(odd_ring_, "the ring of epoch " + std::to_string(topology->epoch()) +
+      runtime_.restate(odd_ring_, "the ring of epoch " + std::to_string(topology->epoch()) +
                                       " is not the one that its policy computes here");
     }
   }
   storing_ = *std::move(view);
   store();
-  if (!context_.keeps(Rule::kSyncedAdoption) && names_self(storing_->topology())) {
+  if (!runtime_.keeps(Rule::kSyncedAdoption) && names_self(storing_->topology())) {
     publish(storing_);
   }
 }
@@ -223,71 +223,71 @@ void TopologyKeeper::store_next() {
 void TopologyKeeper::store() {
   storage::WriteMeta write{{{std::string(DurableState::kTopologyName),
                              storing_->topology().record().SerializeAsString()}}};
-  if (context_.view == nullptr) {
+  if (cluster_.view == nullptr) {
     write.values.emplace_back(
         DurableState::kIdentityName,
-        DurableState::encode_identity(context_.self, storing_->topology().cluster_id(),
-                                      context_.config.name));
+        DurableState::encode_identity(cluster_.self, storing_->topology().cluster_id(),
+                                      runtime_.config.name));
   }
-  context_.submit(*this, 0, std::move(write));
+  runtime_.submit(*this, 0, std::move(write));
 }
 
 void TopologyKeeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   if (!result.status.ok()) {
-    context_.env.log(LogLevel::kError, "epoch " + std::to_string(storing_->epoch()) +
+    runtime_.env.log(LogLevel::kError, "epoch " + std::to_string(storing_->epoch()) +
                                            " cannot be stored: " + result.status.message());
-    context_.deadlines.set(context_.now.at + kStoreRetry, *this, kStoreTimer);
+    runtime_.deadlines.set(runtime_.now.at + kStoreRetry, *this, kStoreTimer);
     return;
   }
   if (!names_self(storing_->topology())) {
     return dismiss(storing_->topology());
   }
   publish(std::exchange(storing_, nullptr));
-  context_.restate(unusable_, {});
+  runtime_.restate(unusable_, {});
   store_next();
 }
 
 void TopologyKeeper::on_pull(const pb::Envelope& message) {
-  if (message.topology_pull().known_epoch() >= context_.view->epoch()) return;
+  if (message.topology_pull().known_epoch() >= cluster_.view->epoch()) return;
   tell(Address::from_bytes(message.sender()));
 }
 
 void TopologyKeeper::tell(const Address& to) {
   pb::Envelope record;
-  *record.mutable_topology() = context_.view->topology().record();
-  context_.send(to, Channel::kStream, record);
+  *record.mutable_topology() = cluster_.view->topology().record();
+  runtime_.send(to, Channel::kStream, record);
 }
 
 void TopologyKeeper::tell_with_addresses(const Address& to) {
   pb::Envelope record;
-  *record.mutable_topology() = context_.view->topology().record();
-  for (const pb::TopologyMember& named : context_.view->topology().body().members()) {
-    std::string peer = context_.address_of({named.id()}).to_bytes();
-    if (!context_.is_live({named.id()}) && peer == named.peer()) continue;
+  *record.mutable_topology() = cluster_.view->topology().record();
+  for (const pb::TopologyMember& named : cluster_.view->topology().body().members()) {
+    std::string peer = cluster_.address_of({named.id()}).to_bytes();
+    if (!cluster_.is_live({named.id()}) && peer == named.peer()) continue;
     pb::MemberAddresses::Member& member = *record.mutable_addresses()->add_members();
     member.set_id(named.id());
     member.set_peer(std::move(peer));
   }
-  context_.send(to, Channel::kStream, record);
+  runtime_.send(to, Channel::kStream, record);
 }
 
 void TopologyKeeper::tell_removed(const ClusterView& before) {
   constexpr int kTellersMax = 3;
-  const membership::Topology& now = context_.view->topology();
+  const membership::Topology& now = cluster_.view->topology();
   const auto& members = now.body().members();
-  const auto self = std::ranges::find(members, context_.self.value, &pb::TopologyMember::id);
+  const auto self = std::ranges::find(members, cluster_.self.value, &pb::TopologyMember::id);
   if (self - members.begin() >= kTellersMax) return;
   for (const pb::TopologyMember& member : before.topology().body().members()) {
     const NodeId id{member.id()};
-    if (now.find(id) != nullptr || context_.liveness_of(id) == membership::Liveness::kDead) {
+    if (now.find(id) != nullptr || cluster_.liveness_of(id) == membership::Liveness::kDead) {
       continue;
     }
-    tell(context_.address_of(id));
+    tell(cluster_.address_of(id));
   }
 }
 
 void TopologyKeeper::on_epoch_heard(const Address& sender, uint64_t epoch, uint64_t digest) {
-  if (context_.view->topology().contradicts(epoch, digest)) return fork(epoch, sender);
+  if (cluster_.view->topology().contradicts(epoch, digest)) return fork(epoch, sender);
   behind(sender, epoch);
 }
 
@@ -296,7 +296,7 @@ void TopologyKeeper::on_epoch_of_removed(const Address& sender, const pb::Remove
   if (member.by_force()) return;
   // A daemon holds only epochs that name it.
   if (epoch >= member.epoch()) return fork(member.epoch(), sender);
-  if (context_.view->topology().contradicts(epoch, digest)) fork(epoch, sender);
+  if (cluster_.view->topology().contradicts(epoch, digest)) fork(epoch, sender);
 }
 
 void TopologyKeeper::behind(const Address& who_is_ahead, uint64_t epoch) {
@@ -311,17 +311,17 @@ void TopologyKeeper::behind(const Address& who_is_ahead, uint64_t epoch) {
 
 void TopologyKeeper::pull(const Address& from) {
   pb::Envelope message;
-  message.mutable_topology_pull()->set_known_epoch(context_.view->epoch());
-  context_.send(from, Channel::kStream, message);
-  pull_timer_ = context_.deadlines.set(context_.now.at + kPullTimeout, *this, kPullTimer);
+  message.mutable_topology_pull()->set_known_epoch(cluster_.view->epoch());
+  runtime_.send(from, Channel::kStream, message);
+  pull_timer_ = runtime_.deadlines.set(runtime_.now.at + kPullTimeout, *this, kPullTimer);
   next_epoch_ = 0;
 }
 
 void TopologyKeeper::on_deadline(uint64_t cookie) {
   if (cookie == kForkTimer) {
     fork_timer_ = 0;
-    context_.is_forked = false;
-    return context_.restate(fork_, {});
+    cluster_.is_forked = false;
+    return runtime_.restate(fork_, {});
   }
   if (cookie == kStoreTimer) return store();
   pull_timer_ = 0;
@@ -329,18 +329,18 @@ void TopologyKeeper::on_deadline(uint64_t cookie) {
 }
 
 uint64_t TopologyKeeper::newest_epoch() const {
-  if (context_.dismissal != nullptr) return context_.dismissal->epoch();
+  if (cluster_.dismissal != nullptr) return cluster_.dismissal->epoch();
   if (waiting_ != nullptr) return waiting_->epoch();
   if (storing_ != nullptr) return storing_->epoch();
-  return context_.view != nullptr ? context_.view->epoch() : 0;
+  return cluster_.view != nullptr ? cluster_.view->epoch() : 0;
 }
 
 bool TopologyKeeper::names_self(const Topology& topology) const {
-  return topology.find(context_.self) != nullptr;
+  return topology.find(cluster_.self) != nullptr;
 }
 
 void TopologyKeeper::show_force() {
-  const pb::TopologyBody& body = context_.view->topology().body();
+  const pb::TopologyBody& body = cluster_.view->topology().body();
   std::string words;
   if (body.forced()) {
     std::vector<std::string> names;
@@ -351,14 +351,14 @@ void TopologyKeeper::show_force() {
             " was decided by force, without a majority; removed were " + list_of(std::move(names)) +
             ", with all data that only they stored";
   }
-  context_.restate(forced_, std::move(words));
+  runtime_.restate(forced_, std::move(words));
 }
 
 void TopologyKeeper::fork(uint64_t epoch, const Address& other) {
-  context_.deadlines.cancel(fork_timer_);
-  fork_timer_ = context_.deadlines.set(context_.now.at + kForkLasts, *this, kForkTimer);
-  if (std::exchange(context_.is_forked, true)) return;
-  context_.restate(fork_, "two topologies of epoch " + std::to_string(epoch) +
+  runtime_.deadlines.cancel(fork_timer_);
+  fork_timer_ = runtime_.deadlines.set(runtime_.now.at + kForkLasts, *this, kForkTimer);
+  if (std::exchange(cluster_.is_forked, true)) return;
+  runtime_.restate(fork_, "two topologies of epoch " + std::to_string(epoch) +
                               (other ? ", the other one at " + other.to_string() : "") +
                               ": the topology cannot change until an operator has stopped the "
                               "daemons of one of them");

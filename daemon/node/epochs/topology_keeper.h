@@ -10,7 +10,8 @@
 #include <optional>
 #include <utility>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/epochs/farewell.h"
 #include "membership/topology.h"
 
@@ -23,7 +24,8 @@ class TopologyKeeper final : public Part {
   // After the last word of the other topology. Dead members are called every 30 s at least.
   static constexpr Duration kForkLasts = std::chrono::seconds(45);
 
-  explicit TopologyKeeper(NodeContext& context) : context_(context), farewell_(context) {}
+  TopologyKeeper(Runtime& runtime, ClusterState& cluster)
+      : runtime_(runtime), cluster_(cluster), farewell_(runtime, cluster) {}
 
   // Makes the stored record the view. Stops the daemon if the record is damaged or does not name
   // it.
@@ -63,7 +65,7 @@ class TopologyKeeper final : public Part {
   // epoch. To be called until then, after every input.
   void finish();
   // Two different records for one epoch were seen lately.
-  bool forked() const { return context_.is_forked; }
+  bool forked() const { return cluster_.is_forked; }
 
  private:
   enum Timer : uint64_t { kPullTimer, kStoreTimer, kForkTimer };
@@ -91,7 +93,8 @@ class TopologyKeeper final : public Part {
   void fork(uint64_t epoch, const Address& other = {});
   void pull(const Address& from);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  ClusterState& cluster_;
   std::optional<std::shared_ptr<const ClusterView>> view_change_;
   // The current alarms; empty: none.
   std::string forced_;

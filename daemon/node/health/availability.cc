@@ -23,12 +23,12 @@ std::string numbers(const std::vector<uint32_t>& partitions) {
 
 }  // namespace
 
-std::set<NodeId> probably_dead(const NodeContext& context) {
-  const auto& members = context.view->topology().body().members();
+std::set<NodeId> probably_dead(const ClusterState& cluster) {
+  const auto& members = cluster.view->topology().body().members();
   std::set<NodeId> silent;
   for (const pb::TopologyMember& member : members) {
     const NodeId id{member.id()};
-    if (context.liveness_of(id) != membership::Liveness::kAlive) silent.insert(id);
+    if (cluster.liveness_of(id) != membership::Liveness::kAlive) silent.insert(id);
   }
   if (2 * std::ssize(silent) < members.size()) silent.clear();
   return silent;
@@ -38,38 +38,39 @@ PartitionSet all_partitions(const ClusterView& view) {
   return PartitionSet(std::string(view.partitions() / 8 + 1, '\xff'), view.partitions());
 }
 
-Refusals refusals_of(const NodeContext& context) {
-  Refusals refusals{context.unreadable, context.is_disk_low, context.disk_pace};
-  refusals.is_damaged = context.is_damaged;
-  refusals.lifetimes = context.refuses_lifetimes();
-  if (context.is_time_ahead) refusals.time = Time::kAhead;
-  if (context.reports_no_time()) refusals.time = Time::kUnknown;
-  if (context.is_doubtful) refusals.reads = all_partitions(*context.view);
+Refusals refusals_of(const ClusterState& cluster, const TimeState& time, const DiskState& disk) {
+  Refusals refusals{disk.unreadable, disk.is_disk_low, disk.pace};
+  refusals.is_damaged = disk.is_damaged;
+  refusals.lifetimes = time.refuses_lifetimes();
+  if (time.is_time_ahead) refusals.time = Time::kAhead;
+  if (time.reports_no_time()) refusals.time = Time::kUnknown;
+  if (disk.is_doubtful) refusals.reads = all_partitions(*cluster.view);
   return refusals;
 }
 
-void note_flapping(const NodeContext& context, NodeId teller, NodeId member,
+void note_flapping(const HealthState& health, NodeId teller, NodeId member,
                    std::map<NodeId, Refusals>& refusals) {
   // To one that keeps losing its connection, all others seem to.
-  if (!context.flapping.contains(teller)) refusals[member].is_flapping = true;
+  if (!health.flapping.contains(teller)) refusals[member].is_flapping = true;
 }
 
-void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& refusals) {
-  for (const NodeId member : context.flapping) refusals[member].is_flapping = true;
-  for (const NodeId member : context.with_bad_links) refusals[member].has_bad_link = true;
-  for (const auto& [teller, members] : context.others_flapping) {
-    if (context.without_streams.contains(teller)) continue;  // what it said last is old
-    for (const NodeId member : members) note_flapping(context, teller, member, refusals);
+void note_unreliable(const ClusterState& cluster, const HealthState& health,
+                     std::map<NodeId, Refusals>& refusals) {
+  for (const NodeId member : health.flapping) refusals[member].is_flapping = true;
+  for (const NodeId member : health.with_bad_links) refusals[member].has_bad_link = true;
+  for (const auto& [teller, members] : health.others_flapping) {
+    if (health.without_streams.contains(teller)) continue;  // what it said last is old
+    for (const NodeId member : members) note_flapping(health, teller, member, refusals);
   }
-  for (const auto& [member, cuts] : context.others_without_streams) {
-    if (context.without_streams.contains(member)) continue;  // likewise
+  for (const auto& [member, cuts] : health.others_without_streams) {
+    if (health.without_streams.contains(member)) continue;  // likewise
     for (const NodeId other : cuts) {
-      if (other != context.self) refusals[other].is_cut = true;
+      if (other != cluster.self) refusals[other].is_cut = true;
     }
   }
-  for (const auto& [member, others] : context.others_with_bad_links) {
-    if (context.without_streams.contains(member)) continue;  // likewise
-    if (others.contains(context.self)) refusals[member].has_bad_link = true;
+  for (const auto& [member, others] : health.others_with_bad_links) {
+    if (health.without_streams.contains(member)) continue;  // likewise
+    if (others.contains(cluster.self)) refusals[member].has_bad_link = true;
     // To one that is slow itself, all others seem to be.
     if (refusals[member].has_bad_link) continue;
     for (const NodeId other : others) refusals[other].has_bad_link_elsewhere = true;
@@ -195,11 +196,11 @@ std::string service_lost(const ClusterView& before, const ClusterView& after,
          " down: start, replace or remove what is down first";
 }
 
-void Availability::note_streams(const NodeContext& context) {
-  const std::set<NodeId> dead = probably_dead(context);
-  for (const NodeId id : context.without_streams) {
-    if (context.named_in_topology(id) == nullptr || dead.contains(id)) continue;
-    std::string name = context.view->distinct_name(id);
+void Availability::note_streams(const ClusterState& cluster, const HealthState& health) {
+  const std::set<NodeId> dead = probably_dead(cluster);
+  for (const NodeId id : health.without_streams) {
+    if (cluster.named_in_topology(id) == nullptr || dead.contains(id)) continue;
+    std::string name = cluster.view->distinct_name(id);
     if (std::ranges::count(down, name) > 0) without_streams.push_back(std::move(name));
   }
 }

@@ -10,41 +10,45 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/time_state.h"
 
 namespace torc::node {
 
-// Stands for Availability::to_string() at a daemon that has a NodeContext::dismissal.
+// Stands for Availability::to_string() at a daemon that has a ClusterState::dismissal.
 inline constexpr const char* kDismissedWords =
     "this daemon is no longer a member, and waits until it reaches a majority of the members and "
     "of the new owners of its data";
 
 // The members that are not alive, if no majority is left to confirm a suspicion: it then takes half
 // a minute to become a verdict. Else none. REQUIRES: the view is set.
-std::set<NodeId> probably_dead(const NodeContext& context);
+std::set<NodeId> probably_dead(const ClusterState& cluster);
 
 // The reads that a member refuses while its disk is in doubt.
 PartitionSet all_partitions(const ClusterView& view);
 // Of this daemon. REQUIRES: the view is set.
-Refusals refusals_of(const NodeContext& context);
+Refusals refusals_of(const ClusterState& cluster, const TimeState& time, const DiskState& disk);
 
 // `teller` finds that `member` keeps failing. A daemon does not count its own stalls, and forgets
 // those of others when it restarts.
-void note_flapping(const NodeContext& context, NodeId teller, NodeId member,
+void note_flapping(const HealthState& health, NodeId teller, NodeId member,
                    std::map<NodeId, Refusals>& refusals);
 // Notes bad links, cuts and flapping members, also as the other members have told.
-void note_unreliable(const NodeContext& context, std::map<NodeId, Refusals>& refusals);
+void note_unreliable(const ClusterState& cluster, const HealthState& health,
+                     std::map<NodeId, Refusals>& refusals);
 
 // Gossip packets (pb::Envelope) and pb::StatusReply tell the same of their sender, all but `reads`.
 template <typename Message>
-void tell_refusals(const NodeContext& context, Message& message) {
-  message.set_is_disk_low(context.is_disk_low);
-  message.set_is_disk_stuck(context.is_disk_stuck());
-  message.set_is_disk_slow(context.disk_pace == DiskPace::kSlow);
-  message.set_is_damaged(context.is_damaged);
-  message.set_has_no_time(context.reports_no_time());
-  message.set_refuses_lifetimes(context.refuses_lifetimes());
-  message.set_is_time_ahead(context.is_time_ahead);
+void tell_refusals(const TimeState& time, const DiskState& disk, Message& message) {
+  message.set_is_disk_low(disk.is_disk_low);
+  message.set_is_disk_stuck(disk.is_disk_stuck());
+  message.set_is_disk_slow(disk.pace == DiskPace::kSlow);
+  message.set_is_damaged(disk.is_damaged);
+  message.set_has_no_time(time.reports_no_time());
+  message.set_refuses_lifetimes(time.refuses_lifetimes());
+  message.set_is_time_ahead(time.is_time_ahead);
 }
 template <typename Message>
 void take_refusals(const Message& message, Refusals& refusals) {
@@ -94,8 +98,8 @@ struct Availability {
   bool serves_all() const {
     return is_whole() && without_lifetimes.empty() && !needs_bad_link && !needs_slow_disk;
   }
-  // Takes NodeContext::without_streams over.
-  void note_streams(const NodeContext& context);
+  // Takes HealthState::without_streams over.
+  void note_streams(const ClusterState& cluster, const HealthState& health);
   // One sentence, also when nothing is wrong.
   std::string to_string() const;
 };

@@ -11,8 +11,8 @@ namespace torc::node {
 
 void FlapWatch::start(uint64_t restarts) {
   restarts_ = restarts;
-  context_.submit(*this, 0, storage::ReadMeta{{std::string(kSteadyName)}});
-  context_.deadlines.set(context_.now.at + std::chrono::seconds(kSteadySeconds), *this, kSteady);
+  runtime_.submit(*this, 0, storage::ReadMeta{{std::string(kSteadyName)}});
+  runtime_.deadlines.set(runtime_.now.at + std::chrono::seconds(kSteadySeconds), *this, kSteady);
   on_deadline(kLook);
 }
 
@@ -27,32 +27,32 @@ void FlapWatch::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& res
 
 void FlapWatch::store_steady() {
   keeps_restarting_ = false;
-  context_.submit(*this, 0,
+  runtime_.submit(*this, 0,
                   storage::WriteMeta{{{std::string(kSteadyName), encode_counter(restarts_)}}});
 }
 
 void FlapWatch::on_deadline(uint64_t cookie) {
   if (cookie == kSteady) return store_steady();
-  context_.deadlines.set(context_.now.at + kInterval, *this, kLook);
+  runtime_.deadlines.set(runtime_.now.at + kInterval, *this, kLook);
   show_members();
   show_timeouts();
 }
 
 void FlapWatch::show_members() {
   std::erase_if(members_,
-                [this](const auto& of) { return context_.named_in_topology(of.first) == nullptr; });
-  context_.flapping.clear();
+                [this](const auto& of) { return cluster_.named_in_topology(of.first) == nullptr; });
+  health_.flapping.clear();
   std::vector<std::string> names;
-  for (const pb::TopologyMember& named : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& named : cluster_.view->topology().body().members()) {
     const NodeId id{named.id()};
-    bool flaps = id == context_.self && keeps_restarting_;
-    const membership::MemberInfo* const heard = context_.heard_of(id);
-    if (id != context_.self && heard != nullptr && heard->start != 0) {
+    bool flaps = id == cluster_.self && keeps_restarting_;
+    const membership::MemberInfo* const heard = cluster_.heard_of(id);
+    if (id != cluster_.self && heard != nullptr && heard->start != 0) {
       const bool is_alive = heard->liveness == membership::Liveness::kAlive;
       Member& member = members_.try_emplace(id, heard->start, is_alive).first->second;
       const bool has_restarted = member.start != heard->start;
       const bool was_alive = std::exchange(member.is_alive, is_alive);
-      if (is_alive && (has_restarted || !was_alive)) member.returns.note(context_.now.at);
+      if (is_alive && (has_restarted || !was_alive)) member.returns.note(runtime_.now.at);
       if (has_restarted) {
         auto& earlier = member.earlier_starts;
         // That process has run all along: those in between were copies.
@@ -60,26 +60,26 @@ void FlapWatch::show_members() {
         std::shift_right(earlier.begin(), earlier.end(), 1);
         earlier.front() = std::exchange(member.start, heard->start);
       }
-      flaps = member.returns.recurs(context_.now.at);
+      flaps = member.returns.recurs(runtime_.now.at);
     }
     if (!flaps) continue;
-    context_.flapping.insert(id);
+    health_.flapping.insert(id);
     names.push_back(named.name());
   }
   const char* const words = "the daemon keeps restarting, or falling silent; see its log: ";
-  context_.restate(members_alarm_, names.empty() ? "" : words + list_of(std::move(names)));
+  runtime_.restate(members_alarm_, names.empty() ? "" : words + list_of(std::move(names)));
 }
 
 void FlapWatch::show_timeouts() {
-  const Outcomes outcomes = std::exchange(context_.outcomes, {});
+  const Outcomes outcomes = std::exchange(runtime_.outcomes, {});
   // Else the alarm about the service tells of it.
-  if (outcomes.has_timeout && context_.metrics.partitions_unavailable == 0) {
-    timeouts_.note(context_.now.at);
-    if (outcomes.has_quorum_timeout) only_timeouts_.note(context_.now.at);
+  if (outcomes.has_timeout && runtime_.metrics.partitions_unavailable == 0) {
+    timeouts_.note(runtime_.now.at);
+    if (outcomes.has_quorum_timeout) only_timeouts_.note(runtime_.now.at);
   }
   if (outcomes.has_served) only_timeouts_ = {};
-  context_.restate(timeouts_alarm_,
-                   timeouts_.recurs(context_.now.at)
+  runtime_.restate(timeouts_alarm_,
+                   timeouts_.recurs(runtime_.now.at)
                        ? "requests through this daemon keep timing out: do members stall, do links "
                          "lose packets, or do clients ask for too much?"
                        : "");

@@ -9,8 +9,10 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/health_state.h"
 #include "daemon/node/base/recurrence.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -24,7 +26,8 @@ class FlapWatch final : public Part {
   // restarts if they restart as well.
   static constexpr std::string_view kSteadyName = "steady_start";
 
-  explicit FlapWatch(NodeContext& context) : context_(context) {}
+  FlapWatch(Runtime& runtime, const ClusterState& cluster, HealthState& health)
+      : runtime_(runtime), cluster_(cluster), health_(health) {}
 
   // `restarts` as in DurableState. REQUIRES: the view is set.
   void start(uint64_t restarts);
@@ -32,7 +35,7 @@ class FlapWatch final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
   // For some seconds requests at quorum have timed out, and none has been served.
-  bool serves_nothing() const { return only_timeouts_.recurs(context_.now.at); }
+  bool serves_nothing() const { return only_timeouts_.recurs(runtime_.now.at); }
 
  private:
   enum Timer : uint64_t { kLook, kSteady };
@@ -48,7 +51,9 @@ class FlapWatch final : public Part {
   void show_members();
   void show_timeouts();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  HealthState& health_;
   uint64_t restarts_ = 0;
   bool keeps_restarting_ = false;     // this daemon
   std::map<NodeId, Member> members_;  // the others

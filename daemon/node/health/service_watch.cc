@@ -27,29 +27,29 @@ const char* alarm_of(DiskPace pace) {
 
 void ServiceWatch::on_gossip(const pb::Envelope& message) {
   const NodeId member{message.from()};
-  if (context_.named_in_topology(member) == nullptr) return;
+  if (cluster_.named_in_topology(member) == nullptr) return;
   const bool is_datagram = message.wall_ms() != 0;
   if (is_datagram || message.has_is_time_ahead()) take_refusals(message, refusals_[member]);
   if (is_datagram) {
     detours_.erase(member);
-  } else if (Detours& detours = detours_[member]; context_.now.at - detours.last_at >= kInterval) {
-    detours = {detours.count + 1, context_.now.at};
+  } else if (Detours& detours = detours_[member]; runtime_.now.at - detours.last_at >= kInterval) {
+    detours = {detours.count + 1, runtime_.now.at};
   }
 }
 
 void ServiceWatch::on_damage(NodeId member, const std::string& partitions) {
-  if (context_.named_in_topology(member) == nullptr) return;
+  if (cluster_.named_in_topology(member) == nullptr) return;
   refusals_[member].reads =
-      partitions.empty() ? PartitionSet() : PartitionSet(partitions, context_.view->partitions());
+      partitions.empty() ? PartitionSet() : PartitionSet(partitions, cluster_.view->partitions());
 }
 
 bool ServiceWatch::on_doubt(NodeId member, bool is_doubtful) {
-  if (is_doubtful == context_.doubtful_members.contains(member)) return false;
+  if (is_doubtful == health_.doubtful_members.contains(member)) return false;
   if (!is_doubtful) {
-    context_.doubtful_members.erase(member);
-  } else if (context_.named_in_topology(member) != nullptr) {
-    context_.doubtful_members.insert(member);
-    doubted_at_ = context_.now.at;
+    health_.doubtful_members.erase(member);
+  } else if (cluster_.named_in_topology(member) != nullptr) {
+    health_.doubtful_members.insert(member);
+    doubted_at_ = runtime_.now.at;
   } else {
     return false;
   }
@@ -59,60 +59,60 @@ bool ServiceWatch::on_doubt(NodeId member, bool is_doubtful) {
 
 void ServiceWatch::look() {
   std::erase_if(refusals_, [this](const auto& told) {
-    return context_.named_in_topology(told.first) == nullptr;
+    return cluster_.named_in_topology(told.first) == nullptr;
   });
-  std::erase_if(context_.doubtful_members,
-                [this](NodeId id) { return context_.named_in_topology(id) == nullptr; });
-  std::map<NodeId, Refusals>& refusals = context_.refusals = refusals_;
-  for (const NodeId member : context_.doubtful_members)
-    refusals[member].reads = all_partitions(*context_.view);
-  refusals[context_.self] = refusals_of(context_);
-  note_unreliable(context_, refusals);
-  const std::set<NodeId> dead = probably_dead(context_);
+  std::erase_if(health_.doubtful_members,
+                [this](NodeId id) { return cluster_.named_in_topology(id) == nullptr; });
+  std::map<NodeId, Refusals>& refusals = health_.refusals = refusals_;
+  for (const NodeId member : health_.doubtful_members)
+    refusals[member].reads = all_partitions(*cluster_.view);
+  refusals[cluster_.self] = refusals_of(cluster_, time_, disk_);
+  note_unreliable(cluster_, health_, refusals);
+  const std::set<NodeId> dead = probably_dead(cluster_);
   Instant again_at = kNever;
   const auto runs = [&](NodeId member) {
-    if (!context_.is_live(member) || context_.without_streams.contains(member)) return false;
+    if (!cluster_.is_live(member) || health_.without_streams.contains(member)) return false;
     if (!dead.contains(member)) return true;
-    const Instant refuted_by = context_.heard_of(member)->since + kRefutation;
-    if (context_.now.at >= refuted_by) return false;
+    const Instant refuted_by = cluster_.heard_of(member)->since + kRefutation;
+    if (runtime_.now.at >= refuted_by) return false;
     again_at = std::min(again_at, refuted_by);
     return true;
   };
-  Availability found = availability_of(*context_.view, runs, refusals);
-  context_.deadlines.cancel(std::exchange(again_, 0));
-  if (again_at != kNever) again_ = context_.deadlines.set(again_at, *this, kAgain);
-  found.note_streams(context_);
-  context_.metrics.partitions = found.partitions;
-  context_.metrics.partitions_unavailable = found.unavailable;
-  context_.metrics.partitions_full = found.full;
-  context_.metrics.partitions_without_time = found.without_time;
-  context_.metrics.copies_missing = found.copies_missing;
-  context_.metrics.failures_survived = found.failures_survived;
+  Availability found = availability_of(*cluster_.view, runs, refusals);
+  runtime_.deadlines.cancel(std::exchange(again_, 0));
+  if (again_at != kNever) again_ = runtime_.deadlines.set(again_at, *this, kAgain);
+  found.note_streams(cluster_, health_);
+  runtime_.metrics.partitions = found.partitions;
+  runtime_.metrics.partitions_unavailable = found.unavailable;
+  runtime_.metrics.partitions_full = found.full;
+  runtime_.metrics.partitions_without_time = found.without_time;
+  runtime_.metrics.copies_missing = found.copies_missing;
+  runtime_.metrics.failures_survived = found.failures_survived;
   // The members no longer answer its gossip, so it cannot tell who is down.
-  context_.metrics.service = context_.dismissal != nullptr ? kDismissedWords : found.to_string();
+  runtime_.metrics.service = cluster_.dismissal != nullptr ? kDismissedWords : found.to_string();
 
   if (found.copies_missing == 0 && found.is_whole()) {
     missing_since_.reset();
   } else if (!missing_since_) {
-    missing_since_ = context_.now.at;
+    missing_since_ = runtime_.now.at;
   }
-  context_.restate(pace_, alarm_of(context_.disk_pace));
-  const bool is_lasting = missing_since_ && context_.now.at - *missing_since_ >= kPatience;
+  runtime_.restate(pace_, alarm_of(disk_.pace));
+  const bool is_lasting = missing_since_ && runtime_.now.at - *missing_since_ >= kPatience;
   // Each start is in doubt for a moment. That must not look like a damaged disk.
-  if (is_lasting && !raised_.empty() && context_.now.at - doubted_at_ < kInterval) return;
-  context_.restate(raised_, is_lasting ? context_.metrics.service : std::string());
+  if (is_lasting && !raised_.empty() && runtime_.now.at - doubted_at_ < kInterval) return;
+  runtime_.restate(raised_, is_lasting ? runtime_.metrics.service : std::string());
 }
 
 void ServiceWatch::show_returned() {
-  const auto& members = context_.view->topology().body().members();
+  const auto& members = cluster_.view->topology().body().members();
   std::string words;
   for (const pb::TopologyMember& member : members) {
     if (member.role() != pb::LEAVING) continue;
     const auto is_dead_heir = [&](const pb::TopologyMember& other) {
       return other.role() != pb::LEAVING && are_doubles(member, other) &&
-             !context_.is_live({other.id()});
+             !cluster_.is_live({other.id()});
     };
-    if (context_.liveness_of({member.id()}) == membership::Liveness::kAlive &&
+    if (cluster_.liveness_of({member.id()}) == membership::Liveness::kAlive &&
         std::ranges::any_of(members, is_dead_heir)) {
       words = member.name() +
               " runs again, and the daemon that was to take its place is down: first torc "
@@ -120,78 +120,78 @@ void ServiceWatch::show_returned() {
     }
   }
   returned_for_ = words.empty() ? Duration() : returned_for_ + kInterval;
-  context_.restate(returned_, returned_for_ > kPatience ? words : std::string());
+  runtime_.restate(returned_, returned_for_ > kPatience ? words : std::string());
 }
 
 void ServiceWatch::show_shared_address() {
-  const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
+  const pb::TopologyMember* const self = cluster_.named_in_topology(cluster_.self);
   std::string words;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (id == context_.self || (self != nullptr && are_doubles(*self, member))) continue;
+    if (id == cluster_.self || (self != nullptr && are_doubles(*self, member))) continue;
     // Either of the two may be the one that listens there.
     const auto say = [&](const char* kind, const Address& address) {
       words = "this daemon and " + member.name() + " both advertise " + address.to_string() +
               " as their " + kind + " address";
-      if (!context_.is_live(id)) words += ", unless " + member.name() + " has stopped or moved";
+      if (!cluster_.is_live(id)) words += ", unless " + member.name() + " has stopped or moved";
     };
-    if (!is_for_own_machine(context_.config.client, context_.config.peer) && context_.is_live(id) &&
-        context_.client_address_of(id) == context_.config.client) {
-      say("client", context_.config.client);
+    if (!is_for_own_machine(runtime_.config.client, runtime_.config.peer) && cluster_.is_live(id) &&
+        cluster_.client_address_of(id) == runtime_.config.client) {
+      say("client", runtime_.config.client);
     }
     // No answer reaches it then, so it stays in doubt.
-    if (context_.is_doubtful && context_.address_of(id) == context_.config.peer)
-      say("peer", context_.config.peer);
+    if (disk_.is_doubtful && cluster_.address_of(id) == runtime_.config.peer)
+      say("peer", runtime_.config.peer);
   }
   shared_for_ = words.empty() ? Duration() : shared_for_ + kInterval;
-  context_.restate(shared_, shared_for_ > kPatience ? words : std::string());
+  runtime_.restate(shared_, shared_for_ > kPatience ? words : std::string());
 }
 
 void ServiceWatch::show_lost_datagrams() {
-  std::erase_if(detours_, [this](const auto& of) { return !context_.is_live(of.first); });
+  std::erase_if(detours_, [this](const auto& of) { return !cluster_.is_live(of.first); });
   std::vector<std::string> names;
   const char* cause = "is UDP blocked on the peer port, or the clock there before 1970?";
   for (const auto& [member, detours] : detours_) {
     if (detours.count < kDetoursMax) continue;
-    names.push_back(context_.name_of(member));
-    if (context_.address_of(member).is_v4() != context_.config.peer.is_v4())
+    names.push_back(cluster_.name_of(member));
+    if (cluster_.address_of(member).is_v4() != runtime_.config.peer.is_v4())
       cause = "the peer addresses mix IPv4 and IPv6; use one of them for all members";
   }
-  context_.restate(
+  runtime_.restate(
       lost_datagrams_,
       names.empty() ? "" : "no datagrams arrive from " + list_of(std::move(names)) + ": " + cause);
 }
 
 void ServiceWatch::on_heir(NodeId member) {
-  if (context_.named_in_topology(member) == nullptr) return;
+  if (cluster_.named_in_topology(member) == nullptr) return;
   // The request comes from a copy of its directory.
-  if (context_.liveness_of(member) == membership::Liveness::kAlive) return;
-  heirs_.try_emplace(member, context_.now.at, context_.now.at).first->second.last_at =
-      context_.now.at;
+  if (cluster_.liveness_of(member) == membership::Liveness::kAlive) return;
+  heirs_.try_emplace(member, runtime_.now.at, runtime_.now.at).first->second.last_at =
+      runtime_.now.at;
 }
 
 void ServiceWatch::show_heirs() {
   // An heir asks one member after the other.
-  const Duration round = kJoinInterval * context_.view->topology().body().members_size();
+  const Duration round = kJoinInterval * cluster_.view->topology().body().members_size();
   std::erase_if(heirs_, [&](const auto& heir) {
-    return context_.now.at - heir.second.last_at > std::max(kPatience, 2 * round) ||
-           context_.named_in_topology(heir.first) == nullptr;
+    return runtime_.now.at - heir.second.last_at > std::max(kPatience, 2 * round) ||
+           cluster_.named_in_topology(heir.first) == nullptr;
   });
   std::vector<std::string> names;
   for (const auto& [member, heir] : heirs_) {
-    if (heir.last_at - heir.first_at > 2 * kPatience) names.push_back(context_.name_of(member));
+    if (heir.last_at - heir.first_at > 2 * kPatience) names.push_back(cluster_.name_of(member));
   }
   const bool is_pair = !heirs_.empty() &&
-                       is_one_of_two_voters(*context_.view, heirs_.begin()->first) &&
-                       has_spare_copies(*context_.view, heirs_.begin()->first);
+                       is_one_of_two_voters(*cluster_.view, heirs_.begin()->first) &&
+                       has_spare_copies(*cluster_.view, heirs_.begin()->first);
   const char* const advice =
-      context_.has_lost_writes || context_.is_damaged
+      disk_.has_lost_writes || disk_.is_damaged
           ? ". This daemon has lost data, too: repair that store before you accept a loss or "
             "remove a member (docs/OPERATIONS.md)"
       : is_pair ? ". One member cannot admit it: stop it, torc remove --force it, and let it join "
                   "with an empty directory; keep the old one"
                 : ". See torc status there";
-  context_.restate(waiting_heirs_,
+  runtime_.restate(waiting_heirs_,
                    names.empty()
                        ? ""
                        : "the daemon runs, has set its store aside, and waits for a copy: " +
@@ -199,13 +199,13 @@ void ServiceWatch::show_heirs() {
 }
 
 void ServiceWatch::on_foreign_call(const Address& caller) {
-  foreign_at_ = context_.now.at;
+  foreign_at_ = runtime_.now.at;
   if (foreign_.empty()) {
     is_called_from_start_ = foreign_at_ - started_at_ < kStartMax;
-    context_.env.log(LogLevel::kWarning, caller.to_string() + " calls for another cluster");
+    runtime_.env.log(LogLevel::kWarning, caller.to_string() + " calls for another cluster");
   }
-  context_.is_called_by_others = true;
-  context_.restate(foreign_,
+  health_.is_called_by_others = true;
+  runtime_.restate(foreign_,
                    "daemons of another cluster call this one: either it or they run on the wrong "
                    "data directory, or it has an address that one of them had");
 }
@@ -213,10 +213,10 @@ void ServiceWatch::on_foreign_call(const Address& caller) {
 void ServiceWatch::on_foreign_peer(const Address& peer) {
   // The seeds of a cluster that has shrunk may be in other use by now.
   const bool is_founder =
-      context_.view->has_one_member() && context_.view->topology().body().removed().empty();
-  if (!is_founder || std::ranges::count(context_.config.join, peer) == 0) return;
-  if (std::exchange(context_.has_foreign_seed, true)) return;
-  context_.alarm(
+      cluster_.view->has_one_member() && cluster_.view->topology().body().removed().empty();
+  if (!is_founder || std::ranges::count(runtime_.config.join, peer) == 0) return;
+  if (std::exchange(health_.has_foreign_seed, true)) return;
+  runtime_.alarm(
       "this daemon is a cluster of its own, and cannot join the one at " + peer.to_string() +
       ": start it with an empty data directory to join, or without --join to go on alone");
 }
@@ -231,9 +231,9 @@ void ServiceWatch::on_deadline(uint64_t cookie) {
   show_heirs();
   show_shared_address();
   show_lost_datagrams();
-  if (context_.now.at - foreign_at_ > kForeignMax) context_.restate(foreign_, {});
-  context_.is_called_by_others = !foreign_.empty();
-  context_.deadlines.set(context_.now.at + kInterval, *this, kTick);
+  if (runtime_.now.at - foreign_at_ > kForeignMax) runtime_.restate(foreign_, {});
+  health_.is_called_by_others = !foreign_.empty();
+  runtime_.deadlines.set(runtime_.now.at + kInterval, *this, kTick);
 }
 
 }  // namespace torc::node

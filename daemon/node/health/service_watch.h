@@ -8,7 +8,11 @@
 #include <optional>
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/health/availability.h"
 
 namespace torc::node {
@@ -26,11 +30,13 @@ class ServiceWatch final : public Part {
   // is no bad luck.
   static constexpr uint32_t kDetoursMax = 8;
 
-  explicit ServiceWatch(NodeContext& context) : context_(context) {}
+  ServiceWatch(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+               HealthState& health, const DiskState& disk)
+      : runtime_(runtime), cluster_(cluster), time_(time), health_(health), disk_(disk) {}
 
   // REQUIRES, as the next: the view is set.
   void start() {
-    started_at_ = context_.now.at;
+    started_at_ = runtime_.now.at;
     on_deadline(kTick);
   }
   // The view, or who lives, has changed.
@@ -47,7 +53,7 @@ class ServiceWatch final : public Part {
   // The daemon at this address has refused a stream, since it is of another cluster.
   void on_foreign_peer(const Address& peer);
   // It is stray, and the calls began with its start: it runs in the place of their member.
-  bool is_misplaced() const { return context_.is_stray() && is_called_from_start_; }
+  bool is_misplaced() const { return health_.is_stray() && is_called_from_start_; }
   void on_deadline(uint64_t cookie) override;
 
  private:
@@ -62,7 +68,11 @@ class ServiceWatch final : public Part {
   // Members that are alive by their streams alone.
   void show_lost_datagrams();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
+  HealthState& health_;
+  const DiskState& disk_;
   std::map<NodeId, Refusals> refusals_;  // of the others
   Instant doubted_at_;                   // when the last of them became doubtful
   Deadlines::Handle again_ = 0;          // until a suspect counts as down

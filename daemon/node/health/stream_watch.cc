@@ -11,26 +11,26 @@ namespace torc::node {
 
 void StreamWatch::on_gossip(const pb::Envelope& message) {
   const NodeId member{message.from()};
-  if (context_.named_in_topology(member) == nullptr) return;
+  if (cluster_.named_in_topology(member) == nullptr) return;
   answers_probes_[member] = message.answers_stream_probes();
   has_met_older_ |= !message.answers_stream_probes();
 }
 
 size_t StreamWatch::limit_of(NodeId member) const {
-  if (member == context_.self || context_.named_in_topology(member) == nullptr) return 0;
-  if (!context_.is_live(member)) return 0;
+  if (member == cluster_.self || cluster_.named_in_topology(member) == nullptr) return 0;
+  if (!cluster_.is_live(member)) return 0;
   const auto said = answers_probes_.find(member);
   if (said != answers_probes_.end()) return said->second ? kUnansweredMax : 0;
   if (!has_met_older_) return kUnansweredMax;
   // It may be of that version, too. Gossip pings each member within two rounds: one that is silent
   // for longer is heard only through others.
-  return kUnansweredMax + 2 * context_.view->topology().body().members().size();
+  return kUnansweredMax + 2 * cluster_.view->topology().body().members().size();
 }
 
 void StreamWatch::tell_findings(pb::StreamProbe& probe) const {
-  for (const NodeId member : context_.without_streams) probe.add_without_streams(member.value);
-  for (const NodeId member : context_.flapping) probe.add_flapping(member.value);
-  for (const NodeId member : context_.with_bad_links) probe.add_with_bad_links(member.value);
+  for (const NodeId member : health_.without_streams) probe.add_without_streams(member.value);
+  for (const NodeId member : health_.flapping) probe.add_flapping(member.value);
+  for (const NodeId member : health_.with_bad_links) probe.add_with_bad_links(member.value);
 }
 
 void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
@@ -38,12 +38,12 @@ void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
     told.erase(member);
     if (limit_of(member) == 0) return;
     for (const uint64_t id : ids) {
-      if (context_.named_in_topology({id}) != nullptr) told[member].insert({id});
+      if (cluster_.named_in_topology({id}) != nullptr) told[member].insert({id});
     }
   };
-  take(probe.without_streams(), context_.others_without_streams);
-  take(probe.flapping(), context_.others_flapping);
-  take(probe.with_bad_links(), context_.others_with_bad_links);
+  take(probe.without_streams(), health_.others_without_streams);
+  take(probe.flapping(), health_.others_flapping);
+  take(probe.with_bad_links(), health_.others_with_bad_links);
 }
 
 void StreamWatch::on_probe(const pb::Envelope& message) {
@@ -55,14 +55,14 @@ void StreamWatch::on_probe(const pb::Envelope& message) {
     answer.mutable_stream_probe()->set_stream(probe.stream());
     if (probe.has_sent_ms()) answer.mutable_stream_probe()->set_sent_ms(probe.sent_ms());
     tell_findings(*answer.mutable_stream_probe());
-    context_.send(Address::from_bytes(message.sender()), Channel::kStream, answer);
+    runtime_.send(Address::from_bytes(message.sender()), Channel::kStream, answer);
     return;
   }
   const auto asked = unanswered_.find({message.from()});
   if (asked == unanswered_.end() || probe.stream() >= kStreams) return;
   Unanswered& unanswered = asked->second;
   const auto took_at_most = [&](Duration limit) {
-    return probe.sent_ms() >= context_.monotonic_ms() - limit / std::chrono::milliseconds(1);
+    return probe.sent_ms() >= runtime_.monotonic_ms() - limit / std::chrono::milliseconds(1);
   };
   if (!probe.has_sent_ms()) {
     unanswered = {.stalls = unanswered.stalls};
@@ -74,19 +74,19 @@ void StreamWatch::on_probe(const pb::Envelope& message) {
 
 void StreamWatch::on_liveness_changed() {
   const auto start_of = [this](NodeId member) {
-    const membership::MemberInfo* const heard = context_.heard_of(member);
+    const membership::MemberInfo* const heard = cluster_.heard_of(member);
     return heard != nullptr ? heard->start : 0;
   };
   for (const auto& [member, unanswered] : unanswered_) {
-    if (!context_.is_live(member))
+    if (!cluster_.is_live(member))
       before_death_[member] = {start_of(member),
                                {.in_time = unanswered.in_time, .stalls = unanswered.stalls}};
   }
   std::erase_if(unanswered_, [this](const auto& of) { return limit_of(of.first) == 0; });
   std::erase_if(before_death_, [&](const auto& of) {
-    return context_.named_in_topology(of.first) == nullptr || of.second.start != start_of(of.first);
+    return cluster_.named_in_topology(of.first) == nullptr || of.second.start != start_of(of.first);
   });
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
     if (limit_of(id) == 0) continue;
     Unanswered& unanswered = unanswered_[id];
@@ -94,55 +94,55 @@ void StreamWatch::on_liveness_changed() {
     if (!before) continue;
     unanswered = before.mapped().unanswered;
     if (unanswered.in_time < limit_of(id)) continue;
-    context_.without_streams.insert(id);
+    health_.without_streams.insert(id);
     send(id, 0);
   }
 }
 
 void StreamWatch::on_deadline(uint64_t /*cookie*/) {
-  context_.deadlines.set(context_.now.at + kInterval, *this, 0);
+  runtime_.deadlines.set(runtime_.now.at + kInterval, *this, 0);
   std::erase_if(answers_probes_, [this](const auto& of) {
-    return context_.named_in_topology(of.first) == nullptr || !context_.is_live(of.first);
+    return cluster_.named_in_topology(of.first) == nullptr || !cluster_.is_live(of.first);
   });
   const auto is_unprobed = [this](const auto& of) { return limit_of(of.first) == 0; };
-  std::erase_if(context_.others_without_streams, is_unprobed);
-  std::erase_if(context_.others_flapping, is_unprobed);
-  std::erase_if(context_.others_with_bad_links, is_unprobed);
+  std::erase_if(health_.others_without_streams, is_unprobed);
+  std::erase_if(health_.others_flapping, is_unprobed);
+  std::erase_if(health_.others_with_bad_links, is_unprobed);
   on_liveness_changed();
   if (!unanswered_.empty()) {
     const auto next = unanswered_.upper_bound(last_);
     if (next == unanswered_.end()) ++round_;
     last_ = (next != unanswered_.end() ? next : unanswered_.begin())->first;
   }
-  const std::set<NodeId> were_cut = std::exchange(context_.without_streams, {});
-  const std::set<NodeId> were_bad = std::exchange(context_.with_bad_links, {});
-  const std::set<NodeId> dead = probably_dead(context_);
+  const std::set<NodeId> were_cut = std::exchange(health_.without_streams, {});
+  const std::set<NodeId> were_bad = std::exchange(health_.with_bad_links, {});
+  const std::set<NodeId> dead = probably_dead(cluster_);
   std::vector<std::string> names;
   std::vector<std::string> slow;
   for (const auto& [member, unanswered] : unanswered_) {
     if (unanswered.in_time >= limit_of(member)) {
-      context_.without_streams.insert(member);
-      if (!dead.contains(member)) names.push_back(context_.name_of(member));
+      health_.without_streams.insert(member);
+      if (!dead.contains(member)) names.push_back(cluster_.name_of(member));
     } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax ||
-               unanswered.stalls.recurs(context_.now.at)) {
-      context_.with_bad_links.insert(member);
-      slow.push_back(context_.name_of(member));
+               unanswered.stalls.recurs(runtime_.now.at)) {
+      health_.with_bad_links.insert(member);
+      slow.push_back(cluster_.name_of(member));
     }
   }
   // Only now, since each probe carries the whole set.
-  const bool has_news = were_cut != context_.without_streams || were_bad != context_.with_bad_links;
+  const bool has_news = were_cut != health_.without_streams || were_bad != health_.with_bad_links;
   // Suspects too, since others may refute each suspicion.
   for (auto& [member, unanswered] : unanswered_) {
     if (dead.contains(member)) continue;
     if (has_news || member == last_ || unanswered.is_any()) probe(member, unanswered);
   }
   // Members do not answer the one of two twins that they do not count.
-  context_.restate(alarm_, names.empty() || twin_.is_contested()
+  runtime_.restate(alarm_, names.empty() || twin_.is_contested()
                                ? ""
                                : "no TCP passes to and from " + list_of(std::move(names)) +
                                      ", though gossip has not found them dead: is the daemon down, "
                                      "its peer port blocked, or the link cut or overloaded?");
-  context_.restate(
+  runtime_.restate(
       slow_alarm_,
       slow.empty()
           ? ""
@@ -154,10 +154,10 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
 void StreamWatch::probe(NodeId member, Unanswered& unanswered) {
   const bool counts = unanswered.in_time++ == 0;
   // Heavy loss stalls a stream again and again, with answers in between. A suspect may be paused.
-  if (context_.liveness_of(member) == membership::Liveness::kAlive) {
+  if (cluster_.liveness_of(member) == membership::Liveness::kAlive) {
     constexpr uint32_t kStalled = kAnswerMax / kInterval + 1;
-    if (unanswered.in_time == kStalled) unanswered.stalls.note(context_.now.at);
-    if (unanswered.in_time > kStalled) unanswered.stalls.prolong(context_.now.at);
+    if (unanswered.in_time == kStalled) unanswered.stalls.note(runtime_.now.at);
+    if (unanswered.in_time > kStalled) unanswered.stalls.prolong(runtime_.now.at);
   }
   const bool probes_all = member == last_ && round_ % kRoundsPerLarge == 0;
   for (uint32_t stream = 0; stream < kStreams; ++stream) {
@@ -170,11 +170,11 @@ void StreamWatch::probe(NodeId member, Unanswered& unanswered) {
 void StreamWatch::send(NodeId member, uint32_t stream) {
   pb::Envelope message;
   pb::StreamProbe& probe = *message.mutable_stream_probe();
-  probe.set_sent_ms(context_.monotonic_ms());
+  probe.set_sent_ms(runtime_.monotonic_ms());
   probe.set_stream(stream);
   tell_findings(probe);
   if (stream != 0) probe.mutable_padding()->resize(kPaddingBytes);
-  context_.send(context_.address_of(member), static_cast<Channel>(stream), message);
+  runtime_.send(cluster_.address_of(member), static_cast<Channel>(stream), message);
 }
 
 }  // namespace torc::node

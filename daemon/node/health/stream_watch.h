@@ -10,8 +10,10 @@
 #include <map>
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/health_state.h"
 #include "daemon/node/base/recurrence.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/identity/twin.h"
 
 namespace torc::node {
@@ -28,7 +30,8 @@ class StreamWatch final : public Part {
   static constexpr uint32_t kRoundsPerLarge = 5;
   static constexpr size_t kPaddingBytes = 10'000;
 
-  StreamWatch(NodeContext& context, const Twin& twin) : context_(context), twin_(twin) {}
+  StreamWatch(Runtime& runtime, const ClusterState& cluster, HealthState& health, const Twin& twin)
+      : runtime_(runtime), cluster_(cluster), health_(health), twin_(twin) {}
 
   // REQUIRES, as the others: the view is set.
   void start() { on_deadline(0); }
@@ -63,7 +66,9 @@ class StreamWatch final : public Part {
   void tell_findings(pb::StreamProbe& probe) const;
   void take_findings(NodeId member, const pb::StreamProbe& probe);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  HealthState& health_;
   const Twin& twin_;
   std::map<NodeId, bool> answers_probes_;    // as its last gossip said; older versions do not
   std::map<NodeId, Unanswered> unanswered_;  // of the members that are probed

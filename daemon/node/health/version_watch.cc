@@ -9,19 +9,19 @@
 namespace torc::node {
 
 void VersionWatch::start() {
-  context_.deadlines.set(context_.now.at + kInterval, *this, 0);
+  runtime_.deadlines.set(runtime_.now.at + kInterval, *this, 0);
 }
 
 void VersionWatch::on_deadline(uint64_t /*cookie*/) {
   start();
-  context_.restate(raised_, difference());
+  runtime_.restate(raised_, difference());
 }
 
 std::string VersionWatch::difference() const {
-  const std::string& own = context_.config.version;
+  const std::string& own = runtime_.config.version;
   std::vector<std::string> others;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    const membership::MemberInfo* heard = context_.heard_of({member.id()});
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    const membership::MemberInfo* heard = cluster_.heard_of({member.id()});
     if (heard == nullptr || !membership::is_live(heard->liveness) || heard->version == own)
       continue;
     const std::string version = heard->version.empty()

@@ -6,7 +6,8 @@
 
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -15,7 +16,8 @@ class VersionWatch final : public Part {
   static constexpr Duration kInterval = std::chrono::seconds(1);
   static constexpr size_t kNamedMax = 8;  // the alarm only counts the rest
 
-  explicit VersionWatch(NodeContext& context) : context_(context) {}
+  VersionWatch(Runtime& runtime, const ClusterState& cluster)
+      : runtime_(runtime), cluster_(cluster) {}
 
   // Called once, when this daemon has become a member.
   void start();
@@ -25,7 +27,8 @@ class VersionWatch final : public Part {
  private:
   std::string difference() const;  // the alarm's text; empty: none
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   std::string raised_;
 };
 

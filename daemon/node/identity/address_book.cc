@@ -22,43 +22,43 @@ void add_entry(pb::Addresses& book, NodeId member, const Address& address) {
 }  // namespace
 
 void AddressBook::start(const std::string& stored) {
-  const bool has_moved = context_.last_address_of(context_.self) != context_.config.peer;
+  const bool has_moved = cluster_.last_address_of(cluster_.self) != runtime_.config.peer;
   if (!has_moved && stored.empty()) return;
   static_cast<void>(book_.ParseFromString(stored));
   book_.clear_given();
   book_.clear_seeds();
   if (!has_moved) {
     // It is back at its address in the topology, unless that has caught up with its move.
-    const Address last = entries_of(book_)[context_.self];
-    if (last && last != context_.config.peer) restore_seeds();
+    const Address last = entries_of(book_)[cluster_.self];
+    if (last && last != runtime_.config.peer) restore_seeds();
     book_.clear_entries();
   }
-  context_.last_met = entries_of(book_);
-  const bool is_alone = context_.view->has_one_member();
+  cluster_.last_met = entries_of(book_);
+  const bool is_alone = cluster_.view->has_one_member();
   is_alone ? note_own() : note_move();
   if (is_alone || !has_moved) store();
   if (!has_moved) return;
-  if (!context_.last_met.empty()) drop_seeds({});
-  if (twin_.has_moved()) context_.deadlines.set(context_.now.at + kLeftAfter, *this, kLeft);
-  context_.deadlines.set(context_.now.at + kInterval, *this, kNote);
+  if (!cluster_.last_met.empty()) drop_seeds({});
+  if (twin_.has_moved()) runtime_.deadlines.set(runtime_.now.at + kLeftAfter, *this, kLeft);
+  runtime_.deadlines.set(runtime_.now.at + kInterval, *this, kNote);
 }
 
 void AddressBook::note_own() {
   std::vector<Address> former;
   const auto add = [&](const Address& address) {
     std::erase(former, address);
-    if (address && address != context_.config.peer) former.push_back(address);
+    if (address && address != runtime_.config.peer) former.push_back(address);
     if (former.size() > kFormerMax) former.erase(former.begin());
   };
   // A clone of a larger cluster must not meet its original: only where it has served counts.
-  add(context_.last_address_of(context_.self));
+  add(cluster_.last_address_of(cluster_.self));
   for (const std::string& bytes : book_.own()) add(Address::from_bytes(bytes));
   book_.clear_own();
   for (const Address& address : former) {
     book_.add_own(address.to_bytes());
     twin_.search_at({address});
   }
-  book_.add_own(context_.config.peer.to_bytes());
+  book_.add_own(runtime_.config.peer.to_bytes());
 }
 
 void AddressBook::note_move() {
@@ -66,29 +66,29 @@ void AddressBook::note_move() {
   auto& moves = *book_.mutable_before_moves();
   if (twin_.has_moved()) {
     pb::Addresses& before = *moves.Add();
-    for (const pb::TopologyMember& member : context_.view->topology().body().members())
-      add_entry(before, {member.id()}, context_.last_address_of({member.id()}));
+    for (const pb::TopologyMember& member : cluster_.view->topology().body().members())
+      add_entry(before, {member.id()}, cluster_.last_address_of({member.id()}));
     if (std::cmp_greater(moves.size(), kFormerMax)) moves.erase(moves.begin());
   }
   for (const pb::Addresses& before : moves) {
     std::map<NodeId, Address> others = entries_of(before);
-    const Address own = others[context_.self];
-    others.erase(context_.self);
-    if (own && own != context_.config.peer) twin_.search_at({own, std::move(others)});
+    const Address own = others[cluster_.self];
+    others.erase(cluster_.self);
+    if (own && own != runtime_.config.peer) twin_.search_at({own, std::move(others)});
   }
 }
 
 void AddressBook::store() {
-  context_.submit(*this, 0, storage::WriteMeta{{{std::string(kName), book_.SerializeAsString()}}});
+  runtime_.submit(*this, 0, storage::WriteMeta{{{std::string(kName), book_.SerializeAsString()}}});
 }
 
 void AddressBook::drop_seeds(const std::map<NodeId, Address>& before) {
   std::vector<Address> former;
   for (const auto& [member, address] : before) former.push_back(address);
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     former.push_back(Address::from_bytes(member.peer()));
   }
-  for (const auto& [member, address] : context_.last_met) std::erase(former, address);
+  for (const auto& [member, address] : cluster_.last_met) std::erase(former, address);
   for (const Address& address : former) {
     if (std::erase(config_.join, address) > 0) config_.left.push_back(address);
   }
@@ -105,23 +105,23 @@ void AddressBook::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& r
 
 void AddressBook::on_deadline(uint64_t cookie) {
   if (cookie == kLeft) {
-    const auto is_live = [this](NodeId id) { return context_.is_live(id); };
-    if (twin_.has_moved() && !membership::holds_for_most_voters(context_.view->topology(), is_live))
+    const auto is_live = [this](NodeId id) { return cluster_.is_live(id); };
+    if (twin_.has_moved() && !membership::holds_for_most_voters(cluster_.view->topology(), is_live))
       restore_seeds();
     return;
   }
-  context_.deadlines.set(context_.now.at + kInterval, *this, kNote);
+  runtime_.deadlines.set(runtime_.now.at + kInterval, *this, kNote);
   // It may be a copy that has to stop, until other members have confirmed it.
-  if (context_.view->has_one_member() || context_.is_doubtful || twin_.is_contested()) return;
+  if (cluster_.view->has_one_member() || disk_.is_doubtful || twin_.is_contested()) return;
   std::map<NodeId, Address> met;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    met[{member.id()}] = context_.address_of({member.id()});
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    met[{member.id()}] = cluster_.address_of({member.id()});
   }
-  if (met == context_.last_met && !std::exchange(has_failed_, false)) return;
+  if (met == cluster_.last_met && !std::exchange(has_failed_, false)) return;
   book_.clear_own();
   book_.clear_entries();
   for (const auto& [member, address] : met) add_entry(book_, member, address);
-  drop_seeds(std::exchange(context_.last_met, std::move(met)));
+  drop_seeds(std::exchange(cluster_.last_met, std::move(met)));
   store();
 }
 

@@ -10,7 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/identity/identity.pb.h"
 #include "daemon/node/identity/twin.h"
 
@@ -26,10 +28,11 @@ class AddressBook final : public Part {
   static constexpr Duration kLeftAfter = std::chrono::seconds(7);
 
   // In `config` it moves the addresses that members have left from `join` to `left`.
-  AddressBook(NodeContext& context, Twin& twin, NodeConfig& config)
-      : context_(context), twin_(twin), config_(config) {}
+  AddressBook(Runtime& runtime, ClusterState& cluster, const DiskState& disk, Twin& twin,
+              NodeConfig& config)
+      : runtime_(runtime), cluster_(cluster), disk_(disk), twin_(twin), config_(config) {}
 
-  // Sets NodeContext::last_met from what was stored last, unless this daemon is at its address in
+  // Sets ClusterState::last_met from what was stored last, unless this daemon is at its address in
   // the topology. REQUIRES: the view is set.
   void start(const std::string& stored);
   void on_deadline(uint64_t cookie) override;
@@ -39,7 +42,7 @@ class AddressBook final : public Part {
   enum Timer : uint64_t { kNote, kLeft };
 
   // Tells the Twin where the only member has run before, and notes where it runs now.
-  // REQUIRES: NodeContext::last_met is set.
+  // REQUIRES: ClusterState::last_met is set.
   void note_own();
   // Likewise for one of several members.
   void note_move();
@@ -48,7 +51,9 @@ class AddressBook final : public Part {
   void drop_seeds(const std::map<NodeId, Address>& before);
   void restore_seeds();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  ClusterState& cluster_;
+  const DiskState& disk_;
   Twin& twin_;
   NodeConfig& config_;
   pb::Addresses book_;

@@ -13,19 +13,19 @@ namespace torc::node {
 namespace {
 
 // For a name of which no loss is known.
-std::string why_not(const NodeContext& context, const std::string& name) {
+std::string why_not(const Runtime& runtime, const ClusterState& cluster, const std::string& name) {
   const std::string called = "'" + printable(name, 300) + "'";
-  const pb::TopologyMember* const member = context.view->topology().find(name);
+  const pb::TopologyMember* const member = cluster.view->topology().find(name);
   if (member == nullptr) return "no member is called " + called;
-  if (!context.is_live({member->id()})) {
+  if (!cluster.is_live({member->id()})) {
     return called +
            " is down, or has set its store aside: only a daemon that runs on its store can accept "
            "a loss";
   }
-  if (is_heir(context.view->topology().body(), *member))
+  if (is_heir(cluster.view->topology().body(), *member))
     return called +
            " has a new store, and gets a copy: the loss of its former one cannot be accepted";
-  return "the disk of " + called + " has no loss to accept, as far as " + context.config.name +
+  return "the disk of " + called + " has no loss to accept, as far as " + runtime.config.name +
          " knows; after new damage, wait until torc status offers it";
 }
 
@@ -42,9 +42,9 @@ std::string DiskDoubt::note_loss(const std::string& stored) {
 }
 
 void DiskDoubt::start() {
-  context_.is_doubtful = true;
-  context_.restate(repairs_, context_.config.repairs);
-  context_.submit(*this, kRead,
+  disk_.is_doubtful = true;
+  runtime_.restate(repairs_, runtime_.config.repairs);
+  runtime_.submit(*this, kRead,
                   storage::ReadMeta{{std::string(kName), std::string(DiskMarks::kName)}});
 }
 
@@ -57,35 +57,35 @@ void DiskDoubt::on_storage_done(uint64_t cookie, storage::StorageResult& result)
     static_cast<void>(history_.ParseFromString(values[0].value_or("")));
     marks_.start(values[1].value_or(""));
   }
-  context_.disk_mark.start = static_cast<uint32_t>(context_.env.random()) | 1;
+  runtime_.disk_mark.start = static_cast<uint32_t>(runtime_.env.random()) | 1;
   if (history_.starts_size() == kStartsMax) {
     history_.mutable_starts()->erase(history_.starts().begin() + kStartsMax / 2);
   }
   pb::DiskMark& present = *history_.add_starts();
-  present.set_start(context_.disk_mark.start);
+  present.set_start(runtime_.disk_mark.start);
   present.set_mark(result.disk_mark);
   store(kStart);
 }
 
 void DiskDoubt::store(Request request) {
-  context_.submit(
+  runtime_.submit(
       *this, request,
       storage::WriteMeta{{{std::string(kName), history_.SerializeAsString()}}, {}, disk_mark_min_});
 }
 
 void DiskDoubt::on_view_changed() {
   if (is_sound() || timer_ != 0) return show();
-  since_ = context_.now.at;
+  since_ = runtime_.now.at;
   judge();
   if (!is_sound()) keep_asking();
 }
 
 bool DiskDoubt::has_its_data() const {
-  const pb::TopologyMember* const self = context_.named_in_topology(context_.self);
+  const pb::TopologyMember* const self = cluster_.named_in_topology(cluster_.self);
   if (self == nullptr || self->role() != pb::ACTIVE || !is_sound()) return false;
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   for (uint32_t p = 0; p < view.partitions() && view.transition_id() != 0; ++p) {
-    if (view.is_new_owner(p, context_.self)) return false;
+    if (view.is_new_owner(p, cluster_.self)) return false;
   }
   return find_renamed(view.topology().body(), self->name()) == nullptr;
 }
@@ -93,29 +93,29 @@ bool DiskDoubt::has_its_data() const {
 // ---- Asking
 
 void DiskDoubt::ask() {
-  has_told_damage_ = !context_.unreadable.empty();
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    if (member.id() != context_.self.value) ask({member.id()});
+  has_told_damage_ = !disk_.unreadable.empty();
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    if (member.id() != cluster_.self.value) ask({member.id()});
   }
-  timer_ = context_.deadlines.set(context_.now.at + interval_, *this, kAskTimer);
+  timer_ = runtime_.deadlines.set(runtime_.now.at + interval_, *this, kAskTimer);
   interval_ = std::min(interval_ * 2, kAskLast);
 }
 
 void DiskDoubt::ask(NodeId member) {
-  if (context_.named_in_topology(member) == nullptr) return;
+  if (cluster_.named_in_topology(member) == nullptr) return;
   pb::Envelope message;
   pb::DiskQuestion& question = *message.mutable_disk_question();
-  question.set_asker(context_.disk_mark.start);
-  question.set_is_doubtful(context_.is_doubtful);
+  question.set_asker(runtime_.disk_mark.start);
+  question.set_is_doubtful(disk_.is_doubtful);
   question.set_is_damaged(is_damaged());
   question.set_has_open_loss(has_loss_to_accept() || is_storing_acceptance_);
-  if (!lost_.empty() || !context_.config.self_repair) {
-    question.set_unreadable(context_.unreadable.bytes());
+  if (!lost_.empty() || !runtime_.config.self_repair) {
+    question.set_unreadable(disk_.unreadable.bytes());
   }
   const auto answer = answers_.find(member);
-  const bool is_judged = answer != answers_.end() && !context_.is_doubtful && !twin_.is_contested();
+  const bool is_judged = answer != answers_.end() && !disk_.is_doubtful && !twin_.is_contested();
   question.set_judged_start(is_judged ? answer->second.seen.start : 0);
-  context_.send(context_.address_of(member), Channel::kStream, message);
+  runtime_.send(cluster_.address_of(member), Channel::kStream, message);
 }
 
 void DiskDoubt::on_deadline(uint64_t cookie) {
@@ -140,8 +140,8 @@ void DiskDoubt::on_message(const pb::Envelope& message) {
 void DiskDoubt::on_answer(const pb::Envelope& message) {
   const pb::DiskAnswer& answer = message.disk_answer();
   const NodeId member{message.from()};
-  const bool is_for_another = answer.asker() != context_.disk_mark.start;
-  if (is_for_another || context_.named_in_topology(member) == nullptr) return;
+  const bool is_for_another = answer.asker() != runtime_.disk_mark.start;
+  if (is_for_another || cluster_.named_in_topology(member) == nullptr) return;
   marks_.learn(answer.others());
   if (answer.is_sound()) end_sparing(member);
   const auto before = answers_.find(member);
@@ -150,15 +150,15 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   if (seen.start == 0 && before != answers_.end()) seen = before->second.seen;
   // Otherwise it hears of the verdict when the doubt ends.
   const bool wants_verdict =
-      (answer.is_unasked() || before == answers_.end()) && !context_.is_doubtful;
+      (answer.is_unasked() || before == answers_.end()) && !disk_.is_doubtful;
   answers_[member] = {.seen = seen,
                       .is_sound = answer.is_sound(),
                       .skips_damage = answer.skips_damage(),
-                      .at = context_.now.at,
+                      .at = runtime_.now.at,
                       .epoch = answer.epoch(),
                       .serves_catch_up = answer.serves_catch_up()};
   for (const uint64_t id : answer.unreached()) {
-    if (context_.named_in_topology({id}) != nullptr) answers_[member].unreached.insert({id});
+    if (cluster_.named_in_topology({id}) != nullptr) answers_[member].unreached.insert({id});
   }
   if (!answer.serves_catch_up()) {
     silent_.insert(member);
@@ -168,16 +168,16 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   }
   if (answer.accepts_loss()) return accept();
   judge();
-  if (wants_verdict && !context_.is_doubtful) ask(member);
+  if (wants_verdict && !disk_.is_doubtful) ask(member);
 }
 
 void DiskDoubt::on_answer_across_fork(const pb::Envelope& message) {
   const pb::DiskAnswer& answer = message.disk_answer();
   const NodeId from{message.from()};
-  const pb::RemovedMember* const removed = context_.view->topology().find_removed(from);
+  const pb::RemovedMember* const removed = cluster_.view->topology().find_removed(from);
   const DiskMark seen{answer.seen(), answer.start()};
   if (removed != nullptr && removed->by_force()) return;
-  if (answer.asker() != context_.disk_mark.start || !is_behind(seen)) return;
+  if (answer.asker() != runtime_.disk_mark.start || !is_behind(seen)) return;
   answers_[from] = {.seen = seen};  // as an old answer: it can give no copy
   judge();
 }
@@ -192,7 +192,7 @@ uint64_t DiskDoubt::held_of(uint32_t start) const {
   const auto known = std::ranges::find(starts, start, &pb::DiskMark::start);
   if (known == starts.end()) return starts.begin()->mark();
   const auto next = std::next(known);
-  return next != starts.end() ? next->mark() : context_.disk_mark.stored;
+  return next != starts.end() ? next->mark() : runtime_.disk_mark.stored;
 }
 
 bool DiskDoubt::is_behind(const DiskMark& seen) const {
@@ -203,17 +203,17 @@ bool DiskDoubt::is_behind(const DiskMark& seen) const {
 }
 
 void DiskDoubt::judge() {
-  if (context_.has_lost_writes) return;
+  if (disk_.has_lost_writes) return;
   uint64_t seen = history_.seen();
   for (const auto& [member, answer] : answers_) {
     if (is_behind(answer.seen)) seen = std::max(seen, answer.seen.stored);
   }
-  context_.is_behind = seen > 0 && !was_confirmed_;
+  disk_.is_behind = seen > 0 && !was_confirmed_;
   if (seen > 0) {
     set_confirmed(false);
     // Others may have seen another process, which is still there.
     if (twin_.is_contested()) return keep_asking();
-    context_.has_lost_writes = true;
+    disk_.has_lost_writes = true;
     if (seen > history_.seen()) {
       history_.set_seen(seen);
       store(kNote);
@@ -228,16 +228,16 @@ void DiskDoubt::judge() {
   if (twin_.is_contested() || twin_.awaits_search()) return;
   if (is_confirmed_) return forget_starts();
 
-  const std::vector<NodeId> voters = membership::voters(context_.view->topology());
+  const std::vector<NodeId> voters = membership::voters(cluster_.view->topology());
   size_t heard = 0;
   bool may_hear_more = false;
   for (const NodeId voter : voters) {
-    const bool is_heard = voter == context_.self || answers_.contains(voter);
+    const bool is_heard = voter == cluster_.self || answers_.contains(voter);
     heard += is_heard;
-    may_hear_more |= !is_heard && context_.may_live(voter);
+    may_hear_more |= !is_heard && cluster_.may_live(voter);
   }
   if (heard < membership::majority_of(voters.size())) return;
-  if (may_hear_more && context_.now.at - since_ < kPatience) return;
+  if (may_hear_more && runtime_.now.at - since_ < kPatience) return;
   set_confirmed(true);
   show();
   // From now on the marks of this start count.
@@ -252,10 +252,10 @@ void DiskDoubt::set_confirmed(bool is_confirmed) {
 
 void DiskDoubt::update_doubt() {
   const bool is_doubtful = !is_confirmed_ || awaited_source();
-  if (context_.is_doubtful == is_doubtful) return;
-  context_.is_doubtful = is_doubtful;
+  if (disk_.is_doubtful == is_doubtful) return;
+  disk_.is_doubtful = is_doubtful;
   changed_ = true;
-  since_ = context_.now.at;
+  since_ = runtime_.now.at;
   if (is_doubtful || !history_.wants_all()) return;
   history_.clear_wants_all();
   store(kNote);
@@ -263,11 +263,11 @@ void DiskDoubt::update_doubt() {
 
 void DiskDoubt::forget_starts() {
   if (history_.starts_size() == 1) return;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const auto answer = answers_.find({member.id()});
     const bool knows_present =
-        answer != answers_.end() && answer->second.seen.start == context_.disk_mark.start;
-    if (member.id() != context_.self.value && !knows_present) return;
+        answer != answers_.end() && answer->second.seen.start == runtime_.disk_mark.start;
+    if (member.id() != cluster_.self.value && !knows_present) return;
   }
   auto& starts = *history_.mutable_starts();
   starts.erase(starts.begin(), std::prev(starts.end()));
@@ -277,57 +277,57 @@ void DiskDoubt::forget_starts() {
 // ---- A loss
 
 void DiskDoubt::on_damage(const std::string& words) {
-  if (!context_.config.self_repair) return keep_asking();  // the questions tell of the damage
+  if (!runtime_.config.self_repair) return keep_asking();  // the questions tell of the damage
   if (lost_.empty()) lose(words);
 }
 
 void DiskDoubt::lose(std::string words) {
-  if (!context_.config.self_repair) {
-    return context_.env.stop(
+  if (!runtime_.config.self_repair) {
+    return runtime_.env.stop(
         ExitCode::kFailed, words + ". " + std::string(storage::kDamageAdvice) + kSelfRepairAdvice);
   }
-  context_.env.log(LogLevel::kError, words);
+  runtime_.env.log(LogLevel::kError, words);
   lost_ = std::move(words);
-  since_ = context_.now.at;
+  since_ = runtime_.now.at;
   interval_ = kAskFirst;
-  context_.deadlines.cancel(std::exchange(timer_, 0));
+  runtime_.deadlines.cancel(std::exchange(timer_, 0));
   ask();
 }
 
 void DiskDoubt::repair() {
-  if (context_.has_lost_writes && context_.is_forked && !history_.is_forked()) {
+  if (disk_.has_lost_writes && cluster_.is_forked && !history_.is_forked()) {
     history_.set_is_forked(true);
     store(kNote);
   }
   // In a fork, those who would give the copy may have theirs from this old disk.
-  if (lost_.empty() || context_.is_forked || history_.is_forked()) return;
+  if (lost_.empty() || cluster_.is_forked || history_.is_forked()) return;
   // A copy must not take the place of an original that can object only through others.
-  if (twin_.is_contested() || (twin_.may_be_copy() && context_.now.at - since_ < kFresh)) return;
+  if (twin_.is_contested() || (twin_.may_be_copy() && runtime_.now.at - since_ < kFresh)) return;
   const auto can_give = [&](NodeId member) {
     if (!answers(member)) return false;
     if (answers_.at(member).is_sound) return true;
     // A disk that is behind hands nothing on, and may hold what that member cannot read.
-    if (!answers_.at(member).skips_damage || context_.has_lost_writes) return false;
+    if (!answers_.at(member).skips_damage || disk_.has_lost_writes) return false;
     // Of two that would copy from each other, the one with the lower id goes first.
-    return !context_.skips_damage || context_.self < member;
+    return !disk_.skips_damage || cluster_.self < member;
   };
   // If all sources lack some blocks, this store may have the last copy of what was in them.
   const auto is_whole = [&](NodeId member) {
     return answers(member) && answers_.at(member).is_sound;
   };
-  const bool may_be_last = is_damaged() && !has_spare_copy(*context_.view, context_.self, is_whole);
+  const bool may_be_last = is_damaged() && !has_spare_copy(*cluster_.view, cluster_.self, is_whole);
   // A store with a bad block serves nearly all keys, and an empty one none.
   const bool is_needed =
       is_damaged() &&
-      (would_copy_wait() || !has_spare_quorum(*context_.view, context_.self, can_give));
+      (would_copy_wait() || !has_spare_quorum(*cluster_.view, cluster_.self, can_give));
   if (others_majority() != Majority::kLinked || may_be_last || is_needed ||
-      !has_spare_copies(*context_.view, context_.self, can_give)) {
+      !has_spare_copies(*cluster_.view, cluster_.self, can_give)) {
     comparison_ = Comparison::kNone;
     return;
   }
   // A store that is only damaged may hold writes that the others lack.
-  if (!context_.has_lost_writes && comparison_ != Comparison::kDone) {
-    if (!context_.is_doubtful && comparison_ == Comparison::kNone) comparison_ = Comparison::kDue;
+  if (!disk_.has_lost_writes && comparison_ != Comparison::kDone) {
+    if (!disk_.is_doubtful && comparison_ == Comparison::kNone) comparison_ = Comparison::kDue;
     return;
   }
   // The comparison has made the others read their copies, which may have turned out damaged.
@@ -338,28 +338,28 @@ void DiskDoubt::repair() {
   // Nobody can take the place of one that leaves; the others have its data. But if its place was
   // being taken at its own address, that daemon has ended, and the copy begins again.
   const pb::TopologyMember& holder =
-      *context_.view->topology().find(context_.name_of(context_.self));
-  const bool is_here = holder.id() == context_.self.value ||
-                       context_.address_of({holder.id()}) == context_.config.peer;
+      *cluster_.view->topology().find(cluster_.name_of(cluster_.self));
+  const bool is_here = holder.id() == cluster_.self.value ||
+                       cluster_.address_of({holder.id()}) == runtime_.config.peer;
   const bool leaves = holder.role() == pb::LEAVING || !is_here;
   if (holder.role() == pb::LEAVING) {
     lost_ += "; it was leaving, and the others have its data";
   } else if (!is_here) {
-    lost_ += "; the daemon at " + context_.address_of({holder.id()}).to_string() +
+    lost_ += "; the daemon at " + cluster_.address_of({holder.id()}).to_string() +
              " takes its place. If that one is lost: `torc abort`, and start this one again";
   }
-  context_.gossip->leave(context_.now.at);
-  context_.env.stop(leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_);
+  cluster_.gossip->leave(runtime_.now.at);
+  runtime_.env.stop(leaves ? ExitCode::kRefused : ExitCode::kDataLost, lost_);
 }
 
 bool DiskDoubt::answers(NodeId member) const {
   const auto answer = answers_.find(member);
   return answer != answers_.end() && answer->second.at > since_ &&
-         context_.now.at - answer->second.at < kFresh && context_.may_live(member);
+         runtime_.now.at - answer->second.at < kFresh && cluster_.may_live(member);
 }
 
 DiskDoubt::Majority DiskDoubt::others_majority() const {
-  std::vector<NodeId> voters = membership::voters(context_.view->topology());
+  std::vector<NodeId> voters = membership::voters(cluster_.view->topology());
   const size_t majority = membership::majority_of(voters.size());
   std::erase_if(voters, [this](NodeId voter) { return !answers(voter); });
   if (voters.size() < majority) return Majority::kMissing;
@@ -375,8 +375,8 @@ DiskDoubt::Majority DiskDoubt::others_majority() const {
 
 bool DiskDoubt::lacks_epoch() const {
   return std::ranges::any_of(answers_, [this](const auto& answer) {
-    return context_.now.at - answer.second.at < kFresh &&
-           answer.second.epoch > context_.view->epoch();
+    return runtime_.now.at - answer.second.at < kFresh &&
+           answer.second.epoch > cluster_.view->epoch();
   });
 }
 
@@ -389,7 +389,7 @@ bool DiskDoubt::take_wants_comparison() {
 void DiskDoubt::on_compared() {
   if (comparison_ != Comparison::kRuns) return;
   comparison_ = Comparison::kDone;
-  compared_at_ = context_.now.at;
+  compared_at_ = runtime_.now.at;
 }
 
 // ---- What a DiskDoubt tells other members about their disks.
@@ -412,7 +412,7 @@ bool DiskDoubt::is_unjudged(const pb::Envelope& message) const {
 
 void DiskDoubt::on_question(const pb::Envelope& message) {
   const NodeId asker{message.from()};
-  if (context_.named_in_topology(asker) == nullptr) return;
+  if (cluster_.named_in_topology(asker) == nullptr) return;
   const pb::DiskQuestion& question = message.disk_question();
   if (!question.is_doubtful()) {
     marks_.follow(asker, question.judged_start(), {message.disk_mark(), message.disk_start()});
@@ -423,7 +423,7 @@ void DiskDoubt::on_question(const pb::Envelope& message) {
     Asker& known = askers_[asker];
     const bool is_same =
         known.start == question.asker() && known.is_doubtful == question.is_doubtful();
-    known = {question.asker(), question.is_doubtful(), context_.now.at,
+    known = {question.asker(), question.is_doubtful(), runtime_.now.at,
              is_same ? known.forgiven_until : Instant{}};
   } else {
     askers_.erase(asker);
@@ -442,19 +442,19 @@ void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unaske
   answer.set_seen(seen.stored);
   answer.set_start(seen.start);
   // A read has met damage, and on_damage() is yet to come.
-  const bool has_met_damage = !context_.unreadable.empty() && context_.config.self_repair;
-  answer.set_is_sound(is_sound() && !has_met_damage && !context_.awaits_damage_report &&
+  const bool has_met_damage = !disk_.unreadable.empty() && runtime_.config.self_repair;
+  answer.set_is_sound(is_sound() && !has_met_damage && !disk_.awaits_damage_report &&
                       std::ranges::count(history_.spared(), member.value) == 0);
-  answer.set_skips_damage(context_.skips_damage && !context_.is_doubtful);
+  answer.set_skips_damage(disk_.skips_damage && !disk_.is_doubtful);
   answer.set_serves_catch_up(true);
-  answer.set_epoch(context_.view->epoch());
+  answer.set_epoch(cluster_.view->epoch());
   answer.set_accepts_loss(!is_unasked && known != askers_.end() &&
-                          context_.now.at < known->second.forgiven_until);
-  for (const NodeId other : context_.without_streams) answer.add_unreached(other.value);
-  for (const NodeId other : context_.with_bad_links) answer.add_unreached(other.value);
+                          runtime_.now.at < known->second.forgiven_until);
+  for (const NodeId other : health_.without_streams) answer.add_unreached(other.value);
+  for (const NodeId other : health_.with_bad_links) answer.add_unreached(other.value);
   answer.set_is_unasked(is_unasked);
   if (!is_unasked) answer.set_others(marks_.of_others());
-  context_.send(Address::from_bytes(message.sender()), Channel::kStream, reply);
+  runtime_.send(Address::from_bytes(message.sender()), Channel::kStream, reply);
 }
 
 // ---- What DiskDoubt does when an operator accepts a loss.
@@ -463,64 +463,65 @@ void DiskDoubt::accept_loss(RequestId client, const std::string& name) {
   // While one member takes the place of another, both have the name.
   NodeId id;
   for (const auto& [member, asker] : askers_) {
-    if (context_.name_of(member) == name && context_.now.at - asker.at < kFresh) id = member;
+    if (cluster_.name_of(member) == name && runtime_.now.at - asker.at < kFresh) id = member;
   }
-  if (context_.name_of(context_.self) == name && (context_.is_doubtful || is_damaged()))
-    id = context_.self;
+  if (cluster_.name_of(cluster_.self) == name && (disk_.is_doubtful || is_damaged()))
+    id = cluster_.self;
   if (!id)
-    return context_.env.answer(client, ErrorReply{ErrorReply::kError, why_not(context_, name)});
+    return runtime_.env.answer(client,
+                               ErrorReply{ErrorReply::kError, why_not(runtime_, cluster_, name)});
   if (acceptances_.size() == kAcceptancesMax) {
-    return context_.env.answer(
+    return runtime_.env.answer(
         client, ErrorReply{ErrorReply::kUnavailable, "too many such commands are waiting"});
   }
-  const Instant until = context_.now.at + kAcceptTimeout;
-  const uint64_t start = id == context_.self ? context_.disk_mark.start : askers_.at(id).start;
+  const Instant until = runtime_.now.at + kAcceptTimeout;
+  const uint64_t start = id == cluster_.self ? runtime_.disk_mark.start : askers_.at(id).start;
   acceptances_.push_back({client, id, start, until});
-  context_.deadlines.set(until, *this, kAcceptTimer);
-  if (id == context_.self) {
+  runtime_.deadlines.set(until, *this, kAcceptTimer);
+  if (id == cluster_.self) {
     accept();
     if (!is_storing_acceptance_) confirm_acceptances(id, start);
   } else {
-    askers_.at(id).forgiven_until = context_.now.at + kFresh;
+    askers_.at(id).forgiven_until = runtime_.now.at + kFresh;
   }
 }
 
 void DiskDoubt::on_acceptance_stored(const Status& status) {
   if (!status.ok()) {
-    context_.deadlines.set(context_.now.at + kAskLast, *this, kStoreTimer);
+    runtime_.deadlines.set(runtime_.now.at + kAskLast, *this, kStoreTimer);
     return;
   }
   is_storing_acceptance_ = false;
-  confirm_acceptances(context_.self, context_.disk_mark.start);
+  confirm_acceptances(cluster_.self, runtime_.disk_mark.start);
   for (const auto& [member, answer] : answers_) ask(member);
 }
 
 void DiskDoubt::confirm_acceptances(NodeId member, uint64_t start) {
   std::erase_if(acceptances_, [&](const Acceptance& one) {
     if (one.member != member || one.start != start) return false;
-    context_.env.answer(one.client, TextReply{"{\"accepted\":true}"});
+    runtime_.env.answer(one.client, TextReply{"{\"accepted\":true}"});
     return true;
   });
 }
 
 void DiskDoubt::expire_acceptances() {
-  while (!acceptances_.empty() && acceptances_.front().until <= context_.now.at) {
+  while (!acceptances_.empty() && acceptances_.front().until <= runtime_.now.at) {
     const Acceptance& late = acceptances_.front();
-    const pb::RemovedMember* const removed = context_.view->topology().find_removed(late.member);
+    const pb::RemovedMember* const removed = cluster_.view->topology().find_removed(late.member);
     const std::string words =
-        (removed != nullptr ? removed->name() : context_.name_of(late.member)) +
+        (removed != nullptr ? removed->name() : cluster_.name_of(late.member)) +
         " has not confirmed it; try again if `torc status` still offers it";
-    context_.env.answer(late.client, ErrorReply{ErrorReply::kTimeout, words});
+    runtime_.env.answer(late.client, ErrorReply{ErrorReply::kTimeout, words});
     acceptances_.pop_front();
   }
 }
 
 void DiskDoubt::accept() {
   if (!has_loss_to_accept()) return;
-  context_.alarm("an operator has accepted that this daemon lost data: " +
+  runtime_.alarm("an operator has accepted that this daemon lost data: " +
                  (lost_.empty() ? "nobody could confirm its disk" : lost_));
   if (is_damaged()) {
-    context_.skips_damage = true;
+    disk_.skips_damage = true;
   } else {
     give_up_writes();
   }
@@ -538,12 +539,12 @@ void DiskDoubt::give_up_writes() {
     starts.insert(answer.seen.start);
   }
   // If no member has told of a loss, the starts stay known: one that returns may tell yet.
-  if (std::exchange(context_.has_lost_writes, false)) {
+  if (std::exchange(disk_.has_lost_writes, false)) {
     // As if the starts known so far had left all that others told.
     // Unless the memory went back with the disk, the present start has lost nothing.
     const bool has_gone_back = std::ranges::any_of(answers_, [&](const auto& answer) {
       const DiskMark& seen = answer.second.seen;
-      return seen.start == present.start() && seen.stored > context_.disk_mark.stored;
+      return seen.start == present.start() && seen.stored > runtime_.disk_mark.stored;
     });
     if (!has_gone_back) starts.erase(present.start());
     history_.clear_seen();
@@ -559,8 +560,8 @@ void DiskDoubt::give_up_writes() {
     history_.mutable_given_up()->DeleteSubrange(0, std::max(history_.given_up_size() - kept, 0));
     history_.set_wants_all(true);
     history_.clear_to_catch_up();
-    for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-      if (member.id() != context_.self.value) history_.add_to_catch_up(member.id());
+    for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+      if (member.id() != cluster_.self.value) history_.add_to_catch_up(member.id());
     }
     *history_.mutable_spared() = history_.to_catch_up();
   }
@@ -568,9 +569,9 @@ void DiskDoubt::give_up_writes() {
   disk_mark_min_ = held + kMarkLeap;
   store(kAcceptance);
   for (const auto& [member, answer] : answers_) {
-    if (context_.now.at - answer.at < kFresh) catch_up_with(member);
+    if (runtime_.now.at - answer.at < kFresh) catch_up_with(member);
   }
-  since_ = context_.now.at;
+  since_ = runtime_.now.at;
   set_confirmed(true);
 }
 
@@ -599,11 +600,11 @@ NodeId DiskDoubt::catches_up_with() const {
 }
 
 NodeId DiskDoubt::awaited_source() const {
-  if (!sources_.empty() || !wants_all() || context_.is_forked) return catches_up_with();
+  if (!sources_.empty() || !wants_all() || cluster_.is_forked) return catches_up_with();
   for (const uint64_t id : history_.to_catch_up()) {
     const auto answer = answers_.find({id});
     const bool is_older = answer != answers_.end() && !answer->second.serves_catch_up;
-    if (!is_older && context_.named_in_topology({id}) != nullptr && context_.reaches({id}))
+    if (!is_older && cluster_.named_in_topology({id}) != nullptr && health_.reaches({id}))
       return {id};
   }
   return {};
@@ -628,14 +629,14 @@ void DiskDoubt::on_caught_up(NodeId source, bool is_whole) {
 void DiskDoubt::show_catch_up() {
   std::vector<std::string> names;
   for (const uint64_t id : history_.to_catch_up()) {
-    if (context_.named_in_topology({id}) == nullptr || sources_.contains({id})) continue;
-    names.push_back(context_.view->distinct_name({id}));
+    if (cluster_.named_in_topology({id}) == nullptr || sources_.contains({id})) continue;
+    names.push_back(cluster_.view->distinct_name({id}));
   }
   std::string words;
   if (!names.empty()) {
     words = "deleted keys can come back if only these members know of it: " + list_of(names);
   }
-  context_.restate(behind_, std::move(words));
+  runtime_.restate(behind_, std::move(words));
 }
 
 }  // namespace torc::node

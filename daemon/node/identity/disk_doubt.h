@@ -19,7 +19,10 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/identity/disk_marks.h"
 #include "daemon/node/identity/identity.pb.h"
 #include "daemon/node/identity/twin.h"
@@ -48,8 +51,14 @@ class DiskDoubt final : public Part {
   // lost disk can have written unseen. Should that disk come back, it is then behind.
   static constexpr uint64_t kMarkLeap = uint64_t{1} << 32;
 
-  DiskDoubt(NodeContext& context, DiskMarks& marks, const Twin& twin)
-      : context_(context), marks_(marks), twin_(twin) {}
+  DiskDoubt(Runtime& runtime, const ClusterState& cluster, const HealthState& health,
+            DiskState& disk, DiskMarks& marks, const Twin& twin)
+      : runtime_(runtime),
+        cluster_(cluster),
+        health_(health),
+        disk_(disk),
+        marks_(marks),
+        twin_(twin) {}
 
   // What to store under kName, in place of `stored`, when a store has opened without its last
   // writes: its daemon then starts as one whose disk has gone back in time.
@@ -134,7 +143,7 @@ class DiskDoubt final : public Part {
   void on_answer(const pb::Envelope& message);
   // Tells the sender what this daemon saw of its disk. `asker` is its present start.
   void tell(const pb::Envelope& message, uint64_t asker, bool is_unasked);
-  bool is_sound() const { return !context_.is_doubtful && lost_.empty(); }
+  bool is_sound() const { return !disk_.is_doubtful && lost_.empty(); }
   // How far the disk had got at the end of that start, or of all that it does not know.
   uint64_t held_of(uint32_t start) const;
   // Whether this disk lacks what another daemon has seen of it.
@@ -159,14 +168,12 @@ class DiskDoubt final : public Part {
   Majority others_majority() const;
   // A copy would wait: for room on this disk, or until the moves are resumed.
   bool would_copy_wait() const {
-    return context_.is_disk_low || context_.view->topology().body().parameters().migration_paused();
+    return disk_.is_disk_low || cluster_.view->topology().body().parameters().migration_paused();
   }
   // Another member has a newer one.
   bool lacks_epoch() const;
-  bool is_damaged() const { return is_confirmed_ && !lost_.empty() && !context_.skips_damage; }
-  bool has_loss_to_accept() const {
-    return !is_confirmed_ || (is_damaged() && !context_.is_doubtful);
-  }
+  bool is_damaged() const { return is_confirmed_ && !lost_.empty() && !disk_.skips_damage; }
+  bool has_loss_to_accept() const { return !is_confirmed_ || (is_damaged() && !disk_.is_doubtful); }
   void accept();
   void give_up_writes();
   void on_acceptance_stored(const Status& status);
@@ -182,7 +189,10 @@ class DiskDoubt final : public Part {
   void show_catch_up();
   void store(Request request);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const HealthState& health_;
+  DiskState& disk_;
   DiskMarks& marks_;
   const Twin& twin_;
   bool ready_ = false;

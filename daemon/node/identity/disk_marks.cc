@@ -55,13 +55,13 @@ void DiskMarks::start(const std::string& stored) {
 bool DiskMarks::note(NodeId sender, DiskMark mark) {
   auto at = marks_.find(sender);
   if (at == marks_.end()) {
-    if (context_.named_in_topology(sender) == nullptr) return false;
+    if (cluster_.named_in_topology(sender) == nullptr) return false;
     at = marks_.emplace(sender, Seen{}).first;
   }
   Seen& seen = at->second;
   const auto is_due = [this](Instant& due_at) {
-    if (context_.now.at < due_at) return false;
-    due_at = context_.now.at + kTellInterval;
+    if (runtime_.now.at < due_at) return false;
+    due_at = runtime_.now.at + kTellInterval;
     return true;
   };
   if (mark.start != seen.to_judge(mark.start).start) return is_due(seen.tell_at);
@@ -95,13 +95,13 @@ std::string DiskMarks::of_others() const {
   pb::DiskMarks marks;
   const auto add_all = [&](bool are_alive) {
     for (const auto& [member, seen] : marks_) {
-      const bool is_alive = context_.liveness_of(member) == membership::Liveness::kAlive;
+      const bool is_alive = cluster_.liveness_of(member) == membership::Liveness::kAlive;
       if (is_alive == are_alive && seen.mark.start != 0 && marks.marks_size() < kOthersMax)
         fill_mark(*marks.add_marks(), member, seen.mark);
     }
   };
   add_all(false);
-  if (std::ranges::count(membership::voters(context_.view->topology()), context_.self) > 0)
+  if (std::ranges::count(membership::voters(cluster_.view->topology()), cluster_.self) > 0)
     add_all(true);
   return marks.SerializeAsString();
 }
@@ -111,12 +111,12 @@ void DiskMarks::learn(const std::string& others) {
   if (others.empty() || !marks.ParseFromString(others)) return;
   for (const pb::DiskMark& entry : marks.marks()) {
     const NodeId member{entry.member()};
-    if (member == context_.self || context_.named_in_topology(member) == nullptr) continue;
+    if (member == cluster_.self || cluster_.named_in_topology(member) == nullptr) continue;
     const DiskMark mark{entry.mark(), entry.start()};
     Seen& known = marks_[member];
     // One that is alive tells of itself, and would have to be asked a second time.
     const bool is_new =
-        is_unknown(known.mark) && context_.liveness_of(member) != membership::Liveness::kAlive;
+        is_unknown(known.mark) && cluster_.liveness_of(member) != membership::Liveness::kAlive;
     if (!is_new && mark.start != known.mark.start) {
       if (known.report(mark)) is_unknown(known.mark) ? store_later() : store_now();
     } else if (is_new || mark.stored > known.mark.stored) {
@@ -137,18 +137,18 @@ DiskMark DiskMarks::seen(NodeId member) const {
 }
 
 void DiskMarks::store_later() {
-  if (timer_ == 0) timer_ = context_.deadlines.set(context_.now.at + kStoreDelay, *this, 0);
+  if (timer_ == 0) timer_ = runtime_.deadlines.set(runtime_.now.at + kStoreDelay, *this, 0);
 }
 
 void DiskMarks::store_now() {
-  context_.deadlines.cancel(timer_);
-  timer_ = context_.deadlines.set(context_.now.at, *this, 0);
+  runtime_.deadlines.cancel(timer_);
+  timer_ = runtime_.deadlines.set(runtime_.now.at, *this, 0);
 }
 
 void DiskMarks::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
   std::erase_if(marks_, [this](const auto& entry) {
-    return context_.named_in_topology(entry.first) == nullptr;
+    return cluster_.named_in_topology(entry.first) == nullptr;
   });
   pb::DiskMarks marks;
   for (const auto& [member, seen] : marks_) {
@@ -156,7 +156,7 @@ void DiskMarks::on_deadline(uint64_t /*cookie*/) {
     for (const DiskMark& other : seen.reported) fill_mark(*marks.add_reported(), member, other);
   }
   // A WriteMeta would be synced, raise this daemon's own mark, and so make the others write.
-  context_.submit(*this, 0,
+  runtime_.submit(*this, 0,
                   storage::StoreBlock{.values = {{std::string(kName), marks.SerializeAsString()}}});
 }
 

@@ -13,7 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -26,7 +27,7 @@ class DiskMarks final : public Part {
   static constexpr int kOthersMax = 256;
   static constexpr size_t kReportedMax = 8;  // starts of one member
 
-  explicit DiskMarks(NodeContext& context) : context_(context) {}
+  DiskMarks(Runtime& runtime, const ClusterState& cluster) : runtime_(runtime), cluster_(cluster) {}
 
   // `stored` is what was stored last, or empty.
   void start(const std::string& stored);
@@ -64,7 +65,8 @@ class DiskMarks final : public Part {
   void store_later();
   void store_now();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   std::map<NodeId, Seen> marks_;
   Deadlines::Handle timer_ = 0;  // 0: everything is stored
 };

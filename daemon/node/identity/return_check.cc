@@ -8,7 +8,7 @@
 namespace torc::node {
 
 void ReturnCheck::start() {
-  context_.deadlines.set(context_.now.at + DiskDoubt::kPatience - kPatience, *this, kStart);
+  runtime_.deadlines.set(runtime_.now.at + DiskDoubt::kPatience - kPatience, *this, kStart);
 }
 
 void ReturnCheck::on_return() {
@@ -18,7 +18,7 @@ void ReturnCheck::on_return() {
 }
 
 void ReturnCheck::on_moved(NodeId member) {
-  const membership::MemberInfo* const heard = context_.heard_of(member);
+  const membership::MemberInfo* const heard = cluster_.heard_of(member);
   if (heard != nullptr && heard->start == marks_.seen(member).start) on_return();
 }
 
@@ -28,7 +28,7 @@ void ReturnCheck::on_heard(const pb::Envelope& message, bool is_starting) {
     voter->is_heard = true;
     voter->is_down = false;
   }
-  if (is_starting && holds_back(message) && context_.named_in_topology(from) != nullptr)
+  if (is_starting && holds_back(message) && cluster_.named_in_topology(from) != nullptr)
     started_[from] = message.disk_start();
 }
 
@@ -55,36 +55,36 @@ std::vector<pb::Envelope> ReturnCheck::take_released() {
 }
 
 void ReturnCheck::begin() {
-  number_ = context_.env.random();
+  number_ = runtime_.env.random();
   // Those of a check that still runs have not had their time yet.
-  const bool has_ended = context_.now.at >= asks_until_;
+  const bool has_ended = runtime_.now.at >= asks_until_;
   std::vector<Voter> voters;
-  for (const NodeId id : membership::voters(context_.view->topology())) {
-    if (id == context_.self) continue;
+  for (const NodeId id : membership::voters(cluster_.view->topology())) {
+    if (id == cluster_.self) continue;
     const Voter* const before = find(id);
     voters.push_back({id, before != nullptr && (has_ended ? !before->is_heard : before->is_down)});
   }
   voters_ = std::move(voters);
-  asks_until_ = context_.now.at + kPatience;
+  asks_until_ = runtime_.now.at + kPatience;
   ask();
 }
 
 void ReturnCheck::ask() {
-  context_.deadlines.cancel(std::exchange(timer_, 0));
-  if (std::ranges::all_of(voters_, &Voter::has_answered) || context_.now.at >= asks_until_) return;
+  runtime_.deadlines.cancel(std::exchange(timer_, 0));
+  if (std::ranges::all_of(voters_, &Voter::has_answered) || runtime_.now.at >= asks_until_) return;
   for (const Voter& voter : voters_) {
-    if (voter.has_answered || context_.named_in_topology(voter.id) == nullptr) continue;
+    if (voter.has_answered || cluster_.named_in_topology(voter.id) == nullptr) continue;
     pb::Envelope message;
     message.mutable_marks_question()->set_number(number_);
-    context_.send(context_.address_of(voter.id), Channel::kStream, message);
+    runtime_.send(cluster_.address_of(voter.id), Channel::kStream, message);
     message.mutable_marks_question()->mutable_padding()->resize(kPaddingBytes);
-    context_.send(context_.address_of(voter.id), Channel::kDatagram, message);
+    runtime_.send(cluster_.address_of(voter.id), Channel::kDatagram, message);
   }
-  timer_ = context_.deadlines.set(context_.now.at + kAskInterval, *this, kAsk);
+  timer_ = runtime_.deadlines.set(runtime_.now.at + kAskInterval, *this, kAsk);
 }
 
 void ReturnCheck::on_question(const pb::Envelope& message) {
-  if (context_.named_in_topology({message.from()}) == nullptr) return;
+  if (cluster_.named_in_topology({message.from()}) == nullptr) return;
   const pb::MarksQuestion& question = message.marks_question();
   const Address asker = Address::from_bytes(message.sender());
   pb::Envelope reply;
@@ -92,9 +92,9 @@ void ReturnCheck::on_question(const pb::Envelope& message) {
   answer.set_number(question.number());
   answer.set_marks(marks_.of_others());
   if (question.padding().empty()) {
-    context_.send(asker, Channel::kStream, reply);
+    runtime_.send(asker, Channel::kStream, reply);
   } else if (answer.marks().size() <= std::min(question.padding().size(), kPaddingBytes)) {
-    context_.send(asker, Channel::kDatagram, reply);
+    runtime_.send(asker, Channel::kDatagram, reply);
   }
 }
 
@@ -108,12 +108,12 @@ void ReturnCheck::on_answer(const pb::Envelope& message) {
 }
 
 void ReturnCheck::end_if_answered() {
-  const bool waits_for_down = context_.now.at < asks_until_ - kPatience + kPatienceAgain;
+  const bool waits_for_down = runtime_.now.at < asks_until_ - kPatience + kPatienceAgain;
   const auto awaited = static_cast<size_t>(std::ranges::count_if(voters_, [&](const Voter& voter) {
     return !voter.has_answered && (waits_for_down || !voter.is_down);
   }));
   // A copy serves only once a majority, itself counted, has confirmed its disk.
-  const size_t voters = membership::voters(context_.view->topology()).size();
+  const size_t voters = membership::voters(cluster_.view->topology()).size();
   if (awaited == 0 || awaited + 1 < membership::majority_of(voters)) holds_until_ = {};
 }
 
@@ -122,7 +122,7 @@ void ReturnCheck::on_deadline(uint64_t cookie) {
     timer_ = 0;
     end_if_answered();
     ask();
-  } else if (context_.is_doubtful) {
+  } else if (disk_.is_doubtful) {
     begin();
   }
 }

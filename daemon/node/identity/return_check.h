@@ -9,7 +9,9 @@
 #include <map>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/identity/disk_marks.h"
 
 namespace torc::node {
@@ -26,7 +28,9 @@ class ReturnCheck final : public Part {
   // A datagram's sender can be forged, so its answer is no larger. Enough for about 50 members.
   static constexpr size_t kPaddingBytes = 1100;
 
-  ReturnCheck(NodeContext& context, DiskMarks& marks) : context_(context), marks_(marks) {}
+  ReturnCheck(Runtime& runtime, const ClusterState& cluster, const DiskState& disk,
+              DiskMarks& marks)
+      : runtime_(runtime), cluster_(cluster), disk_(disk), marks_(marks) {}
 
   // At a start DiskDoubt waits, and asks by streams. If that takes long, this asks too. REQUIRES,
   // as all below: the view is set.
@@ -62,14 +66,16 @@ class ReturnCheck final : public Part {
     bool has_answered = false;
   };
 
-  bool is_holding() const { return context_.now.at < holds_until_; }
+  bool is_holding() const { return runtime_.now.at < holds_until_; }
   bool has_started(const pb::Envelope& message) const;
   Voter* find(NodeId id);
   void begin();
   void ask();
   void end_if_answered();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const DiskState& disk_;
   DiskMarks& marks_;
   uint64_t number_ = 0;                 // of the last check; random
   std::vector<Voter> voters_;           // that it asks

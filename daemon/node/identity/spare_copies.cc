@@ -48,25 +48,26 @@ bool has_spare_copies(const ClusterView& view, NodeId member) {
   return has_spare_copies(view, member, [](NodeId) { return true; });
 }
 
-pb::Place place_of_self(const NodeContext& context, const membership::Topology* newer) {
+pb::Place place_of_self(const Runtime& runtime, const ClusterState& cluster,
+                        const membership::Topology* newer) {
   constexpr int kOthersMax = 16;
   pb::Place place;
-  place.set_name(context.name_of(context.self));
-  place.set_cluster_id(context.view->topology().cluster_id());
-  const pb::TopologyMember* const former = context.view->topology().find(context.config.former_id);
+  place.set_name(cluster.name_of(cluster.self));
+  place.set_cluster_id(cluster.view->topology().cluster_id());
+  const pb::TopologyMember* const former = cluster.view->topology().find(runtime.config.former_id);
   const bool replaces = former != nullptr && former->name() == place.name();
-  place.set_node_id(replaces ? former->id() : context.self.value);
+  place.set_node_id(replaces ? former->id() : cluster.self.value);
   std::vector<Address> seeds;
   for (int i = 0; newer != nullptr && i < std::min(newer->body().members_size(), kOthersMax); ++i) {
     seeds.push_back(Address::from_bytes(newer->body().members(i).peer()));
   }
   bool has_heard_all = true;
-  const bool has_others = has_spare_copies(*context.view, context.self);
-  for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+  const bool has_others = has_spare_copies(*cluster.view, cluster.self);
+  for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (id == context.self || place.others_size() == kOthersMax) continue;
-    if (has_others) place.add_others(context.address_of(id).to_bytes());
-    const membership::MemberInfo* const heard = context.heard_of(id);
+    if (id == cluster.self || place.others_size() == kOthersMax) continue;
+    if (has_others) place.add_others(cluster.address_of(id).to_bytes());
+    const membership::MemberInfo* const heard = cluster.heard_of(id);
     if (heard != nullptr && heard->incarnation > 0) {
       seeds.push_back(heard->peer);
     } else {
@@ -75,14 +76,14 @@ pb::Place place_of_self(const NodeContext& context, const membership::Topology* 
   }
   // These are the seeds that the last start has left.
   if (!has_heard_all)
-    seeds.insert(seeds.end(), context.config.join.begin(), context.config.join.end());
+    seeds.insert(seeds.end(), runtime.config.join.begin(), runtime.config.join.end());
   for (const Address& seed : seeds) {
     const std::string bytes = seed.to_bytes();
     const bool is_new = std::ranges::find(place.seeds(), bytes) == place.seeds().end();
     if (is_new && place.seeds_size() < 2 * kOthersMax) place.add_seeds(bytes);
   }
-  for (const Address& address : context.config.left) place.add_left(address.to_bytes());
-  if (place.left_size() > 0) place.set_peer(context.config.peer.to_bytes());
+  for (const Address& address : runtime.config.left) place.add_left(address.to_bytes());
+  if (place.left_size() > 0) place.set_peer(runtime.config.peer.to_bytes());
   return place;
 }
 

@@ -3,7 +3,8 @@
 
 #include <functional>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/identity/identity.pb.h"
 
 namespace torc::node {
@@ -24,7 +25,8 @@ bool has_spare_quorum(const ClusterView& view, NodeId member,
 
 // REQUIRES: the view is set.
 // `newer`: an epoch that no longer names this daemon, and may have other members.
-pb::Place place_of_self(const NodeContext& context, const membership::Topology* newer = nullptr);
+pb::Place place_of_self(const Runtime& runtime, const ClusterState& cluster,
+                        const membership::Topology* newer = nullptr);
 
 // Without it the other voter is no majority, and cannot admit an empty daemon in its place.
 bool is_one_of_two_voters(const ClusterView& view, NodeId member);

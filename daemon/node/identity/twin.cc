@@ -46,46 +46,46 @@ auto claim_of(const pb::DuplicateIdentity& word, const pb::DuplicateIdentity& ri
 }  // namespace
 
 void Twin::start() {
-  since_ = heard_at_ = context_.now.at;
-  const bool is_alone = context_.view->has_one_member();
-  if (context_.config.listens)
-    context_.deadlines.set(is_alone ? since_ : since_ + kSearchInterval, *this, kUnheard);
-  if (!is_alone && has_moved()) say(context_.last_address_of(context_.self), 0);
+  since_ = heard_at_ = runtime_.now.at;
+  const bool is_alone = cluster_.view->has_one_member();
+  if (runtime_.config.listens)
+    runtime_.deadlines.set(is_alone ? since_ : since_ + kSearchInterval, *this, kUnheard);
+  if (!is_alone && has_moved()) say(cluster_.last_address_of(cluster_.self), 0);
   search();
 }
 
 bool Twin::awaits_search() const {
-  return context_.view->has_one_member() && context_.now.at - since_ < kSearchMax &&
-         (!former_.empty() || (context_.config.listens && !hears_itself_));
+  return cluster_.view->has_one_member() && runtime_.now.at - since_ < kSearchMax &&
+         (!former_.empty() || (runtime_.config.listens && !hears_itself_));
 }
 
 void Twin::search() {
   std::erase_if(former_, [this](const FormerAddress& former) {
-    return former.others.empty() != context_.view->has_one_member();
+    return former.others.empty() != cluster_.view->has_one_member();
   });
   if (former_.empty()) return;
-  context_.deadlines.set(context_.now.at + kSearchInterval, *this, kSearch);
+  runtime_.deadlines.set(runtime_.now.at + kSearchInterval, *this, kSearch);
   // As a datagram it does not disturb another cluster that has the address by now (base/frame.h).
   pb::Envelope message = introduction();
   message.mutable_duplicate_identity()->set_is_search(true);
   for (const FormerAddress& former : former_) {
-    if (is_searched(former)) context_.send(former.own, Channel::kDatagram, message);
+    if (is_searched(former)) runtime_.send(former.own, Channel::kDatagram, message);
   }
 }
 
 bool Twin::is_searched(const FormerAddress& former) const {
   if (former.others.empty()) return true;
-  if (context_.is_doubtful && former.own == context_.last_address_of(context_.self)) return true;
+  if (disk_.is_doubtful && former.own == cluster_.last_address_of(cluster_.self)) return true;
   // Members that it does not hear may serve with its original. Not if all have moved: that may be a
   // clone of the cluster, which must leave its original alone.
   bool has_unmoved = false;
-  bool may_miss_one = context_.now.at - since_ < kContested;  // gossip has yet to tell
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  bool may_miss_one = runtime_.now.at - since_ < kContested;  // gossip has yet to tell
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (context_.liveness_of(id) != membership::Liveness::kAlive) {
+    if (cluster_.liveness_of(id) != membership::Liveness::kAlive) {
       may_miss_one = true;
     } else if (const auto then = former.others.find(id); then != former.others.end()) {
-      has_unmoved |= context_.address_of(id) == then->second;
+      has_unmoved |= cluster_.address_of(id) == then->second;
     }
   }
   return has_unmoved && may_miss_one;
@@ -94,24 +94,23 @@ bool Twin::is_searched(const FormerAddress& former) const {
 void Twin::call_own_address() {
   if (heard_at_ != since_) return;
   pb::Envelope message = introduction();
-  message.mutable_duplicate_identity()->set_to(context_.gossip->self().start);
-  message.mutable_duplicate_identity()->set_listens(context_.config.listens.to_bytes());
-  context_.send(context_.config.peer, Channel::kStream, message);
-  if (context_.is_doubtful)
-    context_.deadlines.set(context_.now.at + kSearchInterval, *this, kUnheard);
+  message.mutable_duplicate_identity()->set_to(cluster_.gossip->self().start);
+  message.mutable_duplicate_identity()->set_listens(runtime_.config.listens.to_bytes());
+  runtime_.send(runtime_.config.peer, Channel::kStream, message);
+  if (disk_.is_doubtful) runtime_.deadlines.set(runtime_.now.at + kSearchInterval, *this, kUnheard);
 }
 
 bool Twin::take_call(Instant& next) const {
-  if (context_.now.at < next) return false;
-  next = context_.now.at + kCallInterval;
+  if (runtime_.now.at < next) return false;
+  next = runtime_.now.at + kCallInterval;
   return true;
 }
 
 void Twin::heard_of(const membership::MemberInfo& other) {
   // Rumors outlast their process.
-  if (other.start == beaten_ && won_at_ && context_.now.at - *won_at_ < kSilence)
-    return context_.gossip->outbid(context_.now.at);
-  contested_until_ = context_.now.at + kContested;
+  if (other.start == beaten_ && won_at_ && runtime_.now.at - *won_at_ < kSilence)
+    return cluster_.gossip->outbid(runtime_.now.at);
+  contested_until_ = runtime_.now.at + kContested;
   if (timer_ == 0) {
     if (std::exchange(silent_, other.start) != other.start) contradictions_ = 0;
     // What it has borne in one rank must not stop it at once in another.
@@ -121,10 +120,10 @@ void Twin::heard_of(const membership::MemberInfo& other) {
     if (gives_way_to(other)) return stop(other.peer);
     // The members must hear another that insists: they tell it whether its disk is old. One that
     // has served all along first waits for a weaker one to stop by itself; older versions do not.
-    const int objections = has_served ? patience_of(kAboveUnproven) : !context_.is_doubtful;
+    const int objections = has_served ? patience_of(kAboveUnproven) : !disk_.is_doubtful;
     const bool objects = contradictions_ <= objections;
     const Duration wait = objects ? kObjectionDelay : kSilence;
-    timer_ = context_.deadlines.set(context_.now.at + wait, *this, kNoAnswer);
+    timer_ = runtime_.deadlines.set(runtime_.now.at + wait, *this, kNoAnswer);
   }
   if (take_call(call_at_)) say(other.peer, other.start);
 }
@@ -133,7 +132,7 @@ void Twin::on_message(const pb::Envelope& message) {
   const Address other = Address::from_bytes(message.sender());
   if (!message.has_duplicate_identity()) {
     // It takes this address for that of a seed, or of another member.
-    if (other != context_.config.peer && take_call(call_at_)) say(other, 0);
+    if (other != runtime_.config.peer && take_call(call_at_)) say(other, 0);
     return;
   }
   on_word(other, message.duplicate_identity());
@@ -142,16 +141,16 @@ void Twin::on_message(const pb::Envelope& message) {
 void Twin::on_relayed(const pb::Envelope& message) {
   relay_.note_sender(message);
   const pb::RelayedIdentity& relayed = message.relayed_identity();
-  if (relayed.member() != context_.self.value) return relay_.pass_on(message);
+  if (relayed.member() != cluster_.self.value) return relay_.pass_on(message);
   if (const Address other = Address::from_bytes(relayed.origin())) on_word(other, relayed.word());
 }
 
 void Twin::on_word(const Address& other, const pb::DuplicateIdentity& word) {
-  const uint64_t own = context_.gossip->self().start;
+  const uint64_t own = cluster_.gossip->self().start;
   if (const Address listens = Address::from_bytes(word.listens())) {
     hears_itself_ |= word.start() == own;
     const bool is_call = word.to() != 0 && word.to() == word.start() && word.start() != own;
-    if (!is_call || context_.is_doubtful || word.epoch() > context_.view->epoch()) return;
+    if (!is_call || disk_.is_doubtful || word.epoch() > cluster_.view->epoch()) return;
     say(listens, word.start(), word.start());
     if (word.start() != beaten_) note_beaten(listens, word.start());
     return;
@@ -164,14 +163,14 @@ void Twin::on_word(const Address& other, const pb::DuplicateIdentity& word) {
     return;
   }
   // A copy from before its cluster of one changed stops, whatever its age.
-  if (word.lone_epoch() != 0 && word.lone_epoch() < context_.view->epoch()) beaten_ = word.start();
+  if (word.lone_epoch() != 0 && word.lone_epoch() < cluster_.view->epoch()) beaten_ = word.start();
 
   if (word.to() != 0 && word.stops() == own) return stop(other);
   if (word.to() != 0 && word.stops() == word.start()) return stay(other, word.start());
   // Of two that are about as old, a second comparison could stop the other one as well.
   if (word.start() == beaten_) return say(other, beaten_, beaten_);
   // One that has said that it is not confirmed must not begin to serve, and then be told to stop.
-  contested_until_ = std::max(contested_until_, context_.now.at + kSilence);
+  contested_until_ = std::max(contested_until_, runtime_.now.at + kSilence);
   // Ages are compared only when an answer shows that the other lives, and that neither was paused.
   const bool is_answer = word.heard_us() != 0 && age_us() - word.heard_us() <= kFreshUs;
   if (word.to() == 0 || word.start() > own || !is_answer) {
@@ -188,7 +187,7 @@ void Twin::on_deadline(uint64_t cookie) {
   if (cookie == kSearch) return search();
   if (cookie == kUnheard) return call_own_address();
   timer_ = 0;
-  context_.gossip->outbid(context_.now.at);
+  cluster_.gossip->outbid(runtime_.now.at);
 }
 
 bool Twin::gives_way_to(const membership::MemberInfo& other) const {
@@ -196,7 +195,7 @@ bool Twin::gives_way_to(const membership::MemberInfo& other) const {
   const bool is_second = is_second_to(other);
   const bool has_served = has_served_all_along();
   if (has_served && !is_second) return false;
-  const int rank = context_.is_behind ? kBehind : has_served ? kServed : kUnproven;
+  const int rank = disk_.is_behind ? kBehind : has_served ? kServed : kUnproven;
   return contradictions_ > patience_of(rank + (is_second ? 0 : 1));
 }
 
@@ -205,28 +204,28 @@ bool Twin::has_served_all_along() const {
 }
 
 bool Twin::is_second_to(const membership::MemberInfo& other) const {
-  const pb::TopologyMember* self = context_.named_in_topology(context_.self);
+  const pb::TopologyMember* self = cluster_.named_in_topology(cluster_.self);
   const Address recorded = self != nullptr ? Address::from_bytes(self->peer()) : Address{};
   if (recorded == other.peer) return true;
-  return recorded != context_.config.peer && other.start < context_.gossip->self().start;
+  return recorded != runtime_.config.peer && other.start < cluster_.gossip->self().start;
 }
 
 bool Twin::is_only_voter() const {
-  return membership::voters(context_.view->topology()) == std::vector{context_.self};
+  return membership::voters(cluster_.view->topology()) == std::vector{cluster_.self};
 }
 
 pb::Envelope Twin::introduction() const {
   pb::Envelope message;
   pb::DuplicateIdentity& word = *message.mutable_duplicate_identity();
-  word.set_start(context_.gossip->self().start);
+  word.set_start(cluster_.gossip->self().start);
   word.set_age_us(age_us());
   word.set_away_until_us(is_away() ? age_us() : away_until_us_);
-  word.set_epoch(context_.view->epoch());
+  word.set_epoch(cluster_.view->epoch());
   word.set_is_confirmed(is_confirmed());
-  word.set_has_lost_writes(context_.has_lost_writes);
+  word.set_has_lost_writes(disk_.has_lost_writes);
   // The only voter serves unconfirmed, and a start's writes would put a fresh copy ahead of it.
-  if (!is_only_voter()) word.set_disk_mark(context_.disk_mark.stored);
-  if (context_.view->has_one_member()) word.set_lone_epoch(context_.view->epoch());
+  if (!is_only_voter()) word.set_disk_mark(runtime_.disk_mark.stored);
+  if (cluster_.view->has_one_member()) word.set_lone_epoch(cluster_.view->epoch());
   return message;
 }
 
@@ -241,20 +240,20 @@ void Twin::say(const Address& address, uint64_t to, uint64_t stops, uint64_t hea
 
 void Twin::note_beaten(const Address& other, uint64_t start) {
   beaten_ = start;
-  context_.env.log(LogLevel::kWarning, words_of(other) + " and is told to stop");
+  runtime_.env.log(LogLevel::kWarning, words_of(other) + " and is told to stop");
 }
 
 void Twin::stay(const Address& other, uint64_t start) {
   note_beaten(other, start);
-  won_at_ = context_.now.at;
+  won_at_ = runtime_.now.at;
   contradictions_ = 0;
   contested_until_ = {};
-  context_.deadlines.cancel(std::exchange(timer_, 0));
-  context_.gossip->outbid(context_.now.at);
+  runtime_.deadlines.cancel(std::exchange(timer_, 0));
+  cluster_.gossip->outbid(runtime_.now.at);
 }
 
 void Twin::stop(const Address& other) {
-  context_.env.stop(ExitCode::kRefused,
+  runtime_.env.stop(ExitCode::kRefused,
                     words_of(other) + " and stays; is this data directory a copy?");
 }
 

@@ -13,7 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/identity/twin_relay.h"
 
 namespace torc::node {
@@ -42,7 +44,8 @@ class Twin final : public Part {
     std::map<NodeId, Address> others{};  // the other members at that time
   };
 
-  explicit Twin(NodeContext& context) : context_(context) {}
+  Twin(Runtime& runtime, const ClusterState& cluster, const DiskState& disk)
+      : runtime_(runtime), cluster_(cluster), disk_(disk) {}
 
   // REQUIRES: called before start().
   void search_at(FormerAddress former) { former_.push_back(std::move(former)); }
@@ -52,10 +55,10 @@ class Twin final : public Part {
   // A message of another member has come; not of a newcomer, nor of a copy.
   void on_peer_heard() {
     if (is_away()) away_until_us_ = age_us();
-    heard_at_ = context_.now.at;
+    heard_at_ = runtime_.now.at;
   }
   // None has come for a while: this daemon was paused, or is cut off or alone.
-  bool is_away() const { return context_.now.at - heard_at_ >= kAwayMin; }
+  bool is_away() const { return runtime_.now.at - heard_at_ >= kAwayMin; }
   // Others believe that this daemon's id lives there.
   void heard_of(const membership::MemberInfo& other);
   // A message in this daemon's own name.
@@ -67,14 +70,14 @@ class Twin final : public Part {
   void on_deadline(uint64_t cookie) override;
   // Another process may run under this id, and what others say of this daemon may be about that
   // one.
-  bool is_contested() const { return context_.now.at < contested_until_; }
+  bool is_contested() const { return runtime_.now.at < contested_until_; }
   // The only member has just started, and its original may yet answer from a former address, or
   // from the one that it advertises.
   bool awaits_search() const;
   // This daemon last served at another address.
   bool has_moved() const {
-    const Address last = context_.last_address_of(context_.self);
-    return last && last != context_.config.peer;
+    const Address last = cluster_.last_address_of(cluster_.self);
+    return last && last != runtime_.config.peer;
   }
   // Another process may run there, which this one cannot reach.
   bool may_be_copy() const { return has_moved() && !won_at_; }
@@ -100,14 +103,16 @@ class Twin final : public Part {
   bool is_second_to(const membership::MemberInfo& other) const;
   bool is_only_voter() const;
   // By other members. The only voter confirms itself, and so would its copy.
-  bool is_confirmed() const { return !context_.is_doubtful && !is_only_voter(); }
+  bool is_confirmed() const { return !disk_.is_doubtful && !is_only_voter(); }
   // It is confirmed, and was not away lately, so no other process has served in its place.
   bool has_served_all_along() const;
   // Never 0.
-  uint64_t age_us() const { return static_cast<uint64_t>((context_.now.at - since_).count()) + 1; }
+  uint64_t age_us() const { return static_cast<uint64_t>((runtime_.now.at - since_).count()) + 1; }
 
-  NodeContext& context_;
-  TwinRelay relay_{context_};
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const DiskState& disk_;
+  TwinRelay relay_{runtime_, cluster_};
   Instant since_;
   Instant heard_at_;
   uint64_t away_until_us_ = 0;

@@ -7,13 +7,14 @@
 #include <array>
 #include <map>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
 class TwinRelay {
  public:
-  explicit TwinRelay(NodeContext& context) : context_(context) {}
+  TwinRelay(Runtime& runtime, const ClusterState& cluster) : runtime_(runtime), cluster_(cluster) {}
 
   // Gossip has come, also of a process that is not counted. REQUIRES, as all below: a view is set.
   void note_sender(const pb::Envelope& message);
@@ -30,7 +31,8 @@ class TwinRelay {
   void send_to_last_heard(pb::Envelope& message);
   bool has_heard(NodeId member, const Address& address) const;
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   std::array<NodeId, 3> last_heard_;                    // the latest first
   std::map<NodeId, std::array<Address, 2>> addresses_;  // of each member, the latest first
   uint64_t sent_ = 0;

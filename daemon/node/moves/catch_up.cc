@@ -21,22 +21,22 @@ void CatchUp::begin(NodeId source, bool wants_all) {
 }
 
 void CatchUp::next_stream() {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   std::vector<uint32_t> partitions;
   storage::ReadMeta read;
   while (next_partition_ < view.partitions() && partitions.size() < kPartitionsAtOnce) {
     const uint32_t partition = next_partition_++;
     const auto owners = view.owners(partition);
     // A copy that this daemon has confirmed may be among what it has lost.
-    const bool is_own = contains(owners, context_.self) ||
-                        (wants_all_ && view.is_new_owner(partition, context_.self));
+    const bool is_own = contains(owners, cluster_.self) ||
+                        (wants_all_ && view.is_new_owner(partition, cluster_.self));
     if (!contains(owners, source_) || !is_own) continue;
     partitions.push_back(partition);
     read.names.push_back(storage::purged_name(partition));
   }
   if (partitions.empty()) return end(true);
-  stream_.emplace(context_.env.random(), std::move(partitions));
-  context_.submit(*this, kReadPurged, std::move(read));
+  stream_.emplace(runtime_.env.random(), std::move(partitions));
+  runtime_.submit(*this, kReadPurged, std::move(read));
 }
 
 void CatchUp::on_purged(const storage::StorageResult& result) {
@@ -53,9 +53,9 @@ void CatchUp::on_purged(const storage::StorageResult& result) {
 
 void CatchUp::ask() {
   if (stream_->is_received()) return next_stream();
-  if (wants_all_ && context_.is_disk_low && std::exchange(has_room_for_all_, false)) {
-    context_.env.log(LogLevel::kWarning, "the disk is too full for the writes that " +
-                                             context_.name_of(source_) +
+  if (wants_all_ && disk_.is_disk_low && std::exchange(has_room_for_all_, false)) {
+    runtime_.env.log(LogLevel::kWarning, "the disk is too full for the writes that " +
+                                             cluster_.name_of(source_) +
                                              " holds: this daemon will serve without them");
   }
   pb::Envelope message;
@@ -63,13 +63,13 @@ void CatchUp::ask() {
   stream_->ask(request);
   request.set_wants_all(wants_all_ && has_room_for_all_);
   for (const uint32_t partition : stream_->left()) request.add_purged(purged_[partition]);
-  context_.send(context_.address_of(source_), Channel::kStream, message);
-  timer_ = context_.deadlines.set(context_.now.at + kAskAgain, *this, 0);
+  runtime_.send(cluster_.address_of(source_), Channel::kStream, message);
+  timer_ = runtime_.deadlines.set(runtime_.now.at + kAskAgain, *this, 0);
 }
 
 void CatchUp::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
-  const bool is_patient = wants_all_ && context_.reaches(source_);
+  const bool is_patient = wants_all_ && health_.reaches(source_);
   ++unanswered_ >= (is_patient ? kUnansweredOfAllMax : kUnansweredMax) ? end(false) : ask();
 }
 
@@ -77,11 +77,11 @@ void CatchUp::on_reply(pb::Envelope& message) {
   pb::CopyReply& reply = *message.mutable_catch_up_reply();
   if (timer_ == 0 || NodeId{message.from()} != source_ || !stream_->fits(reply)) return;
   unanswered_ = 0;
-  std::optional<DiskSpace>& disk = context_.disk;
-  const bool is_low = context_.is_disk_low || (disk && disk->free < disk->reserve());
+  std::optional<DiskSpace>& disk = disk_.space;
+  const bool is_low = disk_.is_disk_low || (disk && disk->free < disk->reserve());
   const bool lacks_room = is_low && reply.records() > 0;
   if (reply.status() != pb::CopyReply::OK || lacks_room) return;  // it is asked for again
-  context_.deadlines.cancel(std::exchange(timer_, 0));
+  runtime_.deadlines.cancel(std::exchange(timer_, 0));
   if (disk) disk->take(reply.block().size());
 
   storage::StoreBlock store{.block = std::move(*reply.mutable_block()),
@@ -99,7 +99,7 @@ void CatchUp::on_reply(pb::Envelope& message) {
     store.values.emplace_back(storage::purged_name(range.partition), std::to_string(range.hlc));
   }
   stream_->advance(reply);
-  context_.submit(*this, kStore, std::move(store));
+  runtime_.submit(*this, kStore, std::move(store));
 }
 
 void CatchUp::end(bool is_whole) {
@@ -117,31 +117,31 @@ void CatchUp::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
 
 void CatchUp::on_request(const pb::Envelope& message) {
   const pb::CopyRequest& request = message.catch_up();
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   const Address address = Address::from_bytes(message.sender());
   const bool is_served = std::ranges::any_of(
       askers_, [&](const auto& asker) { return asker.second.address == address; });
-  if (is_served || context_.named_in_topology({message.from()}) == nullptr) return;
+  if (is_served || cluster_.named_in_topology({message.from()}) == nullptr) return;
   if (request.partitions().empty() || request.purged_size() != request.partitions_size()) return;
 
-  storage::ReadBlock read = block_of(request, context_.config.copy_block_bytes);
+  storage::ReadBlock read = block_of(request, runtime_.config.copy_block_bytes);
   read.skips_damage = true;
   read.reads_all = request.wants_all();
   for (int i = 0; i < request.partitions_size(); ++i) {
     const uint32_t partition = request.partitions(i);
     if (partition >= view.partitions()) return;
     // Only an owner has all that lives.
-    const bool owns = contains(view.owners(partition), context_.self);
+    const bool owns = contains(view.owners(partition), cluster_.self);
     read.if_purged_above.push_back(owns ? request.purged(i) : UINT64_MAX);
   }
   askers_[next_cookie_] = {address, request};
-  context_.submit(*this, next_cookie_++, std::move(read));
+  runtime_.submit(*this, next_cookie_++, std::move(read));
 }
 
 void CatchUp::serve(const Asker& asker, storage::StorageResult& result) {
   pb::Envelope message;
   *message.mutable_catch_up_reply() = reply_to(asker.request, result);
-  context_.send(asker.address, Channel::kBulk, message);
+  runtime_.send(asker.address, Channel::kBulk, message);
 }
 
 }  // namespace torc::node

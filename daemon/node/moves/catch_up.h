@@ -17,8 +17,11 @@
 #include <optional>
 #include <utility>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
 #include "daemon/node/base/purge_fence.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/moves/copy_stream.h"
 
 namespace torc::node {
@@ -32,7 +35,9 @@ class CatchUp final : public Part {
   // The same in a copy of all partitions from a source that runs: that would begin anew.
   static constexpr int kUnansweredOfAllMax = 120;
 
-  CatchUp(NodeContext& context, PurgeFence& fence) : context_(context), fence_(fence) {}
+  CatchUp(Runtime& runtime, const ClusterState& cluster, const HealthState& health, DiskState& disk,
+          PurgeFence& fence)
+      : runtime_(runtime), cluster_(cluster), health_(health), disk_(disk), fence_(fence) {}
 
   // Does nothing while one runs. Unless it `wants_all` and has room, only the partitions that the
   // source has purged further are copied.
@@ -64,7 +69,10 @@ class CatchUp final : public Part {
   void end(bool is_whole);
   void serve(const Asker& asker, storage::StorageResult& result);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const HealthState& health_;
+  DiskState& disk_;
   PurgeFence& fence_;
   NodeId source_{};  // none: nothing runs
   bool wants_all_ = false;

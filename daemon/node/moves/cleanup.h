@@ -7,7 +7,9 @@
 #include <cstdint>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -16,7 +18,8 @@ class Cleanup final : public Part {
   static constexpr size_t kStep = 64;  // partitions of one request to the disk
   static constexpr Duration kRetry = std::chrono::seconds(10);
 
-  explicit Cleanup(NodeContext& context) : context_(context) {}
+  Cleanup(Runtime& runtime, const ClusterState& cluster, const HealthState& health)
+      : runtime_(runtime), cluster_(cluster), health_(health) {}
 
   // The grace time begins anew.
   void on_view_changed();
@@ -28,7 +31,9 @@ class Cleanup final : public Part {
   void drop_next();
   bool is_served(uint32_t partition) const;
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const HealthState& health_;
   std::vector<uint32_t> due_;  // partitions that are yet to be deleted in this epoch
   bool dropping_ = false;      // the disk has not answered
   Deadlines::Handle timer_ = 0;

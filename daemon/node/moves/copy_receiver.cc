@@ -28,7 +28,7 @@ uint64_t CopyReceiver::cookie(const Source& source) const {
 }
 
 Move CopyReceiver::move_of(uint32_t partition) const {
-  return {context_.view->owners(partition), context_.view->next_owners(partition)};
+  return {cluster_.view->owners(partition), cluster_.view->next_owners(partition)};
 }
 
 std::vector<NodeId> CopyReceiver::copied_from(uint32_t partition) const {
@@ -42,31 +42,31 @@ std::vector<NodeId> CopyReceiver::copied_from(uint32_t partition) const {
 // ---- the transition ----
 
 void CopyReceiver::on_view_changed() {
-  const uint64_t transition = context_.view->transition_id();
-  const uint64_t rate_max = context_.view->migration_rate();
+  const uint64_t transition = cluster_.view->transition_id();
+  const uint64_t rate_max = cluster_.view->migration_rate();
   if (std::exchange(rate_max_, rate_max) != rate_max) {
     // Nothing waits for a turn that was given at the old rate.
     for (Source& source : sources_) {
       source.bucket = {};
-      if (!source.asked) context_.deadlines.cancel(std::exchange(source.timer, 0));
+      if (!source.asked) runtime_.deadlines.cancel(std::exchange(source.timer, 0));
     }
   }
   if (transition == transition_) {
     // Others were enough to settle a partition. It may be purged by now, and what a late source
     // still has of it must not come back.
     const auto is_settled = [this](uint32_t partition) {
-      return context_.view->is_settled(partition);
+      return cluster_.view->is_settled(partition);
     };
     for (Source& source : sources_) {
       if (source.stream && std::ranges::any_of(source.stream->left(), is_settled)) end(source);
     }
     return begin_streams();
   }
-  for (Source& source : sources_) context_.deadlines.cancel(source.timer);
-  context_.deadlines.cancel(std::exchange(confirm_timer_, 0));
-  context_.deadlines.cancel(std::exchange(tell_timer_, 0));
-  context_.deadlines.cancel(std::exchange(look_timer_, 0));
-  context_.restate(low_disk_, {});
+  for (Source& source : sources_) runtime_.deadlines.cancel(source.timer);
+  runtime_.deadlines.cancel(std::exchange(confirm_timer_, 0));
+  runtime_.deadlines.cancel(std::exchange(tell_timer_, 0));
+  runtime_.deadlines.cancel(std::exchange(look_timer_, 0));
+  runtime_.restate(low_disk_, {});
   sources_.clear();
   transition_ = transition;
   floors_.clear();
@@ -74,21 +74,21 @@ void CopyReceiver::on_view_changed() {
   confirming_.reset();
   bytes_ = 0;
   rate_ = {};
-  context_.restate(problem_, {});
+  runtime_.restate(problem_, {});
   if (transition_ != 0) load();
 }
 
 void CopyReceiver::load() {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   sources_.clear();  // of an attempt that failed
   wanted_ = copied_ = confirmed_ = PartitionSet(view.partitions());
   std::set<NodeId> owners;
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
-    if (view.is_settled(partition) || !must_copy(move_of(partition), context_.self)) continue;
+    if (view.is_settled(partition) || !must_copy(move_of(partition), cluster_.self)) continue;
     wanted_.insert(partition);
     owners.insert(view.owners(partition).begin(), view.owners(partition).end());
   }
-  owners.erase(context_.self);
+  owners.erase(cluster_.self);
   std::vector<std::string> names{std::string(kConfirmedName)};
   for (const NodeId owner : owners) {
     sources_.push_back({.id = owner,
@@ -96,24 +96,24 @@ void CopyReceiver::load() {
                         .failed = PartitionSet(view.partitions())});
     names.push_back(name_of(owner));
   }
-  if (!wanted_.empty()) context_.submit(*this, cookie(kLoad), storage::ReadMeta{std::move(names)});
+  if (!wanted_.empty()) runtime_.submit(*this, cookie(kLoad), storage::ReadMeta{std::move(names)});
 }
 
 void CopyReceiver::on_loaded(const storage::StorageResult& result) {
   if (!result.status.ok()) {
-    context_.deadlines.set(context_.now.at + kAskAgainMax, *this, cookie(kLoad));
+    runtime_.deadlines.set(runtime_.now.at + kAskAgainMax, *this, cookie(kLoad));
     return;
   }
   const auto& values = std::get<storage::ReadMetaResult>(result.value).values;
   loaded_ = true;
-  const uint32_t partitions = context_.view->partitions();
+  const uint32_t partitions = cluster_.view->partitions();
   if (const auto state = parse(values[0], transition_)) {
     copied_ = confirmed_ = PartitionSet(state->copied(), partitions);
     wanted_.insert(confirmed_);
   }
   for (size_t i = 0; i < sources_.size(); ++i) {
     const auto state = parse(values[i + 1], transition_);
-    floors_.push_back({sources_[i].id, state ? state->expiry_floor() : 0, context_.monotonic_ms()});
+    floors_.push_back({sources_[i].id, state ? state->expiry_floor() : 0, runtime_.monotonic_ms()});
     if (!state) continue;
     Place& stored = sources_[i].stored;
     stored.copied = PartitionSet(state->copied(), partitions);
@@ -121,7 +121,7 @@ void CopyReceiver::on_loaded(const storage::StorageResult& result) {
     stored.begun = state->partition();
     stored.after = state->after();
   }
-  if (context_.now.at < hears_all_at_) look_at(hears_all_at_);
+  if (runtime_.now.at < hears_all_at_) look_at(hears_all_at_);
   look();
   tell();
 }
@@ -154,8 +154,8 @@ void CopyReceiver::begin_streams() {
     if (may_live(source.id)) living.push_back(&source);
   }
   std::map<NodeId, std::vector<uint32_t>> wanted;
-  for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
-    if (context_.view->is_settled(partition) || copied_.contains(partition)) continue;
+  for (uint32_t partition = 0; partition < cluster_.view->partitions(); ++partition) {
+    if (cluster_.view->is_settled(partition) || copied_.contains(partition)) continue;
     for (const NodeId id : sources_of(partition, living)) wanted[id].push_back(partition);
   }
   for (Source& source : sources_) {
@@ -181,19 +181,19 @@ std::vector<NodeId> CopyReceiver::sources_of(uint32_t partition,
     able.push_back(source->id);
     if (!is_stalled(*source)) ready.push_back(source->id);
   }
-  auto wanted = sources_wanted(move, context_.self, copied, ready, quorum_of(move));
-  for (const NodeId source : sources_left_out(move, context_.self, copied, able)) {
+  auto wanted = sources_wanted(move, cluster_.self, copied, ready, quorum_of(move));
+  for (const NodeId source : sources_left_out(move, cluster_.self, copied, able)) {
     if (!contains(wanted, source)) wanted.push_back(source);
   }
   if (!wanted.empty() || ready.size() == all.size()) return wanted;
-  return sources_wanted(move, context_.self, copied, all, quorum_of(move));
+  return sources_wanted(move, cluster_.self, copied, all, quorum_of(move));
 }
 
 void CopyReceiver::begin(Source& source, std::vector<uint32_t> partitions) {
   // What failed is asked for again when everything else has had its turn.
   const auto has_failed = [&](uint32_t partition) { return source.failed.contains(partition); };
   source.is_last_resort = std::ranges::all_of(partitions, has_failed);
-  if (source.is_last_resort) source.failed = PartitionSet(context_.view->partitions());
+  if (source.is_last_resort) source.failed = PartitionSet(cluster_.view->partitions());
   std::erase_if(partitions, has_failed);
   if (partitions.size() > kSessionPartitionsMax) partitions.resize(kSessionPartitionsMax);
   std::optional<std::string> after;
@@ -212,7 +212,7 @@ void CopyReceiver::end(Source& source) {
   source.stream.reset();
   source.next.reset();
   source.asked = false;
-  context_.deadlines.cancel(std::exchange(source.timer, 0));
+  runtime_.deadlines.cancel(std::exchange(source.timer, 0));
 }
 
 void CopyReceiver::wait(Source& source) {
@@ -221,40 +221,40 @@ void CopyReceiver::wait(Source& source) {
 }
 
 void CopyReceiver::ask_later(Source& source, Duration delay) {
-  context_.deadlines.cancel(source.timer);
-  source.timer = context_.deadlines.set(context_.now.at + delay, *this, cookie(source));
+  runtime_.deadlines.cancel(source.timer);
+  source.timer = runtime_.deadlines.set(runtime_.now.at + delay, *this, cookie(source));
 }
 
 bool CopyReceiver::is_paused() const {
-  return context_.view->topology().body().parameters().migration_paused();
+  return cluster_.view->topology().body().parameters().migration_paused();
 }
 
 void CopyReceiver::look_at(Instant time) {
-  if (look_timer_ == 0) look_timer_ = context_.deadlines.set(time, *this, cookie(kLook));
+  if (look_timer_ == 0) look_timer_ = runtime_.deadlines.set(time, *this, cookie(kLook));
 }
 
 bool CopyReceiver::has_disk_space() {
-  if (!context_.disk) return true;
-  const uint64_t free = context_.disk->free;
-  const uint64_t needed = disk_free_min(context_.disk->total);
+  if (!disk_.space) return true;
+  const uint64_t free = disk_.space->free;
+  const uint64_t needed = disk_free_min(disk_.space->total);
   const bool is_low = free < (low_disk_.empty() ? needed : DiskSpace::alarm_end(needed));
-  context_.restate(low_disk_, is_low ? "too little disk space for the data that moves here" : "");
-  if (is_low) look_at(context_.now.at + kAskAgainMax);
+  runtime_.restate(low_disk_, is_low ? "too little disk space for the data that moves here" : "");
+  if (is_low) look_at(runtime_.now.at + kAskAgainMax);
   return free >= needed;
 }
 
 void CopyReceiver::ask(Source& source) {
   if (is_paused() || !has_disk_space()) return;  // begin_streams() goes on
-  if (source.bucket.free_at() > context_.now.at) {
-    return ask_later(source, source.bucket.free_at() - context_.now.at);
+  if (source.bucket.free_at() > runtime_.now.at) {
+    return ask_later(source, source.bucket.free_at() - runtime_.now.at);
   }
   pb::Envelope message;
   pb::CopyRequest& request = *message.mutable_copy_request();
   request.set_transition(transition_);
-  request.set_epoch(context_.view->epoch());
+  request.set_epoch(cluster_.view->epoch());
   request.set_takes_rest(source.is_last_resort);
   source.stream->ask(request);
-  context_.send(context_.address_of(source.id), Channel::kStream, message);
+  runtime_.send(cluster_.address_of(source.id), Channel::kStream, message);
   source.asked = true;
   ask_later(source, source.ask_again);
 }
@@ -263,12 +263,12 @@ void CopyReceiver::on_reply(pb::Envelope& message) {
   pb::CopyReply& reply = *message.mutable_copy_reply();
   const auto source = std::ranges::find(sources_, NodeId{message.from()}, &Source::id);
   if (source == sources_.end() || !source->stream) return;
-  const bool is_fit = context_.keeps(Rule::kSessionFence)
+  const bool is_fit = runtime_.keeps(Rule::kSessionFence)
                           ? source->asked && source->stream->fits(reply)
                           : source->stream->has_room_for(reply);
   if (!is_fit) return;
   source->asked = false;
-  context_.deadlines.cancel(std::exchange(source->timer, 0));
+  runtime_.deadlines.cancel(std::exchange(source->timer, 0));
   if (reply.status() == pb::CopyReply::FAILED) return on_failed(*source);
   if (reply.status() != pb::CopyReply::OK) return wait(*source);
   source->ask_again = kAskAgain;
@@ -285,7 +285,7 @@ void CopyReceiver::on_failed(Source& source) {
   note_if_copied(source.stream->partition());
   confirm_soon(kConfirmInterval);  // the others may have been enough
   if (source.stream->postpone()) return ask_later(source, kNotYet);
-  context_.env.log(LogLevel::kError, context_.name_of(source.id) +
+  runtime_.env.log(LogLevel::kError, cluster_.name_of(source.id) +
                                          " cannot read data that moves here; it is asked again");
   end(source);
   ask_later(source, kAskAgainMax);
@@ -293,10 +293,10 @@ void CopyReceiver::on_failed(Source& source) {
 
 CopyReceiver::Block CopyReceiver::receive(Source& source, pb::CopyReply& reply) {
   throttle_.take(source.bucket, reply.block().size());
-  if (context_.disk) context_.disk->take(reply.block().size());
+  if (disk_.space) disk_.space->take(reply.block().size());
   auto& floor = floor_of(source);  // one that runs on with the time is not told anew
   if (reply.expiry_floor() > floor.ms + ExpiryClock::kLoneMs)
-    floor.told_at_ms = context_.monotonic_ms();
+    floor.told_at_ms = runtime_.monotonic_ms();
   floor.ms = reply.expiry_floor();
   CopyStream& stream = *source.stream;
   Block block{.bytes = std::move(*reply.mutable_block()),
@@ -323,13 +323,13 @@ void CopyReceiver::store(Source& source, Block block) {
   storage::StoreBlock store{.block = std::move(block.bytes),
                             .expected = block.summary,
                             .values = {{name_of(source.id), state.SerializeAsString()}}};
-  if (context_.keeps(Rule::kTellPurged) && !block.purged.empty()) {
+  if (runtime_.keeps(Rule::kTellPurged) && !block.purged.empty()) {
     // An older write that is still on its way here must not come after this.
     const auto newest = std::ranges::max_element(block.purged, {}, &storage::PurgedRange::hlc);
     store.values.push_back(fence_.refuse(newest->hlc));
     store.purged = std::move(block.purged);
   }
-  context_.submit(*this, cookie(source), std::move(store));
+  runtime_.submit(*this, cookie(source), std::move(store));
   source.storing = std::move(block);
   if (!source.stream->is_received()) ask(source);
 }
@@ -340,15 +340,15 @@ void CopyReceiver::on_stored(Source& source, const storage::StorageResult& resul
     // The next session begins where the last good block ended.
     end(source);
     if (result.status.code() == StatusCode::kBusy) return wait(source);
-    context_.restate(problem_, "data that moves here cannot be stored: " + result.status.message());
+    runtime_.restate(problem_, "data that moves here cannot be stored: " + result.status.message());
     return ask_later(source, kAskAgainMax);
   }
-  context_.restate(problem_, {});
+  runtime_.restate(problem_, {});
   source.not_yet = kNotYet;
   const uint64_t bytes = std::get<storage::StoreBlockResult>(result.value).bytes;
   bytes_ += bytes;
-  rate_.add(bytes, context_.now.at);
-  context_.metrics.copied_bytes += bytes;
+  rate_.add(bytes, runtime_.now.at);
+  runtime_.metrics.copied_bytes += bytes;
   source.stored = block.end;
   for (const uint32_t partition : block.finished) note_if_copied(partition);
   if (source.next) {
@@ -396,48 +396,48 @@ void CopyReceiver::on_deadline(uint64_t cookie) {
 // who is told.
 
 bool CopyReceiver::may_live(NodeId member) const {
-  return context_.is_live(member) || (context_.now.at < hears_all_at_ && context_.may_live(member));
+  return cluster_.is_live(member) || (runtime_.now.at < hears_all_at_ && cluster_.may_live(member));
 }
 
 bool CopyReceiver::is_stalled(const Source& source) const {
-  return context_.without_streams.contains(source.id) || context_.is_disk_stuck(source.id);
+  return health_.without_streams.contains(source.id) || health_.is_disk_stuck(source.id);
 }
 
 size_t CopyReceiver::quorum_of(const Move& move) const {
-  if (!context_.keeps(Rule::kMergeSources)) return 1;
+  if (!runtime_.keeps(Rule::kMergeSources)) return 1;
   const auto staying = std::ranges::count_if(move.from, [this](NodeId owner) {
-    return context_.named_in_topology(owner)->role() != pb::LEAVING || may_live(owner);
+    return cluster_.named_in_topology(owner)->role() != pb::LEAVING || may_live(owner);
   });
   // The replication may have been lowered since force was used, and a shrink drops copies for good.
   const bool shrinks = move.to.size() < move.from.size();
   return sources_needed(move.from.size(), static_cast<size_t>(staying),
-                        shrinks ? SIZE_MAX : context_.view->source_ring().replication());
+                        shrinks ? SIZE_MAX : cluster_.view->source_ring().replication());
 }
 
 bool CopyReceiver::has_copied(uint32_t partition) const {
   const Move move = move_of(partition);
   const std::vector<NodeId> copied = copied_from(partition);
-  if (!is_copied(move, context_.self, copied, quorum_of(move))) return false;
+  if (!is_copied(move, cluster_.self, copied, quorum_of(move))) return false;
   std::vector<NodeId> able;
   for (const Source& source : sources_) {
     if (may_live(source.id) && !source.failed.contains(partition)) able.push_back(source.id);
   }
-  return sources_left_out(move, context_.self, copied, able).empty();
+  return sources_left_out(move, cluster_.self, copied, able).empty();
 }
 
 void CopyReceiver::note_if_copied(uint32_t partition) {
-  if (!context_.view->is_settled(partition) && has_copied(partition)) copied_.insert(partition);
+  if (!cluster_.view->is_settled(partition) && has_copied(partition)) copied_.insert(partition);
 }
 
 void CopyReceiver::confirm_soon(Duration delay) {
   if (copied_ == confirmed_ || confirming_ || confirm_timer_ != 0) return;
-  confirm_timer_ = context_.deadlines.set(context_.now.at + delay, *this, cookie(kConfirm));
+  confirm_timer_ = runtime_.deadlines.set(runtime_.now.at + delay, *this, cookie(kConfirm));
 }
 
 void CopyReceiver::confirm() {
   if (confirming_ || copied_ == confirmed_) return;
   // The store may yet be given up, and the sources would drop their copies.
-  if (context_.is_doubtful) return confirm_soon(kConfirmInterval);
+  if (disk_.is_doubtful) return confirm_soon(kConfirmInterval);
   const std::optional<uint64_t> floor = expiry_.share_of(floors_);
   if (!floor) return confirm_soon(kConfirmInterval);
   if (expiry_.floor() < *floor) {
@@ -448,7 +448,7 @@ void CopyReceiver::confirm() {
   pb::CopyState state;
   state.set_transition(transition_);
   state.set_copied(confirming_->bytes());
-  context_.submit(*this, cookie(kConfirm),
+  runtime_.submit(*this, cookie(kConfirm),
                   storage::WriteMeta{{{std::string(kConfirmedName), state.SerializeAsString()}}});
 }
 
@@ -463,13 +463,13 @@ void CopyReceiver::on_confirmed(const storage::StorageResult& result) {
 
 bool CopyReceiver::needs_dead() const {
   return std::ranges::any_of(wanted_.partitions(), [this](uint32_t partition) {
-    if (context_.view->is_settled(partition) || copied_.contains(partition)) return false;
+    if (cluster_.view->is_settled(partition) || copied_.contains(partition)) return false;
     std::vector<NodeId> able;
     for (const Source& source : sources_) {
       if (is_live(source) || source.stored.copied.contains(partition)) able.push_back(source.id);
     }
     const Move move = move_of(partition);
-    return !is_copied(move, context_.self, able, quorum_of(move));
+    return !is_copied(move, cluster_.self, able, quorum_of(move));
   });
 }
 
@@ -484,39 +484,39 @@ void CopyReceiver::describe(pb::StatusReply& reply) const {
   std::vector<std::string> dead;
   bool advances = false;
   for (const Source& source : sources_) {
-    const bool lives = context_.is_live(source.id);
+    const bool lives = cluster_.is_live(source.id);
     const bool fails =
         lives && std::ranges::any_of(source.failed.partitions(), [this](uint32_t partition) {
           return !copied_.contains(partition);
         });
     advances |= !fails && source.stream;
     if (source.stream || fails)
-      streams.push_back(context_.name_of(source.id) + (fails ? " (damaged)" : ""));
-    if (!lives) dead.push_back(context_.view->distinct_name(source.id) + " (dead)");
+      streams.push_back(cluster_.name_of(source.id) + (fails ? " (damaged)" : ""));
+    if (!lives) dead.push_back(cluster_.view->distinct_name(source.id) + " (dead)");
   }
   // What is read again and again up to the same damage gives no time of arrival.
-  if ((!advances && !streams.empty()) || context_.is_doubtful) reply.set_copy_rate(0);
+  if ((!advances && !streams.empty()) || disk_.is_doubtful) reply.set_copy_rate(0);
   reply.set_copy_waits_for(list_of(std::move(streams.empty() && needs_dead() ? dead : streams)));
 }
 
 void CopyReceiver::tell() {
-  context_.deadlines.cancel(tell_timer_);
-  tell_timer_ = context_.deadlines.set(context_.now.at + kTellInterval, *this, cookie(kTell));
-  if (context_.is_doubtful) return;
+  runtime_.deadlines.cancel(tell_timer_);
+  tell_timer_ = runtime_.deadlines.set(runtime_.now.at + kTellInterval, *this, cookie(kTell));
+  if (disk_.is_doubtful) return;
   pb::Envelope message;
   message.mutable_copy_progress()->set_transition(transition_);
   message.mutable_copy_progress()->set_copied(confirmed_.bytes());
   size_t told = 0;
-  for (const NodeId voter : membership::voters(context_.view->topology())) {
+  for (const NodeId voter : membership::voters(cluster_.view->topology())) {
     if (told == kListenersMax) return;
-    if (!context_.is_live(voter)) continue;
+    if (!cluster_.is_live(voter)) continue;
     // One with cut links may find no majority.
-    told += context_.reaches(voter) && context_.cuts_of(voter).empty();
-    if (voter == context_.self) {
+    told += health_.reaches(voter) && health_.cuts_of(voter).empty();
+    if (voter == cluster_.self) {
       cutover_.note(voter, transition_, confirmed_);
       continue;
     }
-    context_.send(context_.address_of(voter), Channel::kStream, message);
+    runtime_.send(cluster_.address_of(voter), Channel::kStream, message);
   }
 }
 

@@ -13,9 +13,12 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
 #include "daemon/node/base/partition_set.h"
 #include "daemon/node/base/purge_fence.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/throttle.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/moves/copy_rules.h"
@@ -52,12 +55,20 @@ class CopyReceiver final : public Part {
 
   // `restarts` is the durable counter, which keeps the sessions of this life apart from earlier
   // ones.
-  CopyReceiver(NodeContext& context, ExpiryClock& expiry, PurgeFence& fence, Cutover& cutover,
+  CopyReceiver(Runtime& runtime, const ClusterState& cluster, const HealthState& health,
+               DiskState& disk, ExpiryClock& expiry, PurgeFence& fence, Cutover& cutover,
                Throttle& throttle)
-      : context_(context), expiry_(expiry), fence_(fence), cutover_(cutover), throttle_(throttle) {}
+      : runtime_(runtime),
+        cluster_(cluster),
+        health_(health),
+        disk_(disk),
+        expiry_(expiry),
+        fence_(fence),
+        cutover_(cutover),
+        throttle_(throttle) {}
   void start(uint64_t restarts) {
     last_session_ = restarts << 32;
-    hears_all_at_ = context_.now.at + kHearsAllAfter;
+    hears_all_at_ = runtime_.now.at + kHearsAllAfter;
   }
 
   void on_view_changed();
@@ -69,7 +80,7 @@ class CopyReceiver final : public Part {
   // Fills in what this member has to copy, and how far it is.
   void describe(pb::StatusReply& reply) const;
   uint64_t bytes_per_second() const {
-    return transition_ != 0 ? rate_.per_second(context_.now.at) : 0;
+    return transition_ != 0 ? rate_.per_second(runtime_.now.at) : 0;
   }
 
  private:
@@ -121,7 +132,7 @@ class CopyReceiver final : public Part {
   void note_if_copied(uint32_t partition);
   std::vector<NodeId> copied_from(uint32_t partition) const;
 
-  bool is_live(const Source& source) const { return context_.is_live(source.id); }
+  bool is_live(const Source& source) const { return cluster_.is_live(source.id); }
   // Or has not been heard of, because this daemon has just started.
   bool may_live(NodeId member) const;
   // Its disk hangs, or no stream reaches it. Its session stays, since it may only be slow, but
@@ -158,7 +169,10 @@ class CopyReceiver final : public Part {
   static constexpr std::string_view kConfirmedName = "copied";
   static std::string name_of(NodeId source);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const HealthState& health_;
+  DiskState& disk_;
   ExpiryClock& expiry_;
   PurgeFence& fence_;
   Cutover& cutover_;

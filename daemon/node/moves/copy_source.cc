@@ -9,12 +9,12 @@
 namespace torc::node {
 
 bool CopySource::can_serve(const pb::CopyRequest& request) const {
-  const ClusterView& view = *context_.view;
-  if (!context_.keeps(Rule::kSourceAdopts)) return true;
+  const ClusterView& view = *cluster_.view;
+  if (!runtime_.keeps(Rule::kSourceAdopts)) return true;
   if (request.transition() == 0 || request.transition() != view.transition_id()) return false;
   return std::ranges::all_of(request.partitions(), [&](uint32_t partition) {
     if (partition >= view.partitions()) return false;
-    return view.is_settled(partition) || contains(view.owners(partition), context_.self);
+    return view.is_settled(partition) || contains(view.owners(partition), cluster_.self);
   });
 }
 
@@ -22,15 +22,15 @@ void CopySource::on_request(const pb::Envelope& message) {
   const pb::CopyRequest& request = message.copy_request();
   const NodeId receiver{message.from()};
   const Address address = Address::from_bytes(message.sender());
-  if (context_.named_in_topology(receiver) == nullptr || request.partitions().empty()) return;
-  if (request.epoch() > context_.view->epoch()) keeper_.behind(address, request.epoch());
-  if (context_.is_doubtful || !can_serve(request)) {
+  if (cluster_.named_in_topology(receiver) == nullptr || request.partitions().empty()) return;
+  if (request.epoch() > cluster_.view->epoch()) keeper_.behind(address, request.epoch());
+  if (disk_.is_doubtful || !can_serve(request)) {
     return reply(address, request, pb::CopyReply::NOT_YET);
   }
 
   auto at = sessions_.find(receiver);
   if (at != sessions_.end() && at->second.number > request.session()) return;  // an old one
-  if (at != sessions_.end()) at->second.used_at = context_.now.at;
+  if (at != sessions_.end()) at->second.used_at = runtime_.now.at;
   if (is_on_its_way(receiver, address)) return;
   if (at != sessions_.end() && at->second.number < request.session()) {
     close(at);
@@ -49,9 +49,9 @@ void CopySource::on_request(const pb::Envelope& message) {
 bool CopySource::is_on_its_way(NodeId receiver, const Address& address) const {
   const auto sent = sent_at_.find(receiver);
   if (sent == sent_at_.end()) return false;
-  const Duration waited = context_.now.at - sent->second;
+  const Duration waited = runtime_.now.at - sent->second;
   return waited >= BacklogMeter::kAgeMin &&
-         waited < context_.env.backlog(address, Channel::kBulk).age + BacklogMeter::kStep;
+         waited < runtime_.env.backlog(address, Channel::kBulk).age + BacklogMeter::kStep;
 }
 
 void CopySource::open(NodeId receiver, const Address& address, const pb::CopyRequest& request) {
@@ -60,10 +60,10 @@ void CopySource::open(NodeId receiver, const Address& address, const pb::CopyReq
   session.id = ++last_id_;
   session.receiver = address;
   session.request = request;
-  session.used_at = context_.now.at;
-  session.timer = context_.deadlines.set(context_.now.at + kIdleMax, *this, session.id);
-  if (context_.keeps(Rule::kSnapshotInOrder)) {
-    context_.submit(*this, session.id, storage::OpenSnapshot{});
+  session.used_at = runtime_.now.at;
+  session.timer = runtime_.deadlines.set(runtime_.now.at + kIdleMax, *this, session.id);
+  if (runtime_.keeps(Rule::kSnapshotInOrder)) {
+    runtime_.submit(*this, session.id, storage::OpenSnapshot{});
   } else {
     session.is_open = true;  // reads the present state, past the writes that wait
     read(session);
@@ -73,31 +73,31 @@ void CopySource::open(NodeId receiver, const Address& address, const pb::CopyReq
 void CopySource::close(Sessions::iterator at) {
   const Session& session = at->second;
   if (session.snapshot != 0) {
-    context_.submit(*this, 0, storage::CloseSnapshot{session.snapshot});
+    runtime_.submit(*this, 0, storage::CloseSnapshot{session.snapshot});
   }
-  context_.deadlines.cancel(session.timer);
+  runtime_.deadlines.cancel(session.timer);
   sessions_.erase(at);
 }
 
 void CopySource::read(Session& session) {
   if (!session.is_open || session.reading || !session.request) return;
-  if (session.bucket.free_at() > context_.now.at) {
-    context_.deadlines.cancel(session.timer);
-    session.timer = context_.deadlines.set(session.bucket.free_at(), *this, session.id);
+  if (session.bucket.free_at() > runtime_.now.at) {
+    runtime_.deadlines.cancel(session.timer);
+    session.timer = runtime_.deadlines.set(session.bucket.free_at(), *this, session.id);
     return;
   }
   session.reading = true;
-  storage::ReadBlock block = block_of(*session.request, context_.config.copy_block_bytes);
+  storage::ReadBlock block = block_of(*session.request, runtime_.config.copy_block_bytes);
   block.snapshot = session.snapshot;
-  block.skips_damage = context_.skips_damage && session.request->takes_rest();
-  context_.submit(*this, session.id, std::move(block));
+  block.skips_damage = disk_.skips_damage && session.request->takes_rest();
+  runtime_.submit(*this, session.id, std::move(block));
 }
 
 void CopySource::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   const auto at = find(cookie);
   if (const auto* opened = std::get_if<storage::OpenSnapshotResult>(&result.value)) {
     if (at == sessions_.end()) {  // closed meanwhile
-      context_.submit(*this, 0, storage::CloseSnapshot{opened->snapshot});
+      runtime_.submit(*this, 0, storage::CloseSnapshot{opened->snapshot});
       return;
     }
     at->second.snapshot = opened->snapshot;
@@ -105,7 +105,7 @@ void CopySource::on_storage_done(uint64_t cookie, storage::StorageResult& result
     return read(at->second);
   }
   if (at == sessions_.end()) return;
-  sent_at_[at->first] = context_.now.at;
+  sent_at_[at->first] = runtime_.now.at;
   // Should the answer get lost, the next request begins anew.
   if (!on_read(at->second, result)) close(at);
 }
@@ -113,24 +113,24 @@ void CopySource::on_storage_done(uint64_t cookie, storage::StorageResult& result
 bool CopySource::on_read(Session& session, storage::StorageResult& result) {
   session.reading = false;
   const pb::CopyRequest request = *std::exchange(session.request, std::nullopt);
-  const bool is_known = context_.unreadable.contains(request.partitions(0));
-  context_.note_read(request.partitions(0), result.status, false);
+  const bool is_known = disk_.unreadable.contains(request.partitions(0));
+  disk_.note_read(request.partitions(0), result.status, false);
   pb::Envelope message;
   pb::CopyReply& reply = *message.mutable_copy_reply() = reply_to(request, result);
   if (reply.status() == pb::CopyReply::FAILED && !is_known) {
-    context_.env.log(LogLevel::kError,
+    runtime_.env.log(LogLevel::kError,
                      "data that moves away cannot be read: " + result.status.message());
   }
   if (!result.status.ok()) {
-    context_.send(session.receiver, Channel::kStream, message);
+    runtime_.send(session.receiver, Channel::kStream, message);
     return session.snapshot != 0;
   }
   throttle_.take(session.bucket, reply.block().size());
-  context_.metrics.served_bytes += reply.block().size();
+  runtime_.metrics.served_bytes += reply.block().size();
   // With gaps the receiver does not have all that lives below the purge, and must not say so.
-  if (context_.skips_damage && request.takes_rest()) reply.clear_purged();
+  if (disk_.skips_damage && request.takes_rest()) reply.clear_purged();
   reply.set_expiry_floor(expiry_.floor());
-  context_.send(session.receiver, Channel::kBulk, message);
+  runtime_.send(session.receiver, Channel::kBulk, message);
   return reply.finished() < static_cast<size_t>(request.partitions_size());
 }
 
@@ -138,16 +138,16 @@ void CopySource::reply(const Address& to, const pb::CopyRequest& request,
                        pb::CopyReply::Status status) {
   pb::Envelope message;
   *message.mutable_copy_reply() = reply_to(request, status);
-  context_.send(to, Channel::kStream, message);
+  runtime_.send(to, Channel::kStream, message);
 }
 
 void CopySource::on_view_changed() {
-  if (context_.view->transition_id() == 0) sent_at_.clear();
-  const uint64_t rate_max = context_.view->migration_rate();
+  if (cluster_.view->transition_id() == 0) sent_at_.clear();
+  const uint64_t rate_max = cluster_.view->migration_rate();
   const bool is_new_rate = std::exchange(rate_max_, rate_max) != rate_max;
   for (auto at = sessions_.begin(); at != sessions_.end();) {
     const auto here = at++;
-    if (context_.view->transition_id() == 0 || context_.named_in_topology(here->first) == nullptr) {
+    if (cluster_.view->transition_id() == 0 || cluster_.named_in_topology(here->first) == nullptr) {
       close(here);
     } else if (is_new_rate) {
       here->second.bucket = {};  // nothing waits for a turn that was given at the old rate
@@ -161,9 +161,9 @@ void CopySource::on_deadline(uint64_t cookie) {
   if (at == sessions_.end()) return;
   Session& session = at->second;
   const Instant idle_at = session.used_at + kIdleMax;
-  if (idle_at <= context_.now.at && !session.request) return close(at);
+  if (idle_at <= runtime_.now.at && !session.request) return close(at);
   session.timer =
-      context_.deadlines.set(std::max(idle_at, context_.now.at + kIdleMax / 2), *this, session.id);
+      runtime_.deadlines.set(std::max(idle_at, runtime_.now.at + kIdleMax / 2), *this, session.id);
   read(session);
 }
 

@@ -10,7 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/throttle.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/epochs/topology_keeper.h"
@@ -24,9 +26,14 @@ class CopySource final : public Part {
   // A receiver that asks for nothing for so long loses its session; it may begin another.
   static constexpr Duration kIdleMax = std::chrono::seconds(10);
 
-  CopySource(NodeContext& context, const ExpiryClock& expiry, TopologyKeeper& keeper,
-             Throttle& throttle)
-      : context_(context), expiry_(expiry), keeper_(keeper), throttle_(throttle) {}
+  CopySource(Runtime& runtime, const ClusterState& cluster, DiskState& disk,
+             const ExpiryClock& expiry, TopologyKeeper& keeper, Throttle& throttle)
+      : runtime_(runtime),
+        cluster_(cluster),
+        disk_(disk),
+        expiry_(expiry),
+        keeper_(keeper),
+        throttle_(throttle) {}
 
   void on_request(const pb::Envelope& message);
   void on_view_changed();
@@ -61,7 +68,9 @@ class CopySource final : public Part {
   bool on_read(Session& session, storage::StorageResult& result);
   Sessions::iterator find(uint64_t id);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  DiskState& disk_;
   const ExpiryClock& expiry_;
   TopologyKeeper& keeper_;
   Throttle& throttle_;

@@ -8,14 +8,14 @@
 namespace torc::node {
 
 void Cutover::on_view_changed() {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   proposed_until_ = {};
   ready_at_.reset();
   if (view.transition_id() != transition_) {
     transition_ = view.transition_id();
     copied_.clear();
     moving_ = view.unsettled_count();
-    context_.deadlines.cancel(std::exchange(timer_, 0));
+    runtime_.deadlines.cancel(std::exchange(timer_, 0));
   }
   if (transition_ != 0) look();
 }
@@ -23,21 +23,21 @@ void Cutover::on_view_changed() {
 void Cutover::on_progress(const pb::Envelope& message) {
   const pb::CopyProgress& progress = message.copy_progress();
   note({message.from()}, progress.transition(),
-       PartitionSet(progress.copied(), context_.view->partitions()));
+       PartitionSet(progress.copied(), cluster_.view->partitions()));
 }
 
 void Cutover::note(NodeId member, uint64_t transition, const PartitionSet& copied) {
   if (transition == 0 || transition != transition_) return;
-  if (context_.named_in_topology(member) == nullptr) return;
+  if (cluster_.named_in_topology(member) == nullptr) return;
   PartitionSet& known =
-      copied_.try_emplace(member, PartitionSet(context_.view->partitions())).first->second;
+      copied_.try_emplace(member, PartitionSet(cluster_.view->partitions())).first->second;
   const PartitionSet before = known;
   known.insert(copied);
   if (known != before) look();
 }
 
 PartitionSet Cutover::ready() const {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   PartitionSet ready(view.partitions());
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
     if (view.is_settled(partition)) continue;
@@ -54,23 +54,23 @@ PartitionSet Cutover::ready() const {
 
 Duration Cutover::turn() const {
   Duration wait(0);
-  for (const NodeId voter : membership::voters(context_.view->topology())) {
-    if (voter == context_.self) return wait;
-    if (context_.liveness_of(voter) == membership::Liveness::kAlive) wait += kStep;
+  for (const NodeId voter : membership::voters(cluster_.view->topology())) {
+    if (voter == cluster_.self) return wait;
+    if (cluster_.liveness_of(voter) == membership::Liveness::kAlive) wait += kStep;
   }
   return kNever - Instant{};  // it has no vote
 }
 
 void Cutover::look() {
-  context_.deadlines.cancel(timer_);
-  timer_ = context_.deadlines.set(context_.now.at + kLookInterval, *this, 0);
+  runtime_.deadlines.cancel(timer_);
+  timer_ = runtime_.deadlines.set(runtime_.now.at + kLookInterval, *this, 0);
   const PartitionSet settled = ready();
   const uint32_t count = settled.size();
   if (count == 0) return;
-  const Instant now = context_.now.at;
+  const Instant now = runtime_.now.at;
   if (!ready_at_) ready_at_ = now;
   if (now < proposed_until_) return;
-  const bool is_rest = count == context_.view->unsettled_count();
+  const bool is_rest = count == cluster_.view->unsettled_count();
   const bool is_enough = is_rest || count >= moving_ / kShare || now - *ready_at_ >= kWait;
   if (!is_enough || now - *ready_at_ < turn()) return;
   proposed_until_ = now + kPatience;

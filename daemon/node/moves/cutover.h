@@ -10,8 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/partition_set.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/epochs/proposal.h"
 
 namespace torc::node {
@@ -29,8 +30,8 @@ class Cutover final : public Part {
   static constexpr Duration kPatience = std::chrono::seconds(30);
 
   // `propose` has the change put to the vote; its outcome shows in the next view.
-  Cutover(NodeContext& context, Propose propose)
-      : context_(context), propose_(std::move(propose)) {}
+  Cutover(Runtime& runtime, const ClusterState& cluster, Propose propose)
+      : runtime_(runtime), cluster_(cluster), propose_(std::move(propose)) {}
 
   void on_view_changed();
   void on_progress(const pb::Envelope& message);
@@ -44,7 +45,8 @@ class Cutover final : public Part {
   void look();
   Duration turn() const;  // how long to leave it to voters before this one
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   const Propose propose_;
   uint64_t transition_ = 0;
   std::map<NodeId, PartitionSet> copied_;

@@ -6,9 +6,9 @@
 namespace torc::node {
 
 void MoveLog::on_view_changed(const ClusterView* before) {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   const uint32_t left = view.unsettled_count();
-  const auto log = [this](const std::string& text) { context_.env.log(LogLevel::kInfo, text); };
+  const auto log = [this](const std::string& text) { runtime_.env.log(LogLevel::kInfo, text); };
   if (view.transition_id() == transition_) {
     if (left > moving_ / 2 || std::exchange(is_half_told_, true)) return;
     return log("moving data: half done, " + std::to_string(left) + " partitions are left");
@@ -21,7 +21,7 @@ void MoveLog::on_view_changed(const ClusterView* before) {
   }
   moving_ = left;
   is_half_told_ = false;
-  began_at_ = context_.now.at;
+  began_at_ = runtime_.now.at;
   log("moving data: the owners of " + std::to_string(left) + " partitions change");
 }
 
@@ -29,13 +29,13 @@ void MoveLog::log_end(const ClusterView& before) {
   uint32_t stayed = 0;
   for (uint32_t partition = 0; partition < before.partitions(); ++partition) {
     if (!before.is_settled(partition) &&
-        std::ranges::is_permutation(before.owners(partition), context_.view->owners(partition))) {
+        std::ranges::is_permutation(before.owners(partition), cluster_.view->owners(partition))) {
       ++stayed;
     }
   }
   const auto ms =
-      std::chrono::duration_cast<std::chrono::milliseconds>(context_.now.at - began_at_).count();
-  context_.env.log(LogLevel::kInfo,
+      std::chrono::duration_cast<std::chrono::milliseconds>(runtime_.now.at - began_at_).count();
+  runtime_.env.log(LogLevel::kInfo,
                    (stayed == 0 ? "moving data: done"
                                 : "moving data: aborted, " + std::to_string(stayed) +
                                       " partitions stay where they were") +

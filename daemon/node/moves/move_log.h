@@ -2,13 +2,14 @@
 // One line for each, whatever number of epochs lies between. Driven by its Node.
 #pragma once
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
 class MoveLog {
  public:
-  explicit MoveLog(NodeContext& context) : context_(context) {}
+  MoveLog(Runtime& runtime, const ClusterState& cluster) : runtime_(runtime), cluster_(cluster) {}
 
   // `before` is the last view; null when there was none.
   void on_view_changed(const ClusterView* before);
@@ -16,7 +17,8 @@ class MoveLog {
  private:
   void log_end(const ClusterView& before);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   uint64_t transition_ = 0;  // 0: nothing moves
   uint32_t moving_ = 0;      // partitions, when it was first seen
   bool is_half_told_ = true;

@@ -11,35 +11,35 @@ using nlohmann::ordered_json;
 
 void BackupDesk::on_request(RequestId id, BackupRequest request) {
   const auto refuse = [&](const char* why) {
-    context_.env.answer(id, ErrorReply{ErrorReply::kBusy, why});
+    runtime_.env.answer(id, ErrorReply{ErrorReply::kBusy, why});
   };
   if (running_.size() == kRunningMax) return refuse("too many requests about backups are running");
   const bool creates = request.step.kind == storage::BackupStep::kCreate;
   if (creates) {
     // The owners that the backup names must have all data of their partitions.
-    if (context_.view->unsettled_count() > 0) {
+    if (cluster_.view->unsettled_count() > 0) {
       return refuse("data is moving between members (torc migration); back up when it has moved");
     }
-    if (context_.is_doubtful) return refuse(kDoubtWords);
+    if (disk_.is_doubtful) return refuse(kDoubtWords);
     const std::string name = ordered_json(request.step.name)
                                  .dump(-1, ' ', false, ordered_json::error_handler_t::replace);
     request.step.about = "{\"backup\":" + name + ",\"backup_id\":\"" + std::to_string(request.id) +
-                         "\",\"expiry_lead_ms\":" + std::to_string(context_.expiry_lead_ms()) +
-                         ",\"knows_time\":" + (context_.is_time_sure ? "1," : "0,") +
+                         "\",\"expiry_lead_ms\":" + std::to_string(time_.expiry_lead_ms()) +
+                         ",\"knows_time\":" + (time_.is_time_sure ? "1," : "0,") +
                          ring_.text().substr(1);
   }
   running_.emplace(++last_cookie_, Running{id, creates});
-  context_.submit(*this, last_cookie_, std::move(request.step));
+  runtime_.submit(*this, last_cookie_, std::move(request.step));
 }
 
 void BackupDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (cookie == 0) return;
   const auto [id, creates] = running_.extract(cookie).mapped();
   // A backup begins a new log, which lacks what a start needs until any write (logged_keys.h).
-  if (creates) context_.submit(*this, 0, storage::WriteMeta{{}, {"backup"}});
+  if (creates) runtime_.submit(*this, 0, storage::WriteMeta{{}, {"backup"}});
   if (!result.status.ok()) {
     const bool is_full = result.status.code() == StatusCode::kDiskFull;
-    return context_.env.answer(id, ErrorReply{is_full ? ErrorReply::kDiskFull : ErrorReply::kError,
+    return runtime_.env.answer(id, ErrorReply{is_full ? ErrorReply::kDiskFull : ErrorReply::kError,
                                               result.status.message()});
   }
   const auto& list = std::get<storage::BackupList>(result.value);
@@ -49,15 +49,15 @@ void BackupDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result
         {{"name", backup.name}, {"bytes", backup.bytes}, {"is_whole", backup.is_whole}});
   }
   ordered_json answer = {
-      {"me", context_.name_of(context_.self)},
-      {"cluster_id", NodeId{context_.view->topology().body().cluster_id()}.to_string()},
-      {"epoch", context_.view->epoch()},
+      {"me", cluster_.name_of(cluster_.self)},
+      {"cluster_id", NodeId{cluster_.view->topology().body().cluster_id()}.to_string()},
+      {"epoch", cluster_.view->epoch()},
       {"path", list.path},
       {"takes_id", true},
-      {"is_damaged", !context_.unreadable.empty()},
+      {"is_damaged", !disk_.unreadable.empty()},
       {"backups", std::move(backups)}};
   if (!list.about.empty()) answer["about"] = list.about;
-  context_.env.answer(
+  runtime_.env.answer(
       id, TextReply{answer.dump(-1, ' ', false, ordered_json::error_handler_t::replace)});
 }
 

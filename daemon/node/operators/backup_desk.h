@@ -6,8 +6,11 @@
 #include <cstdint>
 #include <map>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/request.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/operators/ring_json.h"
 
 namespace torc::node {
@@ -16,7 +19,9 @@ class BackupDesk final : public Part {
  public:
   static constexpr size_t kRunningMax = 16;
 
-  BackupDesk(NodeContext& context, RingJson& ring) : context_(context), ring_(ring) {}
+  BackupDesk(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+             const DiskState& disk, RingJson& ring)
+      : runtime_(runtime), cluster_(cluster), time_(time), disk_(disk), ring_(ring) {}
 
   // REQUIRES: the view is set.
   void on_request(RequestId id, BackupRequest request);
@@ -30,7 +35,10 @@ class BackupDesk final : public Part {
     bool creates;
   };
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
+  const DiskState& disk_;
   RingJson& ring_;
   std::map<uint64_t, Running> running_;  // by cookie, from 1
   uint64_t last_cookie_ = 0;

@@ -13,7 +13,7 @@ constexpr uint64_t kOperationMask = (uint64_t{1} << 56) - 1;
 
 void ChangeDesk::start() {
   // Start at random, so that a reply to a request from before a restart matches no operation.
-  last_operation_ = context_.env.random() & kOperationMask;
+  last_operation_ = runtime_.env.random() & kOperationMask;
   shelf_.start(kLoad);
 }
 
@@ -30,7 +30,7 @@ bool ChangeDesk::may_begin(RequestId id, size_t running) {
                                  ? "too many changes are being planned or committed"
                                  : nullptr;
   if (reason == nullptr) return true;
-  context_.env.answer(id, ErrorReply{ErrorReply::kUnavailable, reason});
+  runtime_.env.answer(id, ErrorReply{ErrorReply::kUnavailable, reason});
   return false;
 }
 
@@ -43,8 +43,8 @@ void ChangeDesk::on_plan(RequestId id, const PlanRequest& request) {
         if (at != plans_.end() && at->second.start(replies, operation)) plans_.erase(at);
       });
   if (!asked) return;  // the client has its answer
-  plans_.try_emplace(operation, context_, shelf_, id, request.steps);
-  context_.deadlines.set(context_.now.at + kPlanTimeMax, *this, operation);
+  plans_.try_emplace(operation, runtime_, cluster_, time_, shelf_, id, request.steps);
+  runtime_.deadlines.set(runtime_.now.at + kPlanTimeMax, *this, operation);
 }
 
 CommitOperation* ChangeDesk::begin_commit(RequestId id, const std::string& plan) {
@@ -52,13 +52,13 @@ CommitOperation* ChangeDesk::begin_commit(RequestId id, const std::string& plan)
   const bool busy =
       std::ranges::any_of(commits_, [](const auto& entry) { return entry.second.is_proposing(); });
   if (busy) {
-    context_.env.answer(id, ErrorReply{ErrorReply::kBusy, "another change is being agreed on"});
+    runtime_.env.answer(id, ErrorReply{ErrorReply::kBusy, "another change is being agreed on"});
     return nullptr;
   }
   const uint64_t operation = next_operation();
   return &commits_
-              .try_emplace(operation, context_, *this, shelf_, status_, propose_, id, operation,
-                           plan)
+              .try_emplace(operation, runtime_, cluster_, time_, *this, shelf_, status_, propose_,
+                           id, operation, plan)
               .first->second;
 }
 
@@ -70,18 +70,18 @@ void ChangeDesk::on_commit(RequestId id, const CommitRequest& request) {
 }
 
 void ChangeDesk::on_abort(RequestId id) {
-  const uint64_t transition = context_.view->transition_id();
+  const uint64_t transition = cluster_.view->transition_id();
   if (transition == 0) {
-    return context_.env.answer(
+    return runtime_.env.answer(
         id, ErrorReply{ErrorReply::kError, "there is nothing to abort: no data is being moved"});
   }
   EpochChange change{.transition = transition, .abort = true};
   std::set<std::string> addresses;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
-    if (!context_.is_live({member.id()})) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    if (!cluster_.is_live({member.id()})) {
       change.down.insert({member.id()});
-    } else if (!addresses.insert(context_.address_of({member.id()}).to_bytes()).second) {
-      return context_.env.answer(
+    } else if (!addresses.insert(cluster_.address_of({member.id()}).to_bytes()).second) {
+      return runtime_.env.answer(
           id,
           ErrorReply{ErrorReply::kBusy, "it is not yet known which member runs at the address of " +
                                             member.name() + "; try again in some seconds"});
@@ -93,7 +93,7 @@ void ChangeDesk::on_abort(RequestId id) {
 }
 
 void ChangeDesk::on_migration(RequestId id, const MigrationRequest& request) {
-  const pb::TopologyParameters& parameters = context_.view->topology().body().parameters();
+  const pb::TopologyParameters& parameters = cluster_.view->topology().body().parameters();
   MigrationSettings settings{parameters.migration_rate(), parameters.migration_paused()};
   if (request.rate) settings.rate = *request.rate;
   if (request.paused) settings.paused = *request.paused;
@@ -104,12 +104,12 @@ void ChangeDesk::on_migration(RequestId id, const MigrationRequest& request) {
 
 void ChangeDesk::on_question(const pb::Envelope& message) {
   const pb::PlanQuestion& question = message.plan_question();
-  if (!shelf_.loaded() || context_.named_in_topology({message.from()}) == nullptr) return;
+  if (!shelf_.loaded() || cluster_.named_in_topology({message.from()}) == nullptr) return;
   pb::Envelope answer;
   answer.mutable_plan_answer()->set_operation(question.operation());
   const pb::Plan* const plan = shelf_.find(question.plan());
   if (plan != nullptr) *answer.mutable_plan_answer()->mutable_plan() = *plan;
-  context_.send(Address::from_bytes(message.sender()), Channel::kStream, answer);
+  runtime_.send(Address::from_bytes(message.sender()), Channel::kStream, answer);
 }
 
 void ChangeDesk::on_answer(const pb::Envelope& message) {

@@ -7,7 +7,9 @@
 #include <map>
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/operators/commit_operation.h"
 #include "daemon/node/operators/plan_operation.h"
 #include "daemon/node/operators/plan_shelf.h"
@@ -21,8 +23,13 @@ class ChangeDesk final : public Part {
   static constexpr Duration kPlanTimeMax = std::chrono::seconds(4);  // to ask members and store it
 
   // Each call of `propose` is answered later by one on_outcome() with the same id.
-  ChangeDesk(NodeContext& context, StatusDesk& status, Propose propose)
-      : context_(context), status_(status), propose_(std::move(propose)) {}
+  ChangeDesk(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+             StatusDesk& status, Propose propose)
+      : runtime_(runtime),
+        cluster_(cluster),
+        time_(time),
+        status_(status),
+        propose_(std::move(propose)) {}
 
   // Called once, when this daemon has become a member.
   void start();
@@ -51,10 +58,12 @@ class ChangeDesk final : public Part {
   // Answers with an error if there is no room, or if the stored plans are not loaded yet.
   bool may_begin(RequestId id, size_t running);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
   StatusDesk& status_;
   const Propose propose_;
-  PlanShelf shelf_{context_, *this};
+  PlanShelf shelf_{runtime_, cluster_, time_, *this};
   std::map<uint64_t, PlanOperation> plans_;  // by operation id
   std::map<uint64_t, CommitOperation> commits_;
   uint64_t last_operation_ = 0;

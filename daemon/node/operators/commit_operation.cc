@@ -22,26 +22,26 @@ std::string called(const std::string& plan_id) {
 
 void CommitOperation::start() {
   const std::string maker(maker_of(plan_id_));
-  if (maker == context_.name_of(context_.self)) {
+  if (maker == cluster_.name_of(cluster_.self)) {
     const pb::Plan* const plan = shelf_.find(plan_id_);
     if (plan != nullptr) return check(*plan);
     return fail(ErrorReply::kError,
                 "there is no " + called(plan_id_) + ": " + std::string(kWhyGone));
   }
   const pb::TopologyMember* const member =
-      maker.empty() ? nullptr : context_.view->topology().find(maker);
+      maker.empty() ? nullptr : cluster_.view->topology().find(maker);
   if (member == nullptr) {
     return fail(ErrorReply::kError,
                 "there is no " + called(plan_id_) + ": no member of the cluster has made it");
   }
   maker_ = NodeId{member->id()};
-  search_until_ = context_.now.at + kSearchMax;
+  search_until_ = runtime_.now.at + kSearchMax;
   ask();
 }
 
 void CommitOperation::start(EpochChange change, std::string words) {
   change_ = std::move(words);
-  if (change.abort) aborted_ = context_.view;
+  if (change.abort) aborted_ = cluster_.view;
   state_ = State::kProposing;
   propose_({.id = id_, .change = std::move(change)});
 }
@@ -50,25 +50,25 @@ void CommitOperation::ask() {
   pb::Envelope question;
   question.mutable_plan_question()->set_operation(id_);
   question.mutable_plan_question()->set_plan(plan_id_);
-  context_.send(context_.address_of(maker_), Channel::kStream, question);
-  timer_ = context_.deadlines.set(context_.now.at + kAskAgain, owner_, id_);
+  runtime_.send(cluster_.address_of(maker_), Channel::kStream, question);
+  timer_ = runtime_.deadlines.set(runtime_.now.at + kAskAgain, owner_, id_);
 }
 
 void CommitOperation::on_answer(NodeId from, const pb::PlanAnswer& answer) {
   if (state_ != State::kSearching || from != maker_) return;
-  context_.deadlines.cancel(std::exchange(timer_, 0));
+  runtime_.deadlines.cancel(std::exchange(timer_, 0));
   if (answer.has_plan()) return check(answer.plan());
   fail(ErrorReply::kError,
-       context_.name_of(maker_) + " has no " + called(plan_id_) + ": " + std::string(kWhyGone));
+       cluster_.name_of(maker_) + " has no " + called(plan_id_) + ": " + std::string(kWhyGone));
 }
 
 void CommitOperation::on_deadline() {
   timer_ = 0;
   if (state_ == State::kChecking) return propose();
   if (state_ != State::kSearching) return;
-  if (context_.now.at < search_until_) return ask();
+  if (runtime_.now.at < search_until_) return ask();
   fail(ErrorReply::kUnavailable,
-       called(plan_id_) + " is kept by " + context_.name_of(maker_) +
+       called(plan_id_) + " is kept by " + cluster_.name_of(maker_) +
            ", which does not answer; make the plan again at a daemon that does");
 }
 
@@ -80,7 +80,7 @@ void CommitOperation::check(const pb::Plan& plan) {
   const bool is_asked =
       status_.ask_cluster(client_, [this](const StatusOperation::Replies& replies) {
         replies_ = replies;
-        timer_ = context_.deadlines.set(context_.now.at, owner_, id_);
+        timer_ = runtime_.deadlines.set(runtime_.now.at, owner_, id_);
       });
   if (!is_asked) state_ = State::kFinished;  // the client has its answer
 }
@@ -89,12 +89,12 @@ void CommitOperation::propose() {
   EpochChange change;
   change.steps = ChangeSteps::from_message(plan_.steps());
   change_ = change.steps.to_string();
-  const membership::Topology& topology = context_.view->topology();
+  const membership::Topology& topology = cluster_.view->topology();
   if (!topology.body().transition().empty() && !may_interrupt(change)) {
     return fail(ErrorReply::kBusy, kBusyWords);
   }
-  std::string objection = liveness_objection(context_, change);
-  if (objection.empty()) objection = clock_objection(context_, change.steps, replies_);
+  std::string objection = liveness_objection(cluster_, change);
+  if (objection.empty()) objection = clock_objection(cluster_, time_, change.steps, replies_);
   if (!objection.empty()) return fail(ErrorReply::kError, std::move(objection));
   state_ = State::kProposing;
   propose_({.id = id_, .change = std::move(change), .plan = plan_.pin()});
@@ -109,10 +109,10 @@ void CommitOperation::on_outcome(const ProposalOutcome& outcome) {
           {"plan", plan_id_.empty() ? nlohmann::ordered_json() : nlohmann::ordered_json(plan_id_)},
           {"change", change_},
           {"epoch", outcome.epoch},
-          {"partitions_moving", context_.view->unsettled_count()}};
+          {"partitions_moving", cluster_.view->unsettled_count()}};
       if (aborted_) {
-        const AbortReport report = report_abort(*aborted_, *context_.view,
-                                                [this](NodeId id) { return context_.is_live(id); });
+        const AbortReport report = report_abort(*aborted_, *cluster_.view,
+                                                [this](NodeId id) { return cluster_.is_live(id); });
         json["partitions_moved"] = report.moved;
         json["has_majority"] = report.has_majority;
         json["back"] =
@@ -136,7 +136,7 @@ void CommitOperation::on_outcome(const ProposalOutcome& outcome) {
 
 void CommitOperation::answer(Reply reply) {
   state_ = State::kFinished;
-  context_.env.answer(client_, std::move(reply));
+  runtime_.env.answer(client_, std::move(reply));
 }
 
 void CommitOperation::fail(ErrorReply::Code code, std::string words) {

@@ -9,7 +9,9 @@
 #include <memory>
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/epochs/proposal.h"
 #include "daemon/node/operators/plan_shelf.h"
 #include "daemon/node/operators/status_desk.h"
@@ -22,9 +24,12 @@ class CommitOperation {
   static constexpr Duration kSearchMax = std::chrono::seconds(2);
 
   // `id` identifies the operation in messages, timers and proposals.
-  CommitOperation(NodeContext& context, Part& owner, PlanShelf& shelf, StatusDesk& status,
-                  const Propose& propose, RequestId client, uint64_t id, std::string plan)
-      : context_(context),
+  CommitOperation(Runtime& runtime, const ClusterState& cluster, const TimeState& time, Part& owner,
+                  PlanShelf& shelf, StatusDesk& status, const Propose& propose, RequestId client,
+                  uint64_t id, std::string plan)
+      : runtime_(runtime),
+        cluster_(cluster),
+        time_(time),
         owner_(owner),
         shelf_(shelf),
         status_(status),
@@ -55,7 +60,9 @@ class CommitOperation {
   void answer(Reply reply);
   void fail(ErrorReply::Code code, std::string words);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
   Part& owner_;  // of the timer
   PlanShelf& shelf_;
   StatusDesk& status_;

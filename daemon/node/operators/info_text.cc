@@ -50,19 +50,20 @@ class InfoWriter {
 
 }  // namespace
 
-std::string info_text(const NodeContext& context, const NodeMetrics& metrics, Instant started,
-                      const InfoRequest& request, bool is_loading) {
+std::string info_text(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+                      const NodeMetrics& metrics, Instant started, const InfoRequest& request,
+                      bool is_loading) {
   const auto uptime =
-      std::chrono::duration_cast<std::chrono::seconds>(context.now.at - started).count();
-  const ClusterView* view = context.view.get();
+      std::chrono::duration_cast<std::chrono::seconds>(runtime.now.at - started).count();
+  const ClusterView* view = cluster.view.get();
   InfoWriter out(request.sections);
 
   out.section("Server");
   out.field("redis_version", "7.0.0");
   out.field("redis_mode", "standalone");
-  out.field("torc_version", context.config.version);
-  out.field("run_id", context.self.to_string() + hex(context.disk_mark.start));  // of this start
-  out.field("tcp_port", context.config.client.port);
+  out.field("torc_version", runtime.config.version);
+  out.field("run_id", cluster.self.to_string() + hex(runtime.disk_mark.start));  // of this start
+  out.field("tcp_port", runtime.config.client.port);
   out.field("uptime_in_seconds", uptime);
   out.field("uptime_in_days", uptime / 86'400);
 
@@ -103,9 +104,9 @@ std::string info_text(const NodeContext& context, const NodeMetrics& metrics, In
 
   out.section("Cluster");
   out.field("cluster_enabled", 0);
-  out.field("torc_expiry_lead_ms", context.expiry_lead_ms());
-  out.field("torc_name", context.config.name);
-  out.field("torc_id", context.self.to_string());
+  out.field("torc_expiry_lead_ms", time.expiry_lead_ms());
+  out.field("torc_name", runtime.config.name);
+  out.field("torc_id", cluster.self.to_string());
   out.field("torc_cluster_id", view != nullptr ? hex(view->topology().cluster_id()) : "");
   out.field("torc_epoch", metrics.epoch);
   out.field("torc_digest", view != nullptr ? hex(metrics.digest) : "");

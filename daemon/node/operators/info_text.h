@@ -4,12 +4,15 @@
 
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 
 namespace torc::node {
 
 // `is_loading`: the daemon is not ready yet. Some clients send no commands until it is.
-std::string info_text(const NodeContext& context, const NodeMetrics& metrics, Instant started,
-                      const InfoRequest& request, bool is_loading = false);
+std::string info_text(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+                      const NodeMetrics& metrics, Instant started, const InfoRequest& request,
+                      bool is_loading = false);
 
 }  // namespace torc::node

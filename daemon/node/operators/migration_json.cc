@@ -80,8 +80,8 @@ std::vector<std::string> owners_of(const placement::RingSnapshot& ring) {
 
 }  // namespace
 
-ordered_json transition_json(const NodeContext& context, const StatusOperation::Replies& replies) {
-  const ClusterView& view = *context.view;
+ordered_json transition_json(const ClusterState& cluster, const StatusOperation::Replies& replies) {
+  const ClusterView& view = *cluster.view;
   if (view.transition_id() == 0) return {};
   const bool is_paused = view.topology().body().parameters().migration_paused();
   const double mean = mean_bytes(view, replies);
@@ -109,7 +109,7 @@ ordered_json transition_json(const NodeContext& context, const StatusOperation::
     if (copies.total == 0) continue;
     all.add(copies);
     if (copies.copied < copies.total && !is_paused) {
-      const bool lives = context.is_live(id);
+      const bool lives = cluster.is_live(id);
       if (!has_answered) {
         waits_for.push_back(member.name() + (lives ? " (does not answer)" : " (dead)"));
       } else if (PartitionSet(reply->second.unreadable(), view.partitions()).size() ==
@@ -127,7 +127,7 @@ ordered_json transition_json(const NodeContext& context, const StatusOperation::
     members.push_back(std::move(row));
   }
   if (waits_for.empty()) {
-    const auto runs = [&](NodeId id) { return replies.contains(id) || context.is_live(id); };
+    const auto runs = [&](NodeId id) { return replies.contains(id) || cluster.is_live(id); };
     const Availability service = availability_of(view, runs);
     if (service.unavailable > 0) {
       for (const std::string& name : service.down) waits_for.push_back(name + " (dead)");
@@ -146,10 +146,10 @@ ordered_json transition_json(const NodeContext& context, const StatusOperation::
   return json;
 }
 
-std::string migration_json(const NodeContext& context, const StatusOperation::Replies& replies) {
-  const ClusterView& view = *context.view;
+std::string migration_json(const ClusterState& cluster, const StatusOperation::Replies& replies) {
+  const ClusterView& view = *cluster.view;
   const ordered_json json = {
-      {"transition", transition_json(context, replies)},
+      {"transition", transition_json(cluster, replies)},
       {"rate_max", view.migration_rate()},
       {"paused", view.topology().body().parameters().migration_paused()},
   };

@@ -6,7 +6,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/operators/status_operation.h"
 
 namespace torc::node {
@@ -14,10 +14,10 @@ namespace torc::node {
 // {epoch, from_members, to_members, copied, total, bytes_done, bytes_total, rate, paused, eta_s,
 // waits_for, members: [..]}: copies of partitions, bytes and bytes/s. Null when nothing moves.
 // REQUIRES for both: the view is set.
-nlohmann::ordered_json transition_json(const NodeContext& context,
+nlohmann::ordered_json transition_json(const ClusterState& cluster,
                                        const StatusOperation::Replies& replies);
 
 // {transition, rate_max, paused}: the above and the throttle.
-std::string migration_json(const NodeContext& context, const StatusOperation::Replies& replies);
+std::string migration_json(const ClusterState& cluster, const StatusOperation::Replies& replies);
 
 }  // namespace torc::node

@@ -4,17 +4,18 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/request.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
 // REQUIRES: the view is set.
-OwnersReply owners_reply(const NodeContext& context, std::string_view key);
+OwnersReply owners_reply(const ClusterState& cluster, std::string_view key);
 
 // Where clients reach the member, as HOST:PORT; empty while that is unknown after a move.
-std::string client_text(const NodeContext& context, NodeId id);
+std::string client_text(const ClusterState& cluster, NodeId id);
 // The host name that the member advertises to clients; empty if it has none.
-std::string client_host_of(const NodeContext& context, NodeId id);
+std::string client_host_of(const Runtime& runtime, const ClusterState& cluster, NodeId id);
 
 }  // namespace torc::node

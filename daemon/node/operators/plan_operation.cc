@@ -36,11 +36,11 @@ bool moves_without_source(const ClusterView& next, const std::function<bool(Node
 }
 
 // Empty if all members that have answered can read all their data.
-std::string unsound_disks(const NodeContext& context, const StatusOperation::Replies& replies) {
+std::string unsound_disks(const ClusterState& cluster, const StatusOperation::Replies& replies) {
   std::vector<std::string> names;
   for (const auto& [id, reply] : replies) {
-    if (PartitionSet(reply.unreadable(), context.view->partitions()).empty()) continue;
-    names.push_back(context.name_of(id));
+    if (PartitionSet(reply.unreadable(), cluster.view->partitions()).empty()) continue;
+    names.push_back(cluster.name_of(id));
   }
   if (names.empty()) return {};
   return "the disk is damaged or in doubt on " + list_of(std::move(names)) +
@@ -48,9 +48,9 @@ std::string unsound_disks(const NodeContext& context, const StatusOperation::Rep
 }
 
 // The cluster's time, if this daemon or another member is sure of it.
-std::optional<int64_t> sure_time_ms(const NodeContext& context,
+std::optional<int64_t> sure_time_ms(const TimeState& time,
                                     const StatusOperation::Replies& replies) {
-  if (context.is_time_sure) return context.cluster_ms();
+  if (time.is_time_sure) return time.cluster_ms();
   for (const auto& [id, reply] : replies) {
     if (reply.has_cluster_ms()) return reply.cluster_ms();
   }
@@ -66,18 +66,18 @@ bool is_clock_wrong(const pb::StatusReply& reply, std::optional<int64_t> time_ms
 
 }  // namespace
 
-std::string clock_objection(const NodeContext& context, const ChangeSteps& steps,
-                            const StatusOperation::Replies& replies) {
-  if (!steps.takes_members_out() || (steps.force && !context.is_time_sure)) return {};
+std::string clock_objection(const ClusterState& cluster, const TimeState& time,
+                            const ChangeSteps& steps, const StatusOperation::Replies& replies) {
+  if (!steps.takes_members_out() || (steps.force && !time.is_time_sure)) return {};
   std::vector<std::string> names;
   std::vector<std::string> silent;
   size_t staying = 0;
-  const std::optional<int64_t> time_ms = sure_time_ms(context, replies);
-  if (!time_ms && context.refuses_lifetimes() && !steps.leaves.empty()) {
+  const std::optional<int64_t> time_ms = sure_time_ms(time, replies);
+  if (!time_ms && time.refuses_lifetimes() && !steps.leaves.empty()) {
     return "the clocks of the members differ, and the right ones may be those that leave: "
            "synchronize all of them first";
   }
-  for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
     if (std::ranges::count(steps.leaves, member.name()) > 0) continue;
     if (std::ranges::count(steps.removes, member.name()) > 0) continue;
     ++staying;
@@ -95,7 +95,7 @@ std::string clock_objection(const NodeContext& context, const ChangeSteps& steps
            " unknown; together they could set the time by which keys expire: synchronize them "
            "first";
   }
-  if (!context.is_time_sure) {
+  if (!time.is_time_sure) {
     return "the clocks of the members differ, and keys would then expire by those of " +
            list_of(std::move(names)) + ": synchronize all of them first";
   }
@@ -112,31 +112,31 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   for (const auto& [id, reply] : replies) held.emplace(id, reply.bytes());
   EpochChange change;
   change.steps = steps_;
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   auto plan = plan_change(view, change, held);
-  std::string objection = liveness_objection(context_, change);
+  std::string objection = liveness_objection(cluster_, change);
   if (!plan) {
     const bool is_busy = view.transition_id() != 0 && !may_interrupt(change);
     // Force may be needed after all, once every lost member is named. Other advice would lead to a
     // plan with the same objection.
     const bool is_premature =
         !objection.empty() && (steps_.force ? is_force_needless(view, steps_) : !is_busy);
-    context_.env.answer(client_, ErrorReply{is_busy ? ErrorReply::kBusy : ErrorReply::kError,
+    runtime_.env.answer(client_, ErrorReply{is_busy ? ErrorReply::kBusy : ErrorReply::kError,
                                             is_premature ? objection : plan.error()});
     return true;
   }
   plan_ = *std::move(plan);
   if (plan_.objection.empty()) plan_.objection = std::move(objection);
-  if (plan_.objection.empty()) plan_.objection = clock_objection(context_, steps_, replies);
-  const auto runs = [this](NodeId id) { return context_.is_live(id); };
+  if (plan_.objection.empty()) plan_.objection = clock_objection(cluster_, time_, steps_, replies);
+  const auto runs = [this](NodeId id) { return cluster_.is_live(id); };
   // Nobody is in a hurry to have fewer copies; for one that leaves, these two are only warnings.
   if (steps_.replication && plan_.objection.empty())
     plan_.objection = service_lost(view, *plan_.next, runs);
   if (has_fewer_copies() && plan_.objection.empty())
-    plan_.objection = unsound_disks(context_, replies);
+    plan_.objection = unsound_disks(cluster_, replies);
   add_warnings(replies);
   if (!plan_.objection.empty()) {
-    context_.env.answer(client_, TextReply{plan_json(plan_, "")});
+    runtime_.env.answer(client_, TextReply{plan_json(plan_, "")});
     return true;
   }
   id_ = shelf_.add(steps_.to_message(), plan_.pin, cookie);
@@ -148,8 +148,8 @@ bool PlanOperation::has_fewer_copies() const {
 }
 
 void PlanOperation::add_warnings(const StatusOperation::Replies& replies) {
-  const ClusterView& view = *context_.view;
-  const auto runs = [this](NodeId id) { return context_.is_live(id); };
+  const ClusterView& view = *cluster_.view;
+  const auto runs = [this](NodeId id) { return cluster_.is_live(id); };
   const auto warn = [this](const std::string& words) {
     if (!words.empty()) plan_.warning += (plan_.warning.empty() ? "" : "; ") + words;
   };
@@ -168,8 +168,8 @@ void PlanOperation::add_warnings(const StatusOperation::Replies& replies) {
   }
   if (plan_.moved > 0 && view.topology().body().parameters().migration_paused())
     warn("moving is paused: no data moves until `torc migration --resume`");
-  if (plan_.moved > 0 && !has_fewer_copies()) warn(unsound_disks(context_, replies));
-  if (steps_.takes_members_out() && !context_.is_time_sure) {
+  if (plan_.moved > 0 && !has_fewer_copies()) warn(unsound_disks(cluster_, replies));
+  if (steps_.takes_members_out() && !time_.is_time_sure) {
     warn(
         "no majority has confirmed the time, and keys will expire by the clocks of those that "
         "stay: check them first");
@@ -177,13 +177,13 @@ void PlanOperation::add_warnings(const StatusOperation::Replies& replies) {
 }
 
 void PlanOperation::on_stored(const Status& status) {
-  if (status.ok()) return context_.env.answer(client_, TextReply{plan_json(plan_, id_)});
-  context_.env.answer(
+  if (status.ok()) return runtime_.env.answer(client_, TextReply{plan_json(plan_, id_)});
+  runtime_.env.answer(
       client_, ErrorReply{ErrorReply::kError, "the plan cannot be stored: " + status.message()});
 }
 
 void PlanOperation::on_deadline() {
-  context_.env.answer(client_, ErrorReply{ErrorReply::kTimeout,
+  runtime_.env.answer(client_, ErrorReply{ErrorReply::kTimeout,
                                           "the disk is slow, and the plan is not yet stored"});
 }
 

@@ -5,6 +5,9 @@
 
 #include <string>
 
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/operators/change_plan.h"
 #include "daemon/node/operators/plan_shelf.h"
 #include "daemon/node/operators/status_operation.h"
@@ -13,13 +16,19 @@ namespace torc::node {
 
 // Empty unless members go, and some of those that stay say that their clock is wrong, and with
 // those that do not answer they are most.
-std::string clock_objection(const NodeContext& context, const ChangeSteps& steps,
-                            const StatusOperation::Replies& replies);
+std::string clock_objection(const ClusterState& cluster, const TimeState& time,
+                            const ChangeSteps& steps, const StatusOperation::Replies& replies);
 
 class PlanOperation {
  public:
-  PlanOperation(NodeContext& context, PlanShelf& shelf, RequestId client, ChangeSteps steps)
-      : context_(context), shelf_(shelf), client_(client), steps_(std::move(steps)) {}
+  PlanOperation(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+                PlanShelf& shelf, RequestId client, ChangeSteps steps)
+      : runtime_(runtime),
+        cluster_(cluster),
+        time_(time),
+        shelf_(shelf),
+        client_(client),
+        steps_(std::move(steps)) {}
 
   // True when the operation has answered and ended. Otherwise the plan is being stored, with
   // `cookie`.
@@ -34,7 +43,9 @@ class PlanOperation {
   // All that apply.
   void add_warnings(const StatusOperation::Replies& replies);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
   PlanShelf& shelf_;
   const RequestId client_;
   const ChangeSteps steps_;

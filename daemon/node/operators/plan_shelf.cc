@@ -16,32 +16,32 @@ std::string_view maker_of(std::string_view plan_id) {
 }
 
 void PlanShelf::start(uint64_t cookie) {
-  context_.submit(owner_, cookie, storage::ReadMeta{{std::string(kName)}});
+  runtime_.submit(owner_, cookie, storage::ReadMeta{{std::string(kName)}});
 }
 
 void PlanShelf::on_loaded(const storage::StorageResult& result) {
   loaded_ = true;
   if (!result.status.ok()) {
-    context_.env.log(LogLevel::kError,
+    runtime_.env.log(LogLevel::kError,
                      "the stored plans cannot be read: " + result.status.message());
     return;
   }
   const auto& values = std::get<storage::ReadMetaResult>(result.value).values;
   if (values.size() != 1 || !values[0] || plans_.ParseFromString(*values[0])) return;
   plans_.Clear();
-  context_.alarm("the stored plans are damaged, and were deleted");
+  runtime_.alarm("the stored plans are damaged, and were deleted");
 }
 
 std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t cookie) {
   while (plans_.plans_size() >= kPlansMax) plans_.mutable_plans()->DeleteSubrange(0, 1);
   std::string id;
   do {
-    const std::string digits = NodeId{context_.env.random()}.to_string();
-    id = context_.name_of(context_.self) + "-" + digits.substr(digits.size() - kMarkBytes);
+    const std::string digits = NodeId{runtime_.env.random()}.to_string();
+    id = cluster_.name_of(cluster_.self) + "-" + digits.substr(digits.size() - kMarkBytes);
   } while (find(id) != nullptr);
   pb::Plan& plan = *plans_.add_plans();
   plan.set_id(id);
-  if (context_.is_time_sure) plan.set_made_ms(context_.best_time_ms());
+  if (time_.is_time_sure) plan.set_made_ms(time_.best_time_ms());
   *plan.mutable_steps() = steps;
   plan.set_pin(pin);
   store(cookie);
@@ -51,8 +51,8 @@ std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t 
 const pb::Plan* PlanShelf::find(const std::string& id) const {
   const auto at = std::ranges::find(plans_.plans(), id, &pb::Plan::id);
   if (at == plans_.plans().end()) return nullptr;
-  const bool is_old = at->made_ms() != 0 && context_.best_time_ms() - at->made_ms() > kPlanAgeMsMax;
-  return is_old && context_.is_time_sure ? nullptr : &*at;  // its own clock may be days ahead
+  const bool is_old = at->made_ms() != 0 && time_.best_time_ms() - at->made_ms() > kPlanAgeMsMax;
+  return is_old && time_.is_time_sure ? nullptr : &*at;  // its own clock may be days ahead
 }
 
 void PlanShelf::remove(const std::string& id, uint64_t cookie) {
@@ -63,7 +63,7 @@ void PlanShelf::remove(const std::string& id, uint64_t cookie) {
 }
 
 void PlanShelf::store(uint64_t cookie) {
-  context_.submit(owner_, cookie,
+  runtime_.submit(owner_, cookie,
                   storage::WriteMeta{{{std::string(kName), plans_.SerializeAsString()}}});
 }
 

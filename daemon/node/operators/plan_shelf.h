@@ -7,8 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/plan.pb.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 
 namespace torc::node {
 
@@ -19,7 +21,8 @@ class PlanShelf {
   static constexpr int64_t kPlanAgeMsMax = int64_t{24} * 3600 * 1000;
 
   // `owner` gets the completions of storage requests, with the cookies of the calls.
-  PlanShelf(NodeContext& context, Part& owner) : context_(context), owner_(owner) {}
+  PlanShelf(Runtime& runtime, const ClusterState& cluster, const TimeState& time, Part& owner)
+      : runtime_(runtime), cluster_(cluster), time_(time), owner_(owner) {}
 
   // Loads the plans stored before a restart; the result goes to on_loaded().
   void start(uint64_t cookie);
@@ -35,7 +38,9 @@ class PlanShelf {
  private:
   void store(uint64_t cookie);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
   Part& owner_;
   bool loaded_ = false;
   pb::Plans plans_;

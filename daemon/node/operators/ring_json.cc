@@ -30,7 +30,7 @@ std::string owners_json(const RingSnapshot& ring) {
 }  // namespace
 
 std::string RingJson::text() {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   const pb::TopologyBody& body = view.topology().body();
   const RingSnapshot& ring = view.ring();
   if (made_for_ != view.digest()) {
@@ -47,14 +47,14 @@ std::string RingJson::text() {
     members.push_back({
         {"name", name},
         {"id", id.to_string()},
-        {"liveness", membership::to_string(context_.liveness_of(id))},
+        {"liveness", membership::to_string(cluster_.liveness_of(id))},
         {"weight", member->weight()},
         {"rack", member->rack()},
     });
   }
   const ordered_json head = {
       {"cluster_id", hex(body.cluster_id())}, {"epoch", view.epoch()},
-      {"digest", hex(view.digest())},         {"me", context_.name_of(context_.self)},
+      {"digest", hex(view.digest())},         {"me", cluster_.name_of(cluster_.self)},
       {"policy", body.parameters().policy()}, {"partitions", ring.partitions()},
       {"replication", ring.replication()},    {"shortfall", ring.shortfall()},
       {"moving", view.unsettled_count()},  // partitions that have yet to get these owners

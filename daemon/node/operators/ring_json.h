@@ -8,20 +8,20 @@
 #include <optional>
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 
 namespace torc::node {
 
 class RingJson {
  public:
-  explicit RingJson(const NodeContext& context) : context_(context) {}
+  explicit RingJson(const ClusterState& cluster) : cluster_(cluster) {}
 
   // About 12 bytes per partition with three owners: 0.8 MB for 65536 partitions. REQUIRES: the view
   // is set.
   std::string text();
 
  private:
-  const NodeContext& context_;
+  const ClusterState& cluster_;
   std::optional<uint64_t> made_for_{};  // the digest of the topology that the rest is of
   std::string table_digest_;
   std::string owners_;

@@ -11,14 +11,14 @@ namespace torc::node {
 
 void StatusDesk::start() {
   // Start at random, so that a reply to a request from before a restart matches no operation.
-  last_operation_ = context_.env.random() | 1;
-  context_.awaits_damage_report = true;
+  last_operation_ = runtime_.env.random() | 1;
+  disk_.awaits_damage_report = true;
   on_deadline(kGaugeTimer);
 }
 
 bool StatusDesk::has_room_for(RequestId id) {
   if (running() < kOperationsMax) return true;
-  context_.env.answer(id,
+  runtime_.env.answer(id,
                       ErrorReply{ErrorReply::kUnavailable, "too many status requests are running"});
   return false;
 }
@@ -37,7 +37,7 @@ void StatusDesk::begin_report(Kind kind) {
   --sharing_;
   begin_operation([this, kind, clients = std::exchange(line.waiting, {})](const auto& replies) {
     const Reply reply = report_of(kind, replies);
-    for (const RequestId client : clients) context_.env.answer(client, reply);
+    for (const RequestId client : clients) runtime_.env.answer(client, reply);
     sharing_ -= clients.size() - 1;
     --lines_[kind].running;
     begin_report(kind);
@@ -45,9 +45,10 @@ void StatusDesk::begin_report(Kind kind) {
 }
 
 Reply StatusDesk::report_of(Kind kind, const StatusOperation::Replies& replies) const {
-  if (kind == kStatus) return TextReply{status_json(context_, replies)};
-  if (kind == kMigration) return TextReply{migration_json(context_, replies)};
-  const auto keys = cluster_keys(*context_.view, replies);
+  if (kind == kStatus)
+    return TextReply{status_json(runtime_, cluster_, time_, health_, disk_, replies)};
+  if (kind == kMigration) return TextReply{migration_json(cluster_, replies)};
+  const auto keys = cluster_keys(*cluster_.view, replies);
   if (!keys) return ErrorReply{ErrorReply::kTimeout, "no member has counted its keys in time"};
   return IntegerReply{static_cast<int64_t>(*keys)};
 }
@@ -62,8 +63,8 @@ void StatusDesk::begin_operation(StatusOperation::Sink&& sink) {
   do {
     ++last_operation_;
   } while (last_operation_ == kGaugeTimer);
-  const auto [at, is_new] =
-      operations_.try_emplace(last_operation_, context_, *this, last_operation_, std::move(sink));
+  const auto [at, is_new] = operations_.try_emplace(last_operation_, runtime_, cluster_, *this,
+                                                    last_operation_, std::move(sink));
   at->second.start();
   waiting_.push_back({{}, last_operation_});
   ask_disk();
@@ -72,7 +73,7 @@ void StatusDesk::begin_operation(StatusOperation::Sink&& sink) {
 void StatusDesk::on_question(const pb::Envelope& message) {
   const Question question{Address::from_bytes(message.sender()), message.status().operation()};
   // With the last figures: a member that did not answer would count as sound.
-  if (context_.is_disk_stuck()) return answer({question});
+  if (disk_.is_disk_stuck()) return answer({question});
   if (waiting_.size() >= kQuestionsMax) return;
   waiting_.push_back(question);
   ask_disk();
@@ -92,11 +93,11 @@ void StatusDesk::answer(const std::vector<Question>& questions) {
     if (question.peer) {
       pb::Envelope message;
       *message.mutable_status_reply() = reply;
-      context_.send(question.peer, Channel::kStream, message);
+      runtime_.send(question.peer, Channel::kStream, message);
       continue;
     }
     const auto own = operations_.find(question.operation);
-    if (own != operations_.end() && own->second.on_reply(context_.self, reply)) {
+    if (own != operations_.end() && own->second.on_reply(cluster_.self, reply)) {
       operations_.erase(own);
     }
   }
@@ -105,7 +106,7 @@ void StatusDesk::answer(const std::vector<Question>& questions) {
 void StatusDesk::ask_disk() {
   if (std::exchange(disk_is_asked_, true)) return;
   asked_ = std::exchange(waiting_, {});
-  context_.submit(*this, 0, storage::ReadUsage{});
+  runtime_.submit(*this, 0, storage::ReadUsage{});
 }
 
 void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
@@ -113,49 +114,49 @@ void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
   const std::vector<Question> asked = std::exchange(asked_, {});
   if (result.status.ok()) {
     const auto& usage = std::get<storage::ReadUsageResult>(result.value);
-    context_.awaits_damage_report = false;
-    context_.is_damaged = !usage.damage.empty();
-    is_damage_new_ |= damage_.empty() && context_.is_damaged;
-    context_.restate(damage_, usage.damage.empty()
+    disk_.awaits_damage_report = false;
+    disk_.is_damaged = !usage.damage.empty();
+    is_damage_new_ |= damage_.empty() && disk_.is_damaged;
+    runtime_.restate(damage_, usage.damage.empty()
                                   ? std::string()
                                   : "a part of the data is damaged: " + usage.damage);
-    context_.metrics.keys = usage.keys;
-    context_.metrics.bytes = usage.bytes;
+    runtime_.metrics.keys = usage.keys;
+    runtime_.metrics.bytes = usage.bytes;
     answer(asked);
   } else {
     // The operations answer at their deadlines, without this daemon's figures.
-    context_.env.log(LogLevel::kError, "usage cannot be read: " + result.status.message());
+    runtime_.env.log(LogLevel::kError, "usage cannot be read: " + result.status.message());
   }
   if (!waiting_.empty()) ask_disk();
 }
 
 pb::StatusReply StatusDesk::own_reply() {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   pb::StatusReply reply;
   reply.set_epoch(view.epoch());
   reply.set_digest(view.digest());
-  reply.set_keys(context_.metrics.keys);
-  reply.set_bytes(context_.metrics.bytes);
-  reply.set_unreadable(refusals_of(context_).reads.bytes());
-  tell_refusals(context_, reply);
-  for (const NodeId member : context_.flapping) reply.add_flapping(member.value);
-  reply.set_is_clock_wrong(std::abs(context_.now.wall_ms - context_.best_time_ms()) >
+  reply.set_keys(runtime_.metrics.keys);
+  reply.set_bytes(runtime_.metrics.bytes);
+  reply.set_unreadable(refusals_of(cluster_, time_, disk_).reads.bytes());
+  tell_refusals(time_, disk_, reply);
+  for (const NodeId member : health_.flapping) reply.add_flapping(member.value);
+  reply.set_is_clock_wrong(std::abs(runtime_.now.wall_ms - time_.best_time_ms()) >
                            ClockWatch::kLeadMsMax);
-  context_.is_time_sure ? reply.set_cluster_ms(*context_.cluster_ms())
-                        : reply.set_wall_ms(context_.now.wall_ms);
-  for (const std::string& alarm : context_.alarms) reply.add_alarms(alarm);
+  time_.is_time_sure ? reply.set_cluster_ms(*time_.cluster_ms())
+                     : reply.set_wall_ms(runtime_.now.wall_ms);
+  for (const std::string& alarm : runtime_.alarms) reply.add_alarms(alarm);
   describe_moves_(reply);
   return reply;
 }
 
 void StatusDesk::on_deadline(uint64_t cookie) {
   if (cookie == kGaugeTimer) {
-    context_.deadlines.set(context_.now.at + kGaugeInterval, *this, kGaugeTimer);
+    runtime_.deadlines.set(runtime_.now.at + kGaugeInterval, *this, kGaugeTimer);
     return ask_disk();
   }
   std::erase_if(waiting_,
                 [cookie](const Question& one) { return !one.peer && one.operation == cookie; });
-  if (context_.is_disk_stuck()) answer({{{}, cookie}});
+  if (disk_.is_disk_stuck()) answer({{{}, cookie}});
   const auto at = operations_.find(cookie);
   if (at == operations_.end()) return;
   at->second.on_deadline();

@@ -11,7 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/operators/status_operation.h"
 
 namespace torc::node {
@@ -27,8 +31,15 @@ class StatusDesk final : public Part {
   static constexpr size_t kQuestionsMax = 1024;                // of peers; more are ignored
 
   // `describe_moves` adds what this member copies.
-  StatusDesk(NodeContext& context, std::function<void(pb::StatusReply&)> describe_moves)
-      : context_(context), describe_moves_(std::move(describe_moves)) {}
+  StatusDesk(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+             const HealthState& health, DiskState& disk,
+             std::function<void(pb::StatusReply&)> describe_moves)
+      : runtime_(runtime),
+        cluster_(cluster),
+        time_(time),
+        health_(health),
+        disk_(disk),
+        describe_moves_(std::move(describe_moves)) {}
 
   // Called once, when this daemon has become a member.
   void start();
@@ -75,7 +86,11 @@ class StatusDesk final : public Part {
   void answer(const std::vector<Question>& questions);
   pb::StatusReply own_reply();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
+  const HealthState& health_;
+  DiskState& disk_;
   const std::function<void(pb::StatusReply&)> describe_moves_;
   std::map<uint64_t, StatusOperation> operations_;
   std::array<Line, kKinds> lines_;

@@ -32,65 +32,67 @@ const char* state_of(pb::MemberRole role) {
   }
 }
 
-int64_t seconds_since(const NodeContext& context, Instant then) {
-  return std::chrono::duration_cast<std::chrono::seconds>(context.now.at - then).count();
+int64_t seconds_since(const Runtime& runtime, Instant then) {
+  return std::chrono::duration_cast<std::chrono::seconds>(runtime.now.at - then).count();
 }
 
 // The round trip of direct pings in milliseconds, with three decimals; null when unknown.
-ordered_json round_trip_ms(const NodeContext& context, NodeId id) {
-  if (context.gossip == nullptr || id == context.self) return {};
-  const auto round_trip = context.gossip->hearing(id).round_trip;
+ordered_json round_trip_ms(const ClusterState& cluster, NodeId id) {
+  if (cluster.gossip == nullptr || id == cluster.self) return {};
+  const auto round_trip = cluster.gossip->hearing(id).round_trip;
   if (!round_trip) return {};
   const auto us = std::chrono::duration_cast<std::chrono::microseconds>(*round_trip).count();
   return static_cast<double>(us) / 1000;
 }
 
 // As the member last reported; null unless it is alive.
-ordered_json local_health(const NodeContext& context, NodeId id) {
-  if (context.gossip == nullptr) return {};
-  if (id == context.self) return context.gossip->local_health();
-  if (context.liveness_of(id) != membership::Liveness::kAlive) return {};
-  return context.gossip->hearing(id).local_health;
+ordered_json local_health(const ClusterState& cluster, NodeId id) {
+  if (cluster.gossip == nullptr) return {};
+  if (id == cluster.self) return cluster.gossip->local_health();
+  if (cluster.liveness_of(id) != membership::Liveness::kAlive) return {};
+  return cluster.gossip->hearing(id).local_health;
 }
 
 // Why this member is not settled; empty when it is.
-std::string unsettled(const NodeContext& context, const pb::TopologyMember& member,
+std::string unsettled(const ClusterState& cluster, const pb::TopologyMember& member,
                       const pb::StatusReply* reply) {
-  const membership::Liveness liveness = context.liveness_of({member.id()});
+  const membership::Liveness liveness = cluster.liveness_of({member.id()});
   if (liveness != membership::Liveness::kAlive) {
     return membership::to_sentence(member.name(), liveness);
   }
   if (reply == nullptr) return member.name() + " did not say in which epoch it is";
-  if (reply->epoch() != context.view->epoch()) {
+  if (reply->epoch() != cluster.view->epoch()) {
     return member.name() + " is in epoch " + std::to_string(reply->epoch());
   }
-  if (reply->digest() != context.view->digest()) return member.name() + " has another topology";
+  if (reply->digest() != cluster.view->digest()) return member.name() + " has another topology";
   return {};
 }
 
 // What is wrong at this daemon, whatever the owners can do; empty: nothing.
-std::string own_fault(const NodeContext& context) {
-  if (context.dismissal != nullptr) return kDismissedWords;
-  if (context.is_forked) return "other daemons follow another topology";
-  if (context.is_stray()) return "this daemon is alone, and has met another cluster";
-  if (context.is_disk_stuck()) return "this daemon's disk hangs, so requests through it can fail";
-  if (context.clock_lead_ms) return "this daemon's clock is ahead, so it refuses plain writes";
-  return context.has_no_time ? "requests that need the time fail through this daemon" : "";
+std::string own_fault(const ClusterState& cluster, const TimeState& time, const HealthState& health,
+                      const DiskState& disk) {
+  if (cluster.dismissal != nullptr) return kDismissedWords;
+  if (cluster.is_forked) return "other daemons follow another topology";
+  if (health.is_stray()) return "this daemon is alone, and has met another cluster";
+  if (disk.is_disk_stuck()) return "this daemon's disk hangs, so requests through it can fail";
+  if (time.clock_lead_ms) return "this daemon's clock is ahead, so it refuses plain writes";
+  return time.has_no_time ? "requests that need the time fail through this daemon" : "";
 }
 
 // Names the members that count as running without an answer: gossip takes seconds to suspect them.
-std::string service_words(const NodeContext& context, const Availability& service,
-                          const StatusOperation::Replies& replies) {
-  if (context.is_stray()) return kStrayService;
+std::string service_words(const ClusterState& cluster, const TimeState& time,
+                          const HealthState& health, const DiskState& disk,
+                          const Availability& service, const StatusOperation::Replies& replies) {
+  if (health.is_stray()) return kStrayService;
   std::vector<std::string> silent;
-  for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
     const NodeId id{member.id()};
     if (replies.contains(id)) continue;
-    std::string name = context.view->distinct_name(id);
+    std::string name = cluster.view->distinct_name(id);
     if (std::ranges::count(service.down, name) == 0) silent.push_back(std::move(name));
   }
   std::string words = service.to_string();
-  if (const std::string own = own_fault(context); !own.empty())
+  if (const std::string own = own_fault(cluster, time, health, disk); !own.empty())
     words = own + ". Apart from that: " + words;
   if (silent.empty() || !service.is_whole()) return words;
   return words + "; " + list_of(std::move(silent)) + " did not answer, and may be down or busy";
@@ -123,13 +125,15 @@ class AlarmList {
 
 }  // namespace
 
-std::string status_json(const NodeContext& context, const StatusOperation::Replies& replies) {
-  const ClusterView& view = *context.view;
+std::string status_json(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+                        const HealthState& health, const DiskState& disk,
+                        const StatusOperation::Replies& replies) {
+  const ClusterView& view = *cluster.view;
   const pb::TopologyBody& body = view.topology().body();
   const auto owned = view.owned_counts();
 
   ordered_json unsettled_because = ordered_json::array();
-  if (context.is_forked) unsettled_because.push_back("other daemons follow another topology");
+  if (cluster.is_forked) unsettled_because.push_back("other daemons follow another topology");
   if (view.transition_id() != 0) {
     unsettled_because.push_back("the data of " + std::to_string(view.unsettled_count()) +
                                 " partitions is being moved");
@@ -141,18 +145,18 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
     const NodeId id{member.id()};
     const auto reply = replies.find(id);
     const bool answered = reply != replies.end();
-    const membership::Liveness liveness = context.liveness_of(id);
-    const membership::MemberInfo* heard = id == context.self && context.gossip != nullptr
-                                              ? &context.gossip->self()
-                                              : context.heard_of(id);
+    const membership::Liveness liveness = cluster.liveness_of(id);
+    const membership::MemberInfo* heard = id == cluster.self && cluster.gossip != nullptr
+                                              ? &cluster.gossip->self()
+                                              : cluster.heard_of(id);
     members.push_back({
         {"id", id.to_string()},
         {"name", member.name()},
         {"state", state_of(member.role())},
         {"liveness", membership::to_string(liveness)},
-        {"client", client_text(context, id)},
-        {"client_host", client_host_of(context, id)},
-        {"peer", context.address_of(id).to_string()},
+        {"client", client_text(cluster, id)},
+        {"client_host", client_host_of(runtime, cluster, id)},
+        {"peer", cluster.address_of(id).to_string()},
         {"weight", member.weight()},
         {"rack", member.rack()},
         {"partitions", owned.contains(id) ? owned.at(id) : 0},
@@ -160,18 +164,18 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
         {"bytes", answered ? ordered_json(reply->second.bytes()) : ordered_json()},
         {"incarnation", heard != nullptr ? ordered_json(heard->incarnation) : ordered_json()},
         {"since_s",
-         heard != nullptr ? ordered_json(seconds_since(context, heard->since)) : ordered_json()},
+         heard != nullptr ? ordered_json(seconds_since(runtime, heard->since)) : ordered_json()},
         {"version", heard != nullptr && !heard->version.empty() ? ordered_json(heard->version)
                                                                 : ordered_json()},
-        {"rtt_ms", round_trip_ms(context, id)},
-        {"local_health", local_health(context, id)},
+        {"rtt_ms", round_trip_ms(cluster, id)},
+        {"local_health", local_health(cluster, id)},
         {"epoch", answered ? reply->second.epoch() : 0},
         {"digest", answered ? hex(reply->second.digest()) : ""},
     });
     // A leaver that is down holds up no epoch, but may be why its data does not move.
     const bool is_down = liveness != membership::Liveness::kAlive;
     if (member.role() != pb::LEAVING || (is_down && view.transition_id() != 0)) {
-      const std::string why = unsettled(context, member, answered ? &reply->second : nullptr);
+      const std::string why = unsettled(cluster, member, answered ? &reply->second : nullptr);
       if (!why.empty()) unsettled_because.push_back(why);
     }
     if (!answered) continue;
@@ -181,29 +185,29 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       if (std::ranges::none_of(reply->second.alarms(), says_more)) alarms.add(member.name(), alarm);
     }
   }
-  std::map<NodeId, Refusals> refusals = context.refusals;  // for those that are late to answer
+  std::map<NodeId, Refusals> refusals = health.refusals;  // for those that are late to answer
   for (const auto& [id, reply] : replies) {
     refusals[id].reads = PartitionSet(reply.unreadable(), view.partitions());
     take_refusals(reply, refusals[id]);
-    for (const uint64_t member : reply.flapping()) note_flapping(context, id, {member}, refusals);
+    for (const uint64_t member : reply.flapping()) note_flapping(health, id, {member}, refusals);
   }
   // Members may just be slow to answer. But where half are silent, a verdict on each can take half
   // a minute, so the first suspicion counts for all. So do probes that failed lately: they delay
   // the next.
   const auto is_suspect = [&](NodeId id) {
-    return context.liveness_of(id) == membership::Liveness::kSuspect;
+    return cluster.liveness_of(id) == membership::Liveness::kSuspect;
   };
   const bool has_doubts =
-      (context.gossip != nullptr && context.gossip->local_health() > 0) ||
+      (cluster.gossip != nullptr && cluster.gossip->local_health() > 0) ||
       std::ranges::any_of(body.members(), [&](const auto& one) { return is_suspect({one.id()}); });
   const bool are_few = 2 * std::ssize(replies) <= body.members_size() && has_doubts;
   const auto runs = [&](NodeId id) {
-    if (context.without_streams.contains(id)) return replies.contains(id);
-    return id != context.self && (is_suspect(id) || are_few) ? replies.contains(id)
-                                                             : context.is_live(id);
+    if (health.without_streams.contains(id)) return replies.contains(id);
+    return id != cluster.self && (is_suspect(id) || are_few) ? replies.contains(id)
+                                                             : cluster.is_live(id);
   };
   Availability service = availability_of(view, runs, refusals);
-  service.note_streams(context);
+  service.note_streams(cluster, health);
 
   ordered_json removed = ordered_json::array();
   for (const pb::RemovedMember& member : body.removed()) {
@@ -217,7 +221,7 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
   for (const pb::TopologyMember& member : body.members()) {
     // Who has not answered may have something to compare.
     const NodeId id{member.id()};
-    to_compare += !replies.contains(id) && context.is_live(id);
+    to_compare += !replies.contains(id) && cluster.is_live(id);
   }
   for (const auto& [id, reply] : replies) {
     hints += reply.hints();
@@ -233,18 +237,19 @@ std::string status_json(const NodeContext& context, const StatusOperation::Repli
       {"policy", body.parameters().policy()},
       {"partitions", body.parameters().partitions()},
       {"replication", body.parameters().replication()},
-      {"me", context.name_of(context.self)},
+      {"me", cluster.name_of(cluster.self)},
       {"members", std::move(members)},
       {"removed", std::move(removed)},
-      {"transition", transition_json(context, replies)},
-      {"forked", context.is_forked},
-      {"stray", context.is_stray()},
-      {"dismissed", context.dismissal != nullptr},
+      {"transition", transition_json(cluster, replies)},
+      {"forked", cluster.is_forked},
+      {"stray", health.is_stray()},
+      {"dismissed", cluster.dismissal != nullptr},
       {"settled", unsettled_because.empty()},
       {"unsettled_because", std::move(unsettled_because)},
-      {"service",
-       context.dismissal != nullptr ? kDismissedWords : service_words(context, service, replies)},
-      {"serves_all", service.serves_all() && own_fault(context).empty()},
+      {"service", cluster.dismissal != nullptr
+                      ? kDismissedWords
+                      : service_words(cluster, time, health, disk, service, replies)},
+      {"serves_all", service.serves_all() && own_fault(cluster, time, health, disk).empty()},
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},

@@ -4,12 +4,18 @@
 
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/operators/status_operation.h"
 
 namespace torc::node {
 
 // REQUIRES: the view is set.
-std::string status_json(const NodeContext& context, const StatusOperation::Replies& replies);
+std::string status_json(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+                        const HealthState& health, const DiskState& disk,
+                        const StatusOperation::Replies& replies);
 
 }  // namespace torc::node

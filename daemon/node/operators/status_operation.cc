@@ -8,24 +8,24 @@ void StatusOperation::start() {
   pb::Envelope question;
   question.mutable_status()->set_operation(operation_);
   asked_ = 1;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    const membership::Liveness liveness = context_.liveness_of(id);
-    if (id == context_.self || liveness == membership::Liveness::kDead ||
+    const membership::Liveness liveness = cluster_.liveness_of(id);
+    if (id == cluster_.self || liveness == membership::Liveness::kDead ||
         liveness == membership::Liveness::kLeft) {
       continue;
     }
     ++asked_;
-    context_.send(context_.address_of(id), Channel::kStream, question);
+    runtime_.send(cluster_.address_of(id), Channel::kStream, question);
   }
-  timer_ = context_.deadlines.set(context_.now.at + kTimeout, owner_, operation_);
+  timer_ = runtime_.deadlines.set(runtime_.now.at + kTimeout, owner_, operation_);
 }
 
 bool StatusOperation::on_reply(NodeId from, const pb::StatusReply& reply) {
-  if (context_.named_in_topology(from) == nullptr) return false;
+  if (cluster_.named_in_topology(from) == nullptr) return false;
   replies_.insert_or_assign(from, reply);
   if (replies_.size() < asked_) return false;
-  context_.deadlines.cancel(timer_);
+  runtime_.deadlines.cancel(timer_);
   sink_(replies_);
   return true;
 }

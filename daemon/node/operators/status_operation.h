@@ -8,7 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
@@ -20,8 +21,13 @@ class StatusOperation {
 
   static constexpr Duration kTimeout = std::chrono::milliseconds(500);
 
-  StatusOperation(NodeContext& context, Part& owner, uint64_t operation, Sink sink)
-      : context_(context), owner_(owner), operation_(operation), sink_(std::move(sink)) {}
+  StatusOperation(Runtime& runtime, const ClusterState& cluster, Part& owner, uint64_t operation,
+                  Sink sink)
+      : runtime_(runtime),
+        cluster_(cluster),
+        owner_(owner),
+        operation_(operation),
+        sink_(std::move(sink)) {}
 
   // This daemon's own reply comes through on_reply() as well. REQUIRES: the view is set.
   void start();
@@ -30,7 +36,8 @@ class StatusOperation {
   void on_deadline();
 
  private:
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
   Part& owner_;  // of the timer
   uint64_t operation_;
   Sink sink_;

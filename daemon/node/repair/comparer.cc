@@ -19,30 +19,30 @@ constexpr uint64_t kCookieMask = UINT32_MAX;
 
 void Comparer::start() {
   // Numbers of an earlier life match no round of this one.
-  last_number_ = context_.env.random();
+  last_number_ = runtime_.env.random();
   // Among others, the first pass follows when they are heard.
-  const RepairConfig& repair = context_.config.repair;
-  const bool is_alone = context_.view->has_one_member();
-  pass_at_ = context_.now.at + (is_alone ? repair.settle_time : repair.pass_interval);
+  const RepairConfig& repair = runtime_.config.repair;
+  const bool is_alone = cluster_.view->has_one_member();
+  pass_at_ = runtime_.now.at + (is_alone ? repair.settle_time : repair.pass_interval);
   look_at(pass_at_);
 }
 
 void Comparer::look_at(Instant time) {
-  context_.deadlines.cancel(timer_);
-  timer_ = context_.deadlines.set(time, *this, 0);
+  runtime_.deadlines.cancel(timer_);
+  timer_ = runtime_.deadlines.set(time, *this, 0);
 }
 
 void Comparer::on_view_changed() {
   hold_.on_view_changed();
-  const uint32_t partitions = context_.view->partitions();
+  const uint32_t partitions = cluster_.view->partitions();
   if (equal_at_.size() != partitions) {
     suspects_ = failed_ = found_equal_ = unproven_ = PartitionSet(partitions);
-  } else if (context_.view->transition_id() == 0 && waiting() > 0) {
+  } else if (cluster_.view->transition_id() == 0 && waiting() > 0) {
     pass_soon();  // passes have left out what was moving
   }
   // What moved may have lost a late write.
   equal_at_.assign(partitions, 0);
-  if (round_ && round_->epoch < context_.view->changed_at(round_->partition)) finish(false);
+  if (round_ && round_->epoch < cluster_.view->changed_at(round_->partition)) finish(false);
 }
 
 void Comparer::suspect(uint32_t partition) {
@@ -50,51 +50,51 @@ void Comparer::suspect(uint32_t partition) {
   unproven_.insert(partition);
   found_equal_.erase(partition);
   equal_at_[partition] = 0;
-  if (!round_) look_at(std::max(context_.now.at + kAskAgain, bucket_.free_at()));
+  if (!round_) look_at(std::max(runtime_.now.at + kAskAgain, bucket_.free_at()));
 }
 
 void Comparer::suspect_all() {
   std::ranges::fill(equal_at_, 0);
-  found_equal_ = PartitionSet(context_.view->partitions());
+  found_equal_ = PartitionSet(cluster_.view->partitions());
   pass_soon();
 }
 
 void Comparer::pass_soon() {
-  pass_at_ = std::min(pass_at_, context_.now.at + context_.config.repair.settle_time);
+  pass_at_ = std::min(pass_at_, runtime_.now.at + runtime_.config.repair.settle_time);
   is_next_due_ = next_ != 0;
   if (!round_ && next_ == 0) look_at(std::max(pass_at_, bucket_.free_at()));
 }
 
 void Comparer::on_request(RequestId id, const RepairRequest& request) {
-  if (request.partition && *request.partition >= context_.view->partitions()) {
-    return context_.env.answer(
+  if (request.partition && *request.partition >= cluster_.view->partitions()) {
+    return runtime_.env.answer(
         id, ErrorReply{ErrorReply::kError, "there are only " +
-                                               std::to_string(context_.view->partitions()) +
+                                               std::to_string(cluster_.view->partitions()) +
                                                " partitions, from 0 on"});
   }
   pb::Envelope message;
   pb::RepairOrder& order = *message.mutable_repair_order();
   if (request.partition) order.set_partition(*request.partition);
   for (const NodeId member : living_) {
-    if (member != context_.self) {
-      context_.send(context_.address_of(member), Channel::kStream, message);
+    if (member != cluster_.self) {
+      runtime_.send(cluster_.address_of(member), Channel::kStream, message);
     }
   }
   on_order(order);
-  context_.env.answer(id, IntegerReply{request.partition ? 1 : context_.view->partitions()});
+  runtime_.env.answer(id, IntegerReply{request.partition ? 1 : cluster_.view->partitions()});
 }
 
 void Comparer::on_order(const pb::RepairOrder& order) {
   if (!order.has_partition()) {
-    pass_at_ = context_.now.at;
+    pass_at_ = runtime_.now.at;
     return suspect_all();
   }
   const uint32_t partition = order.partition();
-  if (partition < context_.view->partitions() && is_mine(partition)) suspect(partition);
+  if (partition < cluster_.view->partitions() && is_mine(partition)) suspect(partition);
 }
 
 uint32_t Comparer::waiting() const {
-  if (context_.is_doubtful) return static_cast<uint32_t>(equal_at_.size());
+  if (disk_.is_doubtful) return static_cast<uint32_t>(equal_at_.size());
   uint32_t waiting = 0;
   for (uint32_t partition = 0; partition < equal_at_.size(); ++partition) {
     waiting +=
@@ -104,34 +104,34 @@ uint32_t Comparer::waiting() const {
 }
 
 std::optional<uint32_t> Comparer::next_partition() {
-  if (context_.now.at >= retry_at_ && !failed_.empty()) {
-    suspects_.insert(std::exchange(failed_, PartitionSet(context_.view->partitions())));
-    retry_at_ = context_.now.at + context_.config.repair.settle_time;
+  if (runtime_.now.at >= retry_at_ && !failed_.empty()) {
+    suspects_.insert(std::exchange(failed_, PartitionSet(cluster_.view->partitions())));
+    retry_at_ = runtime_.now.at + runtime_.config.repair.settle_time;
   }
   // Those of compare_own() go first: under load others are suspected again and again.
   for (const auto& [partition, after] : own_) {
-    if (!suspects_.contains(partition) || !context_.view->is_settled(partition)) continue;
+    if (!suspects_.contains(partition) || !cluster_.view->is_settled(partition)) continue;
     suspects_.erase(partition);
     return partition;
   }
   for (const uint32_t partition : suspects_.partitions()) {
     suspects_.erase(partition);
-    if (context_.view->is_settled(partition)) return partition;
+    if (cluster_.view->is_settled(partition)) return partition;
     unproven_.erase(partition);  // its new owners compare it
     note_compared(partition);
   }
-  if (context_.now.at < pass_at_ && next_ == 0) return std::nullopt;
-  if (next_ == 0) pass_began_ = context_.now.at;
-  while (next_ < context_.view->partitions()) {
+  if (runtime_.now.at < pass_at_ && next_ == 0) return std::nullopt;
+  if (next_ == 0) pass_began_ = runtime_.now.at;
+  while (next_ < cluster_.view->partitions()) {
     const uint32_t partition = next_++;
     const bool is_known = equal_at_[partition] == uint64_t{replica_.writes_of(partition)} + 1;
     if (is_mine(partition) && !is_known) return partition;
   }
   next_ = 0;
-  const Duration interval = context_.config.repair.pass_interval;
-  pass_took_ = std::min(context_.now.at - pass_began_, pass_took_ * 2 + kShortPass);
+  const Duration interval = runtime_.config.repair.pass_interval;
+  pass_took_ = std::min(runtime_.now.at - pass_began_, pass_took_ * 2 + kShortPass);
   const bool is_due = std::exchange(is_next_due_, false);
-  pass_at_ = context_.now.at + (is_due ? Duration(0) : std::max(interval, kRest * pass_took_));
+  pass_at_ = runtime_.now.at + (is_due ? Duration(0) : std::max(interval, kRest * pass_took_));
   // A write that reached only other owners, through a daemon that has died since, shows nowhere.
   if (++passes_ % kWholePass == 0) std::ranges::fill(equal_at_, 0);
   return std::nullopt;
@@ -139,7 +139,7 @@ std::optional<uint32_t> Comparer::next_partition() {
 
 void Comparer::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
-  if (context_.skips_damage && context_.now.at - own_advanced_at_ >= kOwnPatience) own_.clear();
+  if (disk_.skips_damage && runtime_.now.at - own_advanced_at_ >= kOwnPatience) own_.clear();
   if (!round_) {
     if (!to_purge_.empty() && to_purge_.front().close < purge_hlc()) {
       Round round = std::move(to_purge_.front());
@@ -150,32 +150,32 @@ void Comparer::on_deadline(uint64_t /*cookie*/) {
     Instant next = pass_at_;
     if (!failed_.empty()) next = std::min(next, retry_at_);
     if (!to_purge_.empty()) {
-      next = std::min(next, context_.now.at + std::chrono::milliseconds(kFenceStepMs) / 4);
+      next = std::min(next, runtime_.now.at + std::chrono::milliseconds(kFenceStepMs) / 4);
     }
     return look_at(next);
   }
   // The Healer and the disk always answer.
   if (round_->stage == Stage::kHealing || round_->stage == Stage::kSalvaging) return;
-  if (context_.now.at >= round_->ends_at) return finish(false);
+  if (runtime_.now.at >= round_->ends_at) return finish(false);
   ask();
 }
 
 uint64_t Comparer::purge_hlc() {
   const auto age =
-      std::chrono::duration_cast<std::chrono::milliseconds>(context_.config.repair.purge_age);
+      std::chrono::duration_cast<std::chrono::milliseconds>(runtime_.config.repair.purge_age);
   constexpr auto kStep = static_cast<int64_t>(kFenceStepMs);
   const int64_t ms = std::max<int64_t>(storage::Hlc::to_ms(hold_.limit()) - age.count(), 0);
   return storage::Hlc::from_ms(ms / kStep * kStep);
 }
 
 void Comparer::begin(uint32_t partition) {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   Round& round = round_.emplace(Round{});
   round.number = ++last_number_;
   round.partition = partition;
   round.epoch = view.epoch();
   round.writes = replica_.writes_of(partition);
-  round.ends_at = context_.now.at + kRoundMax;
+  round.ends_at = runtime_.now.at + kRoundMax;
   round.owners = living_owners(partition);
   if (round.owners.empty()) return finish(false);
   const auto now_ms = expiry_.cluster_ms();
@@ -210,14 +210,14 @@ void Comparer::ask() {
   }
   for (const NodeId owner : round.owners) {
     if (round.comparison.has(owner)) continue;
-    if (owner == context_.self) {
-      message.set_from(context_.self.value);
+    if (owner == cluster_.self) {
+      message.set_from(cluster_.self.value);
       desk_.on_request(message);
     } else {
-      context_.send(context_.address_of(owner), Channel::kStream, message);
+      runtime_.send(cluster_.address_of(owner), Channel::kStream, message);
     }
   }
-  look_at(context_.now.at + kAskAgain);
+  look_at(runtime_.now.at + kAskAgain);
 }
 
 void Comparer::on_reply(const pb::Envelope& message) {
@@ -229,9 +229,8 @@ void Comparer::on_reply(const pb::Envelope& message) {
   const bool purges = round_->stage == Stage::kPurging;
   if (reply.status() == pb::DigestReply::REFUSED) {
     // This store is about to be set aside, and may have the last copy of what that owner has lost.
-    const bool hands_over =
-        own_.contains(round_->partition) && !purges &&
-        (from != context_.self || context_.unreadable.contains(round_->partition));
+    const bool hands_over = own_.contains(round_->partition) && !purges &&
+                            (from != cluster_.self || disk_.unreadable.contains(round_->partition));
     return hands_over ? go_on_without(from) : finish_unequal();
   }
   if (reply.status() != (purges ? pb::DigestReply::PURGED : pb::DigestReply::OK)) return;
@@ -247,7 +246,7 @@ void Comparer::on_digests() {
   throttle_.take(bucket_, round.comparison.bytes_max());
   if (round.is_damaged) return round.left_out.empty() ? finish_unequal() : salvage();
   round.differing = round.comparison.differing_leaves();
-  const bool is_equal = round.differing.empty() || !context_.keeps(Rule::kEqualGarbage);
+  const bool is_equal = round.differing.empty() || !runtime_.keeps(Rule::kEqualGarbage);
   if (is_equal && round.mark.hlc != 0 && round.comparison.garbage_records() > 0) {
     // Above all that repairs on their way may have been read under.
     round.close = round.comparison.closed_max();
@@ -275,7 +274,7 @@ void Comparer::purge(Round round) {
   round.close = purge_hlc();
   round.number = ++last_number_;
   round.comparison.clear();
-  round.ends_at = context_.now.at + kRoundMax;
+  round.ends_at = runtime_.now.at + kRoundMax;
   round_ = std::move(round);
   ask();
 }
@@ -331,9 +330,9 @@ void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
   if (round_->stage != Stage::kHealing) return;
   --round_->running;
   round_->has_failed |= std::holds_alternative<ErrorReply>(reply);
-  if (round_->has_failed || context_.now.at >= round_->ends_at) {
+  if (round_->has_failed || runtime_.now.at >= round_->ends_at) {
     if (round_->running > 0) return;  // else the next round would send their values again
-    const bool is_damaged = round_->has_failed && context_.unreadable.contains(round_->partition);
+    const bool is_damaged = round_->has_failed && disk_.unreadable.contains(round_->partition);
     if (is_damaged && own_.contains(round_->partition)) return salvage();
     return is_damaged ? finish_unequal() : finish(false);
   }
@@ -351,25 +350,25 @@ void Comparer::finish(bool is_equal) {
   if (!is_equal) {
     failed_.insert(round.partition);
     // By as long as it took: rounds that fail slowly must leave time for the other partitions.
-    retry_at_ += context_.now.at - (round.ends_at - kRoundMax);
+    retry_at_ += runtime_.now.at - (round.ends_at - kRoundMax);
   }
   // When garbage goes, the digests may be old.
   if (is_equal && round.stage != Stage::kPurging) {
     found_equal_.insert(round.partition);
     note_round(round);
     if (!suspects_.contains(round.partition)) unproven_.erase(round.partition);
-    const bool is_whole = round.owners.size() == context_.view->owners(round.partition).size();
+    const bool is_whole = round.owners.size() == cluster_.view->owners(round.partition).size();
     const bool is_timeless = round.stage == Stage::kDigests && !round.comparison.has_passing();
     if (is_whole && is_timeless) equal_at_[round.partition] = uint64_t{round.writes} + 1;
   }
-  look_at(std::max(context_.now.at, bucket_.free_at()));
+  look_at(std::max(runtime_.now.at, bucket_.free_at()));
 }
 
 // ---- Which members take part in a Comparer's rounds, and which of them runs those of a partition.
 
 void Comparer::on_liveness_changed() {
   std::vector<NodeId> living;
-  for (const pb::TopologyMember& member : context_.view->topology().body().members()) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
     if (takes_part(id)) living.push_back(id);
   }
@@ -384,20 +383,20 @@ void Comparer::on_liveness_changed() {
 }
 
 void Comparer::on_links_probed() {
-  auto cuts = context_.others_without_streams;
-  if (!context_.without_streams.empty()) cuts[context_.self] = context_.without_streams;
+  auto cuts = health_.others_without_streams;
+  if (!health_.without_streams.empty()) cuts[cluster_.self] = health_.without_streams;
   if (cuts == cuts_) return;
   cuts_ = std::move(cuts);
   suspect_all();
 }
 
 bool Comparer::takes_part(NodeId member) const {
-  if (member == context_.self) return !context_.is_doubtful;
-  return context_.is_live(member) && !context_.doubtful_members.contains(member);
+  if (member == cluster_.self) return !disk_.is_doubtful;
+  return cluster_.is_live(member) && !health_.doubtful_members.contains(member);
 }
 
 bool Comparer::is_mine(uint32_t partition) const {
-  const ClusterView& view = *context_.view;
+  const ClusterView& view = *cluster_.view;
   if (!view.is_settled(partition)) return false;
   const auto owners = view.owners(partition);
   NodeId first;
@@ -405,17 +404,17 @@ bool Comparer::is_mine(uint32_t partition) const {
     if (!takes_part(owner)) continue;
     // By either end: what a member behind a cut has told is old.
     const auto is_cut = [&](NodeId other) {
-      return context_.cuts_of(owner).contains(other) || context_.cuts_of(other).contains(owner);
+      return health_.cuts_of(owner).contains(other) || health_.cuts_of(other).contains(owner);
     };
-    if (std::ranges::none_of(owners, is_cut)) return owner == context_.self;
+    if (std::ranges::none_of(owners, is_cut)) return owner == cluster_.self;
     if (!first) first = owner;
   }
-  return first == context_.self;
+  return first == cluster_.self;
 }
 
 std::vector<NodeId> Comparer::living_owners(uint32_t partition) const {
   std::vector<NodeId> living;
-  for (const NodeId owner : context_.view->owners(partition)) {
+  for (const NodeId owner : cluster_.view->owners(partition)) {
     if (takes_part(owner)) living.push_back(owner);
   }
   return living;
@@ -425,22 +424,22 @@ std::vector<NodeId> Comparer::living_owners(uint32_t partition) const {
 
 void Comparer::compare_own() {
   compares_own_ = true;
-  own_advanced_at_ = context_.now.at;
-  for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
-    if (!contains(context_.view->owners(partition), context_.self)) continue;
+  own_advanced_at_ = runtime_.now.at;
+  for (uint32_t partition = 0; partition < cluster_.view->partitions(); ++partition) {
+    if (!contains(cluster_.view->owners(partition), cluster_.self)) continue;
     own_[partition].reset();
     suspect(partition);
   }
 }
 
 void Comparer::note_compared(uint32_t partition) {
-  if (own_.erase(partition) > 0) own_advanced_at_ = context_.now.at;
+  if (own_.erase(partition) > 0) own_advanced_at_ = runtime_.now.at;
 }
 
 void Comparer::go_on_without(NodeId owner) {
   Round& round = *round_;
   std::erase(round.owners, owner);
-  if (owner == context_.self) {
+  if (owner == cluster_.self) {
     round.is_damaged = true;
   } else {
     round.left_out.push_back(owner);
@@ -459,8 +458,8 @@ void Comparer::salvage() {
   round.stage = Stage::kSalvaging;
   round.has_failed = false;
   round.keys.clear();
-  round.ends_at = context_.now.at + kRoundMax;
-  context_.submit(*this, round.number & kCookieMask,
+  round.ends_at = runtime_.now.at + kRoundMax;
+  runtime_.submit(*this, round.number & kCookieMask,
                   storage::ReadBlock{.partitions = {round.partition},
                                      .after = own->second,
                                      .records_max = kSalvagedMax,
@@ -495,18 +494,18 @@ void Comparer::salvage_on() {
   if (round.has_failed || !own_.contains(round.partition)) return finish(false);
   if (round.is_salvaged) return finish_unequal();
   own_[round.partition] = round.after;
-  own_advanced_at_ = context_.now.at;
+  own_advanced_at_ = runtime_.now.at;
   salvage();
 }
 
 void Comparer::note_round(const Round& round) {
   if (!own_.contains(round.partition)) return;
   const size_t others =
-      round.owners.size() + round.left_out.size() - contains(round.owners, context_.self);
+      round.owners.size() + round.left_out.size() - contains(round.owners, cluster_.self);
   // No other owner can read the partition: this copy stays until an operator gives it up.
-  const bool is_last = round.owners.size() == 1 && !round.left_out.empty() &&
-                       !context_.skips_damage && !context_.unreadable.contains(round.partition);
-  if (others >= read_quorum(context_.view->owners(round.partition).size()) && !is_last) {
+  const bool is_last = round.owners.size() == 1 && !round.left_out.empty() && !disk_.skips_damage &&
+                       !disk_.unreadable.contains(round.partition);
+  if (others >= read_quorum(cluster_.view->owners(round.partition).size()) && !is_last) {
     note_compared(round.partition);
   } else {
     failed_.insert(round.partition);

@@ -18,8 +18,11 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
 #include "daemon/node/base/partition_set.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/base/throttle.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/repair/comparison.h"
@@ -50,15 +53,19 @@ class Comparer final : public Part, public HealClient {
   // same, and few rounds have to wait for a disk.
   static constexpr uint64_t kFenceStepMs = 1000;
 
-  Comparer(NodeContext& context, ExpiryClock& expiry, const Replica& replica, DigestDesk& desk,
+  Comparer(Runtime& runtime, const ClusterState& cluster, const HealthState& health,
+           const DiskState& disk, ExpiryClock& expiry, const Replica& replica, DigestDesk& desk,
            Healer& healer, Throttle& throttle)
-      : context_(context),
+      : runtime_(runtime),
+        cluster_(cluster),
+        health_(health),
+        disk_(disk),
         expiry_(expiry),
         replica_(replica),
         desk_(desk),
         healer_(healer),
         throttle_(throttle),
-        hold_(context) {}
+        hold_(runtime, cluster, health, disk) {}
 
   void start();
   void on_view_changed();
@@ -150,7 +157,10 @@ class Comparer final : public Part, public HealClient {
   // The copies may differ, but the round has done what it could.
   void finish_unequal();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const HealthState& health_;
+  const DiskState& disk_;
   ExpiryClock& expiry_;
   const Replica& replica_;
   DigestDesk& desk_;
@@ -181,7 +191,7 @@ class Comparer final : public Part, public HealClient {
   std::map<uint32_t, std::optional<std::string>> own_;
   Instant own_advanced_at_{};
   std::vector<NodeId> living_;
-  std::map<NodeId, std::set<NodeId>> cuts_;  // NodeContext::cuts_of, at the last probe
+  std::map<NodeId, std::set<NodeId>> cuts_;  // HealthState::cuts_of, at the last probe
   TokenBucket bucket_{};
   Deadlines::Handle timer_ = 0;
 };

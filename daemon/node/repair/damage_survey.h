@@ -5,14 +5,17 @@
 
 #include <cstdint>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/owners.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
 class DamageSurvey final : public Part {
  public:
-  explicit DamageSurvey(NodeContext& context) : context_(context) {}
+  DamageSurvey(Runtime& runtime, const ClusterState& cluster, DiskState& disk)
+      : runtime_(runtime), cluster_(cluster), disk_(disk) {}
 
   // The store has reported damage. REQUIRES: the view is set.
   void start() { read_from(0); }
@@ -20,21 +23,23 @@ class DamageSurvey final : public Part {
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override {
     --reads_;
     const auto partition = static_cast<uint32_t>(cookie);
-    context_.note_read(partition, result.status, false);
+    disk_.note_read(partition, result.status, false);
     read_from(partition + 1);
   }
 
  private:
   void read_from(uint32_t partition) {
-    for (; partition < context_.view->partitions(); ++partition) {
-      if (!contains(context_.view->owners(partition), context_.self)) continue;
+    for (; partition < cluster_.view->partitions(); ++partition) {
+      if (!contains(cluster_.view->owners(partition), cluster_.self)) continue;
       ++reads_;
-      return context_.submit(*this, partition,
+      return runtime_.submit(*this, partition,
                              storage::ReadBlock{.partitions = {partition}, .records_max = 1});
     }
   }
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  DiskState& disk_;
   uint32_t reads_ = 0;  // at the store
 };
 

@@ -9,8 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/purge_fence.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/data/replica.h"
 #include "daemon/node/data/topology_hooks.h"
 #include "daemon/node/time/expiry_clock.h"
@@ -23,9 +25,15 @@ class DigestDesk final : public Part {
   // In which a purge looks for garbage, so that the rest need not be read between the writes.
   static constexpr uint32_t kPurgeLeaves = 256;
 
-  DigestDesk(NodeContext& context, ExpiryClock& expiry, PurgeFence& fence, const Replica& replica,
-             TopologyHooks& hooks)
-      : context_(context), expiry_(expiry), fence_(fence), replica_(replica), hooks_(hooks) {}
+  DigestDesk(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ExpiryClock& expiry,
+             PurgeFence& fence, const Replica& replica, TopologyHooks& hooks)
+      : runtime_(runtime),
+        cluster_(cluster),
+        disk_(disk),
+        expiry_(expiry),
+        fence_(fence),
+        replica_(replica),
+        hooks_(hooks) {}
 
   // A DigestRequest or a PurgeRequest, from a peer or this daemon itself.
   void on_request(const pb::Envelope& message);
@@ -67,7 +75,9 @@ class DigestDesk final : public Part {
   void finish(pb::DigestReply::Status status);
   void reply(const Task& task, pb::DigestReply::Status status);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  DiskState& disk_;
   ExpiryClock& expiry_;
   PurgeFence& fence_;
   const Replica& replica_;

@@ -15,23 +15,23 @@ std::pair<std::string, std::string> Handoff::encode_log() const {
 }
 
 void Handoff::start() {
-  context_.kept_hlc = kAnyAge;
-  context_.submit(*this, kLog, storage::ReadMeta{{std::string(kLogName)}});
+  disk_.kept_hlc = kAnyAge;
+  runtime_.submit(*this, kLog, storage::ReadMeta{{std::string(kLogName)}});
 }
 
 void Handoff::look_at(Instant time) {
-  if (timer_ == 0) timer_ = context_.deadlines.set(time, *this, 0);
+  if (timer_ == 0) timer_ = runtime_.deadlines.set(time, *this, 0);
 }
 
 void Handoff::set_kept_hlc(uint64_t hlc) {
   log_.set_kept_hlc(hlc);
-  context_.kept_hlc = hlc;
+  disk_.kept_hlc = hlc;
 }
 
 void Handoff::follow_up() {
-  if (!context_.has_lost_writes || kept_.empty() || log_.old_until() == log_.next()) return;
+  if (!disk_.has_lost_writes || kept_.empty() || log_.old_until() == log_.next()) return;
   log_.set_old_until(log_.next());
-  context_.submit(*this, kNoted, storage::WriteMeta{.values = {encode_log()}});
+  runtime_.submit(*this, kNoted, storage::WriteMeta{.values = {encode_log()}});
 }
 
 // ---- keeping ----
@@ -42,7 +42,7 @@ void Handoff::on_message(const pb::Envelope& message) {
   const auto record = storage::RecordView::parse(write.record());
   const bool is_sound = record && record->version && write.key().size() <= kKeyBytesMax &&
                         write.record().size() <= kRecordBytesMax;
-  if (is_sound) context_.observe(record->version.hlc);
+  if (is_sound) runtime_.observe(record->version.hlc);
   const pb::ReplicaStatus status =
       is_sound ? keep(write, record->version, asker) : pb::STORAGE_ERROR;
   if (status != pb::OK) tell({write.operation(), asker}, status);
@@ -64,8 +64,8 @@ pb::ReplicaStatus Handoff::keep(const pb::MergeRequest& write, const storage::Ve
   log_.set_bytes(log_.bytes() + entry.size());
   storing_.emplace(number, Asker{write.operation(), std::move(asker)});
   note_write(write.key(), version, number);
-  if (context_.kept_hlc == 0 || version.hlc < context_.kept_hlc) set_kept_hlc(version.hlc);
-  context_.submit(*this, kNumbers + number,
+  if (disk_.kept_hlc == 0 || version.hlc < disk_.kept_hlc) set_kept_hlc(version.hlc);
+  runtime_.submit(*this, kNumbers + number,
                   storage::WriteMeta{{{name_of(number), std::move(entry)}, encode_log()}});
   return pb::OK;
 }
@@ -76,7 +76,7 @@ void Handoff::tell(const Asker& asker, pb::ReplicaStatus status) {
   pb::MergeReply& reply = *message.mutable_merge_reply();
   reply.set_operation(asker.operation);
   reply.set_status(status);
-  context_.send(asker.address, Channel::kStream, message);
+  runtime_.send(asker.address, Channel::kStream, message);
 }
 
 void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
@@ -87,7 +87,7 @@ void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     kept_.insert(number);
     if (!result.status.ok())
       std::erase_if(newest_, [&](const auto& of) { return of.second.number == number; });
-    look_at(context_.now.at + kRetry);
+    look_at(runtime_.now.at + kRetry);
     return tell(stored.mapped(), result.status.ok() ? pb::OK : pb::STORAGE_ERROR);
   }
   if (cookie == kNoted) return;  // whatever is left is handed over again
@@ -95,19 +95,19 @@ void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (cookie == kBatch) {
     if (!result.status.ok()) {
       reading_.clear();
-      return look_at(context_.now.at + kRetry);
+      return look_at(runtime_.now.at + kRetry);
     }
     hand_over(*read);
     reading_.clear();
     return go_on();
   }
-  if (!result.status.ok()) return look_at(context_.now.at + kRetry);
+  if (!result.status.ok()) return look_at(runtime_.now.at + kRetry);
   if (read->values[0]) static_cast<void>(log_.ParseFromString(*read->values[0]));
   for (uint64_t number = log_.first(); number < log_.next(); ++number) kept_.insert(number);
   loaded_ = true;
   is_surveyed_ = kept_.empty();
   set_kept_hlc(kept_.empty() ? 0 : std::max(log_.kept_hlc(), kAnyAge));
-  if (!kept_.empty()) look_at(context_.now.at + kRetry);
+  if (!kept_.empty()) look_at(runtime_.now.at + kRetry);
 }
 
 // ---- handing over ----
@@ -117,24 +117,24 @@ void Handoff::on_deadline(uint64_t /*cookie*/) {
   if (!loaded_) return start();
   if (kept_.empty() || !reading_.empty() || !running_.empty()) return;
   // Others could not tell that an old disk keeps what the owners have had long ago.
-  if (is_leaving() && context_.is_doubtful) return look_at(context_.now.at + kRetry);
+  if (is_leaving() && disk_.is_doubtful) return look_at(runtime_.now.at + kRetry);
   read_batch();
 }
 
 bool Handoff::is_leaving() const {
-  return dismissed_at_ || context_.named_in_topology(context_.self)->role() == pb::LEAVING;
+  return dismissed_at_ || cluster_.named_in_topology(cluster_.self)->role() == pb::LEAVING;
 }
 
 bool Handoff::finish() {
-  const Instant now = context_.now.at;
+  const Instant now = runtime_.now.at;
   if (!dismissed_at_) dismissed_at_ = now;
   const bool is_done = loaded_ && kept_.empty() && storing_.empty();
   const bool is_stuck = !is_done && now - *dismissed_at_ >= kRelayMax;
-  context_.restate(stuck_, is_stuck
+  runtime_.restate(stuck_, is_stuck
                                ? "this daemon has left the cluster, but does not stop yet: it "
                                  "keeps writes at level sloppy, which too few members take over"
                                : "");
-  return is_done || context_.is_doubtful;
+  return is_done || disk_.is_doubtful;
 }
 
 void Handoff::read_batch() {
@@ -146,7 +146,7 @@ void Handoff::read_batch() {
     read.names.push_back(name_of(*at));
   }
   position_ = reading_.back();
-  context_.submit(*this, kBatch, std::move(read));
+  runtime_.submit(*this, kBatch, std::move(read));
 }
 
 const Handoff::Newest& Handoff::note_write(const std::string& key, const storage::Version& version,
@@ -211,7 +211,7 @@ void Handoff::go_on() {
   });
   const bool has_helped = std::exchange(has_removed_, false) || !is_surveyed_;
   is_surveyed_ = true;
-  if (!kept_.empty()) look_at(context_.now.at + (has_helped ? Duration(0) : kRetry));
+  if (!kept_.empty()) look_at(runtime_.now.at + (has_helped ? Duration(0) : kRetry));
 }
 
 void Handoff::remove(uint64_t number, size_t bytes) {
@@ -223,7 +223,7 @@ void Handoff::remove(uint64_t number, size_t bytes) {
     set_kept_hlc(0);
   }
   log_.set_first(kept_.empty() ? log_.next() - storing_.size() : *kept_.begin());
-  context_.submit(*this, kNoted,
+  runtime_.submit(*this, kNoted,
                   storage::WriteMeta{.values = {encode_log()}, .removed = {name_of(number)}});
 }
 

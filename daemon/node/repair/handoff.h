@@ -18,7 +18,9 @@
 #include <set>
 #include <string>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
 #include "daemon/node/data/replica.h"
 #include "daemon/node/repair/healer.h"
 #include "daemon/node/repair/hints.pb.h"
@@ -34,8 +36,14 @@ class Handoff final : public Part, public HealClient {
   static constexpr Duration kRelayMax = std::chrono::seconds(10);  // then an alarm is raised
 
   // `sink` hears of writes that this daemon's own coordinator has asked it to keep.
-  Handoff(NodeContext& context, const Replica& replica, Healer& healer, ReplicaSink& sink)
-      : context_(context), replica_(replica), healer_(healer), sink_(sink) {}
+  Handoff(Runtime& runtime, const ClusterState& cluster, DiskState& disk, const Replica& replica,
+          Healer& healer, ReplicaSink& sink)
+      : runtime_(runtime),
+        cluster_(cluster),
+        disk_(disk),
+        replica_(replica),
+        healer_(healer),
+        sink_(sink) {}
 
   void start();
   // Another coordinator's write.
@@ -71,7 +79,7 @@ class Handoff final : public Part, public HealClient {
   // Cookies of the disk; anything above is the number of a write, plus this.
   enum Task : uint64_t { kLog, kBatch, kNoted, kNumbers };
 
-  static constexpr uint64_t kAnyAge = 1;  // as NodeContext::kept_hlc, while that is not known
+  static constexpr uint64_t kAnyAge = 1;  // as DiskState::kept_hlc, while that is not known
 
   static std::string name_of(uint64_t number);
   pb::ReplicaStatus keep(const pb::MergeRequest& write, const storage::Version& version,
@@ -92,7 +100,9 @@ class Handoff final : public Part, public HealClient {
   void go_on();
   void remove(uint64_t number, size_t bytes);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  DiskState& disk_;
   const Replica& replica_;
   Healer& healer_;
   ReplicaSink& sink_;

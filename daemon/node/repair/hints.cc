@@ -12,11 +12,11 @@ std::string Hints::segment_name(NodeId member, uint64_t number) {
 }
 
 void Hints::start() {
-  context_.submit(*this, kIndex, storage::ReadMeta{{std::string(kIndexName)}});
+  runtime_.submit(*this, kIndex, storage::ReadMeta{{std::string(kIndexName)}});
 }
 
 void Hints::look_at(Instant time) {
-  if (timer_ == 0) timer_ = context_.deadlines.set(time, *this, 0);
+  if (timer_ == 0) timer_ = runtime_.deadlines.set(time, *this, 0);
 }
 
 // ---- what was missed ----
@@ -28,13 +28,13 @@ void Hints::missed(NodeId owner, const std::string& key) {
   log.open.add_keys(key);
   log.open_bytes += key.size() + sizeof(uint32_t);
   if (log.open_bytes >= kSegmentBytes) flush(owner, log);
-  look_at(context_.now.at + kFlushDelay);
+  look_at(runtime_.now.at + kFlushDelay);
 }
 
 void Hints::unanswered(uint32_t partition) {
-  if (context_.now.at - unanswered_since_ > kUnansweredMax) {
-    unanswered_since_ = context_.now.at;
-    unanswered_before_ = std::exchange(unanswered_, PartitionSet(context_.view->partitions()));
+  if (runtime_.now.at - unanswered_since_ > kUnansweredMax) {
+    unanswered_since_ = runtime_.now.at;
+    unanswered_before_ = std::exchange(unanswered_, PartitionSet(cluster_.view->partitions()));
   }
   unanswered_.insert(partition);
 }
@@ -42,8 +42,8 @@ void Hints::unanswered(uint32_t partition) {
 void Hints::on_peer_lost(const Address& peer) {
   for (const PartitionSet* set : {&unanswered_, &unanswered_before_}) {
     for (const uint32_t partition : set->partitions()) {
-      const auto is_lost = [&](NodeId owner) { return context_.address_of(owner) == peer; };
-      if (std::ranges::any_of(context_.view->owners(partition), is_lost)) {
+      const auto is_lost = [&](NodeId owner) { return cluster_.address_of(owner) == peer; };
+      if (std::ranges::any_of(cluster_.view->owners(partition), is_lost)) {
         comparer_.suspect(partition);
       }
     }
@@ -53,7 +53,7 @@ void Hints::on_peer_lost(const Address& peer) {
 void Hints::flush(NodeId member, Log& log) {
   if (!loaded_ || log.open_bytes == 0) return;
   if (log.stored.bytes() + log.open_bytes > kLogBytesMax) return drop(logs_.find(member));
-  if (log.stored.keys() == 0) log.stored.set_since_ms(context_.best_time_ms());
+  if (log.stored.keys() == 0) log.stored.set_since_ms(time_.best_time_ms());
   log.stored.set_member(member.value);
   const std::string name = segment_name(member, log.stored.next());
   log.stored.set_next(log.stored.next() + 1);
@@ -73,7 +73,7 @@ void Hints::store(storage::WriteMeta write) {
   }
   write.values.emplace_back(std::string(kIndexName), index.SerializeAsString());
   ++writing_;
-  context_.submit(*this, kWritten, std::move(write));
+  runtime_.submit(*this, kWritten, std::move(write));
 }
 
 void Hints::drop(Logs::iterator at) {
@@ -82,8 +82,8 @@ void Hints::drop(Logs::iterator at) {
   for (uint64_t number = log.stored.first(); number < log.stored.next(); ++number) {
     write.removed.push_back(segment_name(member, number));
   }
-  for (uint32_t partition = 0; partition < context_.view->partitions(); ++partition) {
-    if (contains(context_.view->owners(partition), member)) comparer_.suspect(partition);
+  for (uint32_t partition = 0; partition < cluster_.view->partitions(); ++partition) {
+    if (contains(cluster_.view->owners(partition), member)) comparer_.suspect(partition);
   }
   logs_.erase(at);
   store(std::move(write));
@@ -92,27 +92,27 @@ void Hints::drop(Logs::iterator at) {
 // ---- the member is back ----
 
 void Hints::on_view_changed() {
-  const uint32_t partitions = context_.view->partitions();
+  const uint32_t partitions = cluster_.view->partitions();
   if (unanswered_.bytes().empty()) unanswered_ = unanswered_before_ = PartitionSet(partitions);
   for (auto at = logs_.begin(); at != logs_.end();) {
     const auto here = at++;
-    if (loaded_ && context_.named_in_topology(here->first) == nullptr) drop(here);
+    if (loaded_ && cluster_.named_in_topology(here->first) == nullptr) drop(here);
   }
 }
 
 void Hints::on_liveness_changed() {
-  if (!logs_.empty()) look_at(context_.now.at + kFlushDelay);
+  if (!logs_.empty()) look_at(runtime_.now.at + kFlushDelay);
 }
 
 void Hints::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
-  if (!loaded_) return look_at(context_.now.at + kRetry);
+  if (!loaded_) return look_at(runtime_.now.at + kRetry);
   const int64_t age_max = std::chrono::duration_cast<std::chrono::milliseconds>(kAgeMax).count();
   for (auto at = logs_.begin(); at != logs_.end();) {
     const auto here = at++;
     auto& [member, log] = *here;
-    if (log.stored.keys() > 0 && context_.is_time_sure &&
-        context_.best_time_ms() - log.stored.since_ms() > age_max) {
+    if (log.stored.keys() > 0 && time_.is_time_sure &&
+        time_.best_time_ms() - log.stored.since_ms() > age_max) {
       drop(here);
       continue;
     }
@@ -122,21 +122,21 @@ void Hints::on_deadline(uint64_t /*cookie*/) {
 }
 
 void Hints::replay(NodeId member, Log& log) {
-  if (log.stored.next() == log.stored.first() || !context_.is_live(member)) {
+  if (log.stored.next() == log.stored.first() || !cluster_.is_live(member)) {
     return;
   }
   if (log.replaying.empty() && log.running == 0) {
     if (writing_ > 0) return;
     if (!std::exchange(log.reading, true)) {
       reading_.push_back(member);
-      context_.submit(*this, kSegment,
+      runtime_.submit(*this, kSegment,
                       storage::ReadMeta{{segment_name(member, log.stored.first())}});
     }
     return;
   }
   while (!log.replaying.empty() && log.running < kReplayingMax) {
-    if (log.bucket.free_at() > context_.now.at) return look_at(log.bucket.free_at());
-    log.bucket.take(1, kReplayedPerSecond, context_.now.at);
+    if (log.bucket.free_at() > runtime_.now.at) return look_at(log.bucket.free_at());
+    log.bucket.take(1, kReplayedPerSecond, runtime_.now.at);
     ++log.running;
     healer_.heal(*this, member.value, {.key = log.replaying.back(), .member = member});
     log.replaying.pop_back();
@@ -152,10 +152,10 @@ void Hints::on_healed(uint64_t cookie, const Reply& reply) {
     // The segment is read again, later.
     log.replaying.clear();
     log.failed = true;
-    return look_at(context_.now.at + kRetry);
+    return look_at(runtime_.now.at + kRetry);
   }
   if (!log.replaying.empty() || log.running > 0) return replay(at->first, log);
-  if (std::exchange(log.failed, false)) return look_at(context_.now.at + kRetry);
+  if (std::exchange(log.failed, false)) return look_at(runtime_.now.at + kRetry);
   end_segment(at->first, log);
 }
 
@@ -175,7 +175,7 @@ void Hints::end_segment(NodeId member, Log& log) {
 void Hints::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (cookie == kWritten) {
     if (!result.status.ok()) comparer_.suspect_all();
-    if (--writing_ == 0) look_at(context_.now.at);
+    if (--writing_ == 0) look_at(runtime_.now.at);
     return;
   }
   const auto* read = std::get_if<storage::ReadMetaResult>(&result.value);
@@ -185,7 +185,7 @@ void Hints::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
     if (result.status.ok() && read->values[0] && index.ParseFromString(*read->values[0])) {
       for (const pb::HintLog& log : index.logs()) logs_[NodeId{log.member()}].stored = log;
     }
-    if (!logs_.empty()) look_at(context_.now.at + kRetry);
+    if (!logs_.empty()) look_at(runtime_.now.at + kRetry);
     return;
   }
   const NodeId member = reading_.front();
@@ -194,7 +194,7 @@ void Hints::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (at == logs_.end() || !at->second.reading) return;
   Log& log = at->second;
   log.reading = false;
-  if (!result.status.ok()) return look_at(context_.now.at + kRetry);
+  if (!result.status.ok()) return look_at(runtime_.now.at + kRetry);
   pb::HintSegment segment;
   if (read->values[0] && !segment.ParseFromString(*read->values[0])) segment.Clear();
   log.replaying.assign(segment.keys().begin(), segment.keys().end());

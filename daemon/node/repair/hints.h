@@ -10,9 +10,11 @@
 #include <unordered_set>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/key_hash.h"
 #include "daemon/node/base/partition_set.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/base/token_bucket.h"
 #include "daemon/node/repair/comparer.h"
 #include "daemon/node/repair/healer.h"
@@ -33,8 +35,9 @@ class Hints final : public Part, public HealClient {
   // So long a write may be unanswered before its owner counts as dead.
   static constexpr Duration kUnansweredMax = std::chrono::seconds(30);
 
-  Hints(NodeContext& context, Healer& healer, Comparer& comparer)
-      : context_(context), healer_(healer), comparer_(comparer) {}
+  Hints(Runtime& runtime, const ClusterState& cluster, const TimeState& time, Healer& healer,
+        Comparer& comparer)
+      : runtime_(runtime), cluster_(cluster), time_(time), healer_(healer), comparer_(comparer) {}
 
   void start();
   void on_view_changed();
@@ -82,7 +85,9 @@ class Hints final : public Part, public HealClient {
   void drop(Logs::iterator at);
   void look_at(Instant time);
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const TimeState& time_;
   Healer& healer_;
   Comparer& comparer_;
   Logs logs_;

@@ -7,13 +7,18 @@
 #include <cstdint>
 #include <map>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
 class PurgeHold {
  public:
-  explicit PurgeHold(const NodeContext& context) : context_(context) {}
+  PurgeHold(const Runtime& runtime, const ClusterState& cluster, const HealthState& health,
+            const DiskState& disk)
+      : runtime_(runtime), cluster_(cluster), health_(health), disk_(disk) {}
 
   void on_gossip(const pb::Envelope& message);
   void on_view_changed();
@@ -32,7 +37,10 @@ class PurgeHold {
   void note(NodeId member, uint64_t hlc);
   bool lacks_room(NodeId member) const;
 
-  const NodeContext& context_;
+  const Runtime& runtime_;
+  const ClusterState& cluster_;
+  const HealthState& health_;
+  const DiskState& disk_;
   std::map<NodeId, Hold> holds_;  // of the topology's members
 };
 

@@ -14,14 +14,16 @@ namespace torc::node {
 
 class Repairer {
  public:
-  Repairer(NodeContext& context, ExpiryClock& expiry, PurgeFence& fence, const Replica& replica,
-           Coordinator& coordinator, Throttle& throttle, TopologyHooks& hooks)
+  Repairer(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+           const HealthState& health, DiskState& disk, ExpiryClock& expiry, PurgeFence& fence,
+           const Replica& replica, Coordinator& coordinator, Throttle& throttle,
+           TopologyHooks& hooks)
       : healer_(coordinator),
-        digests_(context, expiry, fence, replica, hooks),
-        comparer_(context, expiry, replica, digests_, healer_, throttle),
-        hints_(context, healer_, comparer_),
-        handoff_(context, replica, healer_, coordinator),
-        survey_(context) {}
+        digests_(runtime, cluster, disk, expiry, fence, replica, hooks),
+        comparer_(runtime, cluster, health, disk, expiry, replica, digests_, healer_, throttle),
+        hints_(runtime, cluster, time, healer_, comparer_),
+        handoff_(runtime, cluster, disk, replica, healer_, coordinator),
+        survey_(runtime, cluster, disk) {}
 
   // Called once, when this daemon has become a member.
   void start();

@@ -11,38 +11,38 @@ namespace torc::node {
 
 void ClockKeeper::start(uint64_t stored_ceiling) {
   // This daemon may have used every time up to the ceiling before its restart.
-  context_.hlc.observe(stored_ceiling);
+  runtime_.hlc.observe(stored_ceiling);
   ceiling_ = stored_ceiling;
-  started_at_ms_ = context_.monotonic_ms();
-  if (stored_ceiling != 0 || !context_.config.joins()) raise_ceiling();
+  started_at_ms_ = runtime_.monotonic_ms();
+  if (stored_ceiling != 0 || !runtime_.config.joins()) raise_ceiling();
 }
 
 std::optional<uint64_t> ClockKeeper::mint() {
-  if (context_.is_doubtful) return std::nullopt;  // the ceiling may be an old one
+  if (disk_.is_doubtful) return std::nullopt;  // the ceiling may be an old one
   // The next tick is one above this, or the wall clock, which is part of it.
-  const uint64_t latest = context_.clock();
+  const uint64_t latest = runtime_.clock();
   if (latest >= ceiling_) {
     raise_ceiling();
     return std::nullopt;
   }
   keep_ahead();
-  return context_.tick();
+  return runtime_.tick();
 }
 
 bool ClockKeeper::covers(uint64_t hlc) {
   if (hlc <= ceiling_) return true;
-  if (context_.observe(hlc)) raise_ceiling();
+  if (runtime_.observe(hlc)) raise_ceiling();
   return false;
 }
 
 void ClockKeeper::keep_ahead() {
-  const uint64_t latest = context_.clock();
+  const uint64_t latest = runtime_.clock();
   if (ceiling_ <= latest || ceiling_ - latest < room() / 2) raise_ceiling();
 }
 
 uint64_t ClockKeeper::room() const {
-  const int64_t lead_ms = storage::Hlc::to_ms(context_.clock()) - context_.time_ms();
-  const int64_t uptime_ms = context_.monotonic_ms() - started_at_ms_;
+  const int64_t lead_ms = storage::Hlc::to_ms(runtime_.clock()) - runtime_.time_ms();
+  const int64_t uptime_ms = runtime_.monotonic_ms() - started_at_ms_;
   return storage::Hlc::from_ms(
       std::max(kCeilingAheadMs - lead_ms, std::clamp(uptime_ms / 4, kRoomMsMin, kRoomMsMax)));
 }
@@ -57,11 +57,11 @@ void ClockKeeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& r
 
 void ClockKeeper::raise_ceiling() {
   if (proposed_ != 0) return;
-  const uint64_t latest = context_.clock();
+  const uint64_t latest = runtime_.clock();
   const uint64_t ahead = room();
   constexpr uint64_t kEndOfTime = std::numeric_limits<uint64_t>::max();
   proposed_ = latest > kEndOfTime - ahead ? kEndOfTime : latest + ahead;
-  context_.submit(*this, 0,
+  runtime_.submit(*this, 0,
                   storage::WriteMeta{{{std::string(kCeilingName), encode_counter(proposed_)}}});
 }
 

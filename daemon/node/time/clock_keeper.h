@@ -8,7 +8,9 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 
 namespace torc::node {
 
@@ -24,7 +26,8 @@ class ClockKeeper final : public Part {
   static constexpr int64_t kRoomMsMin = 10;
   static constexpr int64_t kRoomMsMax = 1'000;
 
-  explicit ClockKeeper(NodeContext& context) : context_(context) {}
+  ClockKeeper(Runtime& runtime, const TimeState& time, const DiskState& disk)
+      : runtime_(runtime), time_(time), disk_(disk) {}
 
   // `stored_ceiling` is the ceiling on disk, 0 if there is none. Begins to raise it, except in a
   // newcomer: its wall clock may be wrong, and it has seen no other yet.
@@ -40,7 +43,7 @@ class ClockKeeper final : public Part {
   // The cluster's time is being found, as after a start or a long pause, and the hybrid clock may
   // be far behind it: a version made now could lose to an older write. It lasts some seconds at
   // most.
-  bool may_lag() const { return !context_.cluster_ahead_ms && !context_.has_no_time; }
+  bool may_lag() const { return !time_.cluster_ahead_ms && !time_.has_no_time; }
 
   // Whether this daemon would start above this time (HLC) if it was restarted now. If not, the
   // ceiling begins to rise.
@@ -57,7 +60,9 @@ class ClockKeeper final : public Part {
   uint64_t room() const;
   void raise_ceiling();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const TimeState& time_;
+  const DiskState& disk_;
   int64_t started_at_ms_ = 0;  // monotonic
   uint64_t ceiling_ = 0;       // durable
   bool raised_ = false;

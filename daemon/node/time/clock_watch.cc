@@ -43,7 +43,7 @@ std::optional<MedianBounds> median_of(std::vector<int64_t> known, size_t members
 void ClockWatch::start() {
   end_silence();
   arm();
-  context_.submit(*this, kRead, storage::ReadMeta{{std::string(kReachedName)}});
+  runtime_.submit(*this, kRead, storage::ReadMeta{{std::string(kReachedName)}});
   doubt_time();
   keep_moving();
 }
@@ -55,38 +55,38 @@ void ClockWatch::on_view_changed(const ClusterView& before) {
 
 void ClockWatch::doubt_time() {
   // A weak guess has ended no key, and may be one wrong clock.
-  if (may_end_keys()) context_.reached_ahead_ms = context_.cluster_ahead_ms;
-  if (context_.reached_ahead_ms) *context_.reached_ahead_ms -= context_.unconfirmed_ms;
+  if (may_end_keys()) time_.reached_ahead_ms = time_.cluster_ahead_ms;
+  if (time_.reached_ahead_ms) *time_.reached_ahead_ms -= time_.unconfirmed_ms;
   end_unconfirmed();
-  if (context_.is_time_sure) before_doubt_ms_ = context_.cluster_ahead_ms;
-  context_.cluster_ahead_ms.reset();
-  context_.is_time_sure = false;
-  context_.guess_margin_ms = 0;
+  if (time_.is_time_sure) before_doubt_ms_ = time_.cluster_ahead_ms;
+  time_.cluster_ahead_ms.reset();
+  time_.is_time_sure = false;
+  time_.guess_margin_ms = 0;
   guessed_from_ = 0;
-  is_guess_backed_ = context_.is_guess_low = false;
+  is_guess_backed_ = time_.is_guess_low = false;
   samples_.clear();
   disagrees_since_.reset();
-  doubted_at_ = context_.now.at;
-  if (!context_.has_no_time) waits_since_ = doubted_at_;
-  doubted_in_ = context_.view->epoch();
+  doubted_at_ = runtime_.now.at;
+  if (!time_.has_no_time) waits_since_ = doubted_at_;
+  doubted_in_ = cluster_.view->epoch();
   steer();  // a cluster of one needs no other clock
 }
 
 size_t ClockWatch::members() const {
-  return static_cast<size_t>(context_.view->topology().body().members_size());
+  return static_cast<size_t>(cluster_.view->topology().body().members_size());
 }
 
 void ClockWatch::arm() {
-  judge_at_ = context_.now.at + kInterval;
-  context_.deadlines.set(judge_at_, *this, kJudge);
+  judge_at_ = runtime_.now.at + kInterval;
+  runtime_.deadlines.set(judge_at_, *this, kJudge);
 }
 
 void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uint64_t epoch,
                            bool is_fresh, uint32_t jumps) {
   notice_sleep();
-  if (!is_time(wall_ms) || context_.now.at < deaf_until_) return;
-  if (context_.named_in_topology(from) == nullptr) return;
-  const int64_t ahead_ms = wall_ms - context_.monotonic_ms();
+  if (!is_time(wall_ms) || runtime_.now.at < deaf_until_) return;
+  if (cluster_.named_in_topology(from) == nullptr) return;
+  const int64_t ahead_ms = wall_ms - runtime_.monotonic_ms();
   const auto known = samples_.find(from);
   const Sample* const before = known == samples_.end() ? nullptr : &known->second;
   if (!is_fresh && may_be_late(ahead_ms, before)) {
@@ -102,21 +102,21 @@ void ClockWatch::on_sample(NodeId from, int64_t wall_ms, int64_t cluster_ms, uin
   sample.fresh_ahead_ms = fresh_ms;
   if (before != nullptr) forget_before_jump(sample);
   if (is_time(cluster_ms) && epoch >= doubted_in_) {
-    sample.cluster_ahead_ms = cluster_ms - context_.monotonic_ms();
+    sample.cluster_ahead_ms = cluster_ms - runtime_.monotonic_ms();
   }
-  if (context_.is_time_sure) {
-    if (sample.cluster_ahead_ms > *context_.cluster_ahead_ms + kClocksAgreeMs) catch_up();
+  if (time_.is_time_sure) {
+    if (sample.cluster_ahead_ms > *time_.cluster_ahead_ms + kClocksAgreeMs) catch_up();
     return;
   }
   steer();
-  if (context_.is_time_sure) judge_own_clock(own_ahead_ms() - *context_.cluster_ahead_ms);
+  if (time_.is_time_sure) judge_own_clock(own_ahead_ms() - *time_.cluster_ahead_ms);
 }
 
 bool ClockWatch::may_be_late(int64_t ahead_ms, const Sample* before) const {
   // By the cluster's time alone, a delay that grows slowly would take that time along.
   int64_t expected_ms = own_ahead_ms();
-  if (context_.is_time_sure && std::abs(expected_ms - *context_.cluster_ahead_ms) > kLeadMsMax) {
-    expected_ms = *context_.cluster_ahead_ms;
+  if (time_.is_time_sure && std::abs(expected_ms - *time_.cluster_ahead_ms) > kLeadMsMax) {
+    expected_ms = *time_.cluster_ahead_ms;
   }
   if (before != nullptr)
     expected_ms = std::min(expected_ms, before->fresh_ahead_ms.value_or(expected_ms));
@@ -129,24 +129,24 @@ ClockWatch::Sample ClockWatch::next_sample(const Sample* before, int64_t ahead_m
                          std::abs(ahead_ms - before->ahead_ms) <= kClocksAgreeMs;
   return with_peaks({.ahead_ms = ahead_ms,
                      .jumps = jumps,
-                     .heard_at = context_.now.at,
-                     .steady_since = is_steady ? before->steady_since : context_.now.at},
+                     .heard_at = runtime_.now.at,
+                     .steady_since = is_steady ? before->steady_since : runtime_.now.at},
                     is_steady ? before : nullptr);
 }
 
 void ClockWatch::on_absurd_clock(NodeId from) {
   // A daemon that waits to join knows no members yet.
-  if (context_.view && context_.named_in_topology(from) == nullptr) return;
-  std::string text = "the clock of " + (context_.view ? context_.name_of(from) : "the cluster") +
+  if (cluster_.view && cluster_.named_in_topology(from) == nullptr) return;
+  std::string text = "the clock of " + (cluster_.view ? cluster_.name_of(from) : "the cluster") +
                      " is more than a century ahead: its messages are ignored";
-  context_.alarm(text);
-  absurd_.insert_or_assign(std::move(text), context_.now.at);
+  runtime_.alarm(text);
+  absurd_.insert_or_assign(std::move(text), runtime_.now.at);
 }
 
 void ClockWatch::forget_absurd_clocks() {
   std::erase_if(absurd_, [this](const auto& seen) {
-    if (context_.now.at - seen.second <= kSampleAgeMax) return false;
-    context_.withdraw(seen.first);
+    if (runtime_.now.at - seen.second <= kSampleAgeMax) return false;
+    runtime_.withdraw(seen.first);
     return true;
   });
 }
@@ -163,19 +163,19 @@ void ClockWatch::on_deadline(uint64_t cookie) {
   keep_moving();
   // One sleep, however long, is no lack of the time; to wake again and again is.
   const bool stalls = std::exchange(had_woken_, has_just_woken()) && had_woken_;
-  if ((may_end_keys() && !stalls) || context_.is_doubtful) waits_since_ = context_.now.at;
+  if ((may_end_keys() && !stalls) || disk_.is_doubtful) waits_since_ = runtime_.now.at;
   // Clocks come by datagrams. Streams alone keep members alive, and plain requests going.
-  context_.has_no_time = context_.now.at - waits_since_ >= kSilenceMax;
+  time_.has_no_time = runtime_.now.at - waits_since_ >= kSilenceMax;
   // Not every stall is noticed: a second without one does not end the alarm.
-  if (stalls && (context_.has_no_time || context_.is_stalling))
-    stalls_until_ = context_.now.at + kSilenceMax;
-  context_.is_stalling = context_.now.at < stalls_until_;
-  const bool is_guess = !context_.is_time_sure && may_end_keys();
-  context_.restate(guess_alarm_,
-                   context_.refuses_lifetimes() ? kLowGuessWords
+  if (stalls && (time_.has_no_time || time_.is_stalling))
+    stalls_until_ = runtime_.now.at + kSilenceMax;
+  time_.is_stalling = runtime_.now.at < stalls_until_;
+  const bool is_guess = !time_.is_time_sure && may_end_keys();
+  runtime_.restate(guess_alarm_,
+                   time_.refuses_lifetimes() ? kLowGuessWords
                    : is_guess
                        ? "the time by which keys expire is a guess: too few clocks of members agree"
-                   : context_.reports_no_time() ? kNoClocksWords
+                   : time_.reports_no_time() ? kNoClocksWords
                    : is_deaf && may_end_keys()
                        ? "this daemon hears no other clock, and goes on with the time that it "
                          "knew: are the others down, is UDP blocked on the peer port, or does this "
@@ -190,8 +190,8 @@ void ClockWatch::compare_times() {
   NodeId other;                     // the first of them
   bool is_ahead = false;
   for (const auto& [id, sample] : samples_) {
-    if (!context_.is_time_sure || !sample.cluster_ahead_ms || !context_.is_live(id)) continue;
-    const int64_t lead_ms = *context_.cluster_ahead_ms - *sample.cluster_ahead_ms;
+    if (!time_.is_time_sure || !sample.cluster_ahead_ms || !cluster_.is_live(id)) continue;
+    const int64_t lead_ms = *time_.cluster_ahead_ms - *sample.cluster_ahead_ms;
     if (std::abs(lead_ms) <= kLeadMsMax) continue;
     if (!heard_at) other = id;
     heard_at = std::max(heard_at, std::optional(sample.heard_at));
@@ -200,32 +200,31 @@ void ClockWatch::compare_times() {
   if (!heard_at || !split_since_) split_since_ = heard_at;
   const bool is_split = heard_at && *heard_at - *split_since_ >= kSilenceMax;
   is_ahead_of_peer_ = is_split && is_ahead;
-  context_.restate(split_alarm_, is_split ? "this daemon and " + context_.name_of(other) +
+  runtime_.restate(split_alarm_, is_split ? "this daemon and " + cluster_.name_of(other) +
                                                 " go by times that differ by more "
                                                 "than 10 s: lifetimes can be wrong by as much"
                                           : "");
 }
 
 void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
-  context_.metrics.clock_ahead_ms =
-      may_end_keys() ? own_ahead_ms() - *context_.cluster_ahead_ms : ahead.value_or(0);
+  runtime_.metrics.clock_ahead_ms =
+      may_end_keys() ? own_ahead_ms() - *time_.cluster_ahead_ms : ahead.value_or(0);
   // After a pause, until it hears clocks again, a verdict stays while the cluster's time agrees.
-  if (!ahead && context_.clock_lead_ms && context_.now.at < deaf_until_ + kPatience)
-    ahead = context_.metrics.clock_ahead_ms;
+  if (!ahead && time_.clock_lead_ms && runtime_.now.at < deaf_until_ + kPatience)
+    ahead = runtime_.metrics.clock_ahead_ms;
   // A guess does not tell which clock is wrong.
-  if (ahead && *ahead > kLeadMsMax && context_.is_time_sure) {
-    context_.clock_lead_ms = ahead;
-    context_.alarm(alarm_text());
-  } else if (context_.clock_lead_ms) {
-    context_.clock_lead_ms.reset();
-    context_.withdraw(alarm_text());
+  if (ahead && *ahead > kLeadMsMax && time_.is_time_sure) {
+    time_.clock_lead_ms = ahead;
+    runtime_.alarm(alarm_text());
+  } else if (time_.clock_lead_ms) {
+    time_.clock_lead_ms.reset();
+    runtime_.withdraw(alarm_text());
   }
   // The time of a cluster of one follows its clock within seconds.
-  const int64_t off_ms =
-      context_.is_time_sure && members() > 1 ? context_.metrics.clock_ahead_ms : 0;
-  context_.restate(
+  const int64_t off_ms = time_.is_time_sure && members() > 1 ? runtime_.metrics.clock_ahead_ms : 0;
+  runtime_.restate(
       off_alarm_,
-      std::abs(off_ms) <= kLeadMsMax || context_.clock_lead_ms
+      std::abs(off_ms) <= kLeadMsMax || time_.clock_lead_ms
           ? ""
           : std::string("this daemon's clock is more than 10 s ") +
                 (off_ms < 0 ? "behind the cluster's time" : "ahead of the cluster's time") +
@@ -233,53 +232,53 @@ void ClockWatch::judge_own_clock(std::optional<int64_t> ahead) {
 }
 
 void ClockWatch::end_silence() {
-  silent_since_ = context_.now.at;
+  silent_since_ = runtime_.now.at;
   silent_for_ = {};
 }
 
 bool ClockWatch::notice_silence() {
   const auto is_other = [this](const pb::TopologyMember& member) {
     const NodeId id{member.id()};
-    return id != context_.self && context_.liveness_of(id) == membership::Liveness::kAlive;
+    return id != cluster_.self && cluster_.liveness_of(id) == membership::Liveness::kAlive;
   };
-  if (std::ranges::none_of(context_.view->topology().body().members(), is_other)) end_silence();
+  if (std::ranges::none_of(cluster_.view->topology().body().members(), is_other)) end_silence();
   // A sleep counts as one interval, however long it was.
   silent_for_ = std::min(silent_for_ + kInterval, kSilenceMax + kInterval);
   if (silent_for_ <= kSilenceMax) return false;
   // The clocks of the others may have jumped with its own.
-  if (context_.is_time_sure && own_.steady_since > silent_since_) {
+  if (time_.is_time_sure && own_.steady_since > silent_since_) {
     doubt_time();
-    waits_since_ = context_.now.at - kSilenceMax;
+    waits_since_ = runtime_.now.at - kSilenceMax;
   }
   return true;
 }
 
 void ClockWatch::keep_reached() {
   // After a guess the next start is likely to guess, too, and to go on from here.
-  const Duration interval = context_.is_time_sure ? kKeepInterval : kInterval;
-  if (!may_end_keys() || context_.now.at - kept_at_ < interval) return;
-  const std::optional<int64_t> ms = context_.cluster_ms();
-  kept_at_ = context_.now.at;
-  context_.submit(*this, kKeep,
+  const Duration interval = time_.is_time_sure ? kKeepInterval : kInterval;
+  if (!may_end_keys() || runtime_.now.at - kept_at_ < interval) return;
+  const std::optional<int64_t> ms = time_.cluster_ms();
+  kept_at_ = runtime_.now.at;
+  runtime_.submit(*this, kKeep,
                   storage::WriteMeta{
                       {{std::string(kReachedName), encode_counter(static_cast<uint64_t>(*ms))}}});
 }
 
 void ClockWatch::on_reached(int64_t ms) {
   if (!is_time(ms)) return;
-  context_.reached_ahead_ms =
-      std::max(context_.reached_ahead_ms, std::optional(ms - context_.monotonic_ms()));
+  time_.reached_ahead_ms =
+      std::max(time_.reached_ahead_ms, std::optional(ms - runtime_.monotonic_ms()));
 }
 
 void ClockWatch::forget_old_samples() {
   std::erase_if(samples_, [this](const auto& sample) {
-    return context_.now.at - sample.second.heard_at > kSampleAgeMax ||
-           context_.named_in_topology(sample.first) == nullptr;
+    return runtime_.now.at - sample.second.heard_at > kSampleAgeMax ||
+           cluster_.named_in_topology(sample.first) == nullptr;
   });
 }
 
 int64_t ClockWatch::own_ahead_ms() const {
-  return context_.now.wall_ms - context_.monotonic_ms();
+  return runtime_.now.wall_ms - runtime_.monotonic_ms();
 }
 
 bool ClockWatch::has_own_jumped() const {
@@ -289,7 +288,7 @@ bool ClockWatch::has_own_jumped() const {
 std::vector<int64_t> ClockWatch::peers_ahead_ms() const {
   std::vector<int64_t> peers;
   for (const auto& [id, sample] : samples_) {
-    if (context_.is_live(id)) peers.push_back(sample.ahead_ms);
+    if (cluster_.is_live(id)) peers.push_back(sample.ahead_ms);
   }
   return peers;
 }
@@ -311,7 +310,7 @@ std::vector<int64_t> ClockWatch::clocks_at(Instant at) const {
   };
   add(own_);
   for (const auto& [id, sample] : samples_) {
-    if (context_.is_live(id)) add(sample);
+    if (cluster_.is_live(id)) add(sample);
   }
   return clocks;
 }
@@ -323,18 +322,18 @@ std::optional<MedianBounds> ClockWatch::median_for_all(std::vector<int64_t> cloc
 
 std::optional<int64_t> ClockWatch::lead_ms() const {
   const auto lead = lead_over_median(own_ahead_ms(), peers_ahead_ms());
-  if (!lead || !context_.cluster_ahead_ms) return lead;
-  return std::min(*lead, own_ahead_ms() - *context_.cluster_ahead_ms);
+  if (!lead || !time_.cluster_ahead_ms) return lead;
+  return std::min(*lead, own_ahead_ms() - *time_.cluster_ahead_ms);
 }
 
 void ClockWatch::steer() {
-  if (!context_.is_time_sure && has_own_jumped()) {
+  if (!time_.is_time_sure && has_own_jumped()) {
     // After a short pause, even what is heard just now may be from before.
     samples_.clear();
-    deaf_until_ = std::max(deaf_until_, context_.now.at + kWaking);
+    deaf_until_ = std::max(deaf_until_, runtime_.now.at + kWaking);
   }
-  own_ = next_sample(&own_, own_ahead_ms(), context_.wall_jumps.count(context_.now.at));
-  if (!context_.is_time_sure) return find_time();
+  own_ = next_sample(&own_, own_ahead_ms(), time_.wall_jumps.count(runtime_.now.at));
+  if (!time_.is_time_sure) return find_time();
   if (const std::optional<int64_t> step = next_step()) move_time(without_delay(*step));
 }
 
@@ -342,7 +341,7 @@ std::optional<int64_t> ClockWatch::next_step() {
   int64_t step = step_to(clocks());
   if (std::abs(step) > kClocksAgreeMs) {
     step = disagrees_since_ ? confirmed_step() : 0;
-    disagrees_since_ = disagrees_since_.value_or(context_.now.at);
+    disagrees_since_ = disagrees_since_.value_or(runtime_.now.at);
     if (step == 0) return std::nullopt;
   }
   disagrees_since_.reset();
@@ -351,13 +350,13 @@ std::optional<int64_t> ClockWatch::next_step() {
 
 void ClockWatch::move_time(int64_t step_ms) {
   disagrees_since_.reset();
-  *context_.cluster_ahead_ms += step_ms;
+  *time_.cluster_ahead_ms += step_ms;
   tell_of_jump(step_ms);
 }
 
 void ClockWatch::tell_of_jump(int64_t step_ms) {
   if (std::abs(step_ms) <= kLeadMsMax) return;
-  context_.env.log(LogLevel::kWarning,
+  runtime_.env.log(LogLevel::kWarning,
                    "the clocks of a majority have jumped " +
                        std::to_string(std::abs(step_ms) / 1000) +
                        (step_ms < 0 ? " s back: keys can live longer by as much, unless it is this "
@@ -379,7 +378,7 @@ int64_t ClockWatch::confirmed_step() const {
 
 int64_t ClockWatch::step_to(std::vector<int64_t> clocks) const {
   const std::optional<MedianBounds> median = median_for_all(std::move(clocks));
-  const int64_t time = *context_.cluster_ahead_ms;
+  const int64_t time = *time_.cluster_ahead_ms;
   return median ? std::clamp(time, median->low, median->high) - time : 0;
 }
 
@@ -389,12 +388,12 @@ void ClockWatch::catch_up() {
 }
 
 void ClockWatch::keep_moving() {
-  const int64_t passed_ms = context_.monotonic_ms() - moved_at_ms_;
+  const int64_t passed_ms = runtime_.monotonic_ms() - moved_at_ms_;
   if (moved_clock_ != 0) {
-    context_.hlc.observe(moved_clock_ + storage::Hlc::from_ms(passed_ms / kSlowDown));
+    runtime_.hlc.observe(moved_clock_ + storage::Hlc::from_ms(passed_ms / kSlowDown));
   }
-  moved_at_ms_ = context_.monotonic_ms();
-  moved_clock_ = context_.clock();
+  moved_at_ms_ = runtime_.monotonic_ms();
+  moved_clock_ = runtime_.clock();
 }
 
 }  // namespace torc::node

@@ -13,7 +13,10 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 
 namespace torc::node {
 
@@ -89,7 +92,8 @@ class ClockWatch final : public Part {
   // of them find the time anew, like daemons that start.
   static constexpr size_t kClocksMin = 3;
 
-  explicit ClockWatch(NodeContext& context) : context_(context) {}
+  ClockWatch(Runtime& runtime, const ClusterState& cluster, TimeState& time, const DiskState& disk)
+      : runtime_(runtime), cluster_(cluster), time_(time), disk_(disk) {}
 
   // This daemon has just become a member.
   void start();
@@ -114,9 +118,9 @@ class ClockWatch final : public Part {
 
   // Whether a key may expire by the cluster's time. A guess from the clocks of a minority is not
   // enough: after a blackout the first daemons up may be those whose clocks are wrong.
-  bool may_end_keys() const { return context_.cluster_ahead_ms && !context_.is_time_weak; }
-  bool has_just_woken() const { return context_.now.at + kDeafAfterSleep < deaf_until_ + kWaking; }
-  bool awaits_confirmation() const { return context_.now.at < awaits_until_; }  // of a sleep
+  bool may_end_keys() const { return time_.cluster_ahead_ms && !time_.is_time_weak; }
+  bool has_just_woken() const { return runtime_.now.at + kDeafAfterSleep < deaf_until_ + kWaking; }
+  bool awaits_confirmation() const { return runtime_.now.at < awaits_until_; }  // of a sleep
   // For kSilenceMax a living member has been sure of a much earlier time.
   bool is_ahead_of_peer() const { return is_ahead_of_peer_; }
 
@@ -230,7 +234,10 @@ class ClockWatch final : public Part {
   // purged. All members together are no faster than one.
   void keep_moving();
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  TimeState& time_;
+  const DiskState& disk_;
   std::map<NodeId, Sample> samples_;  // of the topology's members only
   Sample own_;                        // as of the last steer()
   // The alarms about implausible clocks, and when each was last confirmed.
@@ -252,7 +259,7 @@ class ClockWatch final : public Part {
   Instant judge_at_ = kNever;
   Instant deaf_until_;
   Deadlines::Handle ask_timer_ = 0;
-  Instant stalls_until_;  // the end of NodeContext::is_stalling
+  Instant stalls_until_;  // the end of TimeState::is_stalling
   Instant awaits_until_;
   std::set<NodeId> slept_alike_;            // members that tell the same time, unconfirmed as well
   bool had_woken_ = false;                  // just before the last comparison

@@ -14,17 +14,16 @@ void ClockWatch::on_storage_done(uint64_t cookie, storage::StorageResult& result
   const auto ms = static_cast<int64_t>(decode_counter(kept.value_or("")).value_or(0));
   on_reached(ms);
   // As in a cluster of one, which has found its time at once.
-  if (context_.is_time_sure && *context_.cluster_ms() < ms)
-    tell_of_jump(*context_.cluster_ms() - ms);
+  if (time_.is_time_sure && *time_.cluster_ms() < ms) tell_of_jump(*time_.cluster_ms() - ms);
 }
 
 void ClockWatch::forget_before_jump(const Sample& sample) {
   // One that keeps jumping would leave no time to hear the others.
   const bool has_jumped =
-      sample.steady_since == context_.now.at && sample.jumps != WallJumps::kFlapping;
-  if (!has_jumped || context_.is_time_sure || members() > kMembersEnough) return;
+      sample.steady_since == runtime_.now.at && sample.jumps != WallJumps::kFlapping;
+  if (!has_jumped || time_.is_time_sure || members() > kMembersEnough) return;
   std::erase_if(samples_,
-                [this](const auto& one) { return one.second.heard_at < context_.now.at; });
+                [this](const auto& one) { return one.second.heard_at < runtime_.now.at; });
 }
 
 std::vector<NodeId> ClockWatch::heard_together() const {
@@ -33,8 +32,8 @@ std::vector<NodeId> ClockWatch::heard_together() const {
     for (const auto& [id, sample] : samples_) {
       const bool counts =
           at ? sample.steady_since <= *at && *at <= sample.heard_at
-             : sample.jumps != WallJumps::kFlapping || sample.heard_at == context_.now.at;
-      if (counts && context_.is_live(id)) peers.push_back(id);
+             : sample.jumps != WallJumps::kFlapping || sample.heard_at == runtime_.now.at;
+      if (counts && cluster_.is_live(id)) peers.push_back(id);
     }
     return peers;
   };
@@ -55,7 +54,7 @@ std::vector<int64_t> ClockWatch::clocks_with(const std::vector<NodeId>& peers) c
 void ClockWatch::find_time() {
   // Keys expire by such a guess, so a median that is far from it must be confirmed (see steer()).
   const bool had_guess = may_end_keys();
-  const int64_t guess_ms = context_.cluster_ahead_ms.value_or(0);
+  const int64_t guess_ms = time_.cluster_ahead_ms.value_or(0);
   const bool may_move = !had_guess || next_step();
   const std::vector<NodeId> peers = heard_together();
   const std::vector<int64_t> clocks = clocks_with(peers);
@@ -63,24 +62,24 @@ void ClockWatch::find_time() {
   const bool is_close = may_move && median && median->high - median->low <= kClocksAgreeMs;
   std::optional<int64_t> known = is_close ? median->low : told_ahead_ms();
   // Who tells a much later time may have been paused while most clocks were corrected.
-  const bool may_hear_more = !is_close && context_.now.at - doubted_at_ < kPatience;
+  const bool may_hear_more = !is_close && runtime_.now.at - doubted_at_ < kPatience;
   if (may_hear_more && known > own_ahead_ms() + kLeadMsMax) known.reset();
   // Who tells an earlier one than this daemon knew before its sleep may have been frozen.
   const bool is_earlier = known && before_doubt_ms_ &&
                           *known < std::min(*before_doubt_ms_, own_ahead_ms()) - kClocksAgreeMs;
-  if (is_earlier && !is_close && context_.now.at < deaf_until_ + kDeafAfterSleep) return;
-  if (!known && context_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
+  if (is_earlier && !is_close && runtime_.now.at < deaf_until_ + kDeafAfterSleep) return;
+  if (!known && runtime_.now.at >= deaf_until_ + kPatience) known = before_sleep_ms_;
   if (known) {
     before_sleep_ms_.reset();
     // Nobody knows how long a daemon was down, so only a jump back shows at its start.
-    const int64_t reached = had_guess ? *known : context_.reached_ahead_ms.value_or(*known);
+    const int64_t reached = had_guess ? *known : time_.reached_ahead_ms.value_or(*known);
     tell_of_jump(*known - std::exchange(before_doubt_ms_, {}).value_or(std::max(*known, reached)));
     disagrees_since_.reset();
-    context_.cluster_ahead_ms = known;
-    context_.is_time_sure = true;
-    context_.is_time_weak = context_.is_guess_low = false;
-    context_.guess_margin_ms = 0;
-  } else if (may_move && !before_sleep_ms_ && context_.now.at - doubted_at_ >= kPatience) {
+    time_.cluster_ahead_ms = known;
+    time_.is_time_sure = true;
+    time_.is_time_weak = time_.is_guess_low = false;
+    time_.guess_margin_ms = 0;
+  } else if (may_move && !before_sleep_ms_ && runtime_.now.at - doubted_at_ >= kPatience) {
     // The clocks of a minority may all be wrong.
     guess_time(clocks, median, median || are_most_voters(peers));
   }
@@ -88,9 +87,9 @@ void ClockWatch::find_time() {
 }
 
 void ClockWatch::tell_of_step_from(int64_t guess_ms) {
-  const int64_t step_ms = *context_.cluster_ahead_ms - guess_ms;
+  const int64_t step_ms = *time_.cluster_ahead_ms - guess_ms;
   if (std::abs(step_ms) <= kLeadMsMax) return;
-  context_.env.log(
+  runtime_.env.log(
       LogLevel::kWarning,
       "the guess of the time was " + std::to_string(std::abs(step_ms) / 1000) +
           (step_ms < 0
@@ -102,15 +101,14 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
                             bool is_backed) {
   const bool was_backed = is_guess_backed_;
   is_guess_backed_ |= is_backed;
-  context_.is_time_weak = context_.is_doubtful || !is_guess_backed_;
+  time_.is_time_weak = disk_.is_doubtful || !is_guess_backed_;
   const auto [earliest, latest] = std::ranges::minmax(clocks);
   MedianBounds bounds = median.value_or(MedianBounds{earliest, latest});
   // How far the guess may be behind. The clocks of a minority can only add to that.
   const auto note_lag = [&](bool only_adds) {
-    const int64_t lag_ms = bounds.high - *context_.cluster_ahead_ms;
-    context_.is_guess_low = lag_ms > kLeadMsMax || (only_adds && context_.is_guess_low);
-    context_.guess_margin_ms =
-        std::clamp(lag_ms, only_adds ? context_.guess_margin_ms : 0, kLeadMsMax);
+    const int64_t lag_ms = bounds.high - *time_.cluster_ahead_ms;
+    time_.is_guess_low = lag_ms > kLeadMsMax || (only_adds && time_.is_guess_low);
+    time_.guess_margin_ms = std::clamp(lag_ms, only_adds ? time_.guess_margin_ms : 0, kLeadMsMax);
   };
   // After a pause, or when another member has stopped, the wrong clock may be the one that is left.
   const bool has_fewer = was_backed == is_backed ? clocks.size() < guessed_from_ : was_backed;
@@ -118,7 +116,7 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
     if (was_backed) note_lag(!is_backed);
     return;
   }
-  const int64_t reached = context_.reached_ahead_ms.value_or(bounds.low);
+  const int64_t reached = time_.reached_ahead_ms.value_or(bounds.low);
   // The only voter has no second clock to show that so much time has passed.
   if (is_backed && !median && clocks.size() == 1 && bounds.low - reached > kGuessStepMsMax)
     bounds.low = reached;
@@ -132,16 +130,16 @@ void ClockWatch::guess_time(const std::vector<int64_t>& clocks, std::optional<Me
     }
     if (closest - reached > kGuessStepMsMax) closest = bounds.low;
   }
-  context_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
+  time_.cluster_ahead_ms = std::clamp(reached, closest, bounds.high);
   note_lag(false);
   // Keys expire by it, so later guesses go on from here, also those of the others. What a majority
   // has taken back does not count any more, or one clock could bring it back.
-  if (is_backed) context_.reached_ahead_ms = context_.cluster_ahead_ms;
+  if (is_backed) time_.reached_ahead_ms = time_.cluster_ahead_ms;
 }
 
 bool ClockWatch::are_most_voters(const std::vector<NodeId>& peers) const {
-  return membership::holds_for_most_voters(context_.view->topology(), [&](NodeId voter) {
-    return voter == context_.self || contains(peers, voter);
+  return membership::holds_for_most_voters(cluster_.view->topology(), [&](NodeId voter) {
+    return voter == cluster_.self || contains(peers, voter);
   });
 }
 

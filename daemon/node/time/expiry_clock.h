@@ -46,7 +46,9 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/time/clock_watch.h"
 
 namespace torc::node {
@@ -65,7 +67,9 @@ class ExpiryClock final : public Part {
   // Likewise that of a majority: after a restart the others who have it may be away.
   static constexpr std::string_view kMajorityFloorName = "majority_floor";
 
-  ExpiryClock(NodeContext& context, const ClockWatch& watch) : context_(context), watch_(watch) {}
+  ExpiryClock(Runtime& runtime, const ClusterState& cluster, TimeState& time,
+              const ClockWatch& watch)
+      : runtime_(runtime), cluster_(cluster), time_(time), watch_(watch) {}
 
   // An alarm tells when it is far ahead of the time.
   static constexpr Duration kLookInterval = std::chrono::seconds(1);
@@ -116,7 +120,7 @@ class ExpiryClock final : public Part {
   // lifetime begins meanwhile, and no leader ends one.
   bool has_just_woken() const {
     return watch_.has_just_woken() || watch_.awaits_confirmation() ||
-           (lag_ && context_.now.at < lag_->all_wait_until);
+           (lag_ && runtime_.now.at < lag_->all_wait_until);
   }
   // Durable.
   uint64_t floor() const { return floor_; }
@@ -180,7 +184,7 @@ class ExpiryClock final : public Part {
   void note_heard(NodeId peer);
   // REQUIRES: the time is known.
   bool lags() const;
-  uint64_t now_at(const RunningFloor& floor) const { return floor.at(context_.monotonic_ms()); }
+  uint64_t now_at(const RunningFloor& floor) const { return floor.at(runtime_.monotonic_ms()); }
   // Of the time, by more than clocks differ; any floor while that is unknown.
   bool is_ahead(uint64_t floor) const;
   // The highest that so many members have, as far as they have told.
@@ -206,7 +210,9 @@ class ExpiryClock final : public Part {
   // Behind the cluster's time, unless that went back.
   uint64_t ahead_ms() const;
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  TimeState& time_;
   const ClockWatch& watch_;
   uint64_t floor_ = 0;
   uint64_t proposed_ = 0;  // being stored; 0 when no write is in flight

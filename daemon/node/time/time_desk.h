@@ -5,7 +5,8 @@
 #include <algorithm>
 #include <deque>
 
-#include "daemon/node/base/context.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/base/time_state.h"
 #include "daemon/node/time/clock_watch.h"
 
 namespace torc::node {
@@ -14,21 +15,22 @@ class TimeDesk final : public Part {
  public:
   static constexpr Duration kWaitMax = std::chrono::seconds(5);
 
-  TimeDesk(NodeContext& context, const ClockWatch& watch) : context_(context), watch_(watch) {}
+  TimeDesk(Runtime& runtime, const TimeState& time, const ClockWatch& watch)
+      : runtime_(runtime), time_(time), watch_(watch) {}
 
   // Answered by follow_up(), or refused after kWaitMax.
   void on_request(RequestId id) {
-    waiting_.push_back({id, context_.deadlines.set(context_.now.at + kWaitMax, *this, id)});
+    waiting_.push_back({id, runtime_.deadlines.set(runtime_.now.at + kWaitMax, *this, id)});
   }
   void follow_up() {
     for (; !waiting_.empty() && watch_.may_end_keys(); waiting_.pop_front()) {
-      context_.deadlines.cancel(waiting_.front().timer);
-      context_.env.answer(waiting_.front().id, IntegerReply{*context_.cluster_ms()});
+      runtime_.deadlines.cancel(waiting_.front().timer);
+      runtime_.env.answer(waiting_.front().id, IntegerReply{*time_.cluster_ms()});
     }
   }
   void on_deadline(uint64_t id) override {
     waiting_.erase(std::ranges::find(waiting_, id, &Waiting::id));
-    context_.env.answer(id, ErrorReply{ErrorReply::kUnavailable,
+    runtime_.env.answer(id, ErrorReply{ErrorReply::kUnavailable,
                                        "this daemon has heard too few clocks to tell the time"});
   }
 
@@ -40,7 +42,8 @@ class TimeDesk final : public Part {
     Deadlines::Handle timer;
   };
 
-  NodeContext& context_;
+  Runtime& runtime_;
+  const TimeState& time_;
   const ClockWatch& watch_;
   std::deque<Waiting> waiting_;
 };

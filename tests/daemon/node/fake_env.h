@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
 #include "daemon/node/epochs/next_epoch.h"
 #include "tests/daemon/node/member_names.h"
+#include "tests/daemon/node/node_context.h"
 
 namespace torc::node {
 
@@ -149,22 +149,22 @@ struct Bench {
     config.name = "n" + std::to_string(self);
     config.peer = peer_of(self);
     config.client = client_of(self);
-    context.self = id_of(self);
-    context.disk_mark.start = 1000 + self;
-    context.now = {Instant(std::chrono::seconds(1)), 1'700'000'000'000};
+    context.cluster.self = id_of(self);
+    context.runtime.disk_mark.start = 1000 + self;
+    context.runtime.now = {Instant(std::chrono::seconds(1)), 1'700'000'000'000};
   }
 
   // Moves the time, and fires each timer that is due on the way; `then` follows each.
   void advance(Duration by, const std::function<void()>& then = [] {}) {
-    const Instant end = context.now.at + by;
-    while (context.deadlines.next() <= end) {
-      context.now.at = std::max(context.now.at, context.deadlines.next());
+    const Instant end = context.runtime.now.at + by;
+    while (context.runtime.deadlines.next() <= end) {
+      context.runtime.now.at = std::max(context.runtime.now.at, context.runtime.deadlines.next());
       Deadlines::Due due;
-      if (!context.deadlines.pop(context.now.at, due)) continue;
+      if (!context.runtime.deadlines.pop(context.runtime.now.at, due)) continue;
       due.fire();
       then();
     }
-    context.now.at = end;
+    context.runtime.now.at = end;
   }
 
   // A message of member `from`.
@@ -199,7 +199,7 @@ struct Bench {
   // The disk answers the oldest request: it was written, or refused.
   void write() { complete(written()); }
   void refuse() { complete(refused()); }
-  void complete(storage::StorageResult result) { context.complete(result); }
+  void complete(storage::StorageResult result) { context.runtime.complete(result); }
 
   FakeEnv env;
   NodeConfig config;

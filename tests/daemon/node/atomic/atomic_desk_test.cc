@@ -14,12 +14,13 @@ namespace {
 
 TEST_CASE("atomic desk: a command that was a plain write first may have been done") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   env.config.operation_bytes_max = 1;
   const auto answer_to = [&](RequestId request, bool was_sent) {
     pb::AtomicCommand command;
     command.add_steps()->set_kind(pb::AtomicStep::DELETE);
-    if (was_sent) command.add_sent_as(env.context.clock());
+    if (was_sent) command.add_sent_as(env.context.runtime.clock());
     desk.on_request({AtomicTurn::As::kPut, request, {"k", std::move(command)}, {}});
     desk.follow_up();
   };
@@ -33,7 +34,8 @@ TEST_CASE("atomic desk: a command that was a plain write first may have been don
 std::string key_led_by_n1(const DataEnv& env, const std::string& prefix = "k") {
   int tried = 0;
   std::string key = prefix;
-  while (env.context.view->owners(env.context.view->partition_of(key))[0] != id_of(1)) {
+  while (env.context.cluster.view->owners(env.context.cluster.view->partition_of(key))[0] !=
+         id_of(1)) {
     key = prefix + std::to_string(++tried);
   }
   return key;
@@ -41,7 +43,8 @@ std::string key_led_by_n1(const DataEnv& env, const std::string& prefix = "k") {
 
 TEST_CASE("atomic desk: a plain write that some owner may hold is not refused for causal values") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   const std::string key = key_led_by_n1(env);
   storage::CausalValue value;
   value.write({}, version_at(100, 3), "causal");
@@ -50,7 +53,7 @@ TEST_CASE("atomic desk: a plain write that some owner may hold is not refused fo
   env.store(key, record);
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::SET);
-  command.add_sent_as(env.context.clock());
+  command.add_sent_as(env.context.runtime.clock());
   desk.on_request({AtomicTurn::As::kPut, 1, {key, command}, {}});
   env.run_storage();
   env.reply_read(2, env.take_read(2).operation(), record);
@@ -70,10 +73,11 @@ TEST_CASE("atomic desk: a plain write that some owner may hold is not refused fo
 TEST_CASE(
     "atomic desk: a leader that has long lacked the time says at once that nothing was done") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
-  env.context.is_time_weak = env.context.has_no_time = true;
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
+  env.context.time.is_time_weak = env.context.time.has_no_time = true;
   for (const int member : {2, 3})  // or else one of them would be asked
-    env.context.refusals[id_of(member)].time = Refusals::Time::kUnknown;
+    env.context.health.refusals[id_of(member)].time = Refusals::Time::kUnknown;
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::ADD);
   desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), std::move(command)}, {}});
@@ -86,7 +90,8 @@ TEST_CASE(
 TEST_CASE(
     "atomic desk: a leader whose time is behind runs no command on what others found expired") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   const std::string key = key_led_by_n1(env);
   const storage::Version version = version_at(200, 3);
   const uint64_t expiry = DataEnv::kStartWallMs + 1000;
@@ -106,10 +111,11 @@ TEST_CASE(
 
 TEST_CASE("atomic desk: when the owners' storage fails, the error does not blame another leader") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::ADD);
-  const Instant deadline = env.context.now.at + std::chrono::seconds(6);
+  const Instant deadline = env.context.runtime.now.at + std::chrono::seconds(6);
   desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), command}, deadline});
   for (int tries = 0; tries < 5 && !env.answered(1); ++tries) {  // long before the deadline
     env.run_storage();
@@ -126,7 +132,8 @@ TEST_CASE("atomic desk: when the owners' storage fails, the error does not blame
 // n1 leads a key, and the test plays the other two owners.
 TEST_CASE("atomic desk: when too few owners have room on their disks, the answer comes at once") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   const std::string key = key_led_by_n1(env);
   const auto count = [&](RequestId request, const std::vector<int>& others) {
     pb::AtomicCommand command;
@@ -167,8 +174,9 @@ TEST_CASE("atomic desk: when too few owners have room on their disks, the answer
 
 TEST_CASE("atomic desk: after a refused ballot, a leader does not wait for an owner that is down") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
-  desk.on_peer_lost(env.context.address_of(id_of(3)));
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
+  desk.on_peer_lost(env.context.cluster.address_of(id_of(3)));
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::ADD);
   desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), std::move(command)}, {}});
@@ -186,7 +194,8 @@ TEST_CASE("atomic desk: after a refused ballot, a leader does not wait for an ow
 
 TEST_CASE("atomic desk: too few owners alive is UNAVAILABLE, however long they are sought") {
   DataEnv env(4);
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   const auto count = [&](RequestId request, const std::string& key) {
     pb::AtomicCommand command;
     command.add_steps()->set_kind(pb::AtomicStep::ADD);
@@ -211,7 +220,8 @@ TEST_CASE("atomic desk: too few owners alive is UNAVAILABLE, however long they a
 
 TEST_CASE("atomic desk: a large answer counts though the reply to a later sending overtakes it") {
   DataEnv env(4);
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::DELETE);
   desk.on_request({AtomicTurn::As::kAtomic, 1, {env.key_owned_by({2, 3, 4}), command}, {}});
@@ -233,7 +243,8 @@ TEST_CASE("atomic desk: a large answer counts though the reply to a later sendin
 
 TEST_CASE("atomic desk: a leader learns that a record is large from reading it") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   const std::string key = key_led_by_n1(env);
   const std::string value(LargeRecords::kNotedBytesMin, 'v');
   const std::string record = storage::encode(
@@ -244,12 +255,13 @@ TEST_CASE("atomic desk: a leader learns that a record is large from reading it")
   desk.on_request({.request = 1, .command = {key, command}});
   env.run_storage();
   env.reply_read(2, env.take_read(2).operation(), record);
-  CHECK(env.context.large_records.noted_bytes_of(key) == record.size());
+  CHECK(env.context.runtime.large_records.noted_bytes_of(key) == record.size());
 }
 
 TEST_CASE("atomic desk: rounds that find large records take turns at their leader") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   const std::string record =
       storage::encode({.version = version_at(200, 2), .value = std::string(9 << 20, 'v')});
   pb::AtomicCommand command;
@@ -268,12 +280,12 @@ TEST_CASE("atomic desk: rounds that find large records take turns at their leade
 
 TEST_CASE("atomic desk: those that have had a turn at their desks do not wait for each other") {
   DataEnv env;
-  AtomicLeader leader(env.context, *env.coordinator);
+  AtomicLeader leader(env.context.cluster, *env.coordinator);
   const std::string record =
       storage::encode({.version = version_at(200, 2), .value = std::string(9 << 20, 'v')});
   for (const int member : {2, 3}) {
     pb::AtomicBundle commands;
-    commands.set_id(env.context.clock());
+    commands.set_id(env.context.runtime.clock());
     commands.set_key(std::to_string(member));
     commands.set_has_turn(true);
     env.store(commands.key(), record);
@@ -288,14 +300,15 @@ TEST_CASE("atomic desk: those that have had a turn at their desks do not wait fo
 
 TEST_CASE("atomic desk: a leader does not wait for answers that its own clients have not taken") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   const std::string key = key_led_by_n1(env);
   const std::string record = storage::encode({.version = version_at(200, 2),
                                               .value = std::string(300'000, 'v'),
                                               .ballot = version_at(100, 2)});
   env.store(key, record);
-  env.context.large_records.note(key, record.size());
-  env.context.client_bytes.all = env.config.operation_bytes_max;
+  env.context.runtime.large_records.note(key, record.size());
+  env.context.runtime.client_bytes.all = env.config.operation_bytes_max;
   const RequestId get = env.get(key);  // it waits, and nobody behind it
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::GET);
@@ -307,14 +320,15 @@ TEST_CASE("atomic desk: a leader does not wait for answers that its own clients 
 
 TEST_CASE("atomic desk: a leader whose disk comes into doubt asks for promises again") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::ADD);
   desk.on_request({AtomicTurn::As::kAtomic, 1, {key_led_by_n1(env), std::move(command)}, {}});
   env.run_storage();  // only its own promise has come
   env.sent.clear();
   for (const bool is_doubtful : {true, false}) {
-    env.context.is_doubtful = is_doubtful;
+    env.context.disk.is_doubtful = is_doubtful;
     env.coordinator->on_doubt_changed();
   }
   REQUIRE(env.sent_to(2) == 1);
@@ -324,7 +338,8 @@ TEST_CASE("atomic desk: a leader whose disk comes into doubt asks for promises a
 TEST_CASE(
     "atomic desk: that a command did nothing is written down, if an attempt had it do something") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   const std::string key = key_led_by_n1(env);
   const std::string value =
       storage::encode({.version = version_at(200, 2), .value = "v", .ballot = version_at(100, 2)});
@@ -354,7 +369,8 @@ TEST_CASE(
 
 TEST_CASE("atomic desk: the copies of a long key count as memory") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   env.config.operation_bytes_max = 1 << 20;
   for (RequestId request = 1; request <= 10; ++request) {
     pb::AtomicCommand command;
@@ -368,7 +384,8 @@ TEST_CASE("atomic desk: the copies of a long key count as memory") {
 
 TEST_CASE("atomic desk: large writes that hold all the room keep no small command out") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   env.config.operation_bytes_max = 1 << 20;
   env.put("large", std::string(1 << 20, 'v'));
   pb::AtomicCommand command;
@@ -379,7 +396,8 @@ TEST_CASE("atomic desk: large writes that hold all the room keep no small comman
 
 TEST_CASE("atomic desk: a leader whose read comes after the others' promises still writes") {
   DataEnv env;
-  AtomicDesk desk(env.context, env.clock, env.expiry, *env.coordinator);
+  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk, env.clock, env.expiry, *env.coordinator);
   const std::string key = key_led_by_n1(env);
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::ADD);

@@ -20,11 +20,12 @@ struct DeskEnv : DataEnv {
   DeskEnv() : DataEnv(4, 1, 1024) {}
   void ask(RequestId request, const pb::AtomicCommand& command) {
     const auto is_own = [this] {
-      return contains(context.view->owners(context.view->partition_of(key)), id_of(1));
+      return contains(context.cluster.view->owners(context.cluster.view->partition_of(key)),
+                      id_of(1));
     };
     do key += 'k';
     while (is_own());
-    if (record_bytes > 0) context.large_records.note(key, record_bytes);
+    if (record_bytes > 0) context.runtime.large_records.note(key, record_bytes);
     desk.on_request({.as = as, .request = request, .command = {key, command}});
   }
   // Answers the oldest bundle; with `refused_bytes`, unless its limit allows so many.
@@ -50,7 +51,8 @@ struct DeskEnv : DataEnv {
     desk.follow_up();
   }
 
-  AtomicDesk desk{context, clock, expiry, *coordinator};
+  AtomicDesk desk{context.runtime, context.cluster, context.time, context.health,
+                  context.disk,    clock,           expiry,       *coordinator};
   std::string key;
   size_t record_bytes = 0;
   uint32_t found_bytes = 0;  // of the records, as the leaders tell
@@ -244,7 +246,7 @@ TEST_CASE("atomic desk: commands on values of some hundred KiB take turns, too")
 TEST_CASE("atomic desk: while the cluster's time is unknown, lifetimes count from the leader's") {
   DeskEnv env;
   env.ask(1, command_of(pb::AtomicStep::GET));
-  env.context.cluster_ahead_ms.reset();
+  env.context.time.cluster_ahead_ms.reset();
   env.lead();
   CHECK(env.reply<AtomicReply>(1)->now_ms == 1234);
 }
@@ -290,7 +292,7 @@ TEST_CASE("atomic desk: an owner without the time, or with a slow disk, is not a
                                      {slow, {}},
                                      {{.pace = DiskPace::kStuck}, {}}}) {
     DeskEnv env;
-    env.context.refusals = {{id_of(2), first}, {id_of(3), first}, {id_of(4), third}};
+    env.context.health.refusals = {{id_of(2), first}, {id_of(3), first}, {id_of(4), third}};
     for (RequestId request = 1; request <= 20; ++request)
       env.ask(request, command_of(pb::AtomicStep::GET));
     CHECK(env.sent_to(4) == 20);
@@ -299,7 +301,7 @@ TEST_CASE("atomic desk: an owner without the time, or with a slow disk, is not a
 
 TEST_CASE("atomic desk: nor is one whose disk is in doubt") {
   DeskEnv env;
-  env.context.doubtful_members = {id_of(2)};
+  env.context.health.doubtful_members = {id_of(2)};
   for (RequestId request = 1; request <= 20; ++request)
     env.ask(request, command_of(pb::AtomicStep::GET));
   CHECK(env.sent_to(3) + env.sent_to(4) == 20);
@@ -307,16 +309,16 @@ TEST_CASE("atomic desk: nor is one whose disk is in doubt") {
 
 TEST_CASE("atomic desk: it leads itself if one owner's disk hangs, and the others are cut apart") {
   DeskEnv env;
-  env.context.refusals = {{id_of(2), {.pace = DiskPace::kStuck}}};
-  env.context.others_without_streams = {{id_of(3), {id_of(4)}}, {id_of(4), {id_of(3)}}};
+  env.context.health.refusals = {{id_of(2), {.pace = DiskPace::kStuck}}};
+  env.context.health.others_without_streams = {{id_of(3), {id_of(4)}}, {id_of(4), {id_of(3)}}};
   env.ask(1, command_of(pb::AtomicStep::ADD));
   CHECK(env.sent.at(0).message.has_read());
 }
 
 TEST_CASE("atomic desk: owners with slow disks are asked to lead when the time runs out") {
   DeskEnv env;
-  env.context.refusals = {{id_of(2), {.pace = DiskPace::kSlow}},
-                          {id_of(3), {.pace = DiskPace::kSlow}}};
+  env.context.health.refusals = {{id_of(2), {.pace = DiskPace::kSlow}},
+                                 {id_of(3), {.pace = DiskPace::kSlow}}};
   env.ask(1, command_of(pb::AtomicStep::GET));
   env.wait_ms(2900);
   CHECK(env.sent_to(4) == env.sent.size());

@@ -14,7 +14,9 @@ namespace {
 struct Round {
   Round() {
     std::string key = "k";
-    while (env.context.view->owners(env.context.view->partition_of(key))[0] != id_of(1)) key += 'k';
+    while (env.context.cluster.view->owners(env.context.cluster.view->partition_of(key))[0] !=
+           id_of(1))
+      key += 'k';
     pb::AtomicCommand command;
     command.add_steps()->set_kind(pb::AtomicStep::ADD);
     desk.on_request({AtomicTurn::As::kAtomic, 1, {key, std::move(command)}, {}});
@@ -34,7 +36,8 @@ struct Round {
   }
 
   DataEnv env;
-  AtomicDesk desk{env.context, env.clock, env.expiry, *env.coordinator};
+  AtomicDesk desk{env.context.runtime, env.context.cluster, env.context.time, env.context.health,
+                  env.context.disk,    env.clock,           env.expiry,       *env.coordinator};
   pb::ReadRequest read;
 };
 
@@ -58,7 +61,7 @@ TEST_CASE_FIXTURE(Round, "atomic round: beside a failed store it waits for a slo
 }
 
 TEST_CASE_FIXTURE(Round, "atomic round: its error tells of an owner's slow disk") {
-  env.context.refusals[id_of(2)].pace = DiskPace::kSlow;
+  env.context.health.refusals[id_of(2)].pace = DiskPace::kSlow;
   for (int ms = 0; ms < 5000 && !env.answered(1); ms += 50) {
     env.wait_ms(50);
     desk.follow_up();

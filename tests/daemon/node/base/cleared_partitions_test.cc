@@ -10,10 +10,10 @@ namespace {
 struct ClearedBench : Bench {
   // n4 joins n1, n2 and n3.
   ClearedBench() {
-    context.self = id_of(4);
-    context.view = joining(*joined(*founded(), {2, 3}), {4});
+    context.cluster.self = id_of(4);
+    context.cluster.view = joining(*joined(*founded(), {2, 3}), {4});
   }
-  ClearedPartitions cleared{context};
+  ClearedPartitions cleared{context.runtime, context.cluster};
 };
 
 TEST_CASE("cleared partitions: a new owner drops old data once, and serves no reads until then") {
@@ -31,14 +31,14 @@ TEST_CASE("cleared partitions: a new owner drops old data once, and serves no re
 
 TEST_CASE("cleared partitions: after a restart in the same transition nothing is dropped") {
   ClearedBench bench;
-  bench.cleared.start(bench.context.view->transition_id());
+  bench.cleared.start(bench.context.cluster.view->transition_id());
   bench.cleared.on_view_changed();
   CHECK(bench.env.submitted.empty());
 }
 
 TEST_CASE("cleared partitions: a present owner keeps its data") {
   ClearedBench bench;
-  bench.context.self = id_of(1);
+  bench.context.cluster.self = id_of(1);
   bench.cleared.on_view_changed();
   CHECK(bench.env.submitted.empty());
 }

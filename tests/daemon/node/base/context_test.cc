@@ -1,4 +1,4 @@
-#include "daemon/node/base/context.h"
+#include "tests/daemon/node/node_context.h"
 
 #include <doctest/doctest.h>
 
@@ -11,12 +11,12 @@ TEST_CASE("context: every message says who sends it, from where, and what time i
   Bench bench(2);
   pb::Envelope message;
   message.mutable_topology_pull();
-  bench.context.send(peer_of(1), Channel::kStream, message);
+  bench.context.runtime.send(peer_of(1), Channel::kStream, message);
   REQUIRE(bench.env.sent.size() == 1);
   const pb::Envelope& sent = bench.env.sent[0].message;
   CHECK(sent.from() == id_of(2).value);
   CHECK(Address::from_bytes(sent.sender()) == peer_of(2));
-  CHECK(sent.hlc() >= storage::Hlc::from_ms(bench.context.now.wall_ms));
+  CHECK(sent.hlc() >= storage::Hlc::from_ms(bench.context.runtime.now.wall_ms));
 }
 
 TEST_CASE(
@@ -25,7 +25,7 @@ TEST_CASE(
   const std::string small(bench.config.summary_bytes_min, 'v');
   const std::string large = small + 'v';
   const auto channel_of = [&](pb::Envelope message) {
-    bench.context.send(peer_of(1), Channel::kStream, message);
+    bench.context.runtime.send(peer_of(1), Channel::kStream, message);
     return bench.env.sent.back().channel;
   };
   const std::string tiny(kTinyBytesMax, 'v');
@@ -54,64 +54,65 @@ TEST_CASE(
 TEST_CASE(
     "context: without gossip's word the topology tells addresses, and nobody but self is alive") {
   Bench bench;
-  bench.context.view = joined(*founded(), {2});
-  CHECK(bench.context.address_of(id_of(1)) == peer_of(1));
-  CHECK(bench.context.address_of(id_of(2)) == peer_of(2));
-  CHECK(bench.context.client_address_of(id_of(2)) == client_of(2));
-  bench.context.last_met[id_of(2)] = peer_of(7);
-  CHECK(!bench.context.client_address_of(id_of(2)));
-  CHECK(!bench.context.address_of(id_of(9)));
-  CHECK(bench.context.liveness_of(id_of(1)) == membership::Liveness::kAlive);
-  CHECK(bench.context.liveness_of(id_of(2)) == membership::Liveness::kDead);
-  CHECK(bench.context.name_of(id_of(2)) == "n2");
-  CHECK(bench.context.name_of(id_of(9)) == id_of(9).to_string());
+  bench.context.cluster.view = joined(*founded(), {2});
+  CHECK(bench.context.cluster.address_of(id_of(1)) == peer_of(1));
+  CHECK(bench.context.cluster.address_of(id_of(2)) == peer_of(2));
+  CHECK(bench.context.cluster.client_address_of(id_of(2)) == client_of(2));
+  bench.context.cluster.last_met[id_of(2)] = peer_of(7);
+  CHECK(!bench.context.cluster.client_address_of(id_of(2)));
+  CHECK(!bench.context.cluster.address_of(id_of(9)));
+  CHECK(bench.context.cluster.liveness_of(id_of(1)) == membership::Liveness::kAlive);
+  CHECK(bench.context.cluster.liveness_of(id_of(2)) == membership::Liveness::kDead);
+  CHECK(bench.context.cluster.name_of(id_of(2)) == "n2");
+  CHECK(bench.context.cluster.name_of(id_of(9)) == id_of(9).to_string());
 }
 
 TEST_CASE("context: other clocks are followed, except those that are too far ahead to be one") {
   Bench bench;
   const uint64_t own = storage::Hlc::from_ms(kClockMsMax);  // the latest that it could have
   const uint64_t lead_max = storage::Hlc::from_ms(kClockLeadMsMax);
-  CHECK(bench.context.observe(0));
-  CHECK(bench.context.observe(own + lead_max));
-  CHECK(bench.context.hlc.read(bench.context.now.wall_ms) == own + lead_max);
-  CHECK(!bench.context.observe(~uint64_t{0}));
-  CHECK(!bench.context.observe(own + lead_max + lead_max / 100));  // nor step by step
-  CHECK(bench.context.hlc.read(bench.context.now.wall_ms) == own + lead_max);
-  CHECK(bench.context.observe(own + lead_max + storage::Hlc::from_ms(60'000)));
+  CHECK(bench.context.runtime.observe(0));
+  CHECK(bench.context.runtime.observe(own + lead_max));
+  CHECK(bench.context.runtime.hlc.read(bench.context.runtime.now.wall_ms) == own + lead_max);
+  CHECK(!bench.context.runtime.observe(~uint64_t{0}));
+  CHECK(!bench.context.runtime.observe(own + lead_max + lead_max / 100));  // nor step by step
+  CHECK(bench.context.runtime.hlc.read(bench.context.runtime.now.wall_ms) == own + lead_max);
+  CHECK(bench.context.runtime.observe(own + lead_max + storage::Hlc::from_ms(60'000)));
 }
 
 TEST_CASE("context: an alarm is raised once, and their number is bounded") {
   Bench bench;
-  bench.context.alarm("smoke");
-  bench.context.alarm("smoke");
-  CHECK(bench.context.metrics.alarms == 1);
+  bench.context.runtime.alarm("smoke");
+  bench.context.runtime.alarm("smoke");
+  CHECK(bench.context.runtime.metrics.alarms == 1);
   CHECK(bench.env.logged_at(LogLevel::kError) == 1);
-  for (size_t i = 0; i < 2 * kAlarmsMax; ++i) bench.context.alarm("fire " + std::to_string(i));
-  CHECK(bench.context.alarms.size() == kAlarmsMax);
+  for (size_t i = 0; i < 2 * kAlarmsMax; ++i)
+    bench.context.runtime.alarm("fire " + std::to_string(i));
+  CHECK(bench.context.runtime.alarms.size() == kAlarmsMax);
 }
 
 TEST_CASE("context: an alarm whose cause is gone is withdrawn, and may be raised again") {
   Bench bench;
-  bench.context.alarm("smoke");
-  bench.context.alarm("fire");
-  bench.context.withdraw("smoke");
-  bench.context.withdraw("water");
-  CHECK(bench.context.alarms == std::vector<std::string>{"fire"});
-  CHECK(bench.context.metrics.alarms == 1);
-  bench.context.alarm("smoke");
-  CHECK(bench.context.metrics.alarms == 2);
+  bench.context.runtime.alarm("smoke");
+  bench.context.runtime.alarm("fire");
+  bench.context.runtime.withdraw("smoke");
+  bench.context.runtime.withdraw("water");
+  CHECK(bench.context.runtime.alarms == std::vector<std::string>{"fire"});
+  CHECK(bench.context.runtime.metrics.alarms == 1);
+  bench.context.runtime.alarm("smoke");
+  CHECK(bench.context.runtime.metrics.alarms == 2);
 }
 
 TEST_CASE("context: an alarm is restated in other words, once each, until there are none") {
   Bench bench;
   std::string raised;
-  bench.context.restate(raised, "");
-  CHECK(bench.context.alarms.empty());
-  for (const char* words : {"smoke", "fire", "fire"}) bench.context.restate(raised, words);
-  CHECK(bench.context.alarms == std::vector<std::string>{"fire"});
+  bench.context.runtime.restate(raised, "");
+  CHECK(bench.context.runtime.alarms.empty());
+  for (const char* words : {"smoke", "fire", "fire"}) bench.context.runtime.restate(raised, words);
+  CHECK(bench.context.runtime.alarms == std::vector<std::string>{"fire"});
   CHECK(bench.env.logged_at(LogLevel::kError) == 2);
-  bench.context.restate(raised, "");
-  CHECK(bench.context.alarms.empty());
+  bench.context.runtime.restate(raised, "");
+  CHECK(bench.context.runtime.alarms.empty());
 }
 
 }  // namespace

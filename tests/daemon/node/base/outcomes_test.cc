@@ -8,11 +8,11 @@ namespace {
 TEST_CASE("outcomes: a TIMEOUT that comes at once, as in a race of clients, tells of no trouble") {
   DataEnv env;
   const ErrorReply timeout{ErrorReply::kTimeout, "outcome unknown"};
-  env.context.answer(1, timeout, env.context.now.at + std::chrono::seconds(5));
-  CHECK(env.context.metrics.timeouts == 1);
-  CHECK_FALSE(env.context.outcomes.has_timeout);
-  env.context.answer(2, timeout, env.context.now.at);
-  CHECK(env.context.outcomes.has_quorum_timeout);
+  env.context.runtime.answer(1, timeout, env.context.runtime.now.at + std::chrono::seconds(5));
+  CHECK(env.context.runtime.metrics.timeouts == 1);
+  CHECK_FALSE(env.context.runtime.outcomes.has_timeout);
+  env.context.runtime.answer(2, timeout, env.context.runtime.now.at);
+  CHECK(env.context.runtime.outcomes.has_quorum_timeout);
 }
 
 }  // namespace

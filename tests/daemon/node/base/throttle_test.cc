@@ -18,12 +18,12 @@ struct ThrottleBench : MovesBench {
     uint64_t rate = 0;
     for (int i = 0; i < 10; ++i) {
       if (wait) {
-        context.storage_wait = *wait;
-        ++context.storage_waits;
+        context.disk.storage_wait = *wait;
+        ++context.disk.storage_waits;
       }
       TokenBucket bucket;
       throttle.take(bucket, moved_);
-      const Duration cost = bucket.free_at() - (context.now.at - TokenBucket::kBurst);
+      const Duration cost = bucket.free_at() - (context.runtime.now.at - TokenBucket::kBurst);
       rate = moved_ * 1'000'000 / static_cast<uint64_t>(cost.count());
       advance(Throttle::kInterval);
     }

@@ -85,7 +85,7 @@ TEST_CASE("causal put: it replaces what it has seen, though an earlier read ends
     }
   };
   // Versions wait for the disk.
-  env.context.hlc.observe(storage::Hlc::from_ms(DataEnv::kStartWallMs + 100'000));
+  env.context.runtime.hlc.observe(storage::Hlc::from_ms(DataEnv::kStartWallMs + 100'000));
   env.coordinator->on_causal_put(1, {.key = "k", .values = {"other"}, .context = ""});
   const uint64_t earlier = env.take_read(2).operation();
   env.coordinator->on_causal_put(
@@ -152,7 +152,7 @@ TEST_CASE(
   const RequestId put = env.put("k", "v", {.kind = Level::kAll});
   const uint64_t first = env.take_merge(2).operation();
   env.reply_merge(2, first);
-  env.reply_merge(3, first, pb::STALE, {env.context.clock() + 1, id_of(3)});
+  env.reply_merge(3, first, pb::STALE, {env.context.runtime.clock() + 1, id_of(3)});
   const uint64_t second = env.take_merge(2).operation();
   env.run_storage();
   for (const int member : {2, 3}) env.reply_merge(member, second, pb::WRONG_TYPE);

@@ -13,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/context.h"
 #include "daemon/node/base/env.h"
 #include "daemon/node/data/coordinator.h"
 #include "daemon/node/data/redialer.h"
@@ -26,6 +25,7 @@
 #include "storage/batch_executor.h"
 #include "storage/memory_engine.h"
 #include "tests/daemon/node/data/data_names.h"
+#include "tests/daemon/node/node_context.h"
 
 namespace torc::node {
 
@@ -47,8 +47,8 @@ class DataEnv : public Env,
       : random_(random), members_(members), partitions_(partitions) {
     config.name = name_of_member(1);
     config.peer = peer_of(1);
-    context.now = {Instant{} + std::chrono::hours(1), kStartWallMs};
-    context.self = id_of(1);
+    context.runtime.now = {Instant{} + std::chrono::hours(1), kStartWallMs};
+    context.cluster.self = id_of(1);
     gossip_ = std::make_unique<membership::Gossip>(
         membership::GossipConfig{.lifeguard = false},  // believes what set_liveness tells
         membership::MemberInfo{.id = id_of(1),
@@ -57,14 +57,15 @@ class DataEnv : public Env,
                                .client = peer_of(1),
                                .incarnation = 1,
                                .liveness = membership::Liveness::kAlive,
-                               .since = context.now.at},
+                               .since = context.runtime.now.at},
         *this);
-    gossip_->start(context.now.at);
-    context.gossip = gossip_.get();
+    gossip_->start(context.runtime.now.at);
+    context.cluster.gossip = gossip_.get();
     for (int m = 2; m <= members; ++m) set_liveness(m, pb::ALIVE);
     executor_ = std::make_unique<storage::BatchExecutor>(engine);
-    coordinator =
-        std::make_unique<Coordinator>(context, clock, expiry, replica, *this, *this, redialer);
+    coordinator = std::make_unique<Coordinator>(context.runtime, context.cluster, context.time,
+                                                context.health, context.disk, clock, expiry,
+                                                replica, *this, *this, redialer);
     set_view(1);
     time.on_sample(id_of(1), kStartWallMs);
     clock.start(0);
@@ -98,19 +99,19 @@ class DataEnv : public Env,
       member.set_weight(1);
       member.set_role(pb::ACTIVE);
     }
-    const auto ring =
-        placement::next_table(context.view ? &context.view->ring() : nullptr, ring_members,
-                              {.policy = "token-ring",
-                               .partitions = partitions_,
-                               .replication = options.replication,
-                               .epoch = epoch});
+    const auto ring = placement::next_table(
+        context.cluster.view ? &context.cluster.view->ring() : nullptr, ring_members,
+        {.policy = "token-ring",
+         .partitions = partitions_,
+         .replication = options.replication,
+         .epoch = epoch});
     REQUIRE(ring.has_value());
     body.set_ring(ring->encode());
     auto topology = membership::Topology::seal(body);
     REQUIRE(topology.has_value());
     auto view = ClusterView::build(*topology);
     REQUIRE_MESSAGE(view.has_value(), view.error());
-    const auto before = std::exchange(context.view, *view);
+    const auto before = std::exchange(context.cluster.view, *view);
     if (before && options.is_told) coordinator->on_view_changed();
   }
   void set_view(uint64_t epoch) { set_view(epoch, ViewOptions{}); }
@@ -130,14 +131,14 @@ class DataEnv : public Env,
     state.set_liveness(liveness);
     const int teller = member == 2 ? 3 : 2;
     if (liveness != pb::ALIVE) state.set_accuser(id_of(teller).value);
-    gossip_->on_packet(id_of(teller), peer_of(teller), packet, context.now.at);
+    gossip_->on_packet(id_of(teller), peer_of(teller), packet, context.runtime.now.at);
   }
 
   // A key whose owners are exactly these members, in any order.
   std::string key_owned_by(const std::vector<int>& members) const {
     for (int i = 0; i < 10'000; ++i) {
       std::string key = "key" + std::to_string(i);
-      const auto owners = context.view->owners(context.view->partition_of(key));
+      const auto owners = context.cluster.view->owners(context.cluster.view->partition_of(key));
       size_t found = 0;
       for (const int m : members) found += std::count(owners.begin(), owners.end(), id_of(m));
       if (found == members.size() && owners.size() == members.size()) return key;
@@ -278,7 +279,7 @@ class DataEnv : public Env,
   // What this daemon's own disk holds of the key.
   std::string stored(const std::string& key) {
     std::vector<storage::StorageRequest> requests{
-        {.tag = 0, .op = storage::ReadRecord{context.view->partition_of(key), key}}};
+        {.tag = 0, .op = storage::ReadRecord{context.cluster.view->partition_of(key), key}}};
     auto results = executor_->execute_reads(requests);
     REQUIRE(results.at(0).status.ok());
     return std::get<storage::ReadRecordResult>(results[0].value).record;
@@ -286,7 +287,8 @@ class DataEnv : public Env,
   void store(const std::string& key, std::string record) {
     std::vector<storage::StorageRequest> requests{
         {.tag = 0,
-         .op = storage::MergeRecord{context.view->partition_of(key), key, std::move(record), 0}}};
+         .op = storage::MergeRecord{context.cluster.view->partition_of(key), key, std::move(record),
+                                    0}}};
     auto results = executor_->execute_writes(requests, true);
     REQUIRE(results.at(0).status.ok());
   }
@@ -295,22 +297,24 @@ class DataEnv : public Env,
 
   // Gossip does what is due now.
   void run_gossip() {
-    if (gossip_->next_deadline() <= context.now.at) gossip_->on_time(context.now.at);
+    if (gossip_->next_deadline() <= context.runtime.now.at)
+      gossip_->on_time(context.runtime.now.at);
   }
 
   void wait_ms(int64_t ms) {
-    const Instant end = context.now.at + std::chrono::milliseconds(ms);
-    const int64_t wall_end = context.now.wall_ms + ms;
-    while (context.deadlines.next() <= end) {
-      const Instant at = std::max(context.deadlines.next(), context.now.at);
-      context.now.wall_ms +=
-          std::chrono::duration_cast<std::chrono::milliseconds>(at - context.now.at).count();
-      context.now.at = at;
+    const Instant end = context.runtime.now.at + std::chrono::milliseconds(ms);
+    const int64_t wall_end = context.runtime.now.wall_ms + ms;
+    while (context.runtime.deadlines.next() <= end) {
+      const Instant at = std::max(context.runtime.deadlines.next(), context.runtime.now.at);
+      context.runtime.now.wall_ms +=
+          std::chrono::duration_cast<std::chrono::milliseconds>(at - context.runtime.now.at)
+              .count();
+      context.runtime.now.at = at;
       Deadlines::Due due{};
-      REQUIRE(context.deadlines.pop(at, due));
+      REQUIRE(context.runtime.deadlines.pop(at, due));
       due.fire();
     }
-    context.now = {end, wall_end};
+    context.runtime.now = {end, wall_end};
   }
 
   // --- Env
@@ -347,13 +351,15 @@ class DataEnv : public Env,
 
   NodeConfig config;
   NodeContext context{*this, config};
-  ClockKeeper clock{context};
-  ClockWatch time{context};  // goes with the monotonic clock, whatever the wall clock does
-  ExpiryClock expiry{context, time};
-  PurgeFence fence{context};
-  Replica replica{context, clock, expiry, fence, *this};
-  Redialer redialer{context};
-  ClockWatch watch{context};
+  ClockKeeper clock{context.runtime, context.time, context.disk};
+  ClockWatch time{context.runtime, context.cluster, context.time,
+                  context.disk};  // goes with the monotonic clock, whatever the wall clock does
+  ExpiryClock expiry{context.runtime, context.cluster, context.time, time};
+  PurgeFence fence{context.runtime};
+  Replica replica{context.runtime, context.cluster, context.time, context.disk,
+                  clock,           expiry,          fence,        *this};
+  Redialer redialer{context.runtime, context.cluster};
+  ClockWatch watch{context.runtime, context.cluster, context.time, context.disk};
   std::unique_ptr<Coordinator> coordinator;
   storage::MemoryEngine engine;
   // What the others' replies say.
@@ -383,7 +389,7 @@ class DataEnv : public Env,
   }
 
   void finish_storage(storage::StorageResult result) {
-    context.complete(result);
+    context.runtime.complete(result);
     if (clock.take_raised()) coordinator->on_clock_ready();
     if (expiry.take_ended()) replica.on_expiry_clock();
   }

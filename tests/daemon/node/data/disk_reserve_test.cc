@@ -14,7 +14,7 @@ constexpr uint64_t kReserve = DiskSpace::kReserveMax;
 struct ReserveEnv : DataEnv {
   // What another member is answered, with so many bytes free.
   pb::ReplicaStatus status_of(uint64_t free, Kind::Kind kind, std::string record) {
-    context.disk = DiskSpace{.free = free, .total = kReserve * 100};
+    context.disk.space = DiskSpace{.free = free, .total = kReserve * 100};
     replica.on_disk_space();
     return status_now(kind, std::move(record));
   }
@@ -22,7 +22,7 @@ struct ReserveEnv : DataEnv {
     pb::Envelope message = from(2);
     pb::MergeRequest& merge = *message.mutable_merge();
     merge.set_epoch(1);
-    merge.set_partition(context.view->partition_of("k"));
+    merge.set_partition(context.cluster.view->partition_of("k"));
     merge.set_key("k");
     merge.set_kind(kind);
     merge.set_record(std::move(record));
@@ -62,7 +62,7 @@ TEST_CASE("replica: repairs count as well, and no value takes the room for delet
   const std::string value = record_of(std::string(1 << 20, 'v'), version_at(5, 2));
   CHECK(env.status_of(kReserve / 4 * 3 + value.size(), Kind::REPAIR, value) == pb::OK);
   CHECK(env.status_now(Kind::REPAIR, value) == pb::DISK_FULL);
-  env.context.disk = DiskSpace{.free = 2 << 20, .total = 4 << 20};
+  env.context.disk.space = DiskSpace{.free = 2 << 20, .total = 4 << 20};
   env.replica.on_disk_space();
   CHECK_FALSE(env.replica.is_disk_low());
   CHECK(env.status_now(Kind::WRITE, value) == pb::DISK_FULL);
@@ -73,10 +73,10 @@ TEST_CASE("replica: large values leave room for their compaction") {
   const std::string value = record_of(std::string(5 << 20, 'v'), version_at(5, 2));
   CHECK(env.status_of(kReserve / 4 * 3 + value.size(), Kind::REPAIR, value) == pb::OK);
   CHECK(env.status_now(Kind::REPAIR, value) == pb::DISK_FULL);
-  env.context.disk = DiskSpace{.free = 4 << 20, .total = 32 << 20};
+  env.context.disk.space = DiskSpace{.free = 4 << 20, .total = 32 << 20};
   CHECK(env.status_now(Kind::REPAIR, record_of(std::string(3 << 20, 'v'), version_at(5, 2))) ==
         pb::DISK_FULL);
-  env.context.disk = DiskSpace{.free = 79 << 20, .total = 120 << 20};
+  env.context.disk.space = DiskSpace{.free = 79 << 20, .total = 120 << 20};
   env.replica.on_disk_space();
   CHECK_FALSE(env.replica.is_disk_low());
   CHECK(env.status_now(Kind::WRITE, value) == pb::DISK_FULL);
@@ -86,7 +86,7 @@ TEST_CASE("replica: large values leave room for their compaction") {
 TEST_CASE("replica: what waits for the disk still counts when that is looked at again") {
   ReserveEnv env;
   env.submit_merge(Kind::WRITE, record_of(std::string(1000, 'v'), version_at(5, 2)));
-  env.context.disk = DiskSpace{.free = kReserve + 1000, .total = kReserve * 100};
+  env.context.disk.space = DiskSpace{.free = kReserve + 1000, .total = kReserve * 100};
   env.replica.on_disk_space();
   CHECK(env.replica.is_disk_low());
 }
@@ -108,7 +108,7 @@ TEST_CASE("get: a write that only a minority had room for does not hide the valu
   ReserveEnv env;
   const std::string before = record_of("before", version_at(5, 2));
   env.store("k", before);
-  env.context.disk = DiskSpace{.free = kReserve / 4, .total = kReserve * 100};
+  env.context.disk.space = DiskSpace{.free = kReserve / 4, .total = kReserve * 100};
   env.replica.on_disk_space();
   const RequestId get = env.get("k");
   uint64_t operation = env.take_read(2).operation();

@@ -22,7 +22,7 @@ pb::Envelope read_of(const DataEnv& env, int peer) {
   pb::Envelope message = DataEnv::from(peer);
   message.mutable_read()->set_operation(1);
   message.mutable_read()->set_epoch(1);
-  message.mutable_read()->set_partition(env.context.view->partition_of("k"));
+  message.mutable_read()->set_partition(env.context.cluster.view->partition_of("k"));
   message.mutable_read()->set_key("k");
   return message;
 }
@@ -42,7 +42,7 @@ TEST_CASE("expiry: an owner that finds a record expired raises its floor before 
   CHECK(read_from(env, 2).expiry_floor() == 0);  // not yet
   env.wait_ms(1500);
   CHECK(read_from(env, 2).expiry_floor() == kExpiry + 500);  // up to now, for those to come
-  env.context.now.wall_ms -= 5000;
+  env.context.runtime.now.wall_ms -= 5000;
   CHECK(read_from(env, 2).expiry_floor() == kExpiry + 500);
 }
 
@@ -95,7 +95,7 @@ TEST_CASE("expiry: while the floor cannot be stored nothing is told") {
   auto read = std::exchange(env.submitted, {});
   REQUIRE(read.size() == 1);
   storage::StorageResult result{read[0].tag, {}, storage::ReadRecordResult{expiring_record()}};
-  env.context.complete(result);
+  env.context.runtime.complete(result);
   CHECK(env.sent.empty());
   env.fail_storage();
   REQUIRE(env.sent.size() == 1);
@@ -138,7 +138,7 @@ TEST_CASE("expiry: a majority for whom it is not past make it alive") {
 
 TEST_CASE("expiry: a guess from too few clocks sets no lifetime at any level, and tells no time") {
   Story story(500);
-  story.context.is_time_weak = true;
+  story.context.time.is_time_weak = true;
   story.hear(2, false);
   CHECK(story.told(story.get) == "v");
   CHECK(story.reply<GetReply>(story.get)->now_ms == 0);
@@ -155,13 +155,13 @@ TEST_CASE("expiry: a deletion waits for the time to tell its count, but not unti
   for (const bool comes : {true, false}) {
     DataEnv env;
     env.store("k", expiring_record(DataEnv::kStartWallMs - 1000));
-    env.context.is_time_weak = true;
+    env.context.time.is_time_weak = true;
     const RequestId put = env.remove("k");
     env.run_storage();
     env.reply_merge(2, env.take_merge(2).operation());
     env.reply_merge(3, env.take_merge(3).operation(), pb::STALE, version_at(300, 3));
     CHECK_FALSE(env.answered(put));
-    env.context.is_time_weak = !comes;
+    env.context.time.is_time_weak = !comes;
     env.wait_ms(6000);
     CHECK(env.sent.empty());  // it is not written again
     REQUIRE(env.reply<PutReply>(put) != nullptr);
@@ -173,7 +173,7 @@ TEST_CASE("expiry: a deletion waits for the time at every level that has a major
   for (const Level level : {Level{Level::kAll}, Level{Level::kCount, 2}, Level{Level::kOne}}) {
     DataEnv env;
     env.store("k", expiring_record(DataEnv::kStartWallMs - 1000));
-    env.context.is_time_weak = true;
+    env.context.time.is_time_weak = true;
     PutRequest request;
     request.key = "k";
     request.tombstone = true;

@@ -28,7 +28,7 @@ TEST_CASE("get: a majority that agrees is the answer, and nothing is written") {
   CHECK(to2.SerializeAsString() == to3.SerializeAsString());
   CHECK(to2.key() == "k");
   CHECK(to2.epoch() == 1);
-  CHECK(to2.partition() == env.context.view->partition_of("k"));
+  CHECK(to2.partition() == env.context.cluster.view->partition_of("k"));
   env.run_storage();
   CHECK(env.told(get) == "?");
   env.reply_read(2, to2.operation(), new_record());
@@ -36,9 +36,9 @@ TEST_CASE("get: a majority that agrees is the answer, and nothing is written") {
   CHECK(env.coordinator->running() == 0);  // what is left is in the background
   env.reply_read(3, to3.operation(), new_record());
   CHECK(env.sent.empty());
-  CHECK(env.context.metrics.read_repairs == 0);
-  CHECK(env.context.metrics.gets == 1);
-  CHECK(env.context.deadlines.size() == 0);
+  CHECK(env.context.runtime.metrics.read_repairs == 0);
+  CHECK(env.context.runtime.metrics.gets == 1);
+  CHECK(env.context.runtime.deadlines.size() == 0);
 }
 
 TEST_CASE("get: replies that are all absent are \"not found\" and need no write-back") {
@@ -106,8 +106,8 @@ TEST_CASE(
   CHECK(env.take_read(2).waited_ms() == 0);
   env.wait_ms(500);
   CHECK(env.take_read(2).waited_ms() == 500);
-  for (const NodeId owner : env.context.view->owners(0))
-    env.coordinator->on_peer_lost(env.context.address_of(owner));
+  for (const NodeId owner : env.context.cluster.view->owners(0))
+    env.coordinator->on_peer_lost(env.context.cluster.address_of(owner));
   env.wait_ms(1000);
   CHECK(env.take_read(2).waited_ms() == 0);
 }
@@ -179,7 +179,8 @@ TEST_CASE(
   CHECK(env.behind_told.size() == 1);
   env.run_storage();
   env.set_view(2, {.replication = 1, .first_member = 2});
-  const NodeId owner = env.context.view->owners(env.context.view->partition_of("k"))[0];
+  const NodeId owner =
+      env.context.cluster.view->owners(env.context.cluster.view->partition_of("k"))[0];
   const int member = owner == id_of(2) ? 2 : 3;
   const pb::ReadRequest second = env.take_read(member);
   CHECK(second.epoch() == 2);

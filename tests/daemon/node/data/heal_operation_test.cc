@@ -39,7 +39,7 @@ TEST_CASE("heal: the newest record of an atomic key is known by its ballot") {
 
 TEST_CASE("heal: it ends at once if this daemon has no room on its disk") {
   DataEnv env;
-  env.context.disk = DiskSpace{0, uint64_t{100} << 30};
+  env.context.disk.space = DiskSpace{0, uint64_t{100} << 30};
   env.coordinator->heal(1, {.key = "k"});
   env.run_storage();
   for (const int member : {2, 3})

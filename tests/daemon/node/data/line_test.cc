@@ -14,7 +14,7 @@ struct LineEnv : DataEnv {
   explicit LineEnv(int members = 3) : DataEnv(members) {
     config.operation_bytes_max = 3 * kLarge;
     store("k", record);
-    context.large_records.note("k", record.size());
+    context.runtime.large_records.note("k", record.size());
   }
   // n2 and n3 answer what they were asked so far. How many reads that were.
   size_t answer_reads() {
@@ -159,7 +159,7 @@ TEST_CASE("line: a daemon that is no owner learns the size of a record from the 
     env.get(key);
     const uint64_t operation = env.take_read(2).operation();
     for (const int member : {2, 3, 4}) env.reply_read(member, operation, record);
-    CHECK(env.context.large_records.bytes_of(key) == record.size());
+    CHECK(env.context.runtime.large_records.bytes_of(key) == record.size());
   }
 }
 
@@ -167,7 +167,7 @@ TEST_CASE("line: a record that is much larger than expected needs a new turn") {
   LineEnv env(4);
   env.config.operation_bytes_max = 8 * kLarge;
   const std::string key = env.key_owned_by({2, 3, 4});
-  env.context.large_records.note(key, kLarge);
+  env.context.runtime.large_records.note(key, kLarge);
   for (int i = 0; i < 4; ++i) env.get(key);
   const std::string larger = record_of(std::string(3 * kLarge, 'v'), version_at(200, 3));
   for (int i = 0; i < 4; ++i) env.reply_read(2, env.take_read(2).operation(), larger);
@@ -193,11 +193,11 @@ TEST_CASE("line: a read that can do without the large record goes on while it wa
 
 TEST_CASE("line: it waits for answers that clients are taking, but for one second at most") {
   LineEnv env;
-  env.context.client_bytes.all = env.config.operation_bytes_max;
+  env.context.runtime.client_bytes.all = env.config.operation_bytes_max;
   const RequestId get = env.get("k");
   CHECK(env.answer_reads() == 0);
   SUBCASE("they are taken") {
-    env.context.client_bytes.all = 0;
+    env.context.runtime.client_bytes.all = 0;
   }
   SUBCASE("they are not") {
     env.wait_ms(1000);
@@ -217,7 +217,7 @@ TEST_CASE("line: it waits for answers that clients are taking, but for one secon
 
 TEST_CASE("line: that second does not begin again for a newcomer with an earlier round") {
   LineEnv env;
-  env.context.client_bytes.all = env.config.operation_bytes_max;
+  env.context.runtime.client_bytes.all = env.config.operation_bytes_max;
   for (int i = 0; i < 3; ++i) env.get("k");
   env.wait_ms(1000);
   env.coordinator->on_get(kOther, {.key = "k", .level = {}});
@@ -231,7 +231,7 @@ TEST_CASE("line: that second does not begin again for a newcomer with an earlier
 TEST_CASE("line: a read of some hundred KiB does not wait for those of many MiB") {
   LineEnv env;
   env.config.operation_bytes_max = 20 << 20;
-  env.context.large_records.note("huge", 8 << 20);
+  env.context.runtime.large_records.note("huge", 8 << 20);
   for (int i = 0; i < 10; ++i) env.get("huge");
   env.sent.clear();
   const RequestId get = env.get("k");
@@ -278,19 +278,19 @@ TEST_CASE("large records: a small write makes a key small only if it wins") {
   put.key = "k";
   put.written_at_ms = 1000;
   env.put(put);
-  CHECK(env.context.large_records.bytes_of("k") > kLarge);
+  CHECK(env.context.runtime.large_records.bytes_of("k") > kLarge);
   env.run_storage();
-  CHECK(env.context.large_records.bytes_of("k") > kLarge);
+  CHECK(env.context.runtime.large_records.bytes_of("k") > kLarge);
   env.put("k", "small");
   env.run_storage();
-  CHECK(env.context.large_records.bytes_of("k") == 0);
+  CHECK(env.context.runtime.large_records.bytes_of("k") == 0);
 }
 
 TEST_CASE("line: reads of 200 KB take turns, and one of 100 KB passes them and their writes") {
   LineEnv env;
   env.config.operation_bytes_max = 1 << 20;
-  env.context.large_records.note("200", 200'000);
-  env.context.large_records.note("100", 100'000);
+  env.context.runtime.large_records.note("200", 200'000);
+  env.context.runtime.large_records.note("100", 100'000);
   for (int i = 0; i < 100; ++i) env.get("200");
   CHECK(env.sent_to(2) == 2);
   PutRequest put;
@@ -321,8 +321,8 @@ TEST_CASE("line: small requests have a reserve while large ones hold all the roo
 TEST_CASE("line: a long one leaves room for the first of another") {
   LineEnv env;
   env.config.operation_bytes_max = 16 * kLarge;
-  env.context.client_bytes.all = 10 * kLarge;
-  env.context.large_records.note("huge", 4 * kLarge + 1025);  // just in the next class
+  env.context.runtime.client_bytes.all = 10 * kLarge;
+  env.context.runtime.large_records.note("huge", 4 * kLarge + 1025);  // just in the next class
   for (int i = 0; i < 100; ++i) env.get("k");
   env.get("huge");
   CHECK(env.answer_reads() == 5);
@@ -333,7 +333,7 @@ TEST_CASE("line: a long one leaves room for the first of another") {
 TEST_CASE("line: answers that clients do not take stop no read, while small writes run beside it") {
   for (const size_t bytes : {20'000, 60'000, 100'000, 300'000}) {
     LineEnv env(4);
-    env.context.client_bytes.all = env.config.operation_bytes_max;
+    env.context.runtime.client_bytes.all = env.config.operation_bytes_max;
     const std::string key = env.key_owned_by({2, 3, 4});
     env.put("small", "v");
     const RequestId get = env.get(key);
@@ -356,7 +356,7 @@ TEST_CASE("line: a value is read for another expiry only when earlier ones are w
     env.config.operation_bytes_max = 512 << 20;
     const std::string key = env.key_owned_by({2, 3, 4});
     const std::string record = record_of(std::string(bytes, 'v'), version_at(200, 3));
-    env.context.large_records.note(key, record.size());
+    env.context.runtime.large_records.note(key, record.size());
     PutRequest put;
     put.key = key;
     put.value = std::string(bytes, 'v');

@@ -10,7 +10,7 @@ constexpr size_t kBytes = 1'000'000;
 
 TEST_CASE("line wait: rewrites that read from all owners do not hold up those at quorum") {
   DataEnv env;
-  env.context.large_records.note("k", kBytes);
+  env.context.runtime.large_records.note("k", kBytes);
   for (int i = 0; i < 20; ++i) env.get("k", {Level::kAll}, true);
   CHECK(env.sent_to(2) == 8);
   env.get("k", {}, true);
@@ -19,7 +19,7 @@ TEST_CASE("line wait: rewrites that read from all owners do not hold up those at
 
 TEST_CASE("line wait: they wait for their own writes, and not for rewrites at quorum") {
   DataEnv env;
-  env.context.large_records.note("k", kBytes);
+  env.context.runtime.large_records.note("k", kBytes);
   for (int i = 0; i < 8; ++i) env.get("k", {}, true);
   PutRequest put{};
   put.key = "k";
@@ -46,20 +46,21 @@ TEST_CASE("line wait: a read that is too far ahead of its client takes no turn")
     CHECK(env.reply<ErrorReply>(id)->had_no_room);
   }
   CHECK(env.coordinator->held_bytes() == 0);
-  CHECK(env.context.metrics.unavailable == 0);
+  CHECK(env.context.runtime.metrics.unavailable == 0);
 }
 
 TEST_CASE("line wait: while clients take their answers, reads keep to the limit for 3 s") {
   DataEnv env;
   const std::string record = large_reads::large_record(200, kBytes);
   env.store("k", record);
-  env.context.large_records.note("k", record.size());
-  const size_t full = env.context.client_bytes.all = env.config.operation_bytes_max = 3 * kBytes;
+  env.context.runtime.large_records.note("k", record.size());
+  const size_t full = env.context.runtime.client_bytes.all = env.config.operation_bytes_max =
+      3 * kBytes;
   for (int i = 0; i < 20; ++i) env.get("k");
   const auto begins_beside = [&](size_t client_bytes) {
-    env.context.client_bytes.all = client_bytes;
+    env.context.runtime.client_bytes.all = client_bytes;
     env.coordinator->follow_up();
-    env.context.client_bytes.all = full;
+    env.context.runtime.client_bytes.all = full;
     if (env.sent.empty()) return false;
     const uint64_t operation = env.take_read(2).operation();
     env.sent.clear();
@@ -86,8 +87,8 @@ TEST_CASE("line wait: only the first portion of an MGET waits for clients that d
   DataEnv env;
   const std::string record = large_reads::large_record(200, 300'000);
   env.store("k", record);
-  env.context.large_records.note("k", record.size());
-  env.context.client_bytes.all = env.config.operation_bytes_max;
+  env.context.runtime.large_records.note("k", record.size());
+  env.context.runtime.client_bytes.all = env.config.operation_bytes_max;
   for (const int wait_ms : {1000, 0, 0}) {
     const RequestId get = env.get("k");
     env.wait_ms(wait_ms);
@@ -111,15 +112,15 @@ TEST_CASE("line wait: only the first portion of an MGET waits for clients that d
 TEST_CASE("line wait: slow readers of huge values leave room for smaller ones, within a limit") {
   DataEnv env;
   const size_t full = env.config.operation_bytes_max = 8 * (4 << 20);
-  env.context.client_bytes = {.all = 2 * full, .huge = 2 * full};
-  env.context.large_records.note("huge", 2 << 20);
-  env.context.large_records.note("k", large_reads::large_record(200, 1 << 20).size());
+  env.context.runtime.client_bytes = {.all = 2 * full, .huge = 2 * full};
+  env.context.runtime.large_records.note("huge", 2 << 20);
+  env.context.runtime.large_records.note("k", large_reads::large_record(200, 1 << 20).size());
   env.get("huge");
   CHECK(env.sent.empty());
   int running = 3;
   SUBCASE("so many fit into an eighth") {}
   SUBCASE("smaller answers that are not taken count") {
-    env.context.client_bytes.all += 2 << 20;
+    env.context.runtime.client_bytes.all += 2 << 20;
     running = 1;
   }
   for (int i = 0; i < 10; ++i) env.get("k");
@@ -129,18 +130,18 @@ TEST_CASE("line wait: slow readers of huge values leave room for smaller ones, w
 TEST_CASE("line wait: prompt readers pass those that wait for slow clients, within a limit") {
   DataEnv env;
   const size_t full = env.config.operation_bytes_max = 8 * (5 << 20);
-  env.context.client_bytes = {.all = full, .huge = full};
-  env.context.large_records.note("k", 2 << 20);
+  env.context.runtime.client_bytes = {.all = full, .huge = full};
+  env.context.runtime.large_records.note("k", 2 << 20);
   env.get("k");
   REQUIRE(env.sent.empty());
   int running = 2;
   SUBCASE("so many fit into an eighth") {}
   SUBCASE("their answers that are not taken count") {
-    env.context.client_bytes.prompt = 2 << 20;
+    env.context.runtime.client_bytes.prompt = 2 << 20;
     running = 1;
   }
   SUBCASE("one always runs") {
-    env.context.large_records.note("k", 8 << 20);
+    env.context.runtime.large_records.note("k", 8 << 20);
     running = 1;
   }
   for (uint32_t connection = 1; connection < 10; ++connection) {
@@ -157,14 +158,14 @@ TEST_CASE("line wait: prompt readers pass those that wait for slow clients, with
 
 TEST_CASE("line wait: a prompt reader passes those that fetch larger records, but not its like") {
   DataEnv env;
-  env.context.large_records.note("k", 16 << 20);
+  env.context.runtime.large_records.note("k", 16 << 20);
   for (int i = 0; i < 20; ++i) env.get("k");
   const auto fetched = env.sent_to(2);
   REQUIRE(fetched < 20);
   bool passes = false;
   SUBCASE("of the same size") {}
   SUBCASE("smaller") {
-    env.context.large_records.note("k", 2 << 20);
+    env.context.runtime.large_records.note("k", 2 << 20);
     passes = true;
   }
   env.coordinator->on_get(first_request_of(1), {.key = "k", .level = {}, .is_prompt = true});
@@ -175,8 +176,8 @@ TEST_CASE("line wait: a prompt reader passes those that fetch larger records, bu
 TEST_CASE("line wait: a causal record is not huge because each owner sends it") {
   DataEnv env;
   const size_t full = env.config.operation_bytes_max;
-  env.context.client_bytes = {.all = full, .huge = full};
-  env.context.large_records.note("k", kBytes);
+  env.context.runtime.client_bytes = {.all = full, .huge = full};
+  env.context.runtime.large_records.note("k", kBytes);
   env.coordinator->on_get(1, {.key = "k", .level = {}, .wanted = ValueKind::kCausal});
   CHECK(env.sent_to(2) == 1);
 }

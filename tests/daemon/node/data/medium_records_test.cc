@@ -9,11 +9,11 @@ namespace {
 TEST_CASE("medium records: causal writes are paced, and reads do not wait for them") {
   constexpr size_t kBytes = 60'000;
   DataEnv env;
-  env.context.large_records.note("k", kBytes);
+  env.context.runtime.large_records.note("k", kBytes);
   for (RequestId id = 100; id < 300; ++id) env.coordinator->on_causal_put(id, {"k", {"v"}, ""});
   CHECK(env.sent_to(2) == (4 << 20) / kBytes);
   env.sent.clear();
-  env.context.large_records.note("read", 4 * kBytes);
+  env.context.runtime.large_records.note("read", 4 * kBytes);
   env.get("read");
   CHECK(env.sent_to(2) == 1);
 }

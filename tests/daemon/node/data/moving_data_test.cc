@@ -13,10 +13,10 @@ struct MovingEnv : DataEnv {
   void move_to_n3() { move_to({3}); }
   // Each of these gets a copy of everything.
   void move_to(const std::vector<int>& owners) {
-    pb::TopologyBody body = context.view->topology().next_body();
+    pb::TopologyBody body = context.cluster.view->topology().next_body();
     std::vector<placement::RingMember> members;
     for (const int m : owners) members.push_back({name_of_member(m)});
-    const auto target = placement::next_table(&context.view->ring(), members,
+    const auto target = placement::next_table(&context.cluster.view->ring(), members,
                                               {.policy = "token-ring",
                                                .partitions = 16,
                                                .replication = static_cast<uint32_t>(owners.size()),
@@ -31,7 +31,7 @@ struct MovingEnv : DataEnv {
     REQUIRE(topology.has_value());
     const auto view = ClusterView::build(*topology);
     REQUIRE_MESSAGE(view.has_value(), view.error());
-    context.view = *view;
+    context.cluster.view = *view;
     coordinator->on_view_changed();
   }
 };

@@ -50,7 +50,7 @@ TEST_CASE("large read: this daemon's record and the summary of another are the a
     reply_summary(env, 3, asked.operation(), large_record());
     env.sent.clear();
   }
-  CHECK(env.context.metrics.read_repairs == 0);
+  CHECK(env.context.runtime.metrics.read_repairs == 0);
 }
 
 TEST_CASE("large read: an owner that has the same value with another expiry does not send it") {
@@ -67,7 +67,7 @@ TEST_CASE("large read: an owner that has the same value with another expiry does
   env.run_storage();  // the new expiry is written back
   CHECK(env.sent_to(2) == 0);
   CHECK(env.told(get) == value_of(plain));
-  CHECK(env.context.metrics.read_repairs == 1);
+  CHECK(env.context.runtime.metrics.read_repairs == 1);
 }
 
 TEST_CASE("large write: those beyond 16 MiB wait for others, and small ones do not") {
@@ -320,7 +320,7 @@ TEST_CASE("refusals: an error tells owners that refuse from those that are silen
   const RequestId get = env.get("k");
   env.run_storage();
   env.reply_read(2, env.take_read(2).operation(), "", pb::BUSY);
-  env.context.is_doubtful = true;
+  env.context.disk.is_doubtful = true;
   const RequestId put = env.put("k", "v");
   env.wait_ms(5000);
   CHECK(env.error(get, ErrorReply::kTimeout).message ==

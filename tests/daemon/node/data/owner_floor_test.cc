@@ -35,7 +35,7 @@ TEST_CASE("owner's floor: DEL and KEYS go by it, unless it is further ahead than
     CAPTURE(ahead_ms);
     const bool is_alive = ahead_ms != 400;
     FloorEnv listing(ahead_ms);
-    listing.coordinator->read_page(7, listing.context.view->partition_of("k"),
+    listing.coordinator->read_page(7, listing.context.cluster.view->partition_of("k"),
                                    {.from = 0, .keys_max = 10, .level = {}});
     pb::Envelope page = listing.reply_of_owner();
     listing.coordinator->on_page_reply(page);

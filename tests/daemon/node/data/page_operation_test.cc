@@ -65,7 +65,7 @@ struct Story : DataEnv {
 TEST_CASE(
     "page: a daemon that does not know the time neither lists nor hides a key with a lifetime") {
   Story story;
-  story.context.is_time_weak = true;
+  story.context.time.is_time_weak = true;
   const auto reply = [&](uint64_t expires_at) {
     for (const int member : {2, 3})
       story.reply(member, {{"k", state_of(version_at(5, 1), false, expires_at)}});
@@ -77,7 +77,7 @@ TEST_CASE(
   SUBCASE("it waits for the time") {
     reply(DataEnv::kStartWallMs - 1000);
     CHECK(story.told() == "?");
-    story.context.is_time_weak = false;
+    story.context.time.is_time_weak = false;
     story.wait_ms(1000);
     CHECK(story.told() == "end");
   }
@@ -145,7 +145,7 @@ TEST_CASE("page: a replica answers with its keys, and refuses nonsense") {
   const auto version = version_at(5, 1);
   env.store("k", storage::encode(
                      {.version = version, .tombstone = false, .value = "value", .expiry = {}}));
-  const pb::PageReply page = ask(env.context.view->partition_of("k"));
+  const pb::PageReply page = ask(env.context.cluster.view->partition_of("k"));
   REQUIRE(page.keys_size() == 1);
   CHECK(page.keys(0).key() == "k");
   CHECK(page.keys(0).record() == state_of(version));
@@ -153,7 +153,7 @@ TEST_CASE("page: a replica answers with its keys, and refuses nonsense") {
   CHECK(env.sent[0].channel == Channel::kStream);
   const std::string long_key(2000, 'k');
   env.store(long_key, state_of(version));
-  ask(env.context.view->partition_of(long_key));
+  ask(env.context.cluster.view->partition_of(long_key));
   CHECK(env.sent[0].channel == Channel::kMedium);
   CHECK(ask(UINT32_MAX).status() == pb::STORAGE_ERROR);
 }

@@ -36,7 +36,7 @@ TEST_CASE("put: once a majority has told its versions, faster writers do not sta
     overtake(env);
     for (const bool is_doubtful : {true, false}) {
       env.sent.clear();
-      env.context.is_doubtful = is_doubtful;
+      env.context.disk.is_doubtful = is_doubtful;
       env.coordinator->on_doubt_changed();
     }
   }

@@ -28,7 +28,7 @@ TEST_CASE(
   CHECK(to2.kind() == pb::MergeRequest::WRITE);
   CHECK(to2.key() == "k");
   CHECK(to2.epoch() == 1);
-  CHECK(to2.partition() == env.context.view->partition_of("k"));
+  CHECK(to2.partition() == env.context.cluster.view->partition_of("k"));
   const auto record = RecordView::parse(to2.record());
   REQUIRE(record.has_value());
   CHECK(record->value == "v");
@@ -43,8 +43,8 @@ TEST_CASE(
   REQUIRE(env.reply<PutReply>(put) != nullptr);
   CHECK_FALSE(env.reply<PutReply>(put)->existed);
   CHECK(env.coordinator->running() == 0);
-  CHECK(env.context.deadlines.size() == 0);
-  CHECK(env.context.metrics.puts == 1);
+  CHECK(env.context.runtime.deadlines.size() == 0);
+  CHECK(env.context.runtime.metrics.puts == 1);
 }
 
 TEST_CASE("put: the coordinator's own copy counts no more than any other") {
@@ -127,7 +127,7 @@ TEST_CASE("put: too few replicas alive is UNAVAILABLE, and says who is missing")
   CHECK(error.message.find("n3") != std::string::npos);
   CHECK(env.sent.empty());
   CHECK(env.submitted.empty());
-  CHECK(env.context.metrics.unavailable == 1);
+  CHECK(env.context.runtime.metrics.unavailable == 1);
   CHECK(env.coordinator->running() == 0);
 }
 
@@ -152,7 +152,7 @@ TEST_CASE("put: at the deadline the outcome is unknown, and the reply says who a
   const ErrorReply& error = env.error(put, ErrorReply::kTimeout);
   CHECK(error.message.starts_with("outcome unknown: n1 answered, "));
   CHECK(error.message.ends_with(" did not"));
-  CHECK(env.context.metrics.timeouts == 1);
+  CHECK(env.context.runtime.metrics.timeouts == 1);
   CHECK(env.coordinator->running() == 0);
 }
 

@@ -75,7 +75,7 @@ TEST_CASE("put: when STALE replicas leave no majority, it goes again above their
   CHECK(version_of(second).hlc > far + 1);
   CHECK(RecordView::parse(second.record())->value == "v");
   CHECK(second.operation() != first.operation());
-  CHECK(env.context.metrics.stale_retries == 1);
+  CHECK(env.context.runtime.metrics.stale_retries == 1);
 
   // A fresh tally: the own acknowledgement of the first version does not count.
   env.reply_merge(2, second.operation());
@@ -93,7 +93,7 @@ TEST_CASE("put: one STALE replica is outvoted by a majority that stored the vers
   env.reply_merge(2, operation, pb::STALE, version_at(UINT64_MAX >> 1, 3));
   env.reply_merge(3, operation);
   CHECK(env.reply<PutReply>(put) != nullptr);
-  CHECK(env.context.metrics.stale_retries == 0);
+  CHECK(env.context.runtime.metrics.stale_retries == 0);
 }
 
 TEST_CASE("put: a back-dated write goes above a purge only if a majority has nothing newer") {
@@ -145,7 +145,7 @@ TEST_CASE("put: it does not wait for a dead or silent replica to outvote a STALE
     env.put("k", "v");
     env.run_storage();
     env.reply_merge(2, env.take_merge(2).operation(), pb::STALE, version_at(9, 3));
-    CHECK(env.context.metrics.stale_retries == 0);
+    CHECK(env.context.runtime.metrics.stale_retries == 0);
     env.coordinator->on_peer_lost(peer_of(3));
   }
   SUBCASE("silent") {
@@ -153,10 +153,10 @@ TEST_CASE("put: it does not wait for a dead or silent replica to outvote a STALE
     env.run_storage();
     env.reply_merge(2, env.take_merge(2).operation(), pb::STALE, version_at(9, 3));
     env.wait_ms(249);
-    CHECK(env.context.metrics.stale_retries == 0);
+    CHECK(env.context.runtime.metrics.stale_retries == 0);
     env.wait_ms(1);
   }
-  CHECK(env.context.metrics.stale_retries == 1);
+  CHECK(env.context.runtime.metrics.stale_retries == 1);
   const pb::MergeRequest second = env.take_merge(2);
   env.run_storage();
   env.reply_merge(2, second.operation());
@@ -172,7 +172,7 @@ TEST_CASE(
   env.set_liveness(2, pb::DEAD);
   env.set_liveness(3, pb::DEAD);
   env.wait_ms(250);
-  CHECK(env.context.metrics.stale_retries == 1);
+  CHECK(env.context.runtime.metrics.stale_retries == 1);
   CHECK_FALSE(env.answered(put));
   env.wait_ms(4750);
   env.error(put, ErrorReply::kTimeout);
@@ -250,7 +250,7 @@ TEST_CASE(
   env.sent.clear();
 
   env.set_view(2, {.replication = 2, .first_member = 1});
-  const auto owners = env.context.view->owners(env.context.view->partition_of("k"));
+  const auto owners = env.context.cluster.view->owners(env.context.cluster.view->partition_of("k"));
   REQUIRE(owners.size() == 2);
   for (int m = 2; m <= 3; ++m) {
     const bool owns = owners[0] == id_of(m) || owners[1] == id_of(m);
@@ -308,7 +308,7 @@ TEST_CASE("put: NOT_OWNER from a newer epoch fetches it too") {
 
 TEST_CASE("put: while the clock's ceiling is being raised it waits, and then goes on") {
   DataEnv env;
-  env.context.hlc.observe(Hlc::from_ms(DataEnv::kStartWallMs + 100'000));
+  env.context.runtime.hlc.observe(Hlc::from_ms(DataEnv::kStartWallMs + 100'000));
   const RequestId first = env.put("k", "v");
   const RequestId second = env.put("k", "w");
   CHECK(env.sent.empty());
@@ -325,7 +325,7 @@ TEST_CASE("put: while the clock's ceiling is being raised it waits, and then goe
 
 TEST_CASE("put: a disk that refuses the ceiling is asked again until the deadline") {
   DataEnv env;
-  env.context.hlc.observe(Hlc::from_ms(DataEnv::kStartWallMs + 100'000));
+  env.context.runtime.hlc.observe(Hlc::from_ms(DataEnv::kStartWallMs + 100'000));
   const RequestId put = env.put("k", "v");
   env.fail_storage();
   env.wait_ms(250);
@@ -334,7 +334,7 @@ TEST_CASE("put: a disk that refuses the ceiling is asked again until the deadlin
   const char* words = "too slow or too full";
   SUBCASE("the cause is not known") {}
   SUBCASE("it is known to hang") {
-    env.context.disk_pace = DiskPace::kStuck;
+    env.context.disk.pace = DiskPace::kStuck;
     words = "disk hangs";
   }
   env.wait_ms(4750);
@@ -344,7 +344,7 @@ TEST_CASE("put: a disk that refuses the ceiling is asked again until the deadlin
 
 TEST_CASE("put: owners that change while it waits for the clock are the ones it addresses") {
   DataEnv env;
-  env.context.hlc.observe(Hlc::from_ms(DataEnv::kStartWallMs + 100'000));
+  env.context.runtime.hlc.observe(Hlc::from_ms(DataEnv::kStartWallMs + 100'000));
   env.put("k", "v");
   env.set_view(2, {.replication = 2, .first_member = 1});
   env.run_storage();
@@ -353,7 +353,7 @@ TEST_CASE("put: owners that change while it waits for the clock are the ones it 
     CHECK(sent.message.merge().epoch() == 2);
     ++merges;
   }
-  const auto owners = env.context.view->owners(env.context.view->partition_of("k"));
+  const auto owners = env.context.cluster.view->owners(env.context.cluster.view->partition_of("k"));
   CHECK(merges == 2 - static_cast<size_t>(std::count(owners.begin(), owners.end(), id_of(1))));
 }
 

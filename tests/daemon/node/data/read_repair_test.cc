@@ -28,7 +28,7 @@ TEST_CASE("get: a newer version than a majority holds is written back before the
   env.run_storage();
   CHECK(env.told(get) == "new");
   CHECK(env.stored("k") == new_record());  // with its own version
-  CHECK(env.context.metrics.read_repairs == 1);
+  CHECK(env.context.runtime.metrics.read_repairs == 1);
 }
 
 TEST_CASE("get: a write-back to a peer is waited for, and STALE there counts as stored") {
@@ -46,7 +46,7 @@ TEST_CASE("get: a write-back to a peer is waited for, and STALE there counts as 
     CHECK(env.told(get) == "?");
     env.reply_merge(2, merge.operation(), status, version_at(300, 2));
     CHECK(env.told(get) == "new");
-    CHECK(env.context.metrics.stale_retries == 0);
+    CHECK(env.context.runtime.metrics.stale_retries == 0);
   }
 }
 
@@ -160,9 +160,9 @@ TEST_CASE("get: a replica that answers late and old is repaired after the client
   env.sent.clear();
   env.reply_read(3, operation, old_record());
   CHECK(env.take_merge(3).record() == new_record());
-  CHECK(env.context.metrics.read_repairs == 1);
+  CHECK(env.context.runtime.metrics.read_repairs == 1);
   env.reply_merge(3, operation);
-  CHECK(env.context.deadlines.size() == 0);
+  CHECK(env.context.runtime.deadlines.size() == 0);
   CHECK(env.answers.size() == 1);
 }
 
@@ -206,7 +206,7 @@ TEST_CASE("get: an epoch with other owners ends the background repairs of the ol
   env.reply_read(2, operation, "");
   env.sent.clear();
   env.set_view(2, {.replication = 2, .first_member = 1});
-  CHECK(env.context.deadlines.size() == 0);
+  CHECK(env.context.runtime.deadlines.size() == 0);
   env.reply_read(3, operation, new_record());
   CHECK(env.sent.empty());
 }
@@ -220,7 +220,7 @@ TEST_CASE("get: a doubled old reply is not written back to twice") {
   env.reply_read(2, operation, old_record());
   env.reply_read(2, operation, old_record());
   CHECK(env.sent_to(2) == 1);
-  CHECK(env.context.metrics.read_repairs == 1);
+  CHECK(env.context.runtime.metrics.read_repairs == 1);
 }
 
 TEST_CASE("get: when write-backs fail at all that could hold it, the error does not wait") {
@@ -257,7 +257,7 @@ TEST_CASE("get: records that differ only in fields of a later version agree") {
   env.run_storage();
   env.reply_read(2, env.take_read(2).operation(), later);
   CHECK(env.told(get) == "new");
-  CHECK(env.context.metrics.read_repairs == 0);
+  CHECK(env.context.runtime.metrics.read_repairs == 0);
 }
 
 TEST_CASE("get: the background has a bound in time") {
@@ -266,9 +266,9 @@ TEST_CASE("get: the background has a bound in time") {
   env.run_storage();
   const uint64_t operation = env.take_read(2).operation();
   env.reply_read(2, operation, "");
-  CHECK(env.context.deadlines.size() == 1);
+  CHECK(env.context.runtime.deadlines.size() == 1);
   env.wait_ms(5000);
-  CHECK(env.context.deadlines.size() == 0);
+  CHECK(env.context.runtime.deadlines.size() == 0);
   env.sent.clear();
   env.reply_read(3, operation, new_record());
   CHECK(env.sent.empty());
@@ -287,10 +287,10 @@ TEST_CASE("get: the background has a bound in bytes, beyond which late replicas 
     env.reply_read(3, operations.back(), big);
     CHECK(env.answered(get));
   }
-  CHECK(env.context.deadlines.size() ==
+  CHECK(env.context.runtime.deadlines.size() ==
         3);  // 64 MiB hold three values of 16 MiB and what goes along
   env.wait_ms(5000);
-  CHECK(env.context.deadlines.size() == 0);
+  CHECK(env.context.runtime.deadlines.size() == 0);
 }
 
 TEST_CASE("get: the rest is freed when a background repair is done") {
@@ -302,9 +302,9 @@ TEST_CASE("get: the rest is freed when a background repair is done") {
     env.run_storage();
     const uint64_t operation = env.take_read(2).operation();
     env.reply_read(2, operation, big);
-    CHECK(env.context.deadlines.size() == 1);
+    CHECK(env.context.runtime.deadlines.size() == 1);
     env.reply_read(3, operation, big);
-    CHECK(env.context.deadlines.size() == 0);
+    CHECK(env.context.runtime.deadlines.size() == 0);
   }
 }
 
@@ -318,7 +318,7 @@ TEST_CASE("get: a lost write-back is sent again") {
   env.wait_ms(250);
   const pb::MergeRequest second = env.take_merge(2);
   CHECK(second.SerializeAsString() == first.SerializeAsString());
-  CHECK(env.context.metrics.read_repairs == 1);
+  CHECK(env.context.runtime.metrics.read_repairs == 1);
   env.reply_merge(2, second.operation());
   CHECK(env.told(get) == "new");
 }

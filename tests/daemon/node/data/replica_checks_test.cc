@@ -42,7 +42,7 @@ TEST_CASE("replica: before it is a member every request is ahead of it") {
   DataEnv env;
   pb::Envelope merge = merge_from(env, 2, "k", record_of("v", version_at(5, 2)));
   pb::Envelope unstamped = merge_from(env, 2, "k", record_of("v", version_at(5, 2)), 0);
-  env.context.view = nullptr;
+  env.context.cluster.view = nullptr;
   CHECK(merge_reply(env, merge).status() == pb::AHEAD);
   CHECK(merge_reply(env, unstamped).status() == pb::STORAGE_ERROR);
 }
@@ -68,16 +68,16 @@ TEST_CASE("replica: malformed requests are refused, counted and change nothing")
   bad.push_back(merge_from(env, 2, "k", record));
   bad.back().mutable_merge()->set_partition(16);
   bad.push_back(merge_from(env, 2, "k", record));
-  bad.back().mutable_merge()->set_partition(env.context.view->partition_of("k") ^ 1);
+  bad.back().mutable_merge()->set_partition(env.context.cluster.view->partition_of("k") ^ 1);
   for (const pb::Envelope& message : bad) {
     CHECK(merge_reply(env, message).status() == pb::STORAGE_ERROR);
   }
   CHECK(read_reply(env, read_from(env, 2, std::string(kKeyBytesMax + 1, 'k'))).status() ==
         pb::STORAGE_ERROR);
-  CHECK(env.context.metrics.replica_refusals == bad.size() + 1);
-  CHECK(env.context.metrics.replica_merges == 0);
+  CHECK(env.context.runtime.metrics.replica_refusals == bad.size() + 1);
+  CHECK(env.context.runtime.metrics.replica_merges == 0);
   CHECK(env.stored("k").empty());
-  CHECK(env.context.alarms.empty());
+  CHECK(env.context.runtime.alarms.empty());
 }
 
 TEST_CASE("replica: a request without a sender's address gets no answer") {
@@ -88,7 +88,7 @@ TEST_CASE("replica: a request without a sender's address gets no answer") {
   env.run_storage();
   CHECK(env.sent.empty());
   CHECK(env.stored("k").empty());
-  CHECK(env.context.metrics.replica_refusals == 1);
+  CHECK(env.context.runtime.metrics.replica_refusals == 1);
 }
 
 TEST_CASE("replica: largest keys and values are accepted") {
@@ -131,7 +131,7 @@ TEST_CASE("replica: when its queue is full it answers BUSY, and again takes requ
   pb::Envelope merge = merge_from(env, 2, "k", record_of("v", version_at(5, 2)));
   env.replica.on_merge(merge);
   CHECK(only_reply(env, 2).merge_reply().status() == pb::BUSY);
-  CHECK(env.replica.read_local(1, 1, env.context.view->partition_of("k"), {.key = "k"}) ==
+  CHECK(env.replica.read_local(1, 1, env.context.cluster.view->partition_of("k"), {.key = "k"}) ==
         pb::BUSY);
   env.run_storage();
   env.sent.clear();
@@ -149,7 +149,7 @@ TEST_CASE("replica: its queue is bounded in bytes too") {
   }
   CHECK(only_reply(env, 2).merge_reply().status() == pb::BUSY);
   CHECK(env.submitted.size() == 2);
-  CHECK(env.replica.merge_local(1, 1, env.context.view->partition_of("k"),
+  CHECK(env.replica.merge_local(1, 1, env.context.cluster.view->partition_of("k"),
                                 write_of("k", large, version_at(5, 2))) == pb::BUSY);
   env.run_storage();
   env.sent.clear();
@@ -179,7 +179,7 @@ TEST_CASE("replica: a causal write that builds on what may be purged is OUTDATED
 TEST_CASE("replica: a slow repair is OUTDATED only if its partition was purged meanwhile") {
   DataEnv env;
   while (!env.fence.close(200)) env.run_storage();
-  const uint32_t partition = env.context.view->partition_of("k");
+  const uint32_t partition = env.context.cluster.view->partition_of("k");
   const auto status_of = [&](uint64_t closed) {
     pb::Envelope message = merge_from(env, 2, "k", record_of("v", version_at(5, 2)));
     message.mutable_merge()->set_kind(pb::MergeRequest::REPAIR);
@@ -206,7 +206,7 @@ TEST_CASE("replica: a slow repair is OUTDATED only if its partition was purged m
 
 TEST_CASE("replica: while its disk may have gone back in time it takes repairs, but no writes") {
   DataEnv env;
-  env.context.is_doubtful = true;
+  env.context.disk.is_doubtful = true;
   pb::Envelope message = merge_from(env, 2, "k", record_of("v", version_at(5, 2)));
   message.mutable_merge()->set_kind(pb::MergeRequest::WRITE);
   CHECK(merge_reply(env, message).status() == pb::BUSY);
@@ -220,7 +220,7 @@ TEST_CASE("replica: while its disk may have gone back in time it takes repairs, 
                  storage::encode({.version = value.newest(), .tombstone = true, .causal = causal}));
   joins.mutable_merge()->set_kind(pb::MergeRequest::REPAIR);
   CHECK(merge_reply(env, joins).status() == pb::BUSY);
-  env.context.is_doubtful = false;
+  env.context.disk.is_doubtful = false;
   message.mutable_merge()->set_kind(pb::MergeRequest::WRITE);
   CHECK(merge_reply(env, message).status() == pb::OK);
 }

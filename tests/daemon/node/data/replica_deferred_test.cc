@@ -18,7 +18,7 @@ struct Deferring {
       REQUIRE(merge.may_be_deferred);
       storage::StorageResult result{
           request.tag, {StatusCode::kBusy, ""}, storage::MergeDeferred{merge.key, merge.record}};
-      env.context.complete(result);
+      env.context.runtime.complete(result);
     }
     resumed = env.submitted.size();
     REQUIRE(resumed < kWrites / 2);
@@ -58,7 +58,7 @@ TEST_CASE_FIXTURE(Deferring, "replica: deferred merges run in order, a few at a 
 TEST_CASE_FIXTURE(Deferring, "replica: a deferred merge is refused for what has overtaken it") {
   pb::ReplicaStatus refusal = pb::BUSY;
   SUBCASE("its timeout") {
-    env.context.now.at += 2 * request_timeout(*env.context.view);
+    env.context.runtime.now.at += 2 * request_timeout(*env.context.cluster.view);
   }
   SUBCASE("an epoch") {
     env.set_view(2, {.replication = 2});
@@ -66,7 +66,7 @@ TEST_CASE_FIXTURE(Deferring, "replica: a deferred merge is refused for what has 
   }
   SUBCASE("a promise") {
     pb::Envelope promise = read_from(env, 3, "k");
-    promise.mutable_read()->set_ballot(env.context.clock());
+    promise.mutable_read()->set_ballot(env.context.runtime.clock());
     env.replica.on_read(promise);
     refusal = pb::PROMISED;
   }

@@ -19,7 +19,7 @@ inline pb::Envelope merge_from(const DataEnv& env, int member, const std::string
   pb::MergeRequest& merge = *message.mutable_merge();
   merge.set_operation(kOperation);
   merge.set_epoch(epoch);
-  merge.set_partition(env.context.view->partition_of(key));
+  merge.set_partition(env.context.cluster.view->partition_of(key));
   merge.set_key(key);
   merge.set_record(std::move(record));
   return message;
@@ -31,7 +31,7 @@ inline pb::Envelope read_from(const DataEnv& env, int member, const std::string&
   pb::ReadRequest& read = *message.mutable_read();
   read.set_operation(kOperation);
   read.set_epoch(epoch);
-  read.set_partition(env.context.view->partition_of(key));
+  read.set_partition(env.context.cluster.view->partition_of(key));
   read.set_key(key);
   return message;
 }

@@ -22,7 +22,7 @@ TEST_CASE("replica: a write is acknowledged only when storage says it is durable
   CHECK_FALSE(reply.existed());
   CHECK(reply.epoch() == 1);
   CHECK(env.replica.pending() == 0);
-  CHECK(env.context.metrics.replica_merges == 1);
+  CHECK(env.context.runtime.metrics.replica_merges == 1);
   CHECK(env.stored("k") == record_of("v", version_at(5, 2)));
 }
 
@@ -33,7 +33,7 @@ TEST_CASE("replica: a read is answered with the record as it is stored, or with 
   const pb::ReadReply reply = read_reply(env, read_from(env, 2, "k"));
   CHECK(reply.status() == pb::OK);
   CHECK(reply.record() == record_of("v", version_at(5, 2)));
-  CHECK(env.context.metrics.replica_reads == 2);
+  CHECK(env.context.runtime.metrics.replica_reads == 2);
 }
 
 TEST_CASE("replica: a write older than what is stored is answered STALE with the newer version") {
@@ -82,7 +82,7 @@ TEST_CASE("replica: the version of an arriving record advances the clock, howeve
   const uint64_t far = storage::Hlc::from_ms(DataEnv::kStartWallMs) * 2;
   CHECK(merge_reply(env, merge_from(env, 2, "k", record_of("v", version_at(far, 2)))).status() ==
         pb::OK);
-  CHECK(env.context.hlc.read(0) == far);
+  CHECK(env.context.runtime.hlc.read(0) == far);
 }
 
 TEST_CASE("replica: a full storage queue is BUSY, which is asked again, and no alarm") {
@@ -95,13 +95,13 @@ TEST_CASE("replica: a full storage queue is BUSY, which is asked again, and no a
   env.replica.on_merge(merge);
   env.fail_storage({StatusCode::kBusy, "full"});
   CHECK(only_reply(env, 2).merge_reply().status() == pb::BUSY);
-  CHECK(env.context.alarms.empty());
+  CHECK(env.context.runtime.alarms.empty());
 }
 
 TEST_CASE("replica: different reads are never taken for one that is sent again") {
   DataEnv env;
   constexpr uint64_t kReads = 100;
-  const uint64_t first = env.context.clock() - kReads;
+  const uint64_t first = env.context.runtime.clock() - kReads;
   for (uint64_t i = 0; i < kReads; ++i) {
     // A leader counts up both.
     pb::Envelope message = read_from(env, 2, "k" + std::to_string(i));
@@ -121,19 +121,19 @@ TEST_CASE("replica: a disk that refuses is a STORAGE_ERROR and one alarm, never 
   env.replica.on_read(read);
   env.fail_storage();
   CHECK(only_reply(env, 2).read_reply().status() == pb::STORAGE_ERROR);
-  CHECK(env.context.unreadable.contains(env.context.view->partition_of("k")));
+  CHECK(env.context.disk.unreadable.contains(env.context.cluster.view->partition_of("k")));
   pb::Envelope merge = merge_from(env, 2, "k", record_of("v", version_at(5, 2)));
   env.replica.on_merge(merge);
   env.fail_storage();
   CHECK(only_reply(env, 2).merge_reply().status() == pb::STORAGE_ERROR);
-  REQUIRE(env.context.alarms.size() == 1);
-  CHECK(env.context.alarms[0].find("broken disk") != std::string::npos);
+  REQUIRE(env.context.runtime.alarms.size() == 1);
+  CHECK(env.context.runtime.alarms[0].find("broken disk") != std::string::npos);
   for (const size_t alarms : {1, 0}) {  // it ends after a while without errors
-    env.context.now.at += std::chrono::minutes(6);
+    env.context.runtime.now.at += std::chrono::minutes(6);
     read = read_from(env, 2, "k");
     env.replica.on_read(read);
     env.run_storage();
-    CHECK(env.context.alarms.size() == alarms);
+    CHECK(env.context.runtime.alarms.size() == alarms);
   }
 }
 
@@ -147,15 +147,15 @@ TEST_CASE("replica: the alarm of a full disk stands until a write succeeds, and 
     CAPTURE(round);
     write();
     env.fail_storage({StatusCode::kDiskFull, "no space"});
-    REQUIRE(env.context.alarms.size() == 1);
-    CHECK(env.context.alarms[0].find("no space") != std::string::npos);
+    REQUIRE(env.context.runtime.alarms.size() == 1);
+    CHECK(env.context.runtime.alarms[0].find("no space") != std::string::npos);
     pb::Envelope read = read_from(env, 2, "k");
     env.replica.on_read(read);
     env.run_storage();
-    CHECK(env.context.alarms.size() == 1);  // reading takes no space
+    CHECK(env.context.runtime.alarms.size() == 1);  // reading takes no space
     write();
     env.run_storage();
-    CHECK(env.context.alarms.empty());
+    CHECK(env.context.runtime.alarms.empty());
   }
 }
 
@@ -175,7 +175,7 @@ TEST_CASE("replica: local requests are told to the sink, later, and send nothing
   DataEnv env;
   RecordingSink sink;
   env.replica.attach(sink);
-  const uint32_t partition = env.context.view->partition_of("k");
+  const uint32_t partition = env.context.cluster.view->partition_of("k");
   const auto version = version_at(5, 1);
   CHECK(env.replica.merge_local(7, 1, partition, write_of("k", record_of("v", version), version)) ==
         pb::OK);
@@ -233,18 +233,18 @@ TEST_CASE("replica: reads of records that were seen to be large hold up no other
     size_t estimate = large.size();
     SUBCASE("and that was not known") {}
     SUBCASE("whose estimate does not replace a known size") {
-      env.context.large_records.note("k", std::exchange(estimate, 16 << 20));
+      env.context.runtime.large_records.note("k", std::exchange(estimate, 16 << 20));
     }
     storage::StorageResult back{env.submitted.back().tag,
                                 {StatusCode::kBusy, ""},
                                 storage::RecordSeemsLarge{"k", estimate}};
     env.submitted.pop_back();
-    env.replica.on_storage_done(back.tag & ((uint64_t{1} << NodeContext::kCookieBits) - 1), back);
+    env.replica.on_storage_done(back.tag & ((uint64_t{1} << Runtime::kCookieBits) - 1), back);
     CHECK(only_reply(env, 2).read_reply().status() == pb::BUSY);
   }
   SUBCASE("nor do they wait for much larger ones") {
-    env.context.large_records.note("k", large.size());
-    env.context.large_records.note("huge", 16 << 20);
+    env.context.runtime.large_records.note("k", large.size());
+    env.context.runtime.large_records.note("huge", 16 << 20);
     CHECK(lane_of_read("huge", 6) == storage::Lane::kHugeReads);
     env.wait_ms(1001);
   }

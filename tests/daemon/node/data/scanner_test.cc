@@ -22,7 +22,7 @@ struct ScannerStory : DataEnv {
       key.resize(std::max(key.size(), bytes), '.');
       store(key, storage::encode({.version = {1, id_of(1)}, .value = {}, .expiry = {}}));
     }
-    context.metrics.keys = count;
+    context.runtime.metrics.keys = count;
   }
   // Until all calls have their answers; returns how often the disk was waited for.
   size_t run() {
@@ -37,7 +37,7 @@ struct ScannerStory : DataEnv {
     return rounds;
   }
 
-  Scanner scanner{context, *coordinator};
+  Scanner scanner{context.runtime, context.cluster, *coordinator};
   size_t pages_max = 0;  // read at once
   size_t pages = 0;      // ever read
 };
@@ -284,10 +284,10 @@ TEST_CASE("scanner: a user's patterns that read whole keys take only so many byt
   CHECK(story.reply<ScanReply>(1)->keys.size() == 2);
   story.error(2, ErrorReply::kTooBig);
   // They count for the rate as the pattern of the call does.
-  const Instant began = story.context.now.at;
+  const Instant began = story.context.runtime.now.at;
   for (const RequestId id : {3, 4}) story.scanner.on_keys(id, {"none", {}, visible(500, "*:u")});
   story.run();
-  CHECK(story.context.now.at - began >= std::chrono::milliseconds(500));
+  CHECK(story.context.runtime.now.at - began >= std::chrono::milliseconds(500));
 }
 
 TEST_CASE("scanner: long keys and a long pattern are matched at a limited rate, in turns") {
@@ -296,14 +296,14 @@ TEST_CASE("scanner: long keys and a long pattern are matched at a limited rate, 
   ScannerStory story;
   story.add_keys(kKeys, kKeyBytes);
   const std::string pattern = "*" + std::string(1000, 'a');
-  const Instant began = story.context.now.at;
+  const Instant began = story.context.runtime.now.at;
   story.scanner.on_keys(1, {pattern, {}});
   story.scanner.on_keys(2, {"key7.*", {}});
   story.run();
   CHECK(story.reply<ScanReply>(1)->keys.empty());
   CHECK(story.reply<ScanReply>(2)->keys.size() == 1);
   const uint64_t steps = kKeys * Glob(pattern).steps_for(kKeyBytes);
-  CHECK(story.context.now.at - began + 2 * TokenBucket::kBurst >=
+  CHECK(story.context.runtime.now.at - began + 2 * TokenBucket::kBurst >=
         std::chrono::milliseconds(steps * 1000 / Scanner::kStepsPerSecond));
 }
 

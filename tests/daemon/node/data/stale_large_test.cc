@@ -156,7 +156,7 @@ TEST_CASE("stale large: a replica does not read a record again that is on its wa
 TEST_CASE(
     "stale large: no more records are fetched at once than the streams of two replicas take") {
   DataEnv env;
-  env.context.large_records.note("k", 8 << 20);
+  env.context.runtime.large_records.note("k", 8 << 20);
   for (int i = 0; i < 100; ++i) env.get("k");
   CHECK(env.sent_to(2) == 12);
 }
@@ -165,7 +165,7 @@ TEST_CASE("stale large: reads that have their record and wait for a silent owner
   DataEnv env;
   const std::string record = large_record(200, 8 << 20);
   env.store("k", record);
-  env.context.large_records.note("k", record.size());
+  env.context.runtime.large_records.note("k", record.size());
   for (int i = 0; i < 13; ++i) env.get("k", {Level::kAll});
   env.run_storage();
   env.coordinator->follow_up();
@@ -174,7 +174,7 @@ TEST_CASE("stale large: reads that have their record and wait for a silent owner
 
 TEST_CASE("stale large: a quorum read passes those at level all that a silent owner holds up") {
   DataEnv env;
-  env.context.large_records.note("k", 8 << 20);
+  env.context.runtime.large_records.note("k", 8 << 20);
   for (int i = 0; i < 100; ++i) env.get("k", {Level::kAll});
   env.sent.clear();
   env.get("k");
@@ -189,7 +189,7 @@ TEST_CASE("stale large: a causal write of any size reads a large record only in 
   for (const size_t bytes : {size_t{1}, kSmallBytesMax + 1}) {
     DataEnv env;
     env.config.operation_bytes_max = 3 * kBytes;
-    env.context.large_records.note("k", kBytes);
+    env.context.runtime.large_records.note("k", kBytes);
     const RequestId get = env.get("k");
     env.sent.clear();
     CausalPutRequest put{};
@@ -210,7 +210,7 @@ struct NoOwnerEnv : DataEnv {
 TEST_CASE("stale large: a daemon that is no owner fetches from the owner that answers first") {
   for (const int first : {2, 3, 4}) {
     NoOwnerEnv env;
-    env.context.large_records.note("k", kBytes);
+    env.context.runtime.large_records.note("k", kBytes);
     const RequestId get = env.get("k");
     const uint64_t operation = env.take_read(first).operation();
     reply_summary(env, first, operation, env.record);
@@ -223,7 +223,7 @@ TEST_CASE("stale large: a daemon that is no owner fetches from the owner that an
 
 TEST_CASE("stale large: a timeout does not blame an owner that has sent its summary") {
   NoOwnerEnv env;
-  env.context.large_records.note("k", kBytes);
+  env.context.runtime.large_records.note("k", kBytes);
   const RequestId get = env.get("k");
   const uint64_t operation = answer_with_summaries(env, env.record);
   reply_summary(env, 4, operation, env.record);

@@ -9,20 +9,21 @@ namespace {
 
 TEST_CASE("bootstrap: epoch 1 has this daemon alone, and nothing is said before it is stored") {
   Bench bench;
-  TopologyKeeper keeper(bench.context);
-  bootstrap(bench.context, keeper);
-  CHECK(bench.context.view == nullptr);
+  TopologyKeeper keeper(bench.context.runtime, bench.context.cluster);
+  bootstrap(bench.context.runtime, bench.context.cluster, keeper);
+  CHECK(bench.context.cluster.view == nullptr);
   bench.write();
   REQUIRE(keeper.take_view_change());
-  CHECK(bench.context.view->epoch() == 1);
-  CHECK(bench.context.view->topology().cluster_id() != 0);
-  CHECK(membership::voters(bench.context.view->topology()) == std::vector{bench.context.self});
+  CHECK(bench.context.cluster.view->epoch() == 1);
+  CHECK(bench.context.cluster.view->topology().cluster_id() != 0);
+  CHECK(membership::voters(bench.context.cluster.view->topology()) ==
+        std::vector{bench.context.cluster.self});
   CHECK(bench.env.sent.empty());
 }
 
 TEST_CASE("bootstrap: parameters that make no cluster stop the daemon in words") {
   Bench bench;
-  TopologyKeeper keeper(bench.context);
+  TopologyKeeper keeper(bench.context.runtime, bench.context.cluster);
   SUBCASE("policy") {
     bench.config.policy = "alphabetical";
   }
@@ -32,7 +33,7 @@ TEST_CASE("bootstrap: parameters that make no cluster stop the daemon in words")
   SUBCASE("weight") {
     bench.config.weight = 0;
   }
-  bootstrap(bench.context, keeper);
+  bootstrap(bench.context.runtime, bench.context.cluster, keeper);
   REQUIRE(bench.env.stopped);
   CHECK(bench.env.stopped->first == ExitCode::kRefused);
   CHECK(bench.env.submitted.empty());

@@ -12,7 +12,7 @@ namespace {
 using Stored = std::vector<std::optional<std::string>>;
 
 struct StateBench : Bench {
-  StateBench() { context.self = {}; }
+  StateBench() { context.cluster.self = {}; }
 
   // Starts on a directory that holds these values of identity, restarts, topology, hlc_ceiling,
   // agreement, expiry_floor, closed, copy_ready; the last ones may be left out.
@@ -25,7 +25,7 @@ struct StateBench : Bench {
     complete(std::move(answer));
     return state.take_ready();
   }
-  DurableState state{context};
+  DurableState state{context.runtime};
 };
 
 const std::string kThree("\x03\0\0\0\0\0\0\0", 8);

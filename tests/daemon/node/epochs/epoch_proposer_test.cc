@@ -28,8 +28,8 @@ struct GossipBench : ProposerBench {
   }
 
  private:
-  Twin twin_{context};
-  GossipLink link_{context, keeper, twin_};
+  Twin twin_{context.runtime, context.cluster, context.disk};
+  GossipLink link_{context.runtime, context.cluster, context.time, context.disk, keeper, twin_};
 };
 
 TEST_CASE("proposer: a change is decided by a majority, and told once it is stored here") {
@@ -41,30 +41,31 @@ TEST_CASE("proposer: a change is decided by a majority, and told once it is stor
   CHECK(outcome.id == 7);
   CHECK(outcome.kind == Kind::kDecided);
   CHECK(outcome.epoch == 4);
-  CHECK(bench.context.view->topology().find("n2")->weight() == 5);
+  CHECK(bench.context.cluster.view->topology().find("n2")->weight() == 5);
   CHECK(bench.take_count(&pb::Envelope::has_topology) == 2);
 }
 
 TEST_CASE("proposer: what loses against another change is made anew for the epoch that won") {
   ProposerBench bench(joined(*founded(), {2, 3}));
-  const auto other = view_of(next_epoch(*bench.context.view, {.steps = {.racks = {{"n3", "r1"}}}}));
+  const auto other =
+      view_of(next_epoch(*bench.context.cluster.view, {.steps = {.racks = {{"n3", "r1"}}}}));
   SUBCASE("and is decided after it") {
     bench.propose(1, kWish);
     bench.publish(other);
     bench.agree({2});
     CHECK(bench.outcome().epoch == 5);
-    CHECK(bench.context.view->topology().find("n3")->rack() == "r1");
-    CHECK(bench.context.view->topology().find("n2")->weight() == 5);
+    CHECK(bench.context.cluster.view->topology().find("n3")->rack() == "r1");
+    CHECK(bench.context.cluster.view->topology().find("n2")->weight() == 5);
   }
   SUBCASE("unless its plan was made for another outcome") {
-    const auto planned = view_of(next_epoch(*bench.context.view, {.steps = kWish}));
+    const auto planned = view_of(next_epoch(*bench.context.cluster.view, {.steps = kWish}));
     bench.propose(1, kWish, plan_digest(*planned));
     bench.publish(other);
     CHECK(bench.outcome().kind == Kind::kPlanChanged);
   }
   SUBCASE("unless it makes no sense any more") {
     bench.propose(1, kWish);
-    bench.publish(left(*bench.context.view, 2));
+    bench.publish(left(*bench.context.cluster.view, 2));
     const ProposalOutcome outcome = bench.outcome();
     CHECK(outcome.kind == Kind::kRefused);
     CHECK(outcome.words == "no member is called 'n2'");
@@ -74,7 +75,7 @@ TEST_CASE("proposer: what loses against another change is made anew for the epoc
 TEST_CASE(
     "proposer: a change that came to be while two epochs came at once is known by its digest") {
   ProposerBench bench(joined(*founded(), {2, 3}));
-  const auto mine = view_of(next_epoch(*bench.context.view, {.steps = kWish}));
+  const auto mine = view_of(next_epoch(*bench.context.cluster.view, {.steps = kWish}));
   bench.propose(1, kWish);
   bench.publish(view_of(next_epoch(*mine, {.steps = {.racks = {{"n3", "r1"}}}})));
   const ProposalOutcome outcome = bench.outcome();
@@ -114,20 +115,20 @@ TEST_CASE("proposer: by force those who are left decide, in front of what waits 
   CHECK(outcomes[0].kind == Kind::kDecided);
   CHECK(outcomes[0].epoch == 4);
   // The other is in the epoch after it.
-  CHECK(bench.context.view->epoch() == 5);
-  CHECK((bench.has("n4") || bench.context.view->topology().find("n1")->rack() == "r1"));
+  CHECK(bench.context.cluster.view->epoch() == 5);
+  CHECK((bench.has("n4") || bench.context.cluster.view->topology().find("n1")->rack() == "r1"));
 }
 
 TEST_CASE("proposer: an epoch that was forced is an alarm until the next one") {
   ProposerBench bench(joined(*founded(), {2, 3}));
   bench.propose(1, {.removes = {"n2", "n3"}, .force = true});
   bench.agree();
-  CHECK(bench.context.alarms ==
+  CHECK(bench.context.runtime.alarms ==
         std::vector<std::string>{"epoch 4 was decided by force, without a majority; removed were "
                                  "n2, n3, with all data that only they stored"});
   bench.propose(2, {.racks = {{"n1", "r1"}}});
   bench.agree();
-  CHECK(bench.context.alarms.empty());
+  CHECK(bench.context.runtime.alarms.empty());
 }
 
 TEST_CASE("proposer: what was put to the vote and got no majority may yet come to pass") {
@@ -144,7 +145,7 @@ TEST_CASE("proposer: what was put to the vote and got no majority may yet come t
   bench.env.take_sent();
   bench.wait(seconds(10));
   bench.agree({3});
-  CHECK(bench.context.view->topology().find("n2")->weight() == 5);
+  CHECK(bench.context.cluster.view->topology().find("n2")->weight() == 5);
 }
 
 TEST_CASE("proposer: changes wait for each other, up to a limit") {
@@ -173,7 +174,7 @@ TEST_CASE("proposer: an operator's change does not outlast its patience behind a
 
 TEST_CASE("proposer: after a fork nothing is proposed") {
   ProposerBench bench(joined(*founded(), {2, 3}));
-  bench.keeper.on_epoch_heard(peer_of(2), 3, bench.context.view->digest() + 1);
+  bench.keeper.on_epoch_heard(peer_of(2), 3, bench.context.cluster.view->digest() + 1);
   bench.propose(1, kWish);
   CHECK(bench.outcome().kind == Kind::kRefused);
   bench.wait(seconds(10));
@@ -187,12 +188,12 @@ TEST_CASE("proposer: a fork while a change is voted on leaves open what became o
   while (bench.env.sent.empty()) bench.write();
   bench.answer(2, bench.env.sent[0].message);
   bench.agree();  // n2 is asked to accept it
-  bench.keeper.on_epoch_heard(peer_of(3), 3, bench.context.view->digest() + 1);
+  bench.keeper.on_epoch_heard(peer_of(3), 3, bench.context.cluster.view->digest() + 1);
   bench.env.take_sent();
   bench.wait(kProposalPatience);
   CHECK(bench.outcome().kind == Kind::kUnknown);
   CHECK(bench.env.sent.empty());
-  CHECK(bench.context.alarms.size() == 1);  // nothing else is stuck
+  CHECK(bench.context.runtime.alarms.size() == 1);  // nothing else is stuck
 }
 
 TEST_CASE("proposer: a member that comes back while its removal waits is not removed") {
@@ -211,12 +212,12 @@ TEST_CASE("proposer: a member that comes back while its removal waits is not rem
 
 TEST_CASE("proposer: it does not blame others while its own disk hangs") {
   ProposerBench bench(joined(*founded(), {2, 3}));
-  bench.context.disk_pace = DiskPace::kStuck;
+  bench.context.disk.pace = DiskPace::kStuck;
   bench.ask_to_join(member(4));
   bench.wait(JoinDesk::kWindow);
   bench.wait(EpochProposer::kStuckAfter + EpochProposer::kLookInterval);
-  CHECK(
-      bench.context.alarms.at(0).ends_with("is stuck: waits for the disk of " + bench.config.name));
+  CHECK(bench.context.runtime.alarms.at(0).ends_with("is stuck: waits for the disk of " +
+                                                     bench.config.name));
 }
 
 TEST_CASE("proposer: a stuck agreement is an alarm with names, withdrawn when it is over") {
@@ -225,10 +226,10 @@ TEST_CASE("proposer: a stuck agreement is an alarm with names, withdrawn when it
   bench.wait(JoinDesk::kWindow);
   bench.agree();
   bench.wait(EpochProposer::kStuckAfter / 2);
-  CHECK(bench.context.alarms.empty());
+  CHECK(bench.context.runtime.alarms.empty());
   bench.wait(EpochProposer::kStuckAfter);
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms[0] == "the agreement on epoch 4 is stuck: waits for n2, n3");
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms[0] == "the agreement on epoch 4 is stuck: waits for n2, n3");
   bench.env.take_sent();
   for (int i = 0; i < 10; ++i) {
     bench.ask_to_join(member(4));
@@ -236,7 +237,7 @@ TEST_CASE("proposer: a stuck agreement is an alarm with names, withdrawn when it
   }
   bench.agree({2});
   CHECK(bench.has("n4"));
-  CHECK(bench.context.alarms.empty());
+  CHECK(bench.context.runtime.alarms.empty());
 }
 
 TEST_CASE("proposer: what somebody began and left is finished by the first voter that lives") {
@@ -250,7 +251,7 @@ TEST_CASE("proposer: what somebody began and left is finished by the first voter
   CHECK(bench.env.sent.empty());
   bench.wait(EpochProposer::kFinishAfter);
   bench.agree({2});
-  CHECK(bench.context.view->digest() == value->digest());
+  CHECK(bench.context.cluster.view->digest() == value->digest());
 }
 
 TEST_CASE("proposer: a change that removes the daemon it was asked of is told to be decided") {
@@ -262,11 +263,11 @@ TEST_CASE("proposer: a change that removes the daemon it was asked of is told to
   CHECK(bench.has("n1"));  // until its data has moved
   EpochChange last;
   last.transition = 4;
-  last.copied = all_partitions(*bench.context.view);
+  last.copied = all_partitions(*bench.context.cluster.view);
   bench.proposer.propose({.id = 2, .change = last});
   bench.agree({2});
-  REQUIRE(bench.context.dismissal != nullptr);
-  bench.proposer.on_dismissed(*bench.context.dismissal);
+  REQUIRE(bench.context.cluster.dismissal != nullptr);
+  bench.proposer.on_dismissed(*bench.context.cluster.dismissal);
   CHECK(bench.outcome().kind == Kind::kDecided);
 }
 

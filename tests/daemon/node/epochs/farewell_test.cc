@@ -11,9 +11,9 @@ TEST_CASE("farewell: a voter that has moved away from this daemon's address coun
   for (const uint32_t second : {3, 4}) {
     Bench bench(2);
     bench.config.peer = peer_of(3);
-    bench.context.view = joined(*founded(), {2});
-    const auto without = left(*joined(*bench.context.view, {3, 4}), 2);
-    Farewell farewell(bench.context);
+    bench.context.cluster.view = joined(*founded(), {2});
+    const auto without = left(*joined(*bench.context.cluster.view, {3, 4}), 2);
+    Farewell farewell(bench.context.runtime, bench.context.cluster);
     farewell.begin(std::make_shared<const membership::Topology>(without->topology()));
     farewell.on_held(id_of(1), without->epoch());
     CHECK_FALSE(farewell.take_done());

@@ -30,13 +30,13 @@ TEST_CASE("feature level: it rises only if no member has joined beside its suppo
 
 TEST_CASE("feature level: a message above it is not sent") {
   Bench bench;
-  bench.context.view = joined(*founded(), {2});
+  bench.context.cluster.view = joined(*founded(), {2});
   pb::Envelope message;
   message.mutable_atomic_bundle()->add_commands()->add_steps()->set_kind(pb::AtomicStep::SET_RANGE);
-  CHECK_FALSE(bench.context.send(peer_of(2), Channel::kStream, message));
+  CHECK_FALSE(bench.context.runtime.send(peer_of(2), Channel::kStream, message));
   CHECK(bench.env.take_sent().empty());
-  bench.context.view = view_of(next_epoch(*bench.context.view, raise_by({1, 2})));
-  CHECK(bench.context.send(peer_of(2), Channel::kStream, message));
+  bench.context.cluster.view = view_of(next_epoch(*bench.context.cluster.view, raise_by({1, 2})));
+  CHECK(bench.context.runtime.send(peer_of(2), Channel::kStream, message));
 }
 
 }  // namespace

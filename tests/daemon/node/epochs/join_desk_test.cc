@@ -14,13 +14,13 @@ TEST_CASE("joins: those within the window share one epoch, which is pushed to al
   CHECK(bench.env.submitted.empty());
   bench.wait(JoinDesk::kWindow / 2);
   bench.agree();
-  CHECK(bench.context.view->epoch() == 2);
-  CHECK(bench.context.view->topology().body().members_size() == 3);
+  CHECK(bench.context.cluster.view->epoch() == 2);
+  CHECK(bench.context.cluster.view->topology().body().members_size() == 3);
   const auto sent = bench.env.take_sent();
   REQUIRE(sent.size() == 2);
   CHECK(sent[0].to == peer_of(2));
   CHECK(sent[1].to == peer_of(3));
-  CHECK(sent[1].message.topology().digest() == bench.context.view->digest());
+  CHECK(sent[1].message.topology().digest() == bench.context.cluster.view->digest());
 }
 
 TEST_CASE("joins: the epoch tells the newcomer where members are now") {
@@ -30,8 +30,10 @@ TEST_CASE("joins: the epoch tells the newcomer where members are now") {
   bench.ask_to_join(member(2));
   bench.wait(JoinDesk::kWindow);
   bench.agree();
-  CHECK(bench.context.view->topology().find(bench.context.self)->peer() == peer_of(9).to_bytes());
-  CHECK(bench.context.view->topology().find(bench.context.self)->client() == peer_of(8).to_bytes());
+  CHECK(bench.context.cluster.view->topology().find(bench.context.cluster.self)->peer() ==
+        peer_of(9).to_bytes());
+  CHECK(bench.context.cluster.view->topology().find(bench.context.cluster.self)->client() ==
+        peer_of(8).to_bytes());
 }
 
 TEST_CASE("joins: a newcomer that no ring can be made with keeps nobody else out") {
@@ -53,7 +55,7 @@ TEST_CASE("joins: one that comes while others join waits until their data has mo
   bench.wait(JoinDesk::kWindow);
   bench.ask_to_join(member(3));  // while an epoch is voted on
   bench.agree();
-  CHECK(bench.context.view->epoch() == 2);
+  CHECK(bench.context.cluster.view->epoch() == 2);
   CHECK(
       bench.refusal() ==
       "wait: data is being moved to its new owners (torc migration shows it, torc abort ends it)");
@@ -61,11 +63,11 @@ TEST_CASE("joins: one that comes while others join waits until their data has mo
   CHECK(
       bench.refusal() ==
       "wait: data is being moved to its new owners (torc migration shows it, torc abort ends it)");
-  bench.publish(settled(bench.context.view));
+  bench.publish(settled(bench.context.cluster.view));
   bench.ask_to_join(member(3));
   bench.wait(JoinDesk::kWindow);
   bench.agree({2});
-  CHECK(bench.context.view->epoch() == 4);
+  CHECK(bench.context.cluster.view->epoch() == 4);
   CHECK(bench.has("n3"));
 }
 
@@ -79,7 +81,7 @@ TEST_CASE("joins: a dead member is replaced while data moves, even one that join
   }
   bench.wait(JoinDesk::kWindow);
   bench.agree({2});
-  const membership::Topology& topology = bench.context.view->topology();
+  const membership::Topology& topology = bench.context.cluster.view->topology();
   REQUIRE(topology.find(id_of(13)) != nullptr);
   CHECK(topology.find(id_of(13))->role() == pb::JOINING);
   CHECK(topology.find(id_of(3))->role() == pb::LEAVING);
@@ -109,7 +111,7 @@ TEST_CASE("joins: a member that has just joined is not replaced before it can ha
   bench.ask_to_join(heir, true);
   bench.wait(JoinDesk::kWindow);
   bench.agree({2});
-  CHECK(bench.context.view->topology().find(id_of(14)) != nullptr);
+  CHECK(bench.context.cluster.view->topology().find(id_of(14)) != nullptr);
 }
 
 TEST_CASE("joins: who wants to replace a member by the name it has lost is told the present one") {
@@ -142,7 +144,7 @@ TEST_CASE("joins: of two that ask for one place, the second does not replace the
   bench.publish(view_of(next_epoch(*three, first)));
   bench.wait(JoinDesk::kWindow);
   bench.agree({2});
-  CHECK(bench.context.view->topology().find(id_of(23)) == nullptr);
+  CHECK(bench.context.cluster.view->topology().find(id_of(23)) == nullptr);
 }
 
 TEST_CASE("joins: the damaged disk of a member that was replaced does not take the place again") {
@@ -160,7 +162,7 @@ TEST_CASE("joins: the damaged disk of a member that was replaced does not take t
   }
   SUBCASE("nor at an address that its successor has left") {
     heir.set_peer(peer_of(13).to_bytes());
-    bench.context.last_met[id_of(13)] = peer_of(14);
+    bench.context.cluster.last_met[id_of(13)] = peer_of(14);
     is_refused = true;
   }
   SUBCASE("but on the machine of its successor") {
@@ -222,7 +224,7 @@ TEST_CASE("joins: who cannot be let in is told why at once, and whether that may
     CHECK(bench.refusal().ends_with("and --replace: another member has its name"));
   }
   SUBCASE("after a fork") {
-    bench.keeper.on_epoch_heard(peer_of(2), 1, bench.context.view->digest() + 1);
+    bench.keeper.on_epoch_heard(peer_of(2), 1, bench.context.cluster.view->digest() + 1);
     bench.ask_to_join(member(2));
     CHECK(bench.refusal().starts_with("wait: two topologies of one epoch"));
   }
@@ -269,7 +271,7 @@ TEST_CASE("joins: nobody is let in who does not hear what is sent to the address
   CHECK(bench.env.sent[0].to == peer_of(2));
   CHECK(bench.env.sent[0].message.join_refused().kind() == pb::JoinRefused::WAIT);
   CHECK(bench.env.sent[0].message.join_refused().cluster_id() ==
-        bench.context.view->topology().cluster_id());
+        bench.context.cluster.view->topology().cluster_id());
 }
 
 TEST_CASE("joins: a member without a vote lets nobody in") {
@@ -284,11 +286,11 @@ TEST_CASE("joins: a name that is taken may become free") {
   twin.set_name("n2");
   bench.ask_to_join(twin);
   CHECK(bench.refusal().find("unless it passes: another member is already called 'n2'") == 0);
-  bench.publish(left(*bench.context.view, 2));
+  bench.publish(left(*bench.context.cluster.view, 2));
   bench.ask_to_join(twin);
   bench.wait(JoinDesk::kWindow);
   bench.agree({3});
-  CHECK(bench.context.view->topology().find(id_of(4)) != nullptr);
+  CHECK(bench.context.cluster.view->topology().find(id_of(4)) != nullptr);
 }
 
 TEST_CASE("joins: more newcomers than there is room for wait for the next window") {
@@ -296,7 +298,7 @@ TEST_CASE("joins: more newcomers than there is room for wait for the next window
   for (uint32_t i = 2; i < JoinDesk::kJoinsMax + 10; ++i) bench.ask_to_join(member(i));
   bench.wait(JoinDesk::kWindow);
   bench.agree();
-  CHECK(bench.context.view->topology().body().members_size() == JoinDesk::kJoinsMax + 1);
+  CHECK(bench.context.cluster.view->topology().body().members_size() == JoinDesk::kJoinsMax + 1);
 }
 
 TEST_CASE("joins: without a majority the newcomer hears for whom it waits") {
@@ -312,7 +314,7 @@ TEST_CASE("joins: without a majority the newcomer hears for whom it waits") {
 
 TEST_CASE("joins: a daemon that is alone, and called by another cluster, admits nobody") {
   ProposerBench bench;
-  bench.context.is_called_by_others = true;
+  bench.context.health.is_called_by_others = true;
   bench.ask_to_join(member(2));
   CHECK(bench.refusal() == "wait: n1 is alone, and has met another cluster");
 }

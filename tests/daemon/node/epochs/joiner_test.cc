@@ -24,7 +24,7 @@ struct JoinerBench : Bench {
     for (const auto& sent : env.take_sent()) asked.insert(sent.to);
     return asked;
   }
-  Joiner joiner{context};
+  Joiner joiner{context.runtime, context.cluster};
 };
 
 TEST_CASE("joiner: it asks the others it was told of in turn, never itself") {

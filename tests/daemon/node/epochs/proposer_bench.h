@@ -26,7 +26,7 @@ struct ProposerBench : Bench {
   }
 
   void publish(std::shared_ptr<const ClusterView> view) {
-    context.view = std::move(view);
+    context.cluster.view = std::move(view);
     agreement.on_view_changed();
     proposer.on_view_changed();
   }
@@ -34,7 +34,7 @@ struct ProposerBench : Bench {
   void write() {
     Bench::write();
     if (agreement.take_progress()) proposer.on_agreement();
-    if (keeper.take_view_change()) publish(context.view);
+    if (keeper.take_view_change()) publish(context.cluster.view);
   }
   // The disk writes all it is given, and the voters `yes` say yes to whatever they are asked,
   // until nothing more happens.
@@ -66,8 +66,8 @@ struct ProposerBench : Bench {
     pb::Envelope request = message(from);
     pb::Agreement& asked = *request.mutable_agreement();
     asked.set_kind(value != nullptr ? pb::Agreement::ACCEPT : pb::Agreement::PREPARE);
-    asked.set_epoch(context.view->epoch() + 1);
-    asked.set_previous_digest(context.view->digest());
+    asked.set_epoch(context.cluster.view->epoch() + 1);
+    asked.set_previous_digest(context.cluster.view->digest());
     asked.mutable_ballot()->set_round(round);
     asked.mutable_ballot()->set_proposer(id_of(from).value);
     if (value != nullptr) *asked.mutable_record() = value->topology().record();
@@ -75,15 +75,16 @@ struct ProposerBench : Bench {
     proposer.on_agreement();
   }
   void wait(Duration by) {
-    const Instant end = context.now.at + by;
-    while (std::min(context.deadlines.next(), agreement.next_deadline()) <= end) {
-      context.now.at =
-          std::max(context.now.at, std::min(context.deadlines.next(), agreement.next_deadline()));
+    const Instant end = context.runtime.now.at + by;
+    while (std::min(context.runtime.deadlines.next(), agreement.next_deadline()) <= end) {
+      context.runtime.now.at =
+          std::max(context.runtime.now.at,
+                   std::min(context.runtime.deadlines.next(), agreement.next_deadline()));
       Deadlines::Due due;
-      while (context.deadlines.pop(context.now.at, due)) due.fire();
+      while (context.runtime.deadlines.pop(context.runtime.now.at, due)) due.fire();
       agreement.on_time();
     }
-    context.now.at = end;
+    context.runtime.now.at = end;
   }
 
   void propose(uint64_t id, ChangeSteps steps, std::optional<uint64_t> plan = {}) {
@@ -102,7 +103,8 @@ struct ProposerBench : Bench {
     *request.mutable_join()->mutable_member() = newcomer;
     request.mutable_join()->set_replace(replace);
     request.mutable_join()->set_former_id(former_id.value);
-    request.mutable_join()->set_cluster_id(is_reached ? context.view->topology().cluster_id() : 0);
+    request.mutable_join()->set_cluster_id(
+        is_reached ? context.cluster.view->topology().cluster_id() : 0);
     if (listens) request.mutable_join()->set_listens(listens.to_bytes());
     proposer.on_join(request);
   }
@@ -127,7 +129,7 @@ struct ProposerBench : Bench {
     return words;
   }
   bool has(const std::string& name) const {
-    return context.view->topology().find(std::string_view(name)) != nullptr;
+    return context.cluster.view->topology().find(std::string_view(name)) != nullptr;
   }
   // All messages of this kind since the last call.
   size_t take_count(bool (pb::Envelope::*is)() const) {
@@ -137,9 +139,10 @@ struct ProposerBench : Bench {
   }
 
   bool is_reached = true;  // whoever asks to join, at the address it gives
-  TopologyKeeper keeper{context};
-  AgreementLink agreement{context, keeper};
-  EpochProposer proposer{context, keeper, agreement};
+  TopologyKeeper keeper{context.runtime, context.cluster};
+  AgreementLink agreement{context.runtime, context.cluster, context.disk, keeper};
+  EpochProposer proposer{context.runtime, context.cluster, context.health,
+                         context.disk,    keeper,          agreement};
 };
 
 }  // namespace torc::node

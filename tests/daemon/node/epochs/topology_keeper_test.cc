@@ -11,7 +11,7 @@ namespace {
 
 // n2, a member of epoch 3, hears of other epochs.
 struct KeeperBench : Bench {
-  KeeperBench() : Bench(2) { context.view = epoch3; }
+  KeeperBench() : Bench(2) { context.cluster.view = epoch3; }
 
   void hear(const ClusterView& view, uint32_t from = 1) {
     keeper.on_record(record_message(from, view));
@@ -32,14 +32,14 @@ struct KeeperBench : Bench {
   std::shared_ptr<const ClusterView> epoch3 = joined(*founded(), {2, 3});
   std::shared_ptr<const ClusterView> epoch4 = later(*epoch3);
   std::shared_ptr<const ClusterView> epoch5 = later(*epoch4);
-  TopologyKeeper keeper{context};
+  TopologyKeeper keeper{context.runtime, context.cluster};
   bool has_finished = true;  // this daemon has nothing else to do
 };
 
 TEST_CASE("topology keeper: a new epoch is acted on only after it is durable") {
   KeeperBench bench;
   bench.hear(*bench.epoch4);
-  CHECK(bench.context.view == bench.epoch3);
+  CHECK(bench.context.cluster.view == bench.epoch3);
   REQUIRE(bench.env.submitted.size() == 1);
   const auto write = std::get<storage::WriteMeta>(bench.env.submitted[0].op);
   REQUIRE(write.values.size() == 1);
@@ -49,7 +49,7 @@ TEST_CASE("topology keeper: a new epoch is acted on only after it is durable") {
   CHECK(stored.body() == bench.epoch4->topology().record().body());
 
   CHECK(bench.stores());
-  CHECK(bench.context.view->epoch() == 4);
+  CHECK(bench.context.cluster.view->epoch() == 4);
 }
 
 TEST_CASE("topology keeper: an epoch known already, or older, is not stored again") {
@@ -72,9 +72,9 @@ TEST_CASE(
   bench.hear(*epoch6);
   CHECK(bench.env.submitted.size() == 1);
   CHECK(bench.stores());
-  CHECK(bench.context.view->epoch() == 4);
+  CHECK(bench.context.cluster.view->epoch() == 4);
   CHECK(bench.stores());
-  CHECK(bench.context.view->epoch() == 6);
+  CHECK(bench.context.cluster.view->epoch() == 6);
   CHECK(bench.env.submitted.empty());
 }
 
@@ -82,8 +82,8 @@ TEST_CASE("topology keeper: another topology under our epoch is a fork, and an a
   KeeperBench bench;
   bench.hear(*joined(*founded(), {2, 4}));
   CHECK(bench.keeper.forked());
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms[0].find("two topologies of epoch 3") != std::string::npos);
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms[0].find("two topologies of epoch 3") != std::string::npos);
   CHECK(bench.env.submitted.empty());
   bench.hear(*bench.epoch4);  // its own side has decided it
   CHECK(bench.stores());
@@ -126,7 +126,7 @@ TEST_CASE("topology keeper: a fork is noticed many epochs later, and dismisses n
     bench.keeper.on_epoch_of_removed(peer_of(4), removed, 5, alone->digest());
   }
   CHECK(bench.keeper.forked());
-  CHECK(bench.context.dismissal == nullptr);
+  CHECK(bench.context.cluster.dismissal == nullptr);
 }
 
 TEST_CASE("topology keeper: a fork ends when the other topology is no longer heard of") {
@@ -137,7 +137,7 @@ TEST_CASE("topology keeper: a fork ends when the other topology is no longer hea
     CHECK(bench.keeper.forked());
   }
   bench.wait(TopologyKeeper::kForkLasts / 2);
-  CHECK(bench.context.alarms.empty());
+  CHECK(bench.context.runtime.alarms.empty());
   CHECK_FALSE(bench.keeper.forked());
 }
 
@@ -146,9 +146,9 @@ TEST_CASE("topology keeper: a removal by force counts whatever this daemon has d
   EpochChange change;
   change.steps = {.removes = {"n2", "n3"}, .force = true};
   const auto forced = view_of(next_epoch(*bench.epoch3, change));
-  bench.context.view = bench.epoch5;
+  bench.context.cluster.view = bench.epoch5;
   bench.hear(*forced);
-  CHECK(bench.context.dismissal != nullptr);
+  CHECK(bench.context.cluster.dismissal != nullptr);
   CHECK_FALSE(bench.keeper.forked());
 }
 
@@ -158,18 +158,18 @@ TEST_CASE("topology keeper: a ring that the policy would not give is adopted wit
   body.set_ring(founded()->topology().body().ring());  // n1 alone owns all
   bench.hear(*view_of(membership::Topology::seal(body)));
   CHECK(bench.stores());
-  CHECK(bench.context.view->epoch() == 4);
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms[0].find("ring of epoch 4") != std::string::npos);
+  CHECK(bench.context.cluster.view->epoch() == 4);
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms[0].find("ring of epoch 4") != std::string::npos);
   CHECK(!bench.keeper.forked());
 
   // However many there are, they leave room for other alarms.
-  body = bench.context.view->topology().next_body();
+  body = bench.context.cluster.view->topology().next_body();
   body.mutable_members(0)->set_rack("r1");
   bench.hear(*view_of(membership::Topology::seal(body)));
   CHECK(bench.stores());
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms[0].find("ring of epoch 5") != std::string::npos);
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms[0].find("ring of epoch 5") != std::string::npos);
 }
 
 TEST_CASE("topology keeper: the table that an abort leaves is not taken for a wrong one") {
@@ -188,9 +188,9 @@ TEST_CASE("topology keeper: the table that an abort leaves is not taken for a wr
   for (const auto& view : {moving, half, aborted, later(*aborted), by_older}) {
     bench.hear(*view);
     CHECK(bench.stores());
-    CHECK(bench.context.view->digest() == view->digest());
+    CHECK(bench.context.cluster.view->digest() == view->digest());
   }
-  CHECK(bench.context.alarms.empty());
+  CHECK(bench.context.runtime.alarms.empty());
 }
 
 TEST_CASE("topology keeper: records that are damaged or of another cluster are ignored") {
@@ -206,7 +206,7 @@ TEST_CASE("topology keeper: records that are damaged or of another cluster are i
 
 TEST_CASE("topology keeper: a newcomer takes the topology that names it, with its cluster id") {
   KeeperBench bench;
-  bench.context.view = nullptr;
+  bench.context.cluster.view = nullptr;
   bench.hear(*joined(*founded(), {3}));
   CHECK(bench.env.submitted.empty());
 
@@ -220,7 +220,7 @@ TEST_CASE("topology keeper: a newcomer takes the topology that names it, with it
   CHECK(identity.node_id() == id_of(2).value);
   CHECK(identity.cluster_id() == 77);
   CHECK(bench.stores());
-  CHECK(bench.context.view->epoch() == 3);
+  CHECK(bench.context.cluster.view->epoch() == 3);
 }
 
 TEST_CASE("topology keeper: whoever is behind pulls, from one daemon at a time") {
@@ -245,7 +245,7 @@ TEST_CASE("topology keeper: whoever is behind pulls, from one daemon at a time")
   SUBCASE("an answer ends it") {
     bench.hear(*bench.epoch5);
     CHECK(bench.stores());
-    CHECK(bench.context.view->epoch() == 5);
+    CHECK(bench.context.cluster.view->epoch() == 5);
     bench.wait(10 * TopologyKeeper::kPullTimeout);
     CHECK(bench.pulls() == 0);
   }
@@ -276,11 +276,11 @@ TEST_CASE("topology keeper: a disk that refuses is asked again") {
   KeeperBench bench;
   bench.hear(*bench.epoch4);
   CHECK(!bench.stores(false));
-  CHECK(bench.context.view == bench.epoch3);
+  CHECK(bench.context.cluster.view == bench.epoch3);
   CHECK(bench.env.submitted.empty());
   bench.wait(TopologyKeeper::kStoreRetry);
   CHECK(bench.stores());
-  CHECK(bench.context.view->epoch() == 4);
+  CHECK(bench.context.cluster.view->epoch() == 4);
 }
 
 TEST_CASE(
@@ -288,7 +288,7 @@ TEST_CASE(
   KeeperBench bench;
   const auto removed = left(*bench.epoch3, 2);
   bench.config.name = "n3";  // which another daemon has
-  bench.context.view = nullptr;
+  bench.context.cluster.view = nullptr;
   bench.keeper.resume(removed->topology().record());
   REQUIRE(bench.env.stopped);
   CHECK(bench.env.stopped->second.contains("--join, and --replace"));
@@ -321,8 +321,8 @@ TEST_CASE("topology keeper: an old copy of a daemon that was replaced gets a new
 
 TEST_CASE("topology keeper: so does a copy from the time of its join") {
   KeeperBench bench;
-  bench.context.view = joining(*joined(*founded(), {3, 4}), {2});
-  const auto whole = settled(bench.context.view);
+  bench.context.cluster.view = joining(*joined(*founded(), {3, 4}), {2});
+  const auto whole = settled(bench.context.cluster.view);
   EpochChange change;
   change.replaces = {member(2)};
   change.replaces[0].set_id(id_of(9).value);
@@ -340,7 +340,7 @@ TEST_CASE("topology keeper: a daemon whose copy was aborted asks for another one
   const pb::TopologyMember& before = *aborted->topology().find("n3");  // it lost its data
   bench.config.name = before.name();
   bench.config.peer = Address::from_bytes(before.peer());
-  bench.context.view = nullptr;
+  bench.context.cluster.view = nullptr;
   ExitCode code = ExitCode::kRefused;
   SUBCASE("if it repairs itself") {
     bench.config.repairs = "a table is damaged";
@@ -358,7 +358,7 @@ TEST_CASE("topology keeper: a daemon that is no longer a member stops") {
   SUBCASE("when it hears of it, and a majority of the others has") {
     bench.hear(*removed, 9);
     CHECK(bench.env.submitted.empty());
-    CHECK(bench.context.dismissal->epoch() == 5);
+    CHECK(bench.context.cluster.dismissal->epoch() == 5);
     CHECK(bench.env.take_sent().size() == 2);  // n1 and n3 are told
     bench.wait(Farewell::kTellAgain);
     CHECK(bench.env.take_sent().size() == 2);
@@ -371,7 +371,7 @@ TEST_CASE("topology keeper: a daemon that is no longer a member stops") {
     CHECK(!bench.stores());
   }
   SUBCASE("when it finds so at its start") {
-    bench.context.view = nullptr;
+    bench.context.cluster.view = nullptr;
     bench.keeper.resume(removed->topology().record());
     CHECK(!bench.keeper.take_view_change());
   }
@@ -381,11 +381,11 @@ TEST_CASE("topology keeper: a daemon that is no longer a member stops") {
 
 TEST_CASE("topology keeper: a stored record resumes, a damaged one stops the daemon") {
   KeeperBench bench;
-  bench.context.view = nullptr;
+  bench.context.cluster.view = nullptr;
   pb::TopologyRecord record = bench.epoch3->topology().record();
   bench.keeper.resume(record);
   REQUIRE(bench.keeper.take_view_change());
-  CHECK(bench.context.view->epoch() == 3);
+  CHECK(bench.context.cluster.view->epoch() == 3);
   record.mutable_body()->back() ^= 1;
   bench.keeper.resume(record);
   CHECK(!bench.keeper.take_view_change());
@@ -396,7 +396,7 @@ TEST_CASE("topology keeper: a stored record resumes, a damaged one stops the dae
 TEST_CASE("topology keeper: a weight or rack in the settings that does not count is warned of") {
   const auto warnings = [](uint32_t weight, const std::string& rack, bool are_given) {
     KeeperBench bench;
-    bench.context.view = nullptr;
+    bench.context.cluster.view = nullptr;
     bench.config.weight = weight;
     bench.config.rack = rack;
     bench.config.is_weight_given = bench.config.is_rack_given = are_given;

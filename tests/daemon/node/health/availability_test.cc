@@ -132,7 +132,9 @@ TEST_CASE("availability: a dead newcomer is among the reasons why the cluster is
   REQUIRE_MESSAGE(moving, moving.error());
   MovesBench bench(*ClusterView::build(*moving), 1);
   bench.set_liveness(id_of(4), pb::DEAD);
-  CHECK(json::parse(status_json(bench.context, {}))["unsettled_because"].back() == "n4 is dead");
+  CHECK(json::parse(status_json(bench.context.runtime, bench.context.cluster, bench.context.time,
+                                bench.context.health, bench.context.disk, {}))["unsettled_because"]
+            .back() == "n4 is dead");
 }
 
 TEST_CASE("availability: the status counts what each member says that it refuses") {
@@ -140,47 +142,56 @@ TEST_CASE("availability: the status counts what each member says that it refuses
   bench.set_liveness(id_of(3), pb::DEAD);
   StatusOperation::Replies replies;
   replies[id_of(1)];
-  replies[id_of(2)].set_unreadable(set_of(*bench.context.view, {9}).bytes());
-  json status = json::parse(status_json(bench.context, replies));
+  replies[id_of(2)].set_unreadable(set_of(*bench.context.cluster.view, {9}).bytes());
+  json status =
+      json::parse(status_json(bench.context.runtime, bench.context.cluster, bench.context.time,
+                              bench.context.health, bench.context.disk, replies));
   CHECK(status["partitions_unavailable"] == 1);
   CHECK(status["partitions_unreadable"] == json({9}));
   CHECK(status["partitions_full"] == 0);
   CHECK(status["service"].get<std::string>().starts_with("some keys cannot be read at quorum"));
   replies[id_of(1)].set_is_disk_low(true);
-  status = json::parse(status_json(bench.context, replies));
+  status = json::parse(status_json(bench.context.runtime, bench.context.cluster, bench.context.time,
+                                   bench.context.health, bench.context.disk, replies));
   CHECK(status["partitions_full"] == 64);
 
   // n2 lives, but is late with its answer.
   replies = {{id_of(1), {}}};
-  bench.context.refusals[id_of(2)].values = true;
-  CHECK(json::parse(status_json(bench.context, replies))["partitions_full"] == 64);
+  bench.context.health.refusals[id_of(2)].values = true;
+  CHECK(json::parse(status_json(bench.context.runtime, bench.context.cluster, bench.context.time,
+                                bench.context.health, bench.context.disk,
+                                replies))["partitions_full"] == 64);
 }
 
 TEST_CASE("availability: a member raises an alarm while others lack what it cannot read") {
   MovesBench bench(joined(*founded(), {2, 3}), 1);
-  ServiceWatch watch{bench.context};
+  ServiceWatch watch{bench.context.runtime, bench.context.cluster, bench.context.time,
+                     bench.context.health, bench.context.disk};
   bench.set_liveness(id_of(3), pb::DEAD);
-  bench.context.note_read(5, Status(StatusCode::kCorruption, "block 7"), false);
-  bench.context.note_read(6, Status(StatusCode::kBusy, "the queue is full"), false);
-  bench.context.note_read(5, {}, false);  // another key
+  bench.context.disk.note_read(5, Status(StatusCode::kCorruption, "block 7"), false);
+  bench.context.disk.note_read(6, Status(StatusCode::kBusy, "the queue is full"), false);
+  bench.context.disk.note_read(5, {}, false);  // another key
   watch.start();
   bench.advance(ServiceWatch::kPatience);
-  CHECK(bench.context.metrics.partitions_unavailable == 1);
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms[0].find("in partition 5: ") != std::string::npos);
-  bench.context.note_read(5, {}, true);
+  CHECK(bench.context.runtime.metrics.partitions_unavailable == 1);
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms[0].find("in partition 5: ") != std::string::npos);
+  bench.context.disk.note_read(5, {}, true);
   bench.advance(ServiceWatch::kInterval);
-  CHECK(bench.context.metrics.partitions_unavailable == 0);
-  bench.context.is_doubtful = true;
+  CHECK(bench.context.runtime.metrics.partitions_unavailable == 0);
+  bench.context.disk.is_doubtful = true;
   bench.advance(ServiceWatch::kInterval);
-  CHECK(bench.context.metrics.partitions_unavailable == 64);
+  CHECK(bench.context.runtime.metrics.partitions_unavailable == 64);
 }
 
 TEST_CASE("availability: keys with a lifetime need a majority that agrees on the time") {
   MovesBench bench(joined(*founded(), {2, 3}), 1);
   StatusOperation::Replies replies;
   for (const int member : {1, 2, 3}) replies[id_of(member)].set_is_time_ahead(false);
-  const auto status = [&] { return json::parse(status_json(bench.context, replies)); };
+  const auto status = [&] {
+    return json::parse(status_json(bench.context.runtime, bench.context.cluster, bench.context.time,
+                                   bench.context.health, bench.context.disk, replies));
+  };
   replies[id_of(2)].set_is_time_ahead(true);
   CHECK(status()["partitions_without_time"] == 0);
   CHECK(status()["failures_survived"] == 0);
@@ -202,16 +213,19 @@ TEST_CASE("availability: the status fails while a clock makes requests through t
   MovesBench bench(joined(*founded(), {2, 3}), 1);
   StatusOperation::Replies replies;
   for (const int member : {1, 2, 3}) replies[id_of(member)];
-  const auto status = [&] { return json::parse(status_json(bench.context, replies)); };
+  const auto status = [&] {
+    return json::parse(status_json(bench.context.runtime, bench.context.cluster, bench.context.time,
+                                   bench.context.health, bench.context.disk, replies));
+  };
   CHECK(status()["serves_all"] == true);
   SUBCASE("another member guesses the time") {
     Bench other;
-    other.context.is_guess_low = true;
-    tell_refusals(other.context, replies[id_of(2)]);
+    other.context.time.is_guess_low = true;
+    tell_refusals(other.context.time, other.context.disk, replies[id_of(2)]);
     CHECK(status()["service"].get<std::string>().ends_with("n2 refuses new lifetimes"));
   }
   SUBCASE("its own clock is ahead") {
-    bench.context.clock_lead_ms = 3'600'000;
+    bench.context.time.clock_lead_ms = 3'600'000;
     CHECK(status()["service"].get<std::string>().contains("it refuses plain writes"));
   }
   CHECK(status()["serves_all"] == false);

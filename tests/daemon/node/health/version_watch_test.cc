@@ -12,7 +12,7 @@ namespace {
 struct WatchBench : Bench {
   explicit WatchBench(std::initializer_list<uint32_t> others) : Bench(1) {
     config.version = "1.0.0";
-    context.view = joined(*founded(), others);
+    context.cluster.view = joined(*founded(), others);
     link.on_view_changed(nullptr, 1);
     watch.start();
   }
@@ -31,14 +31,14 @@ struct WatchBench : Bench {
   }
   std::vector<std::string> alarms() {
     advance(VersionWatch::kInterval);
-    return context.alarms;
+    return context.runtime.alarms;
   }
 
   uint64_t incarnation = 1;
-  TopologyKeeper keeper{context};
-  Twin twin{context};
-  GossipLink link{context, keeper, twin};
-  VersionWatch watch{context};
+  TopologyKeeper keeper{context.runtime, context.cluster};
+  Twin twin{context.runtime, context.cluster, context.disk};
+  GossipLink link{context.runtime, context.cluster, context.time, context.disk, keeper, twin};
+  VersionWatch watch{context.runtime, context.cluster};
 };
 
 using Alarms = std::vector<std::string>;
@@ -62,7 +62,7 @@ TEST_CASE("version watch: members of other versions are named until they run thi
         Alarms{"other versions of torc than this daemon's 1.0.0: n4 runs an unknown version"});
   bench.hear(4, "", pb::LEFT);
   CHECK(bench.alarms().empty());
-  CHECK(bench.context.metrics.alarms == 0);
+  CHECK(bench.context.runtime.metrics.alarms == 0);
 }
 
 TEST_CASE("version watch: of many the first are named, and their words are made printable") {
@@ -71,7 +71,7 @@ TEST_CASE("version watch: of many the first are named, and their words are made 
   CHECK(bench.alarms() == Alarms{"other versions of torc than this daemon's 1.0.0: n2 runs ?[2J"});
   for (uint32_t i = 3; i <= 11; ++i) bench.hear(i, "2.0.0");
   REQUIRE(bench.alarms().size() == 1);
-  CHECK(bench.context.alarms[0].ends_with("n6 runs 2.0.0, n7 runs 2.0.0 and 2 more"));
+  CHECK(bench.context.runtime.alarms[0].ends_with("n6 runs 2.0.0, n7 runs 2.0.0 and 2 more"));
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ TEST_CASE("accepted loss: a later start of the member does not confirm it") {
   ask(6, false);
   SUBCASE("it stays a member") {}
   SUBCASE("it is no longer one, as after its repair") {
-    bench.context.view = left(*bench.context.view, 2);
+    bench.context.cluster.view = left(*bench.context.cluster.view, 2);
   }
   bench.advance(DiskDoubt::kAcceptTimeout);
   CHECK(std::get<ErrorReply>(bench.env.answers.at(1)).message.starts_with("n2 has not"));
@@ -47,13 +47,13 @@ TEST_CASE("accepted loss: a stranger and a member that is down are not called so
 
 TEST_CASE("accepted loss: with one copy of each key, only a leave moves the rest") {
   DoubtBench bench;
-  bench.context.view = joined(*founded(77, 1), {2, 3});
+  bench.context.cluster.view = joined(*founded(77, 1), {2, 3});
   bench.answer(2, 100);
   bench.answer(3, 0);
   bench.doubt.on_damage("a table is damaged");
   bench.doubt.accept_loss(1, "n1");
   bench.advance(DiskDoubt::kAlarmAfter * 2);
-  CHECK(std::ranges::any_of(bench.context.alarms,
+  CHECK(std::ranges::any_of(bench.context.runtime.alarms,
                             [](const auto& alarm) { return alarm.contains("torc leave n1"); }));
 }
 

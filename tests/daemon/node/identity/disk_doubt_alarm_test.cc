@@ -9,8 +9,8 @@ TEST_CASE("disk doubt: a daemon at the address of another member is first told t
   DoubtBench bench;
   bench.config.peer = peer_of(2);
   bench.advance(DiskDoubt::kAlarmAfter * 2);
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms.front().contains(
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms.front().contains(
       "where n2 was last heard. If that one listens there, only another --advertise-peer helps"));
 }
 

@@ -13,9 +13,9 @@ TEST_CASE("disk doubt: it ends at once when all others have seen no more than th
   DoubtBench bench;
   CHECK(bench.asked().is_doubtful());
   bench.answer(2, 100);
-  CHECK(bench.context.is_doubtful);
+  CHECK(bench.context.disk.is_doubtful);
   bench.answer(3, 0);
-  CHECK(!bench.context.is_doubtful);
+  CHECK(!bench.context.disk.is_doubtful);
   CHECK(bench.doubt.take_changed());
 }
 
@@ -23,19 +23,19 @@ TEST_CASE("disk doubt: a majority is enough when the rest does not answer soon")
   DoubtBench bench;
   bench.answer(2, 100);
   bench.advance(DiskDoubt::kPatience / 2);
-  CHECK(bench.context.is_doubtful);
+  CHECK(bench.context.disk.is_doubtful);
   bench.advance(DiskDoubt::kPatience * 2);
-  CHECK(!bench.context.is_doubtful);
+  CHECK(!bench.context.disk.is_doubtful);
 }
 
 TEST_CASE("disk doubt: who saw more is heard also after a majority has confirmed the disk") {
   DoubtBench bench;
   bench.answer(2, 100);
   bench.advance(DiskDoubt::kPatience * 2);
-  REQUIRE(!bench.context.is_doubtful);
+  REQUIRE(!bench.context.disk.is_doubtful);
   CHECK(bench.doubt.take_changed());
   bench.answer(3, 101);
-  CHECK(bench.context.is_doubtful);
+  CHECK(bench.context.disk.is_doubtful);
   CHECK(bench.doubt.take_changed());
 }
 
@@ -48,7 +48,7 @@ TEST_CASE(
   bench.asker.reset();
   bench.answer(2, 0);
   bench.answer(3, 0);
-  CHECK(!bench.context.is_doubtful);
+  CHECK(!bench.context.disk.is_doubtful);
 }
 
 TEST_CASE("disk doubt: what was written since an earlier start does not hide a loss") {
@@ -58,33 +58,33 @@ TEST_CASE("disk doubt: what was written since an earlier start does not hide a l
     DoubtBench bench(5000, history);
     bench.answer(2, 101);
     bench.answer(3, 0);
-    CHECK(bench.context.is_doubtful);
+    CHECK(bench.context.disk.is_doubtful);
   }
   SUBCASE("of a whole start, which the disk does not know") {
     DoubtBench bench(5000, history);
     bench.answer(2, 21, true, 9);
     bench.answer(3, 0);
-    CHECK(bench.context.is_doubtful);
+    CHECK(bench.context.disk.is_doubtful);
   }
   SUBCASE("and members of an older version do not tell starts apart") {
     DoubtBench bench(5000, history);
     bench.answer(2, 5000, true, 0);
     bench.answer(3, 4999, true, 0);
-    CHECK(!bench.context.is_doubtful);
+    CHECK(!bench.context.disk.is_doubtful);
     bench.answer(3, 5001, true, 0);  // what was written since
-    CHECK(!bench.context.is_doubtful);
+    CHECK(!bench.context.disk.is_doubtful);
   }
   SUBCASE("and a member of an older version saw more") {
     DoubtBench bench(5000, history);
     bench.answer(2, 5001, true, 0);
     bench.answer(3, 0);
-    CHECK(bench.context.is_doubtful);
+    CHECK(bench.context.disk.is_doubtful);
   }
   SUBCASE("and nothing is lost") {
     DoubtBench bench(5000, history);
     bench.answer(2, 20, true, 6);
     bench.answer(3, 5000, true, 8);
-    CHECK(!bench.context.is_doubtful);
+    CHECK(!bench.context.disk.is_doubtful);
   }
 }
 
@@ -92,9 +92,9 @@ TEST_CASE("disk doubt: earlier starts are forgotten once every member speaks of 
   DoubtBench bench;
   bench.answer(2, 100);
   bench.answer(3, 0);
-  REQUIRE(!bench.context.is_doubtful);
+  REQUIRE(!bench.context.disk.is_doubtful);
   bench.env.submitted.clear();
-  bench.context.disk_mark.stored = 102;
+  bench.context.runtime.disk_mark.stored = 102;
   bench.answer(2, 101, true, bench.present());
   CHECK(bench.env.submitted.empty());
   bench.answer(3, 102, true, bench.present());
@@ -113,9 +113,9 @@ TEST_CASE("disk doubt: a daemon that is behind gives up its disk when all others
     bench.answer(2, 0);
     bench.answer(3, 101, false);
   });
-  CHECK(bench.context.is_doubtful);
+  CHECK(bench.context.disk.is_doubtful);
   CHECK(!bench.env.stopped);
-  CHECK(bench.context.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms.size() == 1);
 
   bench.answer(3, 101);
   bench.advance(DiskDoubt::kAskLast);
@@ -133,14 +133,14 @@ TEST_CASE("disk doubt: a store that opened without its end waits for a copy, or 
     bench.answer(2, 0, false);
     bench.answer(3, 0, false);
   });
-  CHECK(bench.context.is_doubtful);
+  CHECK(bench.context.disk.is_doubtful);
   CHECK(!bench.env.stopped);
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms.front().contains("was not whole when it opened"));
-  CHECK(bench.context.alarms.front().find("torc accept-loss") != std::string::npos);
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms.front().contains("was not whole when it opened"));
+  CHECK(bench.context.runtime.alarms.front().find("torc accept-loss") != std::string::npos);
   SUBCASE("an operator accepts the loss") {
     bench.doubt.accept_loss(1, bench.config.name);
-    CHECK(!bench.context.is_doubtful);
+    CHECK(!bench.context.disk.is_doubtful);
   }
   SUBCASE("the others are sound again") {
     bench.answer(2, 0);
@@ -167,21 +167,21 @@ TEST_CASE("disk doubt: without self-repair the others hear of damage, and of its
   bench.answer(3, 0);
   bench.advance(DiskDoubt::kAskLast);
   const auto told = [&] { return PartitionSet(bench.asked().unreadable(), 8).partitions(); };
-  bench.context.note_read(1, {StatusCode::kCorruption, "a bad block"}, false);
+  bench.context.disk.note_read(1, {StatusCode::kCorruption, "a bad block"}, false);
   bench.doubt.on_damage("a table is damaged");
   CHECK(told() == std::vector<uint32_t>{1});
   CHECK_FALSE(bench.env.stopped);
-  bench.context.note_read(1, {}, true);
+  bench.context.disk.note_read(1, {}, true);
   bench.advance(DiskDoubt::kAskLast);
   CHECK(told().empty());
 }
 
 TEST_CASE("disk doubt: no loss is offered for what may be the directory of another cluster") {
   DoubtBench bench;
-  bench.context.is_called_by_others = true;
+  bench.context.health.is_called_by_others = true;
   bench.advance(DiskDoubt::kAlarmAfter * 2);
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms.front().ends_with("is this the right data directory?"));
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms.front().ends_with("is this the right data directory?"));
 }
 
 TEST_CASE("disk doubt: damage that the others cannot make up for can be accepted") {
@@ -191,30 +191,30 @@ TEST_CASE("disk doubt: damage that the others cannot make up for can be accepted
   bench.doubt.on_damage("a table is damaged");
   CHECK(bench.asked().is_damaged());
   bench.advance(DiskDoubt::kAlarmAfter * 2);
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms.front().contains("accept-loss"));
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms.front().contains("accept-loss"));
   bench.doubt.accept_loss(1, bench.config.name);
-  CHECK(bench.context.skips_damage);
+  CHECK(bench.context.disk.skips_damage);
 }
 
 TEST_CASE("disk doubt: damage does not hide that the disk is an old one") {
   DoubtBench bench;
   bench.doubt.on_damage("a table is damaged");
   bench.answer(2, 101);
-  CHECK(bench.context.has_lost_writes);
+  CHECK(bench.context.disk.has_lost_writes);
 }
 
 TEST_CASE("disk doubt: a member that speaks but does not answer holds up an accepted disk once") {
   DoubtBench bench;
   bench.answer(2, 101);  // as an older version does
   bench.doubt.accept_loss(1, bench.config.name);
-  CHECK(!bench.context.is_doubtful);
-  CHECK(bench.context.alarms.back().contains("deleted keys can come back"));
+  CHECK(!bench.context.disk.is_doubtful);
+  CHECK(bench.context.runtime.alarms.back().contains("deleted keys can come back"));
   bench.doubt.note_mark(Bench::message(3));
-  CHECK(bench.context.is_doubtful);
+  CHECK(bench.context.disk.is_doubtful);
   bench.doubt.on_caught_up(bench.doubt.catches_up_with(), false);
   bench.doubt.note_mark(Bench::message(3));
-  CHECK(!bench.context.is_doubtful);
+  CHECK(!bench.context.disk.is_doubtful);
 }
 
 TEST_CASE("disk marks: others are told what was seen of them, also after a restart") {
@@ -236,7 +236,7 @@ TEST_CASE("disk marks: others are told what was seen of them, also after a resta
   CHECK(bench.marks.seen(id_of(2)).stored == 7);
   bench.advance(DiskMarks::kStoreDelay);
   const auto stored = std::get<storage::StoreBlock>(bench.take_request().op);
-  DiskMarks later(bench.context);
+  DiskMarks later(bench.context.runtime, bench.context.cluster);
   later.start(stored.values.at(0).second);
   CHECK(later.seen(id_of(2)).stored == 7);
   CHECK(later.seen(id_of(2)).start == 5);
@@ -254,18 +254,18 @@ TEST_CASE(
 
   for (const uint32_t member : {2, 3}) bench.answer(member, 100);
   bench.answer(2, 100, true, bench.present());
-  CHECK_FALSE(bench.context.is_doubtful);
+  CHECK_FALSE(bench.context.disk.is_doubtful);
   bench.answer(2, 500, true, bench.present());
-  CHECK(bench.context.has_lost_writes);
+  CHECK(bench.context.disk.has_lost_writes);
   bench.doubt.accept_loss(1, "n1");
   bench.answer(2, 500, true, bench.present());
-  CHECK_FALSE(bench.context.has_lost_writes);
+  CHECK_FALSE(bench.context.disk.has_lost_writes);
 }
 
 TEST_CASE("disk doubt: a member has its data although others' data moves") {
   DoubtBench bench;
   for (const uint32_t member : {2, 3}) bench.answer(member, 100);
-  bench.context.view = joining(*bench.context.view, {4});
+  bench.context.cluster.view = joining(*bench.context.cluster.view, {4});
   CHECK(bench.doubt.has_its_data());
 }
 
@@ -304,9 +304,9 @@ TEST_CASE("disk doubt: no store is given up while the others are in a newer epoc
       bench.advance(DiskDoubt::kAskLast);
     }
   };
-  hear(bench.context.view->epoch() + 1);
+  hear(bench.context.cluster.view->epoch() + 1);
   CHECK_FALSE(bench.env.stopped);
-  hear(bench.context.view->epoch());
+  hear(bench.context.cluster.view->epoch());
   CHECK(bench.env.stopped);
 }
 
@@ -354,9 +354,9 @@ TEST_CASE("disk doubt: a member is not sound from the first read that has met da
   for (const uint32_t from : {2u, 3u}) bench.answer(from, 0);
   enum Disk { kWhole, kDamaged, kUnknown };
   for (const Disk disk : {kWhole, kDamaged, kUnknown}) {
-    bench.context.awaits_damage_report = disk == kUnknown;
-    bench.context.unreadable = PartitionSet(bench.context.view->partitions());
-    if (disk == kDamaged) bench.context.unreadable.insert(1);
+    bench.context.disk.awaits_damage_report = disk == kUnknown;
+    bench.context.disk.unreadable = PartitionSet(bench.context.cluster.view->partitions());
+    if (disk == kDamaged) bench.context.disk.unreadable.insert(1);
     pb::Envelope question = bench.message(2);
     question.mutable_disk_question()->set_asker(9);
     bench.doubt.on_message(question);
@@ -369,7 +369,7 @@ TEST_CASE("disk marks: that another start counts now is stored at once") {
   bench.marks.follow(id_of(2), 0, {7, 5});
   bench.marks.follow(id_of(2), 5, {9, 6});
   bench.advance(Duration());
-  DiskMarks later(bench.context);
+  DiskMarks later(bench.context.runtime, bench.context.cluster);
   later.start(std::get<storage::StoreBlock>(bench.take_request().op).values.at(0).second);
   CHECK(later.seen(id_of(2)).start == 6);
 }
@@ -380,7 +380,7 @@ TEST_CASE("disk marks: a start that only others saw has to be judged, also after
   voter.marks.follow(id_of(2), 0, {9, 6});
   bench.marks.learn(voter.marks.of_others());
   bench.advance(Duration());
-  DiskMarks later(bench.context);
+  DiskMarks later(bench.context.runtime, bench.context.cluster);
   later.start(std::get<storage::StoreBlock>(bench.take_request().op).values.at(0).second);
   CHECK(later.to_judge(id_of(2), 5).start == 6);
   later.follow(id_of(2), 6, {10, 5});

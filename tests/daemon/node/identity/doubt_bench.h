@@ -25,7 +25,7 @@ struct DoubtBench : Bench {
     CHECK(!doubt.take_ready());
     write();
     CHECK(doubt.take_ready());
-    context.view = joined(*founded(), {2, 3});
+    context.cluster.view = joined(*founded(), {2, 3});
     link.on_view_changed(nullptr, 1);
     env.take_sent();
     doubt.on_view_changed();
@@ -48,7 +48,7 @@ struct DoubtBench : Bench {
     reply.mutable_disk_answer()->set_is_sound(is_sound);
     doubt.on_message(reply);
   }
-  uint32_t present() const { return context.disk_mark.start; }
+  uint32_t present() const { return context.runtime.disk_mark.start; }
   // The last question.
   pb::DiskQuestion asked() {
     for (const auto& sent : env.sent) {
@@ -59,11 +59,11 @@ struct DoubtBench : Bench {
 
   std::optional<uint64_t> asker;  // whom the answers are for, if not this start
   pb::DiskQuestion question;
-  DiskMarks marks{context};
-  Twin twin{context};
-  DiskDoubt doubt{context, marks, twin};
-  TopologyKeeper keeper{context};
-  GossipLink link{context, keeper, twin};
+  DiskMarks marks{context.runtime, context.cluster};
+  Twin twin{context.runtime, context.cluster, context.disk};
+  DiskDoubt doubt{context.runtime, context.cluster, context.health, context.disk, marks, twin};
+  TopologyKeeper keeper{context.runtime, context.cluster};
+  GossipLink link{context.runtime, context.cluster, context.time, context.disk, keeper, twin};
 };
 
 }  // namespace torc::node

@@ -13,14 +13,14 @@ using std::chrono::seconds;
 // n1, which has run for 10 s; its twin runs at n9's address.
 struct TwinBench : Bench {
   TwinBench() : Bench(1) {
-    context.view = joined(*founded(), {2});
+    context.cluster.view = joined(*founded(), {2});
     link.on_view_changed(nullptr, 3);
-    context.is_doubtful = true;
+    context.disk.is_doubtful = true;
     twin.start();
     env.take_sent();
-    context.now.at += seconds(10);
+    context.runtime.now.at += seconds(10);
   }
-  uint64_t own() const { return context.gossip->self().start; }
+  uint64_t own() const { return context.cluster.gossip->self().start; }
   // In answer to what this daemon said `ago`.
   void hear(uint64_t start, uint64_t to, Duration age, uint64_t stops = 0,
             Duration ago = std::chrono::milliseconds(1)) {
@@ -33,7 +33,7 @@ struct TwinBench : Bench {
     word.set_heard_us(static_cast<uint64_t>((seconds(10) - ago).count()) + 1);
     word.set_stops(stops);
     word.set_is_confirmed(is_other_confirmed);
-    word.set_epoch(context.view->epoch() + epochs_ahead);
+    word.set_epoch(context.cluster.view->epoch() + epochs_ahead);
     word.set_lone_epoch(lone_epoch);
     twin.on_message(message);
   }
@@ -48,9 +48,9 @@ struct TwinBench : Bench {
   bool is_other_confirmed = false;
   uint64_t lone_epoch = 0;  // of the other
   int epochs_ahead = 0;
-  TopologyKeeper keeper{context};
-  Twin twin{context};
-  GossipLink link{context, keeper, twin};
+  TopologyKeeper keeper{context.runtime, context.cluster};
+  Twin twin{context.runtime, context.cluster, context.disk};
+  GossipLink link{context.runtime, context.cluster, context.time, context.disk, keeper, twin};
 };
 
 TEST_CASE("twin: the start with the greater number compares, and the younger one stops") {
@@ -106,7 +106,7 @@ TEST_CASE("twin: what was meant for an earlier process at this address stops nob
 
 TEST_CASE("twin: one that is heard of is called, and outbid when it does not answer") {
   TwinBench bench;
-  membership::MemberInfo other = bench.context.gossip->self();
+  membership::MemberInfo other = bench.context.cluster.gossip->self();
   other.peer = peer_of(9);
   other.start = bench.own() + 1;
   other.incarnation += 100;
@@ -122,20 +122,20 @@ TEST_CASE("twin: one that is heard of is called, and outbid when it does not ans
   for (int i = 0; i < 100; ++i) bench.link.on_push_pull(rumor);
   CHECK(bench.env.sent.size() == 1);
   CHECK(bench.told().to() == other.start);
-  CHECK(bench.context.gossip->self().incarnation < other.incarnation);
+  CHECK(bench.context.cluster.gossip->self().incarnation < other.incarnation);
   bench.advance(Twin::kSilence);
-  CHECK(bench.context.gossip->self().incarnation > other.incarnation);
+  CHECK(bench.context.cluster.gossip->self().incarnation > other.incarnation);
 }
 
 TEST_CASE("twin: a late rumor of the one that has stopped begins no new contest") {
   TwinBench bench;
-  membership::MemberInfo other = bench.context.gossip->self();
+  membership::MemberInfo other = bench.context.cluster.gossip->self();
   other.peer = peer_of(9);
   other.start = bench.own() - 1;
   bench.hear(other.start, bench.own(), seconds(9));
   bench.twin.heard_of(other);
   CHECK_FALSE(bench.twin.is_contested());
-  bench.context.now.at += Twin::kSilence;  // then it has missed the verdict
+  bench.context.runtime.now.at += Twin::kSilence;  // then it has missed the verdict
   bench.twin.heard_of(other);
   CHECK(bench.twin.is_contested());
 }
@@ -178,11 +178,11 @@ TEST_CASE("twin: a confirmed elder gives way only if it was away, and the other 
   for (const bool is_other_confirmed : {false, true}) {
     for (const bool was_away : {false, true}) {
       TwinBench bench;
-      bench.context.is_doubtful = false;
+      bench.context.disk.is_doubtful = false;
       bench.is_other_confirmed = is_other_confirmed;
-      bench.context.now.at -= seconds(10);
+      bench.context.runtime.now.at -= seconds(10);
       for (int second = 1; second <= 10; ++second) {
-        bench.context.now.at += seconds(1);
+        bench.context.runtime.now.at += seconds(1);
         if (!was_away || second == 10) bench.twin.on_peer_heard();
       }
       bench.hear(bench.own() - 1, bench.own(), seconds(1));
@@ -193,7 +193,7 @@ TEST_CASE("twin: a confirmed elder gives way only if it was away, and the other 
 
 TEST_CASE("twin: a cluster of one opens no stream to an address that may be another cluster's") {
   TwinBench bench;
-  bench.context.view = founded();
+  bench.context.cluster.view = founded();
   bench.config.peer = peer_of(9);
   bench.twin.search_at({peer_of(1)});
   bench.twin.start();
@@ -242,8 +242,8 @@ TEST_CASE("twin: of two that nobody has confirmed, the newer epoch stays, whatev
 
 TEST_CASE("twin: the only voter does not count as confirmed, since its copy would, too") {
   TwinBench bench;
-  bench.context.view = founded();
-  bench.context.is_doubtful = false;
+  bench.context.cluster.view = founded();
+  bench.context.disk.is_doubtful = false;
   bench.hear(bench.own() + 1, bench.own(), seconds(1));
   CHECK_FALSE(bench.told().is_confirmed());
 }

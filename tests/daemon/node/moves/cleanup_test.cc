@@ -22,7 +22,7 @@ struct CleanupBench : MovesBench {
     return joined(*view_of(first_epoch(cluster)), {2});
   }
   void adopt(std::shared_ptr<const ClusterView> view) {
-    context.view = std::move(view);
+    context.cluster.view = std::move(view);
     cleanup.on_view_changed();
   }
   // The disk deletes what it is told to, until there is nothing more.
@@ -39,13 +39,14 @@ struct CleanupBench : MovesBench {
   }
   std::vector<uint32_t> owned_by(uint32_t i) {
     std::vector<uint32_t> partitions;
-    for (uint32_t partition = 0; partition < context.view->partitions(); ++partition) {
-      if (context.view->owners(partition).front() == id_of(i)) partitions.push_back(partition);
+    for (uint32_t partition = 0; partition < context.cluster.view->partitions(); ++partition) {
+      if (context.cluster.view->owners(partition).front() == id_of(i))
+        partitions.push_back(partition);
     }
     return partitions;
   }
 
-  Cleanup cleanup{context};
+  Cleanup cleanup{context.runtime, context.cluster, context.health};
 };
 
 TEST_CASE("cleanup: what is settled elsewhere is deleted after the grace time, and only that") {
@@ -69,16 +70,16 @@ TEST_CASE("cleanup: what no owner can serve is kept until one can") {
   std::vector<uint32_t> others = bench.owned_by(2);
   const uint32_t lost = others.back();
   others.pop_back();
-  (bench.context.refusals[id_of(2)].reads = PartitionSet(512)).insert(lost);
+  (bench.context.health.refusals[id_of(2)].reads = PartitionSet(512)).insert(lost);
   bench.set_liveness(id_of(2), pb::ALIVE);
   bench.advance(Cleanup::kRetry);
   CHECK(bench.drop_all() == others);
 
-  bench.context.refusals[id_of(2)] = {.is_damaged = true};
+  bench.context.health.refusals[id_of(2)] = {.is_damaged = true};
   bench.advance(Cleanup::kRetry);
   CHECK(bench.env.submitted.empty());
 
-  bench.context.refusals.clear();
+  bench.context.health.refusals.clear();
   bench.advance(Cleanup::kRetry);
   CHECK(bench.drop_all() == std::vector{lost});
 }
@@ -88,14 +89,14 @@ TEST_CASE("cleanup: what moves back is left alone") {
   EpochChange change;
   change.steps.leaves = {"n2"};
   SUBCASE("when it is known before the first step") {
-    bench.adopt(view_of(next_epoch(*bench.context.view, change)));
+    bench.adopt(view_of(next_epoch(*bench.context.cluster.view, change)));
     bench.advance(seconds(600));
     CHECK(bench.env.submitted.empty());
   }
   SUBCASE("or between two") {
     bench.advance(bench.config.cleanup_grace);
     CHECK(bench.env.submitted.size() == 1);
-    bench.adopt(view_of(next_epoch(*bench.context.view, change)));
+    bench.adopt(view_of(next_epoch(*bench.context.cluster.view, change)));
     CHECK(bench.drop_all().size() == Cleanup::kStep);
     bench.advance(seconds(600));
     CHECK(bench.env.submitted.empty());

@@ -52,7 +52,7 @@ TEST_CASE("copy pace: a block that the disk refuses is copied again, and people 
   bench.reply(bench.answer(second, 0, "c"));
   bench.asked();
   bench.store(Status(StatusCode::kIoError, "no space"));
-  CHECK(bench.context.alarms ==
+  CHECK(bench.context.runtime.alarms ==
         std::vector<std::string>{"data that moves here cannot be stored: no space"});
   bench.advance(CopyReceiver::kAskAgainMax);
   std::optional<ReceiverBench::Asked> again;
@@ -64,7 +64,7 @@ TEST_CASE("copy pace: a block that the disk refuses is copied again, and people 
   CHECK(again->request.after() == "b");
   bench.reply(bench.answer(*again, 0, "c"));
   bench.store();
-  CHECK(bench.context.alarms.empty());
+  CHECK(bench.context.runtime.alarms.empty());
 }
 
 TEST_CASE("copy pace: a full storage queue is tried again, ever more rarely, and is no alarm") {
@@ -75,7 +75,7 @@ TEST_CASE("copy pace: a full storage queue is tried again, ever more rarely, and
     bench.reply(bench.answer(asked, 0, "b"));
     bench.asked();  // the next block
     bench.store(Status(StatusCode::kBusy, "the storage queue is full"));
-    CHECK(bench.context.alarms.empty());
+    CHECK(bench.context.runtime.alarms.empty());
     bench.advance(wait - milliseconds(1));
     CHECK(bench.asked().empty());
     bench.advance(milliseconds(1));
@@ -113,7 +113,7 @@ TEST_CASE("copy pace: a source that cannot read what is wanted is named as damag
 TEST_CASE("copy pace: however many partitions cannot be read, the others are copied") {
   ReceiverBench bench(joining(*founded(77, 1, 4096), {4}));
   bench.load();
-  const auto wanted = moving_to(*bench.context.view, id_of(4));
+  const auto wanted = moving_to(*bench.context.cluster.view, id_of(4));
   constexpr size_t kLost = CopyReceiver::kSessionPartitionsMax + 100;
   REQUIRE(wanted.size() > kLost + 100);
   std::set<uint32_t> left(wanted.begin(), wanted.end());
@@ -147,7 +147,7 @@ TEST_CASE("copy pace: what a source cannot read is merged from the other owners"
   const uint32_t partition = lost.request.partitions(0);
   std::set<uint32_t> sources;
   for (auto all = std::vector{lost}; sources.size() < 2; all = bench.asked()) {
-    REQUIRE(bench.context.now.at < Instant(seconds(100)));
+    REQUIRE(bench.context.runtime.now.at < Instant(seconds(100)));
     for (const auto& asked : all) {
       if (asked.request.partitions(0) == partition && asked.source == lost.source) {
         fail(bench, asked);
@@ -229,7 +229,7 @@ TEST_CASE("copy pace: while moves are paused it asks for nothing, and then goes 
   ReceiverBench bench(joining(*founded(77, 1), {4}));
   bench.load();
   const auto asked = bench.only_asked();
-  bench.adopt(throttled(*bench.context.view, 0, true));
+  bench.adopt(throttled(*bench.context.cluster.view, 0, true));
   SUBCASE("with the block that came meanwhile") {
     bench.reply(bench.answer(asked, 0, "m"));
     bench.store();
@@ -237,7 +237,7 @@ TEST_CASE("copy pace: while moves are paused it asks for nothing, and then goes 
   SUBCASE("though the answer was lost") {}
   bench.advance(seconds(60));
   CHECK(bench.asked().empty());
-  bench.adopt(throttled(*bench.context.view, 0, false));
+  bench.adopt(throttled(*bench.context.cluster.view, 0, false));
   const auto next = bench.only_asked();
   CHECK(next.request.session() == asked.request.session());
   bench.reply_all(next);
@@ -249,28 +249,28 @@ TEST_CASE("copy pace: while the disk is nearly full it asks for nothing, also wi
   ReceiverBench bench;
   bench.load();
   const auto first = bench.asked().at(0);
-  bench.context.disk = DiskSpace{.free = 9, .total = 100};
+  bench.context.disk.space = DiskSpace{.free = 9, .total = 100};
   bench.reply(bench.answer(first, 0, "b"));
   bench.store();
   CHECK(bench.asked().empty());
-  CHECK(bench.context.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms.size() == 1);
   bench.advance(seconds(20));
   CHECK(bench.asked().empty());
 
-  bench.context.disk->free = CopyReceiver::disk_free_min(100);
+  bench.context.disk.space->free = CopyReceiver::disk_free_min(100);
   bench.advance(CopyReceiver::kAskAgainMax);
   CHECK(!bench.asked().empty());
-  CHECK(bench.context.alarms.size() == 1);  // the next block would raise it again
+  CHECK(bench.context.runtime.alarms.size() == 1);  // the next block would raise it again
 
-  bench.context.disk->free = 50;
+  bench.context.disk.space->free = 50;
   bench.advance(CopyReceiver::kAskAgainMax);
-  CHECK(bench.context.alarms.empty());
+  CHECK(bench.context.runtime.alarms.empty());
 }
 
 TEST_CASE("copy pace: blocks take their room before the disk is looked at again") {
   ReceiverBench bench(joining(*founded(77, 1), {4}));
   constexpr uint64_t kTotal = uint64_t{1} << 40;
-  bench.context.disk = {.free = CopyReceiver::disk_free_min(kTotal) + 3000, .total = kTotal};
+  bench.context.disk.space = {.free = CopyReceiver::disk_free_min(kTotal) + 3000, .total = kTotal};
   bench.load();
   for (const char* last_key : {"a", "b"}) {
     bench.reply(bench.answer(bench.only_asked(), 0, last_key, std::string(1000, 'x')));
@@ -282,8 +282,9 @@ TEST_CASE("copy pace: blocks take their room before the disk is looked at again"
 TEST_CASE("copy pace: sessions with sources that no stream reaches keep no others from beginning") {
   ReceiverBench bench;
   bench.load();
-  for (const auto& asked : bench.asked()) bench.context.without_streams.insert(id_of(asked.source));
-  REQUIRE(bench.context.without_streams.size() == CopyReceiver::kStreamsMax);
+  for (const auto& asked : bench.asked())
+    bench.context.health.without_streams.insert(id_of(asked.source));
+  REQUIRE(bench.context.health.without_streams.size() == CopyReceiver::kStreamsMax);
   bench.advance(CopyReceiver::kAskAgain);
   CHECK(bench.asked().size() == 3);
 }
@@ -313,9 +314,10 @@ TEST_CASE("copy pace: a disk that cannot tell what was copied before is asked ag
 
 TEST_CASE("copy pace: the blocks of a catch-up take their room, and leave the reserve") {
   MovesBench bench(joined(*founded(), {2, 3}), 1);
-  PurgeFence fence(bench.context);
-  CatchUp catch_up(bench.context, fence);
-  bench.context.disk = {.free = DiskSpace::kReserveMax + 1000, .total = uint64_t{1} << 40};
+  PurgeFence fence(bench.context.runtime);
+  CatchUp catch_up(bench.context.runtime, bench.context.cluster, bench.context.health,
+                   bench.context.disk, fence);
+  bench.context.disk.space = {.free = DiskSpace::kReserveMax + 1000, .total = uint64_t{1} << 40};
   catch_up.begin(id_of(2), true);
   bench.complete({bench.take_op<storage::ReadMeta>().first, Status(), storage::ReadMetaResult{}});
   const auto answer = [&] {
@@ -332,11 +334,11 @@ TEST_CASE("copy pace: the blocks of a catch-up take their room, and leave the re
   answer();
   bench.complete(
       {bench.take_op<storage::StoreBlock>().first, Status(), storage::StoreBlockResult{1000}});
-  CHECK(bench.context.disk->free == DiskSpace::kReserveMax - 1000);
+  CHECK(bench.context.disk.space->free == DiskSpace::kReserveMax - 1000);
   answer();
-  CHECK(bench.context.disk->free == DiskSpace::kReserveMax - 1000);
+  CHECK(bench.context.disk.space->free == DiskSpace::kReserveMax - 1000);
   for (const bool is_low : {false, true}) {  // as measured
-    bench.context.is_disk_low = is_low;
+    bench.context.disk.is_disk_low = is_low;
     catch_up.on_deadline(0);
     CHECK(bench.env.sent.back().message.catch_up().wants_all() != is_low);
   }

@@ -21,12 +21,12 @@ TEST_CASE("copy receiver: it copies each partition from the owner whose place it
   for (auto all = bench.asked(); !all.empty(); all = bench.asked()) {
     CHECK(all.size() <= CopyReceiver::kStreamsMax);
     for (const auto& asked : all) {
-      CHECK(asked.request.transition() == bench.context.view->transition_id());
-      CHECK(asked.request.epoch() == bench.context.view->epoch());
+      CHECK(asked.request.transition() == bench.context.cluster.view->transition_id());
+      CHECK(asked.request.epoch() == bench.context.cluster.view->epoch());
       CHECK(asked.request.session() > uint64_t{2} << 32);
       for (const uint32_t partition : asked.request.partitions()) {
-        const Move move{bench.context.view->owners(partition),
-                        bench.context.view->next_owners(partition)};
+        const Move move{bench.context.cluster.view->owners(partition),
+                        bench.context.cluster.view->next_owners(partition)};
         CHECK(replaced_by(move, id_of(4)) == id_of(asked.source));
         CHECK(copied.insert(partition).second);
       }
@@ -34,7 +34,7 @@ TEST_CASE("copy receiver: it copies each partition from the owner whose place it
       bench.store();
     }
   }
-  const auto wanted = moving_to(*bench.context.view, id_of(4));
+  const auto wanted = moving_to(*bench.context.cluster.view, id_of(4));
   CHECK(std::vector<uint32_t>(copied.begin(), copied.end()) == wanted);
   CHECK(wanted.size() > 20);
 }
@@ -46,7 +46,7 @@ TEST_CASE("copy receiver: what it has copied is told to the voters once it is du
     uint32_t copied = 0;
     for (const pb::CopyProgress& progress :
          bench.take(i, &pb::Envelope::has_copy_progress, &pb::Envelope::copy_progress)) {
-      CHECK(progress.transition() == bench.context.view->transition_id());
+      CHECK(progress.transition() == bench.context.cluster.view->transition_id());
       copied = PartitionSet(progress.copied(), 64).size();
     }
     return copied;
@@ -70,7 +70,8 @@ TEST_CASE("copy receiver: what it has copied is told to the voters once it is du
     bench.complete({tag, Status(), WriteMetaResult{}});
     bench.advance(CopyReceiver::kConfirmInterval);
   }
-  const auto wanted = static_cast<uint32_t>(moving_to(*bench.context.view, id_of(4)).size());
+  const auto wanted =
+      static_cast<uint32_t>(moving_to(*bench.context.cluster.view, id_of(4)).size());
   CHECK(told(1) == wanted);
   CHECK(told(3) == wanted);
   // It is said again, since a message may be lost.
@@ -199,12 +200,12 @@ TEST_CASE("copy receiver: what an owner cannot give is merged from the others") 
     bench.set_liveness(id_of(3), pb::DEAD);
   }
   SUBCASE("its disk hangs") {
-    bench.context.refusals[id_of(3)].pace = DiskPace::kStuck;
+    bench.context.health.refusals[id_of(3)].pace = DiskPace::kStuck;
   }
   bench.load();
-  auto expected = replacing(*bench.context.view, 3, {1, 2});
-  expected.merge(replacing(*bench.context.view, 1, {1}));
-  expected.merge(replacing(*bench.context.view, 2, {2}));
+  auto expected = replacing(*bench.context.cluster.view, 3, {1, 2});
+  expected.merge(replacing(*bench.context.cluster.view, 1, {1}));
+  expected.merge(replacing(*bench.context.cluster.view, 2, {2}));
   CHECK(copy_all(bench) == expected);
 }
 
@@ -213,7 +214,7 @@ TEST_CASE("copy receiver: where the owners become fewer, it also asks one with a
   change.joins.push_back(member(4));
   change.steps.replication = 2;
   ReceiverBench bench(view_of(next_epoch(*joined(*founded(), {2, 3}), change)));
-  bench.context.refusals[id_of(3)].pace = DiskPace::kStuck;
+  bench.context.health.refusals[id_of(3)].pace = DiskPace::kStuck;
   bench.load();
   const auto copied = copy_all(bench);
   REQUIRE_FALSE(copied.empty());
@@ -223,18 +224,18 @@ TEST_CASE("copy receiver: where the owners become fewer, it also asks one with a
 TEST_CASE("copy receiver: just started, it waits a little for a source that it has not heard of") {
   ReceiverBench bench(joining(*joined(*founded(), {2, 3}), {4}), id_of(3));
   bench.load();
-  auto expected = replacing(*bench.context.view, 1, {1});
-  expected.merge(replacing(*bench.context.view, 2, {2}));
+  auto expected = replacing(*bench.context.cluster.view, 1, {1});
+  expected.merge(replacing(*bench.context.cluster.view, 2, {2}));
   CHECK(copy_all(bench) == expected);
   SUBCASE("it lives") {
     bench.set_liveness(id_of(3), pb::ALIVE);
     bench.receiver.on_liveness_changed();
-    CHECK(copy_all(bench) == replacing(*bench.context.view, 3, {3}));
+    CHECK(copy_all(bench) == replacing(*bench.context.cluster.view, 3, {3}));
   }
   SUBCASE("it is dead") {
     bench.advance(CopyReceiver::kHearsAllAfter);
     bench.take_op<WriteMeta>();  // what it has so far
-    CHECK(copy_all(bench) == replacing(*bench.context.view, 3, {1, 2}));
+    CHECK(copy_all(bench) == replacing(*bench.context.cluster.view, 3, {1, 2}));
   }
 }
 
@@ -265,11 +266,11 @@ TEST_CASE("copy receiver: of a partition that others have settled, a late copy i
   const auto late = bench.asked().at(0);
   const uint32_t partition = late.request.partitions(0);
   EpochChange change;
-  change.transition = bench.context.view->transition_id();
-  change.copied = PartitionSet(bench.context.view->partitions());
+  change.transition = bench.context.cluster.view->transition_id();
+  change.copied = PartitionSet(bench.context.cluster.view->partitions());
   change.copied.insert(partition);
-  bench.adopt(view_of(next_epoch(*bench.context.view, change)));
-  REQUIRE(bench.context.view->is_settled(partition));
+  bench.adopt(view_of(next_epoch(*bench.context.cluster.view, change)));
+  REQUIRE(bench.context.cluster.view->is_settled(partition));
   bench.reply(bench.answer(late, 1));
   CHECK(bench.env.submitted.empty());
   const auto now = bench.asked().at(0);
@@ -282,7 +283,7 @@ TEST_CASE("copy receiver: with the transition everything it had begun ends") {
   bench.load();
   const auto asked = bench.asked().at(0);
   bench.reply(bench.answer(asked, 0, "m"));
-  bench.adopt(settled(bench.context.view));
+  bench.adopt(settled(bench.context.cluster.view));
   bench.store();
   bench.env.take_sent();
   bench.reply(bench.answer(asked, 0, "m"));
@@ -301,7 +302,7 @@ TEST_CASE("copy receiver: people are told how much there is to copy, and what it
   bench.store();
   pb::StatusReply status;
   bench.receiver.describe(status);
-  CHECK(status.copies() == moving_to(*bench.context.view, id_of(4)).size());
+  CHECK(status.copies() == moving_to(*bench.context.cluster.view, id_of(4)).size());
   CHECK(status.copied() == 0);  // not durable yet
   CHECK(status.copied_bytes() == std::string("block").size());
   CHECK(status.copy_waits_for() == "n1");
@@ -314,7 +315,7 @@ TEST_CASE("copy receiver: people are told how much there is to copy, and what it
 TEST_CASE("copy receiver: a dead source is not named where the living are enough") {
   ReceiverBench bench;
   bench.set_liveness(id_of(3), pb::DEAD);
-  bench.context.disk = DiskSpace{.free = 9, .total = 100};  // so no stream runs
+  bench.context.disk.space = DiskSpace{.free = 9, .total = 100};  // so no stream runs
   bench.load();
   pb::StatusReply status;
   bench.receiver.describe(status);

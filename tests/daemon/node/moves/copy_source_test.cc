@@ -17,8 +17,8 @@ struct SourceBench : MovesBench {
 
   pb::CopyRequest request(uint64_t session) {
     pb::CopyRequest request;
-    request.set_transition(context.view->transition_id());
-    request.set_epoch(context.view->epoch());
+    request.set_transition(context.cluster.view->transition_id());
+    request.set_epoch(context.cluster.view->epoch());
     request.set_session(session);
     request.add_partitions(5);
     request.add_partitions(2);
@@ -44,8 +44,8 @@ struct SourceBench : MovesBench {
     return replies[0];
   }
 
-  TopologyKeeper keeper{context};
-  CopySource source{context, expiry, keeper, throttle};
+  TopologyKeeper keeper{context.runtime, context.cluster};
+  CopySource source{context.runtime, context.cluster, context.disk, expiry, keeper, throttle};
 };
 
 TEST_CASE("copy source: a session reads all its blocks from one snapshot") {
@@ -99,7 +99,7 @@ TEST_CASE("copy source: what it does not move, or not yet, is asked for again la
           1);
   }
   SUBCASE("one that has ended") {
-    bench.context.view = settled(bench.context.view);
+    bench.context.cluster.view = settled(bench.context.cluster.view);
     bench.ask(4, request);
   }
   SUBCASE("a partition that does not exist") {
@@ -165,7 +165,7 @@ TEST_CASE("copy source: it serves two receivers at a time, and the next when one
 
 TEST_CASE("copy source: the blocks of a session keep to the cluster's rate") {
   SourceBench bench;
-  const uint64_t rate = bench.context.view->migration_rate();
+  const uint64_t rate = bench.context.cluster.view->migration_rate();
   bench.ask(4, 1);
   bench.open_snapshot(71);
   bench.read({.block = std::string(rate, 'x'), .finished = 1});
@@ -204,7 +204,7 @@ TEST_CASE("copy source: with the transition all its sessions end") {
   bench.open_snapshot(72);
   bench.read({.finished = 1});
   bench.read({.finished = 1});
-  bench.context.view = settled(bench.context.view);
+  bench.context.cluster.view = settled(bench.context.cluster.view);
   bench.source.on_view_changed();
   CHECK(bench.take_op<CloseSnapshot>().second.snapshot == 71);
   CHECK(bench.take_op<CloseSnapshot>().second.snapshot == 72);

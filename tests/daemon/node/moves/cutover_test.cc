@@ -25,14 +25,14 @@ struct CutoverBench : MovesBench {
     cutover.on_progress(message);
   }
   void adopt(std::shared_ptr<const ClusterView> view) {
-    context.view = std::move(view);
+    context.cluster.view = std::move(view);
     cutover.on_view_changed();
   }
 
-  uint64_t transition = context.view->transition_id();
-  std::vector<uint32_t> moving = moving_to(*context.view, id_of(4));
+  uint64_t transition = context.cluster.view->transition_id();
+  std::vector<uint32_t> moving = moving_to(*context.cluster.view, id_of(4));
   std::vector<EpochChange> proposed;
-  Cutover cutover{context,
+  Cutover cutover{context.runtime, context.cluster,
                   [this](Proposal proposal) { proposed.push_back(std::move(proposal.change)); }};
 };
 
@@ -48,15 +48,15 @@ TEST_CASE("cutover: what its receivers hold is settled, the rest at once and a f
   REQUIRE(bench.proposed.size() == 1);
   CHECK(bench.proposed[0].transition == bench.transition);
   CHECK(bench.proposed[0].copied.partitions() == first);
-  bench.adopt(view_of(next_epoch(*bench.context.view, bench.proposed[0])));
+  bench.adopt(view_of(next_epoch(*bench.context.cluster.view, bench.proposed[0])));
 
   // Progress only grows, whatever order its messages come in.
   bench.hold(4, bench.moving);
   bench.hold(4, first);
   REQUIRE(bench.proposed.size() == 2);
   CHECK(bench.proposed[1].copied.partitions() == std::vector<uint32_t>(middle, bench.moving.end()));
-  bench.adopt(view_of(next_epoch(*bench.context.view, bench.proposed[1])));
-  CHECK(bench.context.view->transition_id() == 0);
+  bench.adopt(view_of(next_epoch(*bench.context.cluster.view, bench.proposed[1])));
+  CHECK(bench.context.cluster.view->transition_id() == 0);
   bench.advance(seconds(60));
   CHECK(bench.proposed.size() == 2);
 }
@@ -84,7 +84,7 @@ TEST_CASE("cutover: with fewer copies everybody who keeps one has to hold it who
   EpochChange change;
   change.steps.replication = 2;
   CutoverBench bench(1, view_of(next_epoch(*joined(*founded(), {2, 3}), change)));
-  const auto next = bench.context.view->next_owners(17);
+  const auto next = bench.context.cluster.view->next_owners(17);
   REQUIRE(next.size() == 2);
   const auto number_of = [](NodeId id) { return static_cast<uint32_t>(id.value - id_of(0).value); };
   bench.hold(number_of(next[0]), {17});

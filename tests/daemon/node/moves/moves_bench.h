@@ -21,12 +21,12 @@ namespace torc::node {
 struct MovesBench : Bench, membership::GossipEnv {
   MovesBench(std::shared_ptr<const ClusterView> view, uint32_t self, NodeId unheard = {})
       : Bench(self) {
-    context.view = std::move(view);
-    gossip_.start(context.now.at);
-    context.gossip = &gossip_;
-    for (const pb::TopologyMember& member : context.view->topology().body().members()) {
+    context.cluster.view = std::move(view);
+    gossip_.start(context.runtime.now.at);
+    context.cluster.gossip = &gossip_;
+    for (const pb::TopologyMember& member : context.cluster.view->topology().body().members()) {
       const NodeId id{member.id()};
-      if (id != context.self && id != unheard) set_liveness(id, pb::ALIVE);
+      if (id != context.cluster.self && id != unheard) set_liveness(id, pb::ALIVE);
     }
   }
 
@@ -39,7 +39,7 @@ struct MovesBench : Bench, membership::GossipEnv {
     state.set_liveness(liveness);
     const NodeId teller{999};
     if (liveness != pb::ALIVE) state.set_accuser(teller.value);
-    gossip_.on_packet(teller, loopback(7999), packet, context.now.at);
+    gossip_.on_packet(teller, loopback(7999), packet, context.runtime.now.at);
   }
 
   // The messages of this kind to the member since the last call.
@@ -69,9 +69,9 @@ struct MovesBench : Bench, membership::GossipEnv {
     return {request.tag, std::get<Op>(std::move(request.op))};
   }
 
-  ClockWatch watch{context};
-  ExpiryClock expiry{context, watch};
-  Throttle throttle{context};
+  ClockWatch watch{context.runtime, context.cluster, context.time, context.disk};
+  ExpiryClock expiry{context.runtime, context.cluster, context.time, watch};
+  Throttle throttle{context.runtime, context.cluster, context.disk};
 
   // GossipEnv: its packets lead nowhere.
   void send_packet(const Address&, const pb::GossipPacket&) override {}
@@ -85,11 +85,11 @@ struct MovesBench : Bench, membership::GossipEnv {
   uint64_t incarnation_ = 1;
   membership::Gossip gossip_{
       membership::GossipConfig{.lifeguard = false},  // believes what set_liveness tells
-      membership::MemberInfo{.id = context.self,
+      membership::MemberInfo{.id = context.cluster.self,
                              .name = config.name,
                              .peer = config.peer,
                              .client = config.client,
-                             .since = context.now.at},
+                             .since = context.runtime.now.at},
       *this};
 };
 

@@ -42,7 +42,7 @@ struct ReceiverBench : MovesBench {
     complete({tag, Status(), std::move(result)});
   }
   void adopt(std::shared_ptr<const ClusterView> view) {
-    context.view = std::move(view);
+    context.cluster.view = std::move(view);
     receiver.on_view_changed();
   }
 
@@ -89,9 +89,10 @@ struct ReceiverBench : MovesBench {
     return op;
   }
 
-  Cutover cutover{context, [](const Proposal&) {}};
-  PurgeFence fence{context};
-  CopyReceiver receiver{context, expiry, fence, cutover, throttle};
+  Cutover cutover{context.runtime, context.cluster, [](const Proposal&) {}};
+  PurgeFence fence{context.runtime};
+  CopyReceiver receiver{context.runtime, context.cluster, context.health, context.disk,
+                        expiry,          fence,           cutover,        throttle};
 };
 
 inline std::vector<uint32_t> partitions_of(const pb::CopyRequest& request) {

@@ -10,10 +10,12 @@ namespace {
 TEST_CASE("backup desk: a daemon that cannot read all of its data says so") {
   for (const bool is_damaged : {false, true}) {
     Bench bench;
-    bench.context.view = founded();
-    if (is_damaged) bench.context.note_read(3, {StatusCode::kCorruption, "a bad block"}, false);
-    RingJson ring(bench.context);
-    BackupDesk desk(bench.context, ring);
+    bench.context.cluster.view = founded();
+    if (is_damaged)
+      bench.context.disk.note_read(3, {StatusCode::kCorruption, "a bad block"}, false);
+    RingJson ring(bench.context.cluster);
+    BackupDesk desk(bench.context.runtime, bench.context.cluster, bench.context.time,
+                    bench.context.disk, ring);
     desk.on_request(1, {});
     bench.complete({bench.take_request().tag, {}, storage::BackupList{}});
     const std::string& answer = std::get<TextReply>(bench.env.answers.at(1)).text;
@@ -23,9 +25,10 @@ TEST_CASE("backup desk: a daemon that cannot read all of its data says so") {
 
 TEST_CASE("backup desk: a write follows a backup, so that the new log has what a start needs") {
   Bench bench;
-  bench.context.view = founded();
-  RingJson ring(bench.context);
-  BackupDesk desk(bench.context, ring);
+  bench.context.cluster.view = founded();
+  RingJson ring(bench.context.cluster);
+  BackupDesk desk(bench.context.runtime, bench.context.cluster, bench.context.time,
+                  bench.context.disk, ring);
   desk.on_request(1, {.step = {.kind = storage::BackupStep::kCreate, .name = "now"}});
   bench.complete({bench.take_request().tag, {}, storage::BackupList{}});
   const storage::StorageRequest write = bench.take_request();

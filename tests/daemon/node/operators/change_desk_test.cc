@@ -17,7 +17,7 @@ using std::chrono::seconds;
 // dead to it.
 struct DeskBench : Bench {
   explicit DeskBench(uint32_t self = 1) : Bench(self) {
-    context.view = joined(*founded(), {2, 3});
+    context.cluster.view = joined(*founded(), {2, 3});
     status.start();
     desk.start();
     load({});
@@ -76,8 +76,10 @@ struct DeskBench : Bench {
   std::string stored;
   std::vector<Proposal> proposals;
   RequestId last_request = 0;
-  StatusDesk status{context, [](pb::StatusReply&) {}};
-  ChangeDesk desk{context, status, [this](Proposal proposal) { proposals.push_back(proposal); }};
+  StatusDesk status{context.runtime, context.cluster, context.time,
+                    context.health,  context.disk,    [](pb::StatusReply&) {}};
+  ChangeDesk desk{context.runtime, context.cluster, context.time, status,
+                  [this](Proposal proposal) { proposals.push_back(proposal); }};
 };
 
 TEST_CASE("change desk: a plan is durable before it is shown, and its commit is pinned to it") {
@@ -94,7 +96,8 @@ TEST_CASE("change desk: a plan is durable before it is shown, and its commit is 
   const Proposal& proposal = bench.proposals[0];
   CHECK(proposal.change.steps == ChangeSteps{.weights = {{"n2", 5}}});
   REQUIRE(proposal.plan);
-  CHECK(*proposal.plan == plan_digest(*view_of(next_epoch(*bench.context.view, proposal.change))));
+  CHECK(*proposal.plan ==
+        plan_digest(*view_of(next_epoch(*bench.context.cluster.view, proposal.change))));
 
   bench.desk.on_outcome({.id = proposal.id, .kind = Kind::kDecided, .epoch = 3});
   CHECK(bench.last_json()["epoch"] == 3);
@@ -176,7 +179,7 @@ TEST_CASE("change desk: one commit at a time, and none while data moves") {
 
   DeskBench moving;
   const std::string plan = moving.make_plan({.weights = {{"n2", 5}}});
-  moving.context.view = joining(*moving.context.view, {4});
+  moving.context.cluster.view = joining(*moving.context.cluster.view, {4});
   moving.commit(plan);
   CHECK(moving.last_code() == ErrorReply::kBusy);
 }
@@ -187,11 +190,11 @@ TEST_CASE("change desk: an abort is proposed for the transition that runs, and o
   CHECK(bench.last_error().contains("nothing to abort"));
   CHECK(bench.proposals.empty());
 
-  bench.context.view = joining(*bench.context.view, {4});
+  bench.context.cluster.view = joining(*bench.context.cluster.view, {4});
   bench.desk.on_abort(99);
   REQUIRE(bench.proposals.size() == 1);
   CHECK(bench.proposals[0].change.abort);
-  CHECK(bench.proposals[0].change.transition == bench.context.view->transition_id());
+  CHECK(bench.proposals[0].change.transition == bench.context.cluster.view->transition_id());
   bench.desk.on_outcome({.id = bench.proposals[0].id, .kind = Kind::kDecided, .epoch = 5});
   CHECK(bench.last_json()["change"] == "abort");
   CHECK(bench.last_json()["epoch"] == 5);
@@ -199,8 +202,8 @@ TEST_CASE("change desk: an abort is proposed for the transition that runs, and o
 
 TEST_CASE("change desk: a new setting for data that moves leaves the other one as it is") {
   DeskBench bench;
-  bench.context.view = later(*bench.context.view);
-  const uint64_t rate = bench.context.view->migration_rate();
+  bench.context.cluster.view = later(*bench.context.cluster.view);
+  const uint64_t rate = bench.context.cluster.view->migration_rate();
   bench.desk.on_migration(7, {.paused = true});
   REQUIRE(bench.proposals.size() == 1);
   REQUIRE(bench.proposals[0].change.migration);
@@ -277,36 +280,37 @@ TEST_CASE("change desk: plans are lent to members only") {
 
 TEST_CASE("change desk: plans survive a restart, for a day") {
   DeskBench before;
-  before.context.is_time_sure = true;
+  before.context.time.is_time_sure = true;
   const std::string id = before.make_plan({.weights = {{"n2", 5}}});
 
   DeskBench after;
   after.desk.start();
   after.load(before.stored);
-  after.context.now.wall_ms += PlanShelf::kPlanAgeMsMax + 1;  // and it does not know the time yet
+  after.context.runtime.now.wall_ms +=
+      PlanShelf::kPlanAgeMsMax + 1;  // and it does not know the time yet
   after.commit(id);
   CHECK(after.proposals.size() == 1);
 
   DeskBench late;
   late.desk.start();
   late.load(before.stored);
-  late.context.now.wall_ms += PlanShelf::kPlanAgeMsMax + 1;
-  late.context.is_time_sure = true;
+  late.context.runtime.now.wall_ms += PlanShelf::kPlanAgeMsMax + 1;
+  late.context.time.is_time_sure = true;
   late.commit(id);
   CHECK(late.last_error().contains("there is no plan"));
 
   DeskBench damaged;
   damaged.desk.start();
   damaged.load("\xff\xff");
-  CHECK(damaged.context.alarms.size() == 1);
+  CHECK(damaged.context.runtime.alarms.size() == 1);
   CHECK(!damaged.make_plan({.weights = {{"n2", 5}}}).empty());
 }
 
 TEST_CASE("change desk: a plan does not age by a clock that turns out to be days behind") {
   DeskBench bench;
   const std::string id = bench.make_plan({.weights = {{"n2", 5}}});
-  bench.context.now.wall_ms += 2 * PlanShelf::kPlanAgeMsMax;
-  bench.context.is_time_sure = true;
+  bench.context.runtime.now.wall_ms += 2 * PlanShelf::kPlanAgeMsMax;
+  bench.context.time.is_time_sure = true;
   bench.commit(id);
   CHECK(bench.proposals.size() == 1);
 }
@@ -325,7 +329,8 @@ TEST_CASE("change desk: the oldest plan makes room") {
 
 TEST_CASE("change desk: before the disk has answered, the operator is asked to come again") {
   DeskBench bench;
-  ChangeDesk fresh(bench.context, bench.status, [](Proposal) {});
+  ChangeDesk fresh(bench.context.runtime, bench.context.cluster, bench.context.time, bench.status,
+                   [](Proposal) {});
   fresh.start();
   fresh.on_plan(5, {{.weights = {{"n2", 5}}}});
   CHECK(bench.last_error() == "this daemon has just started; ask again");

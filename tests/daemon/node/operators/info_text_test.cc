@@ -11,8 +11,8 @@ TEST_CASE("status: INFO has the fields that Redis clients look at, before and af
   Bench bench;
   bench.config.version = "1.2.3";
   NodeMetrics metrics;
-  std::string text =
-      info_text(bench.context, metrics, bench.context.now.at - std::chrono::hours(1), {});
+  std::string text = info_text(bench.context.runtime, bench.context.cluster, bench.context.time,
+                               metrics, bench.context.runtime.now.at - std::chrono::hours(1), {});
   CHECK(text.find("# Server\r\nredis_version:7.0.0\r\n") == 0);
   CHECK(text.find("torc_version:1.2.3\r\n") != text.npos);
   CHECK(text.find("uptime_in_seconds:3600\r\n") != text.npos);
@@ -20,10 +20,11 @@ TEST_CASE("status: INFO has the fields that Redis clients look at, before and af
   CHECK(text.find("torc_epoch:0\r\n") != text.npos);
   CHECK(text.find("db0") == text.npos);
 
-  bench.context.view = founded();
+  bench.context.cluster.view = founded();
   metrics.epoch = 1;
   metrics.keys = 12;
-  text = info_text(bench.context, metrics, bench.context.now.at, {});
+  text = info_text(bench.context.runtime, bench.context.cluster, bench.context.time, metrics,
+                   bench.context.runtime.now.at, {});
   CHECK(text.find("torc_cluster_id:000000000000004d\r\n") != text.npos);
   CHECK(text.find("torc_epoch:1\r\n") != text.npos);
   CHECK(text.find("db0:keys=12,") != text.npos);
@@ -32,8 +33,9 @@ TEST_CASE("status: INFO has the fields that Redis clients look at, before and af
 TEST_CASE("status: INFO has another run_id after each start") {
   Bench bench;
   const auto run_id = [&](uint32_t start) {
-    bench.context.disk_mark.start = start;
-    const std::string text = info_text(bench.context, {}, bench.context.now.at, {});
+    bench.context.runtime.disk_mark.start = start;
+    const std::string text = info_text(bench.context.runtime, bench.context.cluster,
+                                       bench.context.time, {}, bench.context.runtime.now.at, {});
     const size_t at = text.find("run_id:");
     return text.substr(at, text.find('\r', at) - at);
   };
@@ -45,13 +47,16 @@ TEST_CASE("status: INFO tells the sections that are wanted, and what the clients
   InfoRequest request{.sections = {"clients", "stats", "nosuch"}};
   request.clients_connected = 3;
   request.commands = 70;
-  const std::string text = info_text(bench.context, {}, bench.context.now.at, request);
+  const std::string text = info_text(bench.context.runtime, bench.context.cluster,
+                                     bench.context.time, {}, bench.context.runtime.now.at, request);
   CHECK(text.find("# Clients\r\nconnected_clients:3\r\n") == 0);
   CHECK(text.find("\r\n\r\n# Stats\r\n") != text.npos);
   CHECK(text.find("total_commands_processed:70\r\n") != text.npos);
   CHECK(text.find("# Server") == text.npos);
   request.sections = {"everything"};
-  CHECK(info_text(bench.context, {}, bench.context.now.at, request).find("# Server") == 0);
+  CHECK(info_text(bench.context.runtime, bench.context.cluster, bench.context.time, {},
+                  bench.context.runtime.now.at, request)
+            .find("# Server") == 0);
 }
 
 }  // namespace

@@ -15,20 +15,20 @@ using nlohmann::json;
 // replies.
 struct Moving : Bench {
   Moving() {
-    context.view = joining(*joined(*founded(), {2, 3}), {4});
-    for (const auto& [id, owned] : context.view->owned_counts()) {
+    context.cluster.view = joining(*joined(*founded(), {2, 3}), {4});
+    for (const auto& [id, owned] : context.cluster.view->owned_counts()) {
       replies[id].set_bytes(uint64_t{1000} * owned);
     }
   }
   pb::StatusReply& newcomer() { return replies[id_of(4)]; }
-  json told() const { return json::parse(migration_json(context, replies)); }
+  json told() const { return json::parse(migration_json(context.cluster, replies)); }
 
   StatusOperation::Replies replies;
 };
 
 TEST_CASE("migration: nothing moves") {
   Moving bench;
-  bench.context.view = settled(bench.context.view);
+  bench.context.cluster.view = settled(bench.context.cluster.view);
   CHECK(bench.told()["transition"].is_null());
   CHECK(bench.told()["rate_max"] == kMigrationRateDefault);
   CHECK(bench.told()["paused"] == false);
@@ -36,7 +36,7 @@ TEST_CASE("migration: nothing moves") {
 
 TEST_CASE("migration: what is left is counted in partitions, bytes and seconds") {
   Moving bench;
-  const uint32_t moving = bench.context.view->unsettled_count();
+  const uint32_t moving = bench.context.cluster.view->unsettled_count();
   REQUIRE(moving > 10);
   bench.newcomer().set_copies(moving);
   bench.newcomer().set_copied(10);
@@ -44,7 +44,7 @@ TEST_CASE("migration: what is left is counted in partitions, bytes and seconds")
   bench.newcomer().set_copy_rate(100);
   bench.newcomer().set_copy_waits_for("n1, n2");
   const json transition = bench.told()["transition"];
-  CHECK(transition["epoch"] == bench.context.view->transition_id());
+  CHECK(transition["epoch"] == bench.context.cluster.view->transition_id());
   CHECK(transition["from_members"] == json::array({"n1", "n2", "n3"}));
   CHECK(transition["to_members"] == json::array({"n1", "n2", "n3", "n4"}));
   CHECK(transition["copied"] == 10);
@@ -59,7 +59,7 @@ TEST_CASE("migration: what is left is counted in partitions, bytes and seconds")
 TEST_CASE("migration: a member that does not answer is waited for by its name") {
   Moving bench;
   const json transition = bench.told()["transition"];
-  CHECK(transition["total"] == bench.context.view->unsettled_count());
+  CHECK(transition["total"] == bench.context.cluster.view->unsettled_count());
   CHECK(transition["copied"] == 0);
   CHECK(transition["eta_s"].is_null());
   CHECK(transition["waits_for"].size() == 1);
@@ -68,7 +68,7 @@ TEST_CASE("migration: a member that does not answer is waited for by its name") 
 
 TEST_CASE("migration: what is copied waits for the voters") {
   Moving bench;
-  const uint32_t moving = bench.context.view->unsettled_count();
+  const uint32_t moving = bench.context.cluster.view->unsettled_count();
   bench.newcomer().set_copies(moving);
   bench.newcomer().set_copied(moving);
   const json transition = bench.told()["transition"];
@@ -81,7 +81,7 @@ TEST_CASE("migration: a pause is told, and no time") {
   bench.newcomer().set_copy_rate(100);
   EpochChange pause;
   pause.migration = {.rate = 1 << 20, .paused = true};
-  bench.context.view = view_of(next_epoch(*bench.context.view, pause));
+  bench.context.cluster.view = view_of(next_epoch(*bench.context.cluster.view, pause));
   const json told = bench.told();
   CHECK(told["paused"] == true);
   CHECK(told["rate_max"] == 1 << 20);

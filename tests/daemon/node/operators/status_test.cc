@@ -17,7 +17,7 @@ using nlohmann::json;
 // n1 of three; n2 and n3 are alive unless the test says otherwise.
 struct StatusBench : Bench {
   StatusBench() : Bench(1) {
-    context.view = joined(*founded(), {2, 3});
+    context.cluster.view = joined(*founded(), {2, 3});
     link.on_view_changed(nullptr, 1);
     desk.start();
     answer_disk({});
@@ -45,7 +45,7 @@ struct StatusBench : Bench {
     pb::StatusReply& reply = *message.mutable_status_reply();
     reply.set_operation(operation);
     reply.set_epoch(3);
-    reply.set_digest(context.view->digest());
+    reply.set_digest(context.cluster.view->digest());
     reply.set_keys(keys);
     reply.set_bytes(10 * keys);
     desk.on_reply(message);
@@ -53,22 +53,23 @@ struct StatusBench : Bench {
   void wait(Duration by) { advance(by); }
   json status() { return json::parse(std::get<TextReply>(env.answers.at(5)).text); }
 
-  TopologyKeeper keeper{context};
-  Twin twin{context};
-  GossipLink link{context, keeper, twin};
-  StatusDesk desk{context, [](pb::StatusReply&) {}};
+  TopologyKeeper keeper{context.runtime, context.cluster};
+  Twin twin{context.runtime, context.cluster, context.disk};
+  GossipLink link{context.runtime, context.cluster, context.time, context.disk, keeper, twin};
+  StatusDesk desk{context.runtime, context.cluster, context.time,
+                  context.health,  context.disk,    [](pb::StatusReply&) {}};
 };
 
 TEST_CASE("status: a daemon whose disk hangs says so without it") {
   StatusBench bench;
-  bench.context.disk_pace = DiskPace::kStuck;
+  bench.context.disk.pace = DiskPace::kStuck;
   pb::Envelope question = Bench::message(2);
   question.mutable_status()->set_operation(1);
   bench.env.take_sent();
   bench.desk.on_question(question);
   CHECK(bench.env.take_sent().at(0).message.status_reply().is_disk_stuck());
   bench.desk.on_status(5);
-  bench.context.alarm("the disk hangs");
+  bench.context.runtime.alarm("the disk hangs");
   bench.wait(std::chrono::seconds(5));
   CHECK(bench.status()["alarms"].dump().contains("the disk hangs"));
 }
@@ -94,7 +95,7 @@ TEST_CASE("status: all living members are asked, and the last reply answers") {
   const json status = bench.status();
   CHECK(status["cluster_id"] == "000000000000004d");
   CHECK(status["epoch"] == 3);
-  CHECK(status["digest"] == NodeId{bench.context.view->digest()}.to_string());
+  CHECK(status["digest"] == NodeId{bench.context.cluster.view->digest()}.to_string());
   CHECK(status["policy"] == "token-ring");
   CHECK(status["partitions"] == 64);
   CHECK(status["replication"] == 3);
@@ -130,14 +131,14 @@ TEST_CASE(
   // n2 is the only one alive, so it is the one that is probed.
   pb::GossipPacket ping;
   for (int i = 0; i < 20 && !ping.has_ping(); ++i) {
-    bench.context.now.at += std::chrono::milliseconds(100);
+    bench.context.runtime.now.at += std::chrono::milliseconds(100);
     bench.link.on_time();
     for (const auto& sent : bench.env.take_sent()) {
       if (sent.message.gossip().ping().target() == id_of(2).value) ping = sent.message.gossip();
     }
   }
   REQUIRE(ping.has_ping());
-  bench.context.now.at += std::chrono::microseconds(2500);
+  bench.context.runtime.now.at += std::chrono::microseconds(2500);
   pb::Envelope ack = Bench::message(2);
   ack.mutable_gossip()->mutable_ack()->set_sequence(ping.ping().sequence());
   ack.mutable_gossip()->set_local_health(2);
@@ -160,7 +161,7 @@ TEST_CASE(
   StatusBench bench;
   bench.greet(2);
   bench.greet(3);
-  bench.context.alarm("smoke");
+  bench.context.runtime.alarm("smoke");
   bench.desk.on_status(5);
   const uint64_t operation = bench.env.take_sent().at(0).message.status().operation();
   bench.answer_disk({});
@@ -193,7 +194,7 @@ TEST_CASE("status: nobody waits for the dead") {
 
 TEST_CASE("status: a member in another epoch is not settled") {
   StatusBench bench;
-  bench.context.view = later(*bench.context.view);
+  bench.context.cluster.view = later(*bench.context.cluster.view);
   bench.greet(2);
   bench.greet(3);
   bench.desk.on_status(5);
@@ -282,13 +283,13 @@ TEST_CASE("status: a crowd shares one report, which begins after all of it has a
 TEST_CASE("status: the starts of a copy do not count as restarts of an original that runs on") {
   for (const bool runs_on : {true, false}) {
     StatusBench bench;
-    FlapWatch watch(bench.context);
+    FlapWatch watch(bench.context.runtime, bench.context.cluster, bench.context.health);
     watch.start(1);
     for (uint64_t i = 1; i <= 8; ++i) {
       bench.greet(2, i, runs_on && i % 2 == 1 ? 1 : i);
       bench.wait(FlapWatch::kInterval);
     }
-    CHECK(bench.context.flapping.empty() == runs_on);
+    CHECK(bench.context.health.flapping.empty() == runs_on);
   }
 }
 
@@ -305,24 +306,25 @@ TEST_CASE("status: the gauges of keys and bytes follow the disk") {
   StatusBench bench;
   bench.wait(StatusDesk::kGaugeInterval);
   bench.answer_disk({6, 100, ""});
-  CHECK(bench.context.metrics.keys == 6);
-  CHECK(bench.context.metrics.bytes == 100);
+  CHECK(bench.context.runtime.metrics.keys == 6);
+  CHECK(bench.context.runtime.metrics.bytes == 100);
 }
 
 TEST_CASE("status: what the disk knows to be damaged is an alarm") {
   StatusBench bench;
   bench.wait(StatusDesk::kGaugeInterval);
   bench.answer_disk({5, 70, "block 7 of x.sst"});
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms[0].find("block 7 of x.sst") != std::string::npos);
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms[0].find("block 7 of x.sst") != std::string::npos);
   bench.wait(StatusDesk::kGaugeInterval);
   bench.answer_disk({});
-  CHECK(bench.context.alarms.empty());
+  CHECK(bench.context.runtime.alarms.empty());
 }
 
 TEST_CASE("status: what cannot be served is said, with the reason, and how much more may fail") {
   StatusBench bench;
-  ServiceWatch watch{bench.context};
+  ServiceWatch watch{bench.context.runtime, bench.context.cluster, bench.context.time,
+                     bench.context.health, bench.context.disk};
   const auto ask = [&] {
     bench.env.answers.clear();
     bench.desk.on_status(5);
@@ -349,23 +351,23 @@ TEST_CASE("status: what cannot be served is said, with the reason, and how much 
   CHECK(status["unsettled_because"] == json({"n2 did not say in which epoch it is", "n3 is dead"}));
 
   watch.start();
-  CHECK(bench.context.metrics.copies_missing == 64);
-  CHECK(bench.context.alarms.empty());  // it may only be restarted
+  CHECK(bench.context.runtime.metrics.copies_missing == 64);
+  CHECK(bench.context.runtime.alarms.empty());  // it may only be restarted
   bench.wait(ServiceWatch::kPatience);
-  REQUIRE(bench.context.alarms.size() == 1);
-  CHECK(bench.context.alarms[0] == words);
+  REQUIRE(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.alarms[0] == words);
 
   bench.greet(3);
   bench.wait(ServiceWatch::kInterval);
-  CHECK(bench.context.alarms.empty());
-  CHECK(bench.context.metrics.service ==
+  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.metrics.service ==
         "all keys can be read and written; one more member may fail");
 }
 
 TEST_CASE("status: the same alarm of several members is told once") {
   StatusBench bench;
   bench.greet(2);
-  bench.context.alarm("smoke");
+  bench.context.runtime.alarm("smoke");
   bench.desk.on_status(5);
   const uint64_t operation = bench.env.take_sent().at(0).message.status().operation();
   pb::Envelope message = Bench::message(2);

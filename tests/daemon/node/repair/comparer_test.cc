@@ -35,9 +35,11 @@ struct HandoverEnv : DataEnv {
   }
 
   Healer healer{*coordinator};
-  DigestDesk desk{context, expiry, fence, replica, *this};
-  Throttle throttle{context};
-  Comparer comparer{context, expiry, replica, desk, healer, throttle};
+  DigestDesk desk{context.runtime, context.cluster, context.disk, expiry, fence, replica, *this};
+  Throttle throttle{context.runtime, context.cluster, context.disk};
+  Comparer comparer{context.runtime, context.cluster, context.health, context.disk,
+                    expiry,          replica,         desk,           healer,
+                    throttle};
 };
 
 TEST_CASE("handover: a partition that is suspected again and again does not hold it up") {

@@ -11,14 +11,15 @@ namespace {
 TEST_CASE("handoff: while the disk is nearly full, no writes are kept for others") {
   DataEnv env;
   Healer healer(*env.coordinator);
-  Handoff handoff(env.context, env.replica, healer, *env.coordinator);
+  Handoff handoff(env.context.runtime, env.context.cluster, env.context.disk, env.replica, healer,
+                  *env.coordinator);
   handoff.start();
   env.run_storage();
   pb::MergeRequest write;
   write.set_key("k");
   write.set_record(record_of("v", version_at(5, 2)));
   const auto keep = [&](uint64_t free) {
-    env.context.disk = DiskSpace{.free = free, .total = DiskSpace::kReserveMax * 100};
+    env.context.disk.space = DiskSpace{.free = free, .total = DiskSpace::kReserveMax * 100};
     env.replica.on_disk_space();
     const pb::ReplicaStatus status = handoff.keep(write);
     env.run_storage();
@@ -35,7 +36,8 @@ TEST_CASE("handoff: only the newest write of a key goes on, in whichever order t
   for (const bool is_from_before_start : {false, true}) {
     DataEnv env;
     Healer healer(*env.coordinator);
-    Handoff handoff(env.context, env.replica, healer, *env.coordinator);
+    Handoff handoff(env.context.runtime, env.context.cluster, env.context.disk, env.replica, healer,
+                    *env.coordinator);
     std::vector<pb::MergeRequest> writes(3);
     pb::HandoffLog log;
     for (const uint64_t hlc : {6, 7, 5}) {
@@ -64,11 +66,12 @@ TEST_CASE("handoff: only the newest write of a key goes on, in whichever order t
 TEST_CASE("handoff: it tells how old its oldest write is, also after a restart") {
   DataEnv env;
   Healer healer(*env.coordinator);
-  Handoff handoff(env.context, env.replica, healer, *env.coordinator);
+  Handoff handoff(env.context.runtime, env.context.cluster, env.context.disk, env.replica, healer,
+                  *env.coordinator);
   handoff.start();
-  CHECK(env.context.kept_hlc == 1);
+  CHECK(env.context.disk.kept_hlc == 1);
   env.run_storage();
-  CHECK(env.context.kept_hlc == 0);
+  CHECK(env.context.disk.kept_hlc == 0);
   pb::MergeRequest write;
   write.set_key("k");
   for (const uint64_t hlc : {6, 5, 7}) {
@@ -76,11 +79,12 @@ TEST_CASE("handoff: it tells how old its oldest write is, also after a restart")
     handoff.keep(write);
   }
   env.run_storage();
-  CHECK(env.context.kept_hlc == version_at(5, 2).hlc);
-  Handoff restarted(env.context, env.replica, healer, *env.coordinator);
+  CHECK(env.context.disk.kept_hlc == version_at(5, 2).hlc);
+  Handoff restarted(env.context.runtime, env.context.cluster, env.context.disk, env.replica, healer,
+                    *env.coordinator);
   restarted.start();
   env.run_storage();
-  CHECK(env.context.kept_hlc == version_at(5, 2).hlc);
+  CHECK(env.context.disk.kept_hlc == version_at(5, 2).hlc);
 }
 
 // It keeps one write, and has just sent it to the owners.
@@ -94,7 +98,7 @@ struct HandingEnv : DataEnv {
     handoff.keep(write);
     run_storage();
     handoff.follow_up();
-    context.has_lost_writes = false;
+    context.disk.has_lost_writes = false;
     for (int ms = 0; ms < 3000 && sent.empty(); ms += 10) {
       wait_ms(10);
       run_storage();
@@ -108,12 +112,12 @@ struct HandingEnv : DataEnv {
   }
 
   Healer healer{*coordinator};
-  Handoff handoff{context, replica, healer, *coordinator};
+  Handoff handoff{context.runtime, context.cluster, context.disk, replica, healer, *coordinator};
 };
 
 TEST_CASE("handoff: a daemon whose clock is ahead hands its writes over all the same") {
   HandingEnv env;
-  env.context.clock_lead_ms = 20'000;
+  env.context.time.clock_lead_ms = 20'000;
   env.keep_and_send();
   env.answer_all(pb::OK);
   CHECK(env.handoff.writes() == 0);
@@ -122,7 +126,7 @@ TEST_CASE("handoff: a daemon whose clock is ahead hands its writes over all the 
 TEST_CASE("handoff: a write from a disk that went back in time is not made anew after a purge") {
   for (const bool is_old : {false, true}) {
     HandingEnv env;
-    env.context.has_lost_writes = is_old;
+    env.context.disk.has_lost_writes = is_old;
     env.keep_and_send();
     env.answer_all(pb::OUTDATED);
     CHECK((env.handoff.writes() == 0) == is_old);
@@ -180,7 +184,7 @@ TEST_CASE("handoff: a member that leaves asks other members until enough keep it
 TEST_CASE("handoff: a member that leaves first asks those that its streams reach") {
   for (int cut = 2; cut <= 5; ++cut) {
     DataEnv env(5);
-    env.context.without_streams = {id_of(cut)};
+    env.context.health.without_streams = {id_of(cut)};
     env.coordinator->relay(1, {});
     CHECK(env.sent.size() == 2);
     for (const auto& one : env.sent) CHECK(one.to != peer_of(cut));

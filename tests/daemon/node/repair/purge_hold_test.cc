@@ -13,15 +13,15 @@ using storage::Hlc;
 struct HoldBench : DataEnv {
   HoldBench() { hold.on_view_changed(); }
 
-  uint64_t ago(int64_t ms) const { return context.clock() - Hlc::from_ms(ms); }
+  uint64_t ago(int64_t ms) const { return context.runtime.clock() - Hlc::from_ms(ms); }
   void hear(int member, uint64_t kept_hlc = 0) {
     pb::Envelope message = from(member);
-    message.set_hlc(context.clock());
+    message.set_hlc(context.runtime.clock());
     message.set_kept_hlc(kept_hlc);
     hold.on_gossip(message);
   }
 
-  PurgeHold hold{context};
+  PurgeHold hold{context.runtime, context.cluster, context.health, context.disk};
 };
 
 TEST_CASE("purge hold: it stays at the oldest write that any member keeps") {
@@ -31,7 +31,7 @@ TEST_CASE("purge hold: it stays at the oldest write that any member keeps") {
   CHECK(bench.hold.limit() == bench.ago(0));
   bench.hear(2, bench.ago(5000));
   CHECK(bench.hold.limit() == bench.ago(5000));
-  bench.context.kept_hlc = bench.ago(9000);
+  bench.context.disk.kept_hlc = bench.ago(9000);
   CHECK(bench.hold.limit() == bench.ago(9000));
 }
 
@@ -53,21 +53,21 @@ TEST_CASE("purge hold: it ends after its time, which a jump of the clocks does n
     bench.hear(3);
   };
   hear_all();
-  bench.context.hlc.observe(bench.ago(0) + Hlc::from_ms(24 * 3'600'000));
+  bench.context.runtime.hlc.observe(bench.ago(0) + Hlc::from_ms(24 * 3'600'000));
   hear_all();
   CHECK(bench.hold.limit() == kept);
-  bench.context.now.at += bench.context.config.repair.purge_hold;
+  bench.context.runtime.now.at += bench.context.runtime.config.repair.purge_hold;
   hear_all();
   CHECK(bench.hold.limit() == bench.ago(0));
 }
 
 TEST_CASE("purge hold: it ends while a living member lacks room") {
   HoldBench bench;
-  bench.context.refusals[id_of(2)].values = true;
+  bench.context.health.refusals[id_of(2)].values = true;
   CHECK(bench.hold.limit() == bench.ago(0));
-  bench.context.refusals.clear();
+  bench.context.health.refusals.clear();
   CHECK(bench.hold.limit() == 0);
-  bench.context.is_disk_low = true;
+  bench.context.disk.is_disk_low = true;
   CHECK(bench.hold.limit() == bench.ago(0));
 }
 

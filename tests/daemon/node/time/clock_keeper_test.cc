@@ -26,7 +26,7 @@ bool is_raised_by(ClockKeeper& clock, storage::StorageResult answer) {
 
 TEST_CASE("clock keeper: it mints nothing until its first ceiling is durable") {
   DataEnv env;
-  ClockKeeper clock(env.context);
+  ClockKeeper clock(env.context.runtime, env.context.time, env.context.disk);
   clock.start(0);
   CHECK_FALSE(clock.mint().has_value());
   CHECK(proposed_ceiling(env) ==
@@ -44,7 +44,7 @@ TEST_CASE(
     "back") {
   DataEnv env;
   const uint64_t stored = Hlc::from_ms(DataEnv::kStartWallMs + 45'000);
-  ClockKeeper clock(env.context);
+  ClockKeeper clock(env.context.runtime, env.context.time, env.context.disk);
   clock.start(stored);
   CHECK_FALSE(clock.mint().has_value());
   CHECK(proposed_ceiling(env) > stored);
@@ -56,21 +56,21 @@ TEST_CASE("clock keeper: the leads of quick restarts do not add up") {
   DataEnv env;
   uint64_t stored = 0;
   for (int start = 0; start < 20; ++start) {
-    ClockKeeper clock(env.context);
+    ClockKeeper clock(env.context.runtime, env.context.time, env.context.disk);
     clock.start(stored);
     stored = proposed_ceiling(env);
     env.submitted.clear();
     env.wait_ms(100);
   }
-  CHECK(Hlc::to_ms(stored) - env.context.time_ms() <= ClockKeeper::kCeilingAheadMs);
+  CHECK(Hlc::to_ms(stored) - env.context.runtime.time_ms() <= ClockKeeper::kCeilingAheadMs);
 }
 
 TEST_CASE("clock keeper: a member that names an implausible time does not move it") {
   DataEnv env;
-  const uint64_t before = env.context.clock();
+  const uint64_t before = env.context.runtime.clock();
   CHECK_FALSE(env.clock.covers(UINT64_MAX));
   CHECK(env.submitted.empty());
-  CHECK(env.context.clock() == before);
+  CHECK(env.context.runtime.clock() == before);
   CHECK(env.clock.mint().has_value());
 }
 
@@ -96,7 +96,7 @@ TEST_CASE(
   DataEnv env;
   const uint64_t far = Hlc::from_ms(DataEnv::kStartWallMs) + Hlc::from_ms(3'600'000);
   env.wait_ms(10'000);
-  env.context.hlc.observe(far);
+  env.context.runtime.hlc.observe(far);
   CHECK_FALSE(env.clock.mint().has_value());
   CHECK(proposed_ceiling(env) == far + Hlc::from_ms(ClockKeeper::kRoomMsMax));
   env.run_storage();
@@ -106,7 +106,7 @@ TEST_CASE(
 TEST_CASE("clock keeper: never does it mint above what is durable") {
   DataEnv env;
   const uint64_t ceiling = Hlc::from_ms(DataEnv::kStartWallMs + ClockKeeper::kCeilingAheadMs);
-  env.context.hlc.observe(ceiling - 2);
+  env.context.runtime.hlc.observe(ceiling - 2);
   CHECK(env.clock.mint() == ceiling - 1);
   CHECK(env.clock.mint() == ceiling);
   CHECK_FALSE(env.clock.mint().has_value());
@@ -114,7 +114,7 @@ TEST_CASE("clock keeper: never does it mint above what is durable") {
 
 TEST_CASE("clock keeper: a disk that refuses is asked again by the next mint, not in a loop") {
   DataEnv env;
-  ClockKeeper clock(env.context);
+  ClockKeeper clock(env.context.runtime, env.context.time, env.context.disk);
   clock.start(0);
   env.submitted.clear();
   CHECK_FALSE(is_raised_by(clock, {0, Status(StatusCode::kIoError, "broken"), {}}));
@@ -127,7 +127,7 @@ TEST_CASE("clock keeper: a disk that refuses is asked again by the next mint, no
 
 TEST_CASE("clock keeper: at the end of time it stops minting rather than repeat itself") {
   DataEnv env;
-  env.context.hlc.observe(UINT64_MAX);
+  env.context.runtime.hlc.observe(UINT64_MAX);
   CHECK_FALSE(env.clock.mint().has_value());
   CHECK(proposed_ceiling(env) == UINT64_MAX);
   env.run_storage();

@@ -15,37 +15,37 @@ constexpr int64_t kHourMs = 3'600'000;
 // n1 of three has just started, and has heard no clock.
 struct WatchBench : MovesBench {
   explicit WatchBench(int64_t wall_ms = kRightMs) : MovesBench(joined(*founded(), {2, 3}), 1) {
-    context.now.wall_ms = wall_ms;
+    context.runtime.now.wall_ms = wall_ms;
     watch.start();
   }
 };
 
 void pass_a_second(MovesBench& bench) {
-  bench.context.now.at += std::chrono::seconds(1);
-  bench.context.now.wall_ms += 1000;
+  bench.context.runtime.now.at += std::chrono::seconds(1);
+  bench.context.runtime.now.wall_ms += 1000;
 }
 
 void hear_clock(MovesBench& bench, uint32_t peer, int64_t ahead_ms) {
-  bench.watch.on_sample(id_of(peer), bench.context.now.wall_ms + ahead_ms);
+  bench.watch.on_sample(id_of(peer), bench.context.runtime.now.wall_ms + ahead_ms);
 }
 
 TEST_CASE("clock watch: a jump of all clocks during a pause is logged") {
   WatchBench bench;
   const auto hear_all = [&] {
     for (const uint32_t peer : {2, 3})
-      bench.watch.on_sample(id_of(peer), bench.context.now.wall_ms, bench.context.now.wall_ms,
-                            bench.context.view->epoch());
+      bench.watch.on_sample(id_of(peer), bench.context.runtime.now.wall_ms,
+                            bench.context.runtime.now.wall_ms, bench.context.cluster.view->epoch());
   };
   const auto pass = [&](int64_t monotonic_ms, int64_t wall_ms) {
-    bench.context.now.at += std::chrono::milliseconds(monotonic_ms);
-    bench.context.now.wall_ms += wall_ms;
+    bench.context.runtime.now.at += std::chrono::milliseconds(monotonic_ms);
+    bench.context.runtime.now.wall_ms += wall_ms;
   };
   hear_all();
-  REQUIRE(bench.context.is_time_sure);
+  REQUIRE(bench.context.time.is_time_sure);
   CHECK(bench.env.logged.empty());
   pass(5000, 3'605'000);
   bench.watch.on_deadline(0);
-  REQUIRE_FALSE(bench.context.is_time_sure);
+  REQUIRE_FALSE(bench.context.time.is_time_sure);
   for (int second = 0; second < 3; ++second) {
     pass(1000, 1000);
     hear_all();
@@ -72,14 +72,14 @@ TEST_CASE("clock watch: clocks that went back while all members were down are lo
 
 TEST_CASE("clock watch: the only voter does not guess by its own clock if that is far ahead") {
   MovesBench bench(joining(*founded(), {2, 3}), 1);
-  bench.context.now.wall_ms = kRightMs + kHourMs;
+  bench.context.runtime.now.wall_ms = kRightMs + kHourMs;
   bench.watch.start();
   bench.watch.on_reached(kRightMs);
   for (int second = 1; second <= 10; ++second) {
     pass_a_second(bench);
     if (second > 7) hear_clock(bench, 2, -kHourMs);
     bench.watch.on_deadline(0);
-    if (second > 3) CHECK(bench.context.cluster_ms() == kRightMs + second * 1000);
+    if (second > 3) CHECK(bench.context.time.cluster_ms() == kRightMs + second * 1000);
   }
 }
 
@@ -93,13 +93,13 @@ TEST_CASE("clock watch: a guess follows only clocks that have agreed at one inst
       bench.watch.on_deadline(0);
     }
     REQUIRE(bench.watch.may_end_keys());
-    return *bench.context.cluster_ms() - bench.context.now.wall_ms;
+    return *bench.context.time.cluster_ms() - bench.context.runtime.now.wall_ms;
   };
   CHECK(hear(4, {2}) == 0);
   CHECK(hear(4, {3}) == 0);  // n2 may have been corrected
-  CHECK_FALSE(bench.context.is_time_sure);
+  CHECK_FALSE(bench.context.time.is_time_sure);
   CHECK(hear(3, {2, 3}) == kHourMs);
-  CHECK(bench.context.is_time_sure);
+  CHECK(bench.context.time.is_time_sure);
   CHECK(std::ranges::any_of(bench.env.logged, [](const auto& line) {
     return line.second.starts_with("the guess of the time was 3600 s behind");
   }));
@@ -107,16 +107,17 @@ TEST_CASE("clock watch: a guess follows only clocks that have agreed at one inst
 
 TEST_CASE("clock watch: a guess from one clock of two is no time that the cluster has reached") {
   MovesBench bench(joined(*founded(), {2}), 1);
-  bench.context.now.wall_ms = kRightMs + kHourMs;
+  bench.context.runtime.now.wall_ms = kRightMs + kHourMs;
   bench.watch.start();
   for (int second = 0; second < 6; ++second) {
     pass_a_second(bench);
     bench.watch.on_deadline(0);
   }
-  REQUIRE(bench.context.is_time_weak);
-  const auto before = std::exchange(bench.context.view, joined(*bench.context.view, {3}));
+  REQUIRE(bench.context.time.is_time_weak);
+  const auto before =
+      std::exchange(bench.context.cluster.view, joined(*bench.context.cluster.view, {3}));
   bench.watch.on_view_changed(*before);
-  CHECK_FALSE(bench.context.reached_ahead_ms);
+  CHECK_FALSE(bench.context.time.reached_ahead_ms);
 }
 
 TEST_CASE("clock watch: a guess does not follow one clock back") {
@@ -128,9 +129,10 @@ TEST_CASE("clock watch: a guess does not follow one clock back") {
       hear_clock(bench, 2, ahead_ms);
       bench.watch.on_deadline(0);
     }
-    CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
+    CHECK(bench.context.time.cluster_ms() == bench.context.runtime.now.wall_ms);
   }
-  CHECK(bench.context.reached_ahead_ms == bench.context.cluster_ahead_ms);  // as gossip tells
+  CHECK(bench.context.time.reached_ahead_ms ==
+        bench.context.time.cluster_ahead_ms);  // as gossip tells
 }
 
 TEST_CASE(
@@ -145,7 +147,7 @@ TEST_CASE(
       bench.watch.on_deadline(0);
     }
     REQUIRE(bench.watch.may_end_keys());
-    CHECK(bench.context.cluster_ms() == kRightMs + 5000 + guessed_ms);
+    CHECK(bench.context.time.cluster_ms() == kRightMs + 5000 + guessed_ms);
   }
 }
 
@@ -160,7 +162,7 @@ TEST_CASE("clock watch: at a start, an old clock and a new one make no majority"
       pass_a_second(bench);
       bench.watch.on_deadline(0);
     }
-    CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
+    CHECK(bench.context.time.cluster_ms() == bench.context.runtime.now.wall_ms);
   }
   SUBCASE("of five, with its own") {
     MovesBench bench(joined(*founded(), {2, 3, 4, 5}), 1);
@@ -173,18 +175,18 @@ TEST_CASE("clock watch: at a start, an old clock and a new one make no majority"
     }
     CHECK_FALSE(bench.watch.may_end_keys());
     hear_clock(bench, 2, 0);
-    CHECK(bench.context.is_time_sure);
+    CHECK(bench.context.time.is_time_sure);
   }
 }
 
 TEST_CASE("clock watch: a clock that is corrected while the daemon stalls is no longer ahead") {
   WatchBench bench(kRightMs + 3'600'000);
-  bench.watch.on_sample(id_of(2), kRightMs, kRightMs, bench.context.view->epoch());
-  REQUIRE(bench.context.clock_lead_ms);
-  bench.context.now.at += std::chrono::seconds(3);
-  bench.context.now.wall_ms = kRightMs + 3000;
+  bench.watch.on_sample(id_of(2), kRightMs, kRightMs, bench.context.cluster.view->epoch());
+  REQUIRE(bench.context.time.clock_lead_ms);
+  bench.context.runtime.now.at += std::chrono::seconds(3);
+  bench.context.runtime.now.wall_ms = kRightMs + 3000;
   bench.watch.on_deadline(0);
-  CHECK_FALSE(bench.context.clock_lead_ms);
+  CHECK_FALSE(bench.context.time.clock_lead_ms);
 }
 
 TEST_CASE("clock watch: after a long pause, the time of a member that was frozen is not taken") {
@@ -196,8 +198,8 @@ TEST_CASE("clock watch: after a long pause, the time of a member that was frozen
   MovesBench bench(view, 1);
   bench.watch.start();
   const auto hear_time = [&](uint32_t peer, int64_t ahead_ms) {
-    const int64_t ms = bench.context.now.wall_ms + ahead_ms;
-    bench.watch.on_sample(id_of(peer), ms, ms, bench.context.view->epoch());
+    const int64_t ms = bench.context.runtime.now.wall_ms + ahead_ms;
+    bench.watch.on_sample(id_of(peer), ms, ms, bench.context.cluster.view->epoch());
   };
   hear_time(2, 0);
   for (int second = 0; second < 15; ++second) pass_a_second(bench);
@@ -213,39 +215,39 @@ TEST_CASE("clock watch: after a long pause, the time of a member that was frozen
     CHECK_FALSE(bench.watch.may_end_keys());
   }
   hear_time(3, 0);
-  CHECK(bench.context.cluster_ms() == bench.context.now.wall_ms);
+  CHECK(bench.context.time.cluster_ms() == bench.context.runtime.now.wall_ms);
 }
 
 TEST_CASE("clock watch: a daemon that stalls again and again says that it lacks the time") {
   WatchBench bench;
-  bench.watch.on_sample(id_of(2), bench.context.now.wall_ms, bench.context.now.wall_ms,
-                        bench.context.view->epoch());
+  bench.watch.on_sample(id_of(2), bench.context.runtime.now.wall_ms,
+                        bench.context.runtime.now.wall_ms, bench.context.cluster.view->epoch());
   const auto wake_after = [&](int64_t ms) {
-    bench.context.now.at += std::chrono::milliseconds(ms);
-    bench.context.now.wall_ms += ms;
+    bench.context.runtime.now.at += std::chrono::milliseconds(ms);
+    bench.context.runtime.now.wall_ms += ms;
     bench.watch.on_deadline(0);
   };
   wake_after(60'000);
-  CHECK_FALSE(bench.context.has_no_time);
+  CHECK_FALSE(bench.context.time.has_no_time);
   for (int stalls = 0; stalls < 4; ++stalls) wake_after(2500);
-  CHECK(bench.context.has_no_time);
+  CHECK(bench.context.time.has_no_time);
   // The alarm does not come and go with single stalls, but requests wait for the time again.
   for (int second = 0; second < 10; ++second) {
-    CHECK(bench.context.reports_no_time());
+    CHECK(bench.context.time.reports_no_time());
     wake_after(1000);
-    CHECK_FALSE(bench.context.has_no_time);
+    CHECK_FALSE(bench.context.time.has_no_time);
   }
-  CHECK_FALSE(bench.context.reports_no_time());
+  CHECK_FALSE(bench.context.time.reports_no_time());
 }
 
 TEST_CASE("clock watch: the clock of a cluster of one is never off the cluster's time") {
   DataEnv env(1);
   env.watch.start();
   env.wait_ms(5000);
-  env.context.now.wall_ms -= 3'600'000;
+  env.context.runtime.now.wall_ms -= 3'600'000;
   for (int second = 0; second < 15; ++second) {
     env.wait_ms(1000);
-    CHECK(env.context.alarms.empty());
+    CHECK(env.context.runtime.alarms.empty());
   }
 }
 

@@ -27,8 +27,8 @@ TEST_CASE("clock watch: the lead is over the median, of two in the middle the la
 struct Story : DataEnv {
   explicit Story(std::vector<int64_t> peers_ahead_ms)
       : DataEnv(static_cast<int>(peers_ahead_ms.size()) + 1), ahead_ms(std::move(peers_ahead_ms)) {
-    context.cluster_ahead_ms.reset();  // DataEnv knows the time
-    context.is_time_sure = false;
+    context.time.cluster_ahead_ms.reset();  // DataEnv knows the time
+    context.time.is_time_sure = false;
     watch.start();
   }
   void hear(int peer) {
@@ -45,7 +45,7 @@ struct Story : DataEnv {
   }
   int64_t true_ms() const {
     return kStartWallMs + std::chrono::duration_cast<std::chrono::milliseconds>(
-                              context.now.at - (Instant{} + std::chrono::hours(1)))
+                              context.runtime.now.at - (Instant{} + std::chrono::hours(1)))
                               .count();
   }
   std::string put_word() {
@@ -60,9 +60,9 @@ TEST_CASE("clock watch: ahead of its peers a daemon writes nothing, says so, and
   Story story({-14'000, -14'000});
   CHECK(story.put_word().empty());
   story.run(2);
-  CHECK(story.context.clock_lead_ms == 14'000);
-  REQUIRE(story.context.alarms.size() == 1);
-  CHECK(story.context.alarms[0].find("more than 10 s ahead") != std::string::npos);
+  CHECK(story.context.time.clock_lead_ms == 14'000);
+  REQUIRE(story.context.runtime.alarms.size() == 1);
+  CHECK(story.context.runtime.alarms[0].find("more than 10 s ahead") != std::string::npos);
   story.sent.clear();
   CHECK(story.put_word() ==
         "this daemon's clock runs 14 s ahead of its peers': it coordinates no plain writes until "
@@ -72,11 +72,11 @@ TEST_CASE("clock watch: ahead of its peers a daemon writes nothing, says so, and
   CHECK_FALSE(story.answered(get));
   CHECK(story.sent_to(2) == 1);  // reads go on
 
-  story.context.now.wall_ms -= 14'000;
+  story.context.runtime.now.wall_ms -= 14'000;
   story.run(1);
-  CHECK_FALSE(story.context.clock_lead_ms);
-  CHECK(story.context.alarms.empty());
-  CHECK(story.context.metrics.alarms == 0);
+  CHECK_FALSE(story.context.time.clock_lead_ms);
+  CHECK(story.context.runtime.alarms.empty());
+  CHECK(story.context.runtime.metrics.alarms == 0);
   CHECK(story.put_word().empty());
 }
 
@@ -84,10 +84,10 @@ TEST_CASE("clock watch: a write that a replica may have goes on under a clock fo
   DataEnv env;
   const RequestId put = env.put("k", "v");
   env.run_storage();
-  env.context.clock_lead_ms = 14'000;
+  env.context.time.clock_lead_ms = 14'000;
   env.reply_merge(2, env.take_merge(2).operation(), pb::STALE, version_at(9, 3));
   env.reply_merge(3, env.take_merge(3).operation(), pb::STALE, version_at(9, 3));
-  CHECK(env.context.metrics.stale_retries == 1);
+  CHECK(env.context.runtime.metrics.stale_retries == 1);
   env.reply_merge(2, env.take_merge(2).operation());
   env.run_storage();
   CHECK(env.reply<PutReply>(put) != nullptr);
@@ -97,51 +97,52 @@ TEST_CASE("clock watch: a daemon is judged only when most of its peers are behin
   SUBCASE("alone there is nobody to judge by") {
     Story story({});
     story.run(5);
-    CHECK(story.context.alarms.empty());
+    CHECK(story.context.runtime.alarms.empty());
   }
   SUBCASE("of two the one that is ahead stops, the other goes on") {
     Story ahead({0});
     ahead.run(1);
-    ahead.context.now.wall_ms += 11'000;
+    ahead.context.runtime.now.wall_ms += 11'000;
     ahead.run(2);
-    CHECK(ahead.context.clock_lead_ms == 11'000);
+    CHECK(ahead.context.time.clock_lead_ms == 11'000);
     Story behind({0});
     behind.run(1);
     behind.ahead_ms = {11'000};
     behind.run(2);
-    CHECK_FALSE(behind.context.clock_lead_ms);
+    CHECK_FALSE(behind.context.time.clock_lead_ms);
   }
   SUBCASE("of three one slow clock makes nobody fast") {
     Story story({-60'000, 0});
     story.run(2);
-    CHECK(story.context.alarms.empty());
+    CHECK(story.context.runtime.alarms.empty());
   }
   SUBCASE("ten seconds are allowed") {
     Story story({-10'000, -10'000});
     story.run(2);
-    CHECK(story.context.alarms.empty());
+    CHECK(story.context.runtime.alarms.empty());
   }
 }
 
 TEST_CASE("clock watch: a clock too far ahead to be one is an alarm until it is heard no more") {
   Story story({0, 0});
   story.watch.on_absurd_clock(id_of(77));
-  CHECK(story.context.alarms.empty());
+  CHECK(story.context.runtime.alarms.empty());
   story.watch.on_absurd_clock(id_of(2));
   story.run(20);
   story.watch.on_absurd_clock(id_of(2));
   story.run(20);
-  REQUIRE(story.context.alarms.size() == 1);
-  CHECK(story.context.alarms[0].find("more than a century ahead") != std::string::npos);
+  REQUIRE(story.context.runtime.alarms.size() == 1);
+  CHECK(story.context.runtime.alarms[0].find("more than a century ahead") != std::string::npos);
   story.run(15);
-  CHECK(story.context.alarms.empty());
+  CHECK(story.context.runtime.alarms.empty());
 }
 
 TEST_CASE("clock watch: a newcomer tells of such a clock, though it knows no member yet") {
   DataEnv env;
-  env.context.view = nullptr;
+  env.context.cluster.view = nullptr;
   env.watch.on_absurd_clock(id_of(2));
-  CHECK(env.context.alarms.at(0).starts_with("the clock of the cluster is more than a century"));
+  CHECK(env.context.runtime.alarms.at(0).starts_with(
+      "the clock of the cluster is more than a century"));
 }
 
 TEST_CASE("clock watch: the hybrid clock follows the cluster's time, not this daemon's clock") {
@@ -149,9 +150,9 @@ TEST_CASE("clock watch: the hybrid clock follows the cluster's time, not this da
   constexpr int64_t kYearMs = int64_t{365} * 24 * 3'600'000;
   Story story({0, 0});
   story.run(2);
-  story.context.now.wall_ms += kYearMs;
-  CHECK(Hlc::to_ms(story.context.clock()) - story.true_ms() < 1000);
-  CHECK(Hlc::to_ms(story.context.tick()) - story.true_ms() < 1000);
+  story.context.runtime.now.wall_ms += kYearMs;
+  CHECK(Hlc::to_ms(story.context.runtime.clock()) - story.true_ms() < 1000);
+  CHECK(Hlc::to_ms(story.context.runtime.tick()) - story.true_ms() < 1000);
 }
 
 TEST_CASE("clock watch: a hybrid clock that is ahead goes on at half the speed") {
@@ -159,14 +160,14 @@ TEST_CASE("clock watch: a hybrid clock that is ahead goes on at half the speed")
   Story story({0, 0});
   story.run(2);
   const int64_t ahead_ms = story.true_ms() + 60'000;
-  CHECK(story.context.observe(Hlc::from_ms(ahead_ms)));
+  CHECK(story.context.runtime.observe(Hlc::from_ms(ahead_ms)));
   story.run(1);
   story.run(20);
-  const int64_t moved_ms = Hlc::to_ms(story.context.clock()) - ahead_ms;
+  const int64_t moved_ms = Hlc::to_ms(story.context.runtime.clock()) - ahead_ms;
   CHECK(moved_ms >= 10'000);
   CHECK(moved_ms <= 10'500);
   story.run(120);
-  CHECK(Hlc::to_ms(story.context.clock()) - story.true_ms() < 1000);
+  CHECK(Hlc::to_ms(story.context.runtime.clock()) - story.true_ms() < 1000);
 }
 
 TEST_CASE("clock watch: the dead, strangers and silence do not judge") {
@@ -176,28 +177,28 @@ TEST_CASE("clock watch: the dead, strangers and silence do not judge") {
       story.watch.on_sample(id_of(77), DataEnv::kStartWallMs - 60'000);
       story.wait_ms(1000);
     }
-    CHECK(story.context.alarms.empty());
+    CHECK(story.context.runtime.alarms.empty());
   }
   SUBCASE("the dead") {
     story.run(2);
-    CHECK(story.context.alarms.size() == 1);
+    CHECK(story.context.runtime.alarms.size() == 1);
     story.set_liveness(2, pb::DEAD);
     story.set_liveness(3, pb::DEAD);
     story.run(1);
-    CHECK((!story.context.clock_lead_ms && story.context.alarms.size() == 1));
+    CHECK((!story.context.time.clock_lead_ms && story.context.runtime.alarms.size() == 1));
   }
   SUBCASE("those who say no time") {
     story.watch.on_sample(id_of(2), 0);
     story.watch.on_sample(id_of(3), -5);
     story.watch.on_sample(id_of(3), INT64_MAX);
     story.wait_ms(1000);
-    CHECK(story.context.alarms.empty());
+    CHECK(story.context.runtime.alarms.empty());
   }
   SUBCASE("those who spoke long ago") {
     story.run(2);
     story.wait_ms(31'000);
-    CHECK((!story.context.clock_lead_ms && story.context.alarms.size() == 2));
-    CHECK(story.context.alarms.at(0).contains("hears no other clock"));
+    CHECK((!story.context.time.clock_lead_ms && story.context.runtime.alarms.size() == 2));
+    CHECK(story.context.runtime.alarms.at(0).contains("hears no other clock"));
   }
 }
 
@@ -206,21 +207,21 @@ TEST_CASE("clock watch: a daemon that was stopped does not take old words for sl
   story.run(3);
   // A minute passes without any input; then what arrived meanwhile is read, before the timer.
   const int64_t stopped_at = story.true_ms();
-  story.context.now.at += std::chrono::seconds(60);
-  story.context.now.wall_ms += 60'000;
+  story.context.runtime.now.at += std::chrono::seconds(60);
+  story.context.runtime.now.wall_ms += 60'000;
   story.watch.on_sample(id_of(2), stopped_at + 100);
   story.watch.on_sample(id_of(3), stopped_at + 100);
   story.wait_ms(0);
-  CHECK(story.context.alarms.empty());
+  CHECK(story.context.runtime.alarms.empty());
   story.watch.on_sample(id_of(2), stopped_at + 200);
   story.watch.on_sample(id_of(3), stopped_at + 200);
   story.wait_ms(1000);
-  CHECK(story.context.alarms.empty());
+  CHECK(story.context.runtime.alarms.empty());
   story.run(5);
-  CHECK(story.context.alarms.empty());
+  CHECK(story.context.runtime.alarms.empty());
   story.ahead_ms = {-20'000, -20'000};
   story.run(3);
-  CHECK(story.context.alarms.size() == 1);  // it listens again
+  CHECK(story.context.runtime.alarms.size() == 1);  // it listens again
 }
 
 TEST_CASE("clock watch: the median of all clocks lies between bounds while some are unknown") {
@@ -258,11 +259,11 @@ TEST_CASE("clock watch: a slow peer that is left alone with this daemon does not
   story.run(3);
   story.set_liveness(3, pb::DEAD);
   story.run(40);
-  CHECK(story.context.alarms.empty());
+  CHECK(story.context.runtime.alarms.empty());
   CHECK(story.put_word().empty());
-  story.context.now.wall_ms += 20'000;  // it is fast now
+  story.context.runtime.now.wall_ms += 20'000;  // it is fast now
   story.run(2);
-  CHECK(story.context.alarms.size() == 1);
+  CHECK(story.context.runtime.alarms.size() == 1);
 }
 
 TEST_CASE("clock watch: who starts takes the time from a member that is sure of it") {
@@ -270,32 +271,32 @@ TEST_CASE("clock watch: who starts takes the time from a member that is sure of 
   const auto hear_in = [&](uint64_t epoch) {
     story.watch.on_sample(id_of(2), story.true_ms() - 3'600'000, story.true_ms(), epoch);
   };
-  hear_in(story.context.view->epoch() - 1);  // before this daemon was a member
-  CHECK_FALSE(story.context.is_time_sure);
-  hear_in(story.context.view->epoch());
-  CHECK(story.context.cluster_ms() == story.true_ms());
-  CHECK(story.context.is_time_sure);
+  hear_in(story.context.cluster.view->epoch() - 1);  // before this daemon was a member
+  CHECK_FALSE(story.context.time.is_time_sure);
+  hear_in(story.context.cluster.view->epoch());
+  CHECK(story.context.time.cluster_ms() == story.true_ms());
+  CHECK(story.context.time.is_time_sure);
 }
 
 TEST_CASE("clock watch: the cluster's time is not this daemon's, nor that of any one peer") {
   Story story({-3'600'000, -3'600'000});  // n1 is an hour ahead
-  CHECK_FALSE(story.context.cluster_ms());
+  CHECK_FALSE(story.context.time.cluster_ms());
   story.watch.on_sample(id_of(2), story.true_ms() - 3'600'000);
-  CHECK_FALSE(story.context.cluster_ms());  // which of the two is right?
+  CHECK_FALSE(story.context.time.cluster_ms());  // which of the two is right?
   story.watch.on_sample(id_of(3), story.true_ms() - 3'600'000);
-  CHECK(story.context.cluster_ms() == story.true_ms() - 3'600'000);
+  CHECK(story.context.time.cluster_ms() == story.true_ms() - 3'600'000);
   story.run(5);
-  CHECK(story.context.cluster_ms() == story.true_ms() - 3'600'000);
+  CHECK(story.context.time.cluster_ms() == story.true_ms() - 3'600'000);
   story.ahead_ms[0] = 7'200'000;  // n2 is wrong, too, and n1 corrects itself
-  story.context.now.wall_ms -= 3'600'000;
+  story.context.runtime.now.wall_ms -= 3'600'000;
   story.run(5);
-  CHECK(story.context.cluster_ms() == story.true_ms() - 3'600'000);
+  CHECK(story.context.time.cluster_ms() == story.true_ms() - 3'600'000);
   // No peer is left: it goes on, whatever this clock does.
   for (const int peer : {2, 3}) story.set_liveness(peer, pb::DEAD);
   story.wait_ms(31'000);
-  story.context.now.wall_ms += 50'000;
+  story.context.runtime.now.wall_ms += 50'000;
   story.wait_ms(5000);
-  CHECK(story.context.cluster_ms() == story.true_ms() - 3'600'000);
+  CHECK(story.context.time.cluster_ms() == story.true_ms() - 3'600'000);
 }
 
 TEST_CASE("clock watch: of two clocks that differ the one that was right so far is believed") {
@@ -304,7 +305,7 @@ TEST_CASE("clock watch: of two clocks that differ the one that was right so far 
   story.set_liveness(3, pb::DEAD);
   story.ahead_ms[0] = 3'600'000;
   story.run(5);
-  CHECK(story.context.cluster_ms() == story.true_ms());
+  CHECK(story.context.time.cluster_ms() == story.true_ms());
 }
 
 TEST_CASE("clock watch: a clock that was wrong makes no majority with those that are wrong since") {
@@ -316,11 +317,11 @@ TEST_CASE("clock watch: a clock that was wrong makes no majority with those that
   for (int s = 0; s < 8; ++s) {  // n3 is not heard
     for (const int peer : {2, 4, 5}) story.hear(peer);
     story.wait_ms(1000);
-    CHECK(story.context.cluster_ms() == story.true_ms());
+    CHECK(story.context.time.cluster_ms() == story.true_ms());
   }
   story.ahead_ms[1] = 8800;  // now most are, at the same time
   story.run(2);
-  CHECK(story.context.cluster_ms() == story.true_ms() + 8500);
+  CHECK(story.context.time.cluster_ms() == story.true_ms() + 8500);
 }
 
 TEST_CASE("clock watch: after a blackout, of two clocks the one closer to the time before counts") {
@@ -346,7 +347,7 @@ TEST_CASE("clock watch: after a blackout, of two clocks the one closer to the ti
       story.hear(2);
       story.wait_ms(1000);
     }
-    CHECK(story.context.cluster_ms() == story.true_ms() + row.found_ms);
+    CHECK(story.context.time.cluster_ms() == story.true_ms() + row.found_ms);
   }
 }
 
@@ -354,44 +355,44 @@ TEST_CASE("clock watch: a daemon that starts does not believe the first clocks i
   Story story({8500, 9000, 0, 0});
   for (const int peer : {2, 3, 4}) {
     story.hear(peer);
-    CHECK_FALSE(story.context.cluster_ms());
+    CHECK_FALSE(story.context.time.cluster_ms());
   }
   story.hear(5);
-  CHECK(story.context.cluster_ms() == story.true_ms());
+  CHECK(story.context.time.cluster_ms() == story.true_ms());
 }
 
 TEST_CASE("clock watch: of many clocks, sixteen that agree are enough") {
   Story story(std::vector<int64_t>(49));
   story.ahead_ms[0] = 9000;
   for (int peer = 2; peer <= 16; ++peer) story.hear(peer);
-  CHECK_FALSE(story.context.cluster_ms());
+  CHECK_FALSE(story.context.time.cluster_ms());
   story.hear(17);
-  CHECK(story.context.cluster_ms() == story.true_ms());
+  CHECK(story.context.time.cluster_ms() == story.true_ms());
   story.wait_ms(31'000);
   std::ranges::fill(story.ahead_ms, 5000);  // and each is heard once
   for (int peer = 2; peer <= 50; ++peer, story.wait_ms(500)) story.hear(peer);
-  CHECK(story.context.cluster_ms() == story.true_ms() + 5000);
+  CHECK(story.context.time.cluster_ms() == story.true_ms() + 5000);
 }
 
 TEST_CASE("clock watch: a daemon that hears too few clocks after its start is content with them") {
   Story story({0, 0});
   story.wait_ms(2500);
-  CHECK_FALSE(story.context.cluster_ms());
+  CHECK_FALSE(story.context.time.cluster_ms());
   story.wait_ms(1000);
-  CHECK(story.context.cluster_ms() == story.true_ms());
+  CHECK(story.context.time.cluster_ms() == story.true_ms());
 }
 
 TEST_CASE(
     "clock watch: a guess counts once the disk is confirmed, though a member has stopped since") {
   Story story({60'000, -60'000, 0, 0});
-  story.context.is_doubtful = true;
+  story.context.disk.is_doubtful = true;
   for (int s = 0; s < 5; ++s) {
     for (const int peer : {2, 3}) story.hear(peer);
     story.wait_ms(1000);
   }
   CHECK_FALSE(story.watch.may_end_keys());
   story.set_liveness(3, pb::DEAD);
-  story.context.is_doubtful = false;
+  story.context.disk.is_doubtful = false;
   story.wait_ms(1000);
   CHECK(story.watch.may_end_keys());
 }

@@ -1,0 +1,152 @@
+#include "daemon/node/base/runtime.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/needed_level.h"
+#include "daemon/node/base/time_state.h"
+#include "storage/engine.h"
+
+namespace torc::node {
+
+size_t value_bytes(const pb::Envelope& message) {
+  switch (message.message_case()) {
+    case pb::Envelope::kMerge:
+      return message.merge().key().size() + message.merge().record().size();
+    case pb::Envelope::kRead:
+      return message.read().key().size();
+    case pb::Envelope::kReadReply:
+      return message.read_reply().record().size();
+    case pb::Envelope::kPageReply: {
+      size_t bytes = 0;
+      for (const auto& key : message.page_reply().keys())
+        bytes += key.key().size() + key.record().size();
+      return bytes;
+    }
+    case pb::Envelope::kHandoff:
+      return message.handoff().key().size() + message.handoff().record().size();
+    case pb::Envelope::kAtomicBundle:
+    case pb::Envelope::kAtomicReply:
+      return message.ByteSizeLong();
+    default:
+      return 0;
+  }
+}
+
+int64_t Runtime::time_ms() const {
+  const uint64_t last = hlc.read(0);
+  const std::optional<int64_t> ms = time_.cluster_ms();
+  if (!ms || time_.is_time_weak) return last == 0 ? now.wall_ms : 0;
+  if (last == 0) return *ms;
+  return *ms > std::min(storage::Hlc::to_ms(last) + kClockLeadMsMax, kClockMsMax) ? 0 : *ms;
+}
+
+bool Runtime::observe(uint64_t seen) {
+  // A cluster that has reached the limit goes on, but steps of a century would use up the range.
+  constexpr int64_t kStepMsMax = 3'600'000;
+  const bool is_plausible = seen <= storage::Hlc::from_ms(kClockMsMax + kClockLeadMsMax);
+  if (!is_plausible && storage::Hlc::to_ms(seen) - storage::Hlc::to_ms(clock()) > kStepMsMax)
+    return false;
+  hlc.observe(seen);
+  return true;
+}
+
+bool Runtime::send(const Address& to, Channel channel, pb::Envelope& message) {
+  const FeatureLevel level =
+      cluster_.view != nullptr ? level_of(cluster_.view->topology()) : FeatureLevel::kFirst;
+  if (level < kFeatureLevelMax && needed_level(message) > level) return false;
+  // No two datagrams have the same clock, so that one which is sent again can be told.
+  if (channel == Channel::kDatagram) tick();
+  message.set_from(cluster_.self.value);
+  message.set_sender(config.peer.to_bytes());
+  message.set_hlc(clock());
+  message.set_feature_level(std::to_underlying(config.feature_level));
+  message.set_majority_floor(time_.majority_floor.at(monotonic_ms()));
+  message.set_disk_mark(disk_.is_doubtful ? 0 : disk_mark.stored);
+  message.set_disk_start(disk_mark.start);
+  if (channel == Channel::kStream) channel = stream_for(value_bytes(message));
+  return env.send(to, channel, message);
+}
+
+Channel Runtime::stream_for(size_t value_bytes) const {
+  if (value_bytes > config.summary_bytes_min) return Channel::kBulk;
+  return value_bytes > kTinyBytesMax ? Channel::kMedium : Channel::kStream;
+}
+
+bool Runtime::has_just_lost(NodeId member) const {
+  const auto at = streams_lost_at.find(member);
+  return at != streams_lost_at.end() && now.at < at->second + std::chrono::seconds(1);
+}
+
+void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict) {
+  constexpr Duration kNear = std::chrono::seconds(2);
+  const auto* const error = std::get_if<ErrorReply>(&reply);
+  if (error == nullptr) {
+    outcomes.has_served = true;
+  } else {
+    const bool is_out_of_time = error->code == ErrorReply::kTimeout && now.at + kNear >= deadline;
+    outcomes.has_timeout |= is_out_of_time;
+    outcomes.has_quorum_timeout |= is_out_of_time && !is_strict;
+    count_error(reply);
+  }
+  env.answer(id, std::move(reply));
+}
+
+void Runtime::count_error(const Reply& reply) {
+  const auto* const error = std::get_if<ErrorReply>(&reply);
+  metrics.unavailable += error != nullptr && error->code == ErrorReply::kUnavailable;
+  metrics.timeouts += error != nullptr && error->code == ErrorReply::kTimeout;
+}
+
+void Runtime::warn_of_client(std::string_view text) {
+  if (now.at < next_client_warning_) return;
+  next_client_warning_ = now.at + std::chrono::seconds(1);
+  env.log(LogLevel::kWarning, text);
+}
+
+void Runtime::alarm(std::string text) {
+  if (std::find(alarms.begin(), alarms.end(), text) != alarms.end()) return;
+  env.log(LogLevel::kError, "ALARM: " + text);
+  if (alarms.size() == kAlarmsMax) return;
+  alarms.push_back(std::move(text));
+  metrics.alarms = alarms.size();
+}
+
+void Runtime::withdraw(std::string_view text) {
+  const auto raised = std::find(alarms.begin(), alarms.end(), text);
+  if (raised == alarms.end()) return;
+  env.log(LogLevel::kInfo, "no longer: " + *raised);
+  alarms.erase(raised);
+  metrics.alarms = alarms.size();
+}
+
+void Runtime::restate(std::string& raised, std::string text) {
+  if (text == raised) return;
+  if (!raised.empty()) withdraw(raised);
+  raised = std::move(text);
+  if (!raised.empty()) alarm(raised);
+}
+
+void Runtime::stop_damaged(const std::string& why) {
+  if (config.self_repair && !why.contains(storage::kBadSectorWords))
+    return env.stop(ExitCode::kDataLost, why);
+  env.stop(ExitCode::kFailed, why + ". " + std::string(storage::kDamageAdvice));
+}
+
+void Runtime::complete(storage::StorageResult& result) {
+  const uint64_t asker = result.tag >> kCookieBits;
+  assert(asker < askers_.size());
+  disk_mark.stored = std::max(disk_mark.stored, result.disk_mark);
+  askers_[asker]->on_storage_done(result.tag & ((uint64_t{1} << kCookieBits) - 1), result);
+}
+
+uint64_t Runtime::tag_of(Part& part) {
+  auto at = std::ranges::find(askers_, &part);
+  if (at == askers_.end()) at = askers_.insert(at, &part);
+  return static_cast<uint64_t>(at - askers_.begin()) << kCookieBits;
+}
+
+}  // namespace torc::node

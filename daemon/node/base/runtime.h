@@ -1,0 +1,148 @@
+// Runtime: what every part of a Node runs on: the time of the current input, timers, storage,
+// messages and answers. It holds no knowledge of the cluster: that is in the four states, which a
+// part names in its constructor if it reads them. One per Node.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/base/deadlines.h"
+#include "daemon/node/base/env.h"
+#include "daemon/node/base/large_records.h"
+#include "daemon/node/base/node_config.h"
+#include "daemon/node/base/node_metrics.h"
+#include "daemon/node/base/part.h"
+#include "membership/instant.h"
+#include "storage/hlc.h"
+
+namespace torc::node {
+
+class ClusterState;
+class DiskState;
+class TimeState;
+
+// How much a disk has made durable, as its daemon tells the others with every message.
+struct DiskMark {
+  uint64_t stored = 0;  // storage/request.h
+  uint32_t start = 0;   // of the daemon: a random number
+};
+
+constexpr size_t kAlarmsMax = 32;
+// How far ahead another member's clock may be. Clocks that are wrong by decades exist and are
+// followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.
+constexpr int64_t kClockLeadMsMax = int64_t{100} * 365 * 24 * 3600 * 1000;
+// 2200-01-01. The hybrid clock follows no later time, and other members' clocks up to it are always
+// plausible. Else several jumps could take the cluster out of reach of a daemon with a right clock.
+constexpr int64_t kClockMsMax = int64_t{7'258'118'400} * 1000;
+
+// Of the keys, records or atomic commands in a message.
+size_t value_bytes(const pb::Envelope& message);
+
+// How requests for keys have ended.
+struct Outcomes {
+  bool has_served = false;  // one at least, without an error
+  bool has_timeout = false;
+  bool has_quorum_timeout = false;  // of a request that needs no more than a majority
+};
+
+class Runtime {
+ public:
+  // It reads the states to stamp messages, and not before the first one.
+  Runtime(Env& world, const NodeConfig& settings, const ClusterState& cluster,
+          const TimeState& time, const DiskState& disk)
+      : env(world), config(settings), cluster_(cluster), time_(time), disk_(disk) {}
+
+  Env& env;
+  const NodeConfig& config;
+  Now now{};  // of the input being handled
+  Deadlines deadlines{};
+  NodeMetrics metrics{};
+
+  bool keeps(Rule rule) const { return config.rules.keeps(rule); }
+  int64_t monotonic_ms() const { return ms_of(now.at); }
+
+  // ---- The hybrid clock
+
+  storage::Hlc hlc{};
+  // The cluster's time; before that is known, the wall clock of a daemon that has seen no other; 0
+  // if no plausible time is known.
+  int64_t time_ms() const;
+  // The newest time that the hybrid clock has given or observed, or the cluster's time when that is
+  // newer. One wrong wall clock does not move it, except that of a daemon which has seen no other
+  // yet.
+  uint64_t clock() const { return hlc.read(time_ms()); }
+  // A time above all of these.
+  uint64_t tick() { return hlc.tick(time_ms()); }
+  // Another clock was seen. False: it is too far ahead to be one, and was not followed.
+  bool observe(uint64_t seen);
+
+  // ---- Messages
+
+  // Fills in `from`, `sender` and `hlc`, and sends; false as in Env::send. For kStream it takes
+  // the stream that fits the message's value_bytes().
+  bool send(const Address& to, Channel channel, pb::Envelope& message);
+  Channel stream_for(size_t value_bytes) const;
+  Backlog backlog(const Address& to, size_t value_bytes) const {
+    return env.backlog(to, stream_for(value_bytes));
+  }
+  // When the streams to members last broke or were refused. Kept by the AtomicDesk.
+  std::map<NodeId, Instant> streams_lost_at{};
+  // Whether its stream broke within the last second, so that no answer is likely.
+  bool has_just_lost(NodeId member) const;
+
+  // ---- Clients
+
+  ClientBytes client_bytes{};
+  LargeRecords large_records{};
+  Outcomes outcomes{};  // since FlapWatch last took them
+  // Answers a client's request for a key, and counts the outcome. A TIMEOUT counts in `outcomes`
+  // only near the request's `deadline`: a race of clients can give one at once. `is_strict`: the
+  // request needs more than a majority of the owners.
+  void answer(RequestId id, Reply reply, Instant deadline = kNever, bool is_strict = false);
+  // Counts the reply in the metrics, if it is an error.
+  void count_error(const Reply& reply);
+  // Logs a warning that any client can cause: one a second, so that other warnings keep their room.
+  void warn_of_client(std::string_view text);
+
+  // ---- Alarms
+
+  std::vector<std::string> alarms{};  // oldest first, each text once
+  // Raises an alarm for the operator: logged, counted, and shown by `torc status` until it is
+  // withdrawn. Raising the same text again has no effect; beyond kAlarmsMax alarms are only logged.
+  void alarm(std::string text);
+  // Ends an alarm. Harmless when it was not raised.
+  void withdraw(std::string_view text);
+  // Replaces the alarm `raised` by `text` and stores the new text in `raised`. Empty means no
+  // alarm.
+  void restate(std::string& raised, std::string text);
+
+  // ---- Storage
+
+  DiskMark disk_mark{};
+  // Stops the daemon, because data is lost here that others may have.
+  void stop_damaged(const std::string& why);
+
+  // Submits a storage request. Its completion goes to `part` with `cookie`, which must be below
+  // 2^kCookieBits.
+  static constexpr int kCookieBits = 56;
+  template <typename Op>
+  void submit(Part& part, uint64_t cookie, Op op) {
+    env.submit({tag_of(part) | cookie, std::move(op)});
+  }
+  // Hands a completion to the part that submitted the request.
+  void complete(storage::StorageResult& result);
+
+ private:
+  uint64_t tag_of(Part& part);
+
+  const ClusterState& cluster_;
+  const TimeState& time_;
+  const DiskState& disk_;
+  Instant next_client_warning_{};
+  std::vector<Part*> askers_{};  // parts that use storage, by first request
+};
+
+}  // namespace torc::node

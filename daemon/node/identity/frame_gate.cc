@@ -1,0 +1,102 @@
+#include "daemon/node/identity/frame_gate.h"
+
+#include "daemon/node/base/needed_level.h"
+
+namespace torc::node {
+namespace {
+
+// Whether the sender's disk becomes part of a quorum, with this message or the answer to it.
+bool relies_on_disk(const pb::Envelope& message) {
+  return message.has_read() || message.has_read_reply() || message.has_merge() ||
+         message.has_merge_reply() || message.has_page() || message.has_page_reply() ||
+         message.has_copy_reply() || message.has_agreement();
+}
+
+bool has_records(const pb::Envelope& message) {
+  return (message.has_read_reply() && message.read_reply().status() == pb::OK) ||
+         (message.has_page_reply() && message.page_reply().status() == pb::OK);
+}
+
+// The sender keeps a write for its owners. A replica's answer would name its epoch.
+bool answers_handoff(const pb::Envelope& message) {
+  return message.has_merge_reply() && message.merge_reply().epoch() == 0;
+}
+
+// A copy that advertises the address of its original hears no answers, so it is in doubt.
+bool is_of_unheard_start(const ClusterState& cluster, const pb::Envelope& message) {
+  const auto* const heard = is_in_doubt(message) ? cluster.heard_of({message.from()}) : nullptr;
+  return heard != nullptr && heard->start != 0 && heard->start != message.disk_start();
+}
+
+Judgment answer_as(Judgment::Outsider outsider) {
+  return {.verdict = Judgment::Verdict::kAnswer, .outsider = outsider};
+}
+
+}  // namespace
+
+bool is_in_doubt(const pb::Envelope& message) {
+  return message.disk_start() != 0 && message.disk_mark() == 0;
+}
+
+Judgment FrameGate::judge(pb::Envelope& message) {
+  using enum Judgment::Outsider;
+  const NodeId from{message.from()};
+  if (!cluster_.self || !from || !Address::from_bytes(message.sender())) return {};
+  if (message.has_member_search()) return answer_as(kSearches);
+  if (from == cluster_.self) return answer_as(kHasOwnId);
+  // The clock of a daemon that is not a member yet is ignored.
+  if (!message.has_join() && !runtime_.observe(message.hlc())) return answer_as(kAbsurdClock);
+  if (cluster_.is_forked && message.has_disk_answer() &&
+      cluster_.named_in_topology(from) == nullptr) {
+    doubt_.on_answer_across_fork(message);
+    return {};
+  }
+  if (cluster_.view == nullptr) return {.verdict = Judgment::Verdict::kTake};
+  if (!message.has_join()) {
+    const membership::Topology& topology = cluster_.view->topology();
+    if (topology.find_removed(from) != nullptr) return answer_as(kRemoved);
+    if (level_of(message) < level_of(topology)) return answer_as(kTooOld);
+  }
+  return judge_process(message);
+}
+
+// Of two processes under one node id only one is counted. Gossip hears both, to tell them.
+Judgment FrameGate::judge_process(pb::Envelope& message) {
+  const bool is_gossip = message.has_gossip() || message.has_push_pull();
+  if (is_gossip) twin_.on_gossip(message);
+  if (message.has_relayed_identity()) {
+    twin_.on_relayed(message);
+    return {};
+  }
+  const Address sender = Address::from_bytes(message.sender());
+  const bool is_counted = !cluster_.is_elsewhere({message.from()}, sender);
+  if (is_counted) {
+    if (!message.has_join()) {
+      if (twin_.is_away()) returns_.on_return();
+      returns_.on_heard(message, is_in_doubt(message));
+      twin_.on_peer_heard();
+    }
+    doubt_.note_mark(message);
+  } else if (!is_gossip && !message.has_join()) {
+    // Tell it: it may have missed the rumor, and an ack has no room for it.
+    if (message.has_stream_probe() && message.stream_probe().stream() == 0)
+      cluster_.gossip->greet(sender);
+    return {};
+  }
+  return {.verdict = judge_disk(message),
+          .is_heard = true,
+          .tells_health = is_counted && !is_of_unheard_start(cluster_, message)};
+}
+
+Judgment::Verdict FrameGate::judge_disk(const pb::Envelope& message) {
+  using enum Judgment::Verdict;
+  if (is_in_doubt(message) && has_records(message))
+    return kDrop;  // read before it knew of its loss
+  if (!relies_on_disk(message)) return kTake;
+  if (returns_.holds_back(message)) return kHold;
+  if (!doubt_.is_unjudged(message)) return kTake;
+  // It is sent again. But no member asks a daemon that has left to judge its disk.
+  return cluster_.dismissal != nullptr && answers_handoff(message) ? kTake : kDrop;
+}
+
+}  // namespace torc::node

@@ -1,0 +1,59 @@
+// FrameGate: decides for each message from another daemon whether its sender counts. Only one
+// process counts for a node id, only while it is a member, and its disk only while that is known
+// not to be an old copy. The Node asks it first, and does what it says.
+#pragma once
+
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
+#include "daemon/node/identity/disk_doubt.h"
+#include "daemon/node/identity/return_check.h"
+#include "daemon/node/identity/twin.h"
+
+namespace torc::node {
+
+struct Judgment {
+  enum class Verdict {
+    kTake,
+    kHold,  // until the ReturnCheck releases it
+    kDrop,
+    kAnswer,  // the sender does not count, but gets an answer or an alarm; `outsider` says why
+  };
+  enum class Outsider {
+    kSearches,     // it looks for the members, and may be a clone
+    kHasOwnId,     // another process with this daemon's node id
+    kAbsurdClock,  // following it could use up the range of the hybrid clock
+    kRemoved,      // it was a member once
+    kTooOld,       // for the feature level of the cluster
+  };
+
+  Verdict verdict = Verdict::kDrop;
+  Outsider outsider{};
+  bool is_heard = false;      // a sign of life, also if the message is held or dropped
+  bool tells_health = false;  // what it says of its sender is true of the member
+};
+
+// Whether the sender says that its own disk may have gone back in time.
+bool is_in_doubt(const pb::Envelope& message);
+
+class FrameGate {
+ public:
+  FrameGate(Runtime& runtime, const ClusterState& cluster, Twin& twin, DiskDoubt& doubt,
+            ReturnCheck& returns)
+      : runtime_(runtime), cluster_(cluster), twin_(twin), doubt_(doubt), returns_(returns) {}
+
+  // Also shows the message to the three parts that it asks. What only they need ends as kDrop.
+  Judgment judge(pb::Envelope& message);
+
+ private:
+  // REQUIRES: this daemon is a member.
+  Judgment judge_process(pb::Envelope& message);
+  Judgment::Verdict judge_disk(const pb::Envelope& message);
+
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  Twin& twin_;
+  DiskDoubt& doubt_;
+  ReturnCheck& returns_;
+};
+
+}  // namespace torc::node
