@@ -77,7 +77,7 @@ class FrameReader {
   pb::Envelope envelope_;  // reused from message to message
 };
 
-// A member that has moved looks for another process with its id (epochs/twin.h).
+// A member that has moved looks for another process with its id (identity/twin.h).
 bool is_twin_search(const pb::DuplicateIdentity& word);
 // Gossip, such a search, one for members, or a message of a ReturnCheck.
 bool may_be_datagram(const pb::Envelope& message);

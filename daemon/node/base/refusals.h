@@ -1,4 +1,4 @@
-// Refusals: what a member that runs cannot do (epochs/availability.h). A plain value.
+// Refusals: what a member that runs cannot do (health/availability.h). A plain value.
 #pragma once
 
 #include <cstdint>
