@@ -135,7 +135,9 @@ std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
     if (login->type == REDIS_REPLY_ERROR) return failed(text_of(*login));
     redisSetTimeout(client.context_.get(), {kConnectTimeoutS, 0});
   }
-  const Reply pong = client.exchange({"PING"});
+  // The Redis protocol skips an empty line. An HTTP server waits for one before it answers.
+  client.append_bytes(format_command({"PING"}) + "\r\n");
+  const Reply pong = client.next_reply();
   if (!pong) return failed(failure_of(*client.context_, client.tls_));
   if (pong->type == REDIS_REPLY_ERROR) return failed(text_of(*pong));
   redisSetTimeout(client.context_.get(), {kAnswerTimeoutS, 0});
@@ -167,7 +169,10 @@ std::string format_command(const std::vector<std::string_view>& arguments) {
 }
 
 void Client::append(const std::vector<std::string_view>& arguments) {
-  const std::string command = format_command(arguments);
+  append_bytes(format_command(arguments));
+}
+
+void Client::append_bytes(const std::string& command) {
   if (tls_) {
     tls_->write(command);  // if it fails, so does reading the answer
     return;

@@ -87,6 +87,7 @@ class Client {
   std::expected<std::vector<Reply>, std::string> run_here(
       const std::vector<std::vector<std::string_view>>& commands);
   // Null when the connection broke, or no answer came in time.
+  void append_bytes(const std::string& command);
   Reply exchange(const std::vector<std::string_view>& arguments);
   void append(const std::vector<std::string_view>& arguments);
   Reply next_reply();
