@@ -45,13 +45,12 @@ struct EngineFigures {
   uint64_t compactions = 0;      // finished since it was opened, as the next two
   uint64_t compacted_bytes = 0;  // written by them
   uint64_t flushes = 0;
-  uint64_t damaged_logs = 0;        // times that it found a log lost or damaged
-  uint64_t pending_bytes = 0;       // that compactions are yet to rewrite
-  uint64_t stalls = 0;              // times that it began to slow down or stop writes
-  bool is_stalled = false;          // it does now
-  bool needs_reopening = false;     // its disk was full, and it takes no writes until then
-  bool needs_restart = false;       // likewise, but it is damaged: the operator decides
-  bool has_unsaved_writes = false;  // of a damaged log: they are only in memory
+  uint64_t damaged_logs = 0;     // 1 if it was opened without writes that were synced
+  uint64_t pending_bytes = 0;    // that compactions are yet to rewrite
+  uint64_t stalls = 0;           // times that it began to slow down or stop writes
+  bool is_stalled = false;       // it does now
+  bool needs_reopening = false;  // its disk was full, and it takes no writes until then
+  bool needs_restart = false;    // likewise, but it is damaged: the operator decides
 };
 
 // The map as it was at one moment; released by its last owner, before its engine.

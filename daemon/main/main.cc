@@ -17,8 +17,10 @@
 #include "daemon/main/config.h"
 #include "daemon/main/loop_config.h"
 #include "daemon/main/open_store.h"
+#include "daemon/main/remedy.h"
 #include "daemon/main/secrets.h"
 #include "daemon/main/start_watch.h"
+#include "daemon/node/base/disk_state.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/shell/background_sink.h"
 #include "daemon/shell/event_loop.h"
@@ -39,6 +41,8 @@
 
 namespace torc {
 namespace {
+
+using storage::Verdict;
 
 constexpr int kBadConfig = 2;
 constexpr int kFailed = static_cast<int>(node::ExitCode::kFailed);
@@ -91,24 +95,11 @@ int exit_code_of(const Status& status) {
 // How a daemon ended, or why it did not begin.
 struct Ending {
   int exit_code = kFailed;
-  std::string error;         // for standard error; empty when it has been logged
-  bool is_lost = false;      // the store lacks data that others may have
-  bool is_replaced = false;  // so it does, and the disk is not to blame
-  bool reopens = false;      // the same store is to be opened again
+  std::string error;                  // for standard error; empty when it has been logged
+  Verdict verdict = Verdict::kSound;  // another one only if that has ended it
+  bool is_replaced = false;           // the disk is not to blame for that verdict
+  bool reopens = false;               // the same store is to be opened again
 };
-
-// As RocksEngine::finish(), with some seconds for a full disk.
-bool finish_store(storage::RocksEngine& engine) {
-  constexpr int kSecondsMax = 7;  // RocksDB looks for room every 5 s (sst_file_manager_impl.cc)
-  for (int seconds = 0; !engine.finish(); ++seconds) {
-    if (seconds == kSecondsMax) return false;
-    if (seconds == 0)
-      spdlog::error("waits up to {} s for the disk to take the writes of a damaged log",
-                    kSecondsMax);
-    ::sleep(1);
-  }
-  return true;
-}
 
 // Runs the daemon on the store as it is.
 Ending serve(const Config& config, Secrets& secrets, StartWatch& watch, const StorePast& past,
@@ -139,7 +130,8 @@ Ending serve(const Config& config, Secrets& secrets, StartWatch& watch, const St
   if (!store) {
     const Status& error = store.error();
     const std::string advice = error.code() == StatusCode::kDiskFull ? lost.room_advice() : "";
-    return {exit_code_of(error), error.message() + advice, error.code() == StatusCode::kCorruption};
+    return {exit_code_of(error), error.message() + advice,
+            error.code() == StatusCode::kCorruption ? Verdict::kUnreadable : Verdict::kSound};
   }
   if (gets_copy) lost.note_copy();
   storage::BatchExecutor executor(*store->engine, value_bytes_max);
@@ -161,16 +153,12 @@ Ending serve(const Config& config, Secrets& secrets, StartWatch& watch, const St
   secrets.peers = (*loop)->cluster_key();  // its keys may have changed
   if ((*loop)->reopens()) return {.error = {}, .reopens = true};
   if ((*loop)->is_store_lost()) {
-    const std::string cause = store->damage.empty() ? "" : "at its start, " + store->damage + "; ";
-    return {kFailed, cause + (*loop)->stop_reason(), true, code == node::ExitCode::kReplaced};
+    const std::string cause = store->loss.empty() ? "" : "at its start, " + store->loss + "; ";
+    return {kFailed, cause + (*loop)->stop_reason(), Verdict::kBehind,
+            code == node::ExitCode::kReplaced};
   }
   shell::ignore_stop_signals();
   loop->reset();  // its threads may log and write until they have ended
-  if (!finish_store(*store->engine)) {
-    return {kFailed, fmt::format("a write-ahead log in {} is damaged, and the disk is full or "
-                                 "read-only: its writes may be lost here",
-                                 config.data_dir)};
-  }
   if (code == node::ExitCode::kStopped) {
     if (const std::string damage = store->engine->damage(); !damage.empty())
       spdlog::error("stops with a damaged store: {}", damage);
@@ -229,9 +217,35 @@ std::optional<pb::Place> place_to_take(const shell::LostStore& lost) {
   return place;
 }
 
+// A disk that damages one store after the other is not worth another copy.
+constexpr int kDamagedMax = 3;
+
+// `error`, with what an operator can do. `damaged`: the stores that were since the start.
+std::string with_advice(std::string error, const Config& config, const shell::LostStore& lost,
+                        int damaged) {
+  const int others = lost.place().value_or(pb::Place()).others_size();
+  // To open what is left would hide writes that others have.
+  if (others > 0) error = facts_of(error);
+  if (!error.contains(storage::kDamageAdvice)) error += ". " + std::string(storage::kDamageAdvice);
+  if (others > 0 && damaged == kDamagedMax) {
+    error +=
+        ". This is the third damaged store since the start, so it does not repair itself "
+        "again: check the disk";
+  }
+  if (others > 0 && !config.self_repair) error += node::kSelfRepairAdvice;
+  if (others == 1) {
+    error +=
+        ". In a cluster of two, the other member can admit it only after torc remove --force: "
+        "then leave out --replace, and keep this directory";
+  }
+  if (others == 0 && error.ends_with(storage::kDamageAdvice))  // it names no other way
+    error += ". If no other member has the data, docs/OPERATIONS.md says how to repair it";
+  if (config.self_repair && lost.is_place_damaged())
+    error += ". It cannot repair itself, since its file PLACE is damaged, too";
+  return error;
+}
+
 int run(Config config, StartWatch watch) {
-  // A disk that damages one store after the other is not worth another copy.
-  constexpr int kDamagedMax = 3;
   shell::CrashPoint crash_at;
   if (!config.crash_at.empty()) {
     auto parsed = shell::CrashPoint::parse(config.crash_at);
@@ -276,9 +290,10 @@ int run(Config config, StartWatch watch) {
     const bool is_new = storage::RocksEngine::is_new(config.data_dir);
     Ending ending;
     if (lost.is_unfinished() || (place && is_new && !reason && config.self_repair)) {
-      ending = {kFailed, "data directory " + config.data_dir + " has lost its store", true};
+      ending = {kFailed, "data directory " + config.data_dir + " has lost its store",
+                Verdict::kUnreadable};
     } else if (reason && !place && is_new) {
-      ending = {kFailed, *reason, true};
+      ending = {kFailed, *reason, Verdict::kUnreadable};
     } else if (reason) {
       const std::string repairs =
           *reason + "; what is left of the store lies in " + lost.path() +
@@ -297,37 +312,17 @@ int run(Config config, StartWatch watch) {
       ending = serve(known ? with_others(config, *known) : config, secrets, watch, past, crash_at);
     }
     if (ending.reopens) continue;
-    if (!ending.is_lost) {
-      return ending.error.empty() ? ending.exit_code : fail(ending.exit_code, ending.error);
-    }
 
     damaged += !ending.is_replaced;
-    const int others = lost.place().value_or(pb::Place()).others_size();
-    const bool has_copies = others > 0;
-    if (!config.self_repair || !has_copies || damaged == kDamagedMax) {
-      // To open what is left would hide writes that others have.
-      if (has_copies) ending.error = facts_of(ending.error);
-      if (ending.error.find(storage::kDamageAdvice) == std::string::npos) {
-        ending.error += ". " + std::string(storage::kDamageAdvice);
-      }
-      if (has_copies && damaged == kDamagedMax) {
-        ending.error +=
-            ". This is the third damaged store since the start, so it does not repair itself "
-            "again: check the disk";
-      }
-      if (has_copies && !config.self_repair) ending.error += node::kSelfRepairAdvice;
-      if (others == 1) {
-        ending.error +=
-            ". In a cluster of two, the other member can admit it only after torc remove --force: "
-            "then leave out --replace, and keep this directory";
-      }
-      if (!has_copies && ending.error.ends_with(storage::kDamageAdvice)) {  // it names no other way
-        ending.error +=
-            ". If no other member has the data, docs/OPERATIONS.md says how to repair it";
-      }
-      if (config.self_repair && lost.is_place_damaged())
-        ending.error += ". It cannot repair itself, since its file PLACE is damaged, too";
-      return fail(ending.exit_code, ending.error);
+    const bool has_spare_copies =
+        config.self_repair && place_to_take(lost) && damaged < kDamagedMax;
+    switch (remedy_for(ending.verdict, has_spare_copies)) {
+      case Remedy::kServe:  // so it has, until something else ended it
+        return ending.error.empty() ? ending.exit_code : fail(ending.exit_code, ending.error);
+      case Remedy::kWaitForOperator:
+        return fail(ending.exit_code, with_advice(ending.error, config, lost, damaged));
+      case Remedy::kReplace:
+        break;
     }
     // This daemon does now what the advice says.
     const std::string facts = facts_of(ending.error);

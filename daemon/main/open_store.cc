@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/main/remedy.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/identity/disk_doubt.h"
 #include "storage/batch_executor.h"
@@ -90,10 +91,8 @@ Result<bool> has_noted_loss(storage::Engine& engine) {
 }
 
 // Such a store may lack records of any age, which no disk mark shows.
-Status note_repair_by_hand(storage::Engine& engine, const std::string& dir, bool has_copies) {
-  spdlog::warn("the store was repaired by hand, and may lack records");
-  Status status = storage::forget_purges(engine);
-  if (status.ok() && has_copies) status = note_loss(engine);
+Status note_repair_by_hand(storage::Engine& engine, const std::string& dir) {
+  const Status status = storage::forget_purges(engine);
   return status.ok() ? storage::end_repair_by_hand(dir) : status;
 }
 
@@ -123,27 +122,6 @@ Status store_without_oldest(const fs::path& dir) {
                                        storage::accept_loss_advice(dir)};
 }
 
-// Opens a store whose log has lost acknowledged writes. Whether the others can make up for that is
-// known once this daemon has asked them: they may have lost theirs at the same time.
-Result<std::unique_ptr<storage::RocksEngine>> open_rest(const std::string& dir,
-                                                        const storage::StoreMemory& memory) {
-  const std::vector<fs::path> kept = storage::keep_logs(dir);
-  auto engine = storage::RocksEngine::open(dir, memory, storage::LogLoss::kAccept);
-  for (const fs::path& link : kept) {
-    std::error_code error;
-    if (!engine && fs::exists(fs::path(link).replace_extension(), error)) {
-      fs::remove(link, error);  // the log itself is still there
-    } else {
-      spdlog::warn("{} may hold writes that the store has lost: see docs/OPERATIONS.md",
-                   link.string());
-    }
-  }
-  if (!engine) return engine;
-  // Before anything else is written: later starts cannot tell that something is missing.
-  if (Status noted = note_loss(**engine); !noted.ok()) return std::unexpected(std::move(noted));
-  return engine;
-}
-
 // Brings a store of format 1 to this program's format, and logs how far that is.
 Status migrate_store(const fs::path& dir) {
   using Clock = std::chrono::steady_clock;
@@ -167,6 +145,48 @@ Status migrate_store(const fs::path& dir) {
   });
 }
 
+// Files beside the store which say that it is behind, whatever RocksDB finds in it.
+struct SignsOfLoss {
+  bool is_accepted = false;  // ACCEPT-LOSS
+  bool is_unmarked = false;  // no SYNCED
+  bool is_repaired = false;  // by `ldb repair`
+};
+
+Result<SignsOfLoss> read_signs(const fs::path& dir) {
+  const Result<bool> is_unmarked = storage::has_lost_synced_file(dir);
+  if (!is_unmarked) return std::unexpected(is_unmarked.error());
+  const Result<bool> is_repaired = storage::is_repaired_by_hand(dir);
+  if (!is_repaired) return std::unexpected(is_repaired.error());
+  std::error_code error;
+  return SignsOfLoss{.is_accepted = fs::exists(dir / storage::kAcceptLossFile, error) &&
+                                    !storage::RocksEngine::is_new(dir),
+                     .is_unmarked = *is_unmarked,
+                     .is_repaired = *is_repaired};
+}
+
+// "": it is not.
+std::string why_behind(const storage::Examination& found, const SignsOfLoss& signs) {
+  if (found.verdict == storage::Verdict::kBehind) return found.words;
+  if (signs.is_repaired) return "the store was repaired by hand, and may lack records";
+  if (signs.is_accepted) return "the file ACCEPT-LOSS is there: the store may lack records";
+  if (signs.is_unmarked) return "the file SYNCED is missing or damaged: the store may lack records";
+  return {};
+}
+
+// Beside a store that is set aside, and without PLACE, only this store can say whose copy it is.
+Status check_is_copy(const StoredCluster& cluster, const std::string& dir) {
+  if (cluster.has_other_owners) return {};
+  if (cluster.is_there) {
+    return {StatusCode::kInvalidArgument,
+            "data directory " + dir +
+                " holds lost-store, beside a store that cannot be its copy, since it has no other "
+                "owners. If that store is the right one, move lost-store out of the directory"};
+  }
+  return {
+      StatusCode::kCorruption,
+      "data directory " + dir + " has lost its store, and the file PLACE, which says whose it was"};
+}
+
 }  // namespace
 
 std::string facts_of(const std::string& error) {
@@ -182,25 +202,23 @@ Result<OpenedStore> open_store(const Config& config, const StorePast& past,
     return std::unexpected(std::move(kept));
   if (Status migrated = migrate_store(dir); !migrated.ok())
     return std::unexpected(std::move(migrated));
-  std::error_code error;
-  const bool is_accepted =
-      fs::exists(dir / storage::kAcceptLossFile, error) && !storage::RocksEngine::is_new(dir);
-  const Result<bool> is_unmarked = storage::has_lost_synced_file(dir);
-  if (!is_unmarked) return std::unexpected(is_unmarked.error());
-  if (*is_unmarked && !is_accepted && !past.has_copies) return std::unexpected(unmarked_store(dir));
-  const Result<bool> is_repaired = storage::is_repaired_by_hand(dir);
-  if (!is_repaired) return std::unexpected(is_repaired.error());
+  const Result<SignsOfLoss> signs = read_signs(dir);
+  if (!signs) return std::unexpected(signs.error());
+  const bool may_be_behind =
+      signs->is_accepted ||
+      remedy_for(storage::Verdict::kBehind, past.has_copies && config.self_repair) !=
+          Remedy::kWaitForOperator;
+  if (signs->is_unmarked && !may_be_behind) return std::unexpected(unmarked_store(dir));
   auto engine = storage::RocksEngine::open(
-      dir, memory, is_accepted ? storage::LogLoss::kGiveUp : storage::LogLoss::kRefuse);
-  const bool is_damaged = !engine && engine.error().code() == StatusCode::kCorruption;
-  std::string damage;
-  if (is_damaged && past.has_copies && config.self_repair) {
-    damage = facts_of(engine.error().message());
-    engine = open_rest(config.data_dir, memory);
-    if (engine) spdlog::error("{}: opens with what is left", damage);
-  }
+      dir, memory, may_be_behind ? storage::LogLoss::kAccept : storage::LogLoss::kRefuse);
   if (!engine) return std::unexpected(engine.error());
-  if (!(*engine)->repeat_in_logs(start_keys(), is_accepted || *is_repaired))
+  const std::string loss = why_behind((*engine)->examination(), *signs);
+  if (!loss.empty()) spdlog::error("{}: opens with what is left", loss);
+  for (const fs::path& kept : (*engine)->kept_files())
+    spdlog::warn("{} may hold writes that the store has lost: see docs/OPERATIONS.md",
+                 kept.string());
+
+  if (!(*engine)->repeat_in_logs(start_keys(), signs->is_accepted || signs->is_repaired))
     return std::unexpected(store_without_oldest(dir));
   const auto identity = read_meta(**engine, node::DurableState::kIdentityName);
   if (!identity) return std::unexpected(identity.error());
@@ -213,31 +231,17 @@ Result<OpenedStore> open_store(const Config& config, const StorePast& past,
   const auto topology = read_meta(**engine, node::DurableState::kTopologyName);
   if (!topology) return std::unexpected(topology.error());
   const StoredCluster cluster = stored_cluster(*topology);
-  if (!past.repairs.empty() && past.place.name().empty() && !cluster.has_other_owners) {
-    if (cluster.is_there) {
-      return std::unexpected(Status(
-          StatusCode::kInvalidArgument,
-          "data directory " + config.data_dir +
-              " holds lost-store, beside a store that cannot be its copy, since it has no other "
-              "owners. If that store is the right one, move lost-store out of the directory"));
-    }
-    return std::unexpected(
-        Status(StatusCode::kCorruption,
-               "data directory " + config.data_dir +
-                   " has lost its store, and the file PLACE, which says whose it was"));
+  if (!past.repairs.empty() && past.place.name().empty()) {
+    if (Status copy = check_is_copy(cluster, dir); !copy.ok())
+      return std::unexpected(std::move(copy));
   }
+
   // PLACE may be older than the topology. Without both, the others may still know this daemon.
   const bool may_be_member = !cluster.is_there && !config.bootstrap && identity->has_value();
   const bool has_copies = past.has_copies || cluster.has_other_owners || may_be_member;
-  Status noted;
-  if (*is_repaired) {
-    noted = note_repair_by_hand(**engine, config.data_dir, has_copies);
-  }
-  if ((*is_unmarked || is_accepted) && noted.ok()) {
-    spdlog::warn("the file {}: the store may lack records",
-                 is_accepted ? "ACCEPT-LOSS is there" : "SYNCED is missing or damaged");
-    if (has_copies) noted = note_loss(**engine);
-  }
+  // Before anything else is written: later starts cannot tell that something is missing.
+  Status noted = !loss.empty() && has_copies ? note_loss(**engine) : Status();
+  if (noted.ok() && signs->is_repaired) noted = note_repair_by_hand(**engine, dir);
   // This start may end before it writes, as on a port in use; the log needs the start_keys() even
   // so.
   if (noted.ok() && *identity) static_cast<void>((*engine)->write({}, false));
@@ -253,7 +257,7 @@ Result<OpenedStore> open_store(const Config& config, const StorePast& past,
                                   "the store in " + config.data_dir +
                                       " has lost all epochs in which there were other members"));
   }
-  return OpenedStore{*std::move(engine), std::move(damage)};
+  return OpenedStore{*std::move(engine), loss};
 }
 
 }  // namespace torc

@@ -22,10 +22,10 @@ struct StorePast {
 
 struct OpenedStore {
   std::unique_ptr<storage::RocksEngine> engine;
-  std::string damage;  // of a log that was opened with what is left; else empty
+  std::string loss;  // why it is behind; empty if nothing shows that
 };
 
-// kCorruption: the store lacks data that others may have.
+// kCorruption: the store is unreadable, or behind and waits for an operator (remedy.h).
 Result<OpenedStore> open_store(const Config& config, const StorePast& past,
                                const storage::StoreMemory& memory);
 

@@ -48,25 +48,15 @@ constexpr uint64_t kInodesMin = 64;
 constexpr const char* kFullWords = "too many clients are connected: new ones are refused";
 
 const char* log_alarm(const storage::EngineFigures& engine) {
-  if (engine.has_unsaved_writes)
-    return "the writes of a damaged log are only in memory: do not stop this daemon until its disk "
-           "has taken them";
   return engine.needs_restart ? "the damaged store takes no writes since its disk was full: "
                                 "restart this daemon, after torc export if no other has its data"
                               : "";
-}
-
-std::string rights_alarm(const std::string& dir) {
-  const std::string denied = storage::find_denied(dir);
-  return denied.empty() ? ""
-                        : "this daemon may not open " + denied + ", so its next start may fail";
 }
 
 }  // namespace
 
 EventLoop::EventLoop(EventLoopConfig config)
     : config_(std::move(config)),
-      lock_inode_(storage::lock_inode(config_.data_dir).value_or(0)),
       random_(seeded_random()),
       lost_store_(config_.data_dir),
       board_([this] { wake_->notify(); }) {
@@ -214,8 +204,6 @@ void EventLoop::stay_stopped() {
 // ---- Inputs of the Node
 
 void EventLoop::on_message(pb::Envelope& message) {
-  // A daemon that is about to end must not stop its twin first.
-  if (message.has_duplicate_identity() || message.has_relayed_identity()) check_data_dir();
   if (running_) node_->on_peer_message(message, now());
 }
 
@@ -461,25 +449,7 @@ void EventLoop::raise_format(uint64_t feature_level) {
     is_format_raised_ = storage::raise_format(config_.data_dir).ok();
 }
 
-void EventLoop::check_data_dir() {
-  // The first file that a new store lacks: RocksDB may have written others since.
-  if (const auto format = storage::read_format(config_.data_dir); format && !*format) {
-    // RocksDB would go on writing to files that nobody finds again.
-    stop(node::ExitCode::kDataLost,
-         "the files of data directory " + config_.data_dir +
-             " were deleted or moved while it was in use: FORMAT is missing (if they were only "
-             "moved, start the daemon on them)");
-  }
-  if (storage::lock_inode(config_.data_dir).value_or(lock_inode_) != lock_inode_) {
-    stop(node::ExitCode::kFailed,
-         "data directory " + config_.data_dir +
-             " was replaced while it was in use, or its file LOCK deleted");
-  }
-}
-
 void EventLoop::on_tick() {
-  check_data_dir();
-  if (running_) node_->restate_alarm(rights_alarm_, rights_alarm(config_.data_dir), now());
   if (config_.cluster_key.refresh()) use_cluster_key();
   if (running_ && config_.start_alarm)
     node_->restate_alarm(start_alarm_, config_.start_alarm(), now());
@@ -497,13 +467,6 @@ void EventLoop::publish() {
   snapshot.version = config_.node.version;
   snapshot.storage = storage_->counters();
   tell_disk_space(snapshot);
-  if (snapshot.storage.engine.damaged_logs > damaged_logs_) {
-    damaged_logs_ = snapshot.storage.engine.damaged_logs;
-    spdlog::warn(
-        "a write-ahead log (*.log) in {} does not read back as written; its writes are being saved "
-        "from memory. Check the disk, and that nothing else changes these files",
-        config_.data_dir);
-  }
   if (running_) node_->restate_alarm(log_alarm_, log_alarm(snapshot.storage.engine), now());
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;

@@ -111,8 +111,6 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void deliver_answers();
   void deliver_lost();
   void arm_timer();
-  // Stops the daemon if its data directory is gone, or another one.
-  void check_data_dir();
   void on_tick();
   void publish();
   bool goes_on() const { return is_store_lost() || reopens_; }  // the process, after this loop
@@ -127,7 +125,6 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   const Now& now() { return clock_.now(); }
 
   EventLoopConfig config_;
-  const uint64_t lock_inode_;  // of the store that is open
   uv_loop_t loop_{};
   ReadBuffer buffer_;
   std::mt19937_64 random_;
@@ -148,11 +145,9 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   uint64_t disk_bytes_ = 0;    // its size, as last seen
   std::string clients_alarm_;  // empty: none
   std::string place_alarm_;    // likewise
-  std::string rights_alarm_;   // likewise
   std::string start_alarm_;    // likewise
   std::string log_alarm_;      // likewise
   std::string tls_alarm_;      // likewise
-  uint64_t damaged_logs_ = 0;  // that it has warned of
   std::vector<Address> lost_;
   std::vector<storage::StorageRequest> storage_requests_;
   std::vector<storage::StorageResult> storage_results_;

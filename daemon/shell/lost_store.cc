@@ -15,7 +15,6 @@
 
 #include "daemon/node/moves/copy_receiver.h"
 #include "daemon/shell/text_file.h"
-#include "storage/recovery/special_files.h"
 #include "storage/rocks/data_dir.h"
 
 namespace torc::shell {
@@ -107,7 +106,7 @@ std::string encode(const pb::Place& place) {
 std::string write_place(const fs::path& dir, std::string bytes) {
   if (read_text(dir / kPlace) == bytes) return bytes;
   const fs::path draft = dir / kPlaceDraft;
-  std::ofstream file = storage::open_to_write(draft);
+  std::ofstream file(draft);
   file << bytes;
   file.close();
   std::error_code error;
@@ -143,7 +142,7 @@ bool LostStore::is_unfinished() const {
 void LostStore::note_copy() {
   const auto identity = read_text(dir_ / kIdentity);
   if (!identity || identity == read_text(aside_ / kCopy)) return;
-  storage::open_to_write(aside_ / kCopy) << *identity;
+  std::ofstream(aside_ / kCopy) << *identity;
   // Without the note, it is left to an operator to delete the store that is set aside.
   if (storage::sync_path(aside_ / kCopy).ok()) static_cast<void>(storage::sync_path(aside_));
 }
@@ -183,7 +182,7 @@ Status LostStore::set_aside(const std::string& reason) {
   if (error) return {StatusCode::kIoError, path() + " cannot be renamed: " + error.message()};
   if (!is_copy && !is_unfinished()) {
     fs::create_directory(draft_, error);
-    storage::open_to_write(draft_ / kReason) << reason;
+    std::ofstream(draft_ / kReason) << reason;
   }
   // Without this file it is no store any more, whatever a crash leaves of it.
   if (is_copy) {
@@ -330,7 +329,6 @@ void LostStore::set_place_soon(const pb::Place& place) {
 }
 
 std::string LostStore::keep_place(const pb::Place& place) {
-  if (read_text(dir_ / kPlace) != written_) written_.clear();
   set_place_soon(place);
   if (!has_write_failed_) return {};
   return "the file PLACE cannot be written: if this daemon loses its store, it may not repair "

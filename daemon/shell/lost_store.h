@@ -70,8 +70,7 @@ class LostStore {
   void set_place(const pb::Place& place);
   // Likewise in a thread of its own, since a file system can hang. Does nothing while that runs.
   void set_place_soon(const pb::Place& place);
-  // Likewise, and also if the file was deleted or damaged. Returns an alarm while it cannot be
-  // written; else nothing. REQUIRES: the directory is still that of the open store.
+  // Likewise. Returns an alarm while it cannot be written; else nothing.
   std::string keep_place(const pb::Place& place);
 
  private:

@@ -2,8 +2,6 @@
 
 #include <rocksdb/write_batch.h>
 
-#include <algorithm>
-
 #include "storage/recovery/log_stamp.h"
 
 namespace torc::storage {
@@ -43,62 +41,41 @@ bool has_transaction_marks(const rocksdb::WriteBatch& batch) {
 
 }  // namespace
 
-bool LogHoles::has_reached_mark() const {
-  if (!synced_ || has_foreign_record_) return false;
-  return are_synced_in_tables() || next_ > *synced_;
-}
-
-rocksdb::Status LogHoles::open_to_torn_tail(rocksdb::Options& options,
-                                            const std::function<rocksdb::Status()>& open) const {
-  // Not in this mode at once: it would also cut before the mark, and opening deletes the logs.
-  rocksdb::Status opened = open();
-  if (!opened.IsCorruption() || !has_reached_mark()) return opened;
-  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
-  return open();
-}
-
 void LogHoles::ColumnFamilyLogNumberMap(const std::map<uint32_t, uint64_t>& /*log_numbers*/,
                                         const std::map<std::string, uint32_t>& /*names*/) {
-  next_ = 0;
-  has_foreign_record_ = false;
+  run_ = {};
+  run_.has_begun = true;
 }
 
 rocksdb::WalFilter::WalProcessingOption LogHoles::LogRecordFound(unsigned long long /*log*/,
-                                                                 const std::string& /*file*/,
+                                                                 const std::string& file,
                                                                  const rocksdb::WriteBatch& batch,
                                                                  rocksdb::WriteBatch* /*new_batch*/,
                                                                  bool* /*batch_changed*/) {
+  const bool is_in_run = extend_run(file, batch);
+  if (!tables_end_) {
+    run_.logs_by_stamp.try_emplace(std::string(log_stamp_in(batch)), file);
+    return WalProcessingOption::kIgnoreCurrentRecord;
+  }
+  return is_in_run && run_.first <= *tables_end_ + 1 ? WalProcessingOption::kContinueProcessing
+                                                     : WalProcessingOption::kStopReplay;
+}
+
+bool LogHoles::extend_run(const std::string& file, const rocksdb::WriteBatch& batch) {
+  if (!run_.log_behind_hole.empty()) return false;
   const uint64_t number = number_of(batch);
-  if (number < next_ || has_transaction_marks(batch)) {  // RocksDB would abort
-    has_foreign_record_ = true;
-    return at_damage_;
+  run_.has_stray_record = number < run_.next || has_transaction_marks(batch);
+  if (run_.has_stray_record || (run_.first != 0 && number > run_.next)) {
+    run_.log_behind_hole = file;
+    return false;
   }
-  if (next_ != 0 && number > next_) {
-    return next_ <= synced() ? at_damage_ : WalProcessingOption::kStopReplay;
+  if (run_.first == 0) {
+    run_.first = number;
+    run_.first_log = file;
   }
-  // Before the mark, find_lost_writes() reports a hole at the beginning.
-  if (next_ == 0 && are_synced_in_tables() && number > tables_end_.value_or(0) + 1)
-    return WalProcessingOption::kStopReplay;
-  next_ = number + batch.Count();
-  return WalProcessingOption::kContinueProcessing;
-}
-
-rocksdb::WalFilter::WalProcessingOption LogEnd::LogRecordFound(unsigned long long /*log*/,
-                                                               const std::string& file,
-                                                               const rocksdb::WriteBatch& batch,
-                                                               rocksdb::WriteBatch* /*new_batch*/,
-                                                               bool* /*batch_changed*/) {
-  next_ = std::max(next_, number_of(batch) + batch.Count());
-  logs_.try_emplace(std::string(log_stamp_in(batch)), file);
-  return WalProcessingOption::kIgnoreCurrentRecord;
-}
-
-std::optional<std::string> LogEnd::log_of_another(const rocksdb::DB& db) const {
-  const std::string own = log_stamp_of(db);
-  for (const auto& [stamp, log] : logs_) {
-    if (!stamp.empty() && stamp != own) return log;
-  }
-  return std::nullopt;
+  run_.next = number + batch.Count();
+  run_.last_log = file;
+  return true;
 }
 
 }  // namespace torc::storage

@@ -1,77 +1,51 @@
-// LogHoles: finds records that are missing among the logs of a store. RocksDB numbers all writes,
-// but does not miss any when an older log has lost its end, or a part of a log reads as zeros: it
-// replays what follows. It also decides whether damage lies beyond the synced mark, where it only
-// ends the logs. Used by RocksEngine and CheckpointReader while they open a store.
+// LogHoles: ends the logs of a store at the first record that does not continue the one before it.
+// RocksDB numbers all writes, but replays what follows a log that has lost its end, or a part that
+// reads as zeros. RocksDB calls it while a store opens.
 #pragma once
 
-#include <rocksdb/db.h>
 #include <rocksdb/wal_filter.h>
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 
 namespace torc::storage {
 
-class LogHoles final : public rocksdb::WalFilter {
- public:
-  // The store was synced up to this number; nullopt: unknown.
-  explicit LogHoles(std::optional<uint64_t> synced) : synced_(synced) {}
-
-  // 0 if it is unknown.
-  uint64_t synced() const { return synced_.value_or(0); }
-  // The tables hold all writes up to this number, and the logs go on from there.
-  void note_tables_end(uint64_t last) { tables_end_ = last; }
-  // Whether the tables alone reach the mark.
-  bool are_synced_in_tables() const { return synced_ && tables_end_ >= *synced_; }
-  // Whether the tables and the last replay, up to where it has stopped, reach the mark.
-  bool has_reached_mark() const;
-
-  // Calls `open`, which opens the store with `options`. A power cut can leave unsynced records at
-  // their full length with pages of zeros. So if it fails at damage beyond the mark, it is called
-  // again with `options` that end the logs there, as at a truncated record.
-  rocksdb::Status open_to_torn_tail(rocksdb::Options& options,
-                                    const std::function<rocksdb::Status()>& open) const;
-
-  const char* Name() const override { return "torc.LogHoles"; }
-
-  // For a store that opens without paranoid checks: RocksDB would replay a damaged record then.
-  void stop_at_damage() { at_damage_ = WalProcessingOption::kStopReplay; }
-
-  // RocksDB begins to replay the logs.
-  void ColumnFamilyLogNumberMap(const std::map<uint32_t, uint64_t>& log_numbers,
-                                const std::map<std::string, uint32_t>& names) override;
-  // A hole in what was synced is damage. Another is what a power cut has left of unsynced writes:
-  // the store then ends before it. A number that goes back is of another store, and damage too.
-  WalProcessingOption LogRecordFound(unsigned long long log, const std::string& file,
-                                     const rocksdb::WriteBatch& batch,
-                                     rocksdb::WriteBatch* new_batch, bool* batch_changed) override;
-
- private:
-  const std::optional<uint64_t> synced_;
-  std::optional<uint64_t> tables_end_;
-  bool has_foreign_record_ = false;  // which no power cut explains
-  WalProcessingOption at_damage_ = WalProcessingOption::kCorruptedRecord;
-  uint64_t next_ = 0;  // the number that the next record begins with; 0: any
+// The records from the first one to the first hole. Logs are named by their paths.
+struct LogRun {
+  bool has_begun = false;  // RocksDB has got as far as the logs
+  uint64_t first = 0;      // the number of the first write; 0: there is no record
+  uint64_t next = 0;       // one above that of the last write
+  std::string first_log;
+  std::string last_log;
+  std::string log_behind_hole;    // of the first record that is left out; empty: none is
+  bool has_stray_record = false;  // which no power cut explains: its number goes back, for example
+  std::map<std::string, std::string> logs_by_stamp;  // the first with each stamp (log_stamp.h)
 };
 
-// Finds the number at which the logs end, and whose they are. Has nothing replayed.
-class LogEnd final : public rocksdb::WalFilter {
+class LogHoles final : public rocksdb::WalFilter {
  public:
-  const char* Name() const override { return "torc.LogEnd"; }
+  // Only finds the run, and has nothing replayed.
+  LogHoles() = default;
+  // Has the run replayed, unless it begins too late for tables that end at this number.
+  explicit LogHoles(uint64_t tables_end) : tables_end_(tables_end) {}
+
+  const LogRun& run() const { return run_; }
+
+  const char* Name() const override { return "torc.LogHoles"; }
+  void ColumnFamilyLogNumberMap(const std::map<uint32_t, uint64_t>& log_numbers,
+                                const std::map<std::string, uint32_t>& names) override;
   WalProcessingOption LogRecordFound(unsigned long long log, const std::string& file,
                                      const rocksdb::WriteBatch& batch,
                                      rocksdb::WriteBatch* new_batch, bool* batch_changed) override;
-  // Of the last write; 0: the logs hold none.
-  uint64_t number() const { return next_ - 1; }
-  // The path of a log with a record that another store has written.
-  std::optional<std::string> log_of_another(const rocksdb::DB& db) const;
 
  private:
-  uint64_t next_ = 1;
-  std::map<std::string, std::string> logs_;  // by stamp: the first that has it
+  // False: the record lies behind a hole.
+  bool extend_run(const std::string& file, const rocksdb::WriteBatch& batch);
+
+  std::optional<uint64_t> tables_end_;
+  LogRun run_;
 };
 
 }  // namespace torc::storage

@@ -12,9 +12,9 @@
 
 namespace torc::storage {
 
-// A corruption if the manifest of the store in `dir` repeats records, at which RocksDB would abort,
-// or lacks the record of a flush, whose table RocksDB would delete. Reads up to the first record
-// that is torn or has a wrong checksum; RocksDB reports such damage, and a missing file, itself.
+// A corruption if the manifest of the store in `dir` repeats records. No call of RocksDB can tell,
+// since a build with assertions, as Debian's, aborts there. Reads up to the first record that is
+// torn or has a wrong checksum; RocksDB reports such damage, and a missing file, itself.
 // kIoError: it cannot be read.
 Status check_manifest(const std::filesystem::path& dir);
 

@@ -1,17 +1,14 @@
 #include "storage/recovery/synced_mark.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
 
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
-#include <filesystem>
 #include <utility>
 
-#include "storage/rocks/data_dir.h"
 #include "storage/rocks/store_files.h"
 
 namespace torc::storage {
@@ -55,7 +52,7 @@ Result<SyncedMark> SyncedMark::open(const std::string& path) {
     if (fd >= 0) ::close(fd);
     return std::unexpected(std::move(error));
   }
-  SyncedMark mark(path, fd);
+  SyncedMark mark(fd);
   if (content.sequence_hash == hash_of(content.sequence)) mark.found_ = content.sequence;
   if (content.manifest_hash == hash_of(content.manifest)) {
     mark.manifest_ = content.manifest;
@@ -65,61 +62,22 @@ Result<SyncedMark> SyncedMark::open(const std::string& path) {
   return mark;
 }
 
-SyncedMark::SyncedMark(std::string path, int fd)
-    : path_(std::move(path)), fd_(fd), lock_(present_lock()) {}
-
-uint64_t SyncedMark::present_lock() const {
-  return lock_inode(std::filesystem::path(path_).parent_path()).value_or(0);
-}
-
 SyncedMark::SyncedMark(SyncedMark&& other) noexcept
-    : path_(std::move(other.path_)),
-      fd_(std::exchange(other.fd_, -1)),
-      lock_(other.lock_),
+    : fd_(std::exchange(other.fd_, -1)),
       found_(other.found_),
-      written_(other.written_),
+      is_file_synced_(other.is_file_synced_),
       manifest_(other.manifest_) {}
-
-SyncedMark& SyncedMark::operator=(SyncedMark&& other) noexcept {
-  std::swap(path_, other.path_);
-  std::swap(fd_, other.fd_);
-  std::swap(lock_, other.lock_);
-  std::swap(found_, other.found_);
-  std::swap(written_, other.written_);
-  std::swap(manifest_, other.manifest_);
-  return *this;
-}
 
 SyncedMark::~SyncedMark() {
   if (fd_ >= 0) ::close(fd_);
 }
 
-void SyncedMark::keep_file() {
-  const auto now = std::chrono::steady_clock::now();
-  if (now < look_at_) return;
-  look_at_ = now + std::chrono::seconds(1);
-  struct stat file{};
-  if (::fstat(fd_, &file) != 0 || inode_of(path_) == file.st_ino) return;
-  // The whole directory is being deleted, or belongs to another store by now.
-  if (lock_ == 0 || present_lock() != lock_) return;
-  const int fd = ::open(path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-  if (fd < 0) return;
-  ::close(std::exchange(fd_, fd));
-  if (::lseek(fd_, 0, SEEK_END) > 0) return;  // set() tells whether it is an old copy
-  written_.reset();
-}
-
-bool SyncedMark::set(uint64_t sequence) {
-  keep_file();
-  Content content{};
-  const bool is_own =
-      !written_ || ::pread(fd_, &content, sizeof content, 0) < 0 || content.sequence == *written_;
-  content = {sequence, hash_of(sequence), manifest_, hash_of(manifest_)};
+void SyncedMark::set(uint64_t sequence) {
+  const Content content{sequence, hash_of(sequence), manifest_, hash_of(manifest_)};
   const bool is_written = ::pwrite(fd_, &content, sizeof content, 0) == sizeof content;
   // Else a power cut could leave the file empty or half grown, which looks like damage.
-  if (!written_) ::fdatasync(fd_);
-  written_ = is_written ? std::optional(sequence) : std::nullopt;
-  return is_own;
+  if (!is_file_synced_) ::fdatasync(fd_);
+  is_file_synced_ = is_written;
 }
 
 }  // namespace torc::storage

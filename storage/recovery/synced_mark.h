@@ -4,11 +4,9 @@
 // writes. The file also has the ManifestMark. Used by the engine's one writer.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "storage/status.h"
 
@@ -30,31 +28,22 @@ class SyncedMark {
   // Likewise. Older versions write none.
   static Result<ManifestMark> read_manifest(const std::string& path);
   SyncedMark(SyncedMark&& other) noexcept;
-  SyncedMark& operator=(SyncedMark&& other) noexcept;
   ~SyncedMark();
 
   // The mark when the file was opened. nullopt: the file is new, or was torn by a crash.
   std::optional<uint64_t> found() const { return found_; }
 
   // Everything up to `sequence` is durable. A mark that cannot be written stays behind.
-  // False: somebody else has written the file since the last call, as by copying an old store here.
-  bool set(uint64_t sequence);
+  void set(uint64_t sequence);
   // Each later set() writes it, too.
   void note(const ManifestMark& manifest) { manifest_ = manifest; }
 
  private:
-  SyncedMark(std::string path, int fd);
-  uint64_t present_lock() const;
-  // Creates the file again if it was deleted or renamed, or goes on with one that was put in its
-  // place; looks once a second.
-  void keep_file();
+  explicit SyncedMark(int fd) : fd_(fd) {}
 
-  std::string path_;
   int fd_ = -1;
-  uint64_t lock_ = 0;  // as lock_inode() was when the file was opened
-  std::chrono::steady_clock::time_point look_at_;
   std::optional<uint64_t> found_;
-  std::optional<uint64_t> written_;
+  bool is_file_synced_ = false;
   ManifestMark manifest_;
 };
 

@@ -4,12 +4,8 @@
 #pragma once
 
 #include <rocksdb/listener.h>
-#include <rocksdb/metadata.h>
 
 #include <atomic>
-#include <chrono>
-#include <cstdint>
-#include <filesystem>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -26,8 +22,7 @@ class TableDamage : public rocksdb::EventListener {
   void note(std::string words);
   // Notes the damage that a read has met, if any. Returns its status, with a damaged file added
   // where RocksDB names none.
-  Status note_read(rocksdb::DB& db, Status read);
-  void note_overwritten(const rocksdb::DB& db);
+  Status note_read(Status read);
   // What was found first, and in which file; empty when nothing was.
   std::string words() const;
 
@@ -43,40 +38,11 @@ class TableDamage : public rocksdb::EventListener {
   // For a store that has opened with such a pile: waits until it is merged, or found to be stuck.
   void wait_for_writes(rocksdb::DB& db);
 
-  // Notes a table that was deleted, cut or would not open, or a manifest or format that was deleted
-  // or changed, under the open store, which goes on without noticing until its next start. Looks at
-  // most once in some seconds.
-  void look_at_files(rocksdb::DB& db);
-  // The same, at once, for a store that is about to close.
-  void look_last(rocksdb::DB& db);
-  // The part of that which opens no table and needs no second look, at once. False: damage.
-  bool check_files(rocksdb::DB& db);
-
  private:
-  struct SeenManifest {
-    std::filesystem::path path;
-    uint64_t bytes = 0;
-    uint64_t hash = 0;  // of these
-    uint64_t inode = 0;
-  };
-
-  void look(rocksdb::DB& db);
-  // The store reads the footer and index of a table only once. Each look reads those of a few more.
-  void open_next_tables(rocksdb::DB& db);
-  // Whether bytes that it had at the last call are others now, or the whole file is. RocksDB only
-  // appends to it.
-  bool has_changed(const std::filesystem::path& manifest);
-
   mutable std::mutex mutex_;
   std::string words_;
   std::once_flag lets_pile_up_;
-  std::chrono::steady_clock::time_point look_at_;
   std::atomic<bool> is_remembered_ = false;
-  std::atomic<bool> had_other_manifest_ = false;
-  std::atomic<bool> had_bad_format_ = false;
-  std::atomic<uint64_t> last_opened_ = 0;  // the number of a table
-  std::mutex manifest_mutex_;
-  SeenManifest manifest_;
 };
 
 // As Engine::keys_in_gap: reads the memtables and each table by itself, as far as that goes.

@@ -11,8 +11,6 @@
 #include <string_view>
 #include <utility>
 
-#include "storage/recovery/special_files.h"
-
 namespace torc::storage {
 namespace {
 
@@ -24,6 +22,8 @@ using rocksdb::IOStatus;
 constexpr size_t kFooterBytes = 53;
 constexpr size_t kVersionAt = 41;
 constexpr uint32_t kVersion = 5;
+// A higher one is damage, for which the error of RocksDB would name no file.
+constexpr uint32_t kVersionMax = 15;
 constexpr std::string_view kMagic = "\xf7\xcf\xf4\x85\xb7\x41\xe2\x88";
 
 IOStatus damage_in(const std::string& path) {
@@ -70,7 +70,7 @@ class FooterCheck {
     if (!footer->ends_with(kMagic)) return true;
     // The tools of another RocksDB may write a newer version, or other checksums.
     if (const uint32_t version = number_at(*footer, kVersionAt); version != kVersion)
-      return version > kVersion;
+      return version > kVersion && version <= kVersionMax;
     CodedInputStream handles = stream_of(*footer, 1);
     const auto metaindex = next_handle(handles);
     if (!metaindex || !next_handle(handles)) return false;
@@ -171,8 +171,7 @@ std::shared_ptr<rocksdb::FileSystem> with_checked_footers(
 
 rocksdb::Env* env_with_checked_footers() {
   static rocksdb::Env* const env =
-      rocksdb::NewCompositeEnv(with_checked_footers(without_pipes(rocksdb::FileSystem::Default())))
-          .release();
+      rocksdb::NewCompositeEnv(with_checked_footers(rocksdb::FileSystem::Default())).release();
   return env;
 }
 

@@ -14,7 +14,7 @@ namespace torc::storage {
 std::shared_ptr<rocksdb::FileSystem> with_checked_footers(
     const std::shared_ptr<rocksdb::FileSystem>& disk);
 
-// RocksDB's default, with that check and without_pipes(). Never destroyed.
+// RocksDB's default, with that check. Never destroyed.
 rocksdb::Env* env_with_checked_footers();
 
 }  // namespace torc::storage

@@ -7,9 +7,6 @@
 #include <cstdlib>
 #include <string>
 
-#include "storage/engine.h"
-#include "storage/rocks/rocks_status.h"
-
 namespace torc::storage {
 
 // Compactions give way to requests: when these need all processors, a compaction still gets about a
@@ -62,14 +59,9 @@ void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
 }
 
 void end_process(const rocksdb::Status& error) {
-  const std::string why =
-      error.IsPathNotFound()
-          ? "files of its store were deleted or moved while it was in use: " +
-                from_rocks(error).message() + ". Move them back, if you can. " +
-                std::string(kDamageAdvice)
-          : "its store takes no more writes; start it again: " + error.ToString();
   ::alarm(5);  // ends the process if standard error hangs
-  std::fprintf(stderr, "torcd: ends, since %s\n", why.c_str());
+  std::fprintf(stderr, "torcd: ends, since its store takes no more writes; start it again: %s\n",
+               error.ToString().c_str());
   std::_Exit(EXIT_FAILURE);
 }
 

@@ -4,20 +4,17 @@
 #include <rocksdb/env.h>
 #include <xxhash.h>
 
-#include <climits>
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <map>
 
-#include "storage/recovery/damaged_log.h"
 #include "storage/recovery/log_holes.h"
 #include "storage/recovery/manifest.h"
-#include "storage/recovery/special_files.h"
 #include "storage/recovery/store_opening.h"
 #include "storage/recovery/synced_mark.h"
 #include "storage/recovery/table_damage.h"
 #include "storage/recovery/table_footer.h"
+#include "storage/recovery/verdict.h"
 #include "storage/rocks/checkpoints.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/rocks_open.h"
@@ -32,17 +29,10 @@ namespace fs = std::filesystem;
 constexpr int kOpenFilesMax = 256;  // tables
 constexpr size_t kReadAheadBytes = 1 << 20;
 
-// RocksDB would write its diary into the backup. Only the name of a damaged log is kept of it.
-struct DamagedLogNote : rocksdb::Logger {
-  DamagedLogNote() : Logger(rocksdb::WARN_LEVEL) {}
+// RocksDB would write its diary into the backup.
+struct NoDiary : rocksdb::Logger {
   using Logger::Logv;
-  void Logv(const char* format, va_list arguments) override {
-    char line[2 * PATH_MAX];
-    std::vsnprintf(line, sizeof line, format, arguments);
-    if (auto named = damaged_log_named_by(line)) log = *std::move(named);
-  }
-
-  std::string log;
+  void Logv(const char* /*format*/, va_list /*arguments*/) override {}
 };
 
 // All that was acknowledged before a backup began is in its tables. RocksDB would replay any newer
@@ -70,7 +60,7 @@ using Sizes = std::map<std::string, uintmax_t>;
 
 Sizes read_sizes(const fs::path& dir) {
   Sizes sizes;
-  std::ifstream list = open_to_read(dir / Checkpoints::kSizesFile);
+  std::ifstream list(dir / Checkpoints::kSizesFile);
   std::string name;
   for (uintmax_t bytes = 0; list >> name >> bytes;) sizes.emplace(name, bytes);
   return sizes;
@@ -162,14 +152,11 @@ class ReadOnlyEngine final : public Engine {
 Result<std::unique_ptr<LogHoles>> replay_logs(const std::string& dir, rocksdb::Options& options) {
   options.env = env_with_checked_footers();
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
-  const auto mark = SyncedMark::read(fs::path(dir) / kSyncedFile);
-  if (!mark) return std::unexpected(mark.error());
-  auto holes = std::make_unique<LogHoles>(*mark);
-  options.wal_filter = holes.get();
-  const auto lost = find_lost_writes(dir, options, *holes);
-  if (!lost) return std::unexpected(lost.error());
-  if (*lost) return std::unexpected(Status(StatusCode::kCorruption, (*lost)->words));
-  return holes;
+  const auto found = examine_store(dir, options);
+  if (!found) return std::unexpected(found.error());
+  if (found->verdict >= Verdict::kBehind)
+    return std::unexpected(Status(StatusCode::kCorruption, found->words));
+  return replay_as_examined(*found, options);
 }
 
 }  // namespace
@@ -197,22 +184,14 @@ Result<std::unique_ptr<Engine>> CheckpointReader::open_any_format(const std::str
   rocksdb::Options options;
   options.env = &env;
   options.max_open_files = kOpenFilesMax;
-  const auto note = std::make_shared<DamagedLogNote>();
-  options.info_log = note;
+  options.info_log = std::make_shared<NoDiary>();
   Result<std::unique_ptr<LogHoles>> holes;
   if (logs == Logs::kReplay && log_bytes(dir) > 0) holes = replay_logs(dir, options);
   if (!holes) return std::unexpected(holes.error());
   ReadOnlyRocks store;
-  const auto open = [&] { return store.open(options, dir); };
-  const rocksdb::Status opened = *holes ? (*holes)->open_to_torn_tail(options, open) : open();
-  if (!opened.ok()) {
-    Status status = from_rocks(opened);
-    const std::string why =
-        note->log.empty()
-            ? status.message()
-            : note->log + ", the log of its newest writes, is damaged (" + status.message() + ")";
-    return std::unexpected(Status(status.code(), called + " cannot be opened: " + why));
-  }
+  if (const Status opened = from_rocks(store.open(options, dir)); !opened.ok())
+    return std::unexpected(
+        Status(opened.code(), called + " cannot be opened: " + opened.message()));
   if (Status whole = check_tables(dir, sizes, store.db()); !whole.ok())
     return std::unexpected(std::move(whole));
   return std::make_unique<ReadOnlyEngine>(*std::move(holes), std::move(store));

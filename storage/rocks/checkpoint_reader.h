@@ -11,7 +11,7 @@ namespace torc::storage {
 
 class CheckpointReader {
  public:
-  // kReplay is for a data directory, in which it needs room for a moment. kInUse: a daemon has it.
+  // kReplay is for a data directory, whose lock it takes for a moment. kInUse: a daemon has it.
   enum class Logs { kIgnore, kReplay };
   // Writing to this engine fails. kInvalidArgument: no backup is there; kUnsupported: its format is
   // another one.

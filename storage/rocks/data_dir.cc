@@ -15,7 +15,6 @@
 #include <fstream>
 #include <string_view>
 
-#include "storage/recovery/special_files.h"
 #include "storage/recovery/synced_mark.h"
 #include "storage/rocks/store_files.h"
 
@@ -25,7 +24,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::string_view kFormatPrefix = "torc data format ";
-constexpr std::string_view kKeptLogSuffix = ".log.kept";
 constexpr uint64_t kOpenBytes = 4 << 20;  // what opening takes beside the logs
 
 Status errno_status(const std::string& what) {
@@ -74,7 +72,7 @@ Result<std::optional<uint32_t>> read_format(const fs::path& dir) {
   const fs::path path = dir / kFormatFile;
   if (is_missing(path)) return std::nullopt;
   errno = 0;
-  std::ifstream file = open_to_read(path);
+  std::ifstream file(path);
   std::string line;
   if (!file || std::getline(file, line).bad()) return std::unexpected(read_error(path));
   uint32_t version = 0;
@@ -93,7 +91,7 @@ Status write_format(const fs::path& dir, uint32_t format) {
   const fs::path path = dir / kFormatFile;
   const fs::path draft = dir / (std::string(kFormatFile) + ".new");
   errno = 0;
-  std::ofstream file = open_to_write(draft);
+  std::ofstream file(draft);
   file << kFormatPrefix << format << '\n';
   file.close();
   if (!file) return errno_status("cannot write " + draft.string());
@@ -120,8 +118,9 @@ Status raise_format(const fs::path& dir) {
 
 bool is_store_file(std::string_view name) {
   // RocksDB's are in file/filename.cc.
-  constexpr std::array<std::string_view, 6> kNumbered{".sst",  ".ldb",   ".log",
-                                                      ".blob", ".dbtmp", kKeptLogSuffix};
+  constexpr std::array<std::string_view, 7> kNumbered{".sst",   ".ldb",      ".log",     ".blob",
+                                                      ".dbtmp", ".log.kept", ".sst.kept"};
+  // A crash of an older version can have left the two trial folders.
   constexpr std::array<std::string_view, 9> kNamed{
       "CURRENT",   "FORMAT",    "FORMAT.new",     "IDENTITY",  "LOG",
       kSyncedFile, "log-trial", "manifest-trial", kDamagedFile};
@@ -171,17 +170,6 @@ DirLock::~DirLock() {
   if (fd_ >= 0) ::close(fd_);
 }
 
-std::optional<uint64_t> inode_of(const fs::path& path) {
-  struct stat file{};
-  return ::stat(path.c_str(), &file) == 0 ? std::optional<uint64_t>(file.st_ino) : std::nullopt;
-}
-
-// RocksDB keeps this file open, so no other file gets its number.
-std::optional<uint64_t> lock_inode(const fs::path& dir) {
-  const std::optional<uint64_t> inode = inode_of(dir / "LOCK");
-  return inode || errno != ENOENT ? inode : 0;
-}
-
 Status keep_sign_of_repair(const fs::path& dir) {
   std::error_code error;
   if (is_missing(dir / kFirstManifest) || !has_tables(dir)) return {};
@@ -224,18 +212,6 @@ std::string accept_loss_advice(const fs::path& dir) {
                                  : " in which `ldb repair` may find more (docs/OPERATIONS.md),";
   return std::string("Else keep a copy of the directory,") + repair +
          " and open it with what is left: touch " + (dir / kAcceptLossFile).string();
-}
-
-std::vector<fs::path> keep_logs(const fs::path& dir) {
-  std::vector<fs::path> links;
-  for (const fs::path& log : files_of(dir, ".log")) {
-    if (!holds_records(log)) continue;
-    const fs::path link = fs::path(log).replace_extension(kKeptLogSuffix);
-    std::error_code error;
-    fs::create_hard_link(log, link, error);
-    if (!error) links.push_back(link);
-  }
-  return links;
 }
 
 bool has_tables(const fs::path& dir) {
@@ -281,22 +257,6 @@ bool has_inodes(const fs::path& dir, uint64_t count) {
 
 bool can_create_files(const fs::path& dir) {
   return has_inodes(dir, 2) && !is_read_only(dir);
-}
-
-fs::path find_denied(const fs::path& dir) {
-  if (is_denied(dir, R_OK | X_OK)) return dir;
-  for (const std::string_view name : {std::string_view("LOCK"), kSyncedFile}) {
-    if (is_denied(dir / name, R_OK | W_OK)) return dir / name;
-  }
-  std::error_code error;
-  int left = 256;
-  for (fs::directory_iterator at(dir, error), end; !error && at != end && left-- > 0;
-       at.increment(error)) {
-    const std::string name = at->path().filename();
-    const bool is_read = !name.starts_with("LOG") && !name.starts_with("OPTIONS-");
-    if (is_store_file(name) && is_read && is_denied(at->path(), R_OK)) return at->path();
-  }
-  return {};
 }
 
 uint64_t log_bytes(const fs::path& dir) {

@@ -8,7 +8,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "storage/status.h"
 
@@ -71,22 +70,11 @@ class DirLock {
   Status status_;
 };
 
-// Nullopt: the file is gone, or cannot be looked at.
-std::optional<uint64_t> inode_of(const std::filesystem::path& path);
-// Tells the store that is open in `dir` from a copy that was put in its place; 0: there is none.
-// Nullopt: it cannot be looked at.
-std::optional<uint64_t> lock_inode(const std::filesystem::path& dir);
-
 // It is missing, or holds no mark: then a store cannot tell whether its logs are whole. It gets a
 // new one with its next synced write.
 Result<bool> has_lost_synced_file(const std::filesystem::path& dir);
 // The sentence of an error that tells of kAcceptLossFile.
 std::string accept_loss_advice(const std::filesystem::path& dir);
-
-// A store that opens with what is left deletes its logs, and so the writes behind the damage. This
-// gives each a second name, NUMBER.log.kept, where the file system can, and returns the new ones.
-// They are store files, and become durable with that deletion.
-std::vector<std::filesystem::path> keep_logs(const std::filesystem::path& dir);
 
 // Whether there are tables of a store. True if the directory cannot be listed.
 bool has_tables(const std::filesystem::path& dir);
@@ -110,9 +98,6 @@ bool is_read_only(const std::filesystem::path& dir);
 // It may, and there are inodes for a log and a table. To be asked before each flush: RocksDB does
 // not go on after it has failed to create a log.
 bool can_create_files(const std::filesystem::path& dir);
-// The directory, or a file of the store, that this process may not open as a start would.
-// Empty if there is none. Looks at no more than 256 files.
-std::filesystem::path find_denied(const std::filesystem::path& dir);
 
 // The size of the store's logs. What they hold is written to tables before they are deleted, while
 // the store runs or when it is opened, and needs as much room again.

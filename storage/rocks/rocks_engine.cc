@@ -1,7 +1,6 @@
 #include "storage/rocks/rocks_engine.h"
 
 #include <rocksdb/db.h>
-#include <rocksdb/transaction_log.h>
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
@@ -9,7 +8,6 @@
 #include <filesystem>
 
 #include "storage/recovery/log_holes.h"
-#include "storage/recovery/log_scrubber.h"
 #include "storage/recovery/log_stamp.h"
 #include "storage/recovery/manifest.h"
 #include "storage/recovery/store_opening.h"
@@ -45,37 +43,29 @@ std::string_view view(const rocksdb::Slice& bytes) {
 struct RocksEngine::Impl {
   Impl(const std::string& dir, std::unique_ptr<LogHoles> found_holes,
        std::unique_ptr<rocksdb::DB> store, std::shared_ptr<TableDamage> found,
-       std::shared_ptr<BackgroundJobs> running, NewLogs& new_logs, SyncedMark synced,
-       const StoreMemory& memory)
+       std::shared_ptr<BackgroundJobs> running, SyncedMark synced, const StoreMemory& memory)
       : holes(std::move(found_holes)),
         db(std::move(store)),
         damage(std::move(found)),
         jobs(std::move(running)),
-        logs(*db, torn, new_logs),
         mark(std::move(synced)),
         memtable_bytes(memory.memtable_bytes),
         values(value_cache_bytes(memory.cache_bytes)),
         reclaimer(*db),
         checkpoints(*db, dir) {}
-  // Closing deletes all unknown files in the directory, which may be another one by now.
-  ~Impl() {
-    if (is_replaced()) db->DisableFileDeletions();
-  }
 
+  Examination examination;
+  std::vector<fs::path> kept_files;
   std::unique_ptr<DirLock> dir_lock;
   std::unique_ptr<LogHoles> holes;  // the options of the store point to it
   std::unique_ptr<rocksdb::DB> db;
-  const std::optional<uint64_t> lock = lock_inode(db->GetName());
-  const std::optional<uint64_t> manifest = manifest_inode();  // the same if only LOCK is deleted
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
   std::shared_ptr<LoggedKeys> logged;
   std::once_flag first_write;
   bool has_written = false;  // else its start may have been refused, and must leave it as it is
-  bool is_finished = false;
   RocksScan scan{*db};
   TornLog torn{*db};
-  LogScrubber logs;
   const std::string log_stamp = log_stamp_of(*db);
   SyncedMark mark;
   uint64_t marked_flushes = 0;
@@ -85,13 +75,8 @@ struct RocksEngine::Impl {
   SpaceReclaimer reclaimer;
   Checkpoints checkpoints;
 
-  std::optional<uint64_t> manifest_inode() const {
-    return inode_of(fs::path(db->GetName()) / manifest_of(db->GetName()));
-  }
-  bool is_replaced() const { return lock_inode(db->GetName()) != lock; }
   bool takes_last_write() const {
-    return has_written && !is_replaced() && can_create_files(db->GetName()) &&
-           !jobs->figures().is_stalled;
+    return has_written && can_create_files(db->GetName()) && !jobs->figures().is_stalled;
   }
   rocksdb::WriteBatch new_batch(size_t bytes = 0) const {
     rocksdb::WriteBatch batch(bytes);
@@ -114,23 +99,22 @@ struct RocksEngine::Impl {
     // The record of a compaction needs no mark: without it, its inputs are missed.
     if (const uint64_t flushes = jobs->flushes(); std::exchange(marked_flushes, flushes) != flushes)
       mark_manifest(*db, mark);
-    if (mark.set(db->GetLatestSequenceNumber())) return;
-    damage->note_overwritten(*db);
-    flush_memtables(*db, true);  // saves what the log held
+    mark.set(db->GetLatestSequenceNumber());
   }
 };
 
 RocksEngine::RocksEngine(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 RocksEngine::~RocksEngine() {
-  if (!impl_->is_finished) finish();
+  if (impl_->takes_last_write()) log_keys_if_due();
 }
 
-bool RocksEngine::finish() {
-  if (!std::exchange(impl_->is_finished, true) && impl_->takes_last_write()) log_keys_if_due();
-  if (impl_->has_written && !impl_->is_replaced()) impl_->damage->look_last(*impl_->db);
-  const bool is_gone = impl_->is_replaced() && impl_->manifest_inode() != impl_->manifest;
-  return is_gone || impl_->logs.save_writes();
+const Examination& RocksEngine::examination() const {
+  return impl_->examination;
+}
+
+const std::vector<fs::path>& RocksEngine::kept_files() const {
+  return impl_->kept_files;
 }
 
 void RocksEngine::log_keys_if_due() {
@@ -164,53 +148,34 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   rocksdb::Options options = make_options(memory, error ? UINT64_MAX : disk.capacity);
   // A directory that once held a store and holds none now is damaged, not new.
   options.create_if_missing = !*format;
-  const fs::path mark_path = fs::path(dir) / kSyncedFile;
-  std::string advice(kDamageAdvice);
-  if (has_records(dir)) advice += ". " + accept_loss_advice(dir);
-  const bool accepts_loss = loss != LogLoss::kRefuse;
-  if (accepts_loss) options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
-  const auto marked = SyncedMark::read(mark_path);
-  if (!marked) return std::unexpected(marked.error());
-  auto holes = std::make_unique<LogHoles>(accepts_loss ? std::nullopt : *marked);
-  const uint64_t synced = holes->synced();
-  options.wal_filter = holes.get();
-  const auto trial = find_lost_writes(dir, options, *holes);
-  if (!trial) return std::unexpected(trial.error());
-  const std::optional<LostWrites>& lost = *trial;
-  if (lost && lost->kind == LostWrites::kForeignLog)
-    return std::unexpected(Status(StatusCode::kInvalidArgument, lost->words));
-  const bool are_in_tables = lost && lost->kind == LostWrites::kInTables;
-  if (are_in_tables || (lost && loss != LogLoss::kGiveUp && !is_missing(mark_path))) {
-    const std::string way = are_in_tables ? std::string(kDamageAdvice) + kRepairAdvice : advice;
-    return std::unexpected(Status(StatusCode::kCorruption, lost->words + ". " + way));
-  }
-  // A link to nowhere must refuse the start now: RocksDB 11 deletes the logs as it opens.
-  if (fs::is_symlink(mark_path, error)) {
-    if (const auto linked = SyncedMark::open(mark_path); !linked)
-      return std::unexpected(linked.error());
-  }
+  const bool has_store = *format || !is_missing(fs::path(dir) / "CURRENT");
+  const auto found = has_store ? examine_store(dir, options) : Examination();
+  if (!found) return std::unexpected(found.error());
+  if (found->verdict > (loss == LogLoss::kAccept ? Verdict::kBehind : Verdict::kDamaged))
+    return std::unexpected(refusal_of(dir, *found));
+
+  // Before the logs are deleted, since it can fail. A new file holds no mark until the first sync.
+  auto mark = SyncedMark::open(fs::path(dir) / kSyncedFile);
+  if (!mark) return std::unexpected(mark.error());
+  auto kept = keep_doubtful_files(dir, *found);
+  if (!kept) return std::unexpected(kept.error());
+  auto holes = replay_as_examined(*found, options);
   const auto damage = std::make_shared<TableDamage>();
   const auto jobs = std::make_shared<BackgroundJobs>();
-  const auto new_logs = std::make_shared<NewLogs>();
   const auto logged = std::make_shared<LoggedKeys>();
-  options.listeners.insert(options.listeners.end(), {new_logs, logged});  // the store keeps them
-  auto opened = open_db(options, dir, *holes, damage, jobs);
-  if (!opened) return std::unexpected(opened.error());
+  // `damage` takes back errors that `jobs` would end at.
+  options.listeners = {logged, damage, jobs};
+  damage->note(found->table_error);
+  auto store = open_db(options, dir, *found);
+  if (!store) return std::unexpected(store.error());
 
-  std::unique_ptr<rocksdb::DB> store = *std::move(opened);
-  auto mark = SyncedMark::open(mark_path);
-  if (!mark) return std::unexpected(mark.error());
-  const uint64_t last = store->GetLatestSequenceNumber();
-  if (synced > last) {  // the trial above leaves damaged logs to the opening
-    return std::unexpected(
-        Status(StatusCode::kCorruption, short_log_words(dir, last, synced) + ". " + advice));
-  }
-  delete_replayed_logs(*store);
-  damage->recall(*store);
-  mark_manifest(*store, *mark);
-  if (const auto found = mark->found()) mark->set(*found);  // this start may never sync
+  damage->recall(**store);
+  mark_manifest(**store, *mark);
+  if (const auto synced = mark->found()) mark->set(*synced);  // this start may never sync
   std::unique_ptr<RocksEngine> engine(new RocksEngine(std::make_unique<Impl>(
-      dir, std::move(holes), std::move(store), damage, jobs, *new_logs, *std::move(mark), memory)));
+      dir, std::move(holes), *std::move(store), damage, jobs, *std::move(mark), memory)));
+  engine->impl_->examination = *found;
+  engine->impl_->kept_files = *std::move(kept);
   engine->impl_->dir_lock = std::move(dir_lock);
   engine->impl_->logged = logged;
   if (!*format) {
@@ -271,7 +236,7 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
     *result = impl_->values.fill(view(slices[m]), found, misses[m].ticket);
     if (result->has_value() || statuses[m].IsNotFound()) continue;
     if (!statuses[m].ok()) {
-      result = std::unexpected(impl_->damage->note_read(db, from_rocks(statuses[m])));
+      result = std::unexpected(impl_->damage->note_read(from_rocks(statuses[m])));
       continue;
     }
     if (values[m].IsPinned()) {
@@ -332,7 +297,7 @@ Status RocksEngine::scan(std::string_view begin, std::string_view end, const Vis
                          const Snapshot* at) {
   rocksdb::ReadOptions options;
   if (at != nullptr) options.snapshot = static_cast<const RocksSnapshot*>(at)->get();
-  return impl_->damage->note_read(*impl_->db, impl_->scan.run(options, begin, end, visit));
+  return impl_->damage->note_read(impl_->scan.run(options, begin, end, visit));
 }
 
 std::vector<std::string> RocksEngine::keys_in_gap(std::string_view begin, std::string_view end,
@@ -371,7 +336,6 @@ uint64_t RocksEngine::approximate_bytes(std::string_view begin, std::string_view
 Result<BackupList> RocksEngine::backup(const BackupStep& step) {
   if (step.kind != BackupStep::kCreate) return impl_->checkpoints.run(step);
   if (Status status = impl_->torn.check(); !status.ok()) return std::unexpected(status);
-  impl_->damage->check_files(*impl_->db);
   const std::string words = impl_->damage->words();
   if (words.empty()) return impl_->checkpoints.run(step);
   return std::unexpected(Status(StatusCode::kCorruption, "the store is damaged: " + words));
@@ -381,12 +345,10 @@ EngineFigures RocksEngine::figures() {
   EngineFigures figures = impl_->jobs->figures();
   impl_->db->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &figures.pending_bytes);
-  figures.damaged_logs = impl_->logs.found();
-  figures.has_unsaved_writes = impl_->logs.has_unsaved_writes();
+  figures.damaged_logs = impl_->examination.verdict == Verdict::kBehind ? 1 : 0;
   if (impl_->torn.is_final()) {
     // A damaged store may not open again, and can still be read.
-    figures.needs_reopening =
-        impl_->damage->check_files(*impl_->db) && impl_->damage->words().empty();
+    figures.needs_reopening = impl_->damage->words().empty();
     figures.needs_restart = !figures.needs_reopening;
   }
   return figures;
@@ -394,8 +356,6 @@ EngineFigures RocksEngine::figures() {
 
 std::string RocksEngine::damage() {
   impl_->torn.flush_if_needed();
-  impl_->logs.look();
-  impl_->damage->look_at_files(*impl_->db);
   impl_->damage->let_tables_pile_up(*impl_->db);
   impl_->damage->remember(*impl_->db);
   return impl_->damage->words();

@@ -4,11 +4,13 @@
 // Threads as in engine.h.
 #pragma once
 
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "storage/engine.h"
+#include "storage/recovery/verdict.h"
 
 namespace torc::storage {
 
@@ -20,11 +22,10 @@ struct StoreMemory {
   size_t tables_max = 1536;
 };
 
-// What to do with a store whose log has lost synced writes.
+// What to do with a store that is behind (Verdict::kBehind).
 enum class LogLoss {
   kRefuse,
-  kAccept,  // it opens with what was written before them
-  kGiveUp,  // also if a whole log is gone
+  kAccept,  // it opens with what was written before the loss
 };
 
 class RocksEngine : public Engine {
@@ -33,16 +34,16 @@ class RocksEngine : public Engine {
   static bool is_new(const std::string& dir);
 
   // Creates the directory and its parents if they are missing. kInUse: this or another process has
-  // opened it; kUnsupported: its format is another one; kCorruption: its log is damaged.
+  // opened it; kUnsupported: its format is another one; kCorruption: it is unreadable, or behind.
   static Result<std::unique_ptr<RocksEngine>> open(const std::string& dir, StoreMemory memory = {},
                                                    LogLoss loss = LogLoss::kRefuse);
 
   // Closes cleanly. Unsynced data is left to the operating system, as before.
   ~RocksEngine() override;
-  // After the last write; else the destructor calls it. Saves the writes of damaged logs. False:
-  // the disk has not taken them, and they may be lost unless a later call succeeds. Also
-  // looks at the files once more, for damage().
-  bool finish();
+  // As it was found before it was opened.
+  const Examination& examination() const;
+  // What opening would have deleted, and may hold lost writes (keep_doubtful_files()).
+  const std::vector<std::filesystem::path>& kept_files() const;
   // From the next write on, each log repeats these few keys (logged_keys.h). False: the store has
   // lost its oldest table or its first log, now or before, and that was never accepted.
   [[nodiscard]] bool repeat_in_logs(std::vector<std::string> keys, bool accepts_loss = false);

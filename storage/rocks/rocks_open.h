@@ -28,7 +28,7 @@ inline rocksdb::Status open_rocks(const rocksdb::Options& options, const std::st
 // it closes one, and they may be the only copy of their writes. So it can delete no file.
 class ReadOnlyRocks {
  public:
-  // REQUIRES: it is not open.
+  // REQUIRES: it is not open. After a failure it can be called again.
   rocksdb::Status open(rocksdb::Options options, const std::string& dir) {
     env_ = rocksdb::NewCompositeEnv(std::make_shared<KeptFiles>(options.env->GetFileSystem()));
     options.env = env_.get();

@@ -12,7 +12,6 @@
 
 #include "storage/key_codec.h"
 #include "storage/recovery/bad_sectors.h"
-#include "storage/recovery/special_files.h"
 #include "storage/recovery/table_footer.h"
 #include "storage/rocks/info_log.h"
 
@@ -87,18 +86,15 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   rocksdb::Options options;
   // Never destroyed, like RocksDB's own: its threads may outlive main().
   static rocksdb::Env* const env =
-      rocksdb::NewCompositeEnv(
-          with_lenient_info_log(with_checked_footers(
-              with_bad_sectors_as_damage(without_pipes(rocksdb::FileSystem::Default())))))
+      rocksdb::NewCompositeEnv(with_lenient_info_log(with_checked_footers(
+                                   with_bad_sectors_as_damage(rocksdb::FileSystem::Default()))))
           .release();
   options.env = env;
   options.target_file_size_base = table_bytes;
   options.max_bytes_for_level_base = table_bytes * 4;
   options.max_compaction_bytes = table_bytes * 8;
-  // The log must be recovered completely. A tail torn by a crash was never acknowledged and is cut.
-  // With damage before the tail the store does not open; RocksDB's default mode would silently drop
-  // everything after it. A damaged length near the end looks like a torn tail; the synced mark
-  // detects it. LogHoles changes the mode for damage beyond that mark.
+  // So RocksDB reports a damaged log; its default mode would silently drop everything behind the
+  // damage. The synced mark then tells whether that is a loss (recovery/verdict.h).
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   options.write_dbid_to_manifest = true;  // for log_stamp.h; the file IDENTITY has no checksum
   options.paranoid_checks = true;

@@ -10,7 +10,6 @@
 #include <memory>
 
 #include "storage/engine.h"
-#include "storage/recovery/special_files.h"
 #include "storage/rocks/data_dir.h"
 
 namespace torc::storage {
@@ -63,7 +62,7 @@ std::optional<uint64_t> current_log(rocksdb::DB& db) {
 }
 
 std::optional<std::string> read_current(const fs::path& dir) {
-  std::ifstream current = open_to_read(dir / "CURRENT");
+  std::ifstream current(dir / "CURRENT");
   if (!current) return std::nullopt;
   std::string name;
   std::getline(current, name);

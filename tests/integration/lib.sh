@@ -36,11 +36,10 @@ cluster() { "$root/scripts/cluster" "$1" --dir "$dir" --base-port "$base_port" "
 cli() { timeout 30 redis-cli -p "$((base_port + $1 - 1))" "${@:2}"; }
 torc() { "$build_dir/torc" -c "127.0.0.1:$base_port,127.0.0.1:$((base_port + 1)),127.0.0.1:$((base_port + 2))" "$@"; }
 resp() { "$root/scripts/resp" "$@"; }
-launcher=() # a command with which launch_as runs the daemon
 # launch_as I NAME FLAGS...: runs daemon I on its data directory, and does not wait until it serves.
 launch_as() {
   local port=$((base_port + $1 - 1))
-  "${launcher[@]}" "$build_dir/torcd" --data-dir "$dir/n$1/data" --name "$2" --client "127.0.0.1:$port" \
+  "$build_dir/torcd" --data-dir "$dir/n$1/data" --name "$2" --client "127.0.0.1:$port" \
     --peer "127.0.0.1:$((port + 100))" --http "127.0.0.1:$((port + 200))" "${@:3}" 2>>"$dir/n$1/torcd.log" &
   echo $! >"$dir/n$1/torcd.pid"
 }
@@ -125,6 +124,14 @@ liveness_is() {
   got=$("$build_dir/torc" -c "127.0.0.1:$((base_port + $1 - 1))" --json status |
     jq -r --arg name "$2" '.members[] | select(.name == $name) | .liveness')
   [[ $got == "$3" ]] || { echo "$2 is $got"; return 1; }
+}
+
+# rot_tables I: daemon I, which runs, gets a bad block of keys, and meets it. A backup makes the table first.
+rot_tables() {
+  local table
+  torc backup "rot$RANDOM" || return
+  for table in "$dir/n$1"/data/*.sst; do printf damage | dd of="$table" bs=1 seek=10 conv=notrunc status=none; done
+  timeout 5 "$build_dir/torc" -c "127.0.0.1:$((base_port + $1 - 1))" repair || true
 }
 
 clean_up() {

@@ -3,6 +3,7 @@
 #include <endian.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstring>
 #include <utility>
@@ -176,8 +177,9 @@ std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
   if (store) return *std::move(store);
   if (store.error().code() == StatusCode::kInUse)
     return std::unexpected("a daemon runs on " + dir + ": use torc export, or stop it");
-  const bool is_denied = store.error().code() == StatusCode::kIoError &&
-                         (storage::is_read_only(dir) || !storage::find_denied(dir).empty());
+  const bool is_denied =
+      store.error().code() == StatusCode::kIoError &&
+      (storage::is_read_only(dir) || store.error().message().contains(std::strerror(EACCES)));
   return std::unexpected(
       store.error().message() + ". " +
       (is_denied ? "Salvage a copy that you may read and write: the check of its logs needs that"

@@ -257,7 +257,7 @@ void add_storage(const MetricsSnapshot& snapshot, MetricFamilies& families) {
                  engine.pending_bytes);
   families.counter("torc_engine_flushes_total", "Memtables written to tables.", engine.flushes);
   families.counter("torc_engine_damaged_logs_total",
-                   "Times that a log did not read back as written.", engine.damaged_logs);
+                   "1 if the store was opened without synced writes.", engine.damaged_logs);
 }
 
 void add_process(const std::string& version, const ProcessFigures& process,

@@ -35,7 +35,7 @@ TEST_CASE("rocks: a log of another store is named and refused, and the right one
   const fs::path kept = fs::path(other.dir.data()) / "kept";
   fs::rename(own.log, kept);
   fs::copy(other.log, own.log);
-  for (const LogLoss loss : {LogLoss::kRefuse, LogLoss::kAccept, LogLoss::kGiveUp}) {
+  for (const LogLoss loss : {LogLoss::kRefuse, LogLoss::kAccept}) {
     const auto engine = RocksEngine::open(own.dir.data(), {}, loss);
     REQUIRE_FALSE(engine);
     CHECK(engine.error().message().contains("two stores: " + own.log.filename().string()));

@@ -79,22 +79,6 @@ TEST_CASE("manifest: repeated records are refused, where RocksDB would abort") {
   CHECK(read.error().message().contains("has records twice"));
 }
 
-TEST_CASE("manifest: in that of a first start, no single missing record costs a table") {
-  const size_t records = Store().bounds().size() - 1;
-  size_t refused = 0;
-  for (size_t i = 0; i < records; ++i) {
-    CAPTURE(i);
-    Store store;
-    const std::vector<size_t> at = store.bounds();
-    store.manifest.erase(at.at(i), at.at(i + 1) - at.at(i));
-    const auto engine = store.open();
-    CHECK(files_of(store.dir(), ".sst").size() >= 2);
-    if (engine) CHECK(store.value(**engine) == "two");
-    refused += !engine && engine.error().message().contains("has lost a record");
-  }
-  CHECK(refused >= 2);
-}
-
 TEST_CASE("manifest: no run of missing records costs a table, even if losses are accepted") {
   Store store;
   SUBCASE("of a first start") {}
@@ -111,7 +95,7 @@ TEST_CASE("manifest: no run of missing records costs a table, even if losses are
       fs::copy(store.dir(), copy);
       std::ofstream(copy / manifest_of(copy), std::ios::binary)
           << store.manifest.substr(0, at[first]) << store.manifest.substr(at[end]);
-      if (const auto engine = RocksEngine::open(copy, {}, LogLoss::kGiveUp)) {
+      if (const auto engine = RocksEngine::open(copy, {}, LogLoss::kAccept)) {
         for (const char* key : {"kone", "ktwo", "last"}) CHECK((*engine)->get(key).value());
       } else {
         CHECK(files_of(copy, ".sst").size() == files_of(store.dir(), ".sst").size());
@@ -131,7 +115,7 @@ TEST_CASE(
   const auto engine = store.open();
   REQUIRE_FALSE(engine);
   CHECK(engine.error().message().contains("has lost records"));
-  CHECK(RocksEngine::open(store.dir(), {}, LogLoss::kGiveUp));
+  CHECK(RocksEngine::open(store.dir(), {}, LogLoss::kAccept));
   CHECK(RocksEngine::open(store.dir()));
 }
 

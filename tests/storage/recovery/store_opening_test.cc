@@ -1,4 +1,4 @@
-// The trial before a store is opened: no state of its directory may get around it.
+// The examination before a store is opened: no state of its directory may get around it.
 #include "storage/recovery/store_opening.h"
 
 #include <doctest/doctest.h>
@@ -45,14 +45,14 @@ TEST_CASE("store opening: a manifest that cannot be linked is checked all the sa
   }
 }
 
-TEST_CASE("store opening: if the trial cannot run, the store is not opened") {
+TEST_CASE("store opening: if a log cannot be read, the store is not opened") {
   const TempDir dir;
   cut_off_table(make_store(dir.data()));
-  fs::create_directory(dir.data() + "/000002.log");
+  fs::create_directory(dir.data() + "/000099.log");
   const auto engine = RocksEngine::open(dir.data());
   REQUIRE_FALSE(engine);
   CHECK(engine.error().code() == StatusCode::kIoError);
-  CHECK(engine.error().message().contains("000002.log"));
+  CHECK(engine.error().message().contains("000099.log"));
   CHECK(has_tables(dir.data()));
 }
 

@@ -13,7 +13,7 @@
 #include "storage/bulk.h"
 #include "storage/key_codec.h"
 #include "storage/purge.h"
-#include "storage/recovery/damaged_log.h"
+#include "storage/recovery/store_opening.h"
 #include "storage/recovery/table_damage.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
@@ -152,14 +152,7 @@ std::vector<std::string> fill_and_damage(const fs::path& dir) {
   return keys;
 }
 
-TEST_CASE("rocks engine: it tells of the first bad block, or else of a file that is gone") {
-  const TempDir temp;
-  const std::vector<std::string> keys = fill_and_damage(temp.data());
-  const auto engine = RocksEngine::open(temp.data()).value();
-  engine->multi_get(keys);
-  fs::remove(fs::path(temp.data()) / "CURRENT");
-  CHECK(engine->damage().contains("may not open again"));
-
+TEST_CASE("rocks engine: it tells of the first bad block") {
   TableDamage damage;
   for (const char* words : {"a bad block", "another one"}) damage.note(words);
   CHECK(damage.words() == "a bad block");
@@ -181,29 +174,6 @@ TEST_CASE("rocks engine: a restart forgets a bad block only if the table is whol
   damage_middle(dir);  // flips the bit back
   CHECK((*RocksEngine::open(dir))->damage().empty());
   CHECK_FALSE(fs::exists(dir / kDamagedFile));
-}
-
-TEST_CASE("rocks engine: what was written over CURRENT is not taken for the name of a file") {
-  const TempDir temp;
-  const auto engine = RocksEngine::open(temp.data()).value();
-  std::ofstream(fs::path(temp.data()) / "CURRENT") << "rubbish\n";
-  CHECK_FALSE(engine->damage().contains("rubbish"));
-}
-
-TEST_CASE("rocks engine: a file that is damaged just before a stop is found by it") {
-  for (const std::string name : {"", "CURRENT", "FORMAT", "MANIFEST"}) {
-    CAPTURE(name);
-    const TempDir temp;
-    const auto engine = RocksEngine::open(temp.data()).value();
-    write(*engine, "key");
-    REQUIRE(engine->damage().empty());  // the next look is seconds away
-    for (const auto& file : fs::directory_iterator(temp.data())) {
-      if (!name.empty() && file.path().filename().string().starts_with(name))
-        fs::resize_file(file, 3);
-    }
-    CHECK(engine->finish());
-    CHECK(engine->damage().ends_with("may not open again") == !name.empty());
-  }
 }
 
 TEST_CASE("rocks engine: a sector of a table that the disk cannot read is damage, if that lasts") {
@@ -235,7 +205,7 @@ TEST_CASE("rocks engine: a sector of a table that the disk cannot read is damage
     REQUIRE_FALSE(value.has_value());
     CHECK(value.error().code() == StatusCode::kCorruption);
     CHECK(engine->damage().contains(kBadSectorWords));
-    CHECK(explain_damage(temp.data(), value.error()).code() == StatusCode::kIoError);  // at a start
+    CHECK(opening_error(temp.data(), value.error()).code() == StatusCode::kIoError);  // at a start
   }
   for (const int file : {good, bad}) ::close(file);
 }
@@ -354,20 +324,6 @@ TEST_CASE("table footer: a store opens with damage at which RocksDB aborts, and 
   REQUIRE_FALSE(read);
   CHECK(read.error().code() == StatusCode::kCorruption);
   CHECK(read.error().message().contains(store.table.filename().string()));
-}
-
-TEST_CASE("rocks engine: a sound table that is copied over an open one is damage") {
-  const OneTable store, other;
-  REQUIRE(store.sound.size() == other.sound.size());
-  const auto engine = RocksEngine::open(store.data()).value();
-  REQUIRE(engine->get("k"));
-  SUBCASE("it is as long") {
-    store.damage(0, other.sound);
-  }
-  SUBCASE("it is longer") {
-    store.damage(0, store.sound + store.sound);
-  }
-  CHECK(engine->damage().contains(store.table.string() + " was changed"));
 }
 
 }  // namespace

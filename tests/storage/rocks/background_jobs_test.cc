@@ -74,24 +74,5 @@ TEST_CASE("helper: a writer whose tables are damaged" * doctest::skip()) {
   write_until_the_end(*engine);
 }
 
-TEST_CASE("background jobs: a write that finds its directory deleted advises a replacement") {
-  const TempDir temp;
-  run_helper("helper: a writer without a directory", temp.data());
-  std::string said;
-  std::getline(std::ifstream(temp.data() + ".err"), said);
-  CHECK(said.contains("were deleted or moved while it was in use"));
-  CHECK(said.ends_with(kDamageAdvice));
-}
-
-TEST_CASE("helper: a writer without a directory" * doctest::skip()) {
-  const char* dir = helper_dir();
-  if (dir == nullptr) return;
-  const auto engine = RocksEngine::open(dir).value();
-  if (std::freopen((std::string(dir) + ".err").c_str(), "w", stderr) == nullptr) ::_exit(126);
-  std::setbuf(stderr, nullptr);
-  std::filesystem::remove_all(dir);
-  write_until_the_end(*engine);
-}
-
 }  // namespace
 }  // namespace torc::storage::background_jobs_test

@@ -198,23 +198,6 @@ TEST_CASE("checkpoints: a backup whose manifest has lost its end is refused") {
   CHECK_FALSE(CheckpointReader::has_sizes(path));
 }
 
-TEST_CASE("checkpoints: none is made of a store whose files have changed a moment ago") {
-  for (const char* part : {"MANIFEST", ".sst"}) {
-    const TempDir temp;
-    const auto engine = RocksEngine::open(temp.data()).value();
-    REQUIRE(engine->write(std::vector<Mutation>{{"a", "1"}}, false).ok());
-    REQUIRE(engine->backup({BackupStep::kCreate, "a", ""}));
-    REQUIRE(engine->damage().empty());
-    for (const auto& file : fs::directory_iterator(temp.data())) {
-      if (file.path().filename().string().contains(part))
-        std::ofstream(file.path()) << std::string(9000, 'x');
-    }
-    const auto made = engine->backup({BackupStep::kCreate, "b", ""});
-    REQUIRE_FALSE(made);
-    CHECK(made.error().message().contains(part));
-  }
-}
-
 TEST_CASE("checkpoints: no changed byte of the manifest makes a backup open in an older state") {
   const TempDir temp;
   const auto engine = RocksEngine::open(temp.data()).value();
