@@ -7,12 +7,6 @@
 
 namespace torc::node {
 
-void Node::Impl::wake(Duration slept) {
-  if (!is_member()) return;
-  expiry_clock_.on_sleep(slept);
-  clock_watch_.on_sleep(slept);
-}
-
 void Node::Impl::follow_up() {
   if (gossip_.has_moved()) {
     for (const NodeId member : gossip_.take_moved()) return_check_.on_moved(member);
@@ -111,7 +105,6 @@ void Node::Impl::on_state_ready() {
 void Node::Impl::on_view_changed(const ClusterView* before) {
   const ClusterView& view = *cluster_.view;
   replica_.on_view_changed();  // first: others may write to it at once
-  expiry_clock_.on_view_changed(before);
   runtime_.metrics.epoch = view.epoch();
   runtime_.metrics.digest = view.digest();
   const uint64_t level = view.topology().body().feature_level();
@@ -132,19 +125,18 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     clock_.keep_ahead();
     status_.start();
     changes_.start();
-    clock_watch_.start();
     version_watch_.start();
     features_.start();
     copy_receiver_.start(state_.restarts());
     repairer_.start();
   }
   move_log_.on_view_changed(before);
-  if (before != nullptr) {
-    clock_watch_.on_view_changed(*before);
-    keeper_.tell_removed(*before);
-  }
+  if (before != nullptr) keeper_.tell_removed(*before);
   gossip_.on_view_changed(before, state_.restarts());
   if (before == nullptr) {
+    interval_clock_.start();
+    clock_.keep_moving();
+    clock_alarms_.start();
     twin_.start();
     return_check_.start();
     seeds_.start();
@@ -152,8 +144,10 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     streams_.start();
     flaps_.start(state_.restarts());
   } else {
+    interval_clock_.on_view_changed();
     service_.look();
   }
+  expiry_clock_.count_floors();
   disk_doubt_.on_view_changed();
   agreement_.on_view_changed();
   proposer_.on_view_changed();

@@ -51,9 +51,10 @@
 #include "daemon/node/operators/ring_json.h"
 #include "daemon/node/operators/status_desk.h"
 #include "daemon/node/repair/repairer.h"
+#include "daemon/node/time/clock_alarms.h"
 #include "daemon/node/time/clock_keeper.h"
-#include "daemon/node/time/clock_watch.h"
 #include "daemon/node/time/expiry_clock.h"
+#include "daemon/node/time/interval_clock.h"
 #include "daemon/node/time/time_desk.h"
 
 #include "daemon/node/node.h"
@@ -127,8 +128,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   template <typename Handle>
   void input(Now now, Handle handle) {
     const Instant before = std::exchange(runtime_.now, now).at;
-    time_.wall_jumps.look(now.at, now.wall_ms);
-    if (now.at - before >= ClockWatch::kOversleptMin) wake(now.at - before);
+    if (now.at - before > IntervalClock::kPauseMax && is_member()) interval_clock_.start();
     handle();
     follow_up();
     if (cluster_.dismissal != nullptr) {
@@ -156,8 +156,6 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void answer(pb::Envelope& message, Judgment::Outsider outsider);
   void take_as_newcomer(pb::Envelope& message);
   void take(pb::Envelope& message, bool tells_health);
-  // Before an input that comes so long after the one before.
-  void wake(Duration slept);
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
   void follow_catch_up();
@@ -170,7 +168,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   NodeConfig config_;
   Runtime runtime_;
   ClusterState cluster_{config_};
-  TimeState time_{runtime_.now, cluster_};
+  TimeState time_{runtime_.now};
   HealthState health_{cluster_};
   DiskState disk_{cluster_};
   Instant started_;
@@ -191,10 +189,11 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   AddressBook addresses_{runtime_, cluster_, disk_, twin_, config_};
   SeedCaller seeds_{runtime_, cluster_, disk_marks_, disk_doubt_};
   Redialer redialer_{runtime_, cluster_};
-  ClockWatch clock_watch_{runtime_, cluster_, time_, disk_};
+  IntervalClock interval_clock_{runtime_, cluster_, time_, disk_, gossip_};
+  ClockAlarms clock_alarms_{runtime_, cluster_, time_};
   VersionWatch version_watch_{runtime_, cluster_};
   ClockKeeper clock_{runtime_, time_, disk_};
-  ExpiryClock expiry_clock_{runtime_, cluster_, time_, clock_watch_};
+  ExpiryClock expiry_clock_{runtime_, cluster_, time_};
   PurgeFence fence_{runtime_};
   Replica replica_{runtime_, cluster_, time_, disk_, clock_, expiry_clock_, fence_, *this};
   Coordinator coordinator_{runtime_,      cluster_, time_, health_, disk_,    clock_,
@@ -221,7 +220,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   ChangeDesk changes_{runtime_, cluster_, time_, status_, propose_};
   RingJson ring_{cluster_};
   BackupDesk backups_{runtime_, cluster_, time_, disk_, ring_};
-  TimeDesk time_desk_{runtime_, time_, clock_watch_};
+  TimeDesk time_desk_{runtime_, time_};
   ServiceWatch service_{runtime_, cluster_, time_, health_, disk_};
   StreamWatch streams_{runtime_, cluster_, health_, twin_};
   FlapWatch flaps_{runtime_, cluster_, health_};

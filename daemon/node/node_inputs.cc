@@ -42,7 +42,7 @@ void Node::Impl::answer(pb::Envelope& message, Judgment::Outsider outsider) {
       return;
     case Judgment::Outsider::kAbsurdClock:
       ++runtime_.metrics.absurd_clocks;
-      return clock_watch_.on_absurd_clock({message.from()});
+      return clock_alarms_.on_absurd_clock({message.from()});
     case Judgment::Outsider::kRemoved:
       // It does not stop before others keep the writes that it has kept.
       if (message.has_handoff()) return repairer_.on_message(message);
@@ -65,9 +65,7 @@ void Node::Impl::take_as_newcomer(pb::Envelope& message) {
 void Node::Impl::take(pb::Envelope& message, bool tells_health) {
   using Message = pb::Envelope;
   const NodeId from{message.from()};
-  const bool is_gossip = message.has_gossip() || message.has_push_pull();
-  // Before a reply counts: this daemon may have been cut off while the floors rose.
-  if (!is_gossip && message.majority_floor() != 0)
+  if (message.majority_floor() != 0)
     expiry_clock_.on_majority_floor(from, message.majority_floor());
   switch (message.message_case()) {
     case Message::kMerge:
@@ -86,23 +84,13 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health) {
       return replica_.on_page(message);
     case Message::kPageReply:
       return coordinator_.on_page_reply(message);
-    case Message::kGossip: {
+    case Message::kGossip:
       if (tells_health) service_.on_gossip(message);
       streams_.on_gossip(message);
       repairer_.on_gossip(message);
-      // By a stream it may be late, so it tells no clock.
-      if (message.wall_ms() == 0) {
-        expiry_clock_.on_stream_probe(from, message.majority_floor());
-        return gossip_.on_packet(message);
-      }
-      const bool is_fresh = gossip_.is_fresh(message.gossip());
-      clock_watch_.on_told_time(message, is_fresh);
-      clock_watch_.on_sample(from, message.wall_ms(), message.cluster_ms(),
-                             message.gossip().topology_epoch(), is_fresh, message.wall_jumps());
-      expiry_clock_.on_peer_floor(from, message.expiry_floor(), message.majority_floor());
-      expiry_clock_.on_peer_time(from, message.cluster_ms());
+      interval_clock_.on_gossip(message);
+      if (message.expiry_floor() != 0) expiry_clock_.on_peer_floor(from, message.expiry_floor());
       return gossip_.on_packet(message);
-    }
     case Message::kPushPull:
       return gossip_.on_push_pull(message);
     case Message::kStreamProbe:

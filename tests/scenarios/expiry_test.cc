@@ -93,6 +93,24 @@ TEST_CASE("expiry: after a blackout, before the third daemon is up, a slow clock
   }
 }
 
+TEST_CASE("expiry: with one member down and one clock wrong, the others restart in turns") {
+  for (const int64_t off_ms : {-kHourMs, kHourMs}) {
+    ExpiryStory story;
+    story.crash(2);
+    story.node(1).wall().jump(off_ms);
+    for (const size_t i : {0, 1, 0, 1}) {
+      story.crash(i);
+      story.start(i);
+      story.run_for(seconds(3));
+      story.set_for(0, "k", 2000);
+      story.run_for(milliseconds(1800));
+      CHECK(story.read(1, "k") == "v");
+      story.run_for(milliseconds(400));
+      CHECK(story.read(1, "k") == "(nothing)");
+    }
+  }
+}
+
 TEST_CASE("expiry: after a blackout, a clock a day ahead and a slow one end no key") {
   for (const int64_t slow_ms : {0, -2000, -7000, -600'000}) {
     ExpiryStory story;

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "daemon/node/time/clock_watch.h"
+#include "daemon/node/time/clock_alarms.h"
 #include "tests/scenarios/expiry_story.h"
 
 namespace torc::sim::low_guess_test {
@@ -34,7 +34,7 @@ struct BehindStory : DarkStory {
 bool is_refused(const std::optional<node::Reply>& reply) {
   const auto* const error = std::get_if<node::ErrorReply>(&reply.value());
   return error != nullptr && error->code == node::ErrorReply::kUnavailable &&
-         error->message.contains(node::kLowGuessWords);
+         error->message.contains(node::kClocksDifferWords);
 }
 
 TEST_CASE("expiry: a member that hears no clock, and whose own jumps, still reads living keys") {

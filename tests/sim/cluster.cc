@@ -272,18 +272,6 @@ void Cluster::on_answer(size_t node, node::RequestId id, node::Reply reply) {
   found.mapped().sink(&reply);
 }
 
-void Cluster::on_floor_dropped(size_t node, uint64_t floor) {
-  size_t running = 0;
-  size_t above = 0;
-  for (const auto& other : nodes_) {
-    running += other->running();
-    above += other->running() && other->expiry_floor() > floor;
-  }
-  if (above > 1 && above >= membership::majority_of(running)) {
-    on_violation(node, "the floor of the expiry clock fell, though a majority has told it");
-  }
-}
-
 void Cluster::on_epoch_spoken(size_t node, uint64_t epoch, uint64_t digest) {
   if (epoch == 0) return;
   const auto [known, fresh] = epochs_.emplace(epoch, digest);

@@ -141,7 +141,6 @@ class Cluster : private SimNodeHost {
   void on_epoch_spoken(size_t node, uint64_t epoch, uint64_t digest) override;
   void on_process_ended(size_t node, const std::string& reason) override;
   void on_data_lost(size_t node, const std::string& reason) override;
-  void on_floor_dropped(size_t node, uint64_t floor) override;
   void on_violation(size_t node, std::string message) override;
   void watch(node::RequestId id, Instant from);
 

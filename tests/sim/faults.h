@@ -63,7 +63,7 @@ struct FaultFigures {
 
 class Faults {
  public:
-  static constexpr Duration kPauseMax = std::chrono::seconds(13);  // above ClockWatch::kSleepMax
+  static constexpr Duration kPauseMax = std::chrono::seconds(13);  // > IntervalClock::kPauseMax
 
   Faults(Cluster& cluster, FaultSet allowed, Random random);
 

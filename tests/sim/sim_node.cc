@@ -10,7 +10,6 @@
 #include "daemon/node/base/frame.h"
 #include "daemon/node/base/needed_level.h"
 #include "daemon/node/epochs/durable_state.h"
-#include "daemon/node/time/expiry_clock.h"
 #include "storage/record.h"
 #include "tests/sim/describe.h"
 
@@ -36,13 +35,6 @@ bool stores_epoch(const storage::StorageRequest& request) {
   const auto* write = std::get_if<storage::WriteMeta>(&request.op);
   return write != nullptr && !write->values.empty() &&
          write->values.front().first == node::DurableState::kTopologyName;
-}
-
-std::optional<uint64_t> stored_floor(const storage::StorageRequest& request) {
-  const auto* write = std::get_if<storage::WriteMeta>(&request.op);
-  if (write == nullptr || write->values.empty()) return std::nullopt;
-  const auto& [name, value] = write->values.front();
-  return name == node::ExpiryClock::kFloorName ? node::decode_counter(value) : std::nullopt;
 }
 
 }  // namespace
@@ -374,10 +366,6 @@ node::Backlog SimNode::backlog(const Address& to, node::Channel channel) {
 
 void SimNode::submit(storage::StorageRequest request) {
   if (trap_ && stores_epoch(request)) std::exchange(trap_, {})();
-  if (const auto floor = stored_floor(request); floor && *floor < expiry_floor_) {
-    world_.host.on_floor_dropped(index_, *floor);
-    expiry_floor_ = *floor;
-  }
   disk_.submit(std::move(request));
 }
 

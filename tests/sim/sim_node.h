@@ -47,8 +47,6 @@ class SimNodeHost {
   virtual void on_process_ended(size_t node, const std::string& reason) = 0;
   // Likewise, but the program starts again by itself, without its data.
   virtual void on_data_lost(size_t node, const std::string& reason) = 0;
-  // The floor of its expiry clock, above this one so far, is to become this one.
-  virtual void on_floor_dropped(size_t node, uint64_t floor) = 0;
   virtual void on_violation(size_t node, std::string message) = 0;
 };
 
@@ -129,7 +127,6 @@ class SimNode : public node::Env, public NetworkEndpoint {
   size_t index() const { return index_; }
   Disk& disk() { return disk_; }
   WallClock& wall() { return wall_; }
-  uint64_t expiry_floor() const { return expiry_floor_; }  // as it last told a reader
 
   // NetworkEndpoint
   bool on_bytes(node::Channel channel, std::string_view bytes) override;

@@ -23,7 +23,7 @@ namespace {
 
 // As daemon/node/repair/handoff.h names them.
 constexpr std::string_view kKeptPrefix = "handoff/";
-// As ExpiryClock and ClockWatch name them.
+// As ExpiryClock names it. Only older versions store the time.
 constexpr std::string_view kFloorName = "expiry_floor";
 constexpr std::string_view kTimeName = "cluster_time";
 
@@ -187,7 +187,7 @@ std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
 }
 
 uint64_t estimate_lead_ms(storage::Engine& store) {
-  constexpr uint64_t kUsualMsMax = 12'000;  // as in TimeState::expiry_lead_ms()
+  constexpr uint64_t kUsualMsMax = 12'000;  // a stored time can be 10 s older than the floor
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   const uint64_t now_ms =
       std::max<uint64_t>(wall / std::chrono::milliseconds(1), stored_ms(store, kTimeName));

@@ -6,6 +6,7 @@
 
 #include "daemon/node/base/owners.h"
 #include "daemon/node/data/causal_context.h"
+#include "daemon/node/time/clock_alarms.h"
 #include "storage/reconcile.h"
 
 namespace torc::node {
@@ -133,9 +134,6 @@ void AtomicRound::advance() {
         work_.lead->record = std::move(*merge_.mutable_merge()->mutable_record());
         // Those that gave no promise, or have forgotten it, take part when they are asked again.
         if (replies_.failed_set() != 0) work_.lead.reset();
-        if (services().expiry.was_behind(decided_at_ms_, age()) && begins_lifetime(work_)) {
-          return fail(ErrorReply::kTimeout, "the lifetime has begun by a time that was behind");
-        }
         deliver();
         return;
 
@@ -152,12 +150,12 @@ bool AtomicRound::is_confirmed() const {
 }
 
 bool AtomicRound::decide() {
-  const auto now_ms = services().expiry.now_for(partition());
+  const auto now_ms = services().expiry.now_ms();
   if (!now_ms && time().has_no_time) {
     give_up();  // it has waited long enough before, and another leader can still be in time
     for (Bundle& bundle : done_.back().bundles) bundle.reply.set_lacks_time(true);
   }
-  if (!now_ms || services().expiry.has_just_woken()) return false;
+  if (!now_ms) return false;
   const auto base = RecordView::parse(work_.lead->record);
   assert(base.has_value());
   runtime().large_records.note(work_.key, work_.lead->record.size());
@@ -175,11 +173,10 @@ bool AtomicRound::decide() {
     deliver();
     return false;
   }
-  if (services().expiry.may_be_behind(partition()) && begins_lifetime(work_)) {
-    if (time().refuses_lifetimes()) give_up();
+  if (time().refuses_lifetimes() && begins_lifetime(work_)) {
+    give_up();
     return false;
   }
-  if (!may_be_done_) decided_at_ms_ = *now_ms;
   AtomicLog log(*base, work_.lead->purged, has_removed(*base, work_.lead->plain));
   AtomicState state;
   alive_until_ = 0;
@@ -387,10 +384,9 @@ void AtomicRound::resend() {
 }
 
 void AtomicRound::give_up() {
-  if (stage_ == Stage::kDeciding && services().expiry.may_be_behind(partition())) {
-    return fail(ErrorReply::kTimeout, services().expiry.behind_words());
-  }
-  if (!services().expiry.may_end_keys()) {
+  if (stage_ == Stage::kDeciding && time().refuses_lifetimes())
+    return fail(ErrorReply::kTimeout, kClocksDifferWords);
+  if (!services().expiry.now_ms()) {
     return fail(ErrorReply::kTimeout,
                 runtime().config.name + " leads the key, and says: " + kNoClocksWords);
   }
@@ -489,8 +485,8 @@ void AtomicRound::on_read_outcome(NodeId from, ReadOutcome outcome) {
   if (outcome.status == pb::OK && record) {
     if (record->version && !record->ballot) {
       const ExpiryClock& expiry = services().expiry;
-      work_.lead->plain.push_back({record->is_live(expiry.past_at(expiry.now_for(partition()))),
-                                   record->version, record->expiry.version.hlc});
+      work_.lead->plain.push_back(
+          {record->is_live(expiry.past_ms()), record->version, record->expiry.version.hlc});
       if (outcome.replaced.version) work_.lead->plain.push_back(outcome.replaced);
     }
     if (outcome.left_out > 0 && is_compared(*index)) {
@@ -617,6 +613,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
   }
   bool is_written = false;
   const storage::Version version = RecordView::parse(work_.lead->record)->version;
+  const uint64_t margin_ms = services().expiry.begin_ms().value_or(now_ms) - now_ms;
   size_t bytes = 0;
   for (const pb::AtomicCommand& command : commands) {
     if (bytes > kOutcomeBytesTarget) break;
@@ -631,7 +628,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
       const bool has_removed = !is_late && command.expiry_of() == 0 && log.has_plain_removed();
       outcome.mutable_steps(0)->set_existed(has_removed);
     } else {
-      outcome = apply(command, state, now_ms, static_cast<uint64_t>(time().guess_margin_ms));
+      outcome = apply(command, state, now_ms, margin_ms);
       if (only_reads(command) && last.stored != kThisRound && version != storage::kNeverWritten) {
         outcome.set_hlc(version.hlc);
         outcome.set_node(version.node.value);

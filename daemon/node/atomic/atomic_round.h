@@ -150,7 +150,6 @@ class AtomicRound final : public Operation {
   ReplicaSet storage_failed_ = 0;  // in any attempt
   uint32_t refusals_ = 0;          // attempts that others have ended
   uint64_t alive_until_ = 0;       // as in pb::MergeRequest
-  uint64_t decided_at_ms_ = 0;     // the time by which the commands first ran
   ReplicaSet holders_ = 0;         // of the base
   uint64_t expiry_floor_ = 0;      // the highest of the owners that promised (expiry_clock.h)
   // Owners that answered too late, with a record that mattered. The next attempt waits for them:

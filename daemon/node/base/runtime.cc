@@ -39,7 +39,7 @@ size_t value_bytes(const pb::Envelope& message) {
 int64_t Runtime::time_ms() const {
   const uint64_t last = hlc.read(0);
   const std::optional<int64_t> ms = time_.cluster_ms();
-  if (!ms || time_.is_time_weak) return last == 0 ? now.wall_ms : 0;
+  if (!ms) return last == 0 ? now.wall_ms : 0;
   if (last == 0) return *ms;
   return *ms > std::min(storage::Hlc::to_ms(last) + kClockLeadMsMax, kClockMsMax) ? 0 : *ms;
 }

@@ -2,14 +2,33 @@
 // parts get it as const.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
-#include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/env.h"
-#include "daemon/node/base/wall_jumps.h"
 
 namespace torc::node {
+
+// Healthy clocks differ by less than this.
+constexpr int64_t kClocksAgreeMs = 1000;
+// A clock that is further from the cluster's time is wrong, and no lifetime begins while the time
+// is known less exactly.
+constexpr int64_t kClockErrorMsMax = 10'000;
+
+// The two times between which another one lies, both included.
+struct TimeInterval {
+  int64_t earliest_ms = 0;
+  int64_t latest_ms = 0;
+
+  int64_t width_ms() const { return latest_ms - earliest_ms; }
+  int64_t closest_to(int64_t ms) const { return std::clamp(ms, earliest_ms, latest_ms); }
+  // The part of `other` that lies in this interval; without one, the end that is closer to it.
+  TimeInterval clamp(const TimeInterval& other) const {
+    return {closest_to(other.earliest_ms), closest_to(other.latest_ms)};
+  }
+  bool operator==(const TimeInterval&) const = default;
+};
 
 // A floor of the expiry clock, which goes on from when it was seen (expiry_clock.h).
 struct RunningFloor {
@@ -29,60 +48,44 @@ struct RunningFloor {
 
 class TimeState {
  public:
-  TimeState(const Now& now, const ClusterState& cluster) : now_(now), cluster_(cluster) {}
+  explicit TimeState(const Now& now) : now_(now) {}
 
-  // How far this daemon's wall clock is ahead of its peers', while it is too far. Set by
-  // ClockWatch.
-  std::optional<int64_t> clock_lead_ms{};
-  // The cluster's time, by how much it is ahead of this daemon's monotonic clock; nullopt while it
-  // is unknown. Set by ClockWatch.
-  std::optional<int64_t> cluster_ahead_ms{};
-  // Whether that is more than a guess. Set by ClockWatch.
-  bool is_time_sure = false;
-  // It is a guess from the clocks of a minority of the members. Set by ClockWatch.
-  bool is_time_weak = false;
-  // It is a guess, and the median may turn out to be later by more than ClockWatch::kLeadMsMax.
-  // Set by ClockWatch.
-  bool is_guess_low = false;
-  // It is a guess, and may turn out to be behind by so much. Lifetimes of atomic keys are as much
-  // longer: a lock may end late, but not early. Set by ClockWatch.
-  int64_t guess_margin_ms = 0;
-  // So much of it has passed in sleeps since other members last told the same. Set by ClockWatch.
-  int64_t unconfirmed_ms = 0;
-  WallJumps wall_jumps{};  // Node lets it look before each input
-  // For ClockWatch::kSilenceMax it has heard too few clocks to end keys. Set by ClockWatch.
+  // ---- Set by IntervalClock
+
+  // How far the cluster's time is ahead of the monotonic clock; nullopt while it is unknown.
+  std::optional<TimeInterval> cluster_ahead{};
+  // It has been unknown for a moment only, so requests do well to wait for it.
+  bool is_searching = true;
+  // It has been unknown for so long that requests do not.
   bool has_no_time = false;
-  // Stalls have caused that, and the last one is less than kSilenceMax ago. Set by ClockWatch.
-  bool is_stalling = false;
-  // Its floor is over kLoneMs ahead of the time and of most floors, or its time is far ahead of
-  // another member's. Set by ExpiryClock.
-  bool is_time_ahead = false;
-  // How far the cluster's time had got, at least, ahead of the monotonic clock. Set by ClockWatch.
-  std::optional<int64_t> reached_ahead_ms{};
-  // This daemon's floor, and the highest that a majority of the members is known to have. Set by
-  // ExpiryClock.
-  RunningFloor own_floor{};
-  RunningFloor majority_floor{};
+  // How far this daemon's wall clock is ahead of it, while that is too far and a majority says so.
+  std::optional<int64_t> clock_lead_ms{};
 
-  // For the alarm, readiness and the other members. Requests go by `has_no_time`.
-  bool reports_no_time() const { return has_no_time || is_stalling; }
-  // No lifetime begins until an operator acts, so no request waits for that. A weak guess ends no
-  // key, and may soon be replaced.
-  bool refuses_lifetimes() const { return is_guess_low && !is_time_weak; }
-  // The cluster's time in ms since the Unix epoch, whatever this daemon's clock says; nullopt until
-  // enough clocks are known.
+  // ---- Set by ExpiryClock
+
+  uint64_t floor_ms = 0;  // durable
+  // The floor that decides keys, while it is ahead of the time.
+  RunningFloor majority_floor{};
+  // This daemon's floor is far ahead of both.
+  bool is_time_ahead = false;
+
+  // The cluster's time in ms since the Unix epoch, whatever this daemon's clock says.
+  std::optional<TimeInterval> interval() const;
+  // What the cluster's time has certainly reached.
   std::optional<int64_t> cluster_ms() const;
-  // How far the time by which keys expire is ahead of that, after a majority of the clocks was
-  // ahead; 0 unless it is some seconds.
+  // The wall clock, corrected as far as the interval requires.
+  int64_t best_time_ms() const;
+  // Whether the time is known exactly enough for a lifetime to begin.
+  bool is_sure() const { return cluster_ahead && cluster_ahead->width_ms() <= kClockErrorMsMax; }
+  // The clocks that are heard differ too much. No request waits for that to end.
+  bool refuses_lifetimes() const { return cluster_ahead && !is_sure(); }
+  bool reports_no_time() const { return has_no_time; }
+  // How far the time by which keys expire is ahead of the cluster's, after a majority of the clocks
+  // was ahead; 0 unless it is some seconds.
   int64_t expiry_lead_ms() const;
-  // The cluster's time, or the wall clock until that is more than a weak guess.
-  int64_t best_time_ms() const {
-    return is_time_weak ? now_.wall_ms : cluster_ms().value_or(now_.wall_ms);
-  }
 
  private:
   const Now& now_;
-  const ClusterState& cluster_;
 };
 
 }  // namespace torc::node

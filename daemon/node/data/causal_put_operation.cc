@@ -190,7 +190,7 @@ bool CausalPutOperation::use_read() {
   const auto record = RecordView::parse(read_);
   assert(record.has_value());
   const ExpiryClock& expiry = services().expiry;
-  const uint64_t now = expiry.past_at(expiry.now_for(partition()));
+  const uint64_t now = expiry.past_ms();
   const bool is_plain = !record->has_siblings() && (record->is_live(now) || met_atomic_);
   // The new version must be above it.
   if (is_plain || !runtime().observe(record->version.hlc)) {

@@ -76,10 +76,10 @@ void GetOperation::on_read_outcome(NodeId from, ReadOutcome outcome) {
   const auto index = index_of(from);
   if (stage_ == Stage::kAsking || !index) return;
   expiry_floors_[*index] = std::max(expiry_floors_[*index], outcome.expiry_floor);
-  if (outcome.expiry_time != 0) {  // it can be corrected
+  if (outcome.is_time_weak) {
+    without_time_ |= 1u << *index;
+  } else if (outcome.expiry_time != 0) {  // it can be corrected
     expiry_times_[*index] = outcome.expiry_time;
-    weak_times_ &= ~(1u << *index);
-    if (outcome.is_time_weak) weak_times_ |= 1u << *index;
   }
   is_atomic_ |= outcome.is_atomic;
   if (replies_.agreed(*index) || replies_.failed(*index)) {
@@ -130,7 +130,7 @@ void GetOperation::restart() {
   no_room_ = false;
   closed_ = UINT64_MAX;
   closed_highest_ = 0;
-  holders_ = claimed_ = weak_times_ = 0;
+  holders_ = claimed_ = without_time_ = 0;
   expiry_floors_ = {};
   expiry_times_ = {};
   is_atomic_ = false;
@@ -319,11 +319,11 @@ void GetOperation::tell_client() {
   reply.causal = record->has_siblings();
   reply.is_atomic = bool{record->ballot};
   if (expires_at_ != 0) {
-    // Below a majority one replica's floor is enough. Its time is not: that may be a guess.
+    // Below a majority one replica's floor is enough. Its time is not: that promises nothing.
     const Expiry judged = judge_expiry();
     reply.found = judged.past == 0 || majority().is_blocked_by(judged.ahead);
     reply.expires_at_ms = static_cast<int64_t>(expires_at_);
-    reply.now_ms = static_cast<int64_t>(services().expiry.now_for(partition()).value_or(0));
+    reply.now_ms = static_cast<int64_t>(services().expiry.client_ms().value_or(0));
   }
   if (reply.found && !takes(wanted_, reply.causal)) {
     return fail(ErrorReply::kWrongType, wrong_type_text(reply.causal));
@@ -431,23 +431,18 @@ GetOperation::Expiry GetOperation::judge_expiry() const {
       judged.ahead |= 1u << i;
     }
   }
-  if (weak_times_ == 0) return judged;
-  // A weak guess may be one wrong clock. It counts only with a second one, and overrules no daemon
-  // that knows the time.
+  if (without_time_ == 0 || reached != 0) return judged;
+  // The floors alone keep "expired" final. So an owner without the time counts as ahead if its
+  // floor is, and the daemons that know the time all say so.
   const std::optional<uint64_t> own = services().expiry.now_ms();
-  const bool is_own_ahead = own && *own < expires_at_;
-  const auto self = index_of(cluster().self);
-  const ReplicaSet others = judged.ahead & ~(self ? 1u << *self : 0);
-  const bool has_second = std::popcount(others) + is_own_ahead > 1;
-  const bool is_overruled =
-      (reached & ~weak_times_) != 0 || (services().expiry.may_end_keys() && !is_own_ahead);
-  if (!has_second || is_overruled) judged.ahead &= ~weak_times_;
+  if (own ? *own < expires_at_ : judged.ahead != 0)
+    judged.ahead |= without_time_ & replies_.agreed_set() & ~judged.past;
   return judged;
 }
 
 bool GetOperation::expiry_is_settled() const {
   if (expires_at_ == 0) return true;
-  if (!services().expiry.now_ms()) return false;
+  if (time().is_searching) return false;
   const Expiry judged = judge_expiry();
   return majority().is_met_by(judged.past) || majority().is_blocked_by(judged.ahead);
 }

@@ -127,8 +127,8 @@ class GetOperation final : public Operation {
   // What the owners told of their expiry clocks.
   std::array<uint64_t, kReplicasMax> expiry_floors_{};
   std::array<uint64_t, kReplicasMax> expiry_times_{};
-  ReplicaSet weak_times_ = 0;  // guesses from too few clocks
-  bool is_atomic_ = false;     // an owner has said so
+  ReplicaSet without_time_ = 0;
+  bool is_atomic_ = false;  // an owner has said so
   bool reads_full_owners_ = false;
   bool has_changed_result_ = false;  // after its answer: a reply may be about the former one
   QuorumTally replies_;

@@ -65,7 +65,7 @@ void PageOperation::on_page_outcome(NodeId from, PageOutcome&& outcome) {
   heard_from(*index);
   if (outcome.status == pb::OK) {
     pages_[*index] = std::move(outcome.page);
-    past_ms_ = std::max(past_ms_, services().expiry.past_by(outcome.expiry_floor, partition()));
+    past_ms_ = std::max(past_ms_, services().expiry.past_by(outcome.expiry_floor));
     replies_.agree(*index);
   } else if (!note_refusal(*index, outcome.status, outcome.epoch)) {
     replies_.fail(*index);
@@ -119,7 +119,7 @@ void PageOperation::ask(uint32_t index) {
 bool PageOperation::lacks_time() const {
   const ExpiryClock& expiry = services().expiry;
   // Below a majority a read promises nothing.
-  if (query_.wants_differences || query_.wanted == ValueKind::kCausal || expiry.may_end_keys() ||
+  if (query_.wants_differences || query_.wanted == ValueKind::kCausal || expiry.now_ms() ||
       !majority().is_met_by(replies_.agreed_set())) {
     return false;
   }
@@ -190,7 +190,7 @@ ScanReply PageOperation::join_pages() const {
       known.record = storage::join(known.record, *record, known.siblings);
     }
   }
-  const uint64_t now = services().expiry.past_at(services().expiry.now_for(partition()));
+  const uint64_t now = services().expiry.past_ms();
   for (const auto& [key, known] : records) {
     if (!takes(query_.wanted, known.record.has_siblings())) continue;
     if (known.record.is_live(std::max(now, past_ms_))) reply.keys.emplace_back(key);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "daemon/node/data/causal_context.h"
+#include "daemon/node/time/clock_alarms.h"
 #include "storage/record.h"
 
 namespace torc::node {
@@ -44,7 +45,6 @@ void PutOperation::advance() {
         break;
 
       case Stage::kPlacing:
-        if (begins_lifetime_anew()) break;
         if (tally_.state() != QuorumTally::State::kMet && !may_go_on() && replace_full()) {
           break;
         }
@@ -128,7 +128,7 @@ void PutOperation::resend() {
   if (replace_silent()) return;
   const size_t bytes = merge_.merge().record().size();
   // A leader can do without the silent owners.
-  const bool may_be_led = is_promised() && !is_causal_ && !may_have_ended_;
+  const bool may_be_led = is_promised() && !is_causal_;
   if (may_be_led && are_silent_for(kRetryDelayFirst / 2 + carrying_time(bytes)))
     return ask_leader();
   for (uint32_t i = 0; i < owner_count(); ++i) {
@@ -156,9 +156,8 @@ void PutOperation::give_up() {
   if (sent_.empty()) {
     if (disk().is_doubtful) return fail(ErrorReply::kUnavailable, kDoubtWords);
     const bool lacks_time = expires_in_ms_ > 0 && counted_from_ == 0;
-    if (lacks_time && services().expiry.may_be_behind(partition())) {
-      return fail(ErrorReply::kUnavailable, services().expiry.behind_words());
-    }
+    if (lacks_time && time().refuses_lifetimes())
+      return fail(ErrorReply::kUnavailable, kClocksDifferWords);
     if (lacks_time || services().clock.may_lag())
       return fail(ErrorReply::kUnavailable, kNoClocksWords);
     if (disk().is_disk_stuck()) return fail(ErrorReply::kUnavailable, "this daemon's disk hangs");
@@ -325,9 +324,6 @@ void PutOperation::note_sent() {
 }
 
 void PutOperation::ask_leader() {
-  // The leader would take that record for this write, and leave it expired.
-  if (may_have_ended_)
-    return fail(ErrorReply::kTimeout, "outcome unknown: the lifetime may have begun too early");
   const pb::MergeRequest& merge = merge_.merge();
   pb::AtomicCommand command;
   for (const uint64_t hlc : sent_) command.add_sent_as(hlc);
@@ -399,19 +395,10 @@ bool PutOperation::prepare() {
     give_up();
     return false;
   }
-  const ExpiryClock& expiry = services().expiry;
-  const auto now = expiry.now_for(partition());
-  if (!now || expiry.has_just_woken() || expiry.may_be_behind(partition())) return false;
+  const auto now = services().expiry.begin_ms();
+  if (!now) return false;
   counted_from_ = *now;
   expires_at_ = expiry_in(*expires_in_ms_, *now);
-  return true;
-}
-
-bool PutOperation::begins_lifetime_anew() {
-  if (counted_from_ == 0 || !services().expiry.was_behind(counted_from_, age())) return false;
-  counted_from_ = 0;
-  may_have_ended_ |= may_be_taken();
-  make_anew();
   return true;
 }
 
@@ -422,11 +409,11 @@ void PutOperation::note_before(const MergeOutcome& outcome) {
   const Replaced& found = outcome.before;
   const bool is_own = found.version.node == cluster().self && found.version >= first_version_;
   if (!is_own && found.version) before_.join(found);
-  past_ms_ = std::max(past_ms_, services().expiry.past_by(outcome.expiry_floor, partition()));
+  past_ms_ = std::max(past_ms_, services().expiry.past_by(outcome.expiry_floor));
 }
 
 bool PutOperation::has_existed() const {
-  const auto now = before_.expires_at == 0 ? std::nullopt : services().expiry.now_for(partition());
+  const auto now = before_.expires_at == 0 ? std::nullopt : services().expiry.now_ms();
   // The time of one owner may be far ahead.
   return now ? before_.expires_at > std::max(*now, past_ms_) : before_.existed;
 }

@@ -68,8 +68,6 @@ class PutOperation : public Operation {
   // Makes the record under a new version. False when it ended in an error, or the clock has no
   // version or time yet.
   bool mint();
-  // Has the record made anew if its lifetime began too early. False when it did not.
-  bool begins_lifetime_anew();
   // Begins a new attempt: sends the record to all owners.
   void place();
   void send_to(uint32_t index);
@@ -140,8 +138,7 @@ class PutOperation : public Operation {
   uint64_t purged_hlc_ = 0;               // a replica has purged the key up to here
   bool met_newer_ = false;                // a replica has a newer version
   bool met_causal_ = false;               // an owner refuses it, since the key is causal there
-  bool may_have_ended_ = false;  // an owner may have it with a lifetime that began too early
-  bool was_taken_ = false;       // as may_be_taken(), when this attempt began
+  bool was_taken_ = false;                // as may_be_taken(), when this attempt began
 };
 
 }  // namespace torc::node

@@ -246,7 +246,7 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
       storage::MergeRecord{.partition = partition,
                            .key = std::move(command.key),
                            .record = std::move(command.record),
-                           .now_ms = expiry_.past_at(expiry_.now_ms()),
+                           .now_ms = std::max(expiry_.past_ms(), expiry_.floor()),
                            .origin = origin,
                            .must_be_held = must_be_held,
                            .is_large = was_large,
@@ -392,7 +392,7 @@ void Replica::tell_read(const Pending& request, const std::string& key, ReadOutc
   if (outcome.status == pb::OK) {
     outcome.expiry_floor = expiry_.floor();
     outcome.expiry_time = expiry_.now_ms().value_or(0);
-    outcome.is_time_weak = time_.is_time_weak;
+    outcome.is_time_weak = !time_.cluster_ahead;
     // A claim may have been accepted since the record was read, before the floor rose.
     outcome.is_atomic = outcome.is_atomic || promises_.has_accepted(key, request.closed);
     outcome.closed = request.closed;

@@ -65,7 +65,7 @@ struct ReadOutcome {
   size_t left_out = 0;        // bytes of the value, which are missing at its end: this is a summary
   uint64_t expiry_floor = 0;  // OK: of the replica's ExpiryClock
   uint64_t expiry_time = 0;   // OK: its time; 0: it does not know it
-  bool is_time_weak = false;  // OK: that is a guess from too few clocks
+  bool is_time_weak = false;  // OK: it has not found the time
   bool is_atomic = false;     // OK: as in pb::ReadReply
   uint64_t closed = 0;        // OK: of its PurgeFence, before it read
   uint64_t promised = 0;      // PROMISED: as in pb::ReadReply

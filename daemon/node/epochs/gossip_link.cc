@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "daemon/node/health/availability.h"
+#include "daemon/node/time/interval_clock.h"
 
 namespace torc::node {
 
@@ -81,12 +82,6 @@ void GossipLink::greet_if_moved(const pb::Envelope& message) {
     greet_at_ = runtime_.now.at + kGreetInterval;
     gossip_->greet(sender);
   }
-}
-
-bool GossipLink::is_fresh(const pb::GossipPacket& packet) const {
-  return packet.has_ack() && std::ranges::any_of(pings_, [&](const auto& ping) {
-           return ping.first == packet.ack().sequence() && runtime_.now.at - ping.second <= kFresh;
-         });
 }
 
 void GossipLink::on_push_pull(const pb::Envelope& message) {
@@ -173,20 +168,8 @@ void GossipLink::wrap(const pb::GossipPacket& packet, pb::Envelope& message) con
 }
 
 void GossipLink::send_packet(const Address& to, const pb::GossipPacket& packet) {
-  while (!pings_.empty() && runtime_.now.at - pings_.front().second > kFresh) pings_.pop_front();
-  if (packet.has_ping()) pings_.emplace_back(packet.ping().sequence(), runtime_.now.at);
   wrap(packet, packet_);
-  packet_.set_wall_ms(runtime_.now.wall_ms);
-  packet_.set_wall_jumps(time_.wall_jumps.count(runtime_.now.at));
-  const int64_t monotonic_ms = runtime_.monotonic_ms();
-  packet_.clear_time();
-  if (time_.is_time_sure) {
-    packet_.set_cluster_ms(*time_.cluster_ms());
-  } else if (time_.reached_ahead_ms) {
-    packet_.set_reached_ms(monotonic_ms + *time_.reached_ahead_ms);
-  }
-  packet_.set_unconfirmed_ms(time_.unconfirmed_ms);
-  packet_.set_expiry_floor(time_.own_floor.at(monotonic_ms));
+  tell_time(time_, runtime_.now, packet_);
   runtime_.send(to, Channel::kDatagram, packet_);
 }
 

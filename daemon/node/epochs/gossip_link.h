@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <utility>
@@ -34,8 +33,6 @@ class GossipLink final : public membership::GossipEnv {
   // `restarts` is the durable restart counter; incarnations start from it.
   void on_view_changed(const ClusterView* before, uint64_t restarts);
   void on_packet(const pb::Envelope& message);
-  // Whether it answers a ping that this daemon has sent just now, so that it cannot be old.
-  bool is_fresh(const pb::GossipPacket& packet) const;
   void on_push_pull(const pb::Envelope& message);
   // For a sender that has moved while this daemon was down. Its pings and questions are answered,
   // so it would not say so again.
@@ -70,7 +67,6 @@ class GossipLink final : public membership::GossipEnv {
 
   // With all that this daemon tells of itself, by datagram and by stream alike.
   void wrap(const pb::GossipPacket& packet, pb::Envelope& message) const;
-  static constexpr Duration kFresh = std::chrono::seconds(1);
 
   void start(uint64_t restarts);
   // Sends the current epoch and digest in a datagram, without rumors.
@@ -82,10 +78,9 @@ class GossipLink final : public membership::GossipEnv {
   const DiskState& disk_;
   TopologyKeeper& keeper_;
   Twin& twin_;
-  std::unique_ptr<membership::Gossip> gossip_;      // null until this daemon is a member
-  std::map<NodeId, Told> told_;                     // as last reported
-  std::map<NodeId, uint64_t> epochs_;               // of the members, as last heard
-  std::deque<std::pair<uint32_t, Instant>> pings_;  // the sequences of those sent within kFresh
+  std::unique_ptr<membership::Gossip> gossip_;  // null until this daemon is a member
+  std::map<NodeId, Told> told_;                 // as last reported
+  std::map<NodeId, uint64_t> epochs_;           // of the members, as last heard
   std::vector<NodeId> moved_;
   bool liveness_changed_ = false;
   Instant greet_at_{};   // not before

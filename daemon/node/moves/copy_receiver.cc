@@ -69,7 +69,7 @@ void CopyReceiver::on_view_changed() {
   runtime_.restate(low_disk_, {});
   sources_.clear();
   transition_ = transition;
-  floors_.clear();
+  source_floor_ = 0;
   loaded_ = false;
   confirming_.reset();
   bytes_ = 0;
@@ -113,8 +113,8 @@ void CopyReceiver::on_loaded(const storage::StorageResult& result) {
   }
   for (size_t i = 0; i < sources_.size(); ++i) {
     const auto state = parse(values[i + 1], transition_);
-    floors_.push_back({sources_[i].id, state ? state->expiry_floor() : 0, runtime_.monotonic_ms()});
     if (!state) continue;
+    source_floor_ = std::max(source_floor_, state->expiry_floor());
     Place& stored = sources_[i].stored;
     stored.copied = PartitionSet(state->copied(), partitions);
     if (!state->has_after()) continue;
@@ -294,10 +294,8 @@ void CopyReceiver::on_failed(Source& source) {
 CopyReceiver::Block CopyReceiver::receive(Source& source, pb::CopyReply& reply) {
   throttle_.take(source.bucket, reply.block().size());
   if (disk_.space) disk_.space->take(reply.block().size());
-  auto& floor = floor_of(source);  // one that runs on with the time is not told anew
-  if (reply.expiry_floor() > floor.ms + ExpiryClock::kLoneMs)
-    floor.told_at_ms = runtime_.monotonic_ms();
-  floor.ms = reply.expiry_floor();
+  if (expiry_.is_credible(reply.expiry_floor()))
+    source_floor_ = std::max(source_floor_, reply.expiry_floor());
   CopyStream& stream = *source.stream;
   Block block{.bytes = std::move(*reply.mutable_block()),
               .summary = {reply.records(), reply.digest()},
@@ -315,7 +313,7 @@ void CopyReceiver::store(Source& source, Block block) {
   pb::CopyState state;
   state.set_transition(transition_);
   state.set_copied(block.end.copied.bytes());
-  state.set_expiry_floor(floor_of(source).ms);
+  state.set_expiry_floor(source_floor_);
   if (block.end.begun) {
     state.set_partition(*block.end.begun);
     state.set_after(*block.end.after);
@@ -438,10 +436,8 @@ void CopyReceiver::confirm() {
   if (confirming_ || copied_ == confirmed_) return;
   // The store may yet be given up, and the sources would drop their copies.
   if (disk_.is_doubtful) return confirm_soon(kConfirmInterval);
-  const std::optional<uint64_t> floor = expiry_.share_of(floors_);
-  if (!floor) return confirm_soon(kConfirmInterval);
-  if (expiry_.floor() < *floor) {
-    expiry_.raise(*floor);
+  if (expiry_.floor() < source_floor_) {
+    expiry_.raise(source_floor_);
     return confirm_soon(kNotYet);
   }
   confirming_ = copied_;

@@ -121,9 +121,6 @@ class CopyReceiver final : public Part {
     Deadlines::Handle timer = 0;
   };
 
-  ExpiryClock::SourceFloor& floor_of(const Source& source) {
-    return floors_[&source - sources_.data()];
-  }
   Move move_of(uint32_t partition) const;
   size_t quorum_of(const Move& move) const;
   bool has_copied(uint32_t partition) const;
@@ -185,7 +182,7 @@ class CopyReceiver final : public Part {
   PartitionSet wanted_;          // partitions to copy
   PartitionSet copied_;          // whole, from all sources they need
   PartitionSet confirmed_;       // and durable
-  std::vector<ExpiryClock::SourceFloor> floors_;  // one for each source
+  uint64_t source_floor_ = 0;    // the highest expiry floor that came with a copy
   std::optional<PartitionSet> confirming_;
   Deadlines::Handle confirm_timer_ = 0;
   Deadlines::Handle tell_timer_ = 0;

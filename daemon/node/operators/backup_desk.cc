@@ -25,7 +25,7 @@ void BackupDesk::on_request(RequestId id, BackupRequest request) {
                                  .dump(-1, ' ', false, ordered_json::error_handler_t::replace);
     request.step.about = "{\"backup\":" + name + ",\"backup_id\":\"" + std::to_string(request.id) +
                          "\",\"expiry_lead_ms\":" + std::to_string(time_.expiry_lead_ms()) +
-                         ",\"knows_time\":" + (time_.is_time_sure ? "1," : "0,") +
+                         ",\"knows_time\":" + (time_.is_sure() ? "1," : "0,") +
                          ring_.text().substr(1);
   }
   running_.emplace(++last_cookie_, Running{id, creates});

@@ -7,7 +7,6 @@
 
 #include "daemon/node/base/text.h"
 #include "daemon/node/health/availability.h"
-#include "daemon/node/time/clock_watch.h"
 
 namespace torc::node {
 namespace {
@@ -50,7 +49,7 @@ std::string unsound_disks(const ClusterState& cluster, const StatusOperation::Re
 // The cluster's time, if this daemon or another member is sure of it.
 std::optional<int64_t> sure_time_ms(const TimeState& time,
                                     const StatusOperation::Replies& replies) {
-  if (time.is_time_sure) return time.cluster_ms();
+  if (time.is_sure()) return time.cluster_ms();
   for (const auto& [id, reply] : replies) {
     if (reply.has_cluster_ms()) return reply.cluster_ms();
   }
@@ -61,14 +60,14 @@ std::optional<int64_t> sure_time_ms(const TimeState& time,
 bool is_clock_wrong(const pb::StatusReply& reply, std::optional<int64_t> time_ms) {
   if (!time_ms || !reply.has_wall_ms()) return reply.is_clock_wrong();
   const auto [earlier, later] = std::minmax({reply.wall_ms(), *time_ms});
-  return static_cast<uint64_t>(later) - static_cast<uint64_t>(earlier) > ClockWatch::kLeadMsMax;
+  return static_cast<uint64_t>(later) - static_cast<uint64_t>(earlier) > kClockErrorMsMax;
 }
 
 }  // namespace
 
 std::string clock_objection(const ClusterState& cluster, const TimeState& time,
                             const ChangeSteps& steps, const StatusOperation::Replies& replies) {
-  if (!steps.takes_members_out() || (steps.force && !time.is_time_sure)) return {};
+  if (!steps.takes_members_out() || (steps.force && !time.is_sure())) return {};
   std::vector<std::string> names;
   std::vector<std::string> silent;
   size_t staying = 0;
@@ -95,7 +94,7 @@ std::string clock_objection(const ClusterState& cluster, const TimeState& time,
            " unknown; together they could set the time by which keys expire: synchronize them "
            "first";
   }
-  if (!time.is_time_sure) {
+  if (!time.is_sure()) {
     return "the clocks of the members differ, and keys would then expire by those of " +
            list_of(std::move(names)) + ": synchronize all of them first";
   }
@@ -169,7 +168,7 @@ void PlanOperation::add_warnings(const StatusOperation::Replies& replies) {
   if (plan_.moved > 0 && view.topology().body().parameters().migration_paused())
     warn("moving is paused: no data moves until `torc migration --resume`");
   if (plan_.moved > 0 && !has_fewer_copies()) warn(unsound_disks(cluster_, replies));
-  if (steps_.takes_members_out() && !time_.is_time_sure) {
+  if (steps_.takes_members_out() && !time_.is_sure()) {
     warn(
         "no majority has confirmed the time, and keys will expire by the clocks of those that "
         "stay: check them first");

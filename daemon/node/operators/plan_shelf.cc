@@ -41,7 +41,7 @@ std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t 
   } while (find(id) != nullptr);
   pb::Plan& plan = *plans_.add_plans();
   plan.set_id(id);
-  if (time_.is_time_sure) plan.set_made_ms(time_.best_time_ms());
+  if (time_.is_sure()) plan.set_made_ms(time_.best_time_ms());
   *plan.mutable_steps() = steps;
   plan.set_pin(pin);
   store(cookie);
@@ -52,7 +52,7 @@ const pb::Plan* PlanShelf::find(const std::string& id) const {
   const auto at = std::ranges::find(plans_.plans(), id, &pb::Plan::id);
   if (at == plans_.plans().end()) return nullptr;
   const bool is_old = at->made_ms() != 0 && time_.best_time_ms() - at->made_ms() > kPlanAgeMsMax;
-  return is_old && time_.is_time_sure ? nullptr : &*at;  // its own clock may be days ahead
+  return is_old && time_.is_sure() ? nullptr : &*at;  // its own clock may be days ahead
 }
 
 void PlanShelf::remove(const std::string& id, uint64_t cookie) {

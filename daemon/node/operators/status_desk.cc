@@ -5,7 +5,6 @@
 #include "daemon/node/health/availability.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/status_json.h"
-#include "daemon/node/time/clock_watch.h"
 
 namespace torc::node {
 
@@ -141,9 +140,9 @@ pb::StatusReply StatusDesk::own_reply() {
   tell_refusals(time_, disk_, reply);
   for (const NodeId member : health_.flapping) reply.add_flapping(member.value);
   reply.set_is_clock_wrong(std::abs(runtime_.now.wall_ms - time_.best_time_ms()) >
-                           ClockWatch::kLeadMsMax);
-  time_.is_time_sure ? reply.set_cluster_ms(*time_.cluster_ms())
-                     : reply.set_wall_ms(runtime_.now.wall_ms);
+                           kClockErrorMsMax);
+  time_.is_sure() ? reply.set_cluster_ms(*time_.cluster_ms())
+                  : reply.set_wall_ms(runtime_.now.wall_ms);
   for (const std::string& alarm : runtime_.alarms) reply.add_alarms(alarm);
   describe_moves_(reply);
   return reply;

@@ -178,12 +178,12 @@ void Comparer::begin(uint32_t partition) {
   round.ends_at = runtime_.now.at + kRoundMax;
   round.owners = living_owners(partition);
   if (round.owners.empty()) return finish(false);
-  const auto now_ms = expiry_.cluster_ms();
+  const auto now_ms = expiry_.now_ms();
   if (round.owners.size() == view.owners(partition).size() && now_ms) {
     round.mark.hlc = purge_hlc();
     // So that the floor follows the time, though nothing is read.
     if (*now_ms >= expiry_.floor() + kFenceStepMs) expiry_.judge(*now_ms);
-    round.mark.expired_ms = expiry_.past_for_all(round.owners) / kFenceStepMs * kFenceStepMs;
+    round.mark.expired_ms = std::min(expiry_.floor(), *now_ms) / kFenceStepMs * kFenceStepMs;
   }
   ask();
 }

@@ -111,7 +111,7 @@ void Hints::on_deadline(uint64_t /*cookie*/) {
   for (auto at = logs_.begin(); at != logs_.end();) {
     const auto here = at++;
     auto& [member, log] = *here;
-    if (log.stored.keys() > 0 && time_.is_time_sure &&
+    if (log.stored.keys() > 0 && time_.is_sure() &&
         time_.best_time_ms() - log.stored.since_ms() > age_max) {
       drop(here);
       continue;

@@ -40,6 +40,16 @@ void ClockKeeper::keep_ahead() {
   if (ceiling_ <= latest || ceiling_ - latest < room() / 2) raise_ceiling();
 }
 
+void ClockKeeper::keep_moving() {
+  moved_ = runtime_.clock();
+  runtime_.deadlines.set(runtime_.now.at + std::chrono::milliseconds(kMoveIntervalMs), *this, 0);
+}
+
+void ClockKeeper::on_deadline(uint64_t /*cookie*/) {
+  runtime_.hlc.observe(moved_ + storage::Hlc::from_ms(kMoveIntervalMs / 2));
+  keep_moving();
+}
+
 uint64_t ClockKeeper::room() const {
   const int64_t lead_ms = storage::Hlc::to_ms(runtime_.clock()) - runtime_.time_ms();
   const int64_t uptime_ms = runtime_.monotonic_ms() - started_at_ms_;

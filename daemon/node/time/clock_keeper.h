@@ -25,6 +25,7 @@ class ClockKeeper final : public Part {
   // again: a quarter of its uptime. So the leads of many restarts do not add up.
   static constexpr int64_t kRoomMsMin = 10;
   static constexpr int64_t kRoomMsMax = 1'000;
+  static constexpr int64_t kMoveIntervalMs = 1'000;
 
   ClockKeeper(Runtime& runtime, const TimeState& time, const DiskState& disk)
       : runtime_(runtime), time_(time), disk_(disk) {}
@@ -34,6 +35,10 @@ class ClockKeeper final : public Part {
   void start(uint64_t stored_ceiling);
   // Begins to raise the ceiling when little is left below it, so that minting does not wait.
   void keep_ahead();
+  // From now on a hybrid clock that is ahead of the time, since some clock was wrong, goes on at
+  // half the speed until the time has caught up. If it stood still, nothing would grow old enough
+  // to be purged. All members together are no faster than one.
+  void keep_moving();
 
   // A time that no other call ever returns, above everything the clock has seen. Nullopt while the
   // clock has reached the ceiling, which is then being raised, and while this daemon's disk is in
@@ -43,7 +48,7 @@ class ClockKeeper final : public Part {
   // The cluster's time is being found, as after a start or a long pause, and the hybrid clock may
   // be far behind it: a version made now could lose to an older write. It lasts some seconds at
   // most.
-  bool may_lag() const { return !time_.cluster_ahead_ms && !time_.has_no_time; }
+  bool may_lag() const { return time_.is_searching; }
 
   // Whether this daemon would start above this time (HLC) if it was restarted now. If not, the
   // ceiling begins to rise.
@@ -54,6 +59,7 @@ class ClockKeeper final : public Part {
   bool take_raised() { return std::exchange(raised_, false); }
 
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
+  void on_deadline(uint64_t cookie) override;
 
  private:
   // How far above the clock a new ceiling is, as a difference of HLCs.
@@ -65,6 +71,7 @@ class ClockKeeper final : public Part {
   const DiskState& disk_;
   int64_t started_at_ms_ = 0;  // monotonic
   uint64_t ceiling_ = 0;       // durable
+  uint64_t moved_ = 0;         // the hybrid clock at the last keep_moving()
   bool raised_ = false;
   uint64_t proposed_ = 0;  // being stored; 0: no write is in flight
 };

@@ -1,5 +1,5 @@
 // TimeDesk: answers TIME with the cluster's time, and never with this daemon's own clock: clients
-// compute expiries from it. A request waits while the time is not known. Driven by its Node.
+// compute expiries from it. A request waits while the time is not sure. Driven by its Node.
 #pragma once
 
 #include <algorithm>
@@ -7,7 +7,6 @@
 
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
-#include "daemon/node/time/clock_watch.h"
 
 namespace torc::node {
 
@@ -15,15 +14,14 @@ class TimeDesk final : public Part {
  public:
   static constexpr Duration kWaitMax = std::chrono::seconds(5);
 
-  TimeDesk(Runtime& runtime, const TimeState& time, const ClockWatch& watch)
-      : runtime_(runtime), time_(time), watch_(watch) {}
+  TimeDesk(Runtime& runtime, const TimeState& time) : runtime_(runtime), time_(time) {}
 
   // Answered by follow_up(), or refused after kWaitMax.
   void on_request(RequestId id) {
     waiting_.push_back({id, runtime_.deadlines.set(runtime_.now.at + kWaitMax, *this, id)});
   }
   void follow_up() {
-    for (; !waiting_.empty() && watch_.may_end_keys(); waiting_.pop_front()) {
+    for (; !waiting_.empty() && time_.is_sure(); waiting_.pop_front()) {
       runtime_.deadlines.cancel(waiting_.front().timer);
       runtime_.env.answer(waiting_.front().id, IntegerReply{*time_.cluster_ms()});
     }
@@ -44,7 +42,6 @@ class TimeDesk final : public Part {
 
   Runtime& runtime_;
   const TimeState& time_;
-  const ClockWatch& watch_;
   std::deque<Waiting> waiting_;
 };
 

@@ -12,9 +12,16 @@ namespace torc::node {
 struct NodeContext {
   NodeContext(Env& env, const NodeConfig& config) : runtime(env, config, cluster, time, disk) {}
 
+  // The cluster's time is the wall clock as it reads now, and goes on with the monotonic one.
+  void know_time() {
+    const int64_t ahead_ms = runtime.now.wall_ms - runtime.monotonic_ms();
+    time.cluster_ahead = {ahead_ms, ahead_ms};
+    time.is_searching = false;
+  }
+
   Runtime runtime;
   ClusterState cluster{runtime.config};
-  TimeState time{runtime.now, cluster};
+  TimeState time{runtime.now};
   HealthState health{cluster};
   DiskState disk{cluster};
 };

@@ -75,7 +75,8 @@ TEST_CASE(
   DataEnv env;
   AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
                   env.context.disk, env.clock, env.expiry, *env.coordinator);
-  env.context.time.is_time_weak = env.context.time.has_no_time = true;
+  env.context.time.cluster_ahead.reset();
+  env.context.time.has_no_time = true;
   for (const int member : {2, 3})  // or else one of them would be asked
     env.context.health.refusals[id_of(member)].time = Refusals::Time::kUnknown;
   pb::AtomicCommand command;

@@ -246,7 +246,7 @@ TEST_CASE("atomic desk: commands on values of some hundred KiB take turns, too")
 TEST_CASE("atomic desk: while the cluster's time is unknown, lifetimes count from the leader's") {
   DeskEnv env;
   env.ask(1, command_of(pb::AtomicStep::GET));
-  env.context.time.cluster_ahead_ms.reset();
+  env.context.time.cluster_ahead.reset();
   env.lead();
   CHECK(env.reply<AtomicReply>(1)->now_ms == 1234);
 }

@@ -17,8 +17,8 @@
 #include "daemon/node/data/coordinator.h"
 #include "daemon/node/data/redialer.h"
 #include "daemon/node/data/replica.h"
+#include "daemon/node/time/clock_alarms.h"
 #include "daemon/node/time/clock_keeper.h"
-#include "daemon/node/time/clock_watch.h"
 #include "daemon/node/time/expiry_clock.h"
 #include "membership/gossip.h"
 #include "placement/claim.h"
@@ -67,7 +67,7 @@ class DataEnv : public Env,
                                                 context.health, context.disk, clock, expiry,
                                                 replica, *this, *this, redialer);
     set_view(1);
-    time.on_sample(id_of(1), kStartWallMs);
+    context.know_time();
     clock.start(0);
     run_storage();
   }
@@ -352,14 +352,11 @@ class DataEnv : public Env,
   NodeConfig config;
   NodeContext context{*this, config};
   ClockKeeper clock{context.runtime, context.time, context.disk};
-  ClockWatch time{context.runtime, context.cluster, context.time,
-                  context.disk};  // goes with the monotonic clock, whatever the wall clock does
-  ExpiryClock expiry{context.runtime, context.cluster, context.time, time};
+  ExpiryClock expiry{context.runtime, context.cluster, context.time};
   PurgeFence fence{context.runtime};
   Replica replica{context.runtime, context.cluster, context.time, context.disk,
                   clock,           expiry,          fence,        *this};
   Redialer redialer{context.runtime, context.cluster};
-  ClockWatch watch{context.runtime, context.cluster, context.time, context.disk};
   std::unique_ptr<Coordinator> coordinator;
   storage::MemoryEngine engine;
   // What the others' replies say.

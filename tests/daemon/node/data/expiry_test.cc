@@ -136,9 +136,9 @@ TEST_CASE("expiry: a majority for whom it is not past make it alive") {
   CHECK(reply->now_ms == DataEnv::kStartWallMs + 500);
 }
 
-TEST_CASE("expiry: a guess from too few clocks sets no lifetime at any level, and tells no time") {
+TEST_CASE("expiry: a daemon without the time sets no lifetime at any level, and tells none") {
   Story story(500);
-  story.context.time.is_time_weak = true;
+  story.context.time.cluster_ahead.reset();
   story.hear(2, false);
   CHECK(story.told(story.get) == "v");
   CHECK(story.reply<GetReply>(story.get)->now_ms == 0);
@@ -155,13 +155,13 @@ TEST_CASE("expiry: a deletion waits for the time to tell its count, but not unti
   for (const bool comes : {true, false}) {
     DataEnv env;
     env.store("k", expiring_record(DataEnv::kStartWallMs - 1000));
-    env.context.time.is_time_weak = true;
+    env.context.time.cluster_ahead.reset();
     const RequestId put = env.remove("k");
     env.run_storage();
     env.reply_merge(2, env.take_merge(2).operation());
     env.reply_merge(3, env.take_merge(3).operation(), pb::STALE, version_at(300, 3));
     CHECK_FALSE(env.answered(put));
-    env.context.time.is_time_weak = !comes;
+    if (comes) env.context.know_time();
     env.wait_ms(6000);
     CHECK(env.sent.empty());  // it is not written again
     REQUIRE(env.reply<PutReply>(put) != nullptr);
@@ -173,7 +173,7 @@ TEST_CASE("expiry: a deletion waits for the time at every level that has a major
   for (const Level level : {Level{Level::kAll}, Level{Level::kCount, 2}, Level{Level::kOne}}) {
     DataEnv env;
     env.store("k", expiring_record(DataEnv::kStartWallMs - 1000));
-    env.context.time.is_time_weak = true;
+    env.context.time.cluster_ahead.reset();
     PutRequest request;
     request.key = "k";
     request.tombstone = true;
@@ -185,7 +185,7 @@ TEST_CASE("expiry: a deletion waits for the time at every level that has a major
   }
 }
 
-TEST_CASE("expiry: at level one, a replica's guess of the time ends no key") {
+TEST_CASE("expiry: at level one, a replica's time alone ends no key") {
   DataEnv env(4);
   const RequestId get = env.get(env.key_owned_by({2, 3, 4}), {Level::kOne});
   pb::Envelope message;

@@ -65,7 +65,7 @@ struct Story : DataEnv {
 TEST_CASE(
     "page: a daemon that does not know the time neither lists nor hides a key with a lifetime") {
   Story story;
-  story.context.time.is_time_weak = true;
+  story.context.time.cluster_ahead.reset();
   const auto reply = [&](uint64_t expires_at) {
     for (const int member : {2, 3})
       story.reply(member, {{"k", state_of(version_at(5, 1), false, expires_at)}});
@@ -77,7 +77,7 @@ TEST_CASE(
   SUBCASE("it waits for the time") {
     reply(DataEnv::kStartWallMs - 1000);
     CHECK(story.told() == "?");
-    story.context.time.is_time_weak = false;
+    story.context.know_time();
     story.wait_ms(1000);
     CHECK(story.told() == "end");
   }

@@ -31,16 +31,15 @@ TEST_CASE("put: the leader of an atomic key counts the lifetime itself") {
   CHECK(turns[0].command.command.steps(0).expires_in_ms() == 1000);
 }
 
-TEST_CASE("put: a record whose lifetime began too early is not left to the leader") {
-  LifetimeEnv env;
-  const uint64_t operation = env.take_merge(2).operation();
-  env.sent.clear();
-  env.expiry.on_majority_floor(id_of(2), DataEnv::kStartWallMs + 3'600'000);
-  env.reply_merge(2, operation);
-  env.run_storage();
-  env.refuse_as_atomic();
-  CHECK(env.coordinator->take_atomic().empty());
-  CHECK(env.error(env.put_id, ErrorReply::kTimeout).message.contains("too early"));
+TEST_CASE("put: a lifetime begins at the latest that the time can be") {
+  DataEnv env;
+  env.context.time.cluster_ahead->latest_ms += 700;
+  PutRequest request;
+  request.key = "k";
+  request.expires_in_ms = 1000;
+  env.put(request);
+  const pb::MergeRequest merge = env.take_merge(2);
+  CHECK(storage::RecordView::parse(merge.record())->expires_at() == DataEnv::kStartWallMs + 1700);
 }
 
 }  // namespace

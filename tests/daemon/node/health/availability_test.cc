@@ -218,9 +218,9 @@ TEST_CASE("availability: the status fails while a clock makes requests through t
                                    bench.context.health, bench.context.disk, replies));
   };
   CHECK(status()["serves_all"] == true);
-  SUBCASE("another member guesses the time") {
+  SUBCASE("another member hears clocks that differ") {
     Bench other;
-    other.context.time.is_guess_low = true;
+    other.context.time.cluster_ahead = {0, 3'600'000};
     tell_refusals(other.context.time, other.context.disk, replies[id_of(2)]);
     CHECK(status()["service"].get<std::string>().ends_with("n2 refuses new lifetimes"));
   }

@@ -11,7 +11,6 @@
 
 #include "daemon/node/base/peer.pb.h"
 #include "daemon/node/base/throttle.h"
-#include "daemon/node/time/clock_watch.h"
 #include "daemon/node/time/expiry_clock.h"
 #include "membership/gossip.h"
 #include "tests/daemon/node/fake_env.h"
@@ -69,8 +68,7 @@ struct MovesBench : Bench, membership::GossipEnv {
     return {request.tag, std::get<Op>(std::move(request.op))};
   }
 
-  ClockWatch watch{context.runtime, context.cluster, context.time, context.disk};
-  ExpiryClock expiry{context.runtime, context.cluster, context.time, watch};
+  ExpiryClock expiry{context.runtime, context.cluster, context.time};
   Throttle throttle{context.runtime, context.cluster, context.disk};
 
   // GossipEnv: its packets lead nowhere.

@@ -280,7 +280,7 @@ TEST_CASE("change desk: plans are lent to members only") {
 
 TEST_CASE("change desk: plans survive a restart, for a day") {
   DeskBench before;
-  before.context.time.is_time_sure = true;
+  before.context.know_time();
   const std::string id = before.make_plan({.weights = {{"n2", 5}}});
 
   DeskBench after;
@@ -295,7 +295,7 @@ TEST_CASE("change desk: plans survive a restart, for a day") {
   late.desk.start();
   late.load(before.stored);
   late.context.runtime.now.wall_ms += PlanShelf::kPlanAgeMsMax + 1;
-  late.context.time.is_time_sure = true;
+  late.context.know_time();
   late.commit(id);
   CHECK(late.last_error().contains("there is no plan"));
 
@@ -310,7 +310,7 @@ TEST_CASE("change desk: a plan does not age by a clock that turns out to be days
   DeskBench bench;
   const std::string id = bench.make_plan({.weights = {{"n2", 5}}});
   bench.context.runtime.now.wall_ms += 2 * PlanShelf::kPlanAgeMsMax;
-  bench.context.time.is_time_sure = true;
+  bench.context.know_time();
   bench.commit(id);
   CHECK(bench.proposals.size() == 1);
 }

@@ -134,5 +134,14 @@ TEST_CASE("clock keeper: at the end of time it stops minting rather than repeat 
   CHECK_FALSE(env.clock.mint().has_value());
 }
 
+TEST_CASE("clock keeper: a hybrid clock that is ahead goes on at half the speed") {
+  DataEnv env;
+  constexpr int64_t kAheadMs = DataEnv::kStartWallMs + 60'000;
+  env.context.runtime.observe(storage::Hlc::from_ms(kAheadMs));
+  env.clock.keep_moving();
+  env.wait_ms(10'000);
+  CHECK(storage::Hlc::to_ms(env.context.runtime.clock()) == kAheadMs + 5000);
+}
+
 }  // namespace
 }  // namespace torc::node::clock_keeper_test
