@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions can be neither read nor written"
-          action: Start the daemons that are down. If one is lost for good, `torc remove NAME`.
+          action: Start the daemons that are down. `torc status` names the command for those that are lost for good.
       - alert: TorcWritesRefused
         expr: max(torc_partitions_full) > 0
         for: 10s
@@ -66,12 +66,20 @@ groups:
           summary: Some daemons act on an older topology
           action: See `torc check`.
       - alert: TorcAlarm
-        expr: torc_alarms > 0
+        # Other rules tell of the first two. A notice asks for nothing.
+        expr: torc_condition{id!~"keys_unavailable|member_down|loss_accepted|versions_differ"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} raises {{ $value }} alarms"
-          action: See `torc status`.
+          summary: "{{ $labels.instance }} reports {{ $labels.id }}"
+          action: "`torc status` names the next command."
+      - alert: TorcUpgradeUnfinished
+        expr: max(torc_condition{id="versions_differ"}) == 1
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: Members have run different versions for hours
+          action: "`torc members` shows the versions. Upgrade the older ones."
       - alert: TorcDiskFillsUp
         expr: torc_disk_free_bytes / torc_disk_size_bytes < 0.15
         for: 5m

@@ -121,6 +121,35 @@ std::string repair_text(const Json& status) {
   return text;
 }
 
+// Older daemons tell neither their health nor conditions.
+std::string health_text(const Json& status) {
+  if (status.contains("health")) return cell(status, "health");
+  if (!service_of(status)) return "unavailable";
+  const bool is_whole = status.value("alarms", Json::array()).empty() &&
+                        status.value("copies_missing", Json(0)) == Json(0);
+  return is_whole ? "healthy" : "degraded";
+}
+
+// Two lines for each: what is wrong, and what to do.
+std::vector<std::string> condition_lines(const Json& status) {
+  std::vector<std::string> lines;
+  if (!status.contains("conditions")) {
+    for (const Json& alarm : status.value("alarms", Json::array()))
+      lines.push_back("ALARM      " +
+                      (alarm.is_string() ? alarm.get<std::string>() : alarm.dump()));
+    return lines;
+  }
+  for (const Json& condition : status["conditions"]) {
+    const std::string subject = cell(condition, "subject");
+    const std::string text = cell(condition, "text");
+    const bool is_named = subject == "-" || text.starts_with(subject + " ");
+    lines.push_back("ALARM      " + (is_named ? "" : subject + ": ") + text + " [" +
+                    cell(condition, "id") + "]");
+    lines.push_back("  next     " + cell(condition, "advice"));
+  }
+  return lines;
+}
+
 }  // namespace
 
 Outcome status(Client& client, const Display& display) {
@@ -133,6 +162,7 @@ Outcome status(Client& client, const Display& display) {
   const bool is_moving = status->value("transition", Json()).is_object();
   const char* const unplaced = is_moving ? " without a place yet; " : " without a place; ";
   const auto say = [](const std::string& line) { print(fit_to_terminal(line + "\n")); };
+  say(health_text(*status));
   say("cluster    " + cell(*status, "cluster_id"));
   say("epoch      " + cell(*status, "epoch") + " (digest " + cell(*status, "digest") + ")");
   say("placement  " + cell(*status, "policy") + ", " + cell(*status, "partitions") +
@@ -144,9 +174,7 @@ Outcome status(Client& client, const Display& display) {
   say("answered   by " + cell(*status, "me"));
   say("version    " + version_text(*status));
   if (is_moving) say("moving     " + migration_line(*status));
-  for (const Json& alarm : status->value("alarms", Json::array())) {
-    say("ALARM      " + (alarm.is_string() ? alarm.get<std::string>() : alarm.dump()));
-  }
+  for (const std::string& line : condition_lines(*status)) say(line);
   print("\n" + member_table(*status, kHoldings, display.verbose));
   return service_of(*status);
 }

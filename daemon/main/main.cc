@@ -142,7 +142,7 @@ Ending serve(const Config& config, Secrets& secrets, StartWatch& watch, const St
   settings.access = secrets.clients;
   settings.crash_at = std::move(crash_at);
   settings.cluster_key = secrets.peers;
-  settings.start_alarm = [&watch] { return watch.alarm(); };
+  settings.start_problem = [&watch] { return watch.problem(); };
   if (secrets.peers.keys())
     settings.node.gossip.packet_bytes_max -= shell::DatagramSeal::kOverheadBytes;
   auto loop = shell::EventLoop::open(std::move(settings), executor);

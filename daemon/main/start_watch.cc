@@ -20,12 +20,10 @@ bool is_pipe_or_device(const std::string& path) {
   return std::filesystem::is_other(path, unknown);
 }
 
-std::string alarm_about(const std::string& cause) {
+std::string one_line(const std::string& cause) {
   std::string line = cause.substr(0, kCauseBytesMax);
   std::ranges::replace(line, '\n', ' ');
-  return "the next start of this daemon would fail: " + line +
-         (cause.size() > kCauseBytesMax ? "..." : "") +
-         " (torcd --check, with the flags of this daemon, names every problem)";
+  return line + (cause.size() > kCauseBytesMax ? "..." : "");
 }
 
 }  // namespace
@@ -38,10 +36,10 @@ StartWatch::StartWatch(CommandLine command_line, Machine machine)
   }
 }
 
-const std::string& StartWatch::alarm() {
+const std::string& StartWatch::problem() {
   const bool is_due = looks_until_read_ > 0 && --looks_until_read_ == 0;
   if (files_.has_changed() || is_due) read_files();
-  return alarm_;
+  return problem_;
 }
 
 void StartWatch::read_files() {
@@ -51,8 +49,8 @@ void StartWatch::read_files() {
   // OpenSSL would wait for a pipe's writer.
   if (std::ranges::any_of(paths, is_pipe_or_device)) config.tls_cert.clear();
   open_secrets(config, findings.errors);
-  alarm_ = findings.errors.empty() ? "" : alarm_about(findings.errors.front());
-  looks_until_read_ = alarm_.empty() ? 0 : kLooksUntilRetry;
+  problem_ = findings.errors.empty() ? "" : one_line(findings.errors.front());
+  looks_until_read_ = problem_.empty() ? 0 : kLooksUntilRetry;
 
   paths.insert(paths.end(), {settings_path_, config.users, config.cluster_key});
   if (paths == paths_) return;

@@ -16,8 +16,8 @@ class StartWatch {
  public:
   StartWatch(CommandLine command_line, Machine machine);
 
-  // Empty while the files would do for a start.
-  const std::string& alarm();
+  // The first, in one line; empty while the files would do for a start.
+  const std::string& problem();
 
  private:
   void read_files();
@@ -28,7 +28,7 @@ class StartWatch {
   std::vector<std::string> paths_;  // that the next start would read
   shell::FileWatch files_{paths_};
   int looks_until_read_ = 1;  // although nothing has changed; 0: never
-  std::string alarm_;
+  std::string problem_;
 };
 
 }  // namespace torc

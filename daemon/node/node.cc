@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/health/member_changes.h"
 #include "daemon/node/node_impl.h"
 
 namespace torc::node {
@@ -118,7 +119,12 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
                        (view.transition_id() != 0
                             ? ", partitions to move: " + std::to_string(view.unsettled_count())
                             : ""));
-  if (before == nullptr) {
+  if (before != nullptr) {
+    // Gossip still knows those that have just gone.
+    const auto is_live = [this](NodeId member) { return cluster_.is_live(member); };
+    for (const std::string& line : member_changes(before->topology(), view.topology(), is_live))
+      runtime_.env.log(LogLevel::kInfo, line);
+  } else {
     runtime_.env.set_cluster(view.topology().cluster_id());
     addresses_.start(state_.addresses());
     joiner_.finish();
@@ -184,21 +190,19 @@ Node::Impl::Unready Node::Impl::unready() const {
   if (!cluster_.self) return loading("the daemon is starting");
   if (!is_member()) return loading("not a member of a cluster yet");
   if (cluster_.dismissal != nullptr) return {"no longer a member of the cluster"};
-  if (health_.is_stray()) return {kStrayWords};
   if (disk_doubt_.awaited_source()) return loading("the disk catches up with what it has lost");
   if (disk_.has_lost_writes) return {"the disk has lost writes; torc status tells what follows"};
   if (disk_.is_doubtful)
     return loading("others have yet to confirm that the disk is not an old one");
-  if (disk_.is_disk_stuck()) return {"the disk takes no writes or reads, or only after seconds"};
-  if (time_.clock_lead_ms) return {"the clock is too far ahead to coordinate writes"};
-  if (time_.reports_no_time()) return {kNoClocksWords};
+  if (const std::string_view why = runtime_.conditions.unready(); !why.empty()) return {why};
   if (!clock_ready_ || !is_store_checked_) return loading("the daemon is starting");
-  if (flaps_.serves_nothing()) return {"the last requests through this daemon have all timed out"};
   return {};
 }
 
 NodeMetrics Node::Impl::metrics() const {
   NodeMetrics metrics = runtime_.metrics;
+  metrics.alarms = runtime_.conditions.standing().size();
+  metrics.conditions |= runtime_.conditions.bits();
   metrics.unready = unready().why;
   metrics.ready = metrics.unready.empty();
   metrics.has_its_data = is_member() && disk_doubt_.has_its_data();
@@ -248,8 +252,8 @@ void Node::on_foreign_call(Now now, const Address& caller) {
 void Node::on_disk_space(DiskSpace space, Now now) {
   impl_->input(now, [&] { impl_->on_disk_space(space); });
 }
-void Node::restate_alarm(std::string& raised, std::string text, Now now) {
-  impl_->input(now, [&] { impl_->restate_alarm(raised, std::move(text)); });
+void Node::on_symptom(Symptom symptom, bool holds, std::string detail, Now now) {
+  impl_->input(now, [&] { impl_->on_symptom(symptom, holds, std::move(detail)); });
 }
 void Node::on_disk_pace(DiskPace pace, Now now) {
   impl_->input(now, [&] { impl_->on_disk_pace(pace); });

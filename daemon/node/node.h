@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "daemon/node/base/condition_table.h"
 #include "daemon/node/base/disk_space.h"
 #include "daemon/node/base/env.h"
 #include "daemon/node/base/node_config.h"
@@ -59,8 +60,8 @@ class Node {
   void on_disk_space(DiskSpace space, Now now);
   // Told when it has changed.
   void on_disk_pace(DiskPace pace, Now now);
-  // An alarm about what only the shell knows, as in Runtime::restate.
-  void restate_alarm(std::string& raised, std::string text, Now now);
+  // Whether a symptom holds that only the shell can see; `detail` as in Facts.
+  void on_symptom(Symptom symptom, bool holds, std::string detail, Now now);
 
   // When on_time must be called next; kNever when no timer is set.
   Instant next_deadline() const;

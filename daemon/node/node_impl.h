@@ -101,8 +101,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     disk_.pace = pace;
     if (is_member()) service_.look();
   }
-  void restate_alarm(std::string& raised, std::string text) {
-    runtime_.restate(raised, std::move(text));
+  void on_symptom(Symptom symptom, bool holds, std::string detail) {
+    runtime_.conditions.set(symptom, holds, {.detail = std::move(detail)});
   }
   void drain() { drain_.begin(runtime_.now.at); }
   void on_clients_gone() { drain_.on_clients_gone(); }

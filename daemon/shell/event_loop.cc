@@ -45,13 +45,6 @@ std::mt19937_64 seeded_random() {
 
 // With fewer a disk is full, whatever bytes it has left. Some file systems count none.
 constexpr uint64_t kInodesMin = 64;
-constexpr const char* kFullWords = "too many clients are connected: new ones are refused";
-
-const char* log_alarm(const storage::EngineFigures& engine) {
-  return engine.needs_restart ? "the damaged store takes no writes since its disk was full: "
-                                "restart this daemon, after torc export if no other has its data"
-                              : "";
-}
 
 }  // namespace
 
@@ -451,8 +444,8 @@ void EventLoop::raise_format(uint64_t feature_level) {
 
 void EventLoop::on_tick() {
   if (config_.cluster_key.refresh()) use_cluster_key();
-  if (running_ && config_.start_alarm)
-    node_->restate_alarm(start_alarm_, config_.start_alarm(), now());
+  if (running_ && config_.start_problem)
+    tell_finding(node::Symptom::kStartFilesWrong, config_.start_problem());
   const node::DiskPace pace = disk_watch_.pace();
   disk_watch_.on_tick(storage_->counters());
   if (running_ && disk_watch_.pace() != pace) node_->on_disk_pace(disk_watch_.pace(), now());
@@ -462,31 +455,36 @@ void EventLoop::on_tick() {
   publish();
 }
 
+void EventLoop::tell(node::Symptom symptom, bool holds) {
+  if (running_) node_->on_symptom(symptom, holds, {}, now());
+}
+
+void EventLoop::tell_finding(node::Symptom symptom, std::string finding) {
+  const bool holds = !finding.empty();
+  if (running_) node_->on_symptom(symptom, holds, std::move(finding), now());
+}
+
 void EventLoop::publish() {
   MetricsSnapshot snapshot;
   snapshot.version = config_.node.version;
   snapshot.storage = storage_->counters();
   tell_disk_space(snapshot);
-  if (running_) node_->restate_alarm(log_alarm_, log_alarm(snapshot.storage.engine), now());
+  snapshot.clients = clients_->stats();
+  snapshot.clients.wrong_passwords += http_->wrong_passwords();
+  tell(node::Symptom::kTooManyClients, snapshot.clients.connected >= config_.clients.clients_max);
+  tell(node::Symptom::kStoreNeedsRestart, snapshot.storage.engine.needs_restart);
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
   if (running_) raise_format(snapshot.node.feature_level);
-  if (running_) node_->restate_alarm(place_alarm_, lost_store_.keep_place(node_->place()), now());
+  if (running_)
+    tell_finding(node::Symptom::kPlaceNotWritten, lost_store_.keep_place(node_->place()));
   if (running_ && snapshot.node.has_its_data) lost_store_.retire();
   if (!snapshot.node.ready || snapshot.node.members_dead > 0) seed_names_.look_up(now().at);
   snapshot.peers = peers_->stats();
   snapshot.gossip = gossip_->stats();
-  snapshot.clients = clients_->stats();
-  snapshot.clients.wrong_passwords += http_->wrong_passwords();
-  const bool is_full = snapshot.clients.connected >= config_.clients.clients_max;
-  if (snapshot.node.ready && is_full) {
-    snapshot.node.ready = false;
-    snapshot.node.unready = kFullWords;
-  }
-  if (running_) node_->restate_alarm(clients_alarm_, is_full ? kFullWords : "", now());
   if (running_ && config_.access.tls) {
     const int64_t cluster_ms = now().wall_ms - snapshot.node.clock_ahead_ms;
-    node_->restate_alarm(tls_alarm_, config_.access.tls->alarm(cluster_ms / 1000), now());
+    tell_finding(node::Symptom::kCertificateDates, config_.access.tls->alarm(cluster_ms / 1000));
   }
   board_.publish(snapshot);
 }

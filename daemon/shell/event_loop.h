@@ -49,7 +49,7 @@ struct EventLoopConfig {
   Address http;
   std::vector<SeedName> seed_names;
   ClusterKeyFile cluster_key;
-  std::function<std::string()> start_alarm;  // why the next start would fail; asked once a second
+  std::function<std::string()> start_problem;  // why the next start would fail; asked once a second
   bool durability_sync = true;
   PeerLimits peers;
   ClientLimits clients;
@@ -112,6 +112,9 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void deliver_lost();
   void arm_timer();
   void on_tick();
+  // Tell the node what only the shell can see. An empty `finding`: the symptom does not hold.
+  void tell(node::Symptom symptom, bool holds);
+  void tell_finding(node::Symptom symptom, std::string finding);
   void publish();
   bool goes_on() const { return is_store_lost() || reopens_; }  // the process, after this loop
   // After a signal it does not, whatever else has stopped this loop.
@@ -142,12 +145,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;
   node::ClientBytes client_bytes_{};  // of these, and of answers that clients have not taken
   ReportQueue reports_;
-  uint64_t disk_bytes_ = 0;    // its size, as last seen
-  std::string clients_alarm_;  // empty: none
-  std::string place_alarm_;    // likewise
-  std::string start_alarm_;    // likewise
-  std::string log_alarm_;      // likewise
-  std::string tls_alarm_;      // likewise
+  uint64_t disk_bytes_ = 0;  // its size, as last seen
   std::vector<Address> lost_;
   std::vector<storage::StorageRequest> storage_requests_;
   std::vector<storage::StorageResult> storage_results_;

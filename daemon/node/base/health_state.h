@@ -10,9 +10,6 @@
 
 namespace torc::node {
 
-constexpr const char* kStrayWords =
-    "alone, and has met another cluster: is this the right data directory?";
-
 class HealthState {
  public:
   explicit HealthState(const ClusterState& cluster) : cluster_(cluster) {}

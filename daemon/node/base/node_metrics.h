@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/node/base/condition_table.h"
 #include "daemon/node/base/latency.h"
 #include "membership/gossip.h"
 
@@ -59,6 +60,7 @@ struct NodeMetrics {
   uint64_t keys = 0;
   uint64_t bytes = 0;
   uint64_t alarms = 0;
+  ConditionBits conditions{};  // those of the alarms, and those of the cluster before they are one
   uint64_t partitions = 0;
   uint64_t partitions_unavailable = 0;   // at quorum
   uint64_t partitions_full = 0;          // that take no new values at quorum

@@ -107,29 +107,6 @@ void Runtime::warn_of_client(std::string_view text) {
   env.log(LogLevel::kWarning, text);
 }
 
-void Runtime::alarm(std::string text) {
-  if (std::find(alarms.begin(), alarms.end(), text) != alarms.end()) return;
-  env.log(LogLevel::kError, "ALARM: " + text);
-  if (alarms.size() == kAlarmsMax) return;
-  alarms.push_back(std::move(text));
-  metrics.alarms = alarms.size();
-}
-
-void Runtime::withdraw(std::string_view text) {
-  const auto raised = std::find(alarms.begin(), alarms.end(), text);
-  if (raised == alarms.end()) return;
-  env.log(LogLevel::kInfo, "no longer: " + *raised);
-  alarms.erase(raised);
-  metrics.alarms = alarms.size();
-}
-
-void Runtime::restate(std::string& raised, std::string text) {
-  if (text == raised) return;
-  if (!raised.empty()) withdraw(raised);
-  raised = std::move(text);
-  if (!raised.empty()) alarm(raised);
-}
-
 void Runtime::stop_damaged(const std::string& why) {
   if (config.self_repair && !why.contains(storage::kBadSectorWords))
     return env.stop(ExitCode::kDataLost, why);

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/conditions.h"
 #include "daemon/node/base/deadlines.h"
 #include "daemon/node/base/env.h"
 #include "daemon/node/base/large_records.h"
@@ -30,7 +31,6 @@ struct DiskMark {
   uint32_t start = 0;   // of the daemon: a random number
 };
 
-constexpr size_t kAlarmsMax = 32;
 // How far ahead another member's clock may be. Clocks that are wrong by decades exist and are
 // followed. Beyond this limit the clock is faulty: following it could use up the range of the HLC.
 constexpr int64_t kClockLeadMsMax = int64_t{100} * 365 * 24 * 3600 * 1000;
@@ -60,6 +60,7 @@ class Runtime {
   Now now{};  // of the input being handled
   Deadlines deadlines{};
   NodeMetrics metrics{};
+  Conditions conditions{env};
 
   bool keeps(Rule rule) const { return config.rules.keeps(rule); }
   int64_t monotonic_ms() const { return ms_of(now.at); }
@@ -106,18 +107,6 @@ class Runtime {
   void count_error(const Reply& reply);
   // Logs a warning that any client can cause: one a second, so that other warnings keep their room.
   void warn_of_client(std::string_view text);
-
-  // ---- Alarms
-
-  std::vector<std::string> alarms{};  // oldest first, each text once
-  // Raises an alarm for the operator: logged, counted, and shown by `torc status` until it is
-  // withdrawn. Raising the same text again has no effect; beyond kAlarmsMax alarms are only logged.
-  void alarm(std::string text);
-  // Ends an alarm. Harmless when it was not raised.
-  void withdraw(std::string_view text);
-  // Replaces the alarm `raised` by `text` and stores the new text in `raised`. Empty means no
-  // alarm.
-  void restate(std::string& raised, std::string text);
 
   // ---- Storage
 

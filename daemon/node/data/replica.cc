@@ -26,10 +26,9 @@ uint64_t room_to_compact(size_t record_bytes) {
   return record_bytes > (4 << 20) ? 16 * record_bytes : 0;
 }
 
-const char* low_disk_words(const DiskSpace& disk) {
-  if (disk.is_read_only) return "the data directory is not writable: writes are refused";
-  if (disk.lacks_inodes) return "the disk has too few free inodes: writes are refused";
-  return "the disk is nearly full: new values are refused";
+Symptom symptom_of_low(const DiskSpace& disk) {
+  if (disk.is_read_only) return Symptom::kReadOnly;
+  return disk.lacks_inodes ? Symptom::kLowInodes : Symptom::kLowSpace;
 }
 
 // Of the records that resumed merges read: some tens of milliseconds, worth a sync of their own.
@@ -293,26 +292,23 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
 }
 
 void Replica::watch_disk(const Pending& request, const Status& status) {
-  const auto text = [&] { return "storage refuses requests: " + status.message(); };
+  Conditions& conditions = runtime_.conditions;
+  // The first error is the one to show.
+  const auto raise = [&](Symptom symptom) {
+    if (!conditions.holds(symptom)) conditions.raise(symptom, {.detail = status.message()});
+  };
   switch (status.code()) {
     case StatusCode::kBusy:
       return;
     case StatusCode::kOk:
-      if (!failing_disk_.empty() && runtime_.now.at - failed_at_ > kErrorShown)
-        runtime_.restate(failing_disk_, {});
-      if (request.is_merge && !full_disk_.empty()) {
-        runtime_.withdraw(full_disk_);
-        full_disk_.clear();
-      }
+      if (runtime_.now.at - failed_at_ > kErrorShown) conditions.clear(Symptom::kStorageErrors);
+      if (request.is_merge) conditions.clear(Symptom::kWriteFoundNoSpace);
       return;
     case StatusCode::kDiskFull:
-      if (!full_disk_.empty()) return;
-      full_disk_ = text();
-      runtime_.alarm(full_disk_);
-      return;
+      return raise(Symptom::kWriteFoundNoSpace);
     default:
       failed_at_ = runtime_.now.at;
-      if (failing_disk_.empty()) runtime_.restate(failing_disk_, text());
+      raise(Symptom::kStorageErrors);
   }
 }
 
@@ -424,9 +420,11 @@ void Replica::on_disk_space() {
 
 void Replica::judge_disk_space() {
   const uint64_t reserve = disk_.space->reserve();
-  const uint64_t needed = low_disk_.empty() ? reserve : DiskSpace::alarm_end(reserve);
+  const uint64_t needed = disk_.is_disk_low ? DiskSpace::alarm_end(reserve) : reserve;
   disk_.is_disk_low = disk_.space->free < needed;
-  runtime_.restate(low_disk_, disk_.is_disk_low ? low_disk_words(*disk_.space) : "");
+  runtime_.conditions.set_one_of(
+      {Symptom::kReadOnly, Symptom::kLowInodes, Symptom::kLowSpace},
+      disk_.is_disk_low ? std::optional(symptom_of_low(*disk_.space)) : std::nullopt);
 }
 
 void Replica::take_disk_room(size_t bytes) {

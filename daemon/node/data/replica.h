@@ -296,11 +296,8 @@ class Replica final : public Part {
   // wait seems shorter while some overtake others: those from the cache, and those sent back.
   std::array<std::deque<Instant>, storage::kLanes> read_since_;
   std::array<uint32_t, 4096> writes_{};  // partitions beyond that share a counter
-  std::string failing_disk_;             // the alarm about errors; empty: none
   Instant failed_at_;
-  std::string full_disk_;  // the current alarm; withdrawn when a write succeeds
-  std::string low_disk_;   // likewise, while new values are refused
-  pb::Envelope reply_;     // reused
+  pb::Envelope reply_;  // reused
 };
 
 }  // namespace torc::node

@@ -9,23 +9,20 @@ namespace torc::node {
 
 using membership::Proposer;
 
-constexpr std::string_view kDamaged =
-    "the stored vote of this daemon is damaged: it abstains until the next epoch is decided";
-
 void AgreementLink::start(const std::string& stored) {
   agreement_ = std::make_unique<membership::EpochAgreement>(cluster_.self, *this);
   agreement_->set_abstaining(disk_.is_doubtful);
   if (stored.empty() || agreement_->resume(stored)) return;
   abstains_ = true;
   agreement_->set_abstaining(true);
-  runtime_.alarm(std::string(kDamaged));
+  runtime_.conditions.raise(Symptom::kVoteDamaged);
 }
 
 void AgreementLink::on_view_changed() {
   if (abstains_ && has_view_) {
     abstains_ = false;
     agreement_->set_abstaining(disk_.is_doubtful);
-    runtime_.withdraw(kDamaged);
+    runtime_.conditions.clear(Symptom::kVoteDamaged);
   }
   has_view_ = true;
   // The pointer keeps the whole view alive.

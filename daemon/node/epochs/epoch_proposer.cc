@@ -49,7 +49,7 @@ void EpochProposer::propose(Proposal proposal) {
 }
 
 void EpochProposer::on_join(const pb::Envelope& message) {
-  joins_.on_join(message, stuck_);
+  joins_.on_join(message, runtime_.conditions.sentence(Symptom::kAgreementStuck));
 }
 
 // ---- Proposing ----
@@ -251,13 +251,14 @@ size_t EpochProposer::voters_before_self() const {
 }
 
 void EpochProposer::show_what_is_stuck() {
-  std::string words;
   if (run_ != Run::kNone && agreement_.is_running() && !keeper_.forked() &&
       runtime_.now.at - run_since_ >= kStuckAfter) {
-    words =
-        "the agreement on epoch " + std::to_string(own_epoch_) + " is stuck: " + who_is_missing();
+    runtime_.conditions.raise(
+        Symptom::kAgreementStuck,
+        {.detail = std::to_string(own_epoch_) + " is stuck: " + who_is_missing()});
+  } else {
+    runtime_.conditions.clear(Symptom::kAgreementStuck);
   }
-  runtime_.restate(stuck_, std::move(words));
 }
 
 std::string EpochProposer::who_is_missing() const {

@@ -110,7 +110,6 @@ class EpochProposer final : public Part {
   uint64_t own_epoch_ = 0;   // the epoch being proposed
   uint64_t own_digest_ = 0;  // 0: completing another proposer's agreement
   std::optional<Instant> finish_at_;
-  std::string stuck_;  // the current alarm; empty: none
   Deadlines::Handle look_timer_ = 0;
 };
 

@@ -17,7 +17,8 @@ void FeatureGate::on_heard(const pb::Envelope& message) {
   const FeatureLevel cluster = level_of(cluster_.view->topology());
   const bool is_too_old = level_of(message) < cluster;
   // The usual case: nothing is left to raise.
-  if (!is_too_old && cluster >= runtime_.config.feature_level && raised_.empty()) return;
+  const bool refuses_any = runtime_.conditions.holds(Symptom::kVersionTooOld);
+  if (!is_too_old && cluster >= runtime_.config.feature_level && !refuses_any) return;
   if (cluster_.named_in_topology({message.from()}) != nullptr) {
     Heard& heard = heard_[{message.from()}];
     heard.level = level_of(message);
@@ -93,10 +94,7 @@ void FeatureGate::turn_away() {
     if (const auto address = std::exchange(heard.tell, {})) keeper_.tell(*address);
     if (heard.is_refused) names.push_back(cluster_.name_of(id));
   }
-  runtime_.restate(raised_, names.empty() ? ""
-                                          : "too old a version of torc for this cluster, and not "
-                                            "counted until it is upgraded: " +
-                                                list_of(std::move(names)));
+  runtime_.conditions.set_names(Symptom::kVersionTooOld, std::move(names));
 }
 
 }  // namespace torc::node

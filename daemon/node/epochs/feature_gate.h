@@ -50,7 +50,6 @@ class FeatureGate final : public Part {
   const Propose& propose_;
   std::map<NodeId, Heard> heard_;  // of members
   std::optional<Instant> propose_at_;
-  std::string raised_;
 };
 
 }  // namespace torc::node

@@ -197,8 +197,9 @@ void TopologyKeeper::store_next() {
   const std::shared_ptr<const Topology> topology = std::exchange(waiting_, nullptr);
   auto view = ClusterView::build(topology);
   if (!view) {
-    runtime_.restate(unusable_, "epoch " + std::to_string(topology->epoch()) +
-                                    " cannot be used: " + printable(view.error(), kReasonBytesMax));
+    runtime_.conditions.raise(Symptom::kEpochUnusable,
+                              {.detail = std::to_string(topology->epoch()) + " cannot be used: " +
+                                         printable(view.error(), kReasonBytesMax)});
     return;
   }
   const ClusterView* before = cluster_.view.get();
@@ -209,8 +210,9 @@ void TopologyKeeper::store_next() {
     const bool is_claimed =
         before->transition_id() == 0 && !changes_only_throttle_or_level(*before, *topology);
     if (is_claimed && (!ring || ring->placement_digest() != (*view)->ring().placement_digest())) {
-      runtime_.restate(odd_ring_, "the ring of epoch " + std::to_string(topology->epoch()) +
-                                      " is not the one that its policy computes here");
+      // Never cleared: an operator must look at it.
+      runtime_.conditions.raise(Symptom::kRingDiffers,
+                                {.detail = std::to_string(topology->epoch())});
     }
   }
   storing_ = *std::move(view);
@@ -243,7 +245,7 @@ void TopologyKeeper::on_storage_done(uint64_t /*cookie*/, storage::StorageResult
     return dismiss(storing_->topology());
   }
   publish(std::exchange(storing_, nullptr));
-  runtime_.restate(unusable_, {});
+  runtime_.conditions.clear(Symptom::kEpochUnusable);
   store_next();
 }
 
@@ -321,7 +323,7 @@ void TopologyKeeper::on_deadline(uint64_t cookie) {
   if (cookie == kForkTimer) {
     fork_timer_ = 0;
     cluster_.is_forked = false;
-    return runtime_.restate(fork_, {});
+    return runtime_.conditions.clear(Symptom::kTwoTopologies);
   }
   if (cookie == kStoreTimer) return store();
   pull_timer_ = 0;
@@ -341,27 +343,21 @@ bool TopologyKeeper::names_self(const Topology& topology) const {
 
 void TopologyKeeper::show_force() {
   const pb::TopologyBody& body = cluster_.view->topology().body();
-  std::string words;
-  if (body.forced()) {
-    std::vector<std::string> names;
-    for (const pb::RemovedMember& removed : body.removed()) {
-      if (removed.epoch() == body.epoch()) names.push_back(removed.name());
-    }
-    words = "epoch " + std::to_string(body.epoch()) +
-            " was decided by force, without a majority; removed were " + list_of(std::move(names)) +
-            ", with all data that only they stored";
+  if (!body.forced()) return runtime_.conditions.clear(Symptom::kForcedEpoch);
+  std::vector<std::string> names;
+  for (const pb::RemovedMember& removed : body.removed()) {
+    if (removed.epoch() == body.epoch()) names.push_back(removed.name());
   }
-  runtime_.restate(forced_, std::move(words));
+  runtime_.conditions.raise(Symptom::kForcedEpoch,
+                            {.names = std::move(names), .detail = std::to_string(body.epoch())});
 }
 
 void TopologyKeeper::fork(uint64_t epoch, const Address& other) {
   runtime_.deadlines.cancel(fork_timer_);
   fork_timer_ = runtime_.deadlines.set(runtime_.now.at + kForkLasts, *this, kForkTimer);
   if (std::exchange(cluster_.is_forked, true)) return;
-  runtime_.restate(fork_, "two topologies of epoch " + std::to_string(epoch) +
-                              (other ? ", the other one at " + other.to_string() : "") +
-                              ": the topology cannot change until an operator has stopped the "
-                              "daemons of one of them");
+  const std::string where = other ? ", the other one at " + other.to_string() : "";
+  runtime_.conditions.raise(Symptom::kTwoTopologies, {.detail = std::to_string(epoch) + where});
 }
 
 }  // namespace torc::node

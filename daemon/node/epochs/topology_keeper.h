@@ -96,11 +96,6 @@ class TopologyKeeper final : public Part {
   Runtime& runtime_;
   ClusterState& cluster_;
   std::optional<std::shared_ptr<const ClusterView>> view_change_;
-  // The current alarms; empty: none.
-  std::string forced_;
-  std::string fork_;
-  std::string unusable_;
-  std::string odd_ring_;  // never withdrawn: an operator must look at it
   Farewell farewell_;
 
   std::shared_ptr<const ClusterView> storing_;           // verified; one at a time

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <string_view>
+#include <utility>
 
 #include "daemon/node/base/text.h"
 
@@ -203,6 +204,17 @@ void Availability::note_streams(const ClusterState& cluster, const HealthState& 
     std::string name = cluster.view->distinct_name(id);
     if (std::ranges::count(down, name) > 0) without_streams.push_back(std::move(name));
   }
+}
+
+ConditionBits Availability::conditions(const ClusterView& view) const {
+  ConditionBits bits;
+  bits.set(std::to_underlying(Condition::kKeysUnavailable), !serves_all());
+  bits.set(std::to_underlying(Condition::kMemberDown), has_member_down());
+  bits.set(std::to_underlying(Condition::kCopiesMissing),
+           !in_doubt.empty() || !unable_to_read.empty() || !without_streams.empty());
+  bits.set(std::to_underlying(Condition::kTooFewMembers),
+           view.transition_id() == 0 && view.shortfall() > 0);
+  return bits;
 }
 
 std::string Availability::to_string() const {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/condition_table.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/time_state.h"
@@ -98,6 +99,10 @@ struct Availability {
   bool serves_all() const {
     return is_whole() && without_lifetimes.empty() && !needs_bad_link && !needs_slow_disk;
   }
+  // Other than those that only streams do not reach.
+  bool has_member_down() const { return down.size() > without_streams.size(); }
+  // Those of the cluster as a whole.
+  ConditionBits conditions(const ClusterView& view) const;
   // Takes HealthState::without_streams over.
   void note_streams(const ClusterState& cluster, const HealthState& health);
   // One sentence, also when nothing is wrong.

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "daemon/node/base/durable_counter.h"
-#include "daemon/node/base/text.h"
 
 namespace torc::node {
 
@@ -66,8 +65,7 @@ void FlapWatch::show_members() {
     health_.flapping.insert(id);
     names.push_back(named.name());
   }
-  const char* const words = "the daemon keeps restarting, or falling silent; see its log: ";
-  runtime_.restate(members_alarm_, names.empty() ? "" : words + list_of(std::move(names)));
+  runtime_.conditions.set_names(Symptom::kRestarts, std::move(names));
 }
 
 void FlapWatch::show_timeouts() {
@@ -78,11 +76,8 @@ void FlapWatch::show_timeouts() {
     if (outcomes.has_quorum_timeout) only_timeouts_.note(runtime_.now.at);
   }
   if (outcomes.has_served) only_timeouts_ = {};
-  runtime_.restate(timeouts_alarm_,
-                   timeouts_.recurs(runtime_.now.at)
-                       ? "requests through this daemon keep timing out: do members stall, do links "
-                         "lose packets, or do clients ask for too much?"
-                       : "");
+  runtime_.conditions.set(Symptom::kTimeouts, timeouts_.recurs(runtime_.now.at));
+  runtime_.conditions.set(Symptom::kOnlyTimeouts, only_timeouts_.recurs(runtime_.now.at));
 }
 
 }  // namespace torc::node

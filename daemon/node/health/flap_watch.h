@@ -34,9 +34,6 @@ class FlapWatch final : public Part {
   void on_deadline(uint64_t cookie) override;
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
-  // For some seconds requests at quorum have timed out, and none has been served.
-  bool serves_nothing() const { return only_timeouts_.recurs(runtime_.now.at); }
-
  private:
   enum Timer : uint64_t { kLook, kSteady };
   struct Member {
@@ -57,10 +54,8 @@ class FlapWatch final : public Part {
   uint64_t restarts_ = 0;
   bool keeps_restarting_ = false;     // this daemon
   std::map<NodeId, Member> members_;  // the others
-  std::string members_alarm_;         // empty: none
   Timeouts timeouts_;
   Timeouts only_timeouts_;  // since a request was served
-  std::string timeouts_alarm_;
 };
 
 }  // namespace torc::node

@@ -3,27 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/text.h"
 #include "daemon/node/identity/doubles.h"
 #include "daemon/node/identity/spare_copies.h"
 
 namespace torc::node {
-namespace {
-
-const char* alarm_of(DiskPace pace) {
-  switch (pace) {
-    case DiskPace::kSound:
-      break;
-    case DiskPace::kSlow:
-      return "the disk takes over half a second for a write: writes can time out";
-    case DiskPace::kStuck:
-      return "the disk takes no writes or reads, or only after seconds: requests through this "
-             "daemon can fail";
-  }
-  return "";
-}
-
-}  // namespace
 
 void ServiceWatch::on_gossip(const pb::Envelope& message) {
   const NodeId member{message.from()};
@@ -90,22 +73,43 @@ void ServiceWatch::look() {
   runtime_.metrics.failures_survived = found.failures_survived;
   // The members no longer answer its gossip, so it cannot tell who is down.
   runtime_.metrics.service = cluster_.dismissal != nullptr ? kDismissedWords : found.to_string();
+  runtime_.metrics.conditions =
+      cluster_.dismissal != nullptr ? ConditionBits() : found.conditions(*cluster_.view);
+  runtime_.conditions.set(Symptom::kDiskHangs, disk_.pace == DiskPace::kStuck);
+  runtime_.conditions.set(Symptom::kSlowWrites, disk_.pace == DiskPace::kSlow);
+  show_service(found);
+  show_stray();
+}
 
+void ServiceWatch::show_service(const Availability& found) {
   if (found.copies_missing == 0 && found.is_whole()) {
     missing_since_.reset();
   } else if (!missing_since_) {
     missing_since_ = runtime_.now.at;
   }
-  runtime_.restate(pace_, alarm_of(disk_.pace));
-  const bool is_lasting = missing_since_ && runtime_.now.at - *missing_since_ >= kPatience;
+  const auto symptoms = {Symptom::kDismissed, Symptom::kNoQuorum, Symptom::kOwnerDown,
+                         Symptom::kOwnerUnreadable};
+  Conditions& conditions = runtime_.conditions;
+  if (!missing_since_ || runtime_.now.at - *missing_since_ < kPatience)
+    return conditions.set_one_of(symptoms, std::nullopt);
   // Each start is in doubt for a moment. That must not look like a damaged disk.
-  if (is_lasting && !raised_.empty() && runtime_.now.at - doubted_at_ < kInterval) return;
-  runtime_.restate(raised_, is_lasting ? runtime_.metrics.service : std::string());
+  const bool is_raised =
+      std::ranges::any_of(symptoms, [&](Symptom one) { return conditions.holds(one); });
+  if (is_raised && runtime_.now.at - doubted_at_ < kInterval) return;
+  const Symptom symptom = cluster_.dismissal != nullptr ? Symptom::kDismissed
+                          : !found.serves_all()         ? Symptom::kNoQuorum
+                          : found.has_member_down()     ? Symptom::kOwnerDown
+                                                        : Symptom::kOwnerUnreadable;
+  conditions.set_one_of(symptoms, symptom, {.detail = runtime_.metrics.service});
+}
+
+void ServiceWatch::show_stray() {
+  runtime_.conditions.set(Symptom::kStray, health_.is_stray());
 }
 
 void ServiceWatch::show_returned() {
   const auto& members = cluster_.view->topology().body().members();
-  std::string words;
+  std::string name;
   for (const pb::TopologyMember& member : members) {
     if (member.role() != pb::LEAVING) continue;
     const auto is_dead_heir = [&](const pb::TopologyMember& other) {
@@ -114,26 +118,26 @@ void ServiceWatch::show_returned() {
     };
     if (cluster_.liveness_of({member.id()}) == membership::Liveness::kAlive &&
         std::ranges::any_of(members, is_dead_heir)) {
-      words = member.name() +
-              " runs again, and the daemon that was to take its place is down: first torc "
-              "accept-loss, if another alarm offers it; then torc abort";
+      name = member.name();
     }
   }
-  returned_for_ = words.empty() ? Duration() : returned_for_ + kInterval;
-  runtime_.restate(returned_, returned_for_ > kPatience ? words : std::string());
+  returned_for_ = name.empty() ? Duration() : returned_for_ + kInterval;
+  runtime_.conditions.set(Symptom::kReplacedMemberReturned, returned_for_ > kPatience,
+                          {.names = {name}});
 }
 
 void ServiceWatch::show_shared_address() {
   const pb::TopologyMember* const self = cluster_.named_in_topology(cluster_.self);
-  std::string words;
+  Facts shared;
   for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
     if (id == cluster_.self || (self != nullptr && are_doubles(*self, member))) continue;
     // Either of the two may be the one that listens there.
     const auto say = [&](const char* kind, const Address& address) {
-      words = "this daemon and " + member.name() + " both advertise " + address.to_string() +
-              " as their " + kind + " address";
-      if (!cluster_.is_live(id)) words += ", unless " + member.name() + " has stopped or moved";
+      shared = {.names = {member.name()},
+                .detail = address.to_string() + " as their " + kind + " address"};
+      if (!cluster_.is_live(id))
+        shared.detail += ", unless " + member.name() + " has stopped or moved";
     };
     if (!is_for_own_machine(runtime_.config.client, runtime_.config.peer) && cluster_.is_live(id) &&
         cluster_.client_address_of(id) == runtime_.config.client) {
@@ -143,8 +147,8 @@ void ServiceWatch::show_shared_address() {
     if (disk_.is_doubtful && cluster_.address_of(id) == runtime_.config.peer)
       say("peer", runtime_.config.peer);
   }
-  shared_for_ = words.empty() ? Duration() : shared_for_ + kInterval;
-  runtime_.restate(shared_, shared_for_ > kPatience ? words : std::string());
+  shared_for_ = shared.names.empty() ? Duration() : shared_for_ + kInterval;
+  runtime_.conditions.set(Symptom::kSameAddress, shared_for_ > kPatience, std::move(shared));
 }
 
 void ServiceWatch::show_lost_datagrams() {
@@ -157,9 +161,7 @@ void ServiceWatch::show_lost_datagrams() {
     if (cluster_.address_of(member).is_v4() != runtime_.config.peer.is_v4())
       cause = "the peer addresses mix IPv4 and IPv6; use one of them for all members";
   }
-  runtime_.restate(
-      lost_datagrams_,
-      names.empty() ? "" : "no datagrams arrive from " + list_of(std::move(names)) + ": " + cause);
+  runtime_.conditions.set_names(Symptom::kNoDatagrams, std::move(names), cause);
 }
 
 void ServiceWatch::on_heir(NodeId member) {
@@ -186,28 +188,23 @@ void ServiceWatch::show_heirs() {
                        has_spare_copies(*cluster_.view, heirs_.begin()->first);
   const char* const advice =
       disk_.has_lost_writes || disk_.is_damaged
-          ? ". This daemon has lost data, too: repair that store before you accept a loss or "
+          ? "This daemon has lost data, too: repair that store before you accept a loss or "
             "remove a member (docs/OPERATIONS.md)"
-      : is_pair ? ". One member cannot admit it: stop it, torc remove --force it, and let it join "
+      : is_pair ? "One member cannot admit it: stop it, torc remove --force it, and let it join "
                   "with an empty directory; keep the old one"
-                : ". See torc status there";
-  runtime_.restate(waiting_heirs_,
-                   names.empty()
-                       ? ""
-                       : "the daemon runs, has set its store aside, and waits for a copy: " +
-                             list_of(std::move(names)) + advice);
+                : "See torc status there";
+  runtime_.conditions.set_names(Symptom::kHeirsWait, std::move(names), advice);
 }
 
 void ServiceWatch::on_foreign_call(const Address& caller) {
   foreign_at_ = runtime_.now.at;
-  if (foreign_.empty()) {
+  if (!runtime_.conditions.holds(Symptom::kForeignCalls)) {
     is_called_from_start_ = foreign_at_ - started_at_ < kStartMax;
     runtime_.env.log(LogLevel::kWarning, caller.to_string() + " calls for another cluster");
   }
   health_.is_called_by_others = true;
-  runtime_.restate(foreign_,
-                   "daemons of another cluster call this one: either it or they run on the wrong "
-                   "data directory, or it has an address that one of them had");
+  runtime_.conditions.raise(Symptom::kForeignCalls);
+  show_stray();
 }
 
 void ServiceWatch::on_foreign_peer(const Address& peer) {
@@ -216,9 +213,8 @@ void ServiceWatch::on_foreign_peer(const Address& peer) {
       cluster_.view->has_one_member() && cluster_.view->topology().body().removed().empty();
   if (!is_founder || std::ranges::count(runtime_.config.join, peer) == 0) return;
   if (std::exchange(health_.has_foreign_seed, true)) return;
-  runtime_.alarm(
-      "this daemon is a cluster of its own, and cannot join the one at " + peer.to_string() +
-      ": start it with an empty data directory to join, or without --join to go on alone");
+  runtime_.conditions.raise(Symptom::kForeignSeed, {.detail = peer.to_string()});
+  show_stray();
 }
 
 void ServiceWatch::on_deadline(uint64_t cookie) {
@@ -231,8 +227,10 @@ void ServiceWatch::on_deadline(uint64_t cookie) {
   show_heirs();
   show_shared_address();
   show_lost_datagrams();
-  if (runtime_.now.at - foreign_at_ > kForeignMax) runtime_.restate(foreign_, {});
-  health_.is_called_by_others = !foreign_.empty();
+  if (runtime_.now.at - foreign_at_ > kForeignMax)
+    runtime_.conditions.clear(Symptom::kForeignCalls);
+  health_.is_called_by_others = runtime_.conditions.holds(Symptom::kForeignCalls);
+  show_stray();
   runtime_.deadlines.set(runtime_.now.at + kInterval, *this, kTick);
 }
 

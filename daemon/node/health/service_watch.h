@@ -59,6 +59,8 @@ class ServiceWatch final : public Part {
  private:
   enum Timer : uint64_t { kTick, kAgain };
 
+  // What the cluster cannot serve, once that has lasted.
+  void show_service(const Availability& found);
   // A member runs again, and the move waits for a daemon that was taking its place.
   void show_returned();
   // Daemons that have lost their stores are not let in.
@@ -67,6 +69,7 @@ class ServiceWatch final : public Part {
   void show_shared_address();
   // Members that are alive by their streams alone.
   void show_lost_datagrams();
+  void show_stray();
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -77,28 +80,21 @@ class ServiceWatch final : public Part {
   Instant doubted_at_;                   // when the last of them became doubtful
   Deadlines::Handle again_ = 0;          // until a suspect counts as down
   std::optional<Instant> missing_since_;
-  std::string raised_;
-  std::string pace_;     // likewise an alarm; empty: none
-  std::string foreign_;  // likewise
-  Instant foreign_at_;   // the last call
+  Instant foreign_at_;  // the last call of another cluster
   Instant started_at_;
   bool is_called_from_start_ = false;
-  std::string returned_;  // an alarm
   Duration returned_for_{};
-  std::string shared_;  // likewise
   Duration shared_for_{};
   struct Heir {
     Instant first_at;  // of its requests
     Instant last_at;
   };
   std::map<NodeId, Heir> heirs_;
-  std::string waiting_heirs_;  // an alarm
   struct Detours {
     uint32_t count = 0;
     Instant last_at{};
   };
   std::map<NodeId, Detours> detours_;  // since the last datagram of each
-  std::string lost_datagrams_;         // an alarm
 };
 
 }  // namespace torc::node

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/base/text.h"
 #include "daemon/node/health/availability.h"
 
 namespace torc::node {
@@ -137,18 +136,9 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
     if (has_news || member == last_ || unanswered.is_any()) probe(member, unanswered);
   }
   // Members do not answer the one of two twins that they do not count.
-  runtime_.restate(alarm_, names.empty() || twin_.is_contested()
-                               ? ""
-                               : "no TCP passes to and from " + list_of(std::move(names)) +
-                                     ", though gossip has not found them dead: is the daemon down, "
-                                     "its peer port blocked, or the link cut or overloaded?");
-  runtime_.restate(
-      slow_alarm_,
-      slow.empty()
-          ? ""
-          : "messages take over a second, or large ones are lost, between this daemon and " +
-                list_of(std::move(slow)) +
-                ": is the link or a daemon overloaded, or the MTU wrong?");
+  if (twin_.is_contested()) names.clear();
+  runtime_.conditions.set_names(Symptom::kNoStreams, std::move(names));
+  runtime_.conditions.set_names(Symptom::kSlowStreams, std::move(slow));
 }
 
 void StreamWatch::probe(NodeId member, Unanswered& unanswered) {

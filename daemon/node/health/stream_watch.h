@@ -76,8 +76,6 @@ class StreamWatch final : public Part {
   NodeId last_;  // whose turn it was
   uint32_t round_ = 0;
   bool has_met_older_ = false;  // a version that answers no probes
-  std::string alarm_;
-  std::string slow_alarm_;
 };
 
 }  // namespace torc::node

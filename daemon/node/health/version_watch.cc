@@ -14,7 +14,8 @@ void VersionWatch::start() {
 
 void VersionWatch::on_deadline(uint64_t /*cookie*/) {
   start();
-  runtime_.restate(raised_, difference());
+  const std::string versions = difference();
+  runtime_.conditions.set(Symptom::kOtherVersions, !versions.empty(), {.detail = versions});
 }
 
 std::string VersionWatch::difference() const {
@@ -33,7 +34,7 @@ std::string VersionWatch::difference() const {
   std::ranges::sort(others);
   const size_t more = others.size() - std::min(others.size(), kNamedMax);
   others.resize(others.size() - more);
-  return "other versions of torc than this daemon's " + own + ": " + list_of(std::move(others)) +
+  return own + ": " + list_of(std::move(others)) +
          (more > 0 ? " and " + std::to_string(more) + " more" : "");
 }
 

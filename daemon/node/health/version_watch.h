@@ -25,11 +25,10 @@ class VersionWatch final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
-  std::string difference() const;  // the alarm's text; empty: none
+  std::string difference() const;  // "1.0.0: n3 runs 1.1.0"; empty: none
 
   Runtime& runtime_;
   const ClusterState& cluster_;
-  std::string raised_;
 };
 
 }  // namespace torc::node

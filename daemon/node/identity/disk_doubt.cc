@@ -43,7 +43,8 @@ std::string DiskDoubt::note_loss(const std::string& stored) {
 
 void DiskDoubt::start() {
   disk_.is_doubtful = true;
-  runtime_.restate(repairs_, runtime_.config.repairs);
+  const std::string& repairs = runtime_.config.repairs;
+  runtime_.conditions.set(Symptom::kStoreSetAside, !repairs.empty(), {.detail = repairs});
   runtime_.submit(*this, kRead,
                   storage::ReadMeta{{std::string(kName), std::string(DiskMarks::kName)}});
 }
@@ -518,8 +519,8 @@ void DiskDoubt::expire_acceptances() {
 
 void DiskDoubt::accept() {
   if (!has_loss_to_accept()) return;
-  runtime_.alarm("an operator has accepted that this daemon lost data: " +
-                 (lost_.empty() ? "nobody could confirm its disk" : lost_));
+  runtime_.conditions.raise(Symptom::kOwnLossAccepted,
+                            {.detail = lost_.empty() ? "nobody could confirm its disk" : lost_});
   if (is_damaged()) {
     disk_.skips_damage = true;
   } else {
@@ -626,17 +627,57 @@ void DiskDoubt::on_caught_up(NodeId source, bool is_whole) {
   for (const auto& [member, answer] : answers_) ask(member);
 }
 
+// ---- Telling operators
+
+void DiskDoubt::show() {
+  // Where no copy can come, the advice must be there before somebody restarts the daemon.
+  const bool is_final = is_damaged() && !has_spare_copies(*cluster_.view, cluster_.self);
+  const auto symptoms = {Symptom::kDirectoryOfRemoved,
+                         Symptom::kForkedOnOldDisk,
+                         Symptom::kCatchingUp,
+                         Symptom::kContested,
+                         Symptom::kLoss,
+                         Symptom::kUnconfirmed};
+  if (is_final || (!is_sound() && runtime_.now.at - since_ >= kAlarmAfter)) {
+    const DoubtAlarm alarm =
+        doubt_alarm(runtime_.config.peer, cluster_, health_, disk_, findings());
+    runtime_.conditions.set_one_of(symptoms, alarm.symptom, alarm.facts);
+  } else {
+    runtime_.conditions.set_one_of(symptoms, std::nullopt);
+  }
+  show_catch_up();
+  if (has_its_data()) runtime_.conditions.clear(Symptom::kStoreSetAside);
+}
+
+DoubtFindings DiskDoubt::findings() const {
+  DoubtFindings found{.lost = lost_,
+                      .is_confirmed = is_confirmed_,
+                      .is_damaged = is_damaged(),
+                      .is_forked = history_.is_forked(),
+                      .is_contested = twin_.is_contested(),
+                      .has_moved = twin_.has_moved(),
+                      .others_are_cut = others_majority() == Majority::kCut,
+                      .lacks_epoch = lacks_epoch(),
+                      .hands_over = comparison_ != Comparison::kNone,
+                      .would_copy_wait = would_copy_wait(),
+                      .awaited_source = awaited_source()};
+  for (const auto& [member, answer] : answers_) {
+    if (answer.is_sound && runtime_.now.at - answer.at < kFresh) found.sound.insert(member);
+    if (answer.skips_damage) found.damaged.insert(member);
+  }
+  for (const auto& [member, asker] : askers_) {
+    if (runtime_.now.at - asker.at < kFresh) found.damaged.insert(member);
+  }
+  return found;
+}
+
 void DiskDoubt::show_catch_up() {
   std::vector<std::string> names;
   for (const uint64_t id : history_.to_catch_up()) {
     if (cluster_.named_in_topology({id}) == nullptr || sources_.contains({id})) continue;
     names.push_back(cluster_.view->distinct_name({id}));
   }
-  std::string words;
-  if (!names.empty()) {
-    words = "deleted keys can come back if only these members know of it: " + list_of(names);
-  }
-  runtime_.restate(behind_, std::move(words));
+  runtime_.conditions.set_names(Symptom::kDeletionsUnknown, std::move(names));
 }
 
 }  // namespace torc::node

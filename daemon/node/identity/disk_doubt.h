@@ -24,6 +24,7 @@
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/identity/disk_marks.h"
+#include "daemon/node/identity/doubt_alarm.h"
 #include "daemon/node/identity/identity.pb.h"
 #include "daemon/node/identity/twin.h"
 
@@ -184,8 +185,7 @@ class DiskDoubt final : public Part {
   void keep_asking();
   void ask(NodeId member);
   void show();
-  // Why this daemon is not sound, and what comes next.
-  std::string alarm_words() const;
+  DoubtFindings findings() const;
   void show_catch_up();
   void store(Request request);
 
@@ -213,9 +213,6 @@ class DiskDoubt final : public Part {
   std::set<NodeId> silent_;       // that did not answer then, or are of a version that cannot
   Comparison comparison_ = Comparison::kNone;
   Instant compared_at_{};
-  std::string alarm_;    // the one that stands
-  std::string repairs_;  // likewise
-  std::string behind_;   // likewise
   Duration interval_ = kAskFirst;
   Deadlines::Handle timer_ = 0;  // 0: nothing is asked
 };

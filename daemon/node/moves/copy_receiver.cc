@@ -66,7 +66,7 @@ void CopyReceiver::on_view_changed() {
   runtime_.deadlines.cancel(std::exchange(confirm_timer_, 0));
   runtime_.deadlines.cancel(std::exchange(tell_timer_, 0));
   runtime_.deadlines.cancel(std::exchange(look_timer_, 0));
-  runtime_.restate(low_disk_, {});
+  runtime_.conditions.clear(Symptom::kLowSpaceForMove);
   sources_.clear();
   transition_ = transition;
   source_floor_ = 0;
@@ -74,7 +74,7 @@ void CopyReceiver::on_view_changed() {
   confirming_.reset();
   bytes_ = 0;
   rate_ = {};
-  runtime_.restate(problem_, {});
+  runtime_.conditions.clear(Symptom::kMoveNotStored);
   if (transition_ != 0) load();
 }
 
@@ -237,8 +237,9 @@ bool CopyReceiver::has_disk_space() {
   if (!disk_.space) return true;
   const uint64_t free = disk_.space->free;
   const uint64_t needed = disk_free_min(disk_.space->total);
-  const bool is_low = free < (low_disk_.empty() ? needed : DiskSpace::alarm_end(needed));
-  runtime_.restate(low_disk_, is_low ? "too little disk space for the data that moves here" : "");
+  const bool was_low = runtime_.conditions.holds(Symptom::kLowSpaceForMove);
+  const bool is_low = free < (was_low ? DiskSpace::alarm_end(needed) : needed);
+  runtime_.conditions.set(Symptom::kLowSpaceForMove, is_low);
   if (is_low) look_at(runtime_.now.at + kAskAgainMax);
   return free >= needed;
 }
@@ -338,10 +339,10 @@ void CopyReceiver::on_stored(Source& source, const storage::StorageResult& resul
     // The next session begins where the last good block ended.
     end(source);
     if (result.status.code() == StatusCode::kBusy) return wait(source);
-    runtime_.restate(problem_, "data that moves here cannot be stored: " + result.status.message());
+    runtime_.conditions.raise(Symptom::kMoveNotStored, {.detail = result.status.message()});
     return ask_later(source, kAskAgainMax);
   }
-  runtime_.restate(problem_, {});
+  runtime_.conditions.clear(Symptom::kMoveNotStored);
   source.not_yet = kNotYet;
   const uint64_t bytes = std::get<storage::StoreBlockResult>(result.value).bytes;
   bytes_ += bytes;

@@ -187,11 +187,9 @@ class CopyReceiver final : public Part {
   Deadlines::Handle confirm_timer_ = 0;
   Deadlines::Handle tell_timer_ = 0;
   Deadlines::Handle look_timer_ = 0;
-  std::string low_disk_;  // the alarm; empty when there is none
-  uint64_t bytes_ = 0;    // copied in this transition
+  uint64_t bytes_ = 0;  // copied in this transition
   FlowRate rate_{};
   uint64_t rate_max_ = 0;  // bytes/s of each stream
-  std::string problem_;    // why the disk refuses blocks; empty when it does not
 };
 
 }  // namespace torc::node

@@ -29,7 +29,7 @@ void PlanShelf::on_loaded(const storage::StorageResult& result) {
   const auto& values = std::get<storage::ReadMetaResult>(result.value).values;
   if (values.size() != 1 || !values[0] || plans_.ParseFromString(*values[0])) return;
   plans_.Clear();
-  runtime_.alarm("the stored plans are damaged, and were deleted");
+  runtime_.conditions.raise(Symptom::kPlansDamaged);
 }
 
 std::string PlanShelf::add(const pb::ChangeSteps& steps, uint64_t pin, uint64_t cookie) {

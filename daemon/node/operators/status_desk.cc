@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "daemon/node/base/text.h"
 #include "daemon/node/health/availability.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/status_json.h"
@@ -116,9 +117,8 @@ void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
     disk_.awaits_damage_report = false;
     disk_.is_damaged = !usage.damage.empty();
     is_damage_new_ |= damage_.empty() && disk_.is_damaged;
-    runtime_.restate(damage_, usage.damage.empty()
-                                  ? std::string()
-                                  : "a part of the data is damaged: " + usage.damage);
+    runtime_.conditions.set(Symptom::kDamage, disk_.is_damaged, {.detail = usage.damage});
+    damage_ = runtime_.conditions.sentence(Symptom::kDamage);
     runtime_.metrics.keys = usage.keys;
     runtime_.metrics.bytes = usage.bytes;
     answer(asked);
@@ -143,7 +143,14 @@ pb::StatusReply StatusDesk::own_reply() {
                            kClockErrorMsMax);
   time_.is_sure() ? reply.set_cluster_ms(*time_.cluster_ms())
                   : reply.set_wall_ms(runtime_.now.wall_ms);
-  for (const std::string& alarm : runtime_.alarms) reply.add_alarms(alarm);
+  for (const Alarm& alarm : runtime_.conditions.standing()) {
+    reply.add_alarms(alarm.to_string());
+    pb::ConditionReport& report = *reply.add_conditions();
+    report.set_id(std::string(row_of(alarm.condition).id));
+    report.set_text(alarm.text);
+    report.set_names(list_of(alarm.names));
+    report.set_advice(alarm.advice);
+  }
   describe_moves_(reply);
   return reply;
 }

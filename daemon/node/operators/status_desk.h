@@ -99,7 +99,7 @@ class StatusDesk final : public Part {
   std::vector<Question> asked_;    // answered by the running query
   std::vector<Question> waiting_;  // answered by the next query
   bool disk_is_asked_ = false;
-  std::string damage_;  // the alarm that stands
+  std::string damage_;  // the sentence of its symptom
   bool is_damage_new_ = false;
 };
 

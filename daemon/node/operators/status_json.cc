@@ -1,13 +1,18 @@
 #include "daemon/node/operators/status_json.h"
 
 #include <algorithm>
+#include <functional>
 #include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/base/text.h"
 #include "daemon/node/health/availability.h"
+#include "daemon/node/operators/condition_list.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/owners_reply.h"
+#include "daemon/node/operators/recovery_advice.h"
 
 namespace torc::node {
 namespace {
@@ -76,7 +81,7 @@ std::string own_fault(const ClusterState& cluster, const TimeState& time, const 
   if (health.is_stray()) return "this daemon is alone, and has met another cluster";
   if (disk.is_disk_stuck()) return "this daemon's disk hangs, so requests through it can fail";
   if (time.clock_lead_ms) return "this daemon's clock is ahead, so it refuses plain writes";
-  return time.has_no_time ? "requests that need the time fail through this daemon" : "";
+  return time.reports_no_time() ? "requests that need the time fail through this daemon" : "";
 }
 
 // Names the members that count as running without an answer: gossip takes seconds to suspect them.
@@ -98,30 +103,41 @@ std::string service_words(const ClusterState& cluster, const TimeState& time,
   return words + "; " + list_of(std::move(silent)) + " did not answer, and may be down or busy";
 }
 
-// Alarms of several members in the same words are one.
-class AlarmList {
- public:
-  void add(const std::string& member, const std::string& alarm) {
-    const auto known = std::ranges::find(alarms_, alarm, &Alarm::words);
-    if (known == alarms_.end()) {
-      alarms_.push_back({{member}, alarm});
-    } else {
-      known->members.push_back(member);
+// `runs` as for `service`.
+void add_cluster_conditions(ConditionList& list, const ClusterView& view,
+                            const Availability& service, const std::function<bool(NodeId)>& runs,
+                            const StatusOperation::Replies& replies) {
+  const ConditionBits bits = service.conditions(view);
+  for (const Condition condition : {Condition::kKeysUnavailable, Condition::kCopiesMissing}) {
+    if (!bits.test(std::to_underlying(condition))) continue;
+    list.add_of_cluster(condition, {}, service.to_string());
+  }
+  std::set<NodeId> down;
+  std::vector<std::string> down_names;
+  std::vector<std::string> silent;
+  for (const pb::TopologyMember& member : view.topology().body().members()) {
+    const NodeId id{member.id()};
+    std::string name = view.distinct_name(id);
+    if (runs(id)) {
+      if (!replies.contains(id)) silent.push_back(std::move(name));
+    } else if (std::ranges::count(service.without_streams, name) == 0) {
+      down.insert(id);
+      down_names.push_back(std::move(name));
     }
   }
-  ordered_json to_json() const {
-    ordered_json list = ordered_json::array();
-    for (const Alarm& alarm : alarms_) list.push_back(list_of(alarm.members) + ": " + alarm.words);
-    return list;
+  if (!down.empty()) {
+    list.add_of_cluster(Condition::kMemberDown, down_names,
+                        list_of(down_names) + (down.size() == 1 ? " is down" : " are down"),
+                        recovery_advice(view, down, list.peer()));
   }
-
- private:
-  struct Alarm {
-    std::vector<std::string> members;
-    std::string words;
-  };
-  std::vector<Alarm> alarms_;
-};
+  if (!silent.empty())
+    list.add_of_cluster(Condition::kMemberDown, silent, list_of(silent) + " did not answer");
+  if (bits.test(std::to_underlying(Condition::kTooFewMembers))) {
+    list.add_of_cluster(Condition::kTooFewMembers, {},
+                        "there are too few members for " +
+                            std::to_string(view.ring().replication()) + " copies of each key");
+  }
+}
 
 }  // namespace
 
@@ -140,7 +156,6 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
   }
   ordered_json members = ordered_json::array();
   ordered_json damaged = ordered_json::array();
-  AlarmList alarms;
   for (const pb::TopologyMember& member : body.members()) {
     const NodeId id{member.id()};
     const auto reply = replies.find(id);
@@ -178,12 +193,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       const std::string why = unsettled(cluster, member, answered ? &reply->second : nullptr);
       if (!why.empty()) unsettled_because.push_back(why);
     }
-    if (!answered) continue;
-    if (reply->second.is_damaged()) damaged.push_back(member.name());
-    for (const std::string& alarm : reply->second.alarms()) {
-      const auto says_more = [&](const auto& other) { return other.starts_with(alarm + "; "); };
-      if (std::ranges::none_of(reply->second.alarms(), says_more)) alarms.add(member.name(), alarm);
-    }
+    if (answered && reply->second.is_damaged()) damaged.push_back(member.name());
   }
   std::map<NodeId, Refusals> refusals = health.refusals;  // for those that are late to answer
   for (const auto& [id, reply] : replies) {
@@ -208,6 +218,16 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
   };
   Availability service = availability_of(view, runs, refusals);
   service.note_streams(cluster, health);
+  const bool serves_all = service.serves_all() && own_fault(cluster, time, health, disk).empty();
+
+  ConditionList conditions(runtime.config.peer.to_string());
+  // The members no longer answer the gossip of a dismissed daemon, so it cannot tell who is down.
+  if (cluster.dismissal == nullptr)
+    add_cluster_conditions(conditions, view, service, runs, replies);
+  for (const pb::TopologyMember& member : body.members()) {
+    const auto reply = replies.find({member.id()});
+    if (reply != replies.end()) conditions.add_reply(member.name(), reply->second);
+  }
 
   ordered_json removed = ordered_json::array();
   for (const pb::RemovedMember& member : body.removed()) {
@@ -230,6 +250,9 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
   }
 
   const ordered_json status = {
+      {"health", !serves_all             ? "unavailable"
+                 : conditions.degrades() ? "degraded"
+                                         : "healthy"},
       {"cluster_id", hex(body.cluster_id())},
       {"epoch", view.epoch()},
       {"digest", hex(view.digest())},
@@ -249,7 +272,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"service", cluster.dismissal != nullptr
                       ? kDismissedWords
                       : service_words(cluster, time, health, disk, service, replies)},
-      {"serves_all", service.serves_all() && own_fault(cluster, time, health, disk).empty()},
+      {"serves_all", serves_all},
       {"partitions_unavailable", service.unavailable},
       {"partitions_unreadable", service.unreadable},  // some keys of them
       {"partitions_full", service.full},
@@ -267,7 +290,8 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"to_compare", std::min<uint64_t>(to_compare, body.parameters().partitions())},
       // Purging needs all owners of a partition.
       {"purge_waits_for", service.down},
-      {"alarms", alarms.to_json()},
+      {"alarms", conditions.alarms()},
+      {"conditions", conditions.conditions()},
   };
   // A name or rack with invalid UTF-8 must not stop the daemon.
   return status.dump(-1, ' ', false, ordered_json::error_handler_t::replace);

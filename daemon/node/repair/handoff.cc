@@ -130,10 +130,7 @@ bool Handoff::finish() {
   if (!dismissed_at_) dismissed_at_ = now;
   const bool is_done = loaded_ && kept_.empty() && storing_.empty();
   const bool is_stuck = !is_done && now - *dismissed_at_ >= kRelayMax;
-  runtime_.restate(stuck_, is_stuck
-                               ? "this daemon has left the cluster, but does not stop yet: it "
-                                 "keeps writes at level sloppy, which too few members take over"
-                               : "");
+  runtime_.conditions.set(Symptom::kHandoffStuck, is_stuck);
   return is_done || disk_.is_doubtful;
 }
 

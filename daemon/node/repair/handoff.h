@@ -117,7 +117,6 @@ class Handoff final : public Part, public HealClient {
   std::vector<uint64_t> reading_;         // numbers
   std::map<uint64_t, size_t> running_;    // that are being handed over, and their bytes
   std::optional<Instant> dismissed_at_{};
-  std::string stuck_;  // the current alarm; empty: none
   Deadlines::Handle timer_ = 0;
 };
 

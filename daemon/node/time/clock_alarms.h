@@ -11,16 +11,6 @@
 
 namespace torc::node {
 
-inline constexpr const char* kNoClocksWords =
-    "this daemon hears the clocks of too few members, so lifetimes and atomic commands can fail: "
-    "are they down, is UDP blocked on the peer port, does this machine stall, or do clocks keep "
-    "jumping?";
-
-inline constexpr const char* kClocksDifferWords =
-    "the time by which keys expire is a guess, and may be far behind, so no lifetime can begin: "
-    "compare the members' clocks with a right one and correct them, or start the members that are "
-    "down";
-
 class ClockAlarms final : public Part {
  public:
   static constexpr Duration kInterval = std::chrono::seconds(1);
@@ -36,18 +26,14 @@ class ClockAlarms final : public Part {
   void on_deadline(uint64_t cookie) override;
 
  private:
-  // Each is empty when all is well.
-  std::string own_clock_text() const;
-  std::string time_text() const;
-  std::string lead_text() const;
+  void judge_own_clock();
+  void judge_time();
+  void judge_absurd_clocks();
 
   Runtime& runtime_;
   const ClusterState& cluster_;
   const TimeState& time_;
-  std::string own_clock_alarm_;
-  std::string time_alarm_;
-  std::string lead_alarm_;
-  std::map<std::string, Instant> absurd_;  // the alarms, and when each was last confirmed
+  std::map<std::string, Instant> absurd_;  // by member: when it was last seen
 };
 
 }  // namespace torc::node

@@ -3,6 +3,7 @@
 #include <prometheus/text_serializer.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "daemon/resp/commands.h"
@@ -37,6 +38,10 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
                  node.keys);
   families.gauge("torc_stored_bytes", "About how much space they take.", node.bytes);
   families.gauge("torc_alarms", "Current alarms.", node.alarms);
+  families.begin(Type::Gauge, "torc_condition",
+                 "1 while the condition holds, as this daemon sees it.");
+  for (const node::ConditionRow& row : node::condition_rows())
+    families.add(node.conditions.test(std::to_underlying(row.condition)) ? 1 : 0, "id", row.id);
   families.gauge("torc_partitions_unavailable",
                  "Partitions of which some keys cannot be read or written at quorum.",
                  node.partitions_unavailable);

@@ -46,8 +46,8 @@ struct Files {
 
 // A change counts at the second look.
 std::string alarm_of(StartWatch& watch) {
-  watch.alarm();
-  return watch.alarm();
+  watch.problem();
+  return watch.problem();
 }
 
 }  // namespace
@@ -58,7 +58,7 @@ TEST_CASE("start watch: each file that would stop the next start is an alarm unt
   CHECK(alarm_of(watch) == "");
 
   std::ofstream(files.users, std::ios::app) << kUser;
-  CHECK(alarm_of(watch).contains("would fail: --users " + files.users + ": line 2"));
+  CHECK(alarm_of(watch).contains("--users " + files.users + ": line 2"));
   std::ofstream(files.users) << kUser;
   CHECK(alarm_of(watch) == "");
 

@@ -80,40 +80,5 @@ TEST_CASE("context: other clocks are followed, except those that are too far ahe
   CHECK(bench.context.runtime.observe(own + lead_max + storage::Hlc::from_ms(60'000)));
 }
 
-TEST_CASE("context: an alarm is raised once, and their number is bounded") {
-  Bench bench;
-  bench.context.runtime.alarm("smoke");
-  bench.context.runtime.alarm("smoke");
-  CHECK(bench.context.runtime.metrics.alarms == 1);
-  CHECK(bench.env.logged_at(LogLevel::kError) == 1);
-  for (size_t i = 0; i < 2 * kAlarmsMax; ++i)
-    bench.context.runtime.alarm("fire " + std::to_string(i));
-  CHECK(bench.context.runtime.alarms.size() == kAlarmsMax);
-}
-
-TEST_CASE("context: an alarm whose cause is gone is withdrawn, and may be raised again") {
-  Bench bench;
-  bench.context.runtime.alarm("smoke");
-  bench.context.runtime.alarm("fire");
-  bench.context.runtime.withdraw("smoke");
-  bench.context.runtime.withdraw("water");
-  CHECK(bench.context.runtime.alarms == std::vector<std::string>{"fire"});
-  CHECK(bench.context.runtime.metrics.alarms == 1);
-  bench.context.runtime.alarm("smoke");
-  CHECK(bench.context.runtime.metrics.alarms == 2);
-}
-
-TEST_CASE("context: an alarm is restated in other words, once each, until there are none") {
-  Bench bench;
-  std::string raised;
-  bench.context.runtime.restate(raised, "");
-  CHECK(bench.context.runtime.alarms.empty());
-  for (const char* words : {"smoke", "fire", "fire"}) bench.context.runtime.restate(raised, words);
-  CHECK(bench.context.runtime.alarms == std::vector<std::string>{"fire"});
-  CHECK(bench.env.logged_at(LogLevel::kError) == 2);
-  bench.context.runtime.restate(raised, "");
-  CHECK(bench.context.runtime.alarms.empty());
-}
-
 }  // namespace
 }  // namespace torc::node::context_test

@@ -77,7 +77,7 @@ TEST_CASE("replica: malformed requests are refused, counted and change nothing")
   CHECK(env.context.runtime.metrics.replica_refusals == bad.size() + 1);
   CHECK(env.context.runtime.metrics.replica_merges == 0);
   CHECK(env.stored("k").empty());
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("replica: a request without a sender's address gets no answer") {

@@ -95,7 +95,7 @@ TEST_CASE("replica: a full storage queue is BUSY, which is asked again, and no a
   env.replica.on_merge(merge);
   env.fail_storage({StatusCode::kBusy, "full"});
   CHECK(only_reply(env, 2).merge_reply().status() == pb::BUSY);
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("replica: different reads are never taken for one that is sent again") {
@@ -126,14 +126,14 @@ TEST_CASE("replica: a disk that refuses is a STORAGE_ERROR and one alarm, never 
   env.replica.on_merge(merge);
   env.fail_storage();
   CHECK(only_reply(env, 2).merge_reply().status() == pb::STORAGE_ERROR);
-  REQUIRE(env.context.runtime.alarms.size() == 1);
-  CHECK(env.context.runtime.alarms[0].find("broken disk") != std::string::npos);
+  REQUIRE(env.context.runtime.conditions.alarms().size() == 1);
+  CHECK(env.context.runtime.conditions.alarms()[0].find("broken disk") != std::string::npos);
   for (const size_t alarms : {1, 0}) {  // it ends after a while without errors
     env.context.runtime.now.at += std::chrono::minutes(6);
     read = read_from(env, 2, "k");
     env.replica.on_read(read);
     env.run_storage();
-    CHECK(env.context.runtime.alarms.size() == alarms);
+    CHECK(env.context.runtime.conditions.alarms().size() == alarms);
   }
 }
 
@@ -147,15 +147,15 @@ TEST_CASE("replica: the alarm of a full disk stands until a write succeeds, and 
     CAPTURE(round);
     write();
     env.fail_storage({StatusCode::kDiskFull, "no space"});
-    REQUIRE(env.context.runtime.alarms.size() == 1);
-    CHECK(env.context.runtime.alarms[0].find("no space") != std::string::npos);
+    REQUIRE(env.context.runtime.conditions.alarms().size() == 1);
+    CHECK(env.context.runtime.conditions.alarms()[0].find("no space") != std::string::npos);
     pb::Envelope read = read_from(env, 2, "k");
     env.replica.on_read(read);
     env.run_storage();
-    CHECK(env.context.runtime.alarms.size() == 1);  // reading takes no space
+    CHECK(env.context.runtime.conditions.alarms().size() == 1);  // reading takes no space
     write();
     env.run_storage();
-    CHECK(env.context.runtime.alarms.empty());
+    CHECK(env.context.runtime.conditions.alarms().empty());
   }
 }
 

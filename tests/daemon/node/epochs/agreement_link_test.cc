@@ -41,7 +41,7 @@ TEST_CASE("agreement link: a disk that refuses is asked again, and nothing is sa
 TEST_CASE("agreement link: with a damaged vote it abstains, with an alarm, until the next epoch") {
   const auto view = joined(*founded(), {2, 3});
   ProposerBench bench(view, 1, "\x01nonsense");
-  CHECK(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms().size() == 1);
   bench.ask_for_vote(2, 1, nullptr);
   CHECK(said(bench) == std::vector{pb::Agreement::ABSTAINS});
   CHECK(bench.agreement.abstains());
@@ -50,7 +50,7 @@ TEST_CASE("agreement link: with a damaged vote it abstains, with an alarm, until
   CHECK(bench.outcome().words.find("abstains") != std::string::npos);
 
   bench.publish(later(*view));
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
   bench.ask_for_vote(2, 1, nullptr);
   bench.write();
   CHECK(said(bench) == std::vector{pb::Agreement::PROMISED});

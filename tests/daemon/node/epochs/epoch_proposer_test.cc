@@ -123,12 +123,12 @@ TEST_CASE("proposer: an epoch that was forced is an alarm until the next one") {
   ProposerBench bench(joined(*founded(), {2, 3}));
   bench.propose(1, {.removes = {"n2", "n3"}, .force = true});
   bench.agree();
-  CHECK(bench.context.runtime.alarms ==
+  CHECK(bench.context.runtime.conditions.alarms() ==
         std::vector<std::string>{"epoch 4 was decided by force, without a majority; removed were "
                                  "n2, n3, with all data that only they stored"});
   bench.propose(2, {.racks = {{"n1", "r1"}}});
   bench.agree();
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("proposer: what was put to the vote and got no majority may yet come to pass") {
@@ -193,7 +193,7 @@ TEST_CASE("proposer: a fork while a change is voted on leaves open what became o
   bench.wait(kProposalPatience);
   CHECK(bench.outcome().kind == Kind::kUnknown);
   CHECK(bench.env.sent.empty());
-  CHECK(bench.context.runtime.alarms.size() == 1);  // nothing else is stuck
+  CHECK(bench.context.runtime.conditions.alarms().size() == 1);  // nothing else is stuck
 }
 
 TEST_CASE("proposer: a member that comes back while its removal waits is not removed") {
@@ -216,8 +216,8 @@ TEST_CASE("proposer: it does not blame others while its own disk hangs") {
   bench.ask_to_join(member(4));
   bench.wait(JoinDesk::kWindow);
   bench.wait(EpochProposer::kStuckAfter + EpochProposer::kLookInterval);
-  CHECK(bench.context.runtime.alarms.at(0).ends_with("is stuck: waits for the disk of " +
-                                                     bench.config.name));
+  CHECK(bench.context.runtime.conditions.alarms().at(0).ends_with(
+      "is stuck: waits for the disk of " + bench.config.name));
 }
 
 TEST_CASE("proposer: a stuck agreement is an alarm with names, withdrawn when it is over") {
@@ -226,10 +226,11 @@ TEST_CASE("proposer: a stuck agreement is an alarm with names, withdrawn when it
   bench.wait(JoinDesk::kWindow);
   bench.agree();
   bench.wait(EpochProposer::kStuckAfter / 2);
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
   bench.wait(EpochProposer::kStuckAfter);
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms[0] == "the agreement on epoch 4 is stuck: waits for n2, n3");
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms()[0] ==
+        "the agreement on epoch 4 is stuck: waits for n2, n3");
   bench.env.take_sent();
   for (int i = 0; i < 10; ++i) {
     bench.ask_to_join(member(4));
@@ -237,7 +238,7 @@ TEST_CASE("proposer: a stuck agreement is an alarm with names, withdrawn when it
   }
   bench.agree({2});
   CHECK(bench.has("n4"));
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("proposer: what somebody began and left is finished by the first voter that lives") {

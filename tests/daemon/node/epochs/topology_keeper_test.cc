@@ -82,8 +82,9 @@ TEST_CASE("topology keeper: another topology under our epoch is a fork, and an a
   KeeperBench bench;
   bench.hear(*joined(*founded(), {2, 4}));
   CHECK(bench.keeper.forked());
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms[0].find("two topologies of epoch 3") != std::string::npos);
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms()[0].find("two topologies of epoch 3") !=
+        std::string::npos);
   CHECK(bench.env.submitted.empty());
   bench.hear(*bench.epoch4);  // its own side has decided it
   CHECK(bench.stores());
@@ -137,7 +138,7 @@ TEST_CASE("topology keeper: a fork ends when the other topology is no longer hea
     CHECK(bench.keeper.forked());
   }
   bench.wait(TopologyKeeper::kForkLasts / 2);
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
   CHECK_FALSE(bench.keeper.forked());
 }
 
@@ -159,8 +160,8 @@ TEST_CASE("topology keeper: a ring that the policy would not give is adopted wit
   bench.hear(*view_of(membership::Topology::seal(body)));
   CHECK(bench.stores());
   CHECK(bench.context.cluster.view->epoch() == 4);
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms[0].find("ring of epoch 4") != std::string::npos);
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms()[0].find("ring of epoch 4") != std::string::npos);
   CHECK(!bench.keeper.forked());
 
   // However many there are, they leave room for other alarms.
@@ -168,8 +169,8 @@ TEST_CASE("topology keeper: a ring that the policy would not give is adopted wit
   body.mutable_members(0)->set_rack("r1");
   bench.hear(*view_of(membership::Topology::seal(body)));
   CHECK(bench.stores());
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms[0].find("ring of epoch 5") != std::string::npos);
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms()[0].find("ring of epoch 5") != std::string::npos);
 }
 
 TEST_CASE("topology keeper: the table that an abort leaves is not taken for a wrong one") {
@@ -190,7 +191,7 @@ TEST_CASE("topology keeper: the table that an abort leaves is not taken for a wr
     CHECK(bench.stores());
     CHECK(bench.context.cluster.view->digest() == view->digest());
   }
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("topology keeper: records that are damaged or of another cluster are ignored") {

@@ -174,8 +174,8 @@ TEST_CASE("availability: a member raises an alarm while others lack what it cann
   watch.start();
   bench.advance(ServiceWatch::kPatience);
   CHECK(bench.context.runtime.metrics.partitions_unavailable == 1);
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms[0].find("in partition 5: ") != std::string::npos);
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms()[0].find("in partition 5: ") != std::string::npos);
   bench.context.disk.note_read(5, {}, true);
   bench.advance(ServiceWatch::kInterval);
   CHECK(bench.context.runtime.metrics.partitions_unavailable == 0);

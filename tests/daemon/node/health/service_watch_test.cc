@@ -19,7 +19,7 @@ pb::Envelope gossip_of(uint32_t member) {
 
 // Empty if there is none.
 std::string heir_alarm(const DataEnv& env) {
-  for (const std::string& alarm : env.context.runtime.alarms) {
+  for (const std::string& alarm : env.context.runtime.conditions.alarms()) {
     if (alarm.contains("waits for a copy")) return alarm;
   }
   return {};
@@ -69,7 +69,7 @@ TEST_CASE("service watch: a slow disk raises an alarm, and gossip tells the othe
   watch.look();
   for (const int member : {1, 2})
     CHECK(env.context.health.refusals.at(id_of(member)).pace == DiskPace::kSlow);
-  CHECK(env.context.runtime.alarms.at(0).contains("half a second"));
+  CHECK(env.context.runtime.conditions.alarms().at(0).contains("half a second"));
 }
 
 TEST_CASE("service watch: a damaged store is no spare copy, though it still serves all reads") {
@@ -101,18 +101,18 @@ TEST_CASE("service watch: an alarm names a member whose gossip comes only by a s
   for (int i = 0; i < 20; ++i) watch.on_gossip(gossip_of(2));  // as after a pause
   for (uint32_t i = 1; i < ServiceWatch::kDetoursMax; ++i) {
     env.wait_ms(1000);
-    CHECK(env.context.runtime.alarms.empty());
+    CHECK(env.context.runtime.conditions.alarms().empty());
     for (const auto& message : {gossip_of(2), gossip_of(3), datagram}) watch.on_gossip(message);
   }
   env.wait_ms(1000);
-  CHECK(env.context.runtime.alarms.at(0).starts_with("no datagrams arrive from n2:"));
+  CHECK(env.context.runtime.conditions.alarms().at(0).starts_with("no datagrams arrive from n2:"));
   env.config.peer = *Address::parse("[::1]:7101");
   env.wait_ms(1000);
-  CHECK(env.context.runtime.alarms.at(0).contains("mix IPv4 and IPv6"));
+  CHECK(env.context.runtime.conditions.alarms().at(0).contains("mix IPv4 and IPv6"));
   datagram.set_from(id_of(2).value);
   watch.on_gossip(datagram);
   env.wait_ms(1000);
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("service watch: an alarm stands while daemons of another cluster call") {
@@ -120,15 +120,15 @@ TEST_CASE("service watch: an alarm stands while daemons of another cluster call"
   ServiceWatch watch(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
                      env.context.disk);
   watch.start();
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
   for (int calls = 0; calls < 3; ++calls) {
     watch.on_foreign_call({});
     env.wait_ms(ServiceWatch::kForeignMax / std::chrono::milliseconds(1));
-    REQUIRE(env.context.runtime.alarms.size() == 1);
-    CHECK(env.context.runtime.alarms.front().contains("another cluster"));
+    REQUIRE(env.context.runtime.conditions.alarms().size() == 1);
+    CHECK(env.context.runtime.conditions.alarms().front().contains("another cluster"));
   }
   env.wait_ms(ServiceWatch::kInterval * 2 / std::chrono::milliseconds(1));
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE(
@@ -160,7 +160,7 @@ TEST_CASE("service watch: a cluster of one is stray for good if a seed is of ano
     watch.on_foreign_peer(peer_of(8));
     env.wait_ms(2 * ServiceWatch::kForeignMax / std::chrono::milliseconds(1));
     CHECK(env.context.health.is_stray() == (members == 1));
-    CHECK(env.context.runtime.alarms.size() == (members == 1 ? 1 : 0));
+    CHECK(env.context.runtime.conditions.alarms().size() == (members == 1 ? 1 : 0));
   }
 }
 
@@ -226,9 +226,9 @@ TEST_CASE("service watch: it advises to repair a store that was set aside if thi
                        env.context.health, env.context.disk);
     watch.start();
     ask_in_vain(env, watch, 2);
-    REQUIRE(!env.context.runtime.alarms.empty());
-    CHECK(env.context.runtime.alarms.back().contains("repair that store"));
-    CHECK(!env.context.runtime.alarms.back().contains("--force"));
+    REQUIRE(!env.context.runtime.conditions.alarms().empty());
+    CHECK(env.context.runtime.conditions.alarms().back().contains("repair that store"));
+    CHECK(!env.context.runtime.conditions.alarms().back().contains("--force"));
   }
 }
 
@@ -264,14 +264,14 @@ TEST_CASE("service watch: the alarm tells of a returned member's doubt only if t
   env.set_liveness(3, pb::DEAD);
   watch.start();
   env.wait_ms(6000);
-  REQUIRE(env.context.runtime.alarms.size() == 1);
+  REQUIRE(env.context.runtime.conditions.alarms().size() == 1);
   env.set_liveness(3, pb::ALIVE);
   watch.on_doubt(id_of(3), true);
-  CHECK(env.context.runtime.alarms.at(0).starts_with("n3 is down"));
+  CHECK(env.context.runtime.conditions.alarms().at(0).starts_with("n3 is down"));
   env.wait_ms(2000);
-  CHECK(env.context.runtime.alarms.at(0).starts_with("n3 serves no reads"));
+  CHECK(env.context.runtime.conditions.alarms().at(0).starts_with("n3 serves no reads"));
   watch.on_doubt(id_of(3), false);
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("service watch: suspects count as down when they and the dead are most members") {
@@ -312,7 +312,7 @@ TEST_CASE("service watch: an alarm names the member whose address this daemon ad
                      env.context.disk);
   watch.start();
   env.wait_ms(7000);
-  CHECK(std::ranges::any_of(env.context.runtime.alarms, [](const std::string& alarm) {
+  CHECK(std::ranges::any_of(env.context.runtime.conditions.alarms(), [](const std::string& alarm) {
     return alarm.starts_with("this daemon and n2 both advertise");
   }));
 }
@@ -346,7 +346,7 @@ TEST_CASE("service watch: no alarm tells of the wait of a member that is one no 
   REQUIRE(!heir_alarm(env).empty());
   env.context.cluster.view = DataEnv(3).context.cluster.view;
   env.wait_ms(1000);
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("service watch: the same in a large cluster, where each member is seldom asked") {

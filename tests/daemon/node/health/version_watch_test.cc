@@ -31,7 +31,7 @@ struct WatchBench : Bench {
   }
   std::vector<std::string> alarms() {
     advance(VersionWatch::kInterval);
-    return context.runtime.alarms;
+    return context.runtime.conditions.alarms();
   }
 
   uint64_t incarnation = 1;
@@ -62,7 +62,6 @@ TEST_CASE("version watch: members of other versions are named until they run thi
         Alarms{"other versions of torc than this daemon's 1.0.0: n4 runs an unknown version"});
   bench.hear(4, "", pb::LEFT);
   CHECK(bench.alarms().empty());
-  CHECK(bench.context.runtime.metrics.alarms == 0);
 }
 
 TEST_CASE("version watch: of many the first are named, and their words are made printable") {
@@ -71,7 +70,8 @@ TEST_CASE("version watch: of many the first are named, and their words are made 
   CHECK(bench.alarms() == Alarms{"other versions of torc than this daemon's 1.0.0: n2 runs ?[2J"});
   for (uint32_t i = 3; i <= 11; ++i) bench.hear(i, "2.0.0");
   REQUIRE(bench.alarms().size() == 1);
-  CHECK(bench.context.runtime.alarms[0].ends_with("n6 runs 2.0.0, n7 runs 2.0.0 and 2 more"));
+  CHECK(bench.context.runtime.conditions.alarms()[0].ends_with(
+      "n6 runs 2.0.0, n7 runs 2.0.0 and 2 more"));
 }
 
 }  // namespace

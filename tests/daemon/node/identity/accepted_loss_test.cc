@@ -53,7 +53,7 @@ TEST_CASE("accepted loss: with one copy of each key, only a leave moves the rest
   bench.doubt.on_damage("a table is damaged");
   bench.doubt.accept_loss(1, "n1");
   bench.advance(DiskDoubt::kAlarmAfter * 2);
-  CHECK(std::ranges::any_of(bench.context.runtime.alarms,
+  CHECK(std::ranges::any_of(bench.context.runtime.conditions.alarms(),
                             [](const auto& alarm) { return alarm.contains("torc leave n1"); }));
 }
 

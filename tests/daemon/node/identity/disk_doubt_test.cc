@@ -115,7 +115,7 @@ TEST_CASE("disk doubt: a daemon that is behind gives up its disk when all others
   });
   CHECK(bench.context.disk.is_doubtful);
   CHECK(!bench.env.stopped);
-  CHECK(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms().size() == 1);
 
   bench.answer(3, 101);
   bench.advance(DiskDoubt::kAskLast);
@@ -135,9 +135,10 @@ TEST_CASE("disk doubt: a store that opened without its end waits for a copy, or 
   });
   CHECK(bench.context.disk.is_doubtful);
   CHECK(!bench.env.stopped);
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms.front().contains("was not whole when it opened"));
-  CHECK(bench.context.runtime.alarms.front().find("torc accept-loss") != std::string::npos);
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms().front().contains("was not whole when it opened"));
+  CHECK(bench.context.runtime.conditions.alarms().front().find("torc accept-loss") !=
+        std::string::npos);
   SUBCASE("an operator accepts the loss") {
     bench.doubt.accept_loss(1, bench.config.name);
     CHECK(!bench.context.disk.is_doubtful);
@@ -180,8 +181,9 @@ TEST_CASE("disk doubt: no loss is offered for what may be the directory of anoth
   DoubtBench bench;
   bench.context.health.is_called_by_others = true;
   bench.advance(DiskDoubt::kAlarmAfter * 2);
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms.front().ends_with("is this the right data directory?"));
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms().front().ends_with(
+      "is this the right data directory?"));
 }
 
 TEST_CASE("disk doubt: damage that the others cannot make up for can be accepted") {
@@ -191,8 +193,8 @@ TEST_CASE("disk doubt: damage that the others cannot make up for can be accepted
   bench.doubt.on_damage("a table is damaged");
   CHECK(bench.asked().is_damaged());
   bench.advance(DiskDoubt::kAlarmAfter * 2);
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms.front().contains("accept-loss"));
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms().front().contains("accept-loss"));
   bench.doubt.accept_loss(1, bench.config.name);
   CHECK(bench.context.disk.skips_damage);
 }
@@ -209,7 +211,7 @@ TEST_CASE("disk doubt: a member that speaks but does not answer holds up an acce
   bench.answer(2, 101);  // as an older version does
   bench.doubt.accept_loss(1, bench.config.name);
   CHECK(!bench.context.disk.is_doubtful);
-  CHECK(bench.context.runtime.alarms.back().contains("deleted keys can come back"));
+  CHECK(bench.context.runtime.conditions.alarms().back().contains("deleted keys can come back"));
   bench.doubt.note_mark(Bench::message(3));
   CHECK(bench.context.disk.is_doubtful);
   bench.doubt.on_caught_up(bench.doubt.catches_up_with(), false);

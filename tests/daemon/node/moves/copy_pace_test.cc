@@ -52,7 +52,7 @@ TEST_CASE("copy pace: a block that the disk refuses is copied again, and people 
   bench.reply(bench.answer(second, 0, "c"));
   bench.asked();
   bench.store(Status(StatusCode::kIoError, "no space"));
-  CHECK(bench.context.runtime.alarms ==
+  CHECK(bench.context.runtime.conditions.alarms() ==
         std::vector<std::string>{"data that moves here cannot be stored: no space"});
   bench.advance(CopyReceiver::kAskAgainMax);
   std::optional<ReceiverBench::Asked> again;
@@ -64,7 +64,7 @@ TEST_CASE("copy pace: a block that the disk refuses is copied again, and people 
   CHECK(again->request.after() == "b");
   bench.reply(bench.answer(*again, 0, "c"));
   bench.store();
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("copy pace: a full storage queue is tried again, ever more rarely, and is no alarm") {
@@ -75,7 +75,7 @@ TEST_CASE("copy pace: a full storage queue is tried again, ever more rarely, and
     bench.reply(bench.answer(asked, 0, "b"));
     bench.asked();  // the next block
     bench.store(Status(StatusCode::kBusy, "the storage queue is full"));
-    CHECK(bench.context.runtime.alarms.empty());
+    CHECK(bench.context.runtime.conditions.alarms().empty());
     bench.advance(wait - milliseconds(1));
     CHECK(bench.asked().empty());
     bench.advance(milliseconds(1));
@@ -253,18 +253,19 @@ TEST_CASE("copy pace: while the disk is nearly full it asks for nothing, also wi
   bench.reply(bench.answer(first, 0, "b"));
   bench.store();
   CHECK(bench.asked().empty());
-  CHECK(bench.context.runtime.alarms.size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms().size() == 1);
   bench.advance(seconds(20));
   CHECK(bench.asked().empty());
 
   bench.context.disk.space->free = CopyReceiver::disk_free_min(100);
   bench.advance(CopyReceiver::kAskAgainMax);
   CHECK(!bench.asked().empty());
-  CHECK(bench.context.runtime.alarms.size() == 1);  // the next block would raise it again
+  CHECK(bench.context.runtime.conditions.alarms().size() ==
+        1);  // the next block would raise it again
 
   bench.context.disk.space->free = 50;
   bench.advance(CopyReceiver::kAskAgainMax);
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("copy pace: blocks take their room before the disk is looked at again") {

@@ -302,7 +302,7 @@ TEST_CASE("change desk: plans survive a restart, for a day") {
   DeskBench damaged;
   damaged.desk.start();
   damaged.load("\xff\xff");
-  CHECK(damaged.context.runtime.alarms.size() == 1);
+  CHECK(damaged.context.runtime.conditions.alarms().size() == 1);
   CHECK(!damaged.make_plan({.weights = {{"n2", 5}}}).empty());
 }
 

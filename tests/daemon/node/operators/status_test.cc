@@ -69,7 +69,7 @@ TEST_CASE("status: a daemon whose disk hangs says so without it") {
   bench.desk.on_question(question);
   CHECK(bench.env.take_sent().at(0).message.status_reply().is_disk_stuck());
   bench.desk.on_status(5);
-  bench.context.runtime.alarm("the disk hangs");
+  bench.context.runtime.conditions.raise(Symptom::kLoss, {.detail = "the disk hangs"});
   bench.wait(std::chrono::seconds(5));
   CHECK(bench.status()["alarms"].dump().contains("the disk hangs"));
 }
@@ -161,7 +161,7 @@ TEST_CASE(
   StatusBench bench;
   bench.greet(2);
   bench.greet(3);
-  bench.context.runtime.alarm("smoke");
+  bench.context.runtime.conditions.raise(Symptom::kLoss, {.detail = "smoke"});
   bench.desk.on_status(5);
   const uint64_t operation = bench.env.take_sent().at(0).message.status().operation();
   bench.answer_disk({});
@@ -314,11 +314,11 @@ TEST_CASE("status: what the disk knows to be damaged is an alarm") {
   StatusBench bench;
   bench.wait(StatusDesk::kGaugeInterval);
   bench.answer_disk({5, 70, "block 7 of x.sst"});
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms[0].find("block 7 of x.sst") != std::string::npos);
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms()[0].find("block 7 of x.sst") != std::string::npos);
   bench.wait(StatusDesk::kGaugeInterval);
   bench.answer_disk({});
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("status: what cannot be served is said, with the reason, and how much more may fail") {
@@ -352,14 +352,14 @@ TEST_CASE("status: what cannot be served is said, with the reason, and how much 
 
   watch.start();
   CHECK(bench.context.runtime.metrics.copies_missing == 64);
-  CHECK(bench.context.runtime.alarms.empty());  // it may only be restarted
+  CHECK(bench.context.runtime.conditions.alarms().empty());  // it may only be restarted
   bench.wait(ServiceWatch::kPatience);
-  REQUIRE(bench.context.runtime.alarms.size() == 1);
-  CHECK(bench.context.runtime.alarms[0] == words);
+  REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
+  CHECK(bench.context.runtime.conditions.alarms()[0] == words);
 
   bench.greet(3);
   bench.wait(ServiceWatch::kInterval);
-  CHECK(bench.context.runtime.alarms.empty());
+  CHECK(bench.context.runtime.conditions.alarms().empty());
   CHECK(bench.context.runtime.metrics.service ==
         "all keys can be read and written; one more member may fail");
 }
@@ -367,7 +367,7 @@ TEST_CASE("status: what cannot be served is said, with the reason, and how much 
 TEST_CASE("status: the same alarm of several members is told once") {
   StatusBench bench;
   bench.greet(2);
-  bench.context.runtime.alarm("smoke");
+  bench.context.runtime.conditions.raise(Symptom::kLoss, {.detail = "smoke"});
   bench.desk.on_status(5);
   const uint64_t operation = bench.env.take_sent().at(0).message.status().operation();
   pb::Envelope message = Bench::message(2);

@@ -74,7 +74,7 @@ struct ClockEnv : DataEnv {
     return refusal == nullptr ? "" : refusal->message;
   }
   bool has_alarm(std::string_view words) const {
-    return std::ranges::any_of(context.runtime.alarms,
+    return std::ranges::any_of(context.runtime.conditions.alarms(),
                                [&](const std::string& alarm) { return alarm.contains(words); });
   }
 
@@ -101,7 +101,7 @@ TEST_CASE("interval clock: the only voter goes by its own clock") {
   env.context.runtime.now.wall_ms += kHour;
   env.run(2, {});
   CHECK(env.error() == TimeInterval{kHour, kHour});
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("interval clock: a slow ack widens the interval, and is not taken for a slow clock") {
@@ -143,7 +143,7 @@ TEST_CASE("interval clock: with one voter down and one wrong it keeps the time, 
     env.run(1, {0, 0});
     env.run(100, {wrong_ms});
     CHECK(env.error() == (wrong_ms > 0 ? TimeInterval{0, 10} : TimeInterval{-10, 0}));
-    CHECK(env.context.runtime.alarms.empty());
+    CHECK(env.context.runtime.conditions.alarms().empty());
   }
 }
 
@@ -156,7 +156,7 @@ TEST_CASE("interval clock: clocks that differ too much end keys late, and begin 
   CHECK(env.has_alarm(kClocksDifferWords));
   env.run(2, {kHour, 3000});
   CHECK(env.error() == TimeInterval{3000, 3000});
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("interval clock: a daemon that starts takes the time from a voter that has kept it") {
@@ -189,7 +189,7 @@ TEST_CASE("interval clock: without a majority writes soon go on, and later an al
   env.run(8, {});
   CHECK(env.has_alarm(kNoClocksWords));
   env.run(2, {0});
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("interval clock: ahead of its peers a daemon writes nothing, says so, and recovers") {
@@ -201,7 +201,7 @@ TEST_CASE("interval clock: ahead of its peers a daemon writes nothing, says so, 
   CHECK(storage::Hlc::to_ms(env.context.runtime.clock()) <= DataEnv::kStartWallMs);
   env.context.runtime.now.wall_ms -= 14'000;
   env.run(2, {-14'000, -14'000});
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
   CHECK(env.error_of_put().empty());
 }
 
@@ -230,12 +230,12 @@ TEST_CASE("interval clock: a larger cluster costs no more pings") {
 TEST_CASE("clock alarms: a clock too far ahead to be one is an alarm until it is heard no more") {
   ClockEnv env;
   env.alarms.on_absurd_clock(id_of(9));
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
   env.alarms.on_absurd_clock(id_of(2));
   env.run(30, {0, 0});
   CHECK(env.has_alarm("the clock of n2 is more than a century ahead"));
   env.run(1, {0, 0});
-  CHECK(env.context.runtime.alarms.empty());
+  CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
 TEST_CASE("clock alarms: one tells of a floor that is far ahead of the time") {

@@ -1,0 +1,18 @@
+// What to type about members that are down. The advice follows the rules by which changes and
+// replacements are admitted, so it names only commands that this cluster would accept. Pure.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "daemon/node/base/cluster_view.h"
+
+namespace torc::node {
+
+// `peer` is the peer address of a running member. Commands are in backticks.
+// REQUIRES: `down` holds members of the view, at least one.
+std::string recovery_advice(const ClusterView& view, const std::set<NodeId>& down,
+                            std::string_view peer);
+
+}  // namespace torc::node
