@@ -19,6 +19,7 @@
 #include "daemon/ctl/plan_words.h"
 #include "daemon/input/nearest.h"
 #include "daemon/input/quantity.h"
+#include "daemon/input/text.h"
 #include "daemon/version.h"
 
 namespace {
@@ -382,9 +383,10 @@ int main(int argc, char** argv) {
   const auto target = parse_addresses(addresses);
   if (!target) return fail(target.error(), kUsage);
 
-  auto password = find_password(password_file);
+  const auto password = find_password(password_file);
   if (!password) return fail(password.error(), kUsage);
-  credentials.password = *std::move(password);
+  credentials.password = password_file.empty() ? *password : torc::input::plain_text(*password);
+  const bool had_mark = credentials.password != *password && target->login.password.empty();
   if (const Outcome added = add_login(target->login, credentials); !added) {
     return fail(added.error(), kUsage);
   }
@@ -397,6 +399,10 @@ int main(int argc, char** argv) {
   }
 
   auto client = Client::connect(target->endpoints, credentials);
+  if (!client && had_mark && client.error().contains("WRONGPASS")) {
+    credentials.password = *password;  // earlier releases have hashed the mark, too
+    client = Client::connect(target->endpoints, credentials);
+  }
   if (!client) return fail(client.error(), kRefused);
   try {
     if (const Outcome outcome = run(*client); !outcome) return fail(outcome.error(), kRefused);

@@ -64,7 +64,10 @@ std::expected<TlsStream, std::string> TlsStream::open(int socket, const std::str
     return std::unexpected("its certificate is refused: " +
                            std::string(X509_verify_cert_error_string(verdict)));
   }
-  if (system_error == EAGAIN) return std::unexpected("no answer in time");
+  if (system_error == EAGAIN) {
+    return std::unexpected(
+        "no answer in time to the TLS handshake, which --tls-ca or TORC_TLS_CA asks for");
+  }
   if (ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_WRONG_VERSION_NUMBER) {
     return std::unexpected("no TLS: it runs without --tls-cert, or has too many clients");
   }

@@ -222,6 +222,8 @@ Outcome export_redis(Client& client, Exported& done, RedisGaps& gaps) {
     gaps.others.push_back("other databases and masters are unknown without INFO: " + info.error());
   } else if (info_field(text_of(**info), "cluster_enabled") == "1") {
     return export_masters(client, done, gaps);
+  } else if (info_field(text_of(**info), "master_link_status") == "down") {
+    gaps.others.emplace_back("this Redis is a replica that is cut off from its master");
   } else {
     gaps.databases = read_keyspace(text_of(**info));
   }

@@ -116,8 +116,9 @@ std::expected<std::string, std::string> find_password(const std::string& file) {
   if (!text) return text;
   if (text->size() > kFileBytesMax)
     return std::unexpected(file + ": more than " + std::to_string(kFileBytesMax) + " bytes");
-  std::string line = input::plain_text(text->substr(0, text->find_first_of("\r\n")));
-  if (line.empty()) return std::unexpected("--password-file " + file + " holds no password");
+  std::string line = text->substr(0, text->find_first_of("\r\n"));
+  if (input::plain_text(line).empty())
+    return std::unexpected("--password-file " + file + " holds no password");
   return line;
 }
 

@@ -18,6 +18,7 @@ struct UserFlags {
 std::expected<void, std::string> make_user(const UserFlags& flags);
 
 // The password that `torc` logs in with: the first line of the file, or without one TORC_PASSWORD.
+// A byte order mark is still in it.
 std::expected<std::string, std::string> find_password(const std::string& file);
 
 }  // namespace torc::ctl

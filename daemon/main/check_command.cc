@@ -3,21 +3,44 @@
 #include <chrono>
 #include <cstdio>
 #include <ctime>
+#include <filesystem>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "daemon/main/secrets.h"
 #include "daemon/main/settings.h"
+#include "daemon/node/base/env.h"
 #include "daemon/shell/clients/accounts.h"
 #include "daemon/shell/clients/tls_files.h"
+#include "daemon/shell/http/http_status.h"
 
 namespace torc {
+namespace {
+
+// What would stop a start although each setting is valid.
+void check_start(const Config& config, std::vector<std::string>& problems) {
+  if (const auto http = shell::HttpStatus::check(config.http); !http)
+    problems.push_back(http.error());
+  std::error_code unknown;
+  const std::filesystem::file_status dir = std::filesystem::status(config.data_dir, unknown);
+  if (std::filesystem::exists(dir) && !std::filesystem::is_directory(dir)) {
+    problems.push_back("--data-dir " + config.data_dir + ": not a directory");
+  } else if (!config.bootstrap && config.join.empty() && config.join_names.empty() &&
+             (dir.type() == std::filesystem::file_type::not_found ||
+              std::filesystem::is_empty(config.data_dir, unknown))) {
+    problems.emplace_back(node::kNoClusterWords);
+  }
+}
+
+}  // namespace
 
 bool check_files(CheckedConfig checked, const Machine& machine) {
   Config& config = checked.config;
   std::vector<std::string>& problems = checked.findings.errors;
   std::vector<std::string>& warnings = checked.findings.warnings;
 
+  if (problems.empty()) check_start(config, problems);
   const Secrets secrets = open_secrets(config, problems);
   if (secrets.clients.accounts) {
     const std::vector<std::string>& mistakes = secrets.clients.accounts->mistakes();

@@ -321,8 +321,15 @@ class Checker {
     if (!is_numeric_host(name.host)) host_names_[setting_name] = name.host;
     if (!machine_.resolve) return {};
     const HostAddresses addresses = machine_.resolve(name.host, name.port);
-    if (!addresses) fail(setting, addresses.error());
-    return addresses ? addresses->front() : Address();
+    if (!addresses) {
+      fail(setting, addresses.error());
+      return {};
+    }
+    // As Debian's /etc/hosts has it for the machine's own name.
+    if (addresses->front().is_loopback() && name.host != "localhost" && !is_numeric_host(name.host))
+      warn(setting,
+           "this is " + addresses->front().to_string() + ", which no other machine reaches");
+    return addresses->front();
   }
 
   // Port 0 after an error.

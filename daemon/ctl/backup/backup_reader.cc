@@ -162,7 +162,8 @@ std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
     const std::string& dir) {
   if (storage::needs_migration(dir)) {
     return std::unexpected("the store in " + dir +
-                           " has format 1: start torcd on it first, which migrates it");
+                           " has format 1: start torcd on it first, which migrates it. If that "
+                           "fails at damage, run `ldb repair` on a copy before");
   }
   if (!storage::has_records(dir)) return std::unexpected("there is no store with keys in " + dir);
   if (!storage::read_format(dir).value_or(std::nullopt)) {

@@ -19,6 +19,7 @@ Machine test_machine() {
               return *Address::parse(ip + ":" + std::to_string(port));
             };
             if (host == "localhost") return std::vector{with_port("127.0.0.1")};
+            if (host == "box") return std::vector{with_port("127.0.1.1")};
             if (host == "far") return std::vector{with_port("10.0.0.7")};
             if (host == "pods") return std::vector{with_port("10.0.1.1"), with_port("10.0.1.2")};
             return std::unexpected("cannot resolve '" + host + "'");
@@ -381,6 +382,13 @@ TEST_CASE("config: an address without a port has that of its kind, or of its lis
   CHECK(both.peer == at("[::1]:9"));
   REQUIRE(findings.warnings.size() == 1);
   CHECK(findings.warnings[0].contains("read as [::1]:9"));
+}
+
+TEST_CASE("config: a host name that only this machine reaches gets a warning") {
+  CHECK(check_file("data-dir = 'd'\npeer = 'localhost'").findings.warnings.empty());
+  const auto warnings = check_file("data-dir = 'd'\npeer = 'box'").findings.warnings;
+  REQUIRE(warnings.size() == 1);
+  CHECK(warnings[0].contains("127.0.1.1:7101, which no other machine reaches"));
 }
 
 TEST_CASE("config: it tells which host name is advertised, and whether weight and rack are given") {

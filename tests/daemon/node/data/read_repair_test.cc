@@ -246,7 +246,7 @@ TEST_CASE("get: a late reply that cannot be read is no hope for the write-back e
   env.error(get, ErrorReply::kError);
 }
 
-TEST_CASE("get: records that differ only in fields of a later version agree") {
+TEST_CASE("get: a replica that lacks the fields of a later version gets them") {
   DataEnv env;
   env.store("k", new_record());
   std::string later = new_record();
@@ -256,8 +256,9 @@ TEST_CASE("get: records that differ only in fields of a later version agree") {
   const RequestId get = env.get("k");
   env.run_storage();
   env.reply_read(2, env.take_read(2).operation(), later);
+  env.run_storage();
   CHECK(env.told(get) == "new");
-  CHECK(env.context.runtime.metrics.read_repairs == 0);
+  CHECK(env.stored("k") == later);
 }
 
 TEST_CASE("get: the background has a bound in time") {
