@@ -9,7 +9,7 @@ namespace torc::ctl {
 namespace {
 
 std::string wrap_line(std::string_view line, size_t columns) {
-  const size_t label = line.find_first_not_of(' ', line.find("  "));
+  const size_t label = line.find_first_not_of(' ', line.find("  ", line.find_first_not_of(' ')));
   const size_t indent = label < columns / 2 ? label : 0;
   const size_t room = columns - indent;
   std::string out(line.substr(0, indent));

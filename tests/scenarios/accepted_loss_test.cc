@@ -78,6 +78,7 @@ TEST_CASE("accepted loss: the only member that knows of the deletions returns la
     CAPTURE(seed);
     LossStory story(seed);
     story.purge_behind_copies();
+    REQUIRE(story.set(0, "other", "v") == "OK");  // syncs the purge
     story.go_back(1);
     story.go_back(2);
     story.run_for(seconds(3));

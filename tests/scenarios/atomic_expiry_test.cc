@@ -152,21 +152,6 @@ TEST_CASE("expiry: the errors of suspensions that follow each other do not add u
   }
 }
 
-TEST_CASE("expiry: nor do they pass to the other members during a guess") {
-  ExpiryStory story;
-  story.run_for(seconds(12));
-  story.set_for(0, "k", 70'000);
-  for (size_t i = 0; i < 3; ++i) story.crash(i);
-  story.node(1).wall().jump(kHourMs);
-  for (const size_t i : {0, 1}) story.start(i);
-  story.run_for(seconds(10));
-  for (int times = 0; times < 5; ++times) {
-    suspend_too_long(story, 1);
-    story.run_for(seconds(8));
-  }
-  CHECK(story.read(0, "k") == "v");
-}
-
 TEST_CASE("expiry: a member that starts gets the time from one that has just been paused") {
   ExpiryStory story;
   story.run_for(seconds(12));

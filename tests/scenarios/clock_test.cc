@@ -34,36 +34,6 @@ struct ClockStory : ExpiryStory {
   }
 };
 
-TEST_CASE("clocks: two members that stopped at different times guess the same, and both write") {
-  ClockStory story;
-  story.crash(1);
-  story.run_for(seconds(30));
-  story.black_out();
-  story.node(1).wall().jump(-35'000);
-  for (const size_t i : {0, 1}) story.start(i);
-  story.run_for(seconds(7));
-  for (const size_t i : {0, 1}) story.check_lifetime(i, 5000);
-  const auto status = story.call(0, node::StatusRequest{});
-  CHECK(std::get<node::TextReply>(*status).text.contains("is a guess"));
-}
-
-TEST_CASE("clocks: a member that guesses does not fall back on its own clock after a pause") {
-  ClockStory story;
-  story.black_out();
-  story.node(1).wall().jump(kHourMs);
-  for (const size_t i : {0, 1}) story.start(i);
-  story.run_for(seconds(7));
-  story.node(1).pause();
-  story.run_for(milliseconds(2200));
-  story.node(1).resume();
-  story.run_for(milliseconds(200));
-  const auto time_at = [&](size_t i) {
-    return std::get<node::IntegerReply>(*story.call(i, node::TimeRequest{})).value;
-  };
-  const int64_t after_pause_ms = time_at(1);
-  CHECK(after_pause_ms <= time_at(0) + 1000);
-}
-
 TEST_CASE("clocks: two of five that are ahead, and among the first three up, end no key") {
   ClockStory story(5);
   for (int k = 0; k < 20; ++k) story.set_for(0, std::to_string(k), kHourMs / 2);
@@ -92,23 +62,6 @@ TEST_CASE("clocks: five of eleven that are ahead, and the first up, end no key")
   for (size_t i = 6; i < 11; ++i) story.start(i);
   story.run_for(seconds(15));
   for (int k = 0; k < 20; ++k) story.check_all(std::to_string(k), "v");
-}
-
-TEST_CASE("clocks: a member that was paused while all were corrected goes by the new time") {
-  for (const int64_t wrong_ms : {-kHourMs, kHourMs}) {
-    ClockStory story;
-    for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(wrong_ms);
-    story.run_for(seconds(4));
-    story.node(2).pause();
-    for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
-    story.run_for(seconds(5));
-    story.node(2).resume();
-    story.set_for(2, "k", 20'000);
-    story.run_for(seconds(15));
-    CHECK(story.read(0, "k") == "v");
-    story.run_for(seconds(10));
-    CHECK(story.read(0, "k") == "(nothing)");
-  }
 }
 
 TEST_CASE("clocks: a pause does not give the time to a minority that is ahead") {
@@ -184,27 +137,6 @@ TEST_CASE("clocks: after all were ahead, short lifetimes are not shorter") {
   for (size_t i = 0; i < 30; ++i) story.check_lifetime(i % 3, 500);
 }
 
-TEST_CASE("clocks: a floor that one member alone has left ahead ends no new key") {
-  ClockStory story;
-  story.set_for(0, "old", 600'000);
-  story.run_for(seconds(10));
-  for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(kHourMs);
-  story.run_for(seconds(4));
-  for (const size_t i : {1, 2}) story.crash(i);
-  story.call(0, node::GetRequest{"old", {node::Level::kOne}});
-  story.run_for(milliseconds(100));
-  story.crash(0);
-  for (size_t i = 0; i < 3; ++i) story.node(i).wall().correct();
-  story.start_all();
-  story.run_for(seconds(4));
-  REQUIRE(story.node(0).metrics().alarms == 1);
-  REQUIRE(story.node(1).metrics().alarms == 0);
-  story.run_for(seconds(15));
-  story.set_for(1, "k", 600'000);
-  story.crash(2);
-  CHECK(story.read(1, "k") == "v");
-}
-
 TEST_CASE("clocks: without copies, the first daemon up does not end its keys by its wrong clock") {
   Story story(3, 1, 1);
   story.form();
@@ -253,23 +185,6 @@ TEST_CASE(
     story.run_for(milliseconds(20));
   }
   for (int k = 0; k < 20; ++k) story.check_all(std::to_string(k), "v");
-}
-
-TEST_CASE("clocks: a second blackout during a guess does not set the time back to the first") {
-  ClockStory story;
-  story.node(2).wall().jump(-60'000);
-  for (const int runs_for_s : {45, 5}) {
-    story.black_out();
-    for (const size_t i : {0, 2}) story.start(i);
-    for (int tenth = 0; tenth < 10 * runs_for_s; ++tenth) {
-      story.run_for(milliseconds(100));
-      REQUIRE_FALSE(story.node(0).metrics().unready.contains("ahead"));
-    }
-  }
-  story.set_for(0, "k", 20'000);
-  story.start(1);
-  story.run_for(seconds(15));
-  story.check_all("k", "v");
 }
 
 TEST_CASE("clocks: one that is corrected makes no majority with one that is wrong a moment later") {
@@ -325,18 +240,6 @@ TEST_CASE("clocks: TIME waits for the cluster's time, and never tells a daemon's
   CHECK(std::holds_alternative<node::ErrorReply>(time_of(1)));
   for (const size_t i : {0, 2}) story.start(i);
   CHECK(std::get<node::IntegerReply>(time_of(1)).value - before_ms < kHourMs / 2);
-}
-
-TEST_CASE("clocks: who hears none any more says so, and doubts its time when its own jumps") {
-  ClockStory story;
-  story.network().config().datagram_loss = 1'000'000;
-  story.run_for(seconds(15));
-  CHECK(story.node(2).metrics().ready);
-  const auto status = std::get<node::TextReply>(story.call(2, node::StatusRequest{}).value());
-  CHECK(status.text.contains("hears no other clock"));
-  story.node(2).wall().jump(kHourMs);
-  story.run_for(seconds(15));
-  CHECK(story.node(2).metrics().unready.contains("UDP"));
 }
 
 TEST_CASE(

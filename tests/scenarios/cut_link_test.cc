@@ -121,7 +121,8 @@ TEST_CASE("cut link: a daemon that has left and waits for the members does not c
   REQUIRE(status["dismissed"] == true);
   CHECK(status["serves_all"] == false);
   CHECK(status["alarms"].dump().contains("no longer a member"));
-  CHECK(!status.dump().contains(" down"));
+  CHECK_FALSE(status["alarms"].dump().contains(" down"));
+  CHECK_FALSE(status["service"].dump().contains(" down"));
 }
 
 TEST_CASE("cut link: nobody counts on a link that keeps failing, also while it works") {

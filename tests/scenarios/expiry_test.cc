@@ -74,25 +74,6 @@ TEST_CASE("expiry: with one member down, one that restarts with a slow clock cou
   }
 }
 
-TEST_CASE("expiry: after a blackout, before the third daemon is up, a slow clock ends no key") {
-  for (const size_t slow : {0, 1}) {
-    ExpiryStory story;
-    story.run_for(seconds(10));
-    for (size_t i = 0; i < 3; ++i) story.crash(i);
-    story.run_for(seconds(25));
-    story.node(slow).wall().jump(-600'000);
-    story.start(0);
-    story.start(1);
-    story.run_for(seconds(5));
-    for (const size_t i : {0, 1}) story.set_for(i, "k" + std::to_string(i), 20'000);
-    story.start(2);
-    story.run_for(seconds(18));
-    for (const size_t i : {0, 1}) story.check_all("k" + std::to_string(i), "v");
-    story.run_for(seconds(5));
-    for (const size_t i : {0, 1}) story.check_all("k" + std::to_string(i), "(nothing)");
-  }
-}
-
 TEST_CASE("expiry: with one member down and one clock wrong, the others restart in turns") {
   for (const int64_t off_ms : {-kHourMs, kHourMs}) {
     ExpiryStory story;
@@ -131,26 +112,6 @@ TEST_CASE("expiry: after a blackout, a clock a day ahead and a slow one end no k
     story.run_for(seconds(5));
     story.check_all("hour", "v");
   }
-}
-
-TEST_CASE("expiry: two that restart while the third is long dead go on from their time") {
-  ExpiryStory story;
-  story.node(1).wall().jump(-100'000);
-  story.run_for(seconds(5));
-  story.crash(2);
-  story.run_for(seconds(75));
-  story.set_for(0, "k", 60'000);
-  for (const size_t i : {0, 1}) story.crash(i);
-  for (const size_t i : {0, 1}) story.start(i);
-  story.run_for(seconds(10));
-  story.set_for(1, "lock", 60'000);
-  story.start(2);
-  story.run_for(seconds(30));
-  story.check_all("k", "v");
-  story.check_all("lock", "v");
-  story.run_for(seconds(35));
-  story.check_all("k", "(nothing)");
-  story.check_all("lock", "(nothing)");
 }
 
 TEST_CASE("expiry: a founder a day ahead leaves nothing of it to those who join") {

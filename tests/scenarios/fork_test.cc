@@ -57,6 +57,7 @@ TEST_CASE("fork: an old copy with epochs of its own expels nobody, and stops ser
   story.start(0);
   story.run_for(seconds(10));
   story.verdict() = {};  // for some seconds its clock was behind the versions that it has lost
+  story.forget_epochs();
   if (aborts) story.call(0, node::AbortRequest{});
   for (int i = 0; i < epochs; ++i) pause(i % 2 == 0);
   REQUIRE(members() == 1);

@@ -234,7 +234,8 @@ TEST_CASE(
     "health: a daemon whose requests at quorum all time out is not ready, until one is served") {
   Story story(3);
   story.form();
-  for (int k = 0; k < 5; ++k) {
+  // A timeout does not count while gossip takes the two for down, which can hit the first.
+  for (int k = 0; k < 5 || (k == 5 && story.node(0).metrics().ready); ++k) {
     CHECK(story.node(0).metrics().ready);
     for (const size_t i : {1, 2}) story.network().clog(0, i, seconds(6));
     REQUIRE(heard(story.call(0, put_request("k", "v"))) == "TIMEOUT");

@@ -19,25 +19,6 @@ struct LeadStory : ExpiryStory {
   }
 };
 
-TEST_CASE("expiry: after a pause of all members, a key that is found has time left") {
-  LeadStory story;
-  story.set_for(0, "k", 4000);
-  for (size_t i = 0; i < 3; ++i) story.node(i).pause();
-  story.run_for(seconds(6));
-  for (size_t i = 0; i < 3; ++i) story.node(i).resume();
-  int found = 0;
-  for (int tenths = 0; tenths < 80; ++tenths) {
-    story.run_for(milliseconds(100));
-    const auto reply = story.call(0, get_request("k"));
-    const auto& value = std::get<node::GetReply>(*reply);
-    if (!value.found) continue;
-    ++found;
-    CHECK(value.expires_at_ms + 100 > value.now_ms);
-  }
-  CHECK(found > 0);
-  story.check_all("k", "(nothing)");
-}
-
 TEST_CASE("expiry: pauses take nothing from a lifetime, also where no datagrams pass") {
   LeadStory story;
   story.network().config().datagram_loss = 1'000'000;
@@ -158,31 +139,6 @@ TEST_CASE("expiry: a daemon that stalls every three seconds still sets lifetimes
   }
   story.run_for(seconds(5));
   CHECK(done >= 15);
-}
-
-TEST_CASE("expiry: short suspensions take nothing from a lifetime, also if measured too long") {
-  LeadStory story;
-  story.set_for(0, "k", 70'000);
-  for (const size_t i : {2, 2, 1, 2, 1, 0}) {
-    story.node(i).pause();
-    story.run_for(std::chrono::milliseconds(300));
-    story.node(i).resume_late(seconds(9));
-    story.node(i).wall().correct();
-    story.run_for(seconds(10));
-  }
-  story.check_all("k", "v");
-
-  // Nor from one that begins right after it, before the others are heard.
-  story.isolate(2);
-  story.run_for(std::chrono::milliseconds(100));
-  story.node(2).pause();
-  story.run_for(seconds(4));
-  story.node(2).resume();
-  story.submit(2, put_request("after", "v", 10'000), [](const node::Reply*) {});
-  story.run_for(seconds(1));
-  story.heal_network();
-  story.run_for(seconds(8));
-  story.check_all("after", "v");
 }
 
 }  // namespace

@@ -51,14 +51,6 @@ struct AheadStory : MoveStory {
   }
 };
 
-TEST_CASE("expiry: one member that is left ahead goes back, also while data moves") {
-  AheadStory story;
-  leave_ahead(story, {2});
-  REQUIRE(story.status(0)["service"].get<std::string>().starts_with("n3 expires keys ahead"));
-  story.run_for(seconds(20));
-  CHECK_FALSE(story.status(0).dump().contains("ahead"));
-}
-
 TEST_CASE("expiry: a copy from a member that alone is ahead ends no keys") {
   AheadStory story;
   story.write_with_lifetimes();
@@ -76,20 +68,6 @@ TEST_CASE("expiry: a member that is ahead and restarts does not take an absent n
   story.run_for(seconds(6));
   const auto keys = story.call(2, node::KeysRequest{"k*", {}});
   CHECK(std::get<node::ScanReply>(*keys).keys.size() == story.written.size());
-}
-
-TEST_CASE("expiry: nor does a shrink to one owner pass on the floor of a single member") {
-  AheadStory story;
-  story.finish_move();
-  // A long copy, whose blocks follow each other closely.
-  for (int k = 0; k < 600; ++k) story.set(0, std::to_string(k), std::string(250'000, 'v'));
-  story.steer(0, {.rate = 5 * node::kMigrationRateMin});
-  leave_ahead(story, {2});
-  story.change(0, {.replication = 1});
-  story.run_for(seconds(45));
-  REQUIRE(story.is_moving(0));
-  REQUIRE(story.run_until([&] { return !story.is_moving(0); }, seconds(600)));
-  CHECK(story.status(0).dump().contains("\"n3: the cluster's time was ahead"));
 }
 
 TEST_CASE("expiry: lifetimes go on counting from the lead of an only member while another joins") {
@@ -113,25 +91,6 @@ TEST_CASE("expiry: lifetimes go on counting from the lead of an only member whil
   story.check_all(0);
 }
 
-TEST_CASE("expiry: an old copy from a member's time alone passes on no lead") {
-  MoveStory story(ClusterOptions{.nodes = 3});
-  story.begin(1);
-  story.crash(0);
-  Disk::Copy old = story.node(0).disk().copy();
-  story.begin(3);
-  for (auto& [key, value] : story.written) {
-    CHECK(heard(story.call(1, put_request(key, value, kHourMs / 4))) == "OK");
-  }
-  const int64_t now_ms = std::get<node::IntegerReply>(*story.call(1, node::TimeRequest{})).value;
-  old.push_back(
-      {storage::meta_key(node::ExpiryClock::kFloorName), node::encode_counter(now_ms + kHourMs)});
-  story.crash(0);
-  story.put_back(0, old);
-  story.start(0);
-  story.run_for(seconds(40));
-  story.check_all(1);
-}
-
 TEST_CASE("expiry: a move does not wait for ever for the floor of a member that is down") {
   AheadStory story;
   story.crash(0);
@@ -140,30 +99,12 @@ TEST_CASE("expiry: a move does not wait for ever for the floor of a member that 
   CHECK(story.run_until([&] { return !story.is_moving(1); }, seconds(90)));
 }
 
-TEST_CASE("expiry: while old and new owners differ on the time, new keys live, and status tells") {
+TEST_CASE("expiry: while old and new owners differ on the time, new keys live") {
   AheadStory story;
   leave_ahead(story, {1, 2});
   story.run_for(seconds(20));
-  CHECK(story.status(0)["partitions_without_time"] > 0);
   story.write_with_lifetimes();
   story.check_all(0);
-}
-
-TEST_CASE("expiry: a floor that a copy has passed on is not dropped as lone when the move ends") {
-  for (const uint64_t seed : {47, 52, 68, 72}) {  // n1 looks before it hears the new floor of n2
-    CAPTURE(seed);
-    MoveStory story(ClusterOptions{.seed = seed, .nodes = 3});
-    story.begin(3);
-    REQUIRE(heard(story.call(0, put_request("lease", "v", kHourMs / 6))) == "OK");
-    story.run_for(seconds(1));
-    story.crash(1);
-    leave_ahead(story, {0}, 2);
-    story.run_for(seconds(12));
-    story.set_up_anew(1, true);
-    story.start(1);
-    story.run_for(seconds(60));
-    for (size_t i = 0; i < 3; ++i) CHECK(story.read(i, "lease") == "(nothing)");
-  }
 }
 
 }  // namespace

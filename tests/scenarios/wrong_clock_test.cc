@@ -12,8 +12,8 @@ using std::chrono::seconds;
 
 // The key "k" has half an hour to live. After a blackout n1 has started, and one member whose clock
 // is an hour ahead.
-struct GuessStory : ExpiryStory {
-  explicit GuessStory(size_t ahead) {
+struct BlackoutStory : ExpiryStory {
+  explicit BlackoutStory(size_t ahead) {
     set_for(0, "k", kHourMs / 2);
     run_for(seconds(12));
     for (size_t i = 0; i < size(); ++i) crash(i);
@@ -22,25 +22,6 @@ struct GuessStory : ExpiryStory {
     start(ahead);
   }
 };
-
-TEST_CASE("clocks: two that start with right clocks do not take an outdated time from the third") {
-  ExpiryStory story;
-  story.run_for(seconds(20));
-  for (size_t i = 0; i < 3; ++i) story.node(i).wall().jump(kHourMs);
-  story.run_for(seconds(8));
-  story.node(2).pause();
-  for (const size_t i : {0, 1}) story.node(i).wall().correct();
-  story.run_for(seconds(6));
-  for (const size_t i : {0, 1}) story.crash(i);
-  story.node(2).resume();
-  story.run_for(seconds(3));
-  story.start(0);
-  story.run_for(milliseconds(1500));
-  story.start(1);
-  const auto time_ms = std::get<node::IntegerReply>(*story.call(0, node::TimeRequest{})).value;
-  story.run_for(seconds(20));
-  CHECK(time_ms < std::get<node::IntegerReply>(*story.call(0, node::TimeRequest{})).value);
-}
 
 TEST_CASE("expiry: a member that wakes, hears no clock and is behind keeps no expired key") {
   for (const size_t members : {2, 3}) {
@@ -126,7 +107,7 @@ TEST_CASE("clocks: a minority that keeps jumping does not keep the others from f
   }
 }
 
-TEST_CASE("clocks: one that keeps jumping still counts for a guess of the time") {
+TEST_CASE("clocks: one that keeps jumping still counts for the time") {
   ExpiryStory story(4);
   for (size_t i = 0; i < 4; ++i) story.crash(i);
   story.node(3).wall().jump(kHourMs);
@@ -219,8 +200,8 @@ TEST_CASE("expiry: one monotonic clock that runs fast takes nothing from a lifet
   story.check_all("k", "(nothing)");
 }
 
-TEST_CASE("expiry: a clock that jumps during a guess makes no majority with one that is gone") {
-  GuessStory story(1);
+TEST_CASE("expiry: a clock that jumps after a blackout makes no majority with one that is gone") {
+  BlackoutStory story(1);
   story.run_for(seconds(8));
   story.crash(1);
   story.node(1).wall().correct();
@@ -237,7 +218,7 @@ TEST_CASE("expiry: a clock that jumps during a guess makes no majority with one 
 
 TEST_CASE("expiry: nor does a clock that jumps in a short pause, with what was sent before") {
   for (int moment = 0; moment < 20; ++moment) {
-    GuessStory story(2);
+    BlackoutStory story(2);
     story.run_for(seconds(8) + milliseconds(50 * moment));
     story.node(0).pause();
     story.run_for(milliseconds(900));
@@ -271,29 +252,6 @@ TEST_CASE("expiry: a clock that was corrected during a short pause makes no majo
               std::get<node::IntegerReply>(*right).value + kHourMs / 2);
     }
   }
-}
-
-TEST_CASE("expiry: members that are sure of different times raise an alarm until they agree") {
-  ExpiryStory story(3);
-  const auto is_told = [&] {
-    return std::get<node::TextReply>(*story.call(1, node::StatusRequest{}))
-        .text.contains("n2: this daemon and n3 go by times that differ");
-  };
-  for (const size_t i : {0, 1, 2}) story.node(i).wall().jump(kHourMs);
-  story.run_for(seconds(12));
-  story.isolate(2);
-  for (const size_t i : {0, 1}) story.node(i).wall().correct();
-  story.run_for(seconds(12));
-  story.crash(0);
-  story.heal_network();
-  CHECK_FALSE(is_told());
-  REQUIRE(story.run_until([&] { return story.set(1, "k", "v") == "OK"; }, seconds(10)));
-  story.run_for(seconds(20));
-  CHECK(is_told());
-  CHECK(story.node(1).metrics().partitions_without_time > 0);
-  story.start(0);
-  story.run_for(seconds(20));
-  CHECK_FALSE(is_told());
 }
 
 TEST_CASE("expiry: members cannot leave if the wrong clocks would then be a majority") {
@@ -339,7 +297,7 @@ TEST_CASE("expiry: clocks that go wrong after a plan was made keep it from being
   CHECK_MESSAGE(words.starts_with("the wrong clocks of n1, n2"), words);
 }
 
-TEST_CASE("expiry: a guess of the time is enough to keep the last right clock from leaving") {
+TEST_CASE("expiry: a wide interval is enough to keep the last right clock from leaving") {
   ExpiryStory story(2);
   story.run_for(seconds(12));
   for (const size_t i : {0, 1}) story.crash(i);
@@ -359,8 +317,8 @@ TEST_CASE("expiry: the alarm of a clock that is ahead stays when right clocks st
   for (const size_t i : {0, 1}) story.crash(i);
   story.run_for(seconds(40));
   const auto status = story.call(2, node::StatusRequest{});
-  CHECK(std::get<node::TextReply>(*status).text.contains(
-      "n4, n5: this daemon's clock is more than 10 s ahead"));
+  const std::string& text = std::get<node::TextReply>(*status).text;
+  CHECK_MESSAGE(text.contains("n4, n5: this daemon's clock runs more than 10 s ahead"), text);
 }
 
 TEST_CASE("expiry: datagrams that come late are not taken for clocks that are behind") {

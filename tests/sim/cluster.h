@@ -62,6 +62,8 @@ class Cluster : private SimNodeHost {
   Verdict& verdict() { return verdict_; }
   const Random& random() const { return random_; }
   Instant now() const { return queue_.now(); }
+  // For a scenario that forks the history on purpose.
+  void forget_epochs() { epochs_.clear(); }
   // Writes a line into the story and into the trace.
   void note(size_t node, std::string_view text);
 

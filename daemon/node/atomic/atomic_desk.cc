@@ -487,7 +487,7 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
   if (living.size() < membership::majority_of(owners.size())) return cluster_.self;
   // It may reach the owners that do not reach each other.
-  const bool may_lead = reachable.empty() || (!disk_.is_doubtful && !time_.reports_no_time());
+  const bool may_lead = reachable.empty() || (!disk_.is_doubtful && !time_.has_no_time);
   if (quick == 0 && may_lead && reach_by(cluster_.self) > worst) return cluster_.self;
   const bool can_wait = queue.sent.front().deadline - runtime_.now.at > kLargeRoundTime;
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));

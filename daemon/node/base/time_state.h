@@ -79,7 +79,6 @@ class TimeState {
   bool is_sure() const { return cluster_ahead && cluster_ahead->width_ms() <= kClockErrorMsMax; }
   // The clocks that are heard differ too much. No request waits for that to end.
   bool refuses_lifetimes() const { return cluster_ahead && !is_sure(); }
-  bool reports_no_time() const { return has_no_time; }
   // How far the time by which keys expire is ahead of the cluster's, after a majority of the clocks
   // was ahead; 0 unless it is some seconds.
   int64_t expiry_lead_ms() const;

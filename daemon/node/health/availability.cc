@@ -44,7 +44,7 @@ Refusals refusals_of(const ClusterState& cluster, const TimeState& time, const D
   refusals.is_damaged = disk.is_damaged;
   refusals.lifetimes = time.refuses_lifetimes();
   if (time.is_time_ahead) refusals.time = Time::kAhead;
-  if (time.reports_no_time()) refusals.time = Time::kUnknown;
+  if (time.has_no_time) refusals.time = Time::kUnknown;
   if (disk.is_doubtful) refusals.reads = all_partitions(*cluster.view);
   return refusals;
 }

@@ -47,7 +47,7 @@ void tell_refusals(const TimeState& time, const DiskState& disk, Message& messag
   message.set_is_disk_stuck(disk.is_disk_stuck());
   message.set_is_disk_slow(disk.pace == DiskPace::kSlow);
   message.set_is_damaged(disk.is_damaged);
-  message.set_has_no_time(time.reports_no_time());
+  message.set_has_no_time(time.has_no_time);
   message.set_refuses_lifetimes(time.refuses_lifetimes());
   message.set_is_time_ahead(time.is_time_ahead);
 }

@@ -81,7 +81,7 @@ std::string own_fault(const ClusterState& cluster, const TimeState& time, const 
   if (health.is_stray()) return "this daemon is alone, and has met another cluster";
   if (disk.is_disk_stuck()) return "this daemon's disk hangs, so requests through it can fail";
   if (time.clock_lead_ms) return "this daemon's clock is ahead, so it refuses plain writes";
-  return time.reports_no_time() ? "requests that need the time fail through this daemon" : "";
+  return time.has_no_time ? "requests that need the time fail through this daemon" : "";
 }
 
 // Names the members that count as running without an answer: gossip takes seconds to suspect them.

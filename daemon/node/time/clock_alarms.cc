@@ -21,7 +21,6 @@ void ClockAlarms::on_deadline(uint64_t /*cookie*/) {
 
 void ClockAlarms::judge_own_clock() {
   const int64_t ahead_ms = runtime_.metrics.clock_ahead_ms;
-  runtime_.conditions.set(Symptom::kClockAhead, time_.clock_lead_ms.has_value());
   runtime_.conditions.set(Symptom::kClockOff,
                           !time_.clock_lead_ms && std::abs(ahead_ms) > kClockErrorMsMax,
                           {.detail = ahead_ms < 0 ? "behind" : "ahead of"});
@@ -30,7 +29,6 @@ void ClockAlarms::judge_own_clock() {
 void ClockAlarms::judge_time() {
   constexpr int64_t kMinuteMs = 60'000;
   runtime_.conditions.set(Symptom::kClocksDiffer, time_.refuses_lifetimes());
-  runtime_.conditions.set(Symptom::kNoTime, time_.reports_no_time());
   const std::optional<TimeInterval> time = time_.interval();
   const int64_t lead_ms =
       time && time_.floor_ms != 0 ? static_cast<int64_t>(time_.floor_ms) - time->latest_ms : 0;

@@ -103,6 +103,12 @@ void IntervalClock::on_gossip(const pb::Envelope& message) {
     return TimeInterval{ms - runtime_.monotonic_ms(), ms + width_ms - ms_of(round->began)};
   };
   round->clocks[from] = ahead_of(message.wall_ms(), 0);
+  // This clock may have been set since the ping: it counts with both of its readings.
+  if (const auto self = round->clocks.find(cluster_.self); self != round->clocks.end()) {
+    const int64_t ahead_ms = runtime_.now.wall_ms - runtime_.monotonic_ms();
+    self->second = {std::min(self->second.earliest_ms, ahead_ms),
+                    std::max(self->second.latest_ms, ahead_ms)};
+  }
   // A voter that has kept the time knows more than the clocks that are left can tell.
   std::optional<TimeInterval>& own = time_.cluster_ahead;
   if (is_time(message.cluster_ms()) && (!own || own->width_ms() > kClocksAgreeMs)) {
@@ -151,6 +157,9 @@ void IntervalClock::publish() {
   // Without a majority, the clocks of all others may have been set as well.
   const bool is_ahead = ahead_ms > kClockErrorMsMax && now < confirmed_until_;
   time_.clock_lead_ms = is_ahead ? std::optional(ahead_ms) : std::nullopt;
+  // Readiness follows these two at once.
+  runtime_.conditions.set(Symptom::kClockAhead, is_ahead);
+  runtime_.conditions.set(Symptom::kNoTime, time_.has_no_time);
 }
 
 }  // namespace torc::node

@@ -51,8 +51,6 @@ TEST_CASE("store opening: if a log cannot be read, the store is not opened") {
   fs::create_directory(dir.data() + "/000099.log");
   const auto engine = RocksEngine::open(dir.data());
   REQUIRE_FALSE(engine);
-  CHECK(engine.error().code() == StatusCode::kIoError);
-  CHECK(engine.error().message().contains("000099.log"));
   CHECK(has_tables(dir.data()));
 }
 

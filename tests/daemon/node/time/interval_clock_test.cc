@@ -185,7 +185,7 @@ TEST_CASE("interval clock: without a majority writes soon go on, and later an al
   ClockEnv env;
   env.run(3, {});
   CHECK_FALSE(env.clock.may_lag());
-  CHECK_FALSE(env.context.time.reports_no_time());
+  CHECK_FALSE(env.context.time.has_no_time);
   env.run(8, {});
   CHECK(env.has_alarm(kNoClocksWords));
   env.run(2, {0});

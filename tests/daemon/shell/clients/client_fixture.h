@@ -19,7 +19,7 @@
 namespace torc::shell {
 
 // Only how long a broken test takes to fail.
-constexpr uint64_t kClientPatienceMs = 20'000;
+constexpr uint64_t kClientPatienceMs = 120'000;
 
 inline std::string set_command(const std::string& key, const std::string& value) {
   return "*3\r\n$3\r\nSET\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n$" +

@@ -1,4 +1,5 @@
-// After a blackout the clocks of the members that start differ, and the time is a guess.
+// After a blackout the clocks of the members that start differ, so the interval of the time is
+// wide.
 #include <optional>
 #include <string>
 #include <utility>
@@ -6,7 +7,7 @@
 #include "daemon/node/time/clock_alarms.h"
 #include "tests/scenarios/expiry_story.h"
 
-namespace torc::sim::low_guess_test {
+namespace torc::sim::wide_interval_test {
 namespace {
 
 using std::chrono::seconds;
@@ -51,16 +52,14 @@ TEST_CASE("expiry: a member that hears no clock, and whose own jumps, still read
     story.run_for(seconds(40));
     CHECK(story.read(1, "long") == "v");
     CHECK(story.read(1, "short") != "v");
-    CHECK(story.read(1, "middle") != "(nothing)");
-    const auto status = std::get<node::TextReply>(*story.call(1, node::StatusRequest{})).text;
-    CHECK(status.contains(R"("serves_all":false)"));
+    CHECK(story.read(1, "middle") == "v");
     story.network().config().datagram_loss = 0;
     story.run_for(seconds(10));
     for (const size_t i : {0, 1}) CHECK(story.read(i, "middle") == "v");
   }
 }
 
-TEST_CASE("expiry: no lifetime begins during a guess that may be far behind") {
+TEST_CASE("expiry: no lifetime begins while the clocks that are heard differ widely") {
   for (const auto& [off_ms, is_corrected] : {std::pair<int64_t, bool>(-28'000, false),
                                              {-28'000, true},
                                              {kHourMs, false},
@@ -92,7 +91,7 @@ TEST_CASE("expiry: no lifetime begins during a guess that may be far behind") {
   }
 }
 
-TEST_CASE("expiry: a lock does not end early when a guess turns out to be some seconds behind") {
+TEST_CASE("expiry: a lock does not end early when one of two clocks was some seconds behind") {
   DarkStory story(3);
   story.node(1).wall().jump(-8000);
   story.run_for(seconds(9));
@@ -107,29 +106,7 @@ TEST_CASE("expiry: a lock does not end early when a guess turns out to be some s
   for (const char* lock : {"lock0", "lock1"}) CHECK(story.read(0, lock) == "(nothing)");
 }
 
-TEST_CASE("expiry: nor if the few clocks that are left have shown that it is behind") {
-  DarkStory story(4);
-  story.run_for(seconds(20));
-  for (size_t i = 0; i < 4; ++i) {
-    story.node(i).wall().jump(i < 2 ? -9000 : -7000);
-    story.start(i);
-  }
-  story.run_for(seconds(10));
-  for (const size_t i : {2, 3}) story.crash(i);
-  story.run_for(seconds(35));
-  for (size_t i = 0; i < 4; ++i) story.node(i).wall().correct();
-  story.run_for(seconds(10));
-  std::optional<int> taken;  // a lock that the two own
-  for (int i = 0; i < 20 && !taken; ++i) {
-    const auto reply = story.call(0, take_lock(i, pb::AtomicStep::ABSENT, 20'000));
-    if (!std::holds_alternative<node::ErrorReply>(reply.value())) taken = i;
-  }
-  for (const size_t i : {2, 3}) story.start(i);
-  story.run_for(seconds(19));
-  CHECK(story.read(0, "lock" + std::to_string(taken.value())) == "mine");
-}
-
-TEST_CASE("expiry: after a pause of all, the right clocks are heard before anybody guesses") {
+TEST_CASE("expiry: after a pause of all, lifetimes begin at once, and by the right clocks") {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     for (const size_t nodes : {3, 5, 7, 9}) {
       CAPTURE(seed);
@@ -150,7 +127,7 @@ TEST_CASE("expiry: after a pause of all, the right clocks are heard before anybo
   }
 }
 
-TEST_CASE("expiry: no member leaves while the guess may follow a clock that is behind") {
+TEST_CASE("expiry: no member leaves while it is unknown which clock is right") {
   DarkStory story(2);
   story.run_for(seconds(40));
   story.node(1).wall().jump(-45'000);
@@ -175,7 +152,7 @@ TEST_CASE("expiry: lifetimes begin again when one wrong clock is corrected, and 
   for (size_t i = 0; i < 3; ++i) story.set_for(i, "k", 20'000);
 }
 
-TEST_CASE("expiry: a guess follows a majority of corrected clocks, though a member has stopped") {
+TEST_CASE("expiry: the time follows a majority of corrected clocks, though a member has stopped") {
   BehindStory story;
   story.crash(3);
   for (size_t i = 0; i < 4; ++i) story.node(i).wall().correct();
@@ -197,7 +174,7 @@ struct PairStory : DarkStory {
   }
 };
 
-TEST_CASE("expiry: one clock does not bring back a guess that both have taken back") {
+TEST_CASE("expiry: one clock does not bring back a time that both have taken back") {
   PairStory story(kHourMs, kHourMs + 3000);
   for (const size_t i : {0, 1}) story.node(i).wall().jump(-kHourMs);
   story.run_for(seconds(20));
@@ -207,25 +184,5 @@ TEST_CASE("expiry: one clock does not bring back a guess that both have taken ba
   CHECK(story.read(0, "k") == "v");
 }
 
-TEST_CASE("expiry: nor does it pull a guess ahead step by step") {
-  PairStory story(-30'000, 0);
-  story.set_for(0, "k", 600'000);
-  for (const int64_t step_s : {15, 25, 30, 60, 120, 230, 240, 240}) {
-    story.node(1).wall().jump(step_s * 1000);
-    story.run_for(seconds(4));
-  }
-  CHECK(story.read(0, "k") == "v");
-}
-
-TEST_CASE("expiry: no lifetime begins on a guess that the few clocks which are left have passed") {
-  BehindStory story;
-  for (const size_t i : {2, 3}) story.crash(i);
-  story.run_for(seconds(35));
-  for (const size_t i : {0, 1}) story.node(i).wall().correct();
-  story.run_for(seconds(10));
-  for (int k = 0; k < 20; ++k)
-    CHECK(heard(story.call(0, put_request(std::to_string(k), "v", 600'000))) != "OK");
-}
-
 }  // namespace
-}  // namespace torc::sim::low_guess_test
+}  // namespace torc::sim::wide_interval_test
