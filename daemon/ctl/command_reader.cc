@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstring>
+#include <memory>
 #include <utility>
 
 #include "daemon/input/text.h"
@@ -52,8 +53,9 @@ char take_escaped(std::string_view& rest) {
   rest.remove_prefix(1);
   if (letter == 'x' && rest.size() >= 2) {
     uint8_t byte = 0;
-    const char* const end = rest.data() + 2;
-    if (std::from_chars(rest.data(), end, byte, 16).ptr == end) {
+    const char* const begin = std::to_address(rest.begin());
+    const char* const end = begin + 2;
+    if (std::from_chars(begin, end, byte, 16).ptr == end) {
       rest.remove_prefix(2);
       return static_cast<char>(byte);
     }

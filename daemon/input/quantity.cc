@@ -4,6 +4,7 @@
 #include <array>
 #include <charconv>
 #include <cmath>
+#include <memory>
 #include <optional>
 
 #include "daemon/input/text.h"
@@ -37,8 +38,9 @@ std::optional<Term> take_term(std::string_view& text) {
 // Exact for a whole number, which a double is not above 2^53.
 std::optional<uint64_t> amount_of(const Term& term, uint64_t factor) {
   uint64_t whole = 0;
-  const char* const end = term.digits.data() + term.digits.size();
-  if (const auto read = std::from_chars(term.digits.data(), end, whole);
+  const char* const begin = std::to_address(term.digits.begin());
+  const char* const end = begin + term.digits.size();
+  if (const auto read = std::from_chars(begin, end, whole);
       read.ec == std::errc() && read.ptr == end) {
     if (whole > (kAmountEnd - 1) / factor) return std::nullopt;
     return whole * factor;

@@ -37,7 +37,8 @@ StartWatch::StartWatch(CommandLine command_line, Machine machine)
 }
 
 const std::string& StartWatch::problem() {
-  const bool is_due = looks_until_read_ > 0 && --looks_until_read_ == 0;
+  const bool is_due = looks_until_read_ == 1;
+  if (looks_until_read_ > 0) --looks_until_read_;
   if (files_.has_changed() || is_due) read_files();
   return problem_;
 }

@@ -42,7 +42,7 @@ class Daemon:
         self.programs = setup.programs  # of its next start
         self.state = "out"
         self.may_end = False   # it was asked to leave, so its process may end by itself
-        self.may_end_with = ()  # exit codes, or signals as -N, that a fault expects; the state is `ended` then
+        self.may_end_with: tuple[int, ...] = ()  # exit codes, or signals as -N, that a fault expects; the state is `ended` then
         self.is_supervised = False  # it is started again at once if it fails, as a service manager does
         self.kills = 0         # by SIGKILL
         self.absences = []     # [from, to] in monotonic ns: when it could not answer

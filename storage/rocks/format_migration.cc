@@ -143,7 +143,7 @@ class FormatMigration {
       return written;
     };
     Status status;
-    const Status read = old.scan({}, {}, [&](std::string_view key, std::string_view value) {
+    Status read = old.scan({}, {}, [&](std::string_view key, std::string_view value) {
       status = translator.translate(key, value, batch);
       ++progress.entries;
       batch_bytes += key.size() + value.size();

@@ -139,10 +139,9 @@ inline constexpr const char* kStrayWords =
     "alone, and has met another cluster: is this the right data directory?";
 inline constexpr const char* kNoClocksWords =
     "this daemon hears the clocks of too few members, so lifetimes and atomic commands can fail: "
-    "are they down, is UDP blocked on the peer port, does this machine stall, or do clocks keep "
-    "jumping?";
+    "are they down, is UDP blocked on the peer port, or does this machine stall?";
 inline constexpr const char* kClocksDifferWords =
-    "the time by which keys expire is a guess, and may be far behind, so no lifetime can begin: "
+    "the clocks that this daemon hears leave the time too uncertain, so no lifetime can begin: "
     "compare the members' clocks with a right one and correct them, or start the members that are "
     "down";
 

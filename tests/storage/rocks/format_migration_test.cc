@@ -207,7 +207,7 @@ TEST_CASE("format migration: a refusal leaves the old store as it is") {
   SUBCASE("no room") {
     write_old_store(data, entries);
     const fs::path sparse = data / "999999.sst";
-    std::ofstream{sparse};
+    std::ofstream(sparse).close();
     fs::resize_file(sparse, fs::space(data).available);
     CHECK(refusal(StatusCode::kDiskFull).contains("MiB are free"));
     fs::remove(sparse);
