@@ -66,8 +66,8 @@ groups:
           summary: Some daemons act on an older topology
           action: See `torc check`.
       - alert: TorcAlarm
-        # Other rules tell of the first two. A notice asks for nothing.
-        expr: torc_condition{id!~"keys_unavailable|member_down|loss_accepted|versions_differ"} == 1
+        # Other rules tell of the first two. A small cluster may be meant so, and a notice asks for nothing.
+        expr: torc_condition{id!~"keys_unavailable|member_down|too_few_members|loss_accepted|versions_differ"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:

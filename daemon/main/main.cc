@@ -17,7 +17,6 @@
 #include "daemon/main/config.h"
 #include "daemon/main/loop_config.h"
 #include "daemon/main/open_store.h"
-#include "daemon/main/remedy.h"
 #include "daemon/main/secrets.h"
 #include "daemon/main/start_watch.h"
 #include "daemon/node/base/disk_state.h"
@@ -35,6 +34,7 @@
 #include "daemon/shell/stop_signals.h"
 #include "daemon/version.h"
 #include "storage/batch_executor.h"
+#include "storage/remedy.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/rocks_engine.h"
@@ -317,11 +317,11 @@ int run(Config config, StartWatch watch) {
     const bool has_spare_copies =
         config.self_repair && place_to_take(lost) && damaged < kDamagedMax;
     switch (remedy_for(ending.verdict, has_spare_copies)) {
-      case Remedy::kServe:  // so it has, until something else ended it
+      case storage::Remedy::kServe:  // so it has, until something else ended it
         return ending.error.empty() ? ending.exit_code : fail(ending.exit_code, ending.error);
-      case Remedy::kWaitForOperator:
+      case storage::Remedy::kWaitForOperator:
         return fail(ending.exit_code, with_advice(ending.error, config, lost, damaged));
-      case Remedy::kReplace:
+      case storage::Remedy::kReplace:
         break;
     }
     // This daemon does now what the advice says.

@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/main/remedy.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/identity/disk_doubt.h"
 #include "storage/batch_executor.h"
 #include "storage/key_codec.h"
 #include "storage/purge.h"
+#include "storage/remedy.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/format_migration.h"
 
@@ -207,7 +207,7 @@ Result<OpenedStore> open_store(const Config& config, const StorePast& past,
   const bool may_be_behind =
       signs->is_accepted ||
       remedy_for(storage::Verdict::kBehind, past.has_copies && config.self_repair) !=
-          Remedy::kWaitForOperator;
+          storage::Remedy::kWaitForOperator;
   if (signs->is_unmarked && !may_be_behind) return std::unexpected(unmarked_store(dir));
   auto engine = storage::RocksEngine::open(
       dir, memory, may_be_behind ? storage::LogLoss::kAccept : storage::LogLoss::kRefuse);

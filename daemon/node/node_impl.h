@@ -1,5 +1,4 @@
-// Node::Impl: the parts of a Node and how they are wired. node.cc is its life, node_inputs.cc
-// passes each input to its part. Included by these two only.
+// Node::Impl: the parts of a Node and how they are wired. Included by node.cc only.
 #pragma once
 
 #include <algorithm>

@@ -68,12 +68,11 @@ Result<std::vector<fs::path>> keep_doubtful_files(const std::string& dir,
   std::vector<fs::path> kept;
   std::error_code error;
   for (const fs::path& table : found.doubtful_tables) {
-    const fs::path& name = kept.emplace_back(table.string() + ".kept");
-    if (is_missing(name)) {
-      fs::rename(table, name, error);
-    } else {
-      error = std::make_error_code(std::errc::file_exists);
-    }
+    // RocksDB uses the number again, so a start that was cut off can have kept another such table.
+    fs::path name = table.string() + ".kept";
+    while (fs::exists(fs::symlink_status(name, error)))
+      name.replace_filename("0" + name.filename().string());
+    fs::rename(table, kept.emplace_back(name), error);
     if (error) {
       return std::unexpected(Status(
           StatusCode::kIoError,

@@ -189,7 +189,7 @@ Examination judge(const Facts& facts) {
   found.end = facts.end();
   // After a power cut the mark can be old, so a hole beyond it leaves a doubt as well.
   const bool has_hole = facts.logs_begin_late() || !facts.run.log_behind_hole.empty();
-  if (found.verdict >= Verdict::kBehind || !facts.synced || has_hole)
+  if (found.verdict != Verdict::kSound || !facts.synced || has_hole)
     found.doubtful_tables = facts.unlisted_tables;
   return found;
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/remedy.h"
 #include "storage/status.h"
 
 namespace rocksdb {
@@ -15,14 +16,6 @@ struct Options;
 }
 
 namespace torc::storage {
-
-// From the best to the worst.
-enum class Verdict : uint8_t {
-  kSound,
-  kDamaged,     // it has all its writes, but a table cannot be read, or a part of one
-  kBehind,      // it opens, but without writes that were synced
-  kUnreadable,  // it does not open, or only without tables that may hold synced writes
-};
 
 struct Examination {
   Verdict verdict = Verdict::kSound;

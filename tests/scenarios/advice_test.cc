@@ -67,6 +67,7 @@ TEST_CASE("advice: one of four members can be removed") {
   story.pause_moves(0, true);
   story.change(0, {.removes = {"n4"}});
   CHECK(story.advice("member_down").starts_with("wait until the data of n4 has moved"));
+  CHECK(story.advice("member_down").contains("`torc migration --resume`"));
   story.pause_moves(0, false);
   CHECK(story.becomes_healthy());
 }
@@ -82,6 +83,23 @@ TEST_CASE("advice: without a majority only force is left, and then members are l
   story.run_for(seconds(5));
   CHECK(story.health() == "degraded");
   CHECK(story.advice("too_few_members").contains("--join "));
+  CHECK(story.advice("too_few_members").contains("`torc replication 1`"));
+}
+
+TEST_CASE("advice: a lone survivor that has restarted must accept its disk before it can force") {
+  AdviceStory story(3);
+  story.begin(3);
+  story.lose({1, 2});
+  story.crash(0);
+  story.start(0);
+  story.run_for(seconds(30));
+  CHECK(story.advice("member_down")
+            .contains("`torc accept-loss n1`, then `torc remove n2 n3 --force`"));
+  story.call(0, node::AcceptLossRequest{"n1"});
+  story.run_for(seconds(5));
+  story.change(0, {.removes = {"n2", "n3"}, .force = true});
+  story.run_for(seconds(5));
+  story.check_all(0);
 }
 
 TEST_CASE("advice: the only owner of some keys cannot be replaced") {

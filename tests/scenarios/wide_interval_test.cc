@@ -91,6 +91,35 @@ TEST_CASE("expiry: no lifetime begins while the clocks that are heard differ wid
   }
 }
 
+TEST_CASE("expiry: a member that starts with a wrong clock takes an interval of some seconds") {
+  DarkStory story(3);
+  story.node(1).wall().jump(-1500);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(7));
+  story.crash(1);
+  story.node(1).wall().jump(-kHourMs);
+  story.start(1);
+  story.run_for(seconds(7));
+  story.set_for(1, "k", 5000);
+  story.run_for(seconds(4));
+  CHECK(story.read(1, "k") == "v");
+  story.run_for(seconds(4));
+  CHECK(story.read(1, "k") == "(nothing)");
+}
+
+TEST_CASE("expiry: a key that has expired reads so, also while the interval is wide") {
+  ExpiryStory story(3);
+  story.set_for(0, "k", 2000);
+  story.crash(1);
+  story.run_for(seconds(8));
+  REQUIRE(story.read(0, "k") == "(nothing)");
+  for (const size_t i : {0, 2}) story.crash(i);
+  story.node(1).wall().jump(-kHourMs);
+  for (const size_t i : {0, 1}) story.start(i);
+  story.run_for(seconds(7));
+  for (const size_t i : {0, 1}) CHECK(story.read(i, "k") == "(nothing)");
+}
+
 TEST_CASE("expiry: a lock does not end early when one of two clocks was some seconds behind") {
   DarkStory story(3);
   story.node(1).wall().jump(-8000);

@@ -290,7 +290,7 @@ void AtomicDesk::take_outcomes(Queue& queue, pb::AtomicReply& reply) {
     return;
   }
   const auto now_ms = static_cast<int64_t>(
-      std::min<uint64_t>(expiry_.client_ms().value_or(reply.now_ms()), INT64_MAX));
+      std::min<uint64_t>(expiry_.begin_ms().value_or(reply.now_ms()), INT64_MAX));
   const size_t twice = std::min(2 * static_cast<size_t>(count), kBundleCommandsMax);
   queue.commands_max = count < commands.size() ? twice : std::max(queue.commands_max, twice);
   note_record(reply.record_bytes());

@@ -39,7 +39,7 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .rises = "fewer members hold data than the replication asks for",
      .clears = "enough have joined, or the replication is lowered",
      .impairs = "redundancy",
-     .advice = "add a member: `torcd --data-dir DIR --join {peer}`"},
+     .advice = "add a member: a new daemon with the cluster key and `--join {peer}`"},
     {.condition = Condition::kMemberFlapping,
      .id = "member_flapping",
      .severity = Severity::kWarning,
@@ -74,7 +74,8 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .impairs =
          "new values on this member, and moves to it; reads go on, and deletions for a while",
      .advice = "on {member}: free space (`df -h`, `df -i`, `torc backup --list`), or make the "
-               "directory writable; or add a member: `torcd --data-dir DIR --join {peer}`"},
+               "directory writable; or add a member: a new daemon with the cluster key and `--join "
+               "{peer}`"},
     {.condition = Condition::kDiskSlow,
      .id = "disk_slow",
      .severity = Severity::kWarning,
@@ -180,9 +181,9 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
     {.condition = Condition::kTimeUnknown,
      .id = "time_unknown",
      .severity = Severity::kWarning,
-     .rises = "the daemon hears too few clocks that agree",
-     .clears = "it hears enough of them",
-     .impairs = "lifetimes and atomic commands through this daemon; not ready",
+     .rises = "the daemon hears too few clocks that agree, or keys expire with a lead",
+     .clears = "it hears enough of them, and the lead is gone",
+     .impairs = "lifetimes and atomic commands through this daemon; without any time, not ready",
      .advice = "start the other members, open UDP on the peer port of {member}, both ways, and "
                "compare the clocks with `timedatectl`"},
     {.condition = Condition::kRequestsTimeOut,

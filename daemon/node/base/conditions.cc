@@ -19,6 +19,13 @@ void Conditions::clear(Symptom symptom) {
   restate(row_of(symptom).condition);
 }
 
+void Conditions::supersede(Symptom symptom) {
+  if (!holds(symptom)) return;
+  const Condition condition = row_of(symptom).condition;
+  std::erase_if(standing_, [&](const Alarm& alarm) { return alarm.condition == condition; });
+  clear(symptom);
+}
+
 void Conditions::set(Symptom symptom, bool holds, Facts facts) {
   holds ? raise(symptom, std::move(facts)) : clear(symptom);
 }

@@ -33,6 +33,8 @@ class Conditions {
   void raise(Symptom symptom, Facts facts = {});
   void clear(Symptom symptom);
   void set(Symptom symptom, bool holds, Facts facts = {});
+  // Like clear(), where another symptom tells of it from now on: the log does not call it over.
+  void supersede(Symptom symptom);
   // For a symptom that holds while it concerns any member.
   void set_names(Symptom symptom, std::vector<std::string> names, std::string detail = {});
   // Of symptoms that exclude each other, `holding` holds, or none.

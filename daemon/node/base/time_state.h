@@ -77,7 +77,7 @@ class TimeState {
   int64_t best_time_ms() const;
   // Whether the time is known exactly enough for a lifetime to begin.
   bool is_sure() const { return cluster_ahead && cluster_ahead->width_ms() <= kClockErrorMsMax; }
-  // The clocks that are heard differ too much. No request waits for that to end.
+  // The clocks that are heard differ too much. No write waits for that to end.
   bool refuses_lifetimes() const { return cluster_ahead && !is_sure(); }
   // How far the time by which keys expire is ahead of the cluster's, after a majority of the clocks
   // was ahead; 0 unless it is some seconds.

@@ -14,8 +14,8 @@
 #include <variant>
 #include <vector>
 
-#include "daemon/node/base/held_bytes.h"
 #include "daemon/node/base/turns.h"
+#include "daemon/node/data/held_bytes.h"
 #include "daemon/node/data/operation.h"
 #include "daemon/node/data/page_operation.h"
 

@@ -323,7 +323,7 @@ void GetOperation::tell_client() {
     const Expiry judged = judge_expiry();
     reply.found = judged.past == 0 || majority().is_blocked_by(judged.ahead);
     reply.expires_at_ms = static_cast<int64_t>(expires_at_);
-    reply.now_ms = static_cast<int64_t>(services().expiry.client_ms().value_or(0));
+    reply.now_ms = static_cast<int64_t>(services().expiry.begin_ms().value_or(0));
   }
   if (reply.found && !takes(wanted_, reply.causal)) {
     return fail(ErrorReply::kWrongType, wrong_type_text(reply.causal));

@@ -210,8 +210,9 @@ ConditionBits Availability::conditions(const ClusterView& view) const {
   ConditionBits bits;
   bits.set(std::to_underlying(Condition::kKeysUnavailable), !serves_all());
   bits.set(std::to_underlying(Condition::kMemberDown), has_member_down());
-  bits.set(std::to_underlying(Condition::kCopiesMissing),
-           !in_doubt.empty() || !unable_to_read.empty() || !without_streams.empty());
+  bits.set(
+      std::to_underlying(Condition::kCopiesMissing),
+      serves_all() && (!in_doubt.empty() || !unable_to_read.empty() || !without_streams.empty()));
   bits.set(std::to_underlying(Condition::kTooFewMembers),
            view.transition_id() == 0 && view.shortfall() > 0);
   return bits;

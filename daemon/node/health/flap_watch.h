@@ -11,8 +11,8 @@
 
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/health_state.h"
-#include "daemon/node/base/recurrence.h"
 #include "daemon/node/base/runtime.h"
+#include "daemon/node/health/recurrence.h"
 
 namespace torc::node {
 

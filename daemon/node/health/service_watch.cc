@@ -96,6 +96,8 @@ void ServiceWatch::show_service(const Availability& found) {
   const bool is_raised =
       std::ranges::any_of(symptoms, [&](Symptom one) { return conditions.holds(one); });
   if (is_raised && runtime_.now.at - doubted_at_ < kInterval) return;
+  // A graver symptom takes over, but the member is still down.
+  if (!found.serves_all() && found.has_member_down()) conditions.supersede(Symptom::kOwnerDown);
   const Symptom symptom = cluster_.dismissal != nullptr ? Symptom::kDismissed
                           : !found.serves_all()         ? Symptom::kNoQuorum
                           : found.has_member_down()     ? Symptom::kOwnerDown

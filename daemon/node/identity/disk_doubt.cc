@@ -8,6 +8,7 @@
 #include "daemon/node/identity/doubles.h"
 #include "daemon/node/identity/spare_copies.h"
 #include "storage/engine.h"
+#include "storage/remedy.h"
 
 namespace torc::node {
 namespace {
@@ -278,12 +279,16 @@ void DiskDoubt::forget_starts() {
 // ---- A loss
 
 void DiskDoubt::on_damage(const std::string& words) {
-  if (!runtime_.config.self_repair) return keep_asking();  // the questions tell of the damage
+  // Whether the others can give a copy, their answers tell later.
+  if (remedy_for(storage::Verdict::kDamaged, runtime_.config.self_repair) ==
+      storage::Remedy::kServe)
+    return keep_asking();  // the questions tell of the damage
   if (lost_.empty()) lose(words);
 }
 
 void DiskDoubt::lose(std::string words) {
-  if (!runtime_.config.self_repair) {
+  if (remedy_for(storage::Verdict::kBehind, runtime_.config.self_repair) ==
+      storage::Remedy::kWaitForOperator) {
     return runtime_.env.stop(
         ExitCode::kFailed, words + ". " + std::string(storage::kDamageAdvice) + kSelfRepairAdvice);
   }

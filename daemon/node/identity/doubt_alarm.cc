@@ -64,7 +64,7 @@ Remedy remedy_for_doubt(const Address& peer, const ClusterState& cluster, const 
     return {"its address has changed, and they must reach it at " + peer.to_string() +
             ". If theirs have, too, name all of them in its --join"};
   }
-  return {"start them, and name them in its --join if their addresses have changed"};
+  return {"start the other members, and name them in its --join if their addresses have changed"};
 }
 
 // The other member has all the data, and only lacks a majority.

@@ -34,8 +34,12 @@ void ConditionList::add_reply(const std::string& member, const pb::StatusReply& 
     };
     if (std::ranges::any_of(reply.alarms(), says_more)) continue;
     merge(alarms_, {.id = {}, .text = alarm}, member);
-    if (reply.conditions().empty())
-      merge(conditions_, {.id = std::string(row_of(Condition::kOther).id), .text = alarm}, member);
+    if (!reply.conditions().empty()) continue;
+    // They know no conditions, and each of them raises this one during an upgrade.
+    const Condition condition = alarm.starts_with("other versions of torc")
+                                    ? Condition::kVersionsDiffer
+                                    : Condition::kOther;
+    merge(conditions_, {.id = std::string(row_of(condition).id), .text = alarm}, member);
   }
 }
 

@@ -27,7 +27,7 @@ bool can_remove(const ClusterView& view, const std::vector<std::string>& names) 
 }  // namespace
 
 std::string recovery_advice(const ClusterView& view, const std::set<NodeId>& down,
-                            std::string_view peer) {
+                            const std::vector<std::string>& in_doubt, std::string_view peer) {
   std::vector<std::string> names;
   std::vector<std::string> staying;  // no change under way takes these out
   bool has_newcomer = false;
@@ -49,15 +49,25 @@ std::string recovery_advice(const ClusterView& view, const std::set<NodeId>& dow
   const auto has_copies = [&](NodeId member) { return has_spare_copies(view, member, runs); };
   if (!membership::holds_for_most_voters(view.topology(), runs) ||
       !std::ranges::all_of(down, has_copies)) {
-    return start(names) + "give up the data that no other member has: `" + remove_command(names) +
-           " --force`";
+    std::string advice = start(names) + "give up the data that no other member has: ";
+    // A member in doubt has no vote, and nobody is left to confirm its disk.
+    for (const std::string& name : in_doubt)
+      advice += "`torc accept-loss " + shell_word(name) + "`, then ";
+    return advice + "`" + remove_command(names) + " --force`";
   }
-  if (staying.empty())
-    return "wait until the data of " + list_of(names) + " has moved: `torc migration --watch`";
+  if (staying.empty()) {
+    const bool is_paused = view.topology().body().parameters().migration_paused();
+    return "wait until the data of " + list_of(names) +
+           " has moved: " + (is_paused ? "`torc migration --resume`, then " : "") +
+           "`torc migration --watch`";
+  }
 
-  std::string advice = start(staying) + (staying.size() == 1 ? "replace it" : "replace each, as") +
-                       ": `torcd --data-dir DIR --name " + shell_word(staying.front()) +
-                       " --replace --join " + shell_word(peer) + "`";
+  const std::string first = shell_word(staying.front());
+  std::string advice =
+      start(staying) + (staying.size() == 1 ? "replace it" : "replace each") +
+      ": start a new daemon with the members' cluster key, its own addresses and `--name " + first +
+      " --replace --join " + shell_word(peer) + "`, as `torc-setup --replace " + first +
+      " ADDRESS` sets it up";
   if (can_remove(view, staying)) advice += "; or do without: `" + remove_command(staying) + "`";
   if (has_newcomer) advice += "; or end the move: `torc abort`";
   return advice;

@@ -5,14 +5,16 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "daemon/node/base/cluster_view.h"
 
 namespace torc::node {
 
-// `peer` is the peer address of a running member. Commands are in backticks.
+// `peer` is the peer address of a running member; `in_doubt` names those whose disks are. Commands
+// are in backticks.
 // REQUIRES: `down` holds members of the view, at least one.
 std::string recovery_advice(const ClusterView& view, const std::set<NodeId>& down,
-                            std::string_view peer);
+                            const std::vector<std::string>& in_doubt, std::string_view peer);
 
 }  // namespace torc::node

@@ -128,14 +128,21 @@ void add_cluster_conditions(ConditionList& list, const ClusterView& view,
   if (!down.empty()) {
     list.add_of_cluster(Condition::kMemberDown, down_names,
                         list_of(down_names) + (down.size() == 1 ? " is down" : " are down"),
-                        recovery_advice(view, down, list.peer()));
+                        recovery_advice(view, down, service.in_doubt, list.peer()));
   }
-  if (!silent.empty())
-    list.add_of_cluster(Condition::kMemberDown, silent, list_of(silent) + " did not answer");
+  if (!silent.empty()) {
+    list.add_of_cluster(
+        Condition::kMemberDown, silent, list_of(silent) + " did not answer",
+        "on " + list_of(silent) + ": `systemctl status torcd` shows whether the daemon runs");
+  }
   if (bits.test(std::to_underlying(Condition::kTooFewMembers))) {
     list.add_of_cluster(Condition::kTooFewMembers, {},
                         "there are too few members for " +
-                            std::to_string(view.ring().replication()) + " copies of each key");
+                            std::to_string(view.ring().replication()) + " copies of each key",
+                        advice_of(row_of(Condition::kTooFewMembers),
+                                  {.member = {}, .names = {}, .peer = list.peer()}) +
+                            "; or keep fewer copies: `torc replication " +
+                            std::to_string(view.ring().owners(0).size()) + "`");
   }
 }
 

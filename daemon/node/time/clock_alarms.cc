@@ -32,8 +32,11 @@ void ClockAlarms::judge_time() {
   const std::optional<TimeInterval> time = time_.interval();
   const int64_t lead_ms =
       time && time_.floor_ms != 0 ? static_cast<int64_t>(time_.floor_ms) - time->latest_ms : 0;
-  runtime_.conditions.set(Symptom::kFloorAhead, lead_ms > kMinuteMs,
-                          {.detail = std::to_string(lead_ms / kMinuteMs + 1)});
+  runtime_.conditions.set(
+      Symptom::kFloorAhead, lead_ms > kMinuteMs,
+      {.detail = std::to_string(lead_ms / kMinuteMs + 1),
+       .advice =
+           "if `timedatectl` shows right clocks, wait: the lead shrinks by one second in eight"});
 }
 
 void ClockAlarms::judge_absurd_clocks() {

@@ -30,7 +30,10 @@ uint64_t ExpiryClock::not_before_floor(int64_t ms) const {
 }
 
 std::optional<uint64_t> ExpiryClock::now_ms() const {
-  return time_.cluster_ms().transform([this](int64_t ms) { return not_before_floor(ms); });
+  // Any floor is a time that the cluster has reached.
+  return time_.interval().transform([this](const TimeInterval& time) {
+    return not_before_floor(time.closest_to(static_cast<int64_t>(highest_floor_)));
+  });
 }
 
 std::optional<uint64_t> ExpiryClock::begin_ms() const {
@@ -40,7 +43,7 @@ std::optional<uint64_t> ExpiryClock::begin_ms() const {
 }
 
 uint64_t ExpiryClock::past_by(uint64_t floor) const {
-  return floor <= client_ms().value_or(0) + kClocksAgreeMs ? floor : 0;
+  return floor <= begin_ms().value_or(now_ms().value_or(0)) + kClocksAgreeMs ? floor : 0;
 }
 
 bool ExpiryClock::is_credible(uint64_t floor) const {
@@ -99,6 +102,7 @@ void ExpiryClock::count_floors() {
   std::vector<uint64_t> floors{floor()};
   for (const auto& [peer, floor] : peer_floors_) floors.push_back(floor);
   std::ranges::sort(floors, std::greater());
+  highest_floor_ = floors.front();
   const ClusterView& view = *cluster_.view;
   const size_t owners = std::min(view.source_ring().owners(0).size(), view.ring().owners(0).size());
   const size_t enough = membership::majority_of(owners);

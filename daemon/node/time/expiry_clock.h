@@ -64,9 +64,8 @@ class ExpiryClock final : public Part {
   // The time by which keys end; nullopt while the cluster's time is unknown.
   std::optional<uint64_t> now_ms() const;
   // The time at which a lifetime begins, never before now_ms(); nullopt unless the time is sure.
+  // What a key has left counts from it, too: so that is never more than it was given.
   std::optional<uint64_t> begin_ms() const;
-  // The time from which clients are told how long a key has left: never more than it was given.
-  std::optional<uint64_t> client_ms() const { return time_.is_sure() ? begin_ms() : now_ms(); }
   // What has expired for sure, also without the time.
   uint64_t past_ms() const { return now_ms().value_or(floor()); }
   // Only the time could tell whether this expiry is past, and it is unknown.
@@ -114,6 +113,7 @@ class ExpiryClock final : public Part {
   TimeState& time_;
   std::map<NodeId, uint64_t> peer_floors_;  // as the members have last told
   uint64_t counted_floor_ = 0;              // by the last count_floors()
+  uint64_t highest_floor_ = 0;              // likewise
   uint64_t proposed_ = 0;                   // being stored; 0 when no write is in flight
   bool ended_ = false;
 };

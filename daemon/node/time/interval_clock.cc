@@ -12,6 +12,21 @@ bool is_time(int64_t ms) {
   return ms > 0 && ms <= kMsMax;
 }
 
+// `time`, which is sure, within the span of those clocks of a majority that are not plainly wrong:
+// one of them is right. Else the end that faces a wrong clock would widen for ever.
+TimeInterval narrowed(const TimeInterval& time, std::span<const TimeInterval> clocks) {
+  TimeInterval span{INT64_MAX, INT64_MIN};
+  for (const TimeInterval& clock : clocks) {
+    if (clock.earliest_ms > time.latest_ms + kClockErrorMsMax ||
+        clock.latest_ms < time.earliest_ms - kClockErrorMsMax) {
+      continue;
+    }
+    span = {std::min(span.earliest_ms, clock.earliest_ms),
+            std::max(span.latest_ms, clock.latest_ms)};
+  }
+  return span.earliest_ms <= span.latest_ms ? span.clamp(time) : time;
+}
+
 }  // namespace
 
 std::optional<TimeInterval> median_of(std::span<const TimeInterval> known, size_t count) {
@@ -31,11 +46,10 @@ std::optional<TimeInterval> median_of(std::span<const TimeInterval> known, size_
 
 void tell_time(const TimeState& time, const Now& now, pb::Envelope& datagram) {
   datagram.set_wall_ms(now.wall_ms);
-  // Older versions take `cluster_ms` for exact.
-  const std::optional<TimeInterval> interval = time.interval();
-  const TimeInterval told =
-      interval && interval->width_ms() <= kClocksAgreeMs ? *interval : TimeInterval{};
-  datagram.set_cluster_ms(told.earliest_ms);
+  const TimeInterval told = time.is_sure() ? *time.interval() : TimeInterval{};
+  const bool is_narrow = told.width_ms() <= kClocksAgreeMs;
+  datagram.set_cluster_ms(is_narrow ? told.earliest_ms : 0);
+  datagram.set_earliest_ms(is_narrow ? 0 : told.earliest_ms);
   datagram.set_cluster_width_ms(static_cast<uint32_t>(told.width_ms()));
   datagram.set_expiry_floor(std::max(time.floor_ms, time.majority_floor.at(ms_of(now.at))));
 }
@@ -111,8 +125,9 @@ void IntervalClock::on_gossip(const pb::Envelope& message) {
   }
   // A voter that has kept the time knows more than the clocks that are left can tell.
   std::optional<TimeInterval>& own = time_.cluster_ahead;
-  if (is_time(message.cluster_ms()) && (!own || own->width_ms() > kClocksAgreeMs)) {
-    const TimeInterval told = ahead_of(message.cluster_ms(), message.cluster_width_ms());
+  const int64_t told_ms = std::max(message.cluster_ms(), message.earliest_ms());
+  if (is_time(told_ms) && (!own || own->width_ms() > kClocksAgreeMs)) {
+    const TimeInterval told = ahead_of(told_ms, message.cluster_width_ms());
     own = own.value_or(told).clamp(told);
   }
   clamp_to_median(*round);
@@ -120,13 +135,13 @@ void IntervalClock::on_gossip(const pb::Envelope& message) {
 }
 
 void IntervalClock::clamp_to_median(const Round& round) {
-  const auto clocks = std::views::values(round.clocks);
-  const std::optional<TimeInterval> median =
-      median_of(std::vector(clocks.begin(), clocks.end()), round.voters.size());
+  const auto heard = std::views::values(round.clocks);
+  const std::vector clocks(heard.begin(), heard.end());
+  const std::optional<TimeInterval> median = median_of(clocks, round.voters.size());
   if (!median) return;
   confirmed_until_ = next_round_at_ + kSilenceMax;
   const TimeInterval before = time_.cluster_ahead.value_or(*median);
-  const TimeInterval after = median->clamp(before);
+  const TimeInterval after = median->clamp(time_.is_sure() ? narrowed(before, clocks) : before);
   time_.cluster_ahead = after;
 
   const int64_t jump_ms = after.earliest_ms - before.closest_to(after.earliest_ms);

@@ -4,8 +4,8 @@
 //
 // A round is one gossip ping to each voter. An ack carries a wall clock that was read between the
 // ping and the ack, so the acks of a majority bound the median. The interval is clamped to these
-// bounds: if they are wide, as with one voter down and another one wrong, it stays what it was.
-// Between rounds it runs with the monotonic clock, and widens.
+// bounds: if they are wide, as with one voter down and another one wrong, it stays with the clocks
+// that agree with it. Between rounds it runs with the monotonic clock, and widens.
 #pragma once
 
 #include <cstdint>

@@ -28,8 +28,11 @@ class TimeDesk final : public Part {
   }
   void on_deadline(uint64_t id) override {
     waiting_.erase(std::ranges::find(waiting_, id, &Waiting::id));
-    runtime_.env.answer(id, ErrorReply{ErrorReply::kUnavailable,
-                                       "this daemon has heard too few clocks to tell the time"});
+    const char* const why =
+        time_.refuses_lifetimes()
+            ? "the clocks that this daemon hears differ too much to tell the time"
+            : "this daemon has heard too few clocks to tell the time";
+    runtime_.env.answer(id, ErrorReply{ErrorReply::kUnavailable, why});
   }
 
   size_t running() const { return waiting_.size(); }

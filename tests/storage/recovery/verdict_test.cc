@@ -87,6 +87,13 @@ TEST_CASE_FIXTURE(Store, "verdict: a store without its logs is behind, and opens
   CHECK(RocksEngine::open(dir, {}, LogLoss::kAccept).value()->get("old").value() == "v");
 }
 
+TEST_CASE_FIXTURE(Store, "verdict: a table is kept beside one that had its number before") {
+  for (const char* name : {"000099.sst", "000099.sst.kept"}) fs::copy_file(table, dir / name);
+  fs::remove(dir / kSyncedFile);
+  REQUIRE(RocksEngine::open(dir, {}, LogLoss::kAccept));
+  CHECK(files_of(dir, ".kept").size() == 2);
+}
+
 TEST_CASE_FIXTURE(Store, "verdict: a start deletes an unlisted table only if nothing is in doubt") {
   const fs::path unlisted = dir / "000099.sst";
   fs::copy_file(table, unlisted);
@@ -97,6 +104,9 @@ TEST_CASE_FIXTURE(Store, "verdict: a start deletes an unlisted table only if not
   SUBCASE("the store is behind") {
     damage_log();
     kept.emplace_back(log.string() + ".kept");
+  }
+  SUBCASE("another table is damaged") {
+    fs::resize_file(table, fs::file_size(table) - 1);
   }
   SUBCASE("it has no mark") {
     fs::remove(dir / kSyncedFile);

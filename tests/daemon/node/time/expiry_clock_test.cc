@@ -123,7 +123,7 @@ TEST_CASE("expiry clock: keys end by the earliest time, and are told their rest 
   DataEnv env;
   env.context.time.cluster_ahead->latest_ms += 700;
   CHECK(env.expiry.judge(kStart + 1) == Verdict::kSettled);
-  CHECK(env.expiry.client_ms() == kStart + 700);
+  CHECK(env.expiry.begin_ms() == kStart + 700);
 }
 
 }  // namespace

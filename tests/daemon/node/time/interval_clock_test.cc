@@ -95,6 +95,16 @@ TEST_CASE("interval clock: the time is unknown until a majority has answered") {
   CHECK_FALSE(env.clock.may_lag());
 }
 
+TEST_CASE("interval clock: it stays narrow beside a wrong clock, while the third voter is down") {
+  for (const int64_t wrong_ms : {-kHour, kHour}) {
+    ClockEnv env;
+    env.run(2, {0, 0});
+    env.run(600, {wrong_ms});
+    CHECK(env.error() == TimeInterval{0, 0});
+    CHECK(env.context.runtime.conditions.alarms().empty());
+  }
+}
+
 TEST_CASE("interval clock: the only voter goes by its own clock") {
   ClockEnv env(1);
   CHECK(env.error() == TimeInterval{0, 0});
@@ -137,16 +147,6 @@ TEST_CASE("interval clock: only a timely ack of its own ping, with a clock, coun
   CHECK_FALSE(env.error());
 }
 
-TEST_CASE("interval clock: with one voter down and one wrong it keeps the time, and widens") {
-  for (const int64_t wrong_ms : {kHour, -kHour}) {
-    ClockEnv env;
-    env.run(1, {0, 0});
-    env.run(100, {wrong_ms});
-    CHECK(env.error() == (wrong_ms > 0 ? TimeInterval{0, 10} : TimeInterval{-10, 0}));
-    CHECK(env.context.runtime.conditions.alarms().empty());
-  }
-}
-
 TEST_CASE("interval clock: clocks that differ too much end keys late, and begin no lifetime") {
   ClockEnv env;
   env.run(2, {kHour});
@@ -167,7 +167,7 @@ TEST_CASE("interval clock: a daemon that starts takes the time from a voter that
   pb::Envelope ack = env.ack_of(2, 0);
   tell_time(keeper.context.time, {keeper.context.runtime.now.at, env.true_ms() + kHour}, ack);
   env.interval_clock.on_gossip(ack);
-  CHECK(env.error() == TimeInterval{0, 40});
+  CHECK(env.error() == TimeInterval{0, 0});  // by the two clocks alone, up to an hour
 }
 
 TEST_CASE("interval clock: older versions are told the wall clock, and the time only if exact") {

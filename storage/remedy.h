@@ -1,14 +1,20 @@
-// What a daemon does about the verdict on its disk. This is the table of docs/CONSISTENCY.md,
-// "Disks". Used by main and open_store.
+// The verdicts on a disk, and what a daemon does about each: the table of docs/CONSISTENCY.md,
+// "Disks". Asked at a start, and by node::DiskDoubt for what shows later.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <utility>
 
-#include "storage/recovery/verdict.h"
+namespace torc::storage {
 
-namespace torc {
+// From the best to the worst.
+enum class Verdict : uint8_t {
+  kSound,
+  kDamaged,     // it has all its writes, but a table cannot be read, or a part of one
+  kBehind,      // it opens, but without writes that were synced
+  kUnreadable,  // it does not open, or only without tables that may hold synced writes
+};
 
 enum class Remedy : uint8_t {
   kServe,
@@ -19,7 +25,7 @@ enum class Remedy : uint8_t {
 };
 
 // `has_spare_copies`: other members have all its data, and --no-self-repair does not forbid it.
-constexpr Remedy remedy_for(storage::Verdict verdict, bool has_spare_copies) {
+constexpr Remedy remedy_for(Verdict verdict, bool has_spare_copies) {
   struct Row {
     Remedy with_spare_copies;
     Remedy without;
@@ -34,4 +40,4 @@ constexpr Remedy remedy_for(storage::Verdict verdict, bool has_spare_copies) {
   return has_spare_copies ? row.with_spare_copies : row.without;
 }
 
-}  // namespace torc
+}  // namespace torc::storage
