@@ -43,7 +43,7 @@ const std::string_view kPage = R\"html(@page_html@)html\";
 ")
 torc_library(torc_shell SOURCES ${shell_sources} ${CMAKE_CURRENT_BINARY_DIR}/page.cc
              LINK torc_input torc_resp torc_rocks torc_password torc_toml PkgConfig::LIBUV OpenSSL::SSL spdlog::spdlog prometheus-cpp::core
-                  ${CIVETWEB_CPP} ${CIVETWEB} Threads::Threads)
+                  PkgConfig::MICROHTTPD Threads::Threads)
 
 # Flags and the config file, apart from the program so that tests can reach them.
 torc_library(torc_config SOURCES main/config.cc main/expansion.cc main/settings.cc

@@ -29,8 +29,7 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
 pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
-find_library(CIVETWEB_CPP civetweb-cpp REQUIRED)
-find_library(CIVETWEB civetweb REQUIRED)
+pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 find_library(RAPIDCHECK rapidcheck REQUIRED)
 
 # Flags of our own code only; generated and third-party code is exempt.

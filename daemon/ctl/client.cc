@@ -138,6 +138,8 @@ std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
   // The Redis protocol skips an empty line. An HTTP server waits for one before it answers.
   client.append_bytes(format_command({"PING"}) + "\r\n");
   const Reply pong = client.next_reply();
+  if (!pong && client.context_->err == REDIS_ERR_EOF)
+    return failed("it closes the connection at once: is this the HTTP port, or a port for TLS?");
   if (!pong) return failed(failure_of(*client.context_, client.tls_));
   if (pong->type == REDIS_REPLY_ERROR) return failed(text_of(*pong));
   redisSetTimeout(client.context_.get(), {kAnswerTimeoutS, 0});

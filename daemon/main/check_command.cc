@@ -13,15 +13,12 @@
 #include "daemon/node/base/env.h"
 #include "daemon/shell/clients/accounts.h"
 #include "daemon/shell/clients/tls_files.h"
-#include "daemon/shell/http/http_status.h"
 
 namespace torc {
 namespace {
 
 // What would stop a start although each setting is valid.
 void check_start(const Config& config, std::vector<std::string>& problems) {
-  if (const auto http = shell::HttpStatus::check(config.http); !http)
-    problems.push_back(http.error());
   std::error_code unknown;
   const std::filesystem::file_status dir = std::filesystem::status(config.data_dir, unknown);
   if (std::filesystem::exists(dir) && !std::filesystem::is_directory(dir)) {

@@ -252,8 +252,6 @@ int run(Config config, StartWatch watch) {
     if (!parsed) return fail(kBadConfig, "--crash-at " + config.crash_at + ": " + parsed.error());
     crash_at = *std::move(parsed);
   }
-  if (const auto http = shell::HttpStatus::check(config.http); !http)
-    return fail(kBadConfig, http.error());
   std::vector<std::string> errors;
   Secrets secrets = open_secrets(config, errors);
   if (!errors.empty()) return fail(kBadConfig, errors.front());

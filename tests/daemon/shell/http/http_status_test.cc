@@ -101,17 +101,12 @@ TEST_CASE("http status: whole requests are answered among more unfinished ones t
   for (const Visitor& visitor : whole) CHECK(visitor.answer().starts_with("HTTP/1.1 200"));
 }
 
-TEST_CASE("http status: an IPv6 address is served, or refused with its cause") {
+TEST_CASE("http status: an IPv6 address is served") {
   StatusBoard board([] {});
   const Address address = *Address::parse("[::1]:" + std::to_string(free_address().port));
   const auto http = HttpStatus::open(address, board, nullptr);
-  if (HttpStatus::check(address)) {
-    REQUIRE(http);
-    CHECK(get(address, "/log").starts_with("HTTP/1.1 200"));
-  } else {
-    REQUIRE_FALSE(http);
-    CHECK(http.error().contains("built without IPv6"));
-  }
+  REQUIRE(http);
+  CHECK(get(address, "/log").starts_with("HTTP/1.1 200"));
 }
 
 TEST_CASE("http status: health, metrics and traffic fail while the loop is stuck") {
