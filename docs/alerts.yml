@@ -39,7 +39,8 @@ groups:
           summary: The next failure may make keys unavailable
           action: Bring back the member that `torc status` names, or replace it.
       - alert: TorcDaemonDown
-        expr: up{job="torc"} == 0
+        # Not for members that are out: their copies have been made again.
+        expr: up{job="torc"} == 0 unless on () count(up{job="torc"} == 0) <= max(torc_members_out)
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -170,7 +170,16 @@ pb::TopologyBody Topology::next_body() const {
 }
 
 bool is_voter(const pb::TopologyMember& member) {
+  if (member.out()) return false;
   return member.role() == pb::ACTIVE || (member.role() == pb::LEAVING && !member.has_no_vote());
+}
+
+bool is_out(const pb::TopologyMember& member) {
+  return member.out() && member.role() != pb::JOINING;
+}
+
+uint32_t share_of(const pb::TopologyMember& member) {
+  return is_out(member) || member.role() == pb::LEAVING ? 0 : member.weight();
 }
 
 std::vector<NodeId> voters(const Topology& topology) {

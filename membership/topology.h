@@ -58,8 +58,13 @@ class Topology {
   pb::TopologyBody body_;
 };
 
-// Whether this member votes on the next epoch: active members do, and leaving ones that had a vote.
+// Whether this member votes on the next epoch: active members do, and leaving ones that had a vote,
+// unless they are out.
 bool is_voter(const pb::TopologyMember& member);
+// It is out, and not on its way back.
+bool is_out(const pb::TopologyMember& member);
+// The weight by which it gets partitions: none while it is out or leaves.
+uint32_t share_of(const pb::TopologyMember& member);
 // The smallest majority of `count`.
 constexpr size_t majority_of(size_t count) {
   return count / 2 + 1;

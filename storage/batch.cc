@@ -308,7 +308,10 @@ Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
 
   if (!slot.changed && !slot.is_replaced) slot.was_key = is_key(*stored);
   slot.changed = true;
-  slot.is_key = is_key(joined);
+  // No read will find what is garbage by a mark that has come before it.
+  const PurgeMarks* const swept = overview_->swept;
+  slot.is_key =
+      is_key(joined) && (swept == nullptr || !is_swept(joined, swept->of(request.partition)));
   changes_records_ = true;
   if (joined.tombstone && !stored->tombstone) deleted_bytes_ += slot.bytes();
   slot.left_out = 0;

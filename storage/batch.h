@@ -14,6 +14,7 @@
 #include "storage/key_count.h"
 #include "storage/large_heads.h"
 #include "storage/request.h"
+#include "storage/sweeper.h"
 #include "storage/typed_keys.h"
 #include "storage/version_bounds.h"
 
@@ -25,6 +26,7 @@ struct Overview {
   TypedKeys typed;
   KeyCount keys;
   LargeHeads heads;
+  const PurgeMarks* swept = nullptr;
 };
 
 // Call in order: load, run, take_mutations (once), take_results (last).

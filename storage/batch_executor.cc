@@ -27,7 +27,10 @@ bool runs_alone(const StorageRequest& request) {
          std::holds_alternative<StoreBlock>(request.op) ||
          std::holds_alternative<DropPartitions>(request.op) ||
          std::holds_alternative<ReadDigest>(request.op) ||
+         std::holds_alternative<FindGarbage>(request.op) ||
          std::holds_alternative<PurgeRecords>(request.op) ||
+         std::holds_alternative<ShedValues>(request.op) ||
+         std::holds_alternative<RecountKeys>(request.op) ||
          std::holds_alternative<BackupStep>(request.op);
 }
 
@@ -41,8 +44,10 @@ StorageResult answer(uint64_t tag, Result<Value> outcome) {
 constexpr uint64_t kCountedBytesMax = 4 << 20;
 // Deleted records take space until their tables are rewritten, which is done when they were so many
 // bytes, and this part of the store.
-constexpr uint64_t kDeletedBytesMin = 16 << 20;
+constexpr uint64_t kDeletedBytesMin = 4 << 20;
 constexpr uint64_t kDeletedShare = 8;
+// Writes wait while the keys are counted anew: a tenth of a second at most for so many bytes.
+constexpr uint64_t kRecountedBytesMax = 16 << 20;
 constexpr uint64_t kEndOfTime = std::numeric_limits<uint64_t>::max();
 
 std::string encode_summary(const Overview& overview, const KeyCount& keys) {
@@ -83,18 +88,30 @@ Overview read_overview(Engine& engine) {
 BatchExecutor::BatchExecutor(Engine& engine, size_t value_bytes_max)
     : engine_(engine),
       value_bytes_max_(value_bytes_max),
-      overview_(read_overview(engine)),
+      overview_(read_overview(engine_)),
       // A mark that cannot be read is 0: then the store is behind whatever others saw.
       batches_(read_number(engine, kDiskMarkName).value_or(0)),
-      keys_(overview_.keys.estimate()),
-      disk_mark_(batches_) {}
+      disk_mark_(batches_) {
+  overview_.swept = &engine_.marks();
+  set_keys(overview_.keys);
+}
+
+void BatchExecutor::set_keys(const KeyCount& keys) {
+  overview_.keys = keys;
+  keys_ = keys.estimate();
+  count_level_ = keys.level();
+}
 
 std::vector<StorageResult> BatchExecutor::finish(Batch& batch) const {
   if (batch.asks_usage()) {
     const KeyRange all = data_range();
-    batch.answer_usage({.keys = keys_,
-                        .bytes = engine_.approximate_bytes(all.begin, all.end),
-                        .damage = engine_.damage()});
+    ReadUsageResult usage{.keys = keys_,
+                          .bytes = engine_.approximate_bytes(all.begin, all.end),
+                          .damage = engine_.damage(),
+                          .uncompressed_bytes = engine_.uncompressed_bytes(all.begin, all.end)};
+    usage.wants_recount = count_level_ > 0 && usage.keys <= KeyCount::kFollowedMax / 2 &&
+                          usage.uncompressed_bytes <= kRecountedBytesMax && usage.damage.empty();
+    batch.answer_usage(usage);
   }
   std::vector<StorageResult> results = batch.take_results();
   for (StorageResult& result : results) result.disk_mark = disk_mark_;
@@ -170,7 +187,13 @@ StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
     return answer(request.tag, read_page(engine_, *page));
   }
   if (const auto* digest = std::get_if<ReadDigest>(&request.op)) {
-    return answer(request.tag, read_digest(engine_, *digest));
+    const PurgeMark swept = engine_.marks().of(digest->partition);
+    StorageResult result = answer(request.tag, read_digest(engine_, *digest));
+    if (auto* const read = std::get_if<ReadDigestResult>(&result.value)) read->swept = swept;
+    return result;
+  }
+  if (const auto* find = std::get_if<FindGarbage>(&request.op)) {
+    return answer(request.tag, find_garbage(engine_, *find, count_level_));
   }
   if (const auto* backup = std::get_if<BackupStep>(&request.op)) {
     return answer(request.tag, engine_.backup(*backup));
@@ -190,7 +213,14 @@ StorageResult BatchExecutor::execute_alone(StorageRequest& request) {
     return {request.tag, drop(*dropped), DropPartitionsResult{}};
   }
   if (const auto* purged = std::get_if<PurgeRecords>(&request.op)) {
-    return answer(request.tag, purge(*purged));
+    return {request.tag, purge(*purged), PurgeRecordsResult{}};
+  }
+  if (const auto* shed = std::get_if<ShedValues>(&request.op)) {
+    engine_.shed_up_to(shed->past_ms);
+    return {request.tag, {}, ShedValuesResult{give_back(shed->bytes, shed->is_disk_low)}};
+  }
+  if (std::holds_alternative<RecountKeys>(request.op)) {
+    return {request.tag, recount(), RecountKeysResult{}};
   }
   if (auto* block = std::get_if<StoreBlock>(&request.op)) return answer(request.tag, store(*block));
   return execute_scan(request);
@@ -218,21 +248,44 @@ Status BatchExecutor::drop(const DropPartitions& request) {
   if (Status dropped = bulk_.drop(request); !dropped.ok()) return dropped;
   const std::vector<Mutation> summary{{summary_key(), encode_summary(overview_, keys)}};
   if (Status written = write(summary, false); !written.ok()) return written;
-  overview_.keys = keys;
-  keys_ = keys.estimate();
+  set_keys(keys);
   return {};
 }
 
-Result<PurgeRecordsResult> BatchExecutor::purge(const PurgeRecords& request) {
-  const Result<Garbage> found = find_garbage(engine_, request);
-  if (!found) return std::unexpected(found.error());
-  const auto purged = purged_with(request.partition, request.mark.hlc);
-  if (!purged) return std::unexpected(purged.error());
-  if (Status removed = remove(*found, request.partition, *purged); !removed.ok()) {
-    return std::unexpected(std::move(removed));
+Status BatchExecutor::recount() {
+  const auto keys = count_keys(engine_);
+  if (!keys) return keys.error();
+  if (Status written = write({{summary_key(), encode_summary(overview_, *keys)}}, false);
+      !written.ok()) {
+    return written;
   }
-  if (!found->keys.empty()) give_back(request.is_disk_low);
-  return PurgeRecordsResult{found->next, found->keys.size()};
+  set_keys(*keys);
+  return {};
+}
+
+Status BatchExecutor::purge(const PurgeRecords& request) {
+  if (request.count_level > overview_.keys.level())
+    return {StatusCode::kBusy, "the keys were counted anew"};
+  const Result<Garbage> found = confirm_garbage(engine_, request);
+  if (!found) return found.error();
+  const auto purged = purged_with(request.partition, request.mark.hlc);
+  if (!purged) return purged.error();
+  const bool marks = request.in_bulk && request.next >= kPositionsEnd &&
+                     request.partition < PurgeMarks::kPartitionsMax &&
+                     request.mark.covers(engine_.marks().of(request.partition));
+  std::vector<Mutation> marking;
+  if (marks) marking.push_back(SweptEngine::marking(request.partition, request.mark));
+  if (Status removed = remove(*found, request.partition, *purged, std::move(marking));
+      !removed.ok()) {
+    return removed;
+  }
+  if (marks) {
+    engine_.on_marked(request.partition, request.mark);
+    overview_.heads.forget(partition_range(request.partition));
+  }
+  // Before the last piece there is no mark that a compaction could follow.
+  if (request.next >= kPositionsEnd && deleted_bytes_ > 0) give_back(0, request.is_disk_low);
+  return {};
 }
 
 Result<uint64_t> BatchExecutor::purged_with(uint32_t partition, uint64_t hlc) const {
@@ -240,32 +293,35 @@ Result<uint64_t> BatchExecutor::purged_with(uint32_t partition, uint64_t hlc) co
   return purged ? std::max(*purged, hlc) : purged;
 }
 
-Status BatchExecutor::remove(const Garbage& garbage, uint32_t partition, uint64_t purged) {
-  if (garbage.keys.empty()) return {};
+Status BatchExecutor::remove(const Garbage& garbage, uint32_t partition, uint64_t purged,
+                             std::vector<Mutation> mutations) {
+  deleted_bytes_ += garbage.bytes;
+  if (garbage.keys.empty() && mutations.empty()) return {};
   KeyCount keys = overview_.keys;
-  std::vector<Mutation> mutations;
-  mutations.reserve(garbage.keys.size() + 3);
+  mutations.reserve(mutations.size() + garbage.keys.size() + 3);
+  bool leaves_claim = false;  // the next purge relies on that
   for (const Garbage::Key& key : garbage.keys) {
     if (key.was_key) keys.remove(KeyCount::hash_of(key.engine_key));
-    mutations.push_back({key.engine_key, std::nullopt});
+    mutations.push_back({key.engine_key, key.left});
+    leaves_claim |= key.left.has_value();
   }
   mutations.push_back({summary_key(), encode_summary(overview_, keys)});
   mutations.push_back(number_mutation(purged_name(partition), purged));
-  if (Status written = write(std::move(mutations), false); !written.ok()) return written;
-  overview_.keys = keys;
-  keys_ = keys.estimate();
-  deleted_bytes_ += garbage.bytes;
+  if (Status written = write(std::move(mutations), leaves_claim); !written.ok()) return written;
+  set_keys(keys);
   return {};
 }
 
-void BatchExecutor::give_back(bool is_disk_low) {
+bool BatchExecutor::give_back(uint64_t more_bytes, bool is_disk_low) {
   const KeyRange all = data_range();
-  const bool is_much =
-      deleted_bytes_ >= kDeletedBytesMin &&
-      deleted_bytes_ * kDeletedShare >= engine_.approximate_bytes(all.begin, all.end);
-  if (!is_much && !is_disk_low) return;
+  const uint64_t bytes = deleted_bytes_ + more_bytes;
+  const bool is_much = bytes >= kDeletedBytesMin &&
+                       bytes * kDeletedShare >= engine_.uncompressed_bytes(all.begin, all.end);
+  // Compactions follow only the marks that are durable.
+  if ((!is_much && !is_disk_low) || !sync().ok()) return false;
   engine_.give_back(all.begin, all.end);
   deleted_bytes_ = 0;
+  return true;
 }
 
 Result<StoreBlockResult> BatchExecutor::store(StoreBlock& request) {
@@ -349,8 +405,7 @@ std::vector<StorageResult> BatchExecutor::execute_batch(std::vector<StorageReque
     const Status written = write(std::move(mutations), synced);
     if (written.ok()) {
       if (batch.changes_records()) overview_.typed.set_saved();
-      overview_.keys = keys;
-      keys_ = keys.estimate();
+      set_keys(keys);
       deleted_bytes_ += batch.deleted_bytes();
     } else {
       batch.fail(written);

@@ -21,6 +21,7 @@
 #include "storage/engine.h"
 #include "storage/purge.h"
 #include "storage/request.h"
+#include "storage/swept_engine.h"
 
 namespace torc::storage {
 
@@ -76,27 +77,32 @@ class BatchExecutor {
   StorageResult execute_alone(StorageRequest& request);
   Result<StoreBlockResult> store(StoreBlock& request);
   Status drop(const DropPartitions& request);
-  Result<PurgeRecordsResult> purge(const PurgeRecords& request);
+  Status purge(const PurgeRecords& request);
+  Status recount();
+  void set_keys(const KeyCount& keys);
   // Up to which version the partition is purged when it becomes so up to `hlc`.
   Result<uint64_t> purged_with(uint32_t partition, uint64_t hlc) const;
   // `purged` as above.
-  Status remove(const Garbage& garbage, uint32_t partition, uint64_t purged);
+  Status remove(const Garbage& garbage, uint32_t partition, uint64_t purged,
+                std::vector<Mutation> mutations = {});
   // Returns up to which version the partition is purged now. `block` is all MergeRecords.
   Result<uint64_t> drop_purged(const PurgedRange& range, const std::vector<StorageRequest>& block);
   Status drop_missed(const PurgedRange& range);  // for StoreBlock::is_catch_up
-  // Has the space of what was deleted given back, if that is worth the work.
-  void give_back(bool is_disk_low);
+  // Has the space of what was deleted, and of so many bytes more, given back. False: that is not
+  // worth the work.
+  bool give_back(uint64_t more_bytes, bool is_disk_low);
 
-  Engine& engine_;
+  mutable SweptEngine engine_;
   BulkExecutor bulk_{engine_};
   const size_t value_bytes_max_;
-  Overview overview_;                    // the writer's own
-  bool has_unsynced_ = false;            // the writer's own
-  uint64_t batches_ = 0;                 // ever written to this store; the writer's own
-  uint64_t disk_mark_min_ = 0;           // of any WriteMeta so far; the writer's own
-  uint64_t deleted_bytes_ = 0;           // whose space was not given back; the writer's own
-  std::atomic<uint64_t> keys_ = 0;       // as the overview counts them, for those who read
-  std::atomic<uint64_t> disk_mark_ = 0;  // of the batches, those that are durable; likewise
+  Overview overview_;                      // the writer's own
+  bool has_unsynced_ = false;              // the writer's own
+  uint64_t batches_ = 0;                   // ever written to this store; the writer's own
+  uint64_t disk_mark_min_ = 0;             // of any WriteMeta so far; the writer's own
+  uint64_t deleted_bytes_ = 0;             // whose space was not given back; the writer's own
+  std::atomic<uint64_t> keys_ = 0;         // as the overview counts them, for those who read
+  std::atomic<uint32_t> count_level_ = 0;  // likewise
+  std::atomic<uint64_t> disk_mark_ = 0;    // of the batches, those that are durable; likewise
 };
 
 }  // namespace torc::storage

@@ -19,6 +19,8 @@
 
 namespace torc::storage {
 
+struct Sweeper;
+
 // A value, or the beginning of a large one.
 struct CachedValue {
   std::string bytes;
@@ -105,8 +107,16 @@ class Engine {
   // Much of [begin, end) was deleted or overwritten: its space is given back, in the background.
   virtual void give_back(std::string_view /*begin*/, std::string_view /*end*/) {}
 
+  // From now on compactions may drop or replace what the sweeper says, also under a snapshot. Until
+  // they do, reads find it.
+  virtual void sweep_with(const std::shared_ptr<const Sweeper>& /*sweeper*/) {}
+
   // How much space [begin, end) takes, without reading it. REQUIRES: end is not empty.
   virtual uint64_t approximate_bytes(std::string_view begin, std::string_view end) = 0;
+  // Likewise, how many bytes its keys and values have: what it takes to send them.
+  virtual uint64_t uncompressed_bytes(std::string_view begin, std::string_view end) {
+    return approximate_bytes(begin, end);
+  }
   uint64_t approximate_bytes_of(const std::string& key) {
     return approximate_bytes(key, key + '\0');
   }

@@ -1,8 +1,10 @@
 // Garbage: tombstones and expired values that no reader needs any more, once all owners of their
-// partition hold them. Pure.
+// partition hold them. An expired value can shed its bytes before that, at each owner alone. Pure.
 #pragma once
 
+#include <compare>
 #include <cstdint>
+#include <string_view>
 
 #include "storage/record.h"
 
@@ -14,9 +16,26 @@ struct PurgeMark {
   uint64_t expired_ms =
       0;  // what expires at or before it is past for ever; ms since the Unix epoch
 
-  bool operator==(const PurgeMark&) const = default;
+  // All that is garbage by `other` is so by this one.
+  bool covers(const PurgeMark& other) const {
+    return hlc >= other.hlc && expired_ms >= other.expired_ms;
+  }
+  auto operator<=>(const PurgeMark&) const = default;
 };
 
 bool is_garbage(const RecordView& record, const PurgeMark& mark);
+// Garbage that goes in bulk once this mark is stored: all but that of atomic keys.
+bool is_swept(const RecordView& record, const PurgeMark& mark);
+// False if it is malformed.
+bool is_swept(std::string_view encoded, const PurgeMark& mark);
+
+// What a purge leaves of an atomic key, until the next one: a claim, which keeps plain writes out.
+// They would lose to the atomic record of an owner that has missed this purge.
+RecordView claim_after(const PurgeMark& mark);
+
+// Whether it has bytes to shed, once every expiry up to `past_ms` is past for ever.
+bool can_shed(const RecordView& record, uint64_t past_ms);
+// What is left of it then: a marker, which still wins over older values.
+RecordView shed(RecordView record);
 
 }  // namespace torc::storage

@@ -71,6 +71,18 @@ KeyCount KeyCount::load(const pb::StoreSummary& summary) {
   return count;
 }
 
+Result<KeyCount> count_keys(Engine& engine) {
+  KeyCount count;
+  const KeyRange all = data_range();
+  const Status read = engine.scan(all.begin, all.end, [&](auto key, auto encoded) {
+    const auto record = RecordView::parse(encoded);
+    if (!record || is_key(*record)) count.add(KeyCount::hash_of(key));
+    return true;
+  });
+  if (!read.ok()) return std::unexpected(read);
+  return count;
+}
+
 uint64_t estimate_keys(Engine& engine, std::span<const uint32_t> partitions) {
   constexpr uint64_t kRecordsMax = 256;     // of each
   constexpr uint64_t kBytesMax = 32 << 20;  // of all

@@ -10,6 +10,8 @@
 #include <span>
 #include <string_view>
 
+#include "storage/status.h"
+
 namespace torc::pb {
 class StoreSummary;
 }
@@ -24,7 +26,10 @@ class KeyCount {
   static uint64_t hash_of(std::string_view engine_key);
 
   // Whether whoever writes this key must say if that makes or removes one.
-  bool follows(uint64_t hash) const { return rank_of(hash) >= level_; }
+  bool follows(uint64_t hash) const { return follows(level_, hash); }
+  static bool follows(uint32_t level, uint64_t hash) { return rank_of(hash) >= level; }
+  // It follows one key in 2^level. That never falls, unless the keys are counted anew.
+  uint32_t level() const { return level_; }
   // One key more, or less. Nothing happens when it is not followed.
   void add(uint64_t hash);
   void remove(uint64_t hash);
@@ -48,6 +53,9 @@ class KeyCount {
 };
 
 class Engine;
+
+// By reading all records.
+Result<KeyCount> count_keys(Engine& engine);
 
 // About how many keys these partitions have, by the first records of some. Keys are spread evenly
 // over partitions and positions; bytes are not. What cannot be read is left out of the sample.

@@ -49,4 +49,11 @@ void LargeHeads::forget(const std::string& engine_key) {
   if (entry) table.bytes -= engine_key.size() + entry.mapped().record.size() + kEntryBytes;
 }
 
+void LargeHeads::forget(const KeyRange& range) {
+  for (const Table& table : tables_) {
+    auto at = table.heads.lower_bound(range.begin);
+    while (at != table.heads.end() && at->first < range.end) forget(std::string(at++->first));
+  }
+}
+
 }  // namespace torc::storage

@@ -1,7 +1,7 @@
 // LargeHeads: the large records that were last written or loaded, without their values. A merge
 // that wins or loses by its version needs no more; else each small write that loses would read up
 // to 16 MiB, while all other writes wait. So would each promise for an atomic key. What is here is
-// what the engine holds. Used by the one thread that writes.
+// what the engine holds, unless that has shed the value since. Used by the one thread that writes.
 #pragma once
 
 #include <array>
@@ -9,6 +9,7 @@
 #include <map>
 #include <string>
 
+#include "storage/key_codec.h"
 #include "storage/record.h"
 #include "storage/request.h"
 
@@ -30,6 +31,7 @@ class LargeHeads {
   // The engine holds this now. REQUIRES: the key has no head, or that of this record.
   void note(const std::string& engine_key, const std::string& stored);
   void forget(const std::string& engine_key);
+  void forget(const KeyRange& range);
   void forget_all() { *this = {}; }
 
  private:

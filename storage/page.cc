@@ -12,6 +12,7 @@ constexpr size_t kReadBytesMax = 1 << 20;
 // Without the values' bytes.
 std::string encode_outline(RecordView record) {
   record.value = {};
+  record.is_shed = false;  // the same record, whichever owners still have the bytes
   if (record.causal.empty()) return encode(record);
   auto causal = CausalValue::parse(record.causal);
   for (CausalValue::Sibling& sibling : causal->siblings) sibling.value.clear();
@@ -26,14 +27,16 @@ Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request) {
   ReadPageResult page;
   size_t bytes = 0;
   size_t read_bytes = 0;
+  size_t counted = 0;
   const auto is_full = [&] {
-    return !page.keys.empty() && (page.keys.size() >= request.keys_max ||
-                                  bytes >= request.bytes_max || read_bytes >= kReadBytesMax);
+    return !page.keys.empty() && (counted >= request.keys_max || bytes >= request.bytes_max ||
+                                  read_bytes >= kReadBytesMax);
   };
   const auto next = visit_records(
       engine, request.partition, request.from, kPositionsEnd, is_full,
       [&](const StoredRecord& stored) {
         read_bytes += stored.encoded.size();
+        counted += request.now_ms == 0 || stored.record.is_live(request.now_ms);
         page.keys.push_back({std::string(stored.key.key), encode_outline(stored.record)});
         bytes += page.keys.back().key.size() + page.keys.back().record.size();
         page.is_cut = bytes >= kPositionBytesMax;

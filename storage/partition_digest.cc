@@ -2,21 +2,39 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
 #include <cassert>
+#include <string>
+#include <utility>
 
 #include "storage/key_codec.h"
+#include "storage/reconcile.h"
 
 namespace torc::storage {
 
-void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::string_view encoded,
-                          const RecordView& record, const PurgeMark& mark) {
-  assert(!leaves.empty());
+namespace {
+
+uint64_t record_hash(std::string_view engine_key, std::string_view encoded, RecordView record) {
+  std::string header;
+  if (std::exchange(record.is_shed, false)) encoded = header = encode(record);
   const uint64_t key_hash = XXH3_64bits(engine_key.data(), engine_key.size());
-  const uint64_t hash =
-      XXH3_64bits_withSeed(encoded.data(), encoded.size() - record.value.size(), key_hash);
+  return XXH3_64bits_withSeed(encoded.data(), encoded.size() - record.value.size(), key_hash);
+}
+
+}  // namespace
+
+void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::string_view encoded,
+                          const RecordView& record, const PurgeMark& mark, uint64_t now_ms) {
+  assert(!leaves.empty());
+  const uint64_t hash = record_hash(engine_key, encoded, record);
   Leaf& leaf = leaves[uint64_t{position} * leaves.size() / kPositionsEnd];
   ++records;
   bytes += engine_key.size() + encoded.size();
+  if (newest_hlc(record) <= mark.hlc) old += hash;
+  if (const uint64_t expiry = is_key(record) ? record.expires_at() : 1; expiry != 0)
+    first_expiry_ms = std::min(first_expiry_ms, expiry);
+  if (!record.is_live(now_ms)) dead_bytes += engine_key.size() + encoded.size();
+  if (can_shed(record, now_ms)) expired_bytes += record.value.size();
   if (is_garbage(record, mark)) {
     leaf.garbage += hash;
     ++garbage;
@@ -36,6 +54,10 @@ void PartitionDigest::add(const PartitionDigest& other) {
   garbage += other.garbage;
   bytes += other.bytes;
   passing += other.passing;
+  first_expiry_ms = std::min(first_expiry_ms, other.first_expiry_ms);
+  old += other.old;
+  dead_bytes += other.dead_bytes;
+  expired_bytes += other.expired_bytes;
 }
 
 uint64_t leaf_begin(size_t leaf, size_t leaves) {

@@ -1,7 +1,7 @@
 // PartitionDigest: what a copy of a partition holds, in a few numbers, so that owners can compare
 // their copies. Each leaf stands for an equal part of the positions (key_codec.h) and is the sum of
 // the hashes of its records, so the order and the pieces in which they were read do not matter. A
-// version has one value, so the hashes leave the values out. Pure.
+// version has one value, so the hashes leave the values out, and whether they were shed. Pure.
 #pragma once
 
 #include <cstdint>
@@ -26,10 +26,15 @@ struct PartitionDigest {
   uint64_t bytes = 0;    // of all records
   // Records that are to become garbage one day; while there are none, a later mark changes nothing.
   uint64_t passing = 0;
+  // The earliest expiry among these and the garbage, in ms since the Unix epoch; 1 for a deletion.
+  uint64_t first_expiry_ms = UINT64_MAX;
+  uint64_t old = 0;            // as a leaf, of all records at or below the mark's version
+  uint64_t dead_bytes = 0;     // of records that are deleted or expired
+  uint64_t expired_bytes = 0;  // of values that can be shed
 
   // REQUIRES: there are leaves. `record` is what `encoded` holds.
   void add(uint32_t position, std::string_view engine_key, std::string_view encoded,
-           const RecordView& record, const PurgeMark& mark);
+           const RecordView& record, const PurgeMark& mark, uint64_t now_ms = 0);
   // REQUIRES: as many leaves.
   void add(const PartitionDigest& other);
 };

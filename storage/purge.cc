@@ -1,26 +1,51 @@
 #include "storage/purge.h"
 
+#include "storage/key_count.h"
 #include "storage/reconcile.h"
 #include "storage/salvage.h"
 #include "storage/visit_records.h"
 
 namespace torc::storage {
 
-Result<Garbage> find_garbage(Engine& engine, const PurgeRecords& request) {
-  Garbage garbage;
+Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request,
+                                  uint32_t count_level) {
+  PurgeRecords found{.partition = request.partition,
+                     .mark = request.mark,
+                     .in_bulk = request.in_bulk,
+                     .count_level = count_level};
   size_t read_bytes = 0;
   const auto next = visit_records(
-      engine, request.partition, request.from, request.end,
+      engine, request.partition, request.from, kPositionsEnd,
       [&] { return read_bytes >= request.bytes_max; },
       [&](const StoredRecord& stored) {
         read_bytes += stored.bytes();
         if (!is_garbage(stored.record, request.mark)) return true;
-        garbage.keys.push_back({std::string(stored.engine_key), is_key(stored.record)});
-        garbage.bytes += stored.bytes();
+        ++found.records;
+        found.bytes += stored.bytes();
+        const bool is_counted =
+            is_key(stored.record) &&
+            KeyCount::follows(count_level, KeyCount::hash_of(stored.engine_key));
+        if (is_counted || stored.record.ballot || !request.in_bulk)
+          found.keys.emplace_back(stored.engine_key);
         return true;
       });
   if (!next) return std::unexpected(next.error());
-  garbage.next = *next;
+  found.next = *next;
+  return found;
+}
+
+Result<Garbage> confirm_garbage(Engine& engine, const PurgeRecords& request) {
+  Garbage garbage{.bytes = request.bytes};
+  for (const std::string& key : request.keys) {
+    const auto stored = engine.get(key);  // one by one: it may be a large value by now
+    if (!stored) return std::unexpected(stored.error());
+    if (!*stored) continue;
+    const auto record = RecordView::parse(**stored);
+    if (!record || !is_garbage(*record, request.mark)) continue;
+    garbage.keys.push_back({key, is_key(*record)});
+    if (record->ballot && request.leaves_claims)
+      garbage.keys.back().left = encode(claim_after(request.mark));
+  }
   return garbage;
 }
 
@@ -67,8 +92,9 @@ Result<ReadDigestResult> read_digest(Engine& engine, const ReadDigest& request) 
       engine, request.partition, request.from, kPositionsEnd,
       [&] { return digest.bytes >= request.bytes_max; },
       [&](const StoredRecord& stored) {
+        if (is_swept(stored.record, request.swept)) return true;
         digest.add(stored.key.position, stored.engine_key, stored.encoded, stored.record,
-                   request.mark);
+                   request.mark, request.now_ms);
         if (stored.encoded.size() >= kLargeRecordBytes) {
           result.large.emplace_back(stored.key.key, stored.encoded.size());
         }

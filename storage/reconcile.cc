@@ -9,8 +9,8 @@ namespace torc::storage {
 namespace {
 
 auto value_order(const RecordView& record) {
-  return std::tie(record.ballot, record.version, record.tombstone, record.value,
-                  record.unknown_fields);
+  return std::tuple(record.ballot, record.version, record.tombstone, !record.is_shed, record.value,
+                    record.unknown_fields);
 }
 
 auto expiry_order(const Expiry& expiry) {

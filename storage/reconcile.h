@@ -21,6 +21,9 @@ namespace torc::storage {
 // should two ever differ, a tombstone, then the greater bytes, then the later expiry wins, so that
 // the join stays deterministic. Siblings are joined as in causal.h, whatever the registers hold.
 //
+// Of one value, the copy that has its bytes wins over one that has shed them: the lifetime may have
+// been renewed at other owners, and a renewal carries the value.
+//
 // An atomic record is taken whole: the one with the newer ballot, then with the greater version.
 // What one of two plain records is claimed for, their join is, too.
 //

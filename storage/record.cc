@@ -14,7 +14,7 @@
 namespace torc::storage {
 namespace {
 
-// A header is at most 109 bytes today. Fields of later versions may make it longer; the limit keeps
+// A header is at most 111 bytes today. Fields of later versions may make it longer; the limit keeps
 // a damaged length from being believed.
 constexpr size_t kHeaderBytesMax = 1024;
 // RecordView::claimed_at of a claim that an older version has written.
@@ -65,6 +65,8 @@ const char* nonsense_in(const RecordView& record) {
   if (record.claimed_at != 0 && (record.ballot || !record.version))
     return "a claim to no plain record";
   if (record.tombstone && !record.value.empty()) return "a tombstone with a value";
+  if (record.is_shed && (!record.version || record.tombstone || !record.value.empty()))
+    return "shed, but no value without its bytes";
   const Expiry& expiry = record.expiry;
   if (!expiry.version && expiry != Expiry{}) return "an expiry without a version";
   if (expiry.version && !expiry.of) return "an expiry of no value";
@@ -80,8 +82,9 @@ const char* nonsense_in(const RecordView& record) {
 bool RecordView::operator==(const RecordView& other) const {
   const auto without_value = [](const RecordView& record) {
     // Does not compile when a field is added.
-    const auto& [written, deleted, bytes, lifetime, siblings, round, steps, claim, rest] = record;
-    return std::tuple(written, deleted, bytes.size(), lifetime, siblings, round, steps, claim,
+    const auto& [written, deleted, bytes, lifetime, siblings, round, steps, claim, shed, rest] =
+        record;
+    return std::tuple(written, deleted, bytes.size(), lifetime, siblings, round, steps, claim, shed,
                       rest);
   };
   return without_value(*this) == without_value(other) &&
@@ -98,7 +101,7 @@ uint64_t RecordView::expires_at() const {
 }
 
 bool RecordView::is_live(uint64_t now_ms) const {
-  if (!is_key(*this)) return false;
+  if (!is_key(*this) || (is_shed && !has_siblings())) return false;
   return expires_at() == 0 || expires_at() > now_ms;
 }
 
@@ -127,9 +130,15 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
       .ballot = {header.ballot_hlc(), NodeId{header.ballot_node()}},
       .log = encoded.substr(header.causal_bytes(), header.log_bytes()),
       .claimed_at = header.is_claimed() ? std::max(header.claimed_at(), kClaimUndated) : 0,
+      .is_shed = header.is_shed(),
       .unknown_fields = *unknown};
   if (const char* what = nonsense_in(record)) return malformed(what);
   return record;
+}
+
+bool is_bare_value(std::string_view encoded) {
+  // The length, and then only `hlc` and `node`: a tag and eight bytes each.
+  return encoded.size() >= 19 && encoded[0] == 18 && encoded[1] == 0x09 && encoded[10] == 0x11;
 }
 
 std::string encode(const RecordView& record) {
@@ -150,6 +159,7 @@ std::string encode(const RecordView& record) {
   header.set_log_bytes(static_cast<uint32_t>(record.log.size()));
   header.set_is_claimed(record.claimed_at != 0);
   if (record.claimed_at != kClaimUndated) header.set_claimed_at(record.claimed_at);
+  header.set_is_shed(record.is_shed);
   using Coded = google::protobuf::io::CodedOutputStream;
   const size_t known_bytes = header.ByteSizeLong();
   const auto header_bytes = static_cast<uint32_t>(known_bytes + record.unknown_fields.size());

@@ -39,6 +39,9 @@ struct RecordView {
   // Of a plain record that no client's plain write may replace, since the key is about to become
   // atomic: the newest ballot (HLC) that has claimed it. 0: none has.
   uint64_t claimed_at = 0;
+  // The value had expired, and its bytes were dropped (garbage.h). It is never live, unless it is
+  // joined with a copy that has them.
+  bool is_shed = false;
   // Header fields of a later version, as they were encoded. They stay with the value register.
   std::string_view unknown_fields = {};
 
@@ -64,6 +67,10 @@ constexpr Version kNeverWritten{1, {}};
 inline bool is_key(const RecordView& record) {
   return (record.version && !record.tombstone) || record.has_siblings();
 }
+
+// Whether it is a plain value that has no expiry, and nothing else. Far quicker than parse(); false
+// for some such records.
+bool is_bare_value(std::string_view encoded);
 
 // Equal records give equal bytes; the empty record gives the empty string.
 // REQUIRES: the record is one that parse() accepts (no value bytes in a tombstone or without a

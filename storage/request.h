@@ -101,6 +101,7 @@ struct ReadPage {
   uint32_t keys_max;
   uint32_t bytes_max;
   std::optional<std::string> after{};  // a key at `from`: the page begins behind it
+  uint64_t now_ms = 0;  // if given, only keys that live at this time count for `keys_max`
 };
 struct ReadPageResult {
   struct Key {
@@ -134,7 +135,13 @@ struct ReadUsageResult {
   uint64_t keys = 0;   // live values; expired ones count until they are purged (key_count.h)
   uint64_t bytes = 0;  // on disk, and in memory until they are written there
   std::string damage;  // what cannot be read, in words; empty when nothing is known
+  uint64_t uncompressed_bytes = 0;
+  bool wants_recount = false;  // most keys are gone, and `keys` is coarse for the rest
 };
+
+// Counts the keys anew, by reading all records.
+struct RecountKeys {};
+struct RecountKeysResult {};
 
 // Holds everything that was submitted before, and nothing that comes after. It costs space while it
 // is open, and does not outlive the process.
@@ -212,32 +219,58 @@ struct ReadDigest {
   uint32_t leaves = 1;  // at most kLeavesMax
   PurgeMark mark{};
   size_t bytes_max = 4 << 20;
+  PurgeMark swept{};    // by another owner: its garbage is left out here, too
+  uint64_t now_ms = 0;  // by which values count as expired
 };
 struct ReadDigestResult {
   PartitionDigest digest{};
   uint64_t next = 0;  // the position to go on at; kPositionsEnd when the partition ends here
   std::vector<std::pair<std::string, size_t>> large{};  // keys of large records, and their bytes
+  PurgeMark swept{};                                    // here
 };
 
-// Deletes the garbage of a partition in [from, end), until `bytes_max` were read.
-struct PurgeRecords {
+// The garbage of a partition from a position on, until `bytes_max` were read.
+struct FindGarbage {
   uint32_t partition = 0;
   uint64_t from = 0;
-  uint64_t end = 0;
   PurgeMark mark{};
-  size_t bytes_max = 1 << 20;
-  bool is_disk_low = false;  // the space is given back however little it is
+  bool in_bulk = true;  // else each record is deleted, as older versions expect of a store
+  size_t bytes_max = 4 << 20;
 };
-struct PurgeRecordsResult {
-  uint64_t next = 0;     // the position to go on at; `end` when nothing is left
-  uint64_t records = 0;  // deleted
+// Purges what FindGarbage has found, and is its result. In bulk the last piece stores the mark, by
+// which all garbage of the partition is gone (swept_engine.h). kBusy: it has to be found again.
+struct PurgeRecords {
+  uint32_t partition = 0;
+  PurgeMark mark{};
+  bool in_bulk = true;
+  uint64_t next = 0;  // the position to go on at; kPositionsEnd when the partition ends here
+  uint64_t records = 0;
+  uint64_t bytes = 0;
+  // The engine keys to delete. In bulk only atomic ones, and those that the count of keys follows
+  // at this level.
+  std::vector<std::string> keys{};
+  uint32_t count_level = 0;
+  bool is_disk_low = false;   // the space is given back however little it is
+  bool leaves_claims = true;  // of atomic keys (garbage.h); false only in the simulator
+};
+struct PurgeRecordsResult {};
+
+// Compactions may drop the bytes of values that expire at or before `past_ms`, which is at most
+// the durable floor. If that is worth the work, one begins.
+struct ShedValues {
+  uint64_t past_ms = 0;
+  uint64_t bytes = 0;        // of such values, about
+  bool is_disk_low = false;  // as in PurgeRecords
+};
+struct ShedValuesResult {
+  bool is_giving_back = false;
 };
 
 struct StorageRequest {
   uint64_t tag = 0;
   std::variant<ReadRecord, MergeRecord, ReadPage, ReadMeta, WriteMeta, ReadUsage, OpenSnapshot,
                CloseSnapshot, ReadBlock, StoreBlock, DropPartitions, ReadDigest, PurgeRecords,
-               BackupStep>
+               BackupStep, FindGarbage, ShedValues, RecountKeys>
       op;
 };
 
@@ -248,7 +281,8 @@ struct StorageResult {
   std::variant<ReadRecordResult, MergeRecordResult, ReadPageResult, ReadMetaResult, WriteMetaResult,
                ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult, ReadBlockResult,
                StoreBlockResult, DropPartitionsResult, ReadDigestResult, PurgeRecordsResult,
-               BackupList, RecordSeemsLarge, MergeDeferred>
+               BackupList, RecordSeemsLarge, MergeDeferred, PurgeRecords, ShedValuesResult,
+               RecountKeysResult>
       value;
   // The disk mark: how many batches this store had made durable. It only grows, unless the disk
   // goes back in time. 0 from requests that move whole partitions.
@@ -266,6 +300,7 @@ inline Lane lane_of(const StorageRequest& request) {
   if (std::holds_alternative<ReadPage>(request.op) ||
       std::holds_alternative<ReadBlock>(request.op) ||
       std::holds_alternative<ReadDigest>(request.op) ||
+      std::holds_alternative<FindGarbage>(request.op) ||
       std::holds_alternative<BackupStep>(request.op)) {
     return Lane::kScans;
   }

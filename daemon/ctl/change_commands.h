@@ -36,4 +36,13 @@ struct MigrationFlags {
 // moving is; with `watch`, until it ends.
 Outcome migration(Client& client, const MigrationFlags& flags, bool json);
 
+struct AutopilotFlags {
+  std::string out_after{};  // as typed; empty: it stays
+  std::string hold{};       // likewise
+  bool resume = false;
+};
+
+// autopilot_command.cc: sets what is given of the policy, then shows it, and the next step.
+Outcome autopilot(Client& client, const AutopilotFlags& flags, bool json);
+
 }  // namespace torc::ctl

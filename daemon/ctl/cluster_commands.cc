@@ -34,7 +34,7 @@ std::string member_cell(const Json& member, const std::string& field) {
   // A member that did not answer is in no epoch that is known here.
   if (field == "epoch") return text == "0" ? "-" : text;
   const std::string liveness = cell(member, "liveness");
-  if (field != "state" || liveness == "alive") return text;
+  if (field != "state" || liveness == "alive" || text == "out") return text;
   const std::string since = cell(member, "since_s");
   return since == "-" ? liveness : liveness + " " + since + " s";
 }
@@ -174,6 +174,9 @@ Outcome status(Client& client, const Display& display) {
   say("answered   by " + cell(*status, "me"));
   say("version    " + version_text(*status));
   if (is_moving) say("moving     " + migration_line(*status));
+  const Json autopilot = status->value("autopilot", Json());
+  if (autopilot.is_object() && autopilot.value("next", Json()).is_object())
+    say("autopilot  " + cell(autopilot, "text"));
   for (const std::string& line : condition_lines(*status)) say(line);
   print("\n" + member_table(*status, kHoldings, display.verbose));
   return service_of(*status);

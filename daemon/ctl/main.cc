@@ -1,5 +1,7 @@
 // torc: the command-line tool of a torc cluster. Exit codes: 0 done, 1 refused or failed, 2 usage
 // error.
+#include <strings.h>
+
 #include <CLI/CLI.hpp>
 #include <charconv>
 #include <csignal>
@@ -63,6 +65,7 @@ struct ChangeArguments {
   bool force = false;
   ChangeFlags flags;
   MigrationFlags migration;
+  AutopilotFlags autopilot;
   std::optional<uint32_t> partition;
 };
 
@@ -123,6 +126,25 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
       "of each stream at most, like 50MB/s; for the whole cluster");
   CLI::Option* pause = moving->add_flag("--pause", given.migration.pause, "until --resume");
   moving->add_flag("--resume", given.migration.resume)->excludes(pause);
+
+  CLI::App* piloting =
+      command("autopilot", "what the cluster does about dead members by itself, and when",
+              [&given, &json](Client& client) { return autopilot(client, given.autopilot, json); });
+  const auto is_duration = [](const std::string& text) {
+    const auto time = torc::input::parse_duration(text, std::chrono::seconds(1));
+    return time ? "" : time.error();
+  };
+  piloting
+      ->add_option("--out-after", given.autopilot.out_after,
+                   "a member that is down for so long goes out, like 15m; or never")
+      ->check([is_duration](const std::string& text) {
+        return strcasecmp(text.c_str(), "never") == 0 ? "" : is_duration(text);
+      });
+  CLI::Option* hold = piloting
+                          ->add_option("--hold", given.autopilot.hold,
+                                       "no member goes out or comes back for so long, like 2h")
+                          ->check(is_duration);
+  piloting->add_flag("--resume", given.autopilot.resume, "end a hold")->excludes(hold);
 
   command("repair", "compare all copies now, and wait until they are equal",
           [&given, &json](Client& client) { return repair(client, given.partition, json); })

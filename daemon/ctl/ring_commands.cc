@@ -83,11 +83,11 @@ std::expected<std::string, std::string> ask_ring(const Client& asker, const Json
   return fetch_document(*client, "TORC.RING");
 }
 
-// Those that are to agree: a dead member that is being removed is not one of them.
+// Those that are to agree: a dead member that is being removed, or is out, is not one of them.
 std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
   std::vector<AskedDaemon> daemons;
   for (const Json& member : status["members"]) {
-    const bool is_leaving = field(member, "state") == "leaving";
+    const bool is_leaving = field(member, "state") == "leaving" || field(member, "state") == "out";
     const std::string liveness = field(member, "liveness");
     const bool is_down = liveness == "dead" || liveness == "left";
     if (is_leaving && is_down) continue;

@@ -84,8 +84,9 @@ std::string rates_text(const Traffic& all, double seconds) {
 
 std::string state_of(const Json& member) {
   const std::string liveness = text_in(member, "liveness");
-  return liveness == "alive" ? text_in(member, "state")
-                             : liveness + " " + seconds_text(member.value("since_s", Json()));
+  return liveness == "alive" || text_in(member, "state") == "out"
+             ? text_in(member, "state")
+             : liveness + " " + seconds_text(member.value("since_s", Json()));
 }
 
 }  // namespace

@@ -63,8 +63,16 @@ void Node::Impl::take_as_newcomer(pb::Envelope& message) {
     clock_.keep_ahead();  // by the clock of the cluster, and on disk before the topology
     keeper_.on_record(message);
   }
-  if (message.has_join_refused()) joiner_.on_refused(message);
+  if (message.has_join_refused()) on_join_refused(message);
   if (message.has_gossip() || message.has_push_pull()) joiner_.on_gossip(message);
+}
+
+void Node::Impl::on_join_refused(const pb::Envelope& message) {
+  const pb::JoinRefused& refusal = message.join_refused();
+  if (!refusal.needs_new_id()) return joiner_.on_refused(message);
+  if (!cluster_.self || refusal.newcomer() != cluster_.self.value || keeper_.is_storing()) return;
+  cluster_.self = state_.renew_id();
+  agreement_.start({});
 }
 
 void Node::Impl::take(pb::Envelope& message, bool tells_health) {
@@ -211,6 +219,8 @@ void Node::Impl::on_command(RequestId id, Request request) {
     disk_doubt_.accept_loss(id, loss->member);
   } else if (const auto* migration = std::get_if<MigrationRequest>(&request)) {
     migration->is_question() ? status_.on_migration(id) : changes_.on_migration(id, *migration);
+  } else if (const auto* autopilot = std::get_if<AutopilotRequest>(&request)) {
+    autopilot->is_question() ? status_.on_autopilot(id) : changes_.on_autopilot(id, *autopilot);
   } else if (const auto* repair = std::get_if<RepairRequest>(&request)) {
     repairer_.on_request(id, *repair);
   } else if (auto* backup = std::get_if<BackupRequest>(&request)) {
@@ -367,6 +377,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     service_.start();
     streams_.start();
     flaps_.start(state_.restarts());
+    autopilot_.start();
   } else {
     interval_clock_.on_view_changed();
     service_.look();

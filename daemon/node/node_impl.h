@@ -17,6 +17,7 @@
 #include "daemon/node/data/scanner.h"
 #include "daemon/node/data/topology_hooks.h"
 #include "daemon/node/epochs/agreement_link.h"
+#include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/epochs/bootstrap.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/epoch_proposer.h"
@@ -94,6 +95,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   }
   void on_disk_space(DiskSpace space) {
     disk_.space = space;
+    runtime_.metrics.room_for_moves = space.free - std::min(space.free, space.reserve_for_moves());
     replica_.on_disk_space();
   }
   void on_disk_pace(DiskPace pace) {
@@ -154,6 +156,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void on_heard(const pb::Envelope& message, bool tells_health);
   void answer(pb::Envelope& message, Judgment::Outsider outsider);
   void take_as_newcomer(pb::Envelope& message);
+  void on_join_refused(const pb::Envelope& message);
   void take(pb::Envelope& message, bool tells_health);
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
@@ -202,6 +205,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Scanner scanner_{runtime_, cluster_, coordinator_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
   FeatureGate features_{runtime_, cluster_, keeper_, propose_};
+  Autopilot autopilot_{runtime_, cluster_, time_, health_, propose_};
   Cutover cutover_{runtime_, cluster_, propose_};
   Throttle throttle_{runtime_, cluster_, disk_};
   CopyReceiver copy_receiver_{runtime_,      cluster_, health_,  disk_,

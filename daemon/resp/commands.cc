@@ -93,6 +93,8 @@ constexpr auto kCommands = std::to_array<Command>({
      "Ends the moving of data: what has not moved stays where it is"},
     {"TORC.ACCEPTLOSS", 2, "admin", 0, 0, 0, handlers::accept_loss,
      "Gives up what the disk of a member has lost, so that it serves again"},
+    {"TORC.AUTOPILOT", -1, "admin", 0, 0, 0, handlers::autopilot,
+     "Shows the policy of the autopilot and its next step, as JSON, or sets the policy"},
     {"TORC.BACKUP", -1, "admin", 0, 0, 0, handlers::backup,
      "Lists, creates or deletes copies of this daemon's store on its disk, as JSON"},
     {"TORC.COMMIT", 2, "admin", 0, 0, 0, handlers::commit_plan,

@@ -8,7 +8,7 @@ namespace {
 
 // The main loop, the listeners, and what the store has open beside its tables.
 constexpr size_t kOwnFiles = 64;
-constexpr size_t kHttpFiles = 112;  // a connection for each thread, and those that wait for one
+constexpr size_t kHttpFiles = 112;  // HttpServer's connections, and its own files
 constexpr size_t kThreadFiles = 6;  // the event loop of a client thread
 constexpr size_t kSharedMin = 160;  // leaves RocksDB the 20 files that it takes at least
 

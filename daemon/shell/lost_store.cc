@@ -13,7 +13,7 @@
 #include <system_error>
 #include <utility>
 
-#include "daemon/node/moves/copy_receiver.h"
+#include "daemon/node/base/disk_space.h"
 #include "daemon/shell/text_file.h"
 #include "storage/rocks/data_dir.h"
 
@@ -207,7 +207,7 @@ Status LostStore::set_aside(const std::string& reason) {
 }
 
 bool LostStore::is_in_the_way(uint64_t bytes, uint64_t free, uint64_t total) {
-  const uint64_t reserve = node::CopyReceiver::disk_free_min(total);
+  const uint64_t reserve = node::DiskSpace{.total = total}.reserve_for_moves();
   if (free + bytes < reserve) return false;                  // the copy would wait without it, too
   return free < reserve + std::min(2 * bytes, reserve / 2);  // a log and its table, for a while
 }
@@ -262,7 +262,7 @@ void LostStore::expire_old(uint64_t free, uint64_t total, Instant now) {
   auto& [bytes, seen_at, age] = *known_old_;
   // A machine can measure a suspension wrong by any amount.
   age += std::min<Duration>(now - std::exchange(seen_at, now), std::chrono::minutes(1));
-  const bool has_room = free >= bytes + 2 * node::CopyReceiver::disk_free_min(total);
+  const bool has_room = free >= bytes + 2 * node::DiskSpace{.total = total}.reserve_for_moves();
   if (!has_room || age >= kKeepOld) throw_away(old_, error);
 }
 

@@ -29,6 +29,8 @@ class ReportQueue {
   static bool is_report(const node::Request& request) {
     if (const auto* migration = std::get_if<node::MigrationRequest>(&request))
       return migration->is_question();
+    if (const auto* autopilot = std::get_if<node::AutopilotRequest>(&request))
+      return autopilot->is_question();
     return std::holds_alternative<node::InfoRequest>(request) ||
            std::holds_alternative<node::RingRequest>(request) ||
            std::holds_alternative<node::StatusRequest>(request) ||

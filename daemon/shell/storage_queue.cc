@@ -129,7 +129,7 @@ void StorageQueue::enqueue(Lane& lane, std::span<StorageRequest> requests) {
 
 void StorageQueue::run(Lane& lane) {
   // Scans and copies give way to requests (of one thread, in Linux).
-  constexpr int kScansNice = 10;
+  constexpr int kScansNice = 5;  // as compactions: with less, purges do not keep up with writes
   if (&lane == &this->lane(storage::Lane::kScans)) setpriority(PRIO_PROCESS, 0, kScansNice);
   std::vector<StorageRequest> taken;
   size_t next = 0;

@@ -16,6 +16,7 @@
 #include "storage/recovery/torn_log.h"
 #include "storage/rocks/background_jobs.h"
 #include "storage/rocks/checkpoints.h"
+#include "storage/rocks/compression_ratio.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/logged_keys.h"
 #include "storage/rocks/memtables.h"
@@ -24,6 +25,7 @@
 #include "storage/rocks/rocks_status.h"
 #include "storage/rocks/space_reclaimer.h"
 #include "storage/rocks/store_files.h"
+#include "storage/rocks/sweep_filter.h"
 #include "storage/rocks/value_cache.h"
 
 namespace torc::storage {
@@ -62,6 +64,8 @@ struct RocksEngine::Impl {
   std::shared_ptr<TableDamage> damage;
   std::shared_ptr<BackgroundJobs> jobs;
   std::shared_ptr<LoggedKeys> logged;
+  std::shared_ptr<SweepFilters> filters;
+  CompressionRatio compression;
   std::once_flag first_write;
   bool has_written = false;  // else its start may have been refused, and must leave it as it is
   RocksScan scan{*db};
@@ -75,6 +79,15 @@ struct RocksEngine::Impl {
   SpaceReclaimer reclaimer;
   Checkpoints checkpoints;
 
+  uint64_t bytes_of(const rocksdb::Range& range, bool in_memtables, bool in_tables) const {
+    rocksdb::SizeApproximationOptions options;
+    options.include_memtables = in_memtables;
+    options.include_files = in_tables;
+    uint64_t bytes = 0;
+    const rocksdb::Status status =
+        db->GetApproximateSizes(options, db->DefaultColumnFamily(), &range, 1, &bytes);
+    return status.ok() ? bytes : 0;
+  }
   bool takes_last_write() const {
     return has_written && can_create_files(db->GetName()) && !jobs->figures().is_stalled;
   }
@@ -165,6 +178,8 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   const auto logged = std::make_shared<LoggedKeys>();
   // `damage` takes back errors that `jobs` would end at.
   options.listeners = {logged, damage, jobs};
+  const auto filters = std::make_shared<SweepFilters>();
+  options.compaction_filter_factory = filters;
   damage->note(found->table_error);
   auto store = open_db(options, dir, *found);
   if (!store) return std::unexpected(store.error());
@@ -178,6 +193,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
   engine->impl_->kept_files = *std::move(kept);
   engine->impl_->dir_lock = std::move(dir_lock);
   engine->impl_->logged = logged;
+  engine->impl_->filters = filters;
   if (!*format) {
     // Either new, or its creation was cut short before the format was written; nothing was stored
     // then.
@@ -321,16 +337,21 @@ void RocksEngine::give_back(std::string_view begin, std::string_view end) {
   impl_->reclaimer.reclaim(begin, end);
 }
 
+void RocksEngine::sweep_with(const std::shared_ptr<const Sweeper>& sweeper) {
+  impl_->filters->set(sweeper);
+}
+
 uint64_t RocksEngine::approximate_bytes(std::string_view begin, std::string_view end) {
   assert(!end.empty());
-  rocksdb::SizeApproximationOptions options;
-  options.include_memtables = true;
-  const rocksdb::Range range(begin, end);
-  uint64_t bytes = 0;
-  rocksdb::DB& db = *impl_->db;
-  const rocksdb::Status status =
-      db.GetApproximateSizes(options, db.DefaultColumnFamily(), &range, 1, &bytes);
-  return status.ok() ? bytes : 0;
+  return impl_->bytes_of({begin, end}, true, true);
+}
+
+uint64_t RocksEngine::uncompressed_bytes(std::string_view begin, std::string_view end) {
+  if (!impl_->damage->words().empty()) return approximate_bytes(begin, end);
+  const EngineFigures jobs = impl_->jobs->figures();
+  const double ratio = impl_->compression.of(*impl_->db, jobs.flushes + jobs.compactions);
+  const auto in_tables = static_cast<double>(impl_->bytes_of({begin, end}, false, true));
+  return impl_->bytes_of({begin, end}, true, false) + static_cast<uint64_t>(in_tables * ratio);
 }
 
 Result<BackupList> RocksEngine::backup(const BackupStep& step) {

@@ -61,7 +61,9 @@ class RocksEngine : public Engine {
                                        size_t count) override;
   Status delete_range(std::string_view begin, std::string_view end, bool sync) override;
   void give_back(std::string_view begin, std::string_view end) override;
+  void sweep_with(const std::shared_ptr<const Sweeper>& sweeper) override;
   uint64_t approximate_bytes(std::string_view begin, std::string_view end) override;
+  uint64_t uncompressed_bytes(std::string_view begin, std::string_view end) override;
   Result<BackupList> backup(const BackupStep& step) override;
   EngineFigures figures() override;
   std::string damage() override;

@@ -86,6 +86,8 @@ bool SpaceReclaimer::rewrite(std::string_view begin, std::string_view end) {
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   options.canceled = &stopping_;
+  // Garbage lies in the lowest level, too. Tables that this call has just written are left alone.
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
   const auto started = std::chrono::steady_clock::now();
   // A failure costs space, and shows in the store's other compactions.
   [[maybe_unused]] const rocksdb::Status compacted = db_.CompactRange(options, &first, &last);

@@ -1,7 +1,7 @@
-// SpaceReclaimer: gives back the space of deleted ranges. RocksDB only marks them, and rewrites the
-// tables below when enough else is written, which may be never. This rewrites one table after the
-// other, and rests in between, so that requests find the disk free most of the time. Has a thread
-// of its own. Used by RocksEngine only.
+// SpaceReclaimer: gives back the space of deleted ranges and of garbage. RocksDB only marks them,
+// and rewrites the tables below when enough else is written, which may be never. This rewrites one
+// table after the other, and rests in between, so that requests find the disk free most of the
+// time. Has a thread of its own. Used by RocksEngine only.
 #pragma once
 
 #include <rocksdb/db.h>

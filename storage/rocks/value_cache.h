@@ -1,6 +1,7 @@
-// ValueCache: a cache of recently read or written values in front of the engine's map. It always
-// agrees with the map: a writer updates the cache before its write is answered, and a value that
-// was read during a write is not cached. Used only by RocksEngine, from any of its threads.
+// ValueCache: a cache of recently read or written values in front of the engine's map. It agrees
+// with the map, but for what compactions have swept: a writer updates the cache before its write is
+// answered, and a value that was read during a write is not cached. Used only by RocksEngine, from
+// any of its threads.
 //
 // Each shard is a log in a ring of memory, and an index into it. A new entry is written over the
 // oldest ones; one that is used again when it has become old is written anew. So there is nothing

@@ -128,6 +128,29 @@ TEST_CASE("handoff: a write that comes after the owners have purged is not lost"
   CHECK(story.becomes("kept"));
 }
 
+TEST_CASE("handoff: a keeper that was out brings no deleted key back") {
+  HandoffStory story;
+  story.crash_two();
+  CHECK_FALSE(story.put_sloppy(story.others[0], "kept").empty());
+  story.isolate(story.others[0]);
+  story.start_two();
+  REQUIRE(story.becomes("kept"));  // by the other keeper
+  CHECK(heard(story.del(story.owners[0], "k")) == "OK");
+  REQUIRE(story.call(story.owners[0], node::AutopilotRequest{.out_after = seconds(20)}));
+  story.run_for(seconds(60));
+  const auto has_purged = [&](size_t i) { return story.node(i).metrics().purged_records > 0; };
+  REQUIRE(std::ranges::any_of(story.owners, has_purged));
+  SUBCASE("it was cut off") {}
+  SUBCASE("it starts again") {
+    story.crash(story.others[0]);
+    story.start(story.others[0]);
+  }
+  story.heal_network();
+  story.run_for(seconds(60));
+  CHECK(story.kept() == 0);
+  CHECK(story.read(story.owners[0], "k") == "(nothing)");
+}
+
 TEST_CASE("handoff: a second keeper does not undo what the owners have counted since") {
   HandoffStory story;
   story.crash_two();

@@ -10,8 +10,10 @@ namespace {
 using std::chrono::seconds;
 
 struct ReturnStory : MoveStory {
-  explicit ReturnStory(size_t nodes, uint64_t seed = 1)
+  explicit ReturnStory(size_t nodes, uint64_t seed = 1,
+                       node::FeatureLevel level = node::kFeatureLevelMax)
       : MoveStory(ClusterOptions{.seed = seed, .nodes = nodes, .partitions = 64}) {
+    for (size_t i = 0; i < nodes; ++i) node(i).install(level);
     begin(nodes);
     run_for(seconds(3));
   }
@@ -27,6 +29,16 @@ struct ReturnStory : MoveStory {
     crash(1);
     put_back(1, disk);
     start(1);
+  }
+  // Twice more, each time when the new daemon owns some partitions.
+  void lose_unfinished_copies() {
+    for (int again = 0; again < 2; ++again) {
+      const std::string before = members(0);
+      lose_disk();
+      REQUIRE(run_until([&] { return members(0) != before; }, seconds(90)));
+      const uint64_t moving = node(0).metrics().partitions_moving;
+      run_until([&] { return node(0).metrics().partitions_moving < moving; }, seconds(30));
+    }
   }
   // Until it owns some partitions, and not all.
   void begin_replacement() {
@@ -128,17 +140,19 @@ TEST_CASE("returned member: its loss can be accepted, though another member has 
   CHECK(story.abort().starts_with("remove n2-"));
 }
 
-TEST_CASE("former member: where unfinished copies cost the majority, an alarm names the way out") {
+TEST_CASE("former member: unfinished copies get no votes") {
   ReturnStory story(3);
   story.begin_replacement();
-  for (int again = 0; again < 2; ++again) {
-    const std::string before = story.members(0);
-    story.lose_disk();
-    REQUIRE(story.run_until([&] { return story.members(0) != before; }, seconds(90)));
-    const uint64_t moving = story.node(0).metrics().partitions_moving;
-    story.run_until([&] { return story.node(0).metrics().partitions_moving < moving; },
-                    seconds(30));
-  }
+  story.lose_unfinished_copies();
+  story.steer(0, {.rate = 16 << 20});
+  CHECK(story.run_until([&] { return story.is_at_rest(0, 3); }, seconds(300)));
+  story.check_all(1);
+}
+
+TEST_CASE("former member: where unfinished copies cost the majority, an alarm names the way out") {
+  ReturnStory story(3, 1, node::FeatureLevel::kSetRange);
+  story.begin_replacement();
+  story.lose_unfinished_copies();
   const std::string alarms = story.alarms();
   const std::string advice = "If they are lost: torc remove ";
   REQUIRE_MESSAGE(alarms.contains(advice), alarms);

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cassert>
 
+#include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/operators/commit_operation.h"
+#include "storage/key_codec.h"
 
 namespace torc::sim {
 
@@ -30,6 +32,7 @@ node::NodeConfig node_config(const ClusterOptions& options, size_t i) {
   config.copy_block_bytes = options.copy_block_bytes;
   config.repair = options.repair;
   config.rules = options.rules;
+  config.out_after = options.out_after;
   config.cleanup_grace = std::chrono::seconds(3);
   return config;
 }
@@ -78,7 +81,7 @@ void Cluster::note(size_t node, std::string_view text) {
 }
 
 void Cluster::start(size_t i) {
-  if (nodes_[i]->running()) return;
+  if (nodes_[i]->running() || off_.contains(i)) return;
   if (copied_.contains(i)) gone_.erase(i);
   note(i, "starts");
   gone_.erase(i);  // it finds out again, if it still is
@@ -87,6 +90,29 @@ void Cluster::start(size_t i) {
 
 void Cluster::start_all() {
   for (size_t i = 0; i < options_.nodes; ++i) start(i);
+}
+
+void Cluster::switch_off(size_t i) {
+  crash(i);
+  off_.insert(i);
+  gone_.insert(i);
+}
+
+void Cluster::switch_on(size_t i) {
+  off_.erase(i);
+  start(i);
+}
+
+std::shared_ptr<const node::ClusterView> Cluster::newest_view() {
+  std::shared_ptr<const membership::Topology> newest;
+  for (const auto& machine : nodes_) {
+    const auto stored = machine->disk().read(storage::meta_key(node::DurableState::kTopologyName));
+    pb::TopologyRecord record;
+    if (!stored || !record.ParseFromString(*stored)) continue;
+    const auto topology = membership::Topology::decode(record).value();
+    if (newest == nullptr || topology->epoch() > newest->epoch()) newest = topology;
+  }
+  return newest != nullptr ? node::ClusterView::build(newest).value() : nullptr;
 }
 
 void Cluster::set_up_anew(size_t i, bool replace, std::string repairs) {
@@ -185,7 +211,8 @@ bool Cluster::everybody_joined() {
   return std::ranges::any_of(nodes_, [this](const auto& node) {
     if (!node->running()) return false;
     const node::NodeMetrics metrics = node->metrics();
-    return metrics.members_alive + metrics.members_suspect + metrics.members_dead == size();
+    return metrics.members_alive + metrics.members_suspect + metrics.members_dead ==
+           size() - off_.size();
   });
 }
 
@@ -313,7 +340,8 @@ void Cluster::on_process_ended(size_t node, const std::string& reason) {
 void Cluster::on_data_lost(size_t node, const std::string& reason) {
   note(node, "has lost data, " + reason);
   // What another process under the same node id has acknowledged is not on this disk either.
-  const bool is_unfinished = reason.contains("has aborted the copy");
+  const bool is_unfinished =
+      reason.contains("has aborted the copy") || reason.contains("was dropped");
   if (aged_.erase(node) == 0 && !copied_.contains(node) && !is_unfinished) {
     on_violation(node, "gives up a sound disk");
   }

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/cluster_view.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/base/request.h"
 #include "tests/sim/event_queue.h"
@@ -36,6 +37,7 @@ struct ClusterOptions {
   membership::GossipConfig gossip{};
   DiskConfig disk{};
   node::RepairConfig repair{};
+  Duration out_after = node::NodeConfig().out_after;
   PlantedBug bug = PlantedBug::kNone;
   node::RuleSet rules{};
   bool verbose = false;
@@ -69,6 +71,9 @@ class Cluster : private SimNodeHost {
 
   void start(size_t i);
   void start_all();
+  // The machine is killed, and start() does nothing until it is switched on again.
+  void switch_off(size_t i);
+  void switch_on(size_t i);
   // The machine gets an empty disk and is to join through all others. REQUIRES: it does not run.
   void set_up_anew(size_t i, bool replace, std::string repairs = {});
   // The machine gets another address, and joins through `join`. REQUIRES: it does not run.
@@ -124,6 +129,8 @@ class Cluster : private SimNodeHost {
 
   // Some node's epoch names all nodes; the others may not know it yet.
   bool everybody_joined();
+  // The newest that any disk holds; null if none has one.
+  std::shared_ptr<const node::ClusterView> newest_view();
   // The newest epoch any node ever spoke of.
   uint64_t newest_epoch() const { return epochs_.empty() ? 0 : epochs_.rbegin()->first; }
 
@@ -161,6 +168,7 @@ class Cluster : private SimNodeHost {
   std::set<size_t> copied_;  // whose node id is on several disks
   std::set<size_t> aged_;    // whose disk is an old copy, or damaged
   std::set<size_t> gone_;
+  std::set<size_t> off_;
   std::map<uint64_t, uint64_t> epochs_;  // epoch -> digest, as reported by any node
   std::vector<uint64_t> spoken_;         // the newest epoch each node spoke of
 };

@@ -3,6 +3,7 @@
 #include <map>
 #include <optional>
 
+#include "storage/garbage.h"
 #include "storage/key_codec.h"
 #include "storage/record.h"
 
@@ -17,6 +18,13 @@ std::string describe(const std::optional<std::string>& encoded) {
                             : "'" + std::string(record->value.substr(0, 20)) + "'") +
          " of " + std::to_string(record->version.hlc) +
          (record->expires_at() != 0 ? " that expires" : "");
+}
+
+// What is left of it when it has expired; all of it if it never does.
+std::optional<std::string> marker_of(const std::optional<std::string>& encoded) {
+  const auto record = storage::RecordView::parse(encoded ? *encoded : std::string_view());
+  if (!record || !storage::can_shed(*record, UINT64_MAX)) return encoded;
+  return storage::encode(storage::shed(*record));
 }
 
 }  // namespace
@@ -40,7 +48,7 @@ std::string compare_copies(Cluster& cluster, const std::vector<std::string>& key
       if (machine == machines.end()) return owner.name + " does not run";
       std::optional<std::string> held = cluster.node(machine->second).disk().read(engine_key);
       if (!first) first = held;
-      if (held != *first) {
+      if (held != *first && marker_of(held) != marker_of(*first)) {
         return "of '" + key + "' " + owners->owners.front().name + " holds " + describe(*first) +
                ", and " + owner.name + " " + describe(held);
       }

@@ -4,6 +4,8 @@
 #include <ranges>
 #include <utility>
 
+#include "storage/sweeper.h"
+
 namespace torc::sim {
 
 std::vector<Result<std::optional<std::string>>> CrashEngine::multi_get(
@@ -79,6 +81,20 @@ Status CrashEngine::delete_range(std::string_view begin, std::string_view end, b
     for (const std::string& key : keys) remember(key);
   }
   return memory_.delete_range(begin, end, sync);
+}
+
+void CrashEngine::sweep() {
+  using Fate = storage::Sweeper::Fate;
+  if (sweeper_ == nullptr) return;
+  std::vector<storage::Mutation> swept;
+  std::string marker;
+  (void)memory_.scan({}, {}, [&](std::string_view key, std::string_view value) {
+    const Fate fate = spoiled_.contains(key) ? Fate::kKeep : sweeper_->judge(key, value, marker);
+    if (fate == Fate::kDrop) swept.push_back({std::string(key), std::nullopt});
+    if (fate == Fate::kReplace) swept.push_back({std::string(key), marker});
+    return true;
+  });
+  (void)memory_.write(swept, true);  // at once, whatever a power failure undoes
 }
 
 void CrashEngine::lose_unsynced() {

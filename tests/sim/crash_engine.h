@@ -3,6 +3,7 @@
 // thread.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -32,6 +33,13 @@ class CrashEngine : public storage::Engine {
     return memory_.approximate_bytes(begin, end);
   }
 
+  void sweep_with(const std::shared_ptr<const storage::Sweeper>& sweeper) override {
+    sweeper_ = sweeper;
+  }
+  void give_back(std::string_view /*begin*/, std::string_view /*end*/) override { sweep(); }
+
+  // As a compaction of the whole store does.
+  void sweep();
   void lose_unsynced();
   // The key cannot be read any more, as if it lay in a bad block.
   void spoil(std::string key) { spoiled_.insert(std::move(key)); }
@@ -46,6 +54,7 @@ class CrashEngine : public storage::Engine {
   bool meets_damage(std::string_view key);
 
   storage::MemoryEngine memory_;
+  std::shared_ptr<const storage::Sweeper> sweeper_;
   std::set<std::string, std::less<>> spoiled_;
   Status damage_;                        // once a read has met it
   std::vector<storage::Mutation> undo_;  // what stood there before, oldest first

@@ -19,7 +19,7 @@ void Disk::power_on() {
 void Disk::power_off() {
   if (!executor_) return;
   if (write_under_way_ && !config_.acknowledges_early) {
-    if (random_.coin()) {
+    if (random_.coin() && !config_.loses_last_batch) {
       while (!writing_.empty()) (void)executor_->execute_writes(writing_, true);
     } else {
       ++figures_.batches_lost;
@@ -60,7 +60,13 @@ void Disk::restore(const Copy& copy) {
 }
 
 std::optional<std::string> Disk::read(const std::string& engine_key) {
-  return std::move(*engine_->multi_get(std::span(&engine_key, 1)).front());
+  std::optional<std::string> stored = *engine_->get(engine_key);
+  const auto key = storage::decode_data_key(engine_key);
+  if (key && stored &&
+      storage::is_swept(*stored, *storage::read_swept_mark(*engine_, key->partition))) {
+    stored.reset();
+  }
+  return stored;
 }
 
 void Disk::spoil(uint32_t partition, std::string_view key) {
@@ -155,6 +161,7 @@ void Disk::finish_writes() {
     std::ranges::move(executor_->execute_writes(writing_, sync), std::back_inserter(results));
   }
   write_under_way_ = false;
+  if (figures_.batches % kBatchesPerSweep == 0) sweep();
   if (!sync) {
     // The bug to be found: the answer is out, the sync comes some seconds later.
     queue_.after(random_.between(std::chrono::seconds(1), std::chrono::seconds(4)),

@@ -24,9 +24,10 @@ struct DiskConfig {
   Duration read_max = std::chrono::microseconds(300);
   Duration sync_min = std::chrono::microseconds(100);
   Duration sync_max = std::chrono::microseconds(2000);
-  uint32_t slowdown = 1;       // multiplies every latency
-  uint32_t sync_slowdown = 1;  // and this that of writes, as when reads come from memory
-  bool defers = false;         // every merge that allows it, as if all records were large
+  uint32_t slowdown = 1;          // multiplies every latency
+  uint32_t sync_slowdown = 1;     // and this that of writes, as when reads come from memory
+  bool defers = false;            // every merge that allows it, as if all records were large
+  bool loses_last_batch = false;  // the one under way when the power fails; else half of them
   // A planted bug: writes are answered before they are synced. Only to see that the checker sees
   // it.
   bool acknowledges_early = false;
@@ -37,7 +38,7 @@ struct DiskConfig {
 
   void recover() {
     slowdown = sync_slowdown = 1;
-    defers = false;
+    defers = loses_last_batch = false;
   }
 };
 
@@ -68,18 +69,21 @@ class Disk {
   // REQUIRES: the power is on.
   void submit(storage::StorageRequest request);
 
-  // What the engine holds now; nullopt: nothing.
+  // What the engine holds now, unless it is purged; nullopt: nothing.
   std::optional<std::string> read(const std::string& engine_key);
   // The record of this key of a client cannot be read any more, until the disk is replaced.
   void spoil(uint32_t partition, std::string_view key);
   // The store finds that by itself.
   void compact();
+  // A compaction drops what is purged, and sheds expired values. Some writes are followed by one.
+  void sweep() { engine_->sweep(); }
 
   DiskConfig& config() { return config_; }
   const DiskFigures& figures() const { return figures_; }
 
  private:
   static constexpr uint32_t kReadLanes = 2;
+  static constexpr uint64_t kBatchesPerSweep = 16;
   static constexpr Duration kLatencyMax = std::chrono::seconds(5);  // of the slowest disk
   using Batch = std::vector<storage::StorageRequest>;
 

@@ -100,6 +100,14 @@ void History::expired(OperationId id, storage::Version version, std::string_view
   see(id, {version, expiry, true}, {false, writer});
 }
 
+void History::shed(OperationId id, storage::Version version, storage::Version expiry) {
+  const Key& key = *operations_[id].key;
+  // An unknown version is of a put that has got no answer.
+  if (key.contents.contains(version) && !may_expire(key, {version, expiry}))
+    return fail(describe(id) + " found shed what was put to stay");
+  see(id, {version, expiry, true});
+}
+
 History::OperationId History::find_writer(OperationId get, storage::Version version,
                                           std::string_view value) {
   assert(operations_[get].kind == Kind::kGet);

@@ -45,6 +45,8 @@ class History {
   // The get found nothing, for the value of this version has expired.
   void expired(OperationId id, storage::Version version, std::string_view value,
                storage::Version expiry);
+  // Likewise, but its bytes are gone.
+  void shed(OperationId id, storage::Version version, storage::Version expiry);
 
   bool is_get(OperationId id) const { return operations_[id].kind == Kind::kGet; }
   bool is_delete(OperationId id) const { return operations_[id].kind == Kind::kDelete; }

@@ -16,7 +16,7 @@ constexpr std::array<const char*, node::kRules> kRuleNames = {
     "source-adopts",  "snapshot-in-order", "merge-sources",   "session-fence",   "synced-adoption",
     "empty-receiver", "tell-purged",       "close-first",     "equal-garbage",   "fence-repairs",
     "promise-writes", "promise-repairs",   "promise-accepts", "claim-first",     "find-in-log",
-    "end-by-leader"};
+    "end-by-leader",  "prefer-bytes",      "purge-to-claim"};
 constexpr size_t kNodes = 4;
 constexpr double kMinutes = 0.2;
 // Seeds that are run before it is looked whether one has failed.
@@ -48,7 +48,7 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
     const auto rule = static_cast<node::Rule>(i);
     options.rules = node::RuleSet::all_but(rule);
     // The rules of purging need no move to be broken, but luck; those of atomic keys need clients.
-    const bool is_atomic = rule > node::Rule::kFenceRepairs;
+    const bool is_atomic = rule > node::Rule::kFenceRepairs && rule != node::Rule::kPreferBytes;
     const bool is_purge = rule > node::Rule::kTellPurged && !is_atomic;
     const bool moves = !is_purge && !is_atomic;
     const uint64_t seeds = is_purge ? seeds_max * 10 : seeds_max;

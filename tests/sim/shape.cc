@@ -46,10 +46,17 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
                     .purge_age = milliseconds(random.range(0, 2000))};
   // In half of the runs purges do not wait for kept writes, which then come too late.
   cluster.repair.purge_hold = milliseconds(Random(seed).fork("hold").coin() ? 0 : 5000);
+  if (options.autopilot) {
+    cluster.spares = 5;
+    cluster.replication = cluster.replication == 5 && options.nodes >= 5 ? 5 : 3;
+    cluster.out_after = milliseconds(random.range(1000, 8000));
+  }
   return cluster;
 }
 
 WorkloadConfig workload_config(uint64_t seed, const SimulationOptions& options) {
+  // A lost write is missed only if it is not written over first.
+  if (options.autopilot) return {.cold_keys = 24, .think_max = milliseconds(400), .hot = 400'000};
   if (!options.restless) return {};
   Random random = Random(seed).fork("keys");
   // With few keys requests meet; with many, a lost write is not written over before it is missed.

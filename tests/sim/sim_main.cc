@@ -37,6 +37,7 @@ struct Flags {
   double minutes = 0.5;
   unsigned jobs = 2;
   bool topology = false;
+  bool autopilot = false;
   bool restless = false;
   bool lasting_cuts = false;
   bool causal = false;
@@ -58,8 +59,9 @@ std::string command_line(const Flags& flags, uint64_t seed) {
   return "build/torc_sim --seed " + std::to_string(seed) + " --nodes " +
          std::to_string(flags.nodes) + " --faults " + flags.faults + " --minutes " +
          CLI::detail::to_string(flags.minutes) + (flags.topology ? " --topology" : "") +
-         (flags.restless ? " --restless" : "") + (flags.lasting_cuts ? " --lasting-cuts" : "") +
-         (flags.causal ? " --causal" : "") + (flags.atomic ? " --atomic" : "") +
+         (flags.autopilot ? " --autopilot" : "") + (flags.restless ? " --restless" : "") +
+         (flags.lasting_cuts ? " --lasting-cuts" : "") + (flags.causal ? " --causal" : "") +
+         (flags.atomic ? " --atomic" : "") +
          (flags.without.empty() ? "" : " --without " + flags.without);
 }
 
@@ -143,7 +145,10 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(0.01, 100000.0));
   app.add_option("--jobs", flags.jobs, "processes for a range (default 2)")
       ->check(CLI::Range(1, 256));
-  app.add_flag("--topology", flags.topology, "operators change the topology while clients work");
+  auto* topology = app.add_flag("--topology", flags.topology,
+                                "operators change the topology while clients work");
+  app.add_flag("--autopilot", flags.autopilot, "machines die, return and arrive, with no operator")
+      ->excludes(topology);
   app.add_flag("--restless", flags.restless, "more changes, and more requests for fewer keys");
   app.add_flag("--lasting-cuts", flags.lasting_cuts, "some links stay cut while clients work");
   app.add_flag("--causal", flags.causal, "clients of causal keys in every run, not in every fifth");
@@ -164,7 +169,12 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "torc_sim: %s\n", faults.error().c_str());
     return kUsage;
   }
+  if (flags.autopilot && flags.nodes < 3) {
+    std::fprintf(stderr, "torc_sim: --autopilot needs at least 3 nodes\n");
+    return kUsage;
+  }
   SimulationOptions options;
+  options.autopilot = flags.autopilot;
   options.nodes = flags.nodes;
   options.faults = *faults;
   options.time = torc::Duration(static_cast<int64_t>(flags.minutes * 60e6));

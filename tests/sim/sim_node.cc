@@ -380,6 +380,7 @@ void SimNode::answer(node::RequestId id, node::Reply reply) {
 }
 
 void SimNode::log(node::LogLevel level, std::string_view text) {
+  if (level == node::LogLevel::kWarning) last_warning_ = text;
   if (!world_.trace.verbose()) return;
   static constexpr const char* kNames[] = {"debug", "info", "warning", "error"};
   world_.trace.say(world_.queue.now(), index_,

@@ -110,6 +110,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void set_deaf(bool deaf) { deaf_ = deaf; }
   // Runs `trap` right before this life next stores an epoch; it may end the life only later.
   void set_trap(EventQueue::Action trap) { trap_ = std::move(trap); }
+  const std::string& last_warning() const { return last_warning_; }
   // When it was last started or resumed.
   Instant awake_since() const { return awake_since_; }
 
@@ -179,6 +180,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   Duration boot_{0};           // what the monotonic clock is ahead of the virtual one in this life
   std::optional<Instant> timer_;
   std::optional<std::string> stop_reason_;
+  std::string last_warning_;
   bool data_lost_ = false;
   bool is_draining_ = false;
   size_t unanswered_ = 0;  // requests of this life

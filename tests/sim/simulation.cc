@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "tests/sim/atomic_workload.h"
+#include "tests/sim/attrition.h"
 #include "tests/sim/causal_workload.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/history.h"
@@ -25,6 +27,7 @@ namespace {
 constexpr uint64_t kEventsMax = 5'000'000;
 // After the last fault: gossip redials and pushes its whole state every 30 s.
 constexpr Duration kSettleMax = seconds(120);
+constexpr Duration kSettlePace = milliseconds(200);  // a look costs more than the events between
 constexpr Duration kClogMax = seconds(12);
 // Clocks that were two minutes ahead need eight times as long to be caught up (ExpiryClock).
 constexpr Duration kAlarmMax = seconds(3600);
@@ -43,6 +46,10 @@ class Run {
         causal_(cluster_, shape_.causal_clients, cluster_.random().fork("causal")),
         atomic_(cluster_, shape_.atomic_clients, cluster_.random().fork("atomic")),
         operators_(cluster_, shape_.operators, cluster_.random().fork("operators")) {
+    if (options.autopilot) {
+      attrition_.emplace(cluster_, options.nodes, shape_.cluster.out_after,
+                         cluster_.random().fork("attrition"));
+    }
     NetworkConfig& network = cluster_.network().config();
     if (random_.chance(250'000)) {  // machines far apart
       network.latency_min = milliseconds(5);
@@ -112,10 +119,13 @@ class Run {
     workload_.start();
     causal_.start();
     atomic_.start();
-    if (!faults_.active()) faults_.start();
+    // Among many other faults the autopilot has few chances.
+    if (!faults_.active() && !(attrition_ && random_.coin())) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
+    if (attrition_) attrition_->start();
     step(options_.time, [] { return false; });
     faults_.heal();
+    if (attrition_ && cluster_.verdict().clean()) attrition_->end();
     workload_.stop();
     causal_.stop();
     atomic_.stop();
@@ -161,12 +171,16 @@ class Run {
     // Messages on links that were clogged still stand in their queue.
     step(kClogMax, [] { return false; });
     const bool topology = options_.topology;
-    const auto is_settled = [&] { return topology ? operators_.is_whole() : cluster_.settled(); };
-    if (!step(topology ? 3 * kSettleMax : kSettleMax, is_settled)) {
-      fail_stuck("the cluster did not settle after all faults had ended");
+    const auto is_settled = [&] {
+      if (attrition_) return attrition_->what_is_missing().empty();
+      return topology ? operators_.is_whole() : cluster_.settled();
+    };
+    if (!step(topology || attrition_ ? 3 * kSettleMax : kSettleMax, is_settled, kSettlePace)) {
+      fail_stuck("the cluster did not settle after all faults had ended" +
+                 (attrition_ ? ": " + attrition_->what_is_missing() : ""));
     }
     // An agreement that was stuck may yet begin a move.
-    if (!step(kAlarmMax, [&] { return alarms_standing() == 0 && is_settled(); })) {
+    if (!step(kAlarmMax, [&] { return alarms_standing() == 0 && is_settled(); }, kSettlePace)) {
       fail_stuck("an alarm still stands after all faults have ended");
     }
   }
@@ -245,7 +259,7 @@ class Run {
   }
 
   // Runs until `done` or for `limit`, or until the run has failed; true when done.
-  bool step(Duration limit, const std::function<bool()>& done) {
+  bool step(Duration limit, const std::function<bool()>& done, Duration pace = milliseconds(5)) {
     const Instant end = cluster_.now() + limit;
     while (cluster_.verdict().clean() && !done()) {
       if (cluster_.now() >= end) return false;
@@ -253,7 +267,7 @@ class Run {
         fail_stuck("too many events: something goes round in circles");
         return false;
       }
-      cluster_.queue().run_until(std::min(end, cluster_.now() + milliseconds(5)));
+      cluster_.queue().run_until(std::min(end, cluster_.now() + pace));
     }
     return cluster_.verdict().clean();
   }
@@ -296,6 +310,7 @@ class Run {
         .aborted = changes.aborted,
         .disks_lost = changes.disks_lost,
         .disks_old = changes.disks_old,
+        .attrition = attrition_ ? attrition_->figures() : AttritionFigures(),
         .crashes = faults.crashes,
         .stops = faults.stops,
         .mass_crashes = faults.mass_crashes,
@@ -327,6 +342,7 @@ class Run {
   CausalWorkload causal_;
   AtomicWorkload atomic_;
   Operators operators_;
+  std::optional<Attrition> attrition_;
 };
 
 }  // namespace

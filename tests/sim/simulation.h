@@ -21,6 +21,8 @@ struct SimulationOptions {
   node::RuleSet rules{};
   // Operators change the topology meanwhile.
   bool topology = false;
+  // Instead machines die, return and arrive, and the autopilot sees to it. Needs 3 nodes.
+  bool autopilot = false;
   // Many changes and many requests for few keys, so that they meet more often.
   bool restless = false;
   // Other cuts end before the daemons have found them.

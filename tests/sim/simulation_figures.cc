@@ -26,6 +26,7 @@ void SimulationFigures::add(const SimulationFigures& other) {
   aborted += other.aborted;
   disks_lost += other.disks_lost;
   disks_old += other.disks_old;
+  attrition.add(other.attrition);
   crashes += other.crashes;
   stops += other.stops;
   mass_crashes += other.mass_crashes;
@@ -54,9 +55,12 @@ std::string SimulationFigures::to_string() const {
                 n(rejoined) + " daemons joined anew, " + n(disks_lost) + " disks lost, " +
                 n(disks_old) + " went back in time\n"
           : "";
-  return work + "acknowledged: " + n(puts) + " puts, " + n(deletes) + " deletes, " + n(expires) +
-         " expiries; read: " + n(gets_found) + " values, " + n(gets_absent) + " absent (" +
-         n(gets_expired) + " expired); causal: " + n(causal_writes) + " writes, " +
+  const std::string machines = attrition.destroyed + attrition.arrived + attrition.gone_out > 0
+                                   ? attrition.to_string() + "\n"
+                                   : "";
+  return work + machines + "acknowledged: " + n(puts) + " puts, " + n(deletes) + " deletes, " +
+         n(expires) + " expiries; read: " + n(gets_found) + " values, " + n(gets_absent) +
+         " absent (" + n(gets_expired) + " expired); causal: " + n(causal_writes) + " writes, " +
          n(causal_reads) + " reads\n" + atomic.to_string() +
          "\nnot answered so: " + n(unavailable) + " unavailable, " + n(timeouts) + " timeouts, " +
          n(errors) + " errors, " + n(unknown) + " unknown\n" + "faults: " + n(crashes) +

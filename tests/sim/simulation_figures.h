@@ -6,6 +6,7 @@
 #include <string>
 
 #include "tests/sim/atomic_workload.h"
+#include "tests/sim/attrition.h"
 
 namespace torc::sim {
 
@@ -33,6 +34,7 @@ struct SimulationFigures {
   uint64_t aborted = 0;
   uint64_t disks_lost = 0;
   uint64_t disks_old = 0;
+  AttritionFigures attrition{};
   uint64_t crashes = 0;
   uint64_t stops = 0;
   uint64_t mass_crashes = 0;

@@ -210,6 +210,7 @@ void Workload::hear_get(History::OperationId id, Instant asked_at, const node::G
   ++figures_.gets_absent;
   if (!record->version || record->tombstone) return history_.absent(id, record->version);
   ++figures_.gets_expired;
+  if (record->is_shed) return history_.shed(id, record->version, expiry);
   history_.expired(id, record->version, record->value, expiry);
 }
 

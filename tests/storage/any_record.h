@@ -25,7 +25,8 @@ inline RecordView any_record() {
     record.version = any_version();
     record.tombstone = *rc::gen::inRange(0, 4) == 0;
     if (!record.tombstone) record.value = kValues[*rc::gen::inRange<size_t>(0, kValues.size())];
-    if (*rc::gen::inRange(0, 4) == 0) record.unknown_fields = "\x78\x05";  // field 15, varint 5
+    if (*rc::gen::inRange(0, 4) == 0)
+      record.unknown_fields = "\xa0\x06\x05";  // field 100, varint 5
   }
   if (*rc::gen::inRange(0, 2) != 0) {
     record.expiry = {.version = any_version(),

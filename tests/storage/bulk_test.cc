@@ -8,6 +8,7 @@
 #include "storage/purge.h"
 #include "storage/record.h"
 #include "tests/storage/faulty_engine.h"
+#include "tests/storage/purging.h"
 
 namespace torc::storage::bulk_test {
 namespace {
@@ -198,8 +199,7 @@ TEST_CASE(
   source.put(3, "kept", value_record(5, "source"));
   source.put(3, "deleted", encode({.version = {7, NodeId{1}}, .tombstone = true}));
   CHECK(source.read({.partitions = {3, 4}}).purged == std::vector<uint64_t>{0, 0});
-  REQUIRE(
-      source.ask(PurgeRecords{.partition = 3, .end = kPositionsEnd, .mark = {10, 0}}).status.ok());
+  purge_partition(*source.executor, {.partition = 3, .mark = {10, 0}});
   const ReadBlockResult block = source.read({.partitions = {3, 4}});
   CHECK(keys(block.block) == "3/kept");
   CHECK(block.purged == std::vector<uint64_t>{10, 0});

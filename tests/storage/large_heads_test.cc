@@ -7,6 +7,7 @@
 #include "storage/key_codec.h"
 #include "tests/storage/any_record.h"
 #include "tests/storage/faulty_engine.h"
+#include "tests/storage/purging.h"
 
 namespace torc::storage::large_heads_test {
 namespace {
@@ -100,7 +101,7 @@ TEST_CASE("large heads: a record that was dropped or purged wins no more") {
     run(executor, {{0, DropPartitions{{0}}}});
   }
   SUBCASE("purged") {
-    run(executor, {{0, PurgeRecords{0, 0, kPositionsEnd, {.hlc = 100, .expired_ms = 100}}}});
+    purge_partition(executor, {.mark = {.hlc = 100, .expired_ms = 100}});
   }
   REQUIRE_FALSE(stored(engine));
   CHECK(merged(executor, {.version = kOld}).stored == kOld);

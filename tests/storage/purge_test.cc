@@ -9,6 +9,7 @@
 #include "storage/memory_engine.h"
 #include "storage/reconcile.h"
 #include "storage/record.h"
+#include "tests/storage/purging.h"
 
 namespace torc::storage::purge_test {
 namespace {
@@ -47,9 +48,11 @@ struct PurgeBench {
   PartitionDigest digest(uint32_t leaves, PurgeMark mark = {}) {
     return ask<ReadDigestResult>(ReadDigest{kPartition, 0, leaves, mark}).digest;
   }
+  Purged purge(PurgeMark mark, bool is_disk_low = false) {
+    return purge_partition(executor, {.partition = kPartition, .mark = mark}, is_disk_low);
+  }
   bool holds(const std::string& key) {
-    const std::vector<std::string> keys{data_key(kPartition, key)};
-    return engine.multi_get(keys).front()->has_value();
+    return !ask<ReadRecordResult>(ReadRecord{kPartition, key}).record.empty();
   }
 };
 
@@ -70,10 +73,8 @@ TEST_CASE("purge: old tombstones and expired values go, everything else stays") 
   bench.store("expired", value_of(5, 1000));
   bench.store("expires later", value_of(5, 1001));
   CHECK(bench.ask<ReadUsageResult>(ReadUsage{}).keys == 3);
-  const auto purged = bench.ask<PurgeRecordsResult>(
-      PurgeRecords{.partition = kPartition, .end = kPositionsEnd, .mark = {10, 1000}});
+  const auto purged = bench.purge({10, 1000});
   CHECK(purged.records == 2);
-  CHECK(purged.next == kPositionsEnd);
   CHECK_FALSE(bench.holds("deleted"));
   CHECK_FALSE(bench.holds("expired"));
   for (const char* key : {"value", "deleted later", "expires later"}) CHECK(bench.holds(key));
@@ -88,8 +89,7 @@ TEST_CASE("purge: the space of deleted values is given back once their tombstone
     bench.store(key, tombstone_of(6));
   }
   CHECK(bench.engine.given_back == 0);
-  bench.ask<PurgeRecordsResult>(
-      PurgeRecords{.partition = kPartition, .end = kPositionsEnd, .mark = {10, 0}});
+  bench.purge({10, 0});
   CHECK(bench.engine.given_back == 1);
 }
 
@@ -97,10 +97,7 @@ TEST_CASE("purge: a disk that is nearly full gets its space back, however little
   for (const bool is_disk_low : {false, true}) {
     PurgeBench bench;
     bench.store("k", tombstone_of(6));
-    bench.ask<PurgeRecordsResult>(PurgeRecords{.partition = kPartition,
-                                               .end = kPositionsEnd,
-                                               .mark = {10, 0},
-                                               .is_disk_low = is_disk_low});
+    bench.purge({10, 0}, is_disk_low);
     CHECK(bench.engine.given_back == (is_disk_low ? 1 : 0));
   }
 }
@@ -110,8 +107,7 @@ TEST_CASE("purge: a value whose expiry was changed lately stays") {
   RecordView record = value_of(5);
   record.expiry = {at(11), at(5), 1000};
   bench.store("k", record);
-  bench.ask<PurgeRecordsResult>(
-      PurgeRecords{.partition = kPartition, .end = kPositionsEnd, .mark = {10, 1000}});
+  bench.purge({10, 1000});
   CHECK(bench.holds("k"));
 }
 
@@ -121,8 +117,7 @@ TEST_CASE("purge: an old tombstone that was claimed lately stays") {
   claim.claimed_at = 11;
   bench.store("key", claim);
   for (const uint64_t mark : {10, 11}) {
-    bench.ask<PurgeRecordsResult>(
-        PurgeRecords{.partition = kPartition, .end = kPositionsEnd, .mark = {mark, 0}});
+    bench.purge({mark, 0});
     CHECK(bench.holds("key") == (mark < 11));
   }
 }
@@ -130,19 +125,10 @@ TEST_CASE("purge: an old tombstone that was claimed lately stays") {
 TEST_CASE("purge: a large partition is purged in pieces") {
   PurgeBench bench;
   for (int k = 0; k < 50; ++k) bench.store("k" + std::to_string(k), tombstone_of(5));
-  uint64_t from = 0;
-  uint64_t records = 0;
-  int pieces = 0;
-  while (from < kPositionsEnd) {
-    const auto purged =
-        bench.ask<PurgeRecordsResult>(PurgeRecords{kPartition, from, kPositionsEnd, {10, 0}, 100});
-    CHECK(purged.next > from);
-    from = purged.next;
-    records += purged.records;
-    ++pieces;
-  }
-  CHECK(records == 50);
-  CHECK(pieces > 5);
+  const Purged purged =
+      purge_partition(bench.executor, {.partition = kPartition, .mark = {10, 0}, .bytes_max = 100});
+  CHECK(purged.records == 50);
+  CHECK(purged.pieces > 5);
   CHECK(bench.digest(1).records == 0);
 }
 

@@ -135,8 +135,8 @@ TEST_CASE("record: a claim without a time, as older versions write it, is kept a
 
 TEST_CASE("record: fields of a later version are passed over") {
   const std::string encoded = encode({.version = {7, NodeId{1}}, .value = "v"});
-  const std::string_view unknown_field = "\x78\x05";  // field 15, varint 5
-  std::string later(1, static_cast<char>(encoded[0] + 2));
+  const std::string_view unknown_field = "\xa0\x06\x05";  // field 100, varint 5
+  std::string later(1, static_cast<char>(encoded[0] + 3));
   later.append(encoded.substr(1, static_cast<size_t>(encoded[0])))
       .append(unknown_field)
       .append("v");
@@ -147,7 +147,8 @@ TEST_CASE("record: fields of a later version are passed over") {
 }
 
 TEST_CASE("record: a join keeps the fields of a later version, with their value") {
-  const std::string long_field = "\x7a\xc8\x01" + std::string(200, 'f');  // field 15, 200 bytes
+  const std::string long_field =
+      "\xa2\x06\xc8\x01" + std::string(200, 'f');  // field 100, 200 bytes
   const Version version{7, NodeId{1}};
   const std::string later =
       encode({.version = version, .value = "v", .unknown_fields = long_field});

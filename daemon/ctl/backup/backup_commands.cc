@@ -95,6 +95,8 @@ std::vector<Holder> members_of(const Json& status) {
   const Json stuck = status.value("waiting_for_disks", Json::array());
   std::vector<Holder> holders;
   for (const Json& member : status["members"]) {
+    if (member.value("state", Json()) == "out" && member.value("liveness", Json()) != "alive")
+      continue;
     Holder holder{member["name"].get<std::string>(), address_of(member),
                   status.value("cluster_id", Json())};
     holder.is_stuck = std::find(stuck.begin(), stuck.end(), holder.name) != stuck.end();

@@ -142,7 +142,7 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
     const std::vector<storage::Engine*> stores = owners_of(partition);
     const Status read = storage::visit_joined(
         stores, partition, kept_, [&](std::string_view key, const storage::RecordView& record) {
-          if (!storage::is_key(record)) return true;
+          if (!record.is_live(0)) return true;
           const auto found = key_of(key, record, lead_ms);
           outcome = found ? visitor(*found) : std::unexpected(found.error());
           return outcome.has_value();
@@ -208,7 +208,7 @@ std::expected<size_t, std::string> visit_store(storage::Engine& store, const std
     const auto record = storage::RecordView::parse(encoded);
     if (!key || !record) {
       outcome = std::unexpected("a stored record is malformed");
-    } else if (storage::is_key(*record)) {
+    } else if (record->is_live(0)) {
       const auto found = key_of(key->key, *record, lead_ms);
       outcome = found ? visitor(*found) : std::unexpected(found.error());
     }

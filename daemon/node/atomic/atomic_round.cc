@@ -6,6 +6,7 @@
 
 #include "daemon/node/base/owners.h"
 #include "daemon/node/data/causal_context.h"
+#include "daemon/node/data/join_replies.h"
 #include "daemon/node/time/clock_alarms.h"
 #include "storage/reconcile.h"
 
@@ -544,8 +545,8 @@ void AtomicRound::join_in(uint32_t index, std::string record) {
     return;
   }
   std::string siblings;
-  std::string joined = storage::encode(
-      storage::join(*RecordView::parse(base), *RecordView::parse(record), siblings));
+  std::string joined = storage::encode(join_replies(
+      *RecordView::parse(base), *RecordView::parse(record), siblings, runtime().config.rules));
   if (joined != base) holders_ = joined == record ? bit : 0;
   base = std::move(joined);
 }

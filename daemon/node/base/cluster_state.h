@@ -22,6 +22,7 @@ class ClusterState {
   membership::Gossip* gossip = nullptr;  // null until it has started. Set by GossipLink.
   // Daemons that follow another topology were heard lately. Set by TopologyKeeper.
   bool is_forked = false;
+  uint64_t told_epoch = 0;  // the highest that another member has told of. Set by TopologyKeeper.
   // Where the members were last met, this daemon included; empty unless it has moved. Set by
   // AddressBook.
   std::map<NodeId, Address> last_met{};
@@ -44,6 +45,8 @@ class ClusterState {
   // The member's name for logs and errors; its id when the topology does not contain it.
   std::string name_of(NodeId id) const;
 
+  // This daemon is out, or has yet to learn whether it is.
+  bool may_be_out() const { return told_epoch > view->epoch() || named_in_topology(self)->out(); }
   // Whether gossip knows the member at another address than this.
   bool is_elsewhere(NodeId id, const Address& address) const;
 

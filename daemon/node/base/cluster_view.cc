@@ -19,7 +19,10 @@ std::expected<std::shared_ptr<const ClusterView>, std::string> ClusterView::buil
   auto source = decode(*topology, body.ring(), Side::kFrom);
   if (!source) return std::unexpected(source.error());
   std::shared_ptr<ClusterView> view(new ClusterView(topology, *std::move(source)));
-  if (body.transition().empty()) return view;
+  if (body.transition().empty()) {
+    view->find_gone_out();
+    return view;
+  }
 
   pb::Transition& transition = view->transition_;
   if (!transition.ParseFromString(body.transition()) || transition.id() == 0 ||
@@ -32,7 +35,17 @@ std::expected<std::shared_ptr<const ClusterView>, std::string> ClusterView::buil
   view->settled_ = PartitionSet(transition.settled(), view->partitions());
   transition.clear_target();
   transition.clear_settled();
+  view->find_gone_out();
   return view;
+}
+
+void ClusterView::find_gone_out() {
+  for (const pb::TopologyMember& member : topology_->body().members()) {
+    if (membership::is_out(member)) gone_out_.insert({member.id()});
+  }
+  for (uint32_t partition = 0; partition < partitions() && !gone_out_.empty(); ++partition) {
+    for (const NodeId owner : owners(partition)) gone_out_.erase(owner);
+  }
 }
 
 std::expected<ClusterView::Table, std::string> ClusterView::decode(

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -35,6 +36,11 @@ class ClusterView {
   uint64_t epoch() const { return topology_->epoch(); }
   uint64_t digest() const { return topology_->digest(); }
   bool has_one_member() const { return topology_->body().members_size() == 1; }
+  // A member, and not one that is out and owns nothing any more. Nobody waits for the others.
+  bool counts(NodeId member) const {
+    return topology_->find(member) != nullptr && !gone_out_.contains(member);
+  }
+  size_t counted_members() const { return topology_->body().members().size() - gone_out_.size(); }
   uint32_t partitions() const { return source_.table.partitions(); }
   uint32_t partition_of(std::string_view key) const;
   // While one daemon takes the place of another, both have the name: "the former n3", "the new n3".
@@ -97,6 +103,7 @@ class ClusterView {
   static std::expected<Table, std::string> decode(const membership::Topology& topology,
                                                   std::string_view bytes, Side side);
   ClusterView(std::shared_ptr<const membership::Topology> topology, Table source);
+  void find_gone_out();
   const Table& newest() const { return target_ ? *target_ : source_; }
 
   std::shared_ptr<const membership::Topology> topology_;
@@ -104,6 +111,7 @@ class ClusterView {
   std::optional<Table> target_;  // in a transition
   pb::Transition transition_;    // without its tables and bits
   PartitionSet settled_;
+  std::set<NodeId> gone_out_;
 };
 
 }  // namespace torc::node

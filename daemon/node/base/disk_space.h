@@ -24,6 +24,10 @@ struct DiskSpace {
   constexpr uint64_t reserve() const {
     return std::clamp(total / 10, std::min(kReserveMin, total / 4), kReserveMax);
   }
+  // No data moves here with less free. Clients' writes go on down to the reserve.
+  constexpr uint64_t reserve_for_moves() const {
+    return std::clamp(total / 5, reserve(), 2 * kReserveMax);
+  }
   // The part of a reserve that not even deletions may take.
   static constexpr uint64_t floor_of(uint64_t reserve) { return reserve / 4; }
   // An alarm about less than `limit` free bytes ends at so many, or it would change all the time.

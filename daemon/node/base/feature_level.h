@@ -10,9 +10,10 @@ namespace torc::node {
 // A change that adds a message, a kind of record or a kind of step adds a level, and names it in
 // needed_level.cc.
 enum class FeatureLevel : uint32_t {
-  kFirst = 0,     // the programs before there were levels
-  kSetRange = 1,  // the atomic step SET_RANGE
+  kFirst = 0,        // the programs before there were levels
+  kSetRange = 1,     // the atomic step SET_RANGE
+  kSelfHealing = 2,  // members that are out, records that are shed, and purges in bulk
 };
-constexpr FeatureLevel kFeatureLevelMax = FeatureLevel::kSetRange;
+constexpr FeatureLevel kFeatureLevelMax = FeatureLevel::kSelfHealing;
 
 }  // namespace torc::node

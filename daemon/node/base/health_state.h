@@ -2,13 +2,20 @@
 // health/; all other parts get it as const.
 #pragma once
 
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/refusals.h"
 
 namespace torc::node {
+
+struct DiskUse {
+  uint64_t bytes = 0;
+  std::optional<uint64_t> room{};  // for data that moves there; nullopt: unknown
+};
 
 class HealthState {
  public:
@@ -31,6 +38,8 @@ class HealthState {
   std::set<NodeId> flapping{};
   // The same as other members find it. Set by StreamWatch.
   std::map<NodeId, std::set<NodeId>> others_flapping{};
+  // As their probes have told. Set by StreamWatch.
+  std::map<NodeId, DiskUse> disks{};
   // Other members whose last message said that they are doubtful. Set by ServiceWatch.
   std::set<NodeId> doubtful_members{};
 

@@ -36,6 +36,8 @@ FeatureLevel level_of_command(const pb::AtomicCommand& command) {
 }  // namespace
 
 FeatureLevel needed_level(const Request& request) {
+  const auto* const autopilot = std::get_if<AutopilotRequest>(&request);
+  if (autopilot != nullptr && !autopilot->is_question()) return FeatureLevel::kSelfHealing;
   const auto* const atomic = std::get_if<AtomicRequest>(&request);
   return atomic != nullptr ? level_of_command(atomic->command) : FeatureLevel::kFirst;
 }

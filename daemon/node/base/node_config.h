@@ -18,7 +18,7 @@ constexpr size_t kSmallBytesMax = 16 << 10;
 
 // How copies are kept equal in the background (repair/comparer.h).
 struct RepairConfig {
-  Duration pass_interval = std::chrono::seconds(60);  // between two looks at all partitions
+  Duration pass_interval = std::chrono::seconds(15);  // between two looks at all partitions
   Duration settle_time = std::chrono::seconds(5);     // after a member has come or gone
   // Deleted and expired records are kept so long at least: a write that is on its way when its time
   // is closed has to begin anew.
@@ -73,6 +73,7 @@ struct NodeConfig {
   uint32_t replication = 3;
   uint32_t partitions = 4096;
   std::string policy = "balanced";
+  Duration out_after = std::chrono::minutes(15);  // of the autopilot; 0: never
 
   // How long data is kept after its partition was settled on other members.
   Duration cleanup_grace = std::chrono::seconds(60);

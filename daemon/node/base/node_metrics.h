@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,12 +54,15 @@ struct NodeMetrics {
   uint64_t operation_bytes = 0;  // values and records held for them
   uint64_t members_alive = 0;
   uint64_t members_suspect = 0;
-  uint64_t members_dead = 0;
+  uint64_t members_dead = 0;  // without those that are out and own nothing
+  uint64_t members_out = 0;
   uint64_t local_health = 0;   // 0 well, up to 8
   uint64_t probes_failed = 0;  // without an answer
   uint64_t refutations = 0;    // of suspicions about this daemon
   uint64_t keys = 0;
   uint64_t bytes = 0;
+  uint64_t uncompressed_bytes = 0;
+  std::optional<uint64_t> room_for_moves{};  // bytes of the disk that data may move into
   uint64_t alarms = 0;
   ConditionBits conditions{};  // those of the alarms, and those of the cluster before they are one
   uint64_t partitions = 0;

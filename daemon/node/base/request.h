@@ -3,6 +3,7 @@
 // values.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -179,6 +180,16 @@ struct MigrationRequest {
   bool is_question() const { return !rate && !paused; }
 };
 
+// The policy of the autopilot; with neither set, a question what it does next.
+constexpr std::chrono::milliseconds kOutAfterMin = std::chrono::seconds(1);
+constexpr std::chrono::milliseconds kAutopilotTimeMax = std::chrono::days(365);
+struct AutopilotRequest {
+  std::optional<std::chrono::milliseconds> out_after{};  // 0: never
+  std::optional<std::chrono::milliseconds> hold{};       // from now on; 0 ends a hold
+
+  bool is_question() const { return !out_after && !hold; }
+};
+
 // Has the copies of all partitions compared now, or of one. Answered at once; how far it is stands
 // in the status.
 struct RepairRequest {
@@ -199,7 +210,7 @@ using Request =
     std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, ScanRequest, KeysRequest,
                  OwnersRequest, RingRequest, SizeRequest, StatusRequest, InfoRequest, TimeRequest,
                  PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
-                 AcceptLossRequest, BackupRequest, HangUp>;
+                 AcceptLossRequest, BackupRequest, AutopilotRequest, HangUp>;
 
 struct GetReply {
   bool found = false;

@@ -30,8 +30,11 @@ enum class Rule : uint8_t {
   kClaimFirst,      // a quorum notes that a key becomes atomic before an atomic value is written
   kFindInLog,       // a leader looks whether the commands were carried out already
   kEndByLeader,  // a read finds an atomic value expired only once its leader has written that down
+  // Of garbage (storage/garbage.h):
+  kPreferBytes,   // of one value, a reader takes the copy that has not shed its bytes
+  kPurgeToClaim,  // an atomic key becomes plain only in a second purge
 };
-constexpr uint8_t kRules = 21;
+constexpr uint8_t kRules = 23;
 
 class RuleSet {
  public:

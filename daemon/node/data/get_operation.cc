@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "daemon/node/data/causal_context.h"
+#include "daemon/node/data/join_replies.h"
 #include "storage/reconcile.h"
 
 namespace torc::node {
@@ -211,13 +212,13 @@ bool GetOperation::join_in(uint32_t index, std::string record) {
   assert(mine.has_value());
   if (!theirs) return false;
   std::string siblings;
-  const RecordView joined = storage::join(*mine, *theirs, siblings);
+  const RecordView joined = join_replies(*mine, *theirs, siblings, runtime().config.rules);
   expires_at_ = joined.expires_at();
   if (joined == *mine) {
-    if (joined == *theirs) holders_ |= bit;
+    if (holds(*theirs, joined)) holders_ |= bit;
   } else if (joined == *theirs) {
+    holders_ = (holds(*mine, joined) ? holders_ : 0) | bit;
     read_ = std::move(record);
-    holders_ = bit;
   } else {
     read_ = storage::encode(joined);
     holders_ = 0;
@@ -232,7 +233,7 @@ bool GetOperation::covers(const std::string& record) const {
   std::string siblings;
   // What was written under a newer ballot may not build on this one.
   return mine && theirs && mine->ballot == theirs->ballot &&
-         storage::join(*mine, *theirs, siblings) == *theirs;
+         holds(*theirs, storage::join(*mine, *theirs, siblings));
 }
 
 bool GetOperation::may_be_purged() const {
@@ -315,13 +316,13 @@ void GetOperation::tell_client() {
   GetReply reply;
   if (record->version != storage::kNeverWritten) reply.version = record->version;
   if (!reply.version) reply.read_at = runtime().clock();
-  reply.found = storage::is_key(*record);
+  reply.found = record->is_live(0);
   reply.causal = record->has_siblings();
   reply.is_atomic = bool{record->ballot};
   if (expires_at_ != 0) {
     // Below a majority one replica's floor is enough. Its time is not: that promises nothing.
     const Expiry judged = judge_expiry();
-    reply.found = judged.past == 0 || majority().is_blocked_by(judged.ahead);
+    reply.found &= judged.past == 0 || majority().is_blocked_by(judged.ahead);
     reply.expires_at_ms = static_cast<int64_t>(expires_at_);
     reply.now_ms = static_cast<int64_t>(services().expiry.begin_ms().value_or(0));
   }
@@ -444,7 +445,9 @@ bool GetOperation::expiry_is_settled() const {
   if (expires_at_ == 0) return true;
   if (time().is_searching) return false;
   const Expiry judged = judge_expiry();
-  return majority().is_met_by(judged.past) || majority().is_blocked_by(judged.ahead);
+  if (majority().is_met_by(judged.past)) return true;
+  // A shed value has expired by some owner's floor, which the time of the others is about to reach.
+  return majority().is_blocked_by(judged.ahead) && !RecordView::parse(read_)->is_shed;
 }
 
 bool GetOperation::needs_leader() const {

@@ -138,8 +138,8 @@ uint32_t HealOperation::newest() const {
     if ((compared() >> i & 1) == 0) continue;
     const auto best = RecordView::parse(records_[newest].record);
     const auto other = RecordView::parse(records_[i].record);
-    const auto order =
-        std::tie(best->ballot, best->version) <=> std::tie(other->ballot, other->version);
+    const auto order = std::tuple(best->ballot, best->version, !best->is_shed) <=>
+                       std::tuple(other->ballot, other->version, !other->is_shed);
     if (order < 0 || (order == 0 && is_self(i))) newest = i;
   }
   return newest;

@@ -130,7 +130,9 @@ void Operation::address_stand_ins(ReplicaSet away) {
     if (std::popcount(stand_ins_) == wanted) return;
     const auto at = (partition_ + static_cast<uint32_t>(i)) % static_cast<uint32_t>(members.size());
     const NodeId id{members[static_cast<int>(at)].id()};
-    const bool leaves = members[static_cast<int>(at)].role() == pb::LEAVING;
+    const pb::TopologyMember& member = members[static_cast<int>(at)];
+    // No purge waits for the writes that a member keeps while it is out.
+    const bool leaves = member.role() == pb::LEAVING || membership::is_out(member);
     if (leaves || index_of(id) || !cluster().is_live(id)) continue;
     stand_ins_ |= 1u << owner_count_;
     wanted += away >> owner_count_ & 1;

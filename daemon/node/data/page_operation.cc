@@ -106,6 +106,8 @@ void PageOperation::ask(uint32_t index) {
   page.set_from(query_.from);
   page.set_count(query_.keys_max);
   if (query_.after) page.set_after(*query_.after);
+  // Else a few live keys among many expired ones would take a round trip for each `count` of those.
+  if (!query_.wants_differences) page.set_now_ms(services().expiry.past_ms());
   tell_times(index, page);
   if (!is_self(index)) {
     send(index, ask_);

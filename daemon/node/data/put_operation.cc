@@ -227,6 +227,7 @@ bool PutOperation::may_go_on() const {
 
 bool PutOperation::may_be_newer() const {
   if (!written_at_ms_ || purged_hlc_ == 0) return true;
+  if (is_handoff_ && cluster().may_be_out()) return false;  // see repair/handoff.h
   return !met_newer_ && majority().is_met_by(stale_ | tally_.agreed_set());
 }
 

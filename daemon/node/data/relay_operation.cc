@@ -14,7 +14,8 @@ RelayOperation::RelayOperation(OperationServices& services, RequestId request_id
       (cluster().dismissal != nullptr ? *cluster().dismissal : view().topology()).body();
   for (const pb::TopologyMember& member : newest.members()) {
     const NodeId id{member.id()};
-    if (id != cluster().self && member.role() != pb::LEAVING) members_.push_back(id);
+    const bool stays = member.role() != pb::LEAVING && !membership::is_out(member);
+    if (id != cluster().self && stays) members_.push_back(id);
   }
   if (members_.empty()) return;
   // From a member on that depends on the partition, so that all get their share; the living first.

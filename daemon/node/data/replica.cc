@@ -264,6 +264,7 @@ void Replica::submit_page(uint64_t cookie, const pb::PageRequest& request) {
   ++runtime_.metrics.replica_reads;
   storage::ReadPage page{request.partition(), request.from(),
                          std::min(request.count(), kPageKeysMax), kPageBytesMax};
+  page.now_ms = request.now_ms();
   if (request.has_after()) page.after = request.after().substr(0, kKeyBytesMax);
   runtime_.submit(*this, cookie, std::move(page));
 }

@@ -27,6 +27,7 @@ void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& ke
   founded.partitions = runtime.config.partitions;
   founded.policy = runtime.config.policy;
   founded.feature_level = runtime.config.feature_level;
+  founded.out_after_ms = runtime.config.out_after / std::chrono::milliseconds(1);
 
   std::string wrong = check_newcomer(founded.founder);
   if (wrong.empty()) {

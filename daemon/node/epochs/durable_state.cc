@@ -47,7 +47,16 @@ Status DurableState::explain(const Status& error) {
                             "the identity cannot be read or stored: " + error.message()};
 }
 
-void DurableState::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
+NodeId DurableState::renew_id() {
+  for (id_ = {}; !id_;) id_.value = runtime_.env.random();
+  runtime_.submit(
+      *this, kRenewed,
+      storage::WriteMeta{{{std::string(kIdentityName), encode_identity(id_, 0, name_)}}});
+  return id_;
+}
+
+void DurableState::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+  if (cookie == kRenewed) return;  // if it failed, the first topology stores the identity
   if (!result.status.ok()) {
     return fail(explain(result.status).message(), result.status.code() == StatusCode::kCorruption);
   }

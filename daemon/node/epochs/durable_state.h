@@ -37,6 +37,8 @@ class DurableState final : public Part {
   // True once, when everything is durable and the daemon may send messages. If storage fails, the
   // daemon stops.
   bool take_ready() { return std::exchange(ready_, false); }
+  // REQUIRES: this daemon has never been told of an epoch that names it.
+  NodeId renew_id();
   void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
 
   // REQUIRES for the rest: take_ready() was true.
@@ -58,6 +60,8 @@ class DurableState final : public Part {
   const std::optional<pb::TopologyRecord>& topology() const { return topology_; }
 
  private:
+  static constexpr uint64_t kRenewed = 1;  // a cookie
+
   void fail(const std::string& why, bool is_damaged);
   // Returns what is wrong with the directory, or nothing.
   std::string take(const storage::ReadMetaResult& stored);

@@ -25,9 +25,10 @@ class Application {
       : before_(before), change_(change), steps_(change.steps), body_(body) {}
 
   std::string run() {
-    if (steps_.empty() && change_.joins.empty() && change_.replaces.empty()) {
+    if (steps_.empty() && change_.joins.empty() && change_.replaces.empty() && !change_.steering) {
       return "there is nothing to change";
     }
+    if (change_.steering) steer(*change_.steering);
     for (const auto& step : steps_.weights) set_weight(step);
     for (const auto& step : steps_.racks) set_rack(step);
     if (steps_.replication) set_replication(*steps_.replication);
@@ -63,6 +64,41 @@ class Application {
   bool touch(const std::string& name, std::string_view what) {
     return touched_.insert(std::string(what) + name).second ||
            fail(called(name) + " is named twice");
+  }
+
+  void steer(const EpochChange::Steering& steering) {
+    if (steering.epoch != before_.epoch())
+      return static_cast<void>(fail("the topology has moved on"));
+    for (const NodeId id : steering.members) {
+      pb::TopologyMember& steered =
+          *std::ranges::find(*body_.mutable_members(), id.value, &pb::TopologyMember::id);
+      switch (steering.kind) {
+        case EpochChange::Steering::Kind::kOut:
+          steered.set_role(pb::ACTIVE);
+          steered.set_out(true);
+          break;
+        case EpochChange::Steering::Kind::kIn:
+          steered.set_role(pb::JOINING);
+          break;
+        case EpochChange::Steering::Kind::kDrop:
+          drop(steered);
+          break;
+      }
+    }
+  }
+
+  void drop(pb::TopologyMember& newcomer) {
+    if (newcomer.out()) return newcomer.set_role(pb::ACTIVE);  // it was on its way back
+    uint64_t heir_of = 0;
+    for (pb::TopologyMember& former : *body_.mutable_members()) {
+      if (former.name() != newcomer.name() || former.role() != pb::LEAVING) continue;
+      former.set_role(pb::ACTIVE);
+      former.clear_has_no_vote();
+      heir_of = former.id();
+    }
+    erase_member(body_, {newcomer.id()});
+    body_.mutable_removed()->rbegin()->set_is_dropped(true);
+    body_.mutable_removed()->rbegin()->set_heir_of(heir_of);
   }
 
   void set_weight(const ChangeSteps::Weight& step) {
@@ -115,12 +151,14 @@ class Application {
       fail(called(name) + " cannot be removed and changed at once");
       return;
     }
-    const bool is_last = std::ranges::count_if(body_.members(), stays) == 1;
+    const bool is_last = stays(*found) && std::ranges::count_if(body_.members(), stays) == 1;
     if (is_last) {
       fail(called(name) + " is the last member");
       return;
     }
     touched_.insert(name);
+    // It owns nothing yet, and must not get a vote by leaving.
+    if (found->role() == pb::JOINING) return erase_member(body_, {found->id()});
     found->set_role(pb::LEAVING);
   }
 
@@ -137,6 +175,7 @@ class Application {
     heir.set_rack(old->rack());
     heir.set_role(pb::JOINING);
     heir.clear_has_no_vote();
+    heir.clear_out();
     if (old->role() == pb::JOINING) {
       erase_member(body_, {old->id()});  // it owns nothing yet
     } else {
@@ -163,6 +202,7 @@ class Application {
     added = newcomer;
     added.set_role(pb::JOINING);
     added.clear_has_no_vote();
+    added.clear_out();
   }
 
   bool is_new(const pb::TopologyMember& newcomer) {
@@ -174,11 +214,13 @@ class Application {
            fail(called(newcomer.name()) + " is a member already");
   }
 
-  static bool stays(const pb::TopologyMember& member) { return member.role() != pb::LEAVING; }
-  // As many copies as each partition has: members of weight 0 own none.
-  static uint32_t copies(const pb::TopologyBody& body) {
-    const auto owners = std::ranges::count_if(
-        body.members(), [](const auto& member) { return stays(member) && member.weight() > 0; });
+  static bool stays(const pb::TopologyMember& member) {
+    return member.role() != pb::LEAVING && !membership::is_out(member);
+  }
+  // As many copies as the members for which `owns` holds can keep of each partition.
+  template <typename Owns>
+  static uint32_t copies(const pb::TopologyBody& body, Owns owns) {
+    const auto owners = std::ranges::count_if(body.members(), owns);
     return std::min(static_cast<uint32_t>(owners), body.parameters().replication());
   }
 
@@ -186,9 +228,18 @@ class Application {
     body_.set_forced(steps_.force);
     std::ranges::sort(*body_.mutable_members(), {}, &pb::TopologyMember::id);
     const uint32_t wanted = body_.parameters().replication();
-    const uint32_t left = copies(body_);
+    const uint32_t left =
+        copies(body_, [](const auto& member) { return membership::share_of(member) > 0; });
+    // In a transition: before it began.
+    const uint32_t had = copies(before_.body(), [this](const pb::TopologyMember& member) {
+      const bool may_own = !member.out() || !before_.body().transition().empty();
+      return member.role() != pb::JOINING && member.weight() > 0 && may_own;
+    });
     // Of a table without any owner the claim policy says what is wrong.
-    if (steps_.force || left == 0 || left == wanted || left >= copies(before_.body())) return;
+    const bool keeps_owners =
+        steps_.empty() &&
+        (!change_.steering || change_.steering->kind != EpochChange::Steering::Kind::kOut);
+    if (steps_.force || keeps_owners || left == 0 || left == wanted || left >= had) return;
     fail("too few members would be left for " + std::to_string(wanted) +
          " copies of the data; add a member first, or set the replication to " +
          std::to_string(left) + " in the same plan" +
@@ -230,7 +281,8 @@ std::string leave_objection(const membership::Topology& before, const ChangeStep
     const auto goes = [&](const std::vector<std::string>& names) {
       return std::ranges::find(names, member.name()) != names.end();
     };
-    if (member.role() == pb::LEAVING || goes(steps.leaves) || goes(steps.removes)) continue;
+    if (member.role() == pb::LEAVING || membership::is_out(member)) continue;
+    if (goes(steps.leaves) || goes(steps.removes)) continue;
     ++left;
     if (!is_live(liveness_of(NodeId{member.id()}))) down.push_back(member.name());
   }
@@ -283,11 +335,16 @@ void erase_member(pb::TopologyBody& body, NodeId id) {
   if (too_many > 0) body.mutable_removed()->DeleteSubrange(0, too_many);
 }
 
+void activate(pb::TopologyMember& member) {
+  member.set_role(pb::ACTIVE);
+  member.clear_out();
+}
+
 void finish_roles(pb::TopologyBody& body) {
   std::vector<NodeId> gone;
   for (pb::TopologyMember& member : *body.mutable_members()) {
     if (member.role() == pb::LEAVING) gone.push_back({member.id()});
-    if (member.role() == pb::JOINING) member.set_role(pb::ACTIVE);
+    if (member.role() == pb::JOINING) activate(member);
     member.clear_has_no_vote();
   }
   for (const NodeId id : gone) erase_member(body, id);

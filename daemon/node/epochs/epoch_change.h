@@ -42,6 +42,18 @@ struct EpochChange {
   };
   std::map<NodeId, Addresses> moved{};
   ChangeSteps steps{};  // what an operator asked for
+  // A step of the autopilot (autopilot_rules.h). REQUIRES: nothing else.
+  struct Steering {
+    enum class Kind : uint8_t {
+      kOut,   // the members give up their shares and votes
+      kIn,    // they take them back
+      kDrop,  // they were joining, and own nothing
+    };
+    Kind kind = Kind::kOut;
+    std::vector<NodeId> members{};
+    uint64_t epoch = 0;  // for which it was found; it is refused in any other
+  };
+  std::optional<Steering> steering{};
 
   // These change the transition of this id, while it runs. REQUIRES: one of them, and nothing
   // above.
@@ -53,6 +65,13 @@ struct EpochChange {
   // REQUIRES: nothing else.
   std::optional<MigrationSettings> migration{};
 
+  // Of the autopilot; what is not set stays. REQUIRES: nothing else.
+  struct Policy {
+    std::optional<uint64_t> out_after_ms{};
+    std::optional<int64_t> hold_until_ms{};
+  };
+  std::optional<Policy> policy{};
+
   // A higher feature level; refused if there is a member beside its supporters. REQUIRES: nothing
   // else.
   struct Raise {
@@ -63,8 +82,8 @@ struct EpochChange {
 };
 
 // Makes the members and parameters of `body`, which is before.next_body(), those after the joins,
-// replaces and steps of the change: who comes is joining, who goes is leaving, and by force gone.
-// Returns what is wrong with the change; empty when nothing is.
+// replaces, steps and steering of the change: who comes is joining, who goes is leaving, and by
+// force gone. Returns what is wrong with the change; empty when nothing is.
 std::string apply_change(const membership::Topology& before, const EpochChange& change,
                          pb::TopologyBody& body);
 
@@ -73,6 +92,8 @@ std::string apply_change(const membership::Topology& before, const EpochChange& 
 std::set<NodeId> lost_members(const pb::TopologyBody& body, const std::vector<std::string>& names);
 // Removes a member, and remembers its id as one that never comes back.
 void erase_member(pb::TopologyBody& body, NodeId id);
+// A joining member owns something now.
+void activate(pb::TopologyMember& member);
 // No data moves any more: who joined is active, who left is gone.
 void finish_roles(pb::TopologyBody& body);
 

@@ -10,9 +10,9 @@ using Kind = ProposalOutcome::Kind;
 namespace {
 
 // Nullopt when this daemon cannot use the topology.
-std::optional<uint64_t> digest_of(const membership::TopologyPtr& topology) {
+std::optional<uint64_t> pin_of(const ClusterView& before, const membership::TopologyPtr& topology) {
   const auto view = ClusterView::build(topology);
-  return view ? std::optional(plan_digest(**view)) : std::nullopt;
+  return view ? std::optional(plan_pin(before, **view)) : std::nullopt;
 }
 
 }  // namespace
@@ -97,7 +97,7 @@ void EpochProposer::begin_proposal() {
     auto topology = make(first.change);
     if (!topology) {
       settle(0, Kind::kRefused, topology.error());
-    } else if (first.plan && *first.plan != digest_of(*topology)) {
+    } else if (first.plan && *first.plan != pin_of(*cluster_.view, *topology)) {
       settle(0, Kind::kPlanChanged, "the topology has moved on");
     } else {
       return begin(Run::kProposal, *std::move(topology));

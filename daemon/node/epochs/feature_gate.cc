@@ -55,6 +55,7 @@ std::vector<std::string> FeatureGate::lacking(FeatureLevel level) const {
   std::vector<std::string> names;
   for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
+    if (!cluster_.view->counts(id)) continue;
     const auto heard = heard_.find(id);
     // One that is down may come back with its former program.
     const bool supports = id == cluster_.self
@@ -70,6 +71,7 @@ void FeatureGate::raise() {
   const membership::Topology& topology = cluster_.view->topology();
   EpochChange::Raise raise{.level = runtime_.config.feature_level, .supporters = {cluster_.self}};
   for (const auto& [id, heard] : heard_) {
+    if (!cluster_.view->counts(id)) continue;
     raise.level = std::min(raise.level, heard.level);
     raise.supporters.insert(id);
   }

@@ -134,6 +134,8 @@ void GossipLink::count_members(NodeMetrics& metrics) const {
   for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
     const Liveness liveness = cluster_.liveness_of(id);
+    metrics.members_out += membership::is_out(member);
+    if (!cluster_.view->counts(id) && !membership::is_live(liveness)) continue;
     const auto heard = epochs_.find(id);
     const uint64_t epoch = id == cluster_.self      ? cluster_.view->epoch()
                            : heard == epochs_.end() ? 0

@@ -1,9 +1,11 @@
 #include "daemon/node/epochs/join_desk.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "daemon/node/base/needed_level.h"
+#include "daemon/node/base/text.h"
 #include "daemon/node/epochs/join_check.h"
 #include "daemon/node/epochs/next_epoch.h"
 #include "daemon/node/health/availability.h"
@@ -34,6 +36,29 @@ std::string taken_client_address(const ClusterState& cluster, const pb::Topology
       return client.to_string() + " is the client address of " + member.name();
   }
   return {};
+}
+
+// It removes all members that are down.
+std::string force_command(const ClusterState& cluster) {
+  std::set<std::string> names;
+  for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (cluster.view->counts(id) && !cluster.is_live(id)) names.insert(member.name());
+  }
+  std::string command = "torc remove";
+  for (const std::string& name : names) command += " " + shell_word(name);
+  return command + " --force";
+}
+
+// The newcomer has come to replace a member that has since been given up, or dropped. It is let in
+// as if it had come to join. One that keeps a damaged store of that member waits for an operator.
+bool is_place_vacant(const membership::Topology& topology, const pb::JoinRequest& join) {
+  if (topology.find(join.member().name()) != nullptr) return false;
+  const auto& removed = topology.body().removed();
+  const auto last = std::ranges::find(removed.rbegin(), removed.rend(), join.member().name(),
+                                      &pb::RemovedMember::name);
+  return last != removed.rend() &&
+         (last->is_dropped() || (last->by_force() && join.former_id() == 0));
 }
 
 }  // namespace
@@ -99,7 +124,8 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
                   JoinRefused::WAIT);
   }
   // It has left or was removed; what its daemon had to repair is with others.
-  if (message.join().replace() && topology.find(newcomer.name()) == nullptr) {
+  const bool replaces = message.join().replace() && !is_place_vacant(topology, message.join());
+  if (replaces && topology.find(newcomer.name()) == nullptr) {
     const pb::TopologyMember* const renamed = find_renamed(topology.body(), newcomer.name());
     // A daemon that has lost its store asks to replace itself, without the option.
     const std::string how = renamed != nullptr
@@ -136,33 +162,33 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   if (!membership::is_voter(*self)) {
     return refuse(to, newcomer, runtime_.config.name + " has no vote yet", JoinRefused::WAIT);
   }
-  if (cluster_.view->transition_id() != 0 && !message.join().replace()) {
-    return refuse(to, newcomer, kBusyWords, JoinRefused::WAIT);
-  }
   if (!wait.empty()) return refuse(to, newcomer, wait, JoinRefused::WAIT);
-  if (message.join().replace() && may_have_just_joined(newcomer.name())) {
+  if (replaces && may_have_just_joined(newcomer.name())) {
     return refuse(to, newcomer, "it is not yet known whether '" + newcomer.name() + "' runs",
                   JoinRefused::WAIT);
   }
   if (is_waiting(id) || joins_.size() + heirs_.size() == kJoinsMax) return;
   EpochChange trial = change();
-  (message.join().replace() ? trial.replaces : trial.joins).push_back(newcomer);
+  (replaces ? trial.replaces : trial.joins).push_back(newcomer);
   // A request that cannot be granted must not spoil the epoch for the others.
   std::string wrong = liveness_objection(cluster_, trial);
-  if (wrong.empty()) {
-    const auto next = next_epoch(*cluster_.view, trial);
-    if (!next) {
-      wrong = next.error();
-    } else if (const auto after = ClusterView::build(*next)) {
-      const std::string lost = service_lost(*cluster_.view, **after, [this](NodeId member) {
-        const bool is_new = cluster_.view->topology().find(member) == nullptr;
-        return is_new || cluster_.is_live(member);
-      });
-      if (!lost.empty()) return refuse(to, newcomer, lost, JoinRefused::WAIT);
+  if (!wrong.empty()) return refuse(to, newcomer, wrong, JoinRefused::UNLESS_IT_PASSES);
+  const auto next = next_epoch(*cluster_.view, trial);
+  if (!next) return refuse(to, newcomer, next.error(), JoinRefused::UNLESS_IT_PASSES);
+  if (replaces) wrong = copy_objection(newcomer.name());
+  if (const auto after = ClusterView::build(*next); after && wrong.empty()) {
+    wrong = service_lost(*cluster_.view, **after, [this](NodeId member) {
+      const bool is_new = cluster_.view->topology().find(member) == nullptr;
+      return is_new || cluster_.is_live(member);
+    });
+    // Newcomers that own something by now get a vote.
+    const auto lives = [this](NodeId voter) { return cluster_.may_live(voter); };
+    if (wrong.empty() && !replaces && membership::holds_for_most_voters(topology, lives) &&
+        !membership::holds_for_most_voters(**next, lives)) {
+      wrong = "too many of the members that are joining are down";
     }
   }
-  if (wrong.empty() && message.join().replace()) wrong = copy_objection(newcomer.name());
-  if (!wrong.empty()) return refuse(to, newcomer, wrong, JoinRefused::UNLESS_IT_PASSES);
+  if (!wrong.empty()) return refuse(to, newcomer, wrong, JoinRefused::WAIT);
   joins_ = std::move(trial.joins);
   heirs_ = std::move(trial.replaces);
   asked_at_[id] = runtime_.now.at;
@@ -194,7 +220,8 @@ bool JoinDesk::may_have_missed(NodeId member) const {
 bool JoinDesk::is_superseded(const pb::JoinRequest& join) const {
   const membership::Topology& topology = cluster_.view->topology();
   const pb::TopologyMember* const holder = topology.find(join.member().name());
-  if (holder == nullptr || topology.find_removed(NodeId{join.former_id()}) == nullptr) return false;
+  const pb::RemovedMember* const former = topology.find_removed(NodeId{join.former_id()});
+  if (holder == nullptr || former == nullptr || former->heir_of() == holder->id()) return false;
   // At the holder's address it is the holder's machine, with an old copy of its directory.
   return address_of(join.member()) != cluster_.address_of({holder->id()});
 }
@@ -212,7 +239,9 @@ std::string JoinDesk::copy_objection(const std::string& name) const {
            " --force";
   }
   return "too few of the members that store the data of '" + name +
-         "' are up to give a copy of all of it";
+         "' are up to give a copy of all of it. If those that are down are lost for good, give up "
+         "what only they had: `" +
+         force_command(cluster_) + "`";
 }
 
 bool JoinDesk::is_waiting(NodeId newcomer) const {
@@ -254,11 +283,6 @@ void JoinDesk::on_view_changed() {
   hears_all_at_ = runtime_.now.at + kUnheardMax;
   // Another has got the place. They ask again.
   std::erase_if(heirs_, [this](const auto& heir) { return may_have_just_joined(heir.name()); });
-  if (view.transition_id() != 0) {
-    for (const pb::TopologyMember& join : std::exchange(joins_, {})) {
-      refuse(address_of(join), join, kBusyWords, JoinRefused::WAIT);
-    }
-  }
   std::erase_if(asked_at_, [this](const auto& asked) { return !is_waiting(asked.first); });
 }
 
@@ -268,6 +292,8 @@ void JoinDesk::refuse(const Address& to, const pb::TopologyMember& newcomer,
   message.mutable_join_refused()->set_reason(reason);
   message.mutable_join_refused()->set_newcomer(newcomer.id());
   message.mutable_join_refused()->set_kind(kind);
+  const pb::RemovedMember* const removed = cluster_.view->topology().find_removed({newcomer.id()});
+  message.mutable_join_refused()->set_needs_new_id(removed != nullptr && removed->is_dropped());
   if (kind != JoinRefused::FOR_GOOD) {
     message.mutable_join_refused()->set_cluster_id(cluster_.view->topology().cluster_id());
     add_others(*message.mutable_join_refused());

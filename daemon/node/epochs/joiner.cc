@@ -13,6 +13,7 @@ namespace torc::node {
 namespace {
 
 constexpr size_t kRefusalBytesMax = 500;
+constexpr size_t kReasonsMax = 3;  // logged between two reminders
 
 // What stays the same as long as --join does: its host names, or else its addresses.
 std::vector<std::string> given_in(const NodeConfig& config) {
@@ -79,7 +80,7 @@ void Joiner::ask_next_seed() {
     std::string words = "still waits to join, asks";
     for (const Address& one : seeds_) words += " " + one.to_string();
     runtime_.env.log(LogLevel::kWarning, words + (cluster_id_ == 0 ? unheard : ""));
-    has_logged_reason_ = false;
+    logged_reasons_.clear();
   }
   ++asked_;
   request(seed);
@@ -129,7 +130,8 @@ void Joiner::on_refused(const pb::Envelope& message) {
   if (std::exchange(cluster_id_, refusal.cluster_id()) != refusal.cluster_id()) {
     return request(Address::from_bytes(message.sender()));
   }
-  if (!reason.empty() && !std::exchange(has_logged_reason_, true)) {
+  if (!reason.empty() && logged_reasons_.size() < kReasonsMax &&
+      logged_reasons_.insert(reason).second) {
     const bool is_itself = !runtime_.config.repairs.empty() && refusal.is_name_in_use();
     runtime_.env.log(
         LogLevel::kWarning,

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,7 +58,7 @@ class Joiner final : public Part {
   uint64_t cluster_id_ = 0;             // as a member told; 0 until one has answered
   uint32_t asked_ = 0;
   uint32_t turns_without_seeds_ = 0;
-  bool has_logged_reason_ = false;  // for waiting, within these kAsksPerLogLine
+  std::set<std::string> logged_reasons_;  // since the last reminder that it waits
   std::optional<Instant> refused_since_;
   Deadlines::Handle timer_ = 0;  // 0: not joining
 };

@@ -42,22 +42,31 @@ void remember(const ClusterView& view, const pb::TopologyBody& body, pb::Transit
   }
 }
 
-// Joining members that own something by now are active.
+// Joining members that own something by now are active. A newcomer does so once its first partition
+// is settled, and a member that comes back if it has not yet given up its last.
 void promote_owners(const ClusterView& view, pb::TopologyBody& body) {
   const auto owned = view.owned_counts();
   for (pb::TopologyMember& member : *body.mutable_members()) {
     const bool owns = owned.contains(NodeId{member.id()});
-    if (member.role() == pb::JOINING && owns) member.set_role(pb::ACTIVE);
+    if (member.role() == pb::JOINING && owns) activate(member);
   }
 }
 
-// A joining member that is replaced is dead. With its vote the live voters may be no majority.
+// A joining member that is replaced or removed is dead, and so is a member whose heir has become
+// active. With its vote the live voters may be no majority.
 void withhold_vote(const ClusterView& view, pb::TopologyBody& body) {
-  if (std::ranges::any_of(body.members(), &pb::TopologyMember::has_no_vote)) return;
+  const bool may_have_older = body.feature_level() < std::to_underlying(FeatureLevel::kSelfHealing);
   for (pb::TopologyMember& member : *body.mutable_members()) {
+    if (may_have_older && std::ranges::any_of(body.members(), &pb::TopologyMember::has_no_vote))
+      return;
     if (member.role() != pb::LEAVING) continue;
-    if (view.topology().find(NodeId{member.id()})->role() == pb::JOINING)
-      return member.set_has_no_vote(true);
+    const auto succeeds = [&member](const pb::TopologyMember& other) {
+      return other.role() == pb::ACTIVE && are_doubles(member, other);
+    };
+    if (view.topology().find(NodeId{member.id()})->role() == pb::JOINING ||
+        (!may_have_older && std::ranges::any_of(body.members(), succeeds))) {
+      member.set_has_no_vote(true);
+    }
   }
 }
 
@@ -80,9 +89,15 @@ SealedTopology change_members(const ClusterView& view, const EpochChange& change
   if (std::string wrong = apply_change(view.topology(), change, body); !wrong.empty()) {
     return std::unexpected(std::move(wrong));
   }
+  if (change.steering) promote_owners(view, body);
   withhold_vote(view, body);
   rename_doubles(body);
-  const auto target = claim(&view.ring(), body);
+  // A replacement keeps the table. Anything else begins from the owners of this moment, or data
+  // would move for the sake of a plan that is given up.
+  const bool keeps_target = view.transition_id() == 0 ||
+                            (change.steps.empty() && change.joins.empty() && !change.steering);
+  const RingSnapshot previous = keeps_target ? view.ring() : present_table(view, body);
+  const auto target = claim(&previous, body);
   if (!target) return std::unexpected(target.error());
 
   TableChange table(view, body, *target);
@@ -129,7 +144,9 @@ SealedTopology settle(const ClusterView& view, const PartitionSet& copied) {
 // The members that had weight before a change may be gone by its abort. If too few are left for all
 // copies, the next change would drop some. So owners of weight 0 then keep their weight, or get 1.
 void keep_places(const ClusterView& view, pb::TopologyBody& body) {
-  const auto has_weight = [](const pb::TopologyMember& member) { return member.weight() > 0; };
+  const auto has_weight = [](const pb::TopologyMember& member) {
+    return membership::share_of(member) > 0;
+  };
   if (std::ranges::count_if(body.members(), has_weight) >= body.parameters().replication()) return;
   const auto owned = view.owned_counts();
   for (pb::TopologyMember& member : *body.mutable_members()) {
@@ -141,13 +158,17 @@ void keep_places(const ClusterView& view, pb::TopologyBody& body) {
 
 // What has not moved stays where it is. A joining member that owns nothing by now is dropped, a
 // leaving one that still owns something is active again, and what the change altered is restored.
+// Only members that own nothing are out afterwards.
 SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
   pb::TopologyBody body = view.topology().next_body();
   const auto owned = view.owned_counts();
   std::vector<NodeId> gone;
   for (pb::TopologyMember& member : *body.mutable_members()) {
+    const bool owns = owned.contains(NodeId{member.id()});
+    if (owns) member.clear_out();
     if (member.role() == pb::ACTIVE) continue;
-    if (!owned.contains(NodeId{member.id()})) gone.push_back({member.id()});
+    const bool stays_out = member.out() && member.role() == pb::JOINING;
+    if (!owns && !stays_out) gone.push_back({member.id()});
     if (member.role() == pb::JOINING) member.set_role(pb::ACTIVE);
   }
   for (const NodeId id : gone) erase_member(body, id);
@@ -175,10 +196,17 @@ SealedTopology raise_level(const ClusterView& view, const EpochChange::Raise& ra
   if (std::to_underlying(raise.level) <= body.feature_level())
     return std::unexpected("the cluster has this feature level already");
   for (const pb::TopologyMember& member : body.members()) {
-    if (!raise.supporters.contains({member.id()}))
+    if (view.counts({member.id()}) && !raise.supporters.contains({member.id()}))
       return std::unexpected(member.name() + " is not known to support this feature level");
   }
   body.set_feature_level(std::to_underlying(raise.level));
+  return seal(body);
+}
+
+SealedTopology set_policy(const ClusterView& view, const EpochChange::Policy& policy) {
+  pb::TopologyBody body = view.topology().next_body();
+  if (policy.out_after_ms) body.mutable_parameters()->set_out_after_ms(*policy.out_after_ms);
+  if (policy.hold_until_ms) body.mutable_parameters()->set_hold_until_ms(*policy.hold_until_ms);
   return seal(body);
 }
 
@@ -193,7 +221,7 @@ bool is_force_needless(const ClusterView& view, const ChangeSteps& steps) {
 }
 
 bool may_interrupt(const EpochChange& change) {
-  return change.steps.empty() ? !change.replaces.empty() : change.steps.force;
+  return change.steps.empty() || !change.steps.removes.empty();
 }
 
 SealedTopology first_epoch(const NewCluster& cluster) {
@@ -208,6 +236,8 @@ SealedTopology first_epoch(const NewCluster& cluster) {
   parameters.set_policy(cluster.policy);
   parameters.set_policy_version(placement::kPlacementVersion);
   parameters.set_request_timeout_ms_max(kRequestTimeoutMsMax);
+  if (cluster.feature_level >= FeatureLevel::kSelfHealing)
+    parameters.set_out_after_ms(cluster.out_after_ms);
   pb::TopologyMember& member = *body.add_members();
   member = cluster.founder;
   member.set_role(pb::ACTIVE);
@@ -220,6 +250,7 @@ SealedTopology first_epoch(const NewCluster& cluster) {
 
 SealedTopology next_epoch(const ClusterView& view, const EpochChange& change) {
   if (change.raise) return raise_level(view, *change.raise);
+  if (change.policy) return set_policy(view, *change.policy);
   if (change.migration) {
     pb::TopologyBody body = view.topology().next_body();
     body.mutable_parameters()->set_migration_rate(change.migration->rate);
@@ -239,6 +270,8 @@ uint64_t plan_digest(const ClusterView& view) {
   pb::TopologyParameters parameters = body.parameters();
   parameters.clear_migration_rate();  // how fast data moves is no matter of the plan
   parameters.clear_migration_paused();
+  parameters.clear_out_after_ms();
+  parameters.clear_hold_until_ms();
   std::string bytes = parameters.SerializeAsString();
   for (const pb::TopologyMember& member : body.members()) {
     const std::string encoded = member.SerializeAsString();
@@ -248,12 +281,17 @@ uint64_t plan_digest(const ClusterView& view) {
   return placement::hash_bytes(bytes);
 }
 
+uint64_t plan_pin(const ClusterView& before, const ClusterView& after) {
+  if (before.transition_id() == 0 || after.topology().body().forced()) return plan_digest(after);
+  return placement::hash_bytes("transition " + std::to_string(before.transition_id()));
+}
+
 std::expected<placement::RingSnapshot, std::string> claim(const placement::RingSnapshot* previous,
                                                           const pb::TopologyBody& body) {
   std::vector<placement::RingMember> members;
   for (const pb::TopologyMember& member : body.members()) {
     if (member.role() == pb::LEAVING) continue;
-    members.push_back({member.name(), member.weight(), member.rack()});
+    members.push_back({member.name(), membership::share_of(member), member.rack()});
   }
   placement::ClaimParameters parameters;
   parameters.policy = body.parameters().policy();

@@ -28,6 +28,7 @@ struct NewCluster {
   uint32_t partitions = 4096;
   std::string policy;
   FeatureLevel feature_level = FeatureLevel::kFirst;
+  uint64_t out_after_ms = 0;
 };
 
 using SealedTopology = std::expected<std::shared_ptr<const membership::Topology>, std::string>;
@@ -38,17 +39,20 @@ inline constexpr const char* kBusyWords =
 // Epoch 1: the founder is the only member and owns everything.
 SealedTopology first_epoch(const NewCluster& cluster);
 
-// What replaces or gives up lost members does not wait until their data has moved.
+// Whether the change is made while data moves; the move is then planned anew. Joins, replacements,
+// removals and the autopilot do not wait, since the move may be waiting for them.
 bool may_interrupt(const EpochChange& change);
 // Force is for a lost majority, of all members or of the owners of some data.
 bool is_force_needless(const ClusterView& view, const ChangeSteps& steps);
 
-// The epoch after `view` with the change; or why there is none. While a transition runs, only
-// changes of that transition, its throttle and the feature level are possible.
+// The epoch after `view` with the change; or why there is none.
 SealedTopology next_epoch(const ClusterView& view, const EpochChange& change);
 
 // Of members, parameters and table: equal when an epoch means the same, whichever number it has.
 uint64_t plan_digest(const ClusterView& view);
+// What must still hold when a plan is committed: the digest of its result. During a move each
+// cutover changes that, so it is the transition, which every other change of the members ends.
+uint64_t plan_pin(const ClusterView& before, const ClusterView& after);
 
 // The table the claim policy gives the members of `body` that do not leave, who owned `previous`
 // (null: nobody owned anything).

@@ -24,7 +24,7 @@ constexpr size_t kProposalsMax = 64;  // per daemon; more are refused
 struct Proposal {
   uint64_t id = 0;  // chosen by the requester; repeated in the outcome. 0: nobody waits for it
   EpochChange change{};
-  // plan_digest() of the epoch that the operator was shown. The change is decided only if it still
+  // plan_pin() of the epoch that the operator was shown. The change is decided only if it still
   // results in the same members, parameters and ring.
   std::optional<uint64_t> plan{};
   Duration patience = kProposalPatience;

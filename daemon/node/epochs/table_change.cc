@@ -71,11 +71,11 @@ TableChange::TableChange(const ClusterView& view, const pb::TopologyBody& body,
     std::vector<NodeId> to;
     for (const MemberIndex owner : claimed.owners(p)) to.push_back(by_index[owner]);
     const std::vector<NodeId> was = sorted(view.owners(p));
-    const std::vector<NodeId> was_to = view.is_settled(p) ? was : sorted(view.next_owners(p));
     std::vector<NodeId> from = was;
     std::erase_if(from, [&](NodeId id) { return !members.contains(id); });
     std::ranges::sort(to);
-    if (from != was || to != was_to) changed.insert(p);
+    // Also if it goes on moving to the same owners: these begin anew, without what they have taken.
+    if (from != was || to != was || !view.is_settled(p)) changed.insert(p);
     // Where all who held a partition are gone, there is nothing to move.
     if (from == to || from.empty()) settled_.insert(p);
   }

@@ -20,7 +20,7 @@ using membership::Topology;
 namespace {
 
 // Such an epoch keeps whatever table there is, which after an abort is not the policy's.
-bool changes_only_throttle_or_level(const ClusterView& before, const Topology& next) {
+bool changes_only_settings(const ClusterView& before, const Topology& next) {
   const pb::TopologyParameters& parameters = next.body().parameters();
   EpochChange change;
   change.migration = {parameters.migration_rate(), parameters.migration_paused()};
@@ -31,6 +31,8 @@ bool changes_only_throttle_or_level(const ClusterView& before, const Topology& n
   *body.mutable_ancestors() = next.body().ancestors();
   body.set_last_ancestor(next.body().last_ancestor());
   body.set_feature_level(next.body().feature_level());
+  body.mutable_parameters()->set_out_after_ms(parameters.out_after_ms());
+  body.mutable_parameters()->set_hold_until_ms(parameters.hold_until_ms());
   return body.SerializeAsString() == next.record().body();
 }
 
@@ -101,6 +103,11 @@ bool TopologyKeeper::is_old_copy(const Topology& topology) const {
 }
 
 void TopologyKeeper::dismiss(const Topology& topology) {
+  const pb::RemovedMember* const removed = topology.find_removed(cluster_.self);
+  if (runtime_.config.self_repair && removed != nullptr && removed->is_dropped()) {
+    return runtime_.env.stop(ExitCode::kReplaced,
+                             "this daemon was dropped, since it was down before it had any data");
+  }
   const pb::TopologyMember* const heir = heir_in(topology);
   if (heir == nullptr)
     return runtime_.env.stop(ExitCode::kRefused, removed_words("this daemon", false));
@@ -208,7 +215,7 @@ void TopologyKeeper::store_next() {
     // Later epochs of a transition and its end have the table it began with.
     const auto ring = claim(&before->ring(), topology->body());
     const bool is_claimed =
-        before->transition_id() == 0 && !changes_only_throttle_or_level(*before, *topology);
+        before->transition_id() == 0 && !changes_only_settings(*before, *topology);
     if (is_claimed && (!ring || ring->placement_digest() != (*view)->ring().placement_digest())) {
       // Never cleared: an operator must look at it.
       runtime_.conditions.raise(Symptom::kRingDiffers,
@@ -302,6 +309,7 @@ void TopologyKeeper::on_epoch_of_removed(const Address& sender, const pb::Remove
 }
 
 void TopologyKeeper::behind(const Address& who_is_ahead, uint64_t epoch) {
+  cluster_.told_epoch = std::max(cluster_.told_epoch, epoch);
   if (epoch <= newest_epoch()) return;
   if (pull_timer_ != 0) {
     next_teller_ = who_is_ahead;

@@ -64,6 +64,7 @@ class TopologyKeeper final : public Part {
   // A dismissed daemon has nothing else to do for the others: it stops once enough of them hold the
   // epoch. To be called until then, after every input.
   void finish();
+  bool is_storing() const { return storing_ != nullptr; }
   // Two different records for one epoch were seen lately.
   bool forked() const { return cluster_.is_forked; }
 

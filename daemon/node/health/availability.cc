@@ -29,9 +29,10 @@ std::set<NodeId> probably_dead(const ClusterState& cluster) {
   std::set<NodeId> silent;
   for (const pb::TopologyMember& member : members) {
     const NodeId id{member.id()};
-    if (cluster.liveness_of(id) != membership::Liveness::kAlive) silent.insert(id);
+    if (cluster.liveness_of(id) != membership::Liveness::kAlive && cluster.view->counts(id))
+      silent.insert(id);
   }
-  if (2 * std::ssize(silent) < members.size()) silent.clear();
+  if (2 * silent.size() < cluster.view->counted_members()) silent.clear();
   return silent;
 }
 
@@ -88,6 +89,7 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
   const Refusals none;
   for (const pb::TopologyMember& member : view.topology().body().members()) {
     const NodeId id{member.id()};
+    if (!view.counts(id)) continue;
     names[id] = member.name();
     if (!runs(id)) {
       result.down.push_back(view.distinct_name(id));

@@ -25,6 +25,10 @@ std::vector<std::string> member_changes(const membership::Topology& before,
       lines.push_back(member.name() + (is_replaced(member)      ? " is being replaced"
                                        : is_live({member.id()}) ? " is leaving the cluster"
                                                                 : " is being removed"));
+    } else if (membership::is_out(member) != membership::is_out(*was)) {
+      lines.push_back(member.name() + (membership::is_out(member)
+                                           ? " is out: the others take over its share"
+                                           : " is back in, and gets its share"));
     }
   }
   for (const pb::TopologyMember& member : before.body().members()) {

@@ -30,6 +30,8 @@ void StreamWatch::tell_findings(pb::StreamProbe& probe) const {
   for (const NodeId member : health_.without_streams) probe.add_without_streams(member.value);
   for (const NodeId member : health_.flapping) probe.add_flapping(member.value);
   for (const NodeId member : health_.with_bad_links) probe.add_with_bad_links(member.value);
+  probe.set_stored_bytes(runtime_.metrics.bytes);
+  if (const auto room = runtime_.metrics.room_for_moves) probe.set_room_for_moves(*room);
 }
 
 void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
@@ -43,6 +45,8 @@ void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
   take(probe.without_streams(), health_.others_without_streams);
   take(probe.flapping(), health_.others_flapping);
   take(probe.with_bad_links(), health_.others_with_bad_links);
+  if (probe.has_room_for_moves() && limit_of(member) != 0)
+    health_.disks[member] = {probe.stored_bytes(), probe.room_for_moves()};
 }
 
 void StreamWatch::on_probe(const pb::Envelope& message) {
@@ -106,6 +110,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   const auto is_unprobed = [this](const auto& of) { return limit_of(of.first) == 0; };
   std::erase_if(health_.others_without_streams, is_unprobed);
   std::erase_if(health_.others_flapping, is_unprobed);
+  std::erase_if(health_.disks, is_unprobed);
   std::erase_if(health_.others_with_bad_links, is_unprobed);
   on_liveness_changed();
   if (!unanswered_.empty()) {

@@ -84,7 +84,7 @@ void DiskDoubt::on_view_changed() {
 
 bool DiskDoubt::has_its_data() const {
   const pb::TopologyMember* const self = cluster_.named_in_topology(cluster_.self);
-  if (self == nullptr || self->role() != pb::ACTIVE || !is_sound()) return false;
+  if (self == nullptr || self->role() != pb::ACTIVE || self->out() || !is_sound()) return false;
   const ClusterView& view = *cluster_.view;
   for (uint32_t p = 0; p < view.partitions() && view.transition_id() != 0; ++p) {
     if (view.is_new_owner(p, cluster_.self)) return false;
@@ -567,7 +567,8 @@ void DiskDoubt::give_up_writes() {
     history_.set_wants_all(true);
     history_.clear_to_catch_up();
     for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
-      if (member.id() != cluster_.self.value) history_.add_to_catch_up(member.id());
+      if (member.id() != cluster_.self.value && cluster_.view->counts({member.id()}))
+        history_.add_to_catch_up(member.id());
     }
     *history_.mutable_spared() = history_.to_catch_up();
   }
@@ -679,7 +680,7 @@ DoubtFindings DiskDoubt::findings() const {
 void DiskDoubt::show_catch_up() {
   std::vector<std::string> names;
   for (const uint64_t id : history_.to_catch_up()) {
-    if (cluster_.named_in_topology({id}) == nullptr || sources_.contains({id})) continue;
+    if (!cluster_.view->counts({id}) || sources_.contains({id})) continue;
     names.push_back(cluster_.view->distinct_name({id}));
   }
   runtime_.conditions.set_names(Symptom::kDeletionsUnknown, std::move(names));

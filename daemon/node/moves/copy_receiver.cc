@@ -236,7 +236,7 @@ void CopyReceiver::look_at(Instant time) {
 bool CopyReceiver::has_disk_space() {
   if (!disk_.space) return true;
   const uint64_t free = disk_.space->free;
-  const uint64_t needed = disk_free_min(disk_.space->total);
+  const uint64_t needed = disk_.space->reserve_for_moves();
   const bool was_low = runtime_.conditions.holds(Symptom::kLowSpaceForMove);
   const bool is_low = free < (was_low ? DiskSpace::alarm_end(needed) : needed);
   runtime_.conditions.set(Symptom::kLowSpaceForMove, is_low);
@@ -405,7 +405,8 @@ bool CopyReceiver::is_stalled(const Source& source) const {
 size_t CopyReceiver::quorum_of(const Move& move) const {
   if (!runtime_.keeps(Rule::kMergeSources)) return 1;
   const auto staying = std::ranges::count_if(move.from, [this](NodeId owner) {
-    return cluster_.named_in_topology(owner)->role() != pb::LEAVING || may_live(owner);
+    const pb::TopologyMember& member = *cluster_.named_in_topology(owner);
+    return (member.role() != pb::LEAVING && !membership::is_out(member)) || may_live(owner);
   });
   // The replication may have been lowered since force was used, and a shrink drops copies for good.
   const bool shrinks = move.to.size() < move.from.size();

@@ -48,10 +48,6 @@ class CopyReceiver final : public Part {
   // So long after its start a daemon waits for members that it has not heard of. To take them for
   // dead would mean to copy their data from several others.
   static constexpr Duration kHearsAllAfter = std::chrono::seconds(3);
-  // No block is asked for with less free on the disk. Clients' writes go on down to its reserve.
-  static constexpr uint64_t disk_free_min(uint64_t total) {
-    return std::clamp(total / 5, DiskSpace{.total = total}.reserve(), 2 * DiskSpace::kReserveMax);
-  }
 
   // `restarts` is the durable counter, which keeps the sessions of this life apart from earlier
   // ones.

@@ -11,7 +11,7 @@ namespace {
 // It was joining in nobody's place. What it owns by now it gives back when it leaves.
 bool is_newcomer(const ClusterView& view, NodeId id) {
   const pb::TopologyMember* const member = view.topology().find(id);
-  return member != nullptr && member->role() == pb::JOINING &&
+  return member != nullptr && member->role() == pb::JOINING && !member->out() &&
          !is_heir(view.topology().body(), *member);
 }
 

@@ -102,6 +102,23 @@ void ChangeDesk::on_migration(RequestId id, const MigrationRequest& request) {
   }
 }
 
+void ChangeDesk::on_autopilot(RequestId id, const AutopilotRequest& request) {
+  EpochChange::Policy policy;
+  if (request.out_after) policy.out_after_ms = request.out_after->count();
+  if (request.hold) policy.hold_until_ms = request.hold->count();
+  if (policy.hold_until_ms > 0) {
+    if (!time_.is_sure()) {
+      return runtime_.env.answer(
+          id, ErrorReply{ErrorReply::kUnavailable,
+                         "this daemon does not know the time at which the hold would end"});
+    }
+    *policy.hold_until_ms += *time_.cluster_ms();
+  }
+  if (CommitOperation* const commit = begin_commit(id, "")) {
+    commit->start({.policy = policy}, "autopilot");
+  }
+}
+
 void ChangeDesk::on_question(const pb::Envelope& message) {
   const pb::PlanQuestion& question = message.plan_question();
   if (!shelf_.loaded() || cluster_.named_in_topology({message.from()}) == nullptr) return;

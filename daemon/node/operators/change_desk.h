@@ -38,6 +38,7 @@ class ChangeDesk final : public Part {
   void on_commit(RequestId id, const CommitRequest& request);
   void on_abort(RequestId id);
   void on_migration(RequestId id, const MigrationRequest& request);
+  void on_autopilot(RequestId id, const AutopilotRequest& request);
   void on_question(const pb::Envelope& message);
   void on_answer(const pb::Envelope& message);
   void on_outcome(const ProposalOutcome& outcome);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <iterator>
 #include <nlohmann/json.hpp>
 #include <ranges>
 #include <set>
@@ -9,6 +10,7 @@
 
 #include "daemon/node/base/owners.h"
 #include "daemon/node/base/text.h"
+#include "daemon/node/moves/copy_receiver.h"
 #include "placement/rack_rule.h"
 #include "placement/share.h"
 
@@ -25,10 +27,14 @@ std::vector<RingMember> ring_members(const pb::TopologyBody& body) {
   std::vector<RingMember> members;
   for (const pb::TopologyMember& member : body.members()) {
     if (member.role() == pb::LEAVING) continue;
-    members.push_back({member.name(), member.weight(), member.rack()});
+    members.push_back({member.name(), membership::share_of(member), member.rack()});
   }
   std::ranges::sort(members, {}, &RingMember::name);
   return members;
+}
+
+bool takes_part(const pb::TopologyMember& member) {
+  return member.role() != pb::LEAVING && !membership::is_out(member);
 }
 
 // REQUIRES: the ring's members are the body's.
@@ -38,6 +44,10 @@ ChangePlan::Shape shape_of(const pb::TopologyBody& body, const RingSnapshot& rin
   ChangePlan::Shape shape;
   shape.replication = ring.replication();
   shape.shortfall = ring.shortfall();
+  size_t fewest = std::ranges::count_if(body.members(), takes_part);
+  for (uint32_t partition = 0; partition < ring.partitions(); ++partition)
+    fewest = std::min(fewest, ring.owners(partition).size());
+  shape.failures_survived = static_cast<uint32_t>((std::max<size_t>(fewest, 1) - 1) / 2);
 
   const auto counts = ring.owned_counts();
   const auto shares = placement::fair_shares(members, racks, ring.partitions());
@@ -88,8 +98,9 @@ class PartitionBytes {
 
 class Planner {
  public:
-  Planner(const ClusterView& view, const ClusterView& after, const BytesHeld& held)
-      : view_(view), after_(after), bytes_(view, held) {}
+  Planner(const ClusterView& view, const ClusterView& after, const BytesHeld& held,
+          const std::function<bool(NodeId)>& runs)
+      : view_(view), after_(after), bytes_(view, held), runs_(runs) {}
 
   ChangePlan plan() {
     name_members();
@@ -97,16 +108,14 @@ class Planner {
 
     ChangePlan plan;
     plan.epoch = view_.epoch();
-    double longest = 0;
     for (auto& [name, row] : rows_) {
       plan.moved += row.member.in;
-      if (row.in) longest = std::max(longest, *row.in);
       plan.members.push_back(std::move(row).finished());
     }
-    plan.seconds = longest / static_cast<double>(after_.migration_rate());
+    plan.seconds = bytes_in_a_row() / static_cast<double>(after_.migration_rate());
     plan.before = shape_of(view_.topology().body(), view_.ring());
     plan.after = shape_of(after_.topology().body(), after_.ring());
-    plan.pin = plan_digest(after_);
+    plan.pin = plan_pin(view_, after_);
     return plan;
   }
 
@@ -129,7 +138,8 @@ class Planner {
 
   void name_members() {
     for (const auto& member : view_.topology().body().members()) {
-      rows_[member.name()].member.before = member;
+      std::optional<pb::TopologyMember>& before = rows_[member.name()].member.before;
+      if (!before || member.role() != pb::LEAVING) before = member;
       names_.emplace(member.id(), member.name());
     }
     for (const auto& member : after_.topology().body().members()) {
@@ -166,9 +176,38 @@ class Planner {
     }
   }
 
+  // The most that one stream sends, of those that run one after the other. A copy may be merged
+  // from several sources, and a receiver takes some streams at a time.
+  double bytes_in_a_row() const {
+    std::map<NodeId, std::map<NodeId, double>> streams;  // by receiver and source
+    for (uint32_t partition = 0; partition < after_.partitions(); ++partition) {
+      const Move move{after_.owners(partition), after_.next_owners(partition)};
+      std::vector<NodeId> living;
+      std::ranges::copy_if(move.from, std::back_inserter(living), runs_);
+      for (const NodeId receiver : move.to) {
+        std::vector<NodeId> sources = sources_left_out(move, receiver, {}, living);
+        if (sources.empty())
+          sources = sources_wanted(move, receiver, {}, living, read_quorum(move.from.size()));
+        for (const NodeId source : sources)
+          streams[receiver][source] += bytes_.of(source).value_or(0);
+      }
+    }
+    double most = 0;
+    for (const auto& [receiver, sources] : streams) {
+      double all = 0;
+      for (const auto& [source, bytes] : sources) {
+        most = std::max(most, bytes);
+        all += bytes;
+      }
+      most = std::max(most, all / CopyReceiver::kStreamsMax);
+    }
+    return most;
+  }
+
   const ClusterView& view_;
   const ClusterView& after_;
   const PartitionBytes bytes_;
+  const std::function<bool(NodeId)>& runs_;
   std::map<std::string, Row> rows_;
   std::map<uint64_t, std::string> names_;  // by node id
 };
@@ -197,6 +236,12 @@ std::string force_warning(const ClusterView& view, const ChangeSteps& steps) {
          "directories";
 }
 
+std::string survival_warning(uint32_t before, uint32_t after) {
+  if (after == 0) return "afterwards the failure of one member makes keys unavailable";
+  return "afterwards the cluster survives " + std::to_string(after) + " failed " +
+         (after == 1 ? "member" : "members") + " instead of " + std::to_string(before);
+}
+
 double rounded(double value) {
   return static_cast<double>(std::llround(value * 10'000)) / 10'000;
 }
@@ -204,21 +249,28 @@ double rounded(double value) {
 }  // namespace
 
 std::expected<ChangePlan, std::string> plan_change(const ClusterView& view,
-                                                   const EpochChange& change,
-                                                   const BytesHeld& held) {
+                                                   const EpochChange& change, const BytesHeld& held,
+                                                   const std::function<bool(NodeId)>& runs) {
   const auto topology = next_epoch(view, change);
   if (!topology) return std::unexpected(topology.error());
   const auto after = ClusterView::build(*topology);
   if (!after) return std::unexpected(after.error());
-  ChangePlan plan = Planner(view, **after, held).plan();
+  ChangePlan plan = Planner(view, **after, held, runs).plan();
   plan.next = *after;
   plan.change = change.steps.to_string();
   if (change.steps.force) {
     plan.warning = force_warning(view, change.steps);
   } else if (plan.after.shortfall > plan.before.shortfall) {
+    const auto members = std::ranges::count_if((*topology)->body().members(), takes_part);
     plan.warning = std::to_string(plan.after.shortfall) + " copies have no place: there are " +
-                   std::to_string((*topology)->body().members_size()) + " members for " +
+                   std::to_string(members) + " members for " +
                    std::to_string(plan.after.replication) + " copies of each partition";
+  }
+  if (!change.steps.force && plan.after.failures_survived < plan.before.failures_survived) {
+    plan.warning += (plan.warning.empty() ? "" : "; ") +
+                    survival_warning(plan.before.failures_survived, plan.after.failures_survived);
+  } else if (plan.warning.empty() && plan.after.replication == 1 && plan.before.replication > 1) {
+    plan.warning = "afterwards the loss of one disk loses keys";
   }
   return plan;
 }
@@ -243,7 +295,8 @@ std::string plan_json(const ChangePlan& plan, const std::string& id) {
     return ordered_json{{"replication", of.replication},
                         {"max_over_share", rounded(of.load_max)},
                         {"rack_violations", of.racks_violated},
-                        {"shortfall", of.shortfall}};
+                        {"shortfall", of.shortfall},
+                        {"failures_survived", of.failures_survived}};
   };
   const ordered_json json = {
       {"plan", id.empty() ? ordered_json() : ordered_json(id)},

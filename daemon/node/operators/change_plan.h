@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,7 +16,7 @@
 
 namespace torc::node {
 
-// The bytes each member stores, for the members that answered.
+// The bytes each member stores, before compression, for the members that answered.
 using BytesHeld = std::map<NodeId, uint64_t>;
 
 struct ChangePlan {
@@ -38,6 +39,7 @@ struct ChangePlan {
     uint64_t racks_violated = 0;  // partitions with more owners in a rack than the rack rule allows
     uint64_t shortfall = 0;       // owners missing over all partitions
     uint32_t replication = 0;
+    uint32_t failures_survived = 0;  // of any members, until keys or the voters lack a majority
   };
 
   uint64_t epoch = 0;  // the epoch the change is applied to
@@ -47,16 +49,16 @@ struct ChangePlan {
   double seconds = 0;  // that they take at the present rate, of what is known of their size
   Shape before{};
   Shape after{};
-  uint64_t pin = 0;                           // plan_digest() of the resulting epoch
+  uint64_t pin = 0;                           // plan_pin()
   std::shared_ptr<const ClusterView> next{};  // the epoch that would begin the change
   std::string objection{};                    // why it cannot be committed; empty when it can
   std::string warning{};                      // about what will be lost or missing; may be empty
 };
 
 // The error says why the change is impossible.
-std::expected<ChangePlan, std::string> plan_change(const ClusterView& view,
-                                                   const EpochChange& change,
-                                                   const BytesHeld& held);
+std::expected<ChangePlan, std::string> plan_change(
+    const ClusterView& view, const EpochChange& change, const BytesHeld& held,
+    const std::function<bool(NodeId)>& runs = [](NodeId) { return true; });
 
 // The plan as JSON; `id` is empty when it cannot be committed.
 std::string plan_json(const ChangePlan& plan, const std::string& id);

@@ -114,6 +114,7 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.field("torc_members_alive", metrics.members_alive);
   out.field("torc_members_suspect", metrics.members_suspect);
   out.field("torc_members_dead", metrics.members_dead);
+  out.field("torc_members_out", metrics.members_out);
   out.field("torc_alarms", metrics.alarms);
 
   out.section("Keyspace");

@@ -77,7 +77,7 @@ std::string clock_objection(const ClusterState& cluster, const TimeState& time,
            "synchronize all of them first";
   }
   for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
-    if (std::ranges::count(steps.leaves, member.name()) > 0) continue;
+    if (membership::is_out(member) || std::ranges::count(steps.leaves, member.name()) > 0) continue;
     if (std::ranges::count(steps.removes, member.name()) > 0) continue;
     ++staying;
     const auto reply = replies.find({member.id()});
@@ -108,11 +108,12 @@ std::string clock_objection(const ClusterState& cluster, const TimeState& time,
 
 bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cookie) {
   BytesHeld held;
-  for (const auto& [id, reply] : replies) held.emplace(id, reply.bytes());
+  for (const auto& [id, reply] : replies) held.emplace(id, bytes_to_send(reply));
   EpochChange change;
   change.steps = steps_;
   const ClusterView& view = *cluster_.view;
-  auto plan = plan_change(view, change, held);
+  const auto runs = [this](NodeId id) { return cluster_.is_live(id); };
+  auto plan = plan_change(view, change, held, runs);
   std::string objection = liveness_objection(cluster_, change);
   if (!plan) {
     const bool is_busy = view.transition_id() != 0 && !may_interrupt(change);
@@ -127,7 +128,6 @@ bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cook
   plan_ = *std::move(plan);
   if (plan_.objection.empty()) plan_.objection = std::move(objection);
   if (plan_.objection.empty()) plan_.objection = clock_objection(cluster_, time_, steps_, replies);
-  const auto runs = [this](NodeId id) { return cluster_.is_live(id); };
   // Nobody is in a hurry to have fewer copies; for one that leaves, these two are only warnings.
   if (steps_.replication && plan_.objection.empty())
     plan_.objection = service_lost(view, *plan_.next, runs);

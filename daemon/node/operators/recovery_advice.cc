@@ -21,7 +21,7 @@ bool can_remove(const ClusterView& view, const std::vector<std::string>& names) 
   EpochChange change;
   change.steps.removes = names;
   pb::TopologyBody body = view.topology().next_body();
-  return view.transition_id() == 0 && apply_change(view.topology(), change, body).empty();
+  return apply_change(view.topology(), change, body).empty();
 }
 
 }  // namespace
@@ -34,7 +34,8 @@ std::string recovery_advice(const ClusterView& view, const std::set<NodeId>& dow
   for (const NodeId id : down) {
     const pb::TopologyMember& member = *view.topology().find(id);
     names.push_back(member.name());
-    if (member.role() != pb::LEAVING) staying.push_back(member.name());
+    if (member.role() != pb::LEAVING && !membership::is_out(member))
+      staying.push_back(member.name());
     has_newcomer |= member.role() == pb::JOINING;
   }
   for (std::vector<std::string>* const list : {&names, &staying}) {

@@ -48,7 +48,7 @@ std::string RingJson::text() {
         {"name", name},
         {"id", id.to_string()},
         {"liveness", membership::to_string(cluster_.liveness_of(id))},
-        {"weight", member->weight()},
+        {"weight", membership::is_out(*member) ? 0 : member->weight()},
         {"rack", member->rack()},
     });
   }

@@ -1,9 +1,12 @@
 #include "daemon/node/operators/status_desk.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "daemon/node/base/text.h"
+#include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
+#include "daemon/node/operators/autopilot_json.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/status_json.h"
 
@@ -51,6 +54,14 @@ Reply StatusDesk::report_of(Kind kind, const StatusOperation::Replies& replies) 
   const auto keys = cluster_keys(*cluster_.view, replies);
   if (!keys) return ErrorReply{ErrorReply::kTimeout, "no member has counted its keys in time"};
   return IntegerReply{static_cast<int64_t>(*keys)};
+}
+
+void StatusDesk::on_autopilot(RequestId id) {
+  const nlohmann::ordered_json json =
+      autopilot_json(*cluster_.view, situation_of(runtime_, cluster_, time_, health_),
+                     runtime_.config.peer.to_string());
+  runtime_.env.answer(
+      id, TextReply{json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)});
 }
 
 bool StatusDesk::ask_cluster(RequestId id, StatusOperation::Sink&& sink) {
@@ -109,7 +120,11 @@ void StatusDesk::ask_disk() {
   runtime_.submit(*this, 0, storage::ReadUsage{});
 }
 
-void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
+void StatusDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+  if (cookie == kRecount) {
+    is_recounting_ = false;
+    return;
+  }
   disk_is_asked_ = false;
   const std::vector<Question> asked = std::exchange(asked_, {});
   if (result.status.ok()) {
@@ -121,6 +136,9 @@ void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& re
     damage_ = runtime_.conditions.sentence(Symptom::kDamage);
     runtime_.metrics.keys = usage.keys;
     runtime_.metrics.bytes = usage.bytes;
+    runtime_.metrics.uncompressed_bytes = usage.uncompressed_bytes;
+    if (usage.wants_recount && !std::exchange(is_recounting_, true))
+      runtime_.submit(*this, kRecount, storage::RecountKeys{});
     answer(asked);
   } else {
     // The operations answer at their deadlines, without this daemon's figures.
@@ -136,6 +154,7 @@ pb::StatusReply StatusDesk::own_reply() {
   reply.set_digest(view.digest());
   reply.set_keys(runtime_.metrics.keys);
   reply.set_bytes(runtime_.metrics.bytes);
+  reply.set_uncompressed_bytes(runtime_.metrics.uncompressed_bytes);
   reply.set_unreadable(refusals_of(cluster_, time_, disk_).reads.bytes());
   tell_refusals(time_, disk_, reply);
   for (const NodeId member : health_.flapping) reply.add_flapping(member.value);

@@ -47,6 +47,7 @@ class StatusDesk final : public Part {
   void on_status(RequestId id) { report(kStatus, id); }        // the JSON of `torc status --json`
   void on_size(RequestId id) { report(kSize, id); }            // keys of the whole cluster
   void on_migration(RequestId id) { report(kMigration, id); }  // of moving data, as JSON
+  void on_autopilot(RequestId id);
   // Asks all members on behalf of another part; `sink` gets the replies once, later. If too many
   // requests are running, answers the client with an error and returns false.
   bool ask_cluster(RequestId id, StatusOperation::Sink&& sink);
@@ -63,6 +64,7 @@ class StatusDesk final : public Part {
 
  private:
   static constexpr uint64_t kGaugeTimer = 0;  // other cookies are operation ids
+  static constexpr uint64_t kRecount = 1;     // a cookie for storage
 
   // A request of a peer or of an operation of this daemon.
   struct Question {
@@ -99,6 +101,7 @@ class StatusDesk final : public Part {
   std::vector<Question> asked_;    // answered by the running query
   std::vector<Question> waiting_;  // answered by the next query
   bool disk_is_asked_ = false;
+  bool is_recounting_ = false;
   std::string damage_;  // the sentence of its symptom
   bool is_damage_new_ = false;
 };

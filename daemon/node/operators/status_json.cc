@@ -8,7 +8,9 @@
 #include <vector>
 
 #include "daemon/node/base/text.h"
+#include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
+#include "daemon/node/operators/autopilot_json.h"
 #include "daemon/node/operators/condition_list.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/owners_reply.h"
@@ -24,12 +26,12 @@ constexpr const char* kStrayService =
     "this daemon lacks the keys of another cluster that it has met, and may have taken writes of "
     "its own";
 
-const char* state_of(pb::MemberRole role) {
-  switch (role) {
+const char* state_of(const pb::TopologyMember& member) {
+  switch (member.role()) {
     case pb::JOINING:
       return "joining";
     case pb::ACTIVE:
-      return "active";
+      return member.out() ? "out" : "active";
     case pb::LEAVING:
       return "leaving";
     default:
@@ -92,7 +94,7 @@ std::string service_words(const ClusterState& cluster, const TimeState& time,
   std::vector<std::string> silent;
   for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (replies.contains(id)) continue;
+    if (replies.contains(id) || !cluster.view->counts(id)) continue;
     std::string name = cluster.view->distinct_name(id);
     if (std::ranges::count(service.down, name) == 0) silent.push_back(std::move(name));
   }
@@ -117,6 +119,7 @@ void add_cluster_conditions(ConditionList& list, const ClusterView& view,
   std::vector<std::string> silent;
   for (const pb::TopologyMember& member : view.topology().body().members()) {
     const NodeId id{member.id()};
+    if (!view.counts(id)) continue;
     std::string name = view.distinct_name(id);
     if (runs(id)) {
       if (!replies.contains(id)) silent.push_back(std::move(name));
@@ -174,7 +177,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
     members.push_back({
         {"id", id.to_string()},
         {"name", member.name()},
-        {"state", state_of(member.role())},
+        {"state", state_of(member)},
         {"liveness", membership::to_string(liveness)},
         {"client", client_text(cluster, id)},
         {"client_host", client_host_of(runtime, cluster, id)},
@@ -196,7 +199,9 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
     });
     // A leaver that is down holds up no epoch, but may be why its data does not move.
     const bool is_down = liveness != membership::Liveness::kAlive;
-    if (member.role() != pb::LEAVING || (is_down && view.transition_id() != 0)) {
+    if (!view.counts(id)) {
+      if (!is_down) unsettled_because.push_back(member.name() + " is yet to take its share back");
+    } else if (member.role() != pb::LEAVING || (is_down && view.transition_id() != 0)) {
       const std::string why = unsettled(cluster, member, answered ? &reply->second : nullptr);
       if (!why.empty()) unsettled_because.push_back(why);
     }
@@ -217,7 +222,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
   const bool has_doubts =
       (cluster.gossip != nullptr && cluster.gossip->local_health() > 0) ||
       std::ranges::any_of(body.members(), [&](const auto& one) { return is_suspect({one.id()}); });
-  const bool are_few = 2 * std::ssize(replies) <= body.members_size() && has_doubts;
+  const bool are_few = 2 * replies.size() <= view.counted_members() && has_doubts;
   const auto runs = [&](NodeId id) {
     if (health.without_streams.contains(id)) return replies.contains(id);
     return id != cluster.self && (is_suspect(id) || are_few) ? replies.contains(id)
@@ -271,6 +276,8 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"members", std::move(members)},
       {"removed", std::move(removed)},
       {"transition", transition_json(cluster, replies)},
+      {"autopilot", autopilot_json(view, situation_of(runtime, cluster, time, health),
+                                   runtime.config.peer.to_string())},
       {"forked", cluster.is_forked},
       {"stray", health.is_stray()},
       {"dismissed", cluster.dismissal != nullptr},

@@ -28,7 +28,9 @@ void Comparer::start() {
 }
 
 void Comparer::look_at(Instant time) {
+  if (timer_ != 0 && looks_at_ <= time) return;
   runtime_.deadlines.cancel(timer_);
+  looks_at_ = time;
   timer_ = runtime_.deadlines.set(time, *this, 0);
 }
 
@@ -42,7 +44,10 @@ void Comparer::on_view_changed() {
   }
   // What moved may have lost a late write.
   equal_at_.assign(partitions, 0);
-  if (round_ && round_->epoch < cluster_.view->changed_at(round_->partition)) finish(false);
+  first_expiry_ms_.assign(partitions, 0);
+  give_up_if([this](const Round& round) {
+    return round.epoch < cluster_.view->changed_at(round.partition);
+  });
 }
 
 void Comparer::suspect(uint32_t partition) {
@@ -50,7 +55,7 @@ void Comparer::suspect(uint32_t partition) {
   unproven_.insert(partition);
   found_equal_.erase(partition);
   equal_at_[partition] = 0;
-  if (!round_) look_at(std::max(runtime_.now.at + kAskAgain, bucket_.free_at()));
+  look_at(runtime_.now.at + kAskAgain);
 }
 
 void Comparer::suspect_all() {
@@ -62,7 +67,7 @@ void Comparer::suspect_all() {
 void Comparer::pass_soon() {
   pass_at_ = std::min(pass_at_, runtime_.now.at + runtime_.config.repair.settle_time);
   is_next_due_ = next_ != 0;
-  if (!round_ && next_ == 0) look_at(std::max(pass_at_, bucket_.free_at()));
+  look_at(pass_at_);
 }
 
 void Comparer::on_request(RequestId id, const RepairRequest& request) {
@@ -121,17 +126,25 @@ std::optional<uint32_t> Comparer::next_partition() {
     note_compared(partition);
   }
   if (runtime_.now.at < pass_at_ && next_ == 0) return std::nullopt;
-  if (next_ == 0) pass_began_ = runtime_.now.at;
+  if (next_ == 0) {
+    pass_began_ = runtime_.now.at;
+    pass_bytes_ = pass_waste_bytes_ = 0;
+  }
+  const uint64_t past_ms = expiry_.past_ms();
   while (next_ < cluster_.view->partitions()) {
     const uint32_t partition = next_++;
-    const bool is_known = equal_at_[partition] == uint64_t{replica_.writes_of(partition)} + 1;
+    const bool is_known = equal_at_[partition] == uint64_t{replica_.writes_of(partition)} + 1 &&
+                          first_expiry_ms_[partition] > std::max<uint64_t>(past_ms, 1);
     if (is_mine(partition) && !is_known) return partition;
   }
   next_ = 0;
   const Duration interval = runtime_.config.repair.pass_interval;
   pass_took_ = std::min(runtime_.now.at - pass_began_, pass_took_ * 2 + kShortPass);
   const bool is_due = std::exchange(is_next_due_, false);
-  pass_at_ = runtime_.now.at + (is_due ? Duration(0) : std::max(interval, kRest * pass_took_));
+  const double waste =
+      static_cast<double>(pass_waste_bytes_) / static_cast<double>(pass_bytes_ + 1);
+  const auto rest = std::chrono::round<Duration>(kRest * pass_took_ * (1 - waste / kWasteMax));
+  pass_at_ = runtime_.now.at + (is_due ? Duration(0) : std::max(interval, rest));
   // A write that reached only other owners, through a daemon that has died since, shows nowhere.
   if (++passes_ % kWholePass == 0) std::ranges::fill(equal_at_, 0);
   return std::nullopt;
@@ -139,25 +152,64 @@ std::optional<uint32_t> Comparer::next_partition() {
 
 void Comparer::on_deadline(uint64_t /*cookie*/) {
   timer_ = 0;
-  if (disk_.skips_damage && runtime_.now.at - own_advanced_at_ >= kOwnPatience) own_.clear();
-  if (!round_) {
-    if (!to_purge_.empty() && to_purge_.front().close < purge_hlc()) {
-      Round round = std::move(to_purge_.front());
-      to_purge_.pop_front();
-      return purge(std::move(round));
-    }
-    if (const auto partition = next_partition()) return begin(*partition);
-    Instant next = pass_at_;
-    if (!failed_.empty()) next = std::min(next, retry_at_);
-    if (!to_purge_.empty()) {
-      next = std::min(next, runtime_.now.at + std::chrono::milliseconds(kFenceStepMs) / 4);
-    }
-    return look_at(next);
+  const Instant now = runtime_.now.at;
+  if (disk_.skips_damage && now - own_advanced_at_ >= kOwnPatience) own_.clear();
+  give_up_if([now](const Round& round) { return round.is_asking() && now >= round.ends_at; });
+  for (Round& round : rounds_) {
+    if (!round.is_asking()) continue;  // the Healer and the disk always answer
+    round.ask_at <= now ? ask(round) : look_at(round.ask_at);
   }
-  // The Healer and the disk always answer.
-  if (round_->stage == Stage::kHealing || round_->stage == Stage::kSalvaging) return;
-  if (runtime_.now.at >= round_->ends_at) return finish(false);
-  ask();
+  // The end of a round makes it look again.
+  while (has_room() && begin_next()) {
+  }
+}
+
+bool Comparer::has_room() const {
+  const auto purges = [](const Round& round) { return round.stage == Stage::kPurging; };
+  const bool has_garbage = !to_purge_.empty() || std::ranges::any_of(rounds_, purges);
+  return rounds_.size() < (has_garbage ? kRoundsMax : 1) &&
+         std::ranges::all_of(rounds_, &Round::is_asking);
+}
+
+bool Comparer::begin_next() {
+  const auto has_round = [this](uint32_t partition) {
+    return std::ranges::find(rounds_, partition, &Round::partition) != rounds_.end();
+  };
+  if (!to_purge_.empty() && to_purge_.front().close < purge_hlc()) {
+    if (has_round(to_purge_.front().partition)) return false;
+    rounds_.splice(rounds_.end(), to_purge_, to_purge_.begin());
+    purge(rounds_.back());
+    return true;
+  }
+  if (!to_purge_.empty()) look_at(runtime_.now.at + std::chrono::milliseconds(kFenceStepMs) / 4);
+  if (runtime_.now.at < bucket_.free_at()) {
+    look_at(bucket_.free_at());
+    return false;
+  }
+  const std::optional<uint32_t> partition = next_partition();
+  if (!partition) {
+    look_at(failed_.empty() ? pass_at_ : std::min(pass_at_, retry_at_));
+    return false;
+  }
+  if (has_round(*partition)) {
+    suspects_.insert(*partition);
+    return false;
+  }
+  begin(*partition);
+  return true;
+}
+
+void Comparer::give_up_if(const std::function<bool(const Round&)>& holds) {
+  for (auto next = rounds_.begin(); next != rounds_.end();) {
+    const Round& round = *next++;
+    if (holds(round)) finish(round, false);
+  }
+}
+
+Comparer::Round* Comparer::find_round(uint64_t number, uint64_t mask) {
+  const auto found = std::ranges::find(rounds_, number,
+                                       [mask](const Round& round) { return round.number & mask; });
+  return found == rounds_.end() ? nullptr : &*found;
 }
 
 uint64_t Comparer::purge_hlc() {
@@ -170,14 +222,14 @@ uint64_t Comparer::purge_hlc() {
 
 void Comparer::begin(uint32_t partition) {
   const ClusterView& view = *cluster_.view;
-  Round& round = round_.emplace(Round{});
+  Round& round = rounds_.emplace_back(Round{});
   round.number = ++last_number_;
   round.partition = partition;
   round.epoch = view.epoch();
   round.writes = replica_.writes_of(partition);
   round.ends_at = runtime_.now.at + kRoundMax;
   round.owners = living_owners(partition);
-  if (round.owners.empty()) return finish(false);
+  if (round.owners.empty()) return finish(round, false);
   const auto now_ms = expiry_.now_ms();
   if (round.owners.size() == view.owners(partition).size() && now_ms) {
     round.mark.hlc = purge_hlc();
@@ -185,11 +237,10 @@ void Comparer::begin(uint32_t partition) {
     if (*now_ms >= expiry_.floor() + kFenceStepMs) expiry_.judge(*now_ms);
     round.mark.expired_ms = std::min(expiry_.floor(), *now_ms) / kFenceStepMs * kFenceStepMs;
   }
-  ask();
+  ask(round);
 }
 
-void Comparer::ask() {
-  Round& round = *round_;
+void Comparer::ask(Round& round) {
   pb::Envelope message;
   if (round.stage == Stage::kPurging) {
     pb::PurgeRequest& order = *message.mutable_purge_request();
@@ -207,6 +258,8 @@ void Comparer::ask() {
     question.set_leaves(round.leaves);
     question.set_purge_hlc(round.mark.hlc);
     question.set_purge_expired_ms(round.mark.expired_ms);
+    question.set_swept_hlc(round.swept.hlc);
+    question.set_swept_expired_ms(round.swept.expired_ms);
   }
   for (const NodeId owner : round.owners) {
     if (round.comparison.has(owner)) continue;
@@ -217,44 +270,62 @@ void Comparer::ask() {
       runtime_.send(cluster_.address_of(owner), Channel::kStream, message);
     }
   }
-  look_at(runtime_.now.at + kAskAgain);
+  round.ask_at = runtime_.now.at + kAskAgain;
+  look_at(round.ask_at);
 }
 
 void Comparer::on_reply(const pb::Envelope& message) {
   const pb::DigestReply& reply = message.digest_reply();
   const NodeId from{message.from()};
-  if (!round_ || reply.round() != round_->number || !contains(round_->owners, from)) return;
-  // To a question that was sent twice.
-  if (round_->stage == Stage::kHealing || round_->stage == Stage::kSalvaging) return;
-  const bool purges = round_->stage == Stage::kPurging;
+  Round* const asking = find_round(reply.round());
+  if (asking == nullptr || !contains(asking->owners, from)) return;
+  Round& round = *asking;
+  if (!round.is_asking()) return;  // to a question that was sent twice
+  const bool purges = round.stage == Stage::kPurging;
   if (reply.status() == pb::DigestReply::REFUSED) {
     // This store is about to be set aside, and may have the last copy of what that owner has lost.
-    const bool hands_over = own_.contains(round_->partition) && !purges &&
-                            (from != cluster_.self || disk_.unreadable.contains(round_->partition));
-    return hands_over ? go_on_without(from) : finish_unequal();
+    const bool hands_over = own_.contains(round.partition) && !purges &&
+                            (from != cluster_.self || disk_.unreadable.contains(round.partition));
+    return hands_over ? go_on_without(round, from) : finish_unequal(round);
   }
   if (reply.status() != (purges ? pb::DigestReply::PURGED : pb::DigestReply::OK)) return;
-  if (!purges && reply.live_size() != static_cast<int>(round_->leaves)) return;  // a late one
-  round_->comparison.add(from, reply);
-  if (round_->comparison.size() < round_->owners.size()) return;
-  if (purges) return finish(true);
-  on_digests();
+  if (!purges && reply.live_size() != static_cast<int>(round.leaves)) return;  // a late one
+  round.comparison.add(from, reply);
+  if (round.comparison.size() < round.owners.size()) return;
+  if (purges) return finish(round, true);
+  on_digests(round);
 }
 
-void Comparer::on_digests() {
-  Round& round = *round_;
-  throttle_.take(bucket_, round.comparison.bytes_max());
-  if (round.is_damaged) return round.left_out.empty() ? finish_unequal() : salvage();
+void Comparer::on_digests(Round& round) {
+  const Comparison& told = round.comparison;
+  // Waste is read as fast as it was written, or it would pile up.
+  const uint64_t waste = std::min(told.waste_bytes_max(), told.bytes_max());
+  throttle_.take(bucket_, told.bytes_max() - (round.mark.hlc != 0 ? waste : 0));
+  if (round.is_damaged) return round.left_out.empty() ? finish_unequal(round) : salvage(round);
   round.differing = round.comparison.differing_leaves();
-  const bool is_equal = round.differing.empty() || !runtime_.keeps(Rule::kEqualGarbage);
-  if (is_equal && round.mark.hlc != 0 && round.comparison.garbage_records() > 0) {
-    // Above all that repairs on their way may have been read under.
-    round.close = round.comparison.closed_max();
-    std::erase_if(to_purge_, [&](const Round& old) { return old.partition == round.partition; });
-    to_purge_.push_back(round);
-    return finish(true);
+  if (!round.differing.empty() && !told.is_swept_alike() && round.swept != told.swept_max()) {
+    // An owner has missed a purge, and no repair could give its garbage back to the others.
+    round.swept = told.swept_max();
+    round.number = ++last_number_;
+    round.comparison.clear();
+    return ask(round);
   }
-  if (round.differing.empty()) return round.left_out.empty() ? finish(true) : finish_unequal();
+  if (round.stage == Stage::kDigests) {
+    pass_bytes_ += told.bytes_max();
+    pass_waste_bytes_ += waste;
+  }
+  const bool purges = queue_purge(round);
+  if (round.differing.empty())
+    return round.left_out.empty() ? finish(round, true) : finish_unequal(round);
+  // Under load the newest records always differ. If they still do when they are old, they are
+  // healed.
+  // They never get old while purges wait for a member.
+  const auto lag = std::chrono::milliseconds(storage::Hlc::to_ms(runtime_.clock()) -
+                                             storage::Hlc::to_ms(hold_.limit()));
+  const bool is_routine = found_equal_.contains(round.partition) && round.mark.hlc != 0 &&
+                          lag < runtime_.config.repair.purge_age;
+  if ((is_routine && told.is_old_equal()) || (purges && !runtime_.keeps(Rule::kEqualGarbage)))
+    return finish(round, true);
   if (round.stage == Stage::kDigests) {
     const uint64_t wanted = round.comparison.records_max() / kRecordsPerLeaf + 1;
     round.stage = Stage::kLeaves;
@@ -262,25 +333,37 @@ void Comparer::on_digests() {
         static_cast<uint32_t>(std::bit_ceil(std::clamp<uint64_t>(wanted, 2, storage::kLeavesMax)));
     round.number = ++last_number_;
     round.comparison.clear();
-    return ask();
+    return ask(round);
   }
   round.stage = Stage::kHealing;
   round.position = storage::leaf_begin(round.differing.back(), round.leaves);
-  heal_on();
+  heal_on(round);
 }
 
-void Comparer::purge(Round round) {
+bool Comparer::queue_purge(Round& round) {
+  const Comparison& told = round.comparison;
+  const bool is_equal =
+      round.differing.empty() || told.is_old_equal() || !runtime_.keeps(Rule::kEqualGarbage);
+  const bool has_garbage = told.garbage_records() > 0 || !told.is_swept_alike();
+  if (!is_equal || !has_garbage || round.mark.hlc == 0 || !round.mark.covers(told.swept_max()))
+    return false;
+  // Above all that repairs on their way may have been read under.
+  round.close = told.closed_max();
+  std::erase_if(to_purge_, [&](const Round& old) { return old.partition == round.partition; });
+  to_purge_.push_back(round);
+  return true;
+}
+
+void Comparer::purge(Round& round) {
   round.stage = Stage::kPurging;
   round.close = purge_hlc();
   round.number = ++last_number_;
   round.comparison.clear();
   round.ends_at = runtime_.now.at + kRoundMax;
-  round_ = std::move(round);
-  ask();
+  ask(round);
 }
 
-void Comparer::heal_keys() {
-  Round& round = *round_;
+void Comparer::heal_keys(Round& round) {
   while (!round.keys.empty() && round.running < kHealingMax) {
     ++round.running;
     healer_.heal(*this, round.number,
@@ -289,15 +372,14 @@ void Comparer::heal_keys() {
   }
 }
 
-void Comparer::heal_on() {
-  Round& round = *round_;
-  heal_keys();
+void Comparer::heal_on(Round& round) {
+  heal_keys(round);
   if (round.running > 0) return;
   if (round.differing.empty()) {
     // The next round sees whether they are equal; once, or a busy partition would never end.
     if (std::exchange(healed_, round.partition) != round.partition)
       suspects_.insert(round.partition);
-    return finish_unequal();
+    return finish_unequal(round);
   }
   ++round.running;
   const auto owners = static_cast<uint8_t>(round.owners.size());
@@ -309,8 +391,7 @@ void Comparer::heal_on() {
                             .after = round.after});
 }
 
-void Comparer::take_differences(const ScanReply& found) {
-  Round& round = *round_;
+void Comparer::take_differences(Round& round, const ScanReply& found) {
   round.keys = found.keys;
   round.position = found.cursor;
   round.after = found.after;
@@ -325,28 +406,29 @@ void Comparer::take_differences(const ScanReply& found) {
 }
 
 void Comparer::on_healed(uint64_t cookie, const Reply& reply) {
-  if (!round_ || cookie != round_->number) return;
-  if (round_->stage == Stage::kSalvaging) return on_salvaged(reply);
-  if (round_->stage != Stage::kHealing) return;
-  --round_->running;
-  round_->has_failed |= std::holds_alternative<ErrorReply>(reply);
-  if (round_->has_failed || runtime_.now.at >= round_->ends_at) {
-    if (round_->running > 0) return;  // else the next round would send their values again
-    const bool is_damaged = round_->has_failed && disk_.unreadable.contains(round_->partition);
-    if (is_damaged && own_.contains(round_->partition)) return salvage();
-    return is_damaged ? finish_unequal() : finish(false);
+  Round* const healing = find_round(cookie);
+  if (healing == nullptr) return;
+  Round& round = *healing;
+  if (round.stage == Stage::kSalvaging) return on_salvaged(round, reply);
+  if (round.stage != Stage::kHealing) return;
+  --round.running;
+  round.has_failed |= std::holds_alternative<ErrorReply>(reply);
+  if (round.has_failed || runtime_.now.at >= round.ends_at) {
+    if (round.running > 0) return;  // else the next round would send their values again
+    const bool is_damaged = round.has_failed && disk_.unreadable.contains(round.partition);
+    if (is_damaged && own_.contains(round.partition)) return salvage(round);
+    return is_damaged ? finish_unequal(round) : finish(round, false);
   }
-  if (const auto* found = std::get_if<ScanReply>(&reply)) take_differences(*found);
-  heal_on();
+  if (const auto* found = std::get_if<ScanReply>(&reply)) take_differences(round, *found);
+  heal_on(round);
 }
 
-void Comparer::finish_unequal() {
-  note_round(*round_);
-  finish(false);
+void Comparer::finish_unequal(const Round& round) {
+  note_round(round);
+  finish(round, false);
 }
 
-void Comparer::finish(bool is_equal) {
-  const Round round = *std::exchange(round_, std::nullopt);
+void Comparer::finish(const Round& round, bool is_equal) {
   if (!is_equal) {
     failed_.insert(round.partition);
     // By as long as it took: rounds that fail slowly must leave time for the other partitions.
@@ -358,10 +440,14 @@ void Comparer::finish(bool is_equal) {
     note_round(round);
     if (!suspects_.contains(round.partition)) unproven_.erase(round.partition);
     const bool is_whole = round.owners.size() == cluster_.view->owners(round.partition).size();
-    const bool is_timeless = round.stage == Stage::kDigests && !round.comparison.has_passing();
-    if (is_whole && is_timeless) equal_at_[round.partition] = uint64_t{round.writes} + 1;
+    if (is_whole && round.stage == Stage::kDigests && round.differing.empty() &&
+        round.comparison.is_swept_alike()) {
+      equal_at_[round.partition] = uint64_t{round.writes} + 1;
+      first_expiry_ms_[round.partition] = round.comparison.first_expiry_ms();
+    }
   }
-  look_at(std::max(runtime_.now.at, bucket_.free_at()));
+  rounds_.remove_if([&round](const Round& other) { return &other == &round; });
+  look_at(runtime_.now.at);
 }
 
 // ---- Which members take part in a Comparer's rounds, and which of them runs those of a partition.
@@ -375,10 +461,11 @@ void Comparer::on_liveness_changed() {
   if (living == living_) return;
   living_ = std::move(living);
   // A dead owner does not purge, and the others would wait for it.
-  std::erase_if(to_purge_, [this](const Round& round) {
+  const auto has_other_owners = [this](const Round& round) {
     return round.owners != living_owners(round.partition);
-  });
-  if (round_ && round_->owners != living_owners(round_->partition)) finish(false);
+  };
+  std::erase_if(to_purge_, has_other_owners);
+  give_up_if(has_other_owners);
   suspect_all();
 }
 
@@ -436,25 +523,23 @@ void Comparer::note_compared(uint32_t partition) {
   if (own_.erase(partition) > 0) own_advanced_at_ = runtime_.now.at;
 }
 
-void Comparer::go_on_without(NodeId owner) {
-  Round& round = *round_;
+void Comparer::go_on_without(Round& round, NodeId owner) {
   std::erase(round.owners, owner);
   if (owner == cluster_.self) {
     round.is_damaged = true;
   } else {
     round.left_out.push_back(owner);
   }
-  if (round.owners.empty()) return finish_unequal();
+  if (round.owners.empty()) return finish_unequal(round);
   round.mark = {};
   round.number = ++last_number_;
   round.comparison.clear();
-  ask();
+  ask(round);
 }
 
-void Comparer::salvage() {
-  Round& round = *round_;
+void Comparer::salvage(Round& round) {
   const auto own = own_.find(round.partition);
-  if (own == own_.end()) return finish(false);
+  if (own == own_.end()) return finish(round, false);
   round.stage = Stage::kSalvaging;
   round.has_failed = false;
   round.keys.clear();
@@ -467,35 +552,36 @@ void Comparer::salvage() {
 }
 
 void Comparer::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (!round_ || cookie != (round_->number & kCookieMask)) return;
-  if (!result.status.ok()) return finish(false);
+  Round* const salvaging = find_round(cookie, kCookieMask);
+  if (salvaging == nullptr) return;
+  Round& round = *salvaging;
+  if (!result.status.ok()) return finish(round, false);
   const auto& read = std::get<storage::ReadBlockResult>(result.value);
   storage::RecordBlockReader block(read.block);
   for (std::string_view engine_key, record; block.next(engine_key, record);) {
-    if (const auto key = storage::decode_data_key(engine_key)) round_->keys.emplace_back(key->key);
+    if (const auto key = storage::decode_data_key(engine_key)) round.keys.emplace_back(key->key);
   }
-  round_->after = read.last_key;
-  round_->is_salvaged = read.finished > 0;
-  salvage_on();
+  round.after = read.last_key;
+  round.is_salvaged = read.finished > 0;
+  salvage_on(round);
 }
 
-void Comparer::on_salvaged(const Reply& reply) {
-  --round_->running;
+void Comparer::on_salvaged(Round& round, const Reply& reply) {
+  --round.running;
   // A key that some disk cannot read has reached the other owners all the same.
   const auto* const error = std::get_if<ErrorReply>(&reply);
-  round_->has_failed |= error != nullptr && error->code != ErrorReply::kError;
-  salvage_on();
+  round.has_failed |= error != nullptr && error->code != ErrorReply::kError;
+  salvage_on(round);
 }
 
-void Comparer::salvage_on() {
-  Round& round = *round_;
-  if (!round.has_failed) heal_keys();
+void Comparer::salvage_on(Round& round) {
+  if (!round.has_failed) heal_keys(round);
   if (round.running > 0) return;
-  if (round.has_failed || !own_.contains(round.partition)) return finish(false);
-  if (round.is_salvaged) return finish_unequal();
+  if (round.has_failed || !own_.contains(round.partition)) return finish(round, false);
+  if (round.is_salvaged) return finish_unequal(round);
   own_[round.partition] = round.after;
   own_advanced_at_ = runtime_.now.at;
-  salvage();
+  salvage(round);
 }
 
 void Comparer::note_round(const Round& round) {

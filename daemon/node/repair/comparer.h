@@ -1,18 +1,20 @@
 // Comparer: keeps the copies of each partition equal, and drops deleted and expired records. The
 // first living owner of a partition that reaches all others compares its copies now and then, one
-// partition after the other, at a limited rate. A member whose disk is in doubt counts as dead
-// here: the others must not wait for it to find their own damage. Driven by its Node.
+// partition after the other, at a limited rate; several at once while there is garbage. A member
+// whose disk is in doubt counts as dead here: the others must not wait for it to find their own
+// damage. Driven by its Node.
 //
 // A round, for one partition:
 //   1. every living owner sends the digest of its copy;
 //   2. where digests differ, they are read again in leaves, the keys of the differing leaves are
 //      compared, and each key that differs is healed;
-//   3. where all owners live and hold the same, they purge the garbage, a moment later
+//   3. where all owners live and hold the same old records, they purge the garbage, a moment later
 //      (purge_fence.h).
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <string>
@@ -38,6 +40,8 @@ class Comparer final : public Part, public HealClient {
   static constexpr Duration kAskAgain = std::chrono::milliseconds(100);
   static constexpr Duration kRoundMax = std::chrono::seconds(30);
   static constexpr Duration kOwnPatience = std::chrono::minutes(10);
+  // At once, while there is garbage: on busy members a round mostly waits in their queues.
+  static constexpr size_t kRoundsMax = 8;
   static constexpr uint32_t kRecordsPerLeaf = 32;
   // Every so many passes look at all partitions; the others leave out those that were equal and
   // have not been written here since. An unchanged one costs its owners a message, and no read.
@@ -47,6 +51,8 @@ class Comparer final : public Part, public HealClient {
   // one before has mostly waited, as for members in trouble: it counts for twice that one, and a
   // short pass.
   static constexpr int kRest = 9;
+  // The rest shrinks with the share of deleted and expired bytes, to none at this one.
+  static constexpr double kWasteMax = 0.125;
   static constexpr Duration kShortPass = std::chrono::seconds(2);
   static constexpr size_t kHealingMax = 64;  // keys at once
   // Fences and expiry floors rise in steps of this, so that those of all owners are mostly the
@@ -110,6 +116,7 @@ class Comparer final : public Part, public HealClient {
     std::vector<NodeId> owners{};    // that live
     std::vector<NodeId> left_out{};  // others that live, and cannot read the partition
     storage::PurgeMark mark{};       // none: nothing is purged
+    storage::PurgeMark swept{};      // by some owners only; the others leave that garbage out
     uint32_t writes = 0;             // of the partition here, when it began
     uint32_t leaves = 1;
     Comparison comparison{};
@@ -122,10 +129,20 @@ class Comparer final : public Part, public HealClient {
     bool has_failed = false;             // one of them
     bool is_damaged = false;             // here; then this daemon is not among `owners`
     bool is_salvaged = false;            // but for `keys`
+    Instant ask_at{};                    // again, those that have not answered
     Instant ends_at{};
+
+    bool is_asking() const { return stage != Stage::kHealing && stage != Stage::kSalvaging; }
   };
 
+  // At the latest.
   void look_at(Instant time);
+  bool has_room() const;
+  // False: no round is due, or it has to wait for another one.
+  bool begin_next();
+  void give_up_if(const std::function<bool(const Round&)>& holds);
+  // Null: it has ended, or has another number by now.
+  Round* find_round(uint64_t number, uint64_t mask = UINT64_MAX);
   // After settle_time, or after the pass that runs.
   void pass_soon();
   // The next partition that this daemon has to compare; none: the pass is over.
@@ -135,27 +152,29 @@ class Comparer final : public Part, public HealClient {
   bool is_mine(uint32_t partition) const;
   std::vector<NodeId> living_owners(uint32_t partition) const;
   void begin(uint32_t partition);
-  void ask();
+  void ask(Round& round);
   // Begins the round again.
-  void go_on_without(NodeId owner);
+  void go_on_without(Round& round, NodeId owner);
   // Reads the next keys that are left of the partition here.
-  void salvage();
-  void salvage_on();
-  void on_salvaged(const Reply& reply);
-  void on_digests();
-  void heal_keys();
+  void salvage(Round& round);
+  void salvage_on(Round& round);
+  void on_salvaged(Round& round, const Reply& reply);
+  void on_digests(Round& round);
+  // Whether its garbage goes, a moment later.
+  bool queue_purge(Round& round);
+  void heal_keys(Round& round);
   // Heals the next keys; or looks for more.
-  void heal_on();
-  void take_differences(const ScanReply& found);
+  void heal_on(Round& round);
+  void take_differences(Round& round, const ScanReply& found);
   // The time up to which garbage may go, and owners close.
   uint64_t purge_hlc();
-  void purge(Round round);
+  void purge(Round& round);
   void note_compared(uint32_t partition);
   // It counts for compare_own() if enough other owners took part.
   void note_round(const Round& round);
-  void finish(bool is_equal);
+  void finish(const Round& round, bool is_equal);
   // The copies may differ, but the round has done what it could.
-  void finish_unequal();
+  void finish_unequal(const Round& round);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -168,8 +187,8 @@ class Comparer final : public Part, public HealClient {
   Throttle& throttle_;
   PurgeHold hold_;
 
-  std::optional<Round> round_;
-  std::deque<Round> to_purge_;  // until the fences can rise above those that were compared
+  std::list<Round> rounds_;    // of different partitions
+  std::list<Round> to_purge_;  // until the fences can rise above those that were compared
   uint64_t last_number_ = 0;
   PartitionSet suspects_;  // to be compared first
   PartitionSet failed_;    // whose last round did not find them equal
@@ -177,15 +196,18 @@ class Comparer final : public Part, public HealClient {
   uint32_t next_ = 0;      // of the pass
   uint32_t passes_ = 0;
   Instant pass_began_{};
-  Duration pass_took_{};      // the last one; as far as it counts
-  Instant pass_at_{};         // when the next pass may begin
-  bool is_next_due_ = false;  // it begins at once: what this pass has left behind is suspected
+  uint64_t pass_bytes_ = 0;        // that this pass has read
+  uint64_t pass_waste_bytes_ = 0;  // of them
+  Duration pass_took_{};           // the last one; as far as it counts
+  Instant pass_at_{};              // when the next pass may begin
+  bool is_next_due_ = false;       // it begins at once: what this pass has left behind is suspected
   // For each partition: the count of its writes when its copies were last equal, plus one; 0:
   // unknown.
   std::vector<uint64_t> equal_at_;
-  PartitionSet found_equal_;        // since they were suspected
-  PartitionSet unproven_;           // suspected one by one, here, and not found equal since
-  std::optional<uint32_t> healed_;  // compared again at once, to see that it is equal
+  std::vector<uint64_t> first_expiry_ms_;  // then; from that time on it has garbage
+  PartitionSet found_equal_;               // since they were suspected
+  PartitionSet unproven_;                  // suspected one by one, here, and not found equal since
+  std::optional<uint32_t> healed_;         // compared again at once, to see that it is equal
   bool compares_own_ = false;
   // What is left of that: partitions, and the last key of each that was salvaged.
   std::map<uint32_t, std::optional<std::string>> own_;
@@ -194,6 +216,7 @@ class Comparer final : public Part, public HealClient {
   std::map<NodeId, std::set<NodeId>> cuts_;  // HealthState::cuts_of, at the last probe
   TokenBucket bucket_{};
   Deadlines::Handle timer_ = 0;
+  Instant looks_at_{};
 };
 
 }  // namespace torc::node

@@ -12,6 +12,10 @@ uint64_t highest(const std::map<NodeId, pb::DigestReply>& replies, Value value) 
   return highest;
 }
 
+storage::PurgeMark swept_of(const pb::DigestReply& reply) {
+  return {reply.swept_hlc(), reply.swept_expired_ms()};
+}
+
 }  // namespace
 
 std::vector<uint32_t> Comparison::differing_leaves() const {
@@ -32,10 +36,34 @@ std::vector<uint32_t> Comparison::differing_leaves() const {
 uint64_t Comparison::garbage_records() const {
   return highest(replies_, [](const auto& reply) { return reply.garbage_records(); });
 }
-bool Comparison::has_passing() const {
-  return highest(replies_, [](const auto& reply) {
-           return reply.passing_records() + reply.garbage_records();
-         }) != 0;
+bool Comparison::is_old_equal() const {
+  const pb::DigestReply& first = replies_.begin()->second;
+  return std::ranges::all_of(replies_, [&](const auto& entry) {
+    const pb::DigestReply& reply = entry.second;
+    return reply.has_old() && reply.old() == first.old() &&
+           std::ranges::equal(reply.garbage(), first.garbage());
+  });
+}
+uint64_t Comparison::first_expiry_ms() const {
+  uint64_t first = UINT64_MAX;
+  for (const auto& [owner, reply] : replies_) {
+    if (reply.passing_records() + reply.garbage_records() > 0)
+      first = std::min<uint64_t>(first, reply.first_expiry_ms());
+  }
+  return first;
+}
+storage::PurgeMark Comparison::swept_max() const {
+  storage::PurgeMark mark;
+  for (const auto& [owner, reply] : replies_) mark = std::max(mark, swept_of(reply));
+  return mark;
+}
+bool Comparison::is_swept_alike() const {
+  const storage::PurgeMark mark = swept_max();
+  return std::ranges::all_of(replies_,
+                             [&](const auto& entry) { return swept_of(entry.second) == mark; });
+}
+uint64_t Comparison::waste_bytes_max() const {
+  return highest(replies_, [](const auto& reply) { return reply.waste_bytes(); });
 }
 uint64_t Comparison::records_max() const {
   return highest(replies_, [](const auto& reply) { return reply.records(); });

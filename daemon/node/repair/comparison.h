@@ -8,6 +8,7 @@
 
 #include "daemon/node/base/peer.pb.h"
 #include "membership/node_id.h"
+#include "storage/garbage.h"
 
 namespace torc::node {
 
@@ -22,8 +23,15 @@ class Comparison {
   // The leaves that are not the same everywhere; all of them when the replies have different ones.
   std::vector<uint32_t> differing_leaves() const;
   uint64_t garbage_records() const;
-  // That become garbage one day, or are, on any owner.
-  bool has_passing() const;
+  // The copies differ at most in records above the mark's version, as while writes are on their
+  // way.
+  bool is_old_equal() const;
+  // When the first record on any owner is deleted or expired; UINT64_MAX: never.
+  uint64_t first_expiry_ms() const;
+  // The highest mark by which an owner has swept the partition, and whether all have.
+  storage::PurgeMark swept_max() const;
+  bool is_swept_alike() const;
+  uint64_t waste_bytes_max() const;
   uint64_t records_max() const;
   uint64_t bytes_max() const;
   // The highest time up to which an owner was closed.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "daemon/node/base/needed_level.h"
 #include "daemon/node/base/owners.h"
 #include "storage/key_codec.h"
 
@@ -11,19 +12,22 @@ void DigestDesk::on_view_changed() {
   // Moving data changes partitions without the Replica.
   if (cluster_.view->transition_id() != 0) remembered_.clear();
   remembered_.resize(cluster_.view->partitions());
+  shedder_.start();
+}
+
+bool DigestDesk::owns(uint64_t epoch, uint32_t partition) const {
+  const ClusterView& view = *cluster_.view;
+  return partition < view.partitions() && view.is_settled(partition) &&
+         epoch >= view.changed_at(partition) && contains(view.owners(partition), cluster_.self);
 }
 
 pb::DigestReply::Status DigestDesk::check(const Address& sender, uint64_t epoch,
                                           uint32_t partition) const {
-  const ClusterView& view = *cluster_.view;
-  if (epoch > view.epoch()) {
+  if (epoch > cluster_.view->epoch()) {
     hooks_.behind(sender, epoch);
     return pb::DigestReply::NOT_YET;
   }
-  const bool is_owner = partition < view.partitions() && view.is_settled(partition) &&
-                        epoch >= view.changed_at(partition) &&
-                        contains(view.owners(partition), cluster_.self);
-  if (!is_owner) return pb::DigestReply::REFUSED;
+  if (!owns(epoch, partition)) return pb::DigestReply::REFUSED;
   return tasks_.size() < kTasksMax && !disk_.is_doubtful ? pb::DigestReply::OK
                                                          : pb::DigestReply::NOT_YET;
 }
@@ -42,99 +46,119 @@ void DigestDesk::on_request(const pb::Envelope& message) {
                           ? Address{}
                           : Address::from_bytes(message.sender()),
             .round = purges ? order.round() : question.round(),
+            .epoch = purges ? order.epoch() : question.epoch(),
             .partition = purges ? order.partition() : question.partition(),
             .mark = {purges ? order.purge_hlc() : question.purge_hlc(),
                      purges ? order.purge_expired_ms() : question.purge_expired_ms()},
+            .swept_elsewhere = {question.swept_hlc(), question.swept_expired_ms()},
             .purges = purges};
   const bool runs = std::ranges::any_of(tasks_, [&](const Task& other) {
     return other.round == task.round && other.sender == task.sender && other.purges == purges;
   });
   if (runs) return;  // it was asked again
-  pb::DigestReply::Status status =
-      check(task.sender, purges ? order.epoch() : question.epoch(), task.partition);
+  pb::DigestReply::Status status = check(task.sender, task.epoch, task.partition);
   if (status == pb::DigestReply::OK &&
       !is_closed(task.mark, purges ? order.close() : question.purge_hlc())) {
     status = pb::DigestReply::NOT_YET;
   }
   if (status != pb::DigestReply::OK) return reply(task, status);
   task.writes = replica_.writes_of(task.partition);
-  begin(std::move(task),
-        purges ? kPurgeLeaves : std::clamp(question.leaves(), 1u, storage::kLeavesMax));
+  begin(std::move(task), std::clamp(question.leaves(), 1u, storage::kLeavesMax));
 }
 
-const storage::PartitionDigest* DigestDesk::remembered(const Task& task, uint32_t leaves) const {
+const DigestDesk::Remembered* DigestDesk::remembered(const Task& task, uint32_t leaves) const {
   const Remembered& known = remembered_[task.partition];
   if (leaves != 1 || !known.is_valid || known.writes != task.writes) return nullptr;
+  if (task.purges || task.swept_elsewhere.hlc != 0) return nullptr;
   if (runtime_.now.at - known.read_at >= runtime_.config.repair.scrub_interval) return nullptr;
-  const bool is_timeless = known.digest.garbage == 0 && known.digest.passing == 0;
-  return is_timeless || known.mark == task.mark ? &known.digest : nullptr;
+  const bool is_unexpired = known.digest.first_expiry_ms >
+                            std::max<uint64_t>({expiry_.past_ms(), task.mark.expired_ms, 1});
+  return is_unexpired || (known.mark == task.mark && task.mark.hlc != 0) ? &known : nullptr;
 }
 
 void DigestDesk::begin(Task task, uint32_t leaves) {
-  if (const storage::PartitionDigest* known = task.purges ? nullptr : remembered(task, leaves)) {
-    task.digest = *known;
+  if (const Remembered* const known = remembered(task, leaves)) {
+    task.digest = known->digest;
+    task.swept = known->swept;
+    task.has_old = known->mark == task.mark;
     return reply(task, pb::DigestReply::OK);
   }
   task.digest.leaves.resize(leaves);
+  task.cookie = ++last_cookie_;
+  const bool waits = std::ranges::find(tasks_, task.partition, &Task::partition) != tasks_.end();
   tasks_.push_back(std::move(task));
-  if (tasks_.size() == 1) read_on(0);
+  if (!waits) read_on(tasks_.back(), 0);
 }
 
-void DigestDesk::read_on(uint64_t from) {
-  const Task& task = tasks_.front();
-  runtime_.submit(*this, 0,
+void DigestDesk::read_on(const Task& task, uint64_t from) {
+  if (task.purges) {
+    const bool in_bulk = level_of(cluster_.view->topology()) >= FeatureLevel::kSelfHealing;
+    return runtime_.submit(
+        *this, task.cookie,
+        storage::FindGarbage{
+            .partition = task.partition, .from = from, .mark = task.mark, .in_bulk = in_bulk});
+  }
+  runtime_.submit(*this, task.cookie,
                   storage::ReadDigest{.partition = task.partition,
                                       .from = from,
                                       .leaves = static_cast<uint32_t>(task.digest.leaves.size()),
-                                      .mark = task.mark});
+                                      .mark = task.mark,
+                                      .swept = task.swept_elsewhere,
+                                      .now_ms = expiry_.past_ms()});
 }
 
-void DigestDesk::purge_on(uint64_t from) {
-  Task& task = tasks_.front();
-  const size_t leaves = task.digest.leaves.size();
-  if (from >= storage::leaf_begin(task.leaf + 1, leaves)) ++task.leaf;
-  while (task.leaf < leaves && task.digest.leaves[task.leaf].garbage == 0) ++task.leaf;
-  if (task.leaf == leaves) return finish(pb::DigestReply::PURGED);
-  fence_.note_purge(task.partition);
-  runtime_.submit(
-      *this, 0,
-      storage::PurgeRecords{.partition = task.partition,
-                            .from = std::max(from, storage::leaf_begin(task.leaf, leaves)),
-                            .end = storage::leaf_begin(task.leaf + 1, leaves),
-                            .mark = task.mark,
-                            .is_disk_low = disk_.is_disk_low});
-}
-
-void DigestDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
-  Task& task = tasks_.front();
+void DigestDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+  Task& task = *std::ranges::find(tasks_, cookie, &Task::cookie);
   const auto* const digest = std::get_if<storage::ReadDigestResult>(&result.value);
   const bool is_end = digest != nullptr && digest->next >= storage::kPositionsEnd;
   disk_.note_read(task.partition, result.status, is_end);
   if (!result.status.ok()) {
     const bool is_busy = result.status.code() == StatusCode::kBusy;
-    return finish(is_busy ? pb::DigestReply::NOT_YET : pb::DigestReply::REFUSED);
+    return finish(task, is_busy ? pb::DigestReply::NOT_YET : pb::DigestReply::REFUSED);
   }
-  if (const auto* purged = std::get_if<storage::PurgeRecordsResult>(&result.value)) {
-    runtime_.metrics.purged_records += purged->records;
-    remembered_[task.partition].is_valid = false;
-    return purge_on(purged->next);
-  }
-  const auto& read = std::get<storage::ReadDigestResult>(result.value);
-  task.digest.add(read.digest);
-  for (const auto& [key, bytes] : read.large) runtime_.large_records.note(key, bytes);
-  runtime_.metrics.compared_bytes += read.digest.bytes;
-  if (read.next < storage::kPositionsEnd) return read_on(read.next);
-  if (task.purges) return purge_on(0);
-  if (task.digest.leaves.size() == 1) {
-    remembered_[task.partition] = {true, task.writes, task.mark, task.digest, runtime_.now.at};
-  }
-  finish(pb::DigestReply::OK);
+  if (digest != nullptr) return on_digest(task, *digest);
+  auto* const found = std::get_if<storage::PurgeRecords>(&result.value);
+  found != nullptr ? purge(task, std::move(*found)) : on_purged(task);
 }
 
-void DigestDesk::finish(pb::DigestReply::Status status) {
-  reply(tasks_.front(), status);
-  tasks_.pop_front();
-  if (!tasks_.empty()) read_on(0);
+void DigestDesk::on_digest(Task& task, const storage::ReadDigestResult& read) {
+  task.digest.add(read.digest);
+  task.swept = read.swept;
+  for (const auto& [key, bytes] : read.large) runtime_.large_records.note(key, bytes);
+  runtime_.metrics.compared_bytes += read.digest.bytes;
+  if (read.next < storage::kPositionsEnd) return read_on(task, read.next);
+  if (task.digest.leaves.size() == 1 && task.swept_elsewhere.hlc == 0) {
+    remembered_[task.partition] = {true,        task.writes, task.mark,
+                                   task.digest, task.swept,  runtime_.now.at};
+  }
+  shedder_.note(task.partition, task.digest.expired_bytes);
+  finish(task, pb::DigestReply::OK);
+}
+
+void DigestDesk::purge(Task& task, storage::PurgeRecords found) {
+  // A snapshot for a copy would lose the garbage, and not tell that it was purged.
+  if (!owns(task.epoch, task.partition)) return finish(task, pb::DigestReply::REFUSED);
+  task.purged_to = found.next;
+  task.purged_records = found.records;
+  found.is_disk_low = disk_.is_disk_low;
+  found.leaves_claims = found.in_bulk && runtime_.keeps(Rule::kPurgeToClaim);
+  fence_.note_purge(task.partition);
+  runtime_.submit(*this, task.cookie, std::move(found));
+}
+
+void DigestDesk::on_purged(const Task& task) {
+  runtime_.metrics.purged_records += task.purged_records;
+  remembered_[task.partition].is_valid = false;
+  if (task.purged_to < storage::kPositionsEnd) return read_on(task, task.purged_to);
+  finish(task, pb::DigestReply::PURGED);
+}
+
+void DigestDesk::finish(const Task& task, pb::DigestReply::Status status) {
+  reply(task, status);
+  const uint32_t partition = task.partition;
+  tasks_.erase(std::ranges::find(tasks_, task.cookie, &Task::cookie));
+  const auto next = std::ranges::find(tasks_, partition, &Task::partition);
+  if (next != tasks_.end()) read_on(*next, 0);
 }
 
 void DigestDesk::reply(const Task& task, pb::DigestReply::Status status) {
@@ -153,6 +177,11 @@ void DigestDesk::reply(const Task& task, pb::DigestReply::Status status) {
     reply.set_passing_records(task.digest.passing);
     reply.set_bytes(task.digest.bytes);
     reply.set_closed(fence_.closed());
+    if (task.has_old) reply.set_old(task.digest.old);
+    reply.set_first_expiry_ms(task.digest.first_expiry_ms);
+    reply.set_waste_bytes(task.mark.hlc != 0 ? task.digest.dead_bytes : task.digest.expired_bytes);
+    reply.set_swept_hlc(task.swept.hlc);
+    reply.set_swept_expired_ms(task.swept.expired_ms);
   }
   if (task.sender) {
     runtime_.send(task.sender, Channel::kStream, message);

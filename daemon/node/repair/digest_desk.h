@@ -15,15 +15,14 @@
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/data/replica.h"
 #include "daemon/node/data/topology_hooks.h"
+#include "daemon/node/repair/shedder.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
 
 class DigestDesk final : public Part {
  public:
-  static constexpr size_t kTasksMax = 16;  // more are told to ask again
-  // In which a purge looks for garbage, so that the rest need not be read between the writes.
-  static constexpr uint32_t kPurgeLeaves = 256;
+  static constexpr size_t kTasksMax = 32;  // more are told to ask again
 
   DigestDesk(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ExpiryClock& expiry,
              PurgeFence& fence, const Replica& replica, TopologyHooks& hooks)
@@ -33,7 +32,8 @@ class DigestDesk final : public Part {
         expiry_(expiry),
         fence_(fence),
         replica_(replica),
-        hooks_(hooks) {}
+        hooks_(hooks),
+        shedder_(runtime, cluster, disk, expiry) {}
 
   // A DigestRequest or a PurgeRequest, from a peer or this daemon itself.
   void on_request(const pb::Envelope& message);
@@ -47,13 +47,19 @@ class DigestDesk final : public Part {
  private:
   struct Task {
     Address sender{};  // none: this daemon
+    uint64_t cookie = 0;
     uint64_t round = 0;
+    uint64_t epoch = 0;
     uint32_t partition = 0;
     storage::PurgeMark mark{};
+    storage::PurgeMark swept_elsewhere{};
     bool purges = false;
     uint32_t writes = 0;  // of the partition, when it began
     storage::PartitionDigest digest{};
-    size_t leaf = 0;  // that is purged
+    storage::PurgeMark swept{};
+    bool has_old = true;          // the digest was read under this mark
+    uint64_t purged_to = 0;       // the position behind the piece that is being purged
+    uint64_t purged_records = 0;  // in that piece
   };
   // Of one leaf.
   struct Remembered {
@@ -61,18 +67,21 @@ class DigestDesk final : public Part {
     uint32_t writes = 0;
     storage::PurgeMark mark{};
     storage::PartitionDigest digest{};
+    storage::PurgeMark swept{};
     Instant read_at{};
   };
 
   // OK when a task may begin.
   pb::DigestReply::Status check(const Address& sender, uint64_t epoch, uint32_t partition) const;
   bool is_closed(const storage::PurgeMark& mark, uint64_t close);
-  const storage::PartitionDigest* remembered(const Task& task, uint32_t leaves) const;
+  bool owns(uint64_t epoch, uint32_t partition) const;
+  const Remembered* remembered(const Task& task, uint32_t leaves) const;
   void begin(Task task, uint32_t leaves);
-  void read_on(uint64_t from);
-  // The next leaf that holds garbage.
-  void purge_on(uint64_t from);
-  void finish(pb::DigestReply::Status status);
+  void read_on(const Task& task, uint64_t from);
+  void on_digest(Task& task, const storage::ReadDigestResult& read);
+  void purge(Task& task, storage::PurgeRecords found);
+  void on_purged(const Task& task);
+  void finish(const Task& task, pb::DigestReply::Status status);
   void reply(const Task& task, pb::DigestReply::Status status);
 
   Runtime& runtime_;
@@ -82,7 +91,9 @@ class DigestDesk final : public Part {
   PurgeFence& fence_;
   const Replica& replica_;
   TopologyHooks& hooks_;
-  std::deque<Task> tasks_;              // the first one runs
+  Shedder shedder_;
+  std::deque<Task> tasks_;  // the first one of each partition runs
+  uint64_t last_cookie_ = 0;
   std::vector<Remembered> remembered_;  // by partition
   std::vector<pb::Envelope> replies_;
 };

@@ -29,7 +29,8 @@ void Handoff::set_kept_hlc(uint64_t hlc) {
 }
 
 void Handoff::follow_up() {
-  if (!disk_.has_lost_writes || kept_.empty() || log_.old_until() == log_.next()) return;
+  if (kept_.empty() || log_.old_until() == log_.next()) return;
+  if (!disk_.has_lost_writes && !cluster_.named_in_topology(cluster_.self)->out()) return;
   log_.set_old_until(log_.next());
   runtime_.submit(*this, kNoted, storage::WriteMeta{.values = {encode_log()}});
 }

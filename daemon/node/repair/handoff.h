@@ -6,7 +6,7 @@
 // (purge_hold.h). When they could not wait any longer, nobody knows whether it was deleted; it then
 // gets the lowest version that the owners still take, unless they hold a newer value. Not so if
 // this disk went back in time: the write has then most likely been handed over before, and is
-// dropped.
+// dropped. Likewise if this daemon was out: its other keepers have had the time for that.
 //
 // A daemon that leaves the cluster does not wait for the owners: other members take over what it
 // keeps. Driven by its Node.

@@ -96,7 +96,7 @@ void Hints::on_view_changed() {
   if (unanswered_.bytes().empty()) unanswered_ = unanswered_before_ = PartitionSet(partitions);
   for (auto at = logs_.begin(); at != logs_.end();) {
     const auto here = at++;
-    if (loaded_ && cluster_.named_in_topology(here->first) == nullptr) drop(here);
+    if (loaded_ && !cluster_.view->counts(here->first)) drop(here);
   }
 }
 

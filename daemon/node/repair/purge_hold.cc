@@ -14,10 +14,12 @@ void PurgeHold::note(NodeId member, uint64_t hlc) {
 }
 
 void PurgeHold::on_view_changed() {
-  std::erase_if(holds_,
-                [this](const auto& of) { return cluster_.named_in_topology(of.first) == nullptr; });
-  for (const pb::TopologyMember& member : cluster_.view->topology().body().members())
-    holds_.try_emplace({member.id()}, Hold{.since = runtime_.now.at});
+  const ClusterView& view = *cluster_.view;
+  std::erase_if(holds_, [&](const auto& of) { return !view.counts(of.first); });
+  for (const pb::TopologyMember& member : view.topology().body().members()) {
+    if (view.counts({member.id()}))
+      holds_.try_emplace({member.id()}, Hold{.since = runtime_.now.at});
+  }
 }
 
 bool PurgeHold::lacks_room(NodeId member) const {

@@ -41,7 +41,7 @@ class PurgeHold {
   const ClusterState& cluster_;
   const HealthState& health_;
   const DiskState& disk_;
-  std::map<NodeId, Hold> holds_;  // of the topology's members
+  std::map<NodeId, Hold> holds_;  // of the members that are not out
 };
 
 }  // namespace torc::node

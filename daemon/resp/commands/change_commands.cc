@@ -64,6 +64,37 @@ void migration(const Arguments& arguments, Connection&, Action& action) {
   request_document(request, action);
 }
 
+// [OUT-AFTER duration | OUT-AFTER NEVER] [HOLD duration | RESUME]
+void autopilot(const Arguments& arguments, Connection&, Action& action) {
+  using std::chrono::milliseconds;
+  node::AutopilotRequest request;
+  for (size_t i = 1; i < arguments.size(); ++i) {
+    if (equals_word(arguments[i], "RESUME")) {
+      request.hold = milliseconds(0);
+      continue;
+    }
+    const bool is_hold = equals_word(arguments[i], "HOLD");
+    if ((!is_hold && !equals_word(arguments[i], "OUT-AFTER")) || ++i == arguments.size()) {
+      return answer_error(
+          "ERR syntax error: TORC.AUTOPILOT [OUT-AFTER duration | OUT-AFTER NEVER] "
+          "[HOLD duration | RESUME]",
+          action);
+    }
+    if (!is_hold && equals_word(arguments[i], "NEVER")) {
+      request.out_after = milliseconds(0);
+      continue;
+    }
+    const auto time = input::parse_duration(arguments[i], std::chrono::seconds(1));
+    if (!time || *time < node::kOutAfterMin || *time > node::kAutopilotTimeMax) {
+      return answer_error("ERR '" + escaped(arguments[i], 32) +
+                              "' is no duration from a second to a year, like 15m or 2h",
+                          action);
+    }
+    (is_hold ? request.hold : request.out_after) = *time;
+  }
+  request_document(request, action);
+}
+
 // [CREATE name [ID number] | DELETE name | ABOUT name]
 void backup(const Arguments& arguments, Connection&, Action& action) {
   storage::BackupStep step;

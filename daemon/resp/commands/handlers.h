@@ -100,6 +100,7 @@ TORC_HANDLER(commit_plan);
 TORC_HANDLER(abort_change);
 TORC_HANDLER(accept_loss);
 TORC_HANDLER(migration);
+TORC_HANDLER(autopilot);
 TORC_HANDLER(repair);
 TORC_HANDLER(backup);
 #undef TORC_HANDLER

@@ -27,7 +27,10 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.gauge("torc_members_alive", "Members that answer, as this daemon sees it.",
                  node.members_alive);
   families.gauge("torc_members_suspect", "Members under suspicion.", node.members_suspect);
-  families.gauge("torc_members_dead", "Members that do not answer.", node.members_dead);
+  families.gauge("torc_members_dead", "Members that do not answer, unless they have gone out.",
+                 node.members_dead);
+  families.gauge("torc_members_out", "Members without a share, since they were down too long.",
+                 node.members_out);
   families.gauge("torc_local_health", "How slow this daemon considers itself, 0 (healthy) to 8.",
                  node.local_health);
   families.counter("torc_probes_failed_total", "Probes of members without an answer.",

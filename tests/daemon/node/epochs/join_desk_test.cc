@@ -49,25 +49,16 @@ TEST_CASE("joins: a newcomer that no ring can be made with keeps nobody else out
   CHECK(!bench.has("n3"));
 }
 
-TEST_CASE("joins: one that comes while others join waits until their data has moved") {
+TEST_CASE("joins: one that comes while others join has the move planned anew") {
   ProposerBench bench;
   bench.ask_to_join(member(2));
   bench.wait(JoinDesk::kWindow);
   bench.ask_to_join(member(3));  // while an epoch is voted on
   bench.agree();
-  CHECK(bench.context.cluster.view->epoch() == 2);
-  CHECK(
-      bench.refusal() ==
-      "wait: data is being moved to its new owners (torc migration shows it, torc abort ends it)");
-  bench.ask_to_join(member(3));
-  CHECK(
-      bench.refusal() ==
-      "wait: data is being moved to its new owners (torc migration shows it, torc abort ends it)");
-  bench.publish(settled(bench.context.cluster.view));
-  bench.ask_to_join(member(3));
   bench.wait(JoinDesk::kWindow);
-  bench.agree({2});
-  CHECK(bench.context.cluster.view->epoch() == 4);
+  bench.agree();
+  CHECK(bench.context.cluster.view->transition_id() == 3);
+  CHECK(bench.has("n2"));
   CHECK(bench.has("n3"));
 }
 

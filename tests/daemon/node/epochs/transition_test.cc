@@ -180,7 +180,8 @@ TEST_CASE("transition: the number of copies grows and shrinks by it") {
   check_same_owners(*settled(shrinking), *one);
 }
 
-TEST_CASE("transition: while it runs only its throttle changes, and dead members are replaced") {
+TEST_CASE(
+    "transition: while it runs its throttle changes, members join, and dead ones are replaced") {
   const View moving = joining(*joined(*founded(), {2, 3}), {4});
   const auto refusal = [&](const EpochChange& change) {
     const auto topology = next_epoch(*moving, change);
@@ -191,7 +192,7 @@ TEST_CASE("transition: while it runs only its throttle changes, and dead members
   CHECK(refusal(wanted) == kBusyWords);
   wanted = {};
   wanted.joins = {member(5)};
-  CHECK(refusal(wanted) == kBusyWords);
+  CHECK(refusal(wanted) == "");
 
   const View throttled = later(*moving);
   CHECK(throttled->transition_id() == moving->transition_id());

@@ -257,7 +257,7 @@ TEST_CASE("copy pace: while the disk is nearly full it asks for nothing, also wi
   bench.advance(seconds(20));
   CHECK(bench.asked().empty());
 
-  bench.context.disk.space->free = CopyReceiver::disk_free_min(100);
+  bench.context.disk.space->free = DiskSpace{.total = 100}.reserve_for_moves();
   bench.advance(CopyReceiver::kAskAgainMax);
   CHECK(!bench.asked().empty());
   CHECK(bench.context.runtime.conditions.alarms().size() ==
@@ -271,7 +271,8 @@ TEST_CASE("copy pace: while the disk is nearly full it asks for nothing, also wi
 TEST_CASE("copy pace: blocks take their room before the disk is looked at again") {
   ReceiverBench bench(joining(*founded(77, 1), {4}));
   constexpr uint64_t kTotal = uint64_t{1} << 40;
-  bench.context.disk.space = {.free = CopyReceiver::disk_free_min(kTotal) + 3000, .total = kTotal};
+  bench.context.disk.space = {.free = DiskSpace{.total = kTotal}.reserve_for_moves() + 3000,
+                              .total = kTotal};
   bench.load();
   for (const char* last_key : {"a", "b"}) {
     bench.reply(bench.answer(bench.only_asked(), 0, last_key, std::string(1000, 'x')));

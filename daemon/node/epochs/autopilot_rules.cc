@@ -1,0 +1,241 @@
+#include "daemon/node/epochs/autopilot_rules.h"
+
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "daemon/node/base/needed_level.h"
+#include "daemon/node/base/owners.h"
+#include "daemon/node/epochs/next_epoch.h"
+#include "daemon/node/health/availability.h"
+#include "daemon/node/identity/doubles.h"
+#include "placement/rack_rule.h"
+
+namespace torc::node {
+namespace {
+
+using StepKind = EpochChange::Steering::Kind;
+using State = MemberFacts::State;
+
+class Rules {
+ public:
+  Rules(const ClusterView& view, const Situation& situation)
+      : view_(view),
+        body_(view.topology().body()),
+        situation_(situation),
+        owned_(view.owned_counts()) {}
+
+  std::optional<Step> next() const {
+    std::optional<Step> best;
+    for (Step& step : candidates()) {
+      step.steering.epoch = view_.epoch();
+      step.held_by = guard_before(step);
+      if (step.is_ready()) check_result(step);
+      if (step.is_ready()) return std::move(step);
+      if (!best || rank(step) < rank(*best)) best = std::move(step);
+    }
+    return best;
+  }
+
+ private:
+  static std::tuple<bool, Duration> rank(const Step& step) {
+    return {step.held_by == Guard::kNever, step.due_in};
+  }
+  const MemberFacts& facts(NodeId id) const { return situation_.members.at(id); }
+  bool is_up(NodeId id) const { return facts(id).state == State::kUp; }
+  bool is_down(NodeId id) const { return facts(id).state == State::kDown; }
+  Duration left_of(Duration wait, NodeId id) const {
+    return std::max(wait - facts(id).lasted, Duration(0));
+  }
+
+  std::vector<Step> candidates() const {
+    const Duration out_after = std::chrono::milliseconds(body_.parameters().out_after_ms());
+    std::vector<NodeId> newcomers;
+    std::vector<Step> ins;
+    std::vector<Step> outs;
+    for (const pb::TopologyMember& member : body_.members()) {
+      const NodeId id{member.id()};
+      if (member.role() == pb::LEAVING) continue;  // its data moves away as it is
+      if (membership::is_out(member)) {
+        if (is_up(id))
+          ins.push_back({.steering = {StepKind::kIn, {id}}, .due_in = left_of(kInAfter, id)});
+      } else if (is_down(id) && member.role() == pb::JOINING && !owned_.contains(id)) {
+        newcomers.push_back(id);
+      } else if (is_down(id)) {
+        outs.push_back({.steering = {StepKind::kOut, {id}}, .due_in = left_of(out_after, id)});
+      }
+    }
+    std::ranges::stable_sort(outs, std::greater(), [this](const Step& step) {
+      return facts(step.steering.members.front()).lasted;
+    });
+    std::vector<Step> steps;
+    if (!newcomers.empty()) steps.push_back(drop_of(newcomers));
+    steps.insert(steps.end(), ins.begin(), ins.end());
+    steps.insert(steps.end(), outs.begin(), outs.end());
+    return steps;
+  }
+
+  // All go with the first that is due: one that stayed would be given more.
+  Step drop_of(const std::vector<NodeId>& newcomers) const {
+    const auto runs = [this](NodeId id) { return !is_down(id); };
+    const auto would_run = [&](NodeId id) { return runs(id) || contains(newcomers, id); };
+    const bool fails =
+        availability_of(view_, runs).unavailable > availability_of(view_, would_run).unavailable;
+    const Duration wait = fails ? kDropInOutageAfter : kDropAfter;
+    Step step{.steering = {StepKind::kDrop, newcomers}, .due_in = wait};
+    for (const NodeId id : newcomers) step.due_in = std::min(step.due_in, left_of(wait, id));
+    return step;
+  }
+
+  Guard guard_before(Step& step) const {
+    const StepKind kind = step.steering.kind;
+    const NodeId id = step.steering.members.front();
+    if (kind == StepKind::kOut && body_.parameters().out_after_ms() == 0) return Guard::kNever;
+    if (kind != StepKind::kDrop && hold_left(view_, situation_.now_ms) > step.due_in)
+      return Guard::kHold;
+    if (!has_voters(view_.topology())) return Guard::kVoters;
+    if (kind == StepKind::kDrop) return Guard::kNone;
+    if (kind == StepKind::kIn) return facts(id).is_fit ? Guard::kNone : Guard::kUnfit;
+    if (is_outage()) return Guard::kOutage;
+    if (!have_all_partitions_a_majority()) return Guard::kOwners;
+    if (const Guard guard = guard_of_places(id); guard != Guard::kNone) return guard;
+    // A move that waits for this member would never end.
+    if (receives(id)) return Guard::kNone;
+    for (const auto& [owner, count] : owned_) {
+      if (membership::is_out(*view_.topology().find(owner))) step.culprits.push_back(owner);
+    }
+    return step.culprits.empty() ? Guard::kNone : Guard::kTurn;
+  }
+
+  // A member and its heir are one machine.
+  bool is_outage() const {
+    size_t machines = 0;
+    size_t down = 0;
+    for (const auto& [id, count] : owned_) {
+      const pb::TopologyMember& owner = *view_.topology().find(id);
+      const auto succeeds = [&](const auto& other) {
+        return are_doubles(owner, *view_.topology().find(other.first));
+      };
+      if (owner.role() == pb::LEAVING && std::ranges::any_of(owned_, succeeds)) continue;
+      ++machines;
+      down += is_up(id) ? 0 : 1;
+    }
+    return 3 * down > machines;
+  }
+
+  bool has_voters(const membership::Topology& topology) const {
+    return membership::holds_for_most_voters(topology, [this](NodeId id) { return is_up(id); });
+  }
+
+  bool have_all_partitions_a_majority() const {
+    for (uint32_t partition = 0; partition < view_.partitions(); ++partition) {
+      const auto owners = view_.owners(partition);
+      const auto serving = std::ranges::count_if(owners, [&](NodeId id) {
+        return is_up(id) && !facts(id).unreadable.contains(partition);
+      });
+      if (std::cmp_less(serving, membership::majority_of(owners.size()))) return false;
+    }
+    return true;
+  }
+
+  // Whether those that run can keep all copies, in as many racks as now.
+  Guard guard_of_places(NodeId going) const {
+    if (view_.topology().find(going)->weight() == 0) return Guard::kNone;
+    std::vector<placement::RingMember> all;
+    std::vector<placement::RingMember> running;
+    for (const pb::TopologyMember& member : body_.members()) {
+      if (membership::share_of(member) == 0) continue;
+      all.push_back({member.name(), member.weight(), member.rack()});
+      if (is_up({member.id()})) running.push_back(all.back());
+    }
+    const uint32_t replication = body_.parameters().replication();
+    if (running.size() < replication) return Guard::kMembers;
+    const placement::RackRule now(all, replication);
+    const placement::RackRule then(running, replication);
+    const bool has_racks =
+        then.count >= std::min(now.count, replication) && then.row_owners >= now.row_owners;
+    return has_racks ? Guard::kNone : Guard::kRacks;
+  }
+
+  bool receives(NodeId id) const {
+    for (uint32_t partition = 0; partition < view_.partitions(); ++partition) {
+      if (view_.is_new_owner(partition, id)) return true;
+    }
+    return false;
+  }
+
+  // The guards that need the epoch which the step would make.
+  void check_result(Step& step) const {
+    const SealedTopology topology = next_epoch(view_, {.steering = step.steering});
+    const auto next = topology ? ClusterView::build(*topology) : std::unexpected(topology.error());
+    if (!next || loses_copies(**next)) {
+      step.held_by = Guard::kMembers;
+    } else if (!has_voters((*next)->topology())) {
+      step.held_by = Guard::kVoters;
+    } else if (!service_lost(view_, **next, [this](NodeId id) { return !is_down(id); }).empty()) {
+      step.held_by = Guard::kOwners;
+    } else if (step.steering.kind != StepKind::kDrop) {
+      step.culprits = without_room(**next);
+      if (!step.culprits.empty()) step.held_by = Guard::kRoom;
+    }
+  }
+
+  bool loses_copies(const ClusterView& next) const {
+    const size_t replication = body_.parameters().replication();
+    for (uint32_t partition = 0; partition < view_.partitions(); ++partition) {
+      const size_t copies = std::min(replication, view_.owners(partition).size());
+      if (next.ring().owners(partition).size() < copies) return true;
+    }
+    return false;
+  }
+
+  std::vector<NodeId> without_room(const ClusterView& next) const {
+    uint64_t partition_bytes = 0;
+    for (const auto& [id, count] : owned_) {
+      // One that receives holds more than it owns.
+      if (!receives(id)) partition_bytes = std::max(partition_bytes, facts(id).disk.bytes / count);
+    }
+    std::map<NodeId, uint64_t> needed;
+    for (uint32_t partition = 0; partition < next.partitions(); ++partition) {
+      for (const NodeId id : next.next_owners(partition)) {
+        if (next.is_new_owner(partition, id)) needed[id] += partition_bytes;
+      }
+    }
+    std::vector<NodeId> full;
+    for (const auto& [id, bytes] : needed) {
+      const DiskUse& disk = facts(id).disk;
+      // Who owns nothing first drops what it holds.
+      if (disk.room && *disk.room + (owned_.contains(id) ? 0 : disk.bytes) <= bytes)
+        full.push_back(id);
+    }
+    return full;
+  }
+
+  const ClusterView& view_;
+  const pb::TopologyBody& body_;
+  const Situation& situation_;
+  const std::map<NodeId, uint32_t> owned_;
+};
+
+}  // namespace
+
+std::optional<Step> next_step(const ClusterView& view, const Situation& situation) {
+  const bool is_as_wanted =
+      std::ranges::all_of(view.topology().body().members(), [&](const pb::TopologyMember& member) {
+        const State state = situation.members.at({member.id()}).state;
+        return state != (membership::is_out(member) ? State::kUp : State::kDown);
+      });
+  // An older program knows no member that is out, and would not join anew after a drop.
+  const bool is_mixed = level_of(view.topology()) < FeatureLevel::kSelfHealing;
+  return is_as_wanted || is_mixed ? std::nullopt : Rules(view, situation).next();
+}
+
+std::optional<Duration> hold_left(const ClusterView& view, std::optional<int64_t> now_ms) {
+  const int64_t until_ms = view.topology().body().parameters().hold_until_ms();
+  if (until_ms == 0 || now_ms >= until_ms) return std::nullopt;
+  return now_ms ? std::chrono::milliseconds(until_ms - *now_ms) : Duration::max();
+}
+
+}  // namespace torc::node

@@ -1,0 +1,214 @@
+// Expired values give up their bytes at each owner alone, and garbage goes in bulk.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include "storage/key_codec.h"
+#include "storage/record.h"
+#include "tests/scenarios/expiry_story.h"
+#include "tests/sim/copies.h"
+
+namespace torc::sim::shedding_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+struct SheddingStory : ExpiryStory {
+  explicit SheddingStory(node::RuleSet rules = {})
+      : ExpiryStory(ClusterOptions{.partitions = 4, .rules = rules}) {}
+
+  // "value", "marker", "tombstone", "claim" or "nothing"
+  std::string held(size_t i, const std::string& key) {
+    const auto owners = std::get<node::OwnersReply>(*call(0, node::OwnersRequest{key}));
+    node(i).disk().sweep();
+    const auto stored = node(i).disk().read(storage::data_key(owners.partition, key));
+    if (!stored) return "nothing";
+    const auto record = storage::RecordView::parse(*stored);
+    if (record->version == storage::kNeverWritten) return "claim";
+    return record->is_shed ? "marker" : record->tombstone ? "tombstone" : "value";
+  }
+  void run_step(size_t i, const std::string& key, pb::AtomicStep::Kind kind,
+                const std::string& value = {}, int64_t lifetime_ms = 0) {
+    node::AtomicRequest request{.key = key, .command = {}};
+    pb::AtomicStep& step = *request.command.add_steps();
+    step.set_kind(kind);
+    step.set_value(value);
+    if (lifetime_ms != 0) step.set_expires_in_ms(lifetime_ms);
+    REQUIRE_FALSE(std::holds_alternative<node::ErrorReply>(*call(i, request)));
+  }
+  // The key is deleted and purged, but n3 dies before it has done that.
+  void purge_without_n3(const std::string& key) {
+    REQUIRE(heard(del(0, key)) == "OK");
+    const auto has_purged = [&](size_t i) { return node(i).metrics().purged_records > 0; };
+    run_for(seconds(25));
+    node(2).disk().config().sync_slowdown = 1000;
+    REQUIRE(run_until([&] { return has_purged(0) && has_purged(1); }, minutes(2)));
+    node(2).disk().config().loses_last_batch = true;
+    crash(2);
+    node(2).disk().config().recover();
+    run_for(seconds(10));
+    REQUIRE(held(2, key) == "tombstone");
+    REQUIRE(held(0, key) != "tombstone");
+  }
+  // The value of n1 has expired, and shed its bytes. n2 has it with a longer lifetime; n3 is gone.
+  void renew_without_n1(const std::string& key) {
+    set_for(1, key, 5000);
+    run_for(milliseconds(100));
+    isolate(0);
+    node::PutRequest renewal;
+    renewal.key = key;
+    renewal.value = "v";
+    renewal.expiry_of = std::get<node::GetReply>(*get(1, key)).version;
+    renewal.expires_in_ms = kHourMs;
+    REQUIRE(heard(call(1, renewal)) == "OK");
+    switch_off(2);
+    crash(1);  // before it has stored what n1 has missed
+    REQUIRE(run_until([&] { return held(0, key) == "marker"; }, minutes(2)));
+    heal_network();
+    start(1);
+    const auto serve = [&] {
+      return node(0).metrics().is_useful() && node(1).metrics().is_useful();
+    };
+    REQUIRE(run_until(serve, minutes(1)));
+    REQUIRE(held(0, key) == "marker");
+  }
+};
+
+TEST_CASE("shedding: with an owner dead, expired values leave markers, which go when it is back") {
+  SheddingStory story;
+  REQUIRE(story.set(0, "plain", "older") == "OK");
+  story.run_for(seconds(1));
+  story.crash(2);
+  story.set_for(0, "plain", 1000);
+  story.run_step(0, "atomic", pb::AtomicStep::SET, "mine", 1000);
+  story.set_for(0, "alive", kHourMs);
+  story.run_for(seconds(40));
+  for (const size_t i : {0, 1}) {
+    CHECK(story.held(i, "plain") == "marker");
+    CHECK(story.held(i, "atomic") == "marker");
+    CHECK(story.held(i, "alive") == "value");
+  }
+  story.start(2);
+  story.settle();
+  story.check_all("plain", "(nothing)");
+  story.check_all("atomic", "(nothing)");
+  story.run_for(minutes(2));
+  CHECK(compare_copies(story, {"plain", "atomic"}, true) == "");
+}
+
+TEST_CASE("shedding: a read does not write the bytes back over a marker") {
+  SheddingStory story;
+  story.crash(2);
+  story.set_for(0, "k", 1000);
+  story.run_for(seconds(40));
+  REQUIRE(story.held(0, "k") == "marker");  // n2 has not compacted
+  const uint64_t before = story.node(1).metrics().read_repairs;
+  CHECK(story.read(1, "k") == "(nothing)");
+  CHECK(story.node(1).metrics().read_repairs == before);
+}
+
+TEST_CASE("shedding: it goes on while all partitions move") {
+  SheddingStory story;
+  REQUIRE(story.call(0, node::MigrationRequest{.rate = {}, .paused = true}));
+  story.crash(2);
+  story.run_for(seconds(12));
+  story.set_up_anew(2, true);
+  story.start(2);
+  story.run_for(seconds(5));
+  REQUIRE(story.node(0).metrics().partitions_moving == 4);
+  story.set_for(0, "k", 1000);
+  story.run_for(seconds(30));
+  CHECK(story.held(0, "k") == "marker");
+}
+
+TEST_CASE("shedding: not while a member may run a version that does not know markers") {
+  Story story;
+  for (size_t i = 0; i < 3; ++i) story.node(i).install(node::FeatureLevel::kSetRange);
+  story.form();
+  REQUIRE(heard(story.call(0, put_request("k", "v", 1000))) == "OK");
+  story.crash(2);
+  story.run_for(minutes(2));
+  story.node(0).disk().sweep();
+  const auto owners = std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k"}));
+  CHECK(story.node(0).disk().read(storage::data_key(owners.partition, "k"))->ends_with("v"));
+}
+
+TEST_CASE("rules: prefer-bytes: a value that was renewed without one owner lives on") {
+  for (const bool keeps : {true, false}) {
+    const node::RuleSet rules =
+        keeps ? node::RuleSet() : node::RuleSet::all_but(node::Rule::kPreferBytes);
+    SheddingStory plain(rules);
+    plain.renew_without_n1("k");
+    CHECK((plain.read(1, "k") == "v") == keeps);
+
+    SheddingStory atomic(rules);
+    atomic.renew_without_n1("k");
+    atomic.run_step(0, "k", pb::AtomicStep::APPEND, "+");
+    CHECK(atomic.read(1, "k") == (keeps ? "v+" : "+"));
+  }
+}
+
+TEST_CASE("purging: an owner that has missed a purge makes up for it") {
+  SheddingStory story;
+  story.set_for(0, "k", kHourMs);
+  story.purge_without_n3("k");
+  story.start(2);
+  story.settle();
+  story.run_for(minutes(1));
+  CHECK(compare_copies(story, {"k"}, true) == "");
+  CHECK(story.node(0).metrics().partitions_to_compare == 0);
+}
+
+TEST_CASE("rules: purge-to-claim: an atomic deletion that one owner keeps hides no later write") {
+  for (const bool keeps : {true, false}) {
+    SheddingStory story(keeps ? node::RuleSet()
+                              : node::RuleSet::all_but(node::Rule::kPurgeToClaim));
+    story.run_step(0, "k", pb::AtomicStep::SET, "v");
+    story.purge_without_n3("k");
+    REQUIRE(story.set(0, "other", "syncs the purge") == "OK");
+    for (const size_t i : {0, 1}) {  // they forget their promises
+      story.crash(i);
+      story.start(i);
+    }
+    story.run_for(seconds(20));
+    REQUIRE(story.set(0, "k", "later") == "OK");
+    story.crash(1);  // no second purge comes in between
+    story.start(2);
+    story.run_for(seconds(20));
+    CHECK_MESSAGE((story.read(2, "k") == "later") == keeps, story.held(2, "k"));
+  }
+}
+
+TEST_CASE("purging: it keeps up in a partition that is written without a pause") {
+  Story story(ClusterOptions{.partitions = 1});
+  story.form();
+  story.node(2).disk().config().sync_slowdown = 50;  // so it always lacks the newest writes
+  int written = 0;
+  for (const Instant end = story.now() + minutes(3); story.now() < end;
+       story.run_for(milliseconds(20)))
+    REQUIRE(heard(story.call(0, put_request(std::to_string(written++), "v", 2000))) == "OK");
+  const auto size = std::get<node::IntegerReply>(*story.call(0, node::SizeRequest{}));
+  CHECK(size.value < written / 3);
+}
+
+TEST_CASE("scan: expired keys cost no round trip of their own") {
+  Story story(ClusterOptions{.partitions = 4});
+  story.form();
+  for (int k = 0; k < 2000; ++k)
+    REQUIRE(heard(story.call(0, put_request(std::to_string(k), "v", 100))) == "OK");
+  REQUIRE(story.set(0, "kept", "v") == "OK");
+  story.run_for(seconds(1));
+  const uint64_t reads = story.node(0).metrics().replica_reads;
+  node::ScanRequest scan;
+  scan.count = 10;
+  const auto page = std::get<node::ScanReply>(*story.call(0, scan));
+  CHECK(page.keys == std::vector<std::string>{"kept"});
+  CHECK(page.cursor == 0);
+  CHECK(story.node(0).metrics().replica_reads - reads < 10);
+}
+
+}  // namespace
+}  // namespace torc::sim::shedding_test
