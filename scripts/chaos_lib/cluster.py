@@ -66,9 +66,10 @@ class Cluster:
             status = self.status(daemon)
             if status is None or not status["settled"] or status["transition"] is not None:
                 return False
-            if sorted(each["name"] for each in status["members"]) != sorted(each.name for each in members):
+            counted = [each for each in status["members"] if each["state"] != "out"]
+            if sorted(each["name"] for each in counted) != sorted(each.name for each in members):
                 return False
-            if any(each["state"] != "active" for each in status["members"]):
+            if any(each["state"] != "active" for each in counted):
                 return False
             views.add((status["epoch"], status["digest"]))
         return len(views) == 1

@@ -37,7 +37,7 @@ class Observer:
         """Whether data is on its way to new owners, as far as is known."""
         if self.status is None or self.status["transition"] is not None:
             return True
-        return any(each["state"] != "active" for each in self.status["members"])
+        return any(each["state"] not in ("active", "out") for each in self.status["members"])
 
     def stop(self):
         self._stopping.set()

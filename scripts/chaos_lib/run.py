@@ -74,9 +74,9 @@ class Run:
 
     # --- The course of a run -------------------------------------------------------------------
 
-    def execute(self, steps=None):
+    def execute(self, steps=None, name=None):
         """Returns the operations of all clients. Raises RunFailed. `steps` is a generator like that of a fault, which runs
-        to its end in place of the random faults."""
+        to its end in place of the random faults. With a `name` it is shown as one."""
         self.cluster.create(self.options.nodes, ["--partitions", "256"])
         self._wait(self.cluster.is_settled, "the cluster does not start")
         self.began = time.monotonic()
@@ -88,7 +88,8 @@ class Run:
             self._continue_until(lambda: self.now() >= self.options.seconds and not self._running_injuries() or
                                  self.now() >= self.options.seconds + MOVE_SECONDS)
         else:
-            planned = Injury("planned", self.now())
+            planned = Injury(name or "planned", self.now())
+            self.injuries += [planned] * bool(name)
             planned.steps = steps
             self._schedule(planned, CALM_SECONDS)
             self._continue_until(lambda: planned.ended is not None)
@@ -236,4 +237,4 @@ class Run:
         }
         self._answered, self._errors = [], {}
         self.samples.append(sample)
-        self.options.show(sample, [each.notes[0][1] for each in self._running_injuries() if each.notes])
+        self.options.show(sample, [each.notes[-1][1] for each in self._running_injuries() if each.notes])

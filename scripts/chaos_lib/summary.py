@@ -29,6 +29,8 @@ def notes(summary):
            + (", ".join(outage["during"]) or "no fault was at work"))
     if summary["kills"]:
         yield f"daemons were killed {summary['kills']} times"
+    if times := summary.get("healed_after_s"):
+        yield f"from each death back to three copies: {', '.join(f'{each:.1f} s' for each in times)}"
     if summary["stalled_s"] >= 1:
         yield f"this machine kept the clients from running for {summary['stalled_s']:.1f} s"
 
