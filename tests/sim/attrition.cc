@@ -1,6 +1,7 @@
 #include "tests/sim/attrition.h"
 
 #include <algorithm>
+#include <ranges>
 #include <string_view>
 #include <utility>
 
@@ -80,6 +81,12 @@ void Attrition::count(const node::ClusterView& view) {
 bool Attrition::may_destroy(const node::ClusterView& view, size_t i) const {
   const size_t replication = view.topology().body().parameters().replication();
   if (member_on(view, i) == nullptr || view.shortfall() > 0) return false;
+  // An epoch that only this machine knows is lost with it, and the one before may not bear that.
+  const auto knows = [&](size_t other) {
+    return other != i && cluster_.node(other).running() &&
+           cluster_.node(other).metrics().epoch == view.epoch();
+  };
+  if (std::ranges::none_of(std::views::iota(size_t{0}, next_spare_), knows)) return false;
   const size_t lost = 1 + std::ranges::count_if(destroyed_, [&](size_t one) {
                         const pb::TopologyMember* const member = member_on(view, one);
                         return member != nullptr && view.counts({member->id()});
