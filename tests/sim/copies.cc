@@ -44,7 +44,8 @@ std::string compare_copies(Cluster& cluster, const std::vector<std::string>& key
     const std::string engine_key = storage::data_key(owners->partition, key);
     std::optional<std::optional<std::string>> first;
     for (const node::OwnersReply::Owner& owner : owners->owners) {
-      const auto machine = machines.find(owner.name);
+      // After an abort a member can have a name like "n1-a437cebd".
+      const auto machine = machines.find(owner.name.substr(0, owner.name.find('-')));
       if (machine == machines.end()) return owner.name + " does not run";
       std::optional<std::string> held = cluster.node(machine->second).disk().read(engine_key);
       if (!first) first = held;
