@@ -108,6 +108,22 @@ TEST_CASE("self-healing: a second death is survived like the first") {
   CHECK(story.status(0)["health"] == "healthy");
 }
 
+TEST_CASE("self-healing: one of three goes out while a newcomer copies, and three voters stay") {
+  HealingStory story(3, 2, seconds(20));
+  story.pause_moves(0, true);
+  story.start(3);
+  story.wait_for_member("n4");
+  story.switch_off(2);
+  REQUIRE(story.run_until([&] { return story.members(0).contains("n3:out"); }, minutes(1)));
+  story.run_for(seconds(2));
+  story.switch_off(1);
+  story.switch_on(2);
+  story.run_for(seconds(15));
+  story.pause_moves(0, false);  // an epoch, which two voters could not decide
+  story.start(4);
+  story.wait_until_healed(minutes(3));
+}
+
 TEST_CASE("self-healing: three newcomers die owning nothing, and the old three serve again") {
   HealingStory story(3, 3, Duration(0));
   story.pause_moves(0, true);

@@ -64,7 +64,8 @@ class Rules {
       } else if (is_down(id) && member.role() == pb::JOINING && !owned_.contains(id)) {
         newcomers.push_back(id);
       } else if (is_down(id)) {
-        outs.push_back({.steering = {StepKind::kOut, {id}}, .due_in = left_of(out_after, id)});
+        outs.push_back({.steering = {StepKind::kOut, {id}, 0, next_voter()},
+                        .due_in = left_of(out_after, id)});
       }
     }
     std::ranges::stable_sort(outs, std::greater(), [this](const Step& step) {
@@ -75,6 +76,22 @@ class Rules {
     steps.insert(steps.end(), ins.begin(), ins.end());
     steps.insert(steps.end(), outs.begin(), outs.end());
     return steps;
+  }
+
+  // Two voters could not lose another, so a newcomer takes the vote of the third at once. An heir
+  // cannot: it takes that of the member which it replaces.
+  std::optional<NodeId> next_voter() const {
+    if (membership::voters(view_.topology()).size() > 3) return std::nullopt;
+    for (const pb::TopologyMember& member : body_.members()) {
+      const auto is_former = [&](const pb::TopologyMember& other) {
+        return membership::is_voter(other) && are_doubles(other, member);
+      };
+      if (member.role() == pb::JOINING && is_up({member.id()}) &&
+          std::ranges::none_of(body_.members(), is_former)) {
+        return NodeId{member.id()};
+      }
+    }
+    return std::nullopt;
   }
 
   // All go with the first that is due: one that stayed would be given more.

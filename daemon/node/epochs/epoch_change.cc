@@ -69,9 +69,12 @@ class Application {
   void steer(const EpochChange::Steering& steering) {
     if (steering.epoch != before_.epoch())
       return static_cast<void>(fail("the topology has moved on"));
+    const auto member_of = [this](NodeId id) -> pb::TopologyMember& {
+      return *std::ranges::find(*body_.mutable_members(), id.value, &pb::TopologyMember::id);
+    };
+    if (steering.next_voter) activate(member_of(*steering.next_voter));
     for (const NodeId id : steering.members) {
-      pb::TopologyMember& steered =
-          *std::ranges::find(*body_.mutable_members(), id.value, &pb::TopologyMember::id);
+      pb::TopologyMember& steered = member_of(id);
       switch (steering.kind) {
         case EpochChange::Steering::Kind::kOut:
           steered.set_role(pb::ACTIVE);
