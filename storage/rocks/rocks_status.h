@@ -20,7 +20,8 @@ inline Status from_rocks(const rocksdb::Status& status) {
     std::string text = status.ToString();
     if (const size_t at = text.find(".ldb: "); at != std::string::npos) text.replace(at, 4, ".sst");
     // "file is too short (N bytes) to be an sstablePATH": N can be the size that it should have.
-    constexpr std::string_view kEnd = "to be an sstable";
+    // Later versions say "... mismatch between expected N and file system M sstable: PATH".
+    constexpr std::string_view kEnd = " sstable";
     if (const size_t at = text.find(kEnd); at != std::string::npos) {
       text.erase(0, text.find_first_not_of(": ", at + kEnd.size()));
       text.insert(0, "Corruption: a table has lost its end: ");

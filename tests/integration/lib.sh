@@ -165,6 +165,13 @@ finish() {
 
 # is_long: the rare cases run too, as with `scripts/test --long`.
 is_long() { [[ ${TORC_LONG:-} == 1 ]]; }
+# rest_needs_system_libraries WHY: the test ends here if torcd was built with other libraries than those of the system.
+rest_needs_system_libraries() {
+  if [[ -z $(ldd "$build_dir/torcd" | awk '$2 == "=>" && $3 !~ /^\/(usr\/)?lib/') ]]; then return; fi
+  echo "skipped: $1, and this build has other libraries"
+  finish
+  exit
+}
 # rest_is_long: the test ends here unless they do.
 rest_is_long() { is_long || { finish; exit; }; }
 
