@@ -32,6 +32,24 @@ pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 find_library(RAPIDCHECK rapidcheck REQUIRED)
 
+# RocksDB counts each comparison of keys in a thread-local variable, which a shared library has to look up: a fifth of the
+# instructions of a SET. So the system's static library is taken if it links with the usual compression libraries.
+include(CheckCXXSourceCompiles)
+find_library(ROCKSDB_STATIC librocksdb.a)
+set(rocksdb_static_libraries ${ROCKSDB_STATIC} snappy lz4 zstd bz2 ZLIB::ZLIB Threads::Threads)
+if(ROCKSDB_STATIC MATCHES "^/usr/")
+  set(CMAKE_REQUIRED_LIBRARIES ${rocksdb_static_libraries})
+  check_cxx_source_compiles("#include <rocksdb/db.h>
+    int main() { return rocksdb::DestroyDB({}, {}).ok(); }" ROCKSDB_STATIC_LINKS)
+  unset(CMAKE_REQUIRED_LIBRARIES)
+endif()
+add_library(torc_rocksdb INTERFACE)
+if(ROCKSDB_STATIC_LINKS)
+  target_link_libraries(torc_rocksdb INTERFACE ${rocksdb_static_libraries})
+else()
+  target_link_libraries(torc_rocksdb INTERFACE RocksDB::rocksdb-shared)
+endif()
+
 # Flags of our own code only; generated and third-party code is exempt.
 add_library(torc_flags INTERFACE)
 target_compile_options(torc_flags INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion

@@ -5,4 +5,4 @@ torc_library(torc_storage SOURCES ${sources} LINK torc_storage_proto PkgConfig::
 # torc_rocks is the only library that links RocksDB; everything else sees the Engine interface.
 file(GLOB rocks_sources CONFIGURE_DEPENDS rocks/*.cc recovery/*.cc)
 torc_library(torc_rocks SOURCES ${rocks_sources} LINK torc_storage PkgConfig::XXHASH)
-target_link_libraries(torc_rocks PRIVATE RocksDB::rocksdb-shared)
+target_link_libraries(torc_rocks PRIVATE torc_rocksdb)
