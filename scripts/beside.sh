@@ -4,6 +4,7 @@
 # shellcheck disable=SC2154  # root, base_port
 
 scratch='' redis_port='' redis_pids=() beside=${beside:-}
+redis_server=redis-server
 torcd_flags=()  # for every daemon
 
 cluster() { "$root/scripts/cluster" "$1" --dir "$scratch/torc" --base-port "$base_port" "${@:2}"; }
@@ -24,7 +25,7 @@ clean_up() {
 
 # torc listens on base_port, Redis (appendfsync always) on redis_port. Both end with the script.
 start_both() {
-  "$root/scripts/deps" --bench
+  if [[ -z $beside ]] && ! command -v "$redis_server" >/dev/null; then "$root/scripts/deps" --bench; fi
   build torcd torc
   scratch=$(mktemp -d)
   redis_port=$((base_port + 50))
@@ -41,14 +42,14 @@ start_both() {
 start_redis() {
   local port=$1 dir=$scratch/redis$1 try
   mkdir "$dir"
-  redis-server --port "$port" --bind 127.0.0.1 --dir "$dir" --save '' --appendonly yes --appendfsync always "${@:2}" \
+  "$redis_server" --port "$port" --bind 127.0.0.1 --dir "$dir" --save '' --appendonly yes --appendfsync always "${@:2}" \
     >"$dir/log" 2>&1 &
   redis_pids+=("$!")
   for ((try = 0; try < 100; try++)); do
     if [[ $(redis-cli -p "$port" PING 2>/dev/null) == PONG ]]; then return; fi
     sleep 0.1
   done
-  die "redis-server did not start: $(tail -n 3 "$dir/log")"
+  die "$redis_server did not start: $(tail -n 3 "$dir/log")"
 }
 
 # A primary on redis_port + 1, with two replicas that have caught up.
