@@ -53,7 +53,7 @@ struct GossipConfig {
   Duration push_pull_interval = std::chrono::seconds(30);
   Duration redial_interval = std::chrono::seconds(30);  // shorter in a small cluster
   // Of the GossipPacket; leaves room for envelope and frame in 1400.
-  size_t packet_bytes_max = 1227;
+  size_t packet_bytes_max = 1224;
   // The Lifeguard extensions: local health, suspicions that others confirm, suspects that are told
   // at once, and no early verdicts. Without them this is plain SWIM, for comparison.
   bool lifeguard = true;

@@ -22,6 +22,7 @@ size_t keys_named_by(const StorageRequest& request) {
   return std::visit(
       Overloaded{[](const ReadRecord&) { return size_t{1}; },
                  [](const MergeRecord&) { return size_t{1}; },
+                 [](const MergeRecords& many) { return many.merges.size(); },
                  [](const ReadMeta& read) { return read.names.size(); },
                  [](const WriteMeta& write) { return write.values.size() + write.removed.size(); },
                  [](const auto&) { return size_t{0}; }},
@@ -72,6 +73,13 @@ Batch::Batch(std::vector<StorageRequest> requests, Overview* overview)
                           [&](const MergeRecord& merge) {
                             Slot* const slot = add_record(merge.partition, merge.key);
                             if (slot != nullptr) prepare(merge, *slot);
+                          },
+                          [&](const MergeRecords& many) {
+                            // Another thread has written them.
+                            for (const MergeRecord& merge : many.merges)
+                              __builtin_prefetch(merge.record.data());
+                            for (const MergeRecord& merge : many.merges)
+                              prepare(merge, add_key(data_key(merge.partition, merge.key)));
                           },
                           [&](const ReadMeta& read) {
                             for (const auto& name : read.names) add_key(meta_key(name));
@@ -143,7 +151,13 @@ void Batch::use_head(Slot& slot) {
 std::vector<StorageRequest> Batch::load(Engine& engine, size_t value_bytes_max) {
   size_t loaded = 0;
   size_t bytes = 0;
+  const bool may_refuse_part =
+      !requests_.empty() && std::holds_alternative<MergeRecords>(requests_.front().op);
   while (loaded < slots_.size() && (bytes < value_bytes_max || loaded < needs_.front().slots)) {
+    if (slots_[loaded].is_wanted && bytes >= value_bytes_max && may_refuse_part) {
+      slots_[loaded].value = std::unexpected(Status(StatusCode::kBusy, "behind large records"));
+      slots_[loaded].is_wanted = false;
+    }
     if (!slots_[loaded].is_wanted) {
       ++loaded;
       continue;
@@ -256,9 +270,14 @@ Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
   if (!result) return result;
   result->read_bytes = static_cast<uint32_t>(read_bytes);
   result->stored_bytes = std::exchange(slot.stored_bytes, 0);
-  result->record_bytes = slot.bytes();
-  if ((slot.bytes() >= kLargeRecordBytes) != request.is_large) result->key = std::move(request.key);
   return result;
+}
+
+Result<MergeRecordsResult> Batch::run_one(MergeRecords& request) {
+  MergeRecordsResult many;
+  many.results.reserve(request.merges.size());
+  for (MergeRecord& merge : request.merges) many.results.push_back(run_one(merge));
+  return many;
 }
 
 Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
@@ -288,7 +307,8 @@ Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
   std::string siblings;
   const RecordView joined = join(*stored, *incoming, siblings);
   const bool is_plain = incoming->causal.empty() && !incoming->ballot;
-  const bool is_held = is_plain ? stored->version >= incoming->version : joined == *stored;
+  const bool is_unchanged = joined == *stored;
+  const bool is_held = is_plain ? stored->version >= incoming->version : is_unchanged;
   if (request.must_be_held && !is_held) {
     return MergeRecordResult{
         .stored = stored->version, .existed = false, .before = {}, .refused = true};
@@ -303,8 +323,8 @@ Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
   // Fields of a later version of the header are not part of the view; between equal records that
   // differ in them the greater bytes win, so that replicas still agree.
   const bool take_incoming =
-      joined == *incoming && (joined != *stored || request.record > **slot.value);
-  if (joined == *stored && !take_incoming) return result;
+      joined == *incoming && (!is_unchanged || request.record > **slot.value);
+  if (is_unchanged && !take_incoming) return result;
 
   if (!slot.changed && !slot.is_replaced) slot.was_key = is_key(*stored);
   slot.changed = true;

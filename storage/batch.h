@@ -104,6 +104,7 @@ class Batch {
 
   Result<ReadRecordResult> run_one(ReadRecord& request);
   Result<MergeRecordResult> run_one(MergeRecord& request);
+  Result<MergeRecordsResult> run_one(MergeRecords& request);
   Result<MergeRecordResult> merge(MergeRecord& request, Slot& slot);
   Result<ReadMetaResult> run_one(const ReadMeta& request);
   Result<WriteMetaResult> run_one(WriteMeta& request);

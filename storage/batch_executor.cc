@@ -11,6 +11,7 @@
 #include "storage/key_codec.h"
 #include "storage/page.h"
 #include "storage/purge.h"
+#include "storage/read_records.h"
 #include "storage/reconcile.h"
 #include "storage/record.h"
 #include "storage/record.pb.h"
@@ -20,7 +21,8 @@ namespace torc::storage {
 namespace {
 
 bool runs_alone(const StorageRequest& request) {
-  return std::holds_alternative<ReadPage>(request.op) ||
+  return std::holds_alternative<ReadRecords>(request.op) ||
+         std::holds_alternative<ReadPage>(request.op) ||
          std::holds_alternative<OpenSnapshot>(request.op) ||
          std::holds_alternative<CloseSnapshot>(request.op) ||
          std::holds_alternative<ReadBlock>(request.op) ||
@@ -132,14 +134,34 @@ Status BatchExecutor::write(std::vector<Mutation> mutations, bool sync) {
   return {};
 }
 
+template <typename Together>
+std::vector<StorageResult> BatchExecutor::execute_front(std::vector<StorageRequest>& requests,
+                                                        Together together) {
+  const auto alone = std::ranges::find_if(requests, runs_alone);
+  if (alone != requests.end() && alone == requests.begin()) {
+    std::vector<StorageResult> results;
+    results.push_back(execute_alone(requests.front()));
+    requests.erase(requests.begin());
+    return results;
+  }
+  std::vector<StorageRequest> behind(std::make_move_iterator(alone),
+                                     std::make_move_iterator(requests.end()));
+  requests.erase(alone, requests.end());
+  auto results = together();
+  std::ranges::move(behind, std::back_inserter(requests));
+  return results;
+}
+
 std::vector<StorageResult> BatchExecutor::execute_reads(std::vector<StorageRequest>& requests) {
   assert(std::ranges::all_of(requests, [](const auto& r) {
     return lane_of(r) != Lane::kWrites && lane_of(r) != Lane::kScans;
   }));
-  Batch batch(std::move(requests));
-  requests = batch.load(engine_, value_bytes_max_);
-  batch.run();
-  return finish(batch);
+  return execute_front(requests, [&] {
+    Batch batch(std::move(requests));
+    requests = batch.load(engine_, value_bytes_max_);
+    batch.run();
+    return finish(batch);
+  });
 }
 
 uint64_t BatchExecutor::stored_bytes(uint32_t partition, std::string_view key) const {
@@ -148,6 +170,10 @@ uint64_t BatchExecutor::stored_bytes(uint32_t partition, std::string_view key) c
 }
 
 std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& request) const {
+  if (auto* const reads = std::get_if<ReadRecords>(&request.op)) {
+    if (!read_cached_records(engine_, *reads)) return {};
+    return StorageResult{request.tag, {}, std::move(*reads), disk_mark_};
+  }
   auto* const read = std::get_if<ReadRecord>(&request.op);
   if (read == nullptr || read->in_order || read->partition >= kPartitionsMax) return {};
   auto cached = engine_.find_cached(data_key(read->partition, read->key));
@@ -167,19 +193,7 @@ std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& reque
 
 std::vector<StorageResult> BatchExecutor::execute_writes(std::vector<StorageRequest>& requests,
                                                          bool sync) {
-  const auto alone = std::ranges::find_if(requests, runs_alone);
-  if (alone != requests.end() && alone == requests.begin()) {
-    std::vector<StorageResult> results;
-    results.push_back(execute_alone(requests.front()));
-    requests.erase(requests.begin());
-    return results;
-  }
-  std::vector<StorageRequest> behind(std::make_move_iterator(alone),
-                                     std::make_move_iterator(requests.end()));
-  requests.erase(alone, requests.end());
-  auto results = execute_batch(requests, sync, false);
-  std::ranges::move(behind, std::back_inserter(requests));
-  return results;
+  return execute_front(requests, [&] { return execute_batch(requests, sync, false); });
 }
 
 StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
@@ -202,6 +216,10 @@ StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
 }
 
 StorageResult BatchExecutor::execute_alone(StorageRequest& request) {
+  if (auto* const reads = std::get_if<ReadRecords>(&request.op)) {
+    read_records(engine_, *reads, value_bytes_max_);
+    return {request.tag, {}, std::move(*reads), disk_mark_};
+  }
   if (std::holds_alternative<OpenSnapshot>(request.op)) {
     return {request.tag, {}, bulk_.open_snapshot()};
   }

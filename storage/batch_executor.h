@@ -46,7 +46,7 @@ class BatchExecutor {
   uint64_t stored_bytes(uint32_t partition, std::string_view key) const;
 
   // Any thread. The result of a read for which the cache has enough of the record; nullopt for
-  // other requests, which stay as they are.
+  // other requests, which are still to be run.
   std::optional<StorageResult> execute_cached(StorageRequest& request) const;
 
   // Any thread. REQUIRES: the request is of Lane::kScans.
@@ -67,6 +67,10 @@ class BatchExecutor {
   Status sync();
 
  private:
+  // Runs the first request if it runs alone; else calls `together` with those up to the next such.
+  template <typename Together>
+  std::vector<StorageResult> execute_front(std::vector<StorageRequest>& requests,
+                                           Together together);
   std::vector<StorageResult> finish(Batch& batch) const;
   // Writes a batch, and counts it.
   Status write(std::vector<Mutation> mutations, bool sync);

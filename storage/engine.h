@@ -72,8 +72,19 @@ class Engine {
     return std::move(multi_get(std::span(&key, 1)).front());
   }
 
-  // The value, if it is cached; nullopt: multi_get() has to look. Takes a microsecond. Any thread.
-  virtual std::optional<CachedValue> find_cached(std::string_view /*key*/) { return {}; }
+  // Appends the value, or the beginning of a large one, if it is cached, and returns its whole
+  // length; nullopt: multi_get() has to look. Takes a microsecond. Any thread.
+  virtual std::optional<size_t> append_cached(std::string_view /*key*/, std::string& /*out*/) {
+    return {};
+  }
+  std::optional<CachedValue> find_cached(std::string_view key) {
+    CachedValue cached;
+    const std::optional<size_t> bytes = append_cached(key, cached.bytes);
+    cached.left_out = bytes.value_or(0) - cached.bytes.size();
+    return bytes ? std::optional(std::move(cached)) : std::nullopt;
+  }
+  // These keys will soon be looked up in the cache.
+  virtual void prefetch(std::span<const std::string_view> /*keys*/) {}
 
   // Applies all mutations or none. With sync, waits until they are durable.
   virtual Status write(std::span<const Mutation> mutations, bool sync) = 0;
@@ -101,7 +112,7 @@ class Engine {
   }
 
   // Deletes every key in [begin, end). Their space is given back later, in the background.
-  // REQUIRES: end is not empty.
+  // REQUIRES: end is not empty, and begin is not a client's key.
   virtual Status delete_range(std::string_view begin, std::string_view end, bool sync) = 0;
 
   // Much of [begin, end) was deleted or overwritten: its space is given back, in the background.

@@ -1,5 +1,6 @@
 #include "storage/key_codec.h"
 
+#include <array>
 #include <cassert>
 
 #define XXH_INLINE_ALL
@@ -32,14 +33,20 @@ uint32_t position_of(std::string_view key) {
   return static_cast<uint32_t>(XXH3_64bits(key.data(), key.size()));
 }
 
-std::string data_key(uint32_t partition, std::string_view key) {
+void append_data_key(std::string& out, uint32_t partition, std::string_view key) {
   assert(partition < kPartitionsMax);
+  const uint64_t numbers = uint64_t{partition} << 32 | position_of(key);
+  std::array<char, kDataPrefixBytes> prefix{kData};
+  for (size_t i = 1; i < prefix.size(); ++i)
+    prefix[i] = static_cast<char>(numbers >> (8 * (prefix.size() - 1 - i)));
+  out.append(prefix.data(), prefix.size());
+  out.append(key);
+}
+
+std::string data_key(uint32_t partition, std::string_view key) {
   std::string out;
   out.reserve(kDataPrefixBytes + key.size());
-  out.push_back(kData);
-  append_big_endian(out, partition);
-  append_big_endian(out, position_of(key));
-  out.append(key);
+  append_data_key(out, partition, key);
   return out;
 }
 

@@ -30,6 +30,7 @@ struct KeyRange {
 
 // REQUIRES: partition < kPartitionsMax, here and below.
 std::string data_key(uint32_t partition, std::string_view key);
+void append_data_key(std::string& out, uint32_t partition, std::string_view key);
 std::string meta_key(std::string_view name);
 std::string summary_key();
 std::string typed_key(uint32_t number);

@@ -95,9 +95,6 @@ Result<ReadDigestResult> read_digest(Engine& engine, const ReadDigest& request) 
         if (is_swept(stored.record, request.swept)) return true;
         digest.add(stored.key.position, stored.engine_key, stored.encoded, stored.record,
                    request.mark, request.now_ms);
-        if (stored.encoded.size() >= kLargeRecordBytes) {
-          result.large.emplace_back(stored.key.key, stored.encoded.size());
-        }
         return true;
       });
   if (!next) return std::unexpected(next.error());

@@ -73,8 +73,10 @@ uint64_t oldest_hlc(const RecordView& record) {
 // Above the bound its value wins, and an expiry of the other's is of an older value, so it is dead.
 // What remains is that `record` itself holds no dead expiry, which a join would drop.
 bool replaces_all_up_to(uint64_t bound, const RecordView& record) {
+  if (record.version.hlc <= bound) return false;
+  if (record.expiry == decltype(record.expiry)() && record.causal.empty()) return true;
   std::string siblings;
-  return record.version.hlc > bound && join(record, {}, siblings) == record;
+  return join(record, {}, siblings) == record;
 }
 
 }  // namespace torc::storage

@@ -4,6 +4,7 @@
 #include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
+#include <array>
 #include <cassert>
 #include <optional>
 #include <tuple>
@@ -19,6 +20,19 @@ namespace {
 constexpr size_t kHeaderBytesMax = 1024;
 // RecordView::claimed_at of a claim that an older version has written.
 constexpr uint64_t kClaimUndated = 1;
+
+// The header of a bare value: its length, and then only `hlc` and `node`, each behind its tag.
+constexpr size_t kBareHlcAt = 2;
+constexpr size_t kBareNodeAt = 11;
+constexpr char kHlcTag = 0x09;
+constexpr char kNodeTag = 0x11;
+
+uint64_t load_fixed(const char* bytes) {
+  uint64_t number = 0;
+  google::protobuf::io::CodedInputStream::ReadLittleEndian64FromArray(
+      reinterpret_cast<const uint8_t*>(bytes), &number);
+  return number;
+}
 
 std::unexpected<Status> malformed(const char* what) {
   return std::unexpected(Status(StatusCode::kCorruption, std::string("malformed record: ") + what));
@@ -87,7 +101,7 @@ bool RecordView::operator==(const RecordView& other) const {
     return std::tuple(written, deleted, bytes.size(), lifetime, siblings, round, steps, claim, shed,
                       rest);
   };
-  return without_value(*this) == without_value(other) &&
+  return version == other.version && without_value(*this) == without_value(other) &&
          (value.data() == other.value.data() || value == other.value);
 }
 
@@ -105,8 +119,20 @@ bool RecordView::is_live(uint64_t now_ms) const {
   return expires_at() == 0 || expires_at() > now_ms;
 }
 
+// Built in place: to copy a view that was just written stalls the processor.
+static Result<RecordView> bare_view(Version version, std::string_view value) {
+  Result<RecordView> record;
+  record->version = version;
+  record->value = value;
+  return record;
+}
+
 Result<RecordView> RecordView::parse(std::string_view encoded) {
   if (encoded.empty()) return RecordView{};
+  if (is_bare_value(encoded)) {
+    const Version version{load_fixed(&encoded[kBareHlcAt]), {load_fixed(&encoded[kBareNodeAt])}};
+    if (version) return bare_view(version, encoded.substr(kBareHeadBytes));
+  }
   const auto length = take_header_length(encoded);
   if (!length || *length > kHeaderBytesMax) return malformed("bad header length");
   if (*length > encoded.size()) return malformed("the header is cut off");
@@ -137,8 +163,20 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
 }
 
 bool is_bare_value(std::string_view encoded) {
-  // The length, and then only `hlc` and `node`: a tag and eight bytes each.
-  return encoded.size() >= 19 && encoded[0] == 18 && encoded[1] == 0x09 && encoded[10] == 0x11;
+  return encoded.size() >= kBareHeadBytes && encoded[0] == kBareHeadBytes - 1 &&
+         encoded[kBareHlcAt - 1] == kHlcTag && encoded[kBareNodeAt - 1] == kNodeTag;
+}
+
+void append_bare_value(std::string& out, const Version& version, std::string_view value) {
+  assert(version && version.node);
+  std::array<char, kBareHeadBytes> head{kBareHeadBytes - 1, kHlcTag};
+  head[kBareNodeAt - 1] = kNodeTag;
+  using Coded = google::protobuf::io::CodedOutputStream;
+  Coded::WriteLittleEndian64ToArray(version.hlc, reinterpret_cast<uint8_t*>(&head[kBareHlcAt]));
+  Coded::WriteLittleEndian64ToArray(version.node.value,
+                                    reinterpret_cast<uint8_t*>(&head[kBareNodeAt]));
+  out.append(head.data(), head.size());
+  out.append(value);
 }
 
 std::string encode(const RecordView& record) {

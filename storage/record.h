@@ -71,6 +71,10 @@ inline bool is_key(const RecordView& record) {
 // Whether it is a plain value that has no expiry, and nothing else. Far quicker than parse(); false
 // for some such records.
 bool is_bare_value(std::string_view encoded);
+// Appends what encode() gives for such a value: kBareHeadBytes and its own. REQUIRES: the version
+// has a time and a node.
+constexpr size_t kBareHeadBytes = 19;
+void append_bare_value(std::string& out, const Version& version, std::string_view value);
 
 // Equal records give equal bytes; the empty record gives the empty string.
 // REQUIRES: the record is one that parse() accepts (no value bytes in a tombstone or without a

@@ -8,6 +8,7 @@
 #include <limits>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -32,12 +33,35 @@ struct ReadRecord {
   bool in_order = false;  // after every write that was submitted before; else it may overtake them
   // The value of a larger record is left out: its version says which it is.
   size_t record_bytes_max = std::numeric_limits<size_t>::max();
-  size_t seen_bytes = 0;  // of the record, if it was large when it was last seen
+  size_t seen_bytes = 0;  // of the record, if its head was just read
 };
 struct ReadRecordResult {
   std::string record;   // encoded (record.h); empty = absent
   size_t left_out = 0;  // bytes of the value, which are missing at the end of `record`
   std::string key{};    // taken from the request
+};
+// The small records of many keys, flat. It is its own result.
+struct ReadRecords {
+  struct Item {
+    uint32_t key_end = 0;  // in `keys`, where the next one begins
+    bool wants_value = true;
+    bool is_read = false;  // else the disk has failed, or the keys before it were too large
+    uint32_t begin = 0;    // in `records`
+    uint32_t kept = 0;     // bytes there; none of a record above `record_bytes_max`
+    uint32_t bytes = 0;    // of the whole record; 0: absent
+  };
+  std::vector<Item> items{};
+  std::string keys{};  // of the engine (key_codec.h)
+  std::string records{};
+  size_t record_bytes_max = 0;
+
+  std::string_view key_of(size_t index) const {
+    const size_t begin = index == 0 ? 0 : items[index - 1].key_end;
+    return {keys.data() + begin, items[index].key_end - begin};
+  }
+  std::string_view record_of(const Item& item) const {
+    return {records.data() + item.begin, item.kept};
+  }
 };
 // With kBusy: the record was not read, since it belongs in a lane of large ones.
 struct RecordSeemsLarge {
@@ -63,7 +87,6 @@ struct MergeRecord {
   // It may have been purged here since it was read elsewhere: it is refused unless a value at least
   // as new is stored; of a causal key, all that it has.
   bool must_be_held = false;
-  bool is_large = false;  // the stored record was, when it was last seen
   bool may_be_deferred = false;
 };
 // With kBusy: nothing was done, since the writes behind it would wait while a large record is read.
@@ -71,6 +94,7 @@ struct MergeRecord {
 struct MergeDeferred {
   std::string key;  // both of the request
   std::string record;
+  size_t stored_bytes = 0;  // that it would read from the disk, about
 };
 struct MergeRecordResult {
   // The value version stored afterwards. Newer than the request's value version: the request was
@@ -89,8 +113,15 @@ struct MergeRecordResult {
   bool outvoted = false;
   uint32_t read_bytes = 0;    // of the record that it was joined with, as far as that was needed
   uint32_t stored_bytes = 0;  // of that on disk, about, if it is large
-  size_t record_bytes = 0;    // of what is stored afterwards
-  std::optional<std::string> key{};  // of the request, if its `is_large` is wrong now
+};
+
+// Many small merges. None is deferred: those behind too many large stored records get kBusy.
+// REQUIRES: their partitions can exist.
+struct MergeRecords {
+  std::vector<MergeRecord> merges;
+};
+struct MergeRecordsResult {
+  std::vector<Result<MergeRecordResult>> results;
 };
 
 // The keys of a partition from a position on (key_codec.h): whole positions, at least one, until
@@ -225,8 +256,7 @@ struct ReadDigest {
 struct ReadDigestResult {
   PartitionDigest digest{};
   uint64_t next = 0;  // the position to go on at; kPositionsEnd when the partition ends here
-  std::vector<std::pair<std::string, size_t>> large{};  // keys of large records, and their bytes
-  PurgeMark swept{};                                    // here
+  PurgeMark swept{};  // here
 };
 
 // The garbage of a partition from a position on, until `bytes_max` were read.
@@ -270,7 +300,7 @@ struct StorageRequest {
   uint64_t tag = 0;
   std::variant<ReadRecord, MergeRecord, ReadPage, ReadMeta, WriteMeta, ReadUsage, OpenSnapshot,
                CloseSnapshot, ReadBlock, StoreBlock, DropPartitions, ReadDigest, PurgeRecords,
-               BackupStep, FindGarbage, ShedValues, RecountKeys>
+               BackupStep, FindGarbage, ShedValues, RecountKeys, ReadRecords, MergeRecords>
       op;
 };
 
@@ -282,7 +312,7 @@ struct StorageResult {
                ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult, ReadBlockResult,
                StoreBlockResult, DropPartitionsResult, ReadDigestResult, PurgeRecordsResult,
                BackupList, RecordSeemsLarge, MergeDeferred, PurgeRecords, ShedValuesResult,
-               RecountKeysResult>
+               RecountKeysResult, ReadRecords, MergeRecordsResult>
       value;
   // The disk mark: how many batches this store had made durable. It only grows, unless the disk
   // goes back in time. 0 from requests that move whole partitions.
@@ -306,8 +336,9 @@ inline Lane lane_of(const StorageRequest& request) {
   }
   const auto* record = std::get_if<ReadRecord>(&request.op);
   if (record != nullptr && !record->in_order) return read_lane(record->seen_bytes);
-  const bool is_read =
-      std::holds_alternative<ReadMeta>(request.op) || std::holds_alternative<ReadUsage>(request.op);
+  const bool is_read = std::holds_alternative<ReadRecords>(request.op) ||
+                       std::holds_alternative<ReadMeta>(request.op) ||
+                       std::holds_alternative<ReadUsage>(request.op);
   return is_read ? Lane::kReads : Lane::kWrites;
 }
 

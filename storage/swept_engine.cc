@@ -62,10 +62,12 @@ std::vector<Result<std::optional<std::string>>> SweptEngine::multi_get(
   return values;
 }
 
-std::optional<CachedValue> SweptEngine::find_cached(std::string_view key) {
-  auto cached = engine_.find_cached(key);
-  if (cached && marks_.is_purged(key, cached->bytes)) cached.reset();
-  return cached;
+std::optional<size_t> SweptEngine::append_cached(std::string_view key, std::string& out) {
+  const size_t begin = out.size();
+  const auto bytes = engine_.append_cached(key, out);
+  if (!bytes || !marks_.is_purged(key, std::string_view(out).substr(begin))) return bytes;
+  out.resize(begin);
+  return std::nullopt;
 }
 
 Status SweptEngine::scan(std::string_view begin, std::string_view end, const Visitor& visit,

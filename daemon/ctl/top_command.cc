@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <span>
 #include <string>
 #include <thread>
 
@@ -23,6 +24,18 @@ constexpr auto kRefreshInterval = std::chrono::seconds(1);
 // A daemon that does not answer must not hold up the others for long; it is asked again later.
 constexpr auto kAbsentFor = std::chrono::seconds(10);
 
+// None where the daemon is too old for the command, or the user may not read keys.
+std::map<std::string, uint64_t> hot_keys_at(Client& client) {
+  std::map<std::string, uint64_t> keys;
+  const auto reply = client.run({"TORC.HOTKEYS"});
+  if (!reply || (*reply)->type != REDIS_REPLY_ARRAY) return keys;
+  for (const redisReply* const pair : std::span((*reply)->element, (*reply)->elements)) {
+    if (pair->elements == 2 && pair->element[0]->type == REDIS_REPLY_STRING)
+      keys.emplace(text_of(*pair->element[0]), pair->element[1]->integer);
+  }
+  return keys;
+}
+
 // One connection to each member.
 class Members {
  public:
@@ -41,7 +54,7 @@ class Members {
       if (Client* client = connect(name, address_of(member))) {
         const auto info = client->run({"INFO", "stats", "latency"});
         if (info && (*info)->type == REDIS_REPLY_STRING) {
-          traffic.emplace(name, Traffic::parse(text_of(**info)));
+          (traffic[name] = Traffic::parse(text_of(**info))).hot_keys = hot_keys_at(*client);
           continue;
         }
         forget(name, info ? "the answer to INFO is not understood" : info.error());

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <functional>
 #include <limits>
 #include <nlohmann/json.hpp>
+#include <utility>
+#include <vector>
 
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/migration_text.h"
@@ -82,6 +85,26 @@ std::string rates_text(const Traffic& all, double seconds) {
          rate(all.errors, seconds) + " errors/s";
 }
 
+// Its beginning, as text that a terminal only shows.
+std::string key_text(std::string_view key) {
+  constexpr size_t kBytesShown = 60;
+  std::string text(key.substr(0, kBytesShown));
+  std::ranges::replace_if(text, [](char byte) { return byte < ' ' || byte > '~'; }, '?');
+  return key.size() > kBytesShown ? text + "..." : text;
+}
+
+// The most used first, each with its requests per second.
+std::vector<std::pair<std::string, std::string>> hottest(const Traffic& all, size_t count) {
+  std::multimap<uint64_t, std::string_view, std::greater<>> by_rate;
+  for (const auto& [key, requests] : all.hot_keys) by_rate.emplace(requests, key);
+  std::vector<std::pair<std::string, std::string>> shown;
+  for (const auto& [requests, key] : by_rate) {
+    if (shown.size() == count) break;
+    shown.emplace_back(key_text(key), std::to_string(requests));
+  }
+  return shown;
+}
+
 std::string state_of(const Json& member) {
   const std::string liveness = text_in(member, "liveness");
   return liveness == "alive" || text_in(member, "state") == "out"
@@ -114,6 +137,7 @@ void Traffic::add(const Traffic& other) {
   errors += other.errors;
   for (const auto& [end, count] : other.read_latencies) read_latencies[end] += count;
   for (const auto& [end, count] : other.write_latencies) write_latencies[end] += count;
+  for (const auto& [key, requests] : other.hot_keys) hot_keys[key] += requests;
 }
 
 Traffic Traffic::since(const Traffic& earlier) const {
@@ -121,7 +145,8 @@ Traffic Traffic::since(const Traffic& earlier) const {
           .writes = difference(writes, earlier.writes),
           .errors = difference(errors, earlier.errors),
           .read_latencies = difference(read_latencies, earlier.read_latencies),
-          .write_latencies = difference(write_latencies, earlier.write_latencies)};
+          .write_latencies = difference(write_latencies, earlier.write_latencies),
+          .hot_keys = hot_keys};
 }
 
 uint64_t quantile_us(const LatencyCounts& counts, double share) {
@@ -150,6 +175,8 @@ std::string top_line(const Json& status, const TrafficByMember& traffic, double 
   const size_t alarms = status.value("alarms", Json::array()).size();
   if (alarms > 0) line += "; " + counted(alarms, "alarm");
   if (status.value("transition", Json()).is_object()) line += "; " + migration_line(status);
+  for (const auto& [key, per_second] : hottest(sum(traffic), 1))
+    line += "; hottest key, " + per_second + "/s: " + key;
   return line + "\n";
 }
 
@@ -179,7 +206,11 @@ std::string top_picture(const Json& status, const TrafficByMember& traffic, doub
                  is_known ? ms(at->second.write_latencies, 0.99) : "-", text_in(member, "keys"),
                  bytes_text(member.value("bytes", Json())), text_in(member, "epoch")});
   }
-  return text + "\n" + members.to_string();
+  text += "\n" + members.to_string();
+  const auto keys = hottest(sum(traffic), 5);
+  Table hot({{"REQUESTS/S", kRight}, {"HOTTEST KEYS"}});
+  for (const auto& [key, per_second] : keys) hot.add({per_second, key});
+  return keys.empty() ? text : text + "\n" + hot.to_string();
 }
 
 }  // namespace torc::ctl

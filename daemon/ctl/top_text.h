@@ -1,5 +1,6 @@
 // What `torc top` shows: the whole cluster's traffic in the time between two looks at its daemons,
-// what it can serve, its members, alarms and moves. What daemons say is not trusted. Pure.
+// what it can serve, its members, alarms, moves and hottest keys. What daemons say is not trusted.
+// Pure.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +24,7 @@ struct Traffic {
   uint64_t errors = 0;
   LatencyCounts read_latencies{};
   LatencyCounts write_latencies{};
+  std::map<std::string, uint64_t> hot_keys{};  // their requests in the last second
 
   // From the answer to INFO.
   static Traffic parse(std::string_view info);

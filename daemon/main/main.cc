@@ -112,7 +112,7 @@ Ending serve(const Config& config, Secrets& secrets, StartWatch& watch, const St
   }
   if (config.cache_mib != 0) memory.cache_bytes = size_t{config.cache_mib} << 20;
   const rlim_t files = raise_file_limit();
-  if (const size_t needed = shell::files_min(config.client_threads); files < needed) {
+  if (const size_t needed = shell::files_min(settings.clients.threads); files < needed) {
     return {kBadConfig,
             fmt::format(
                 "only {} open files are allowed, and it needs {}: raise the limit (ulimit -n){}",

@@ -58,7 +58,8 @@ constexpr std::array kOptions = {
     Option{"cache-mib", Kind::kNumber,
            "of this, for what was lately read or written [320, or a quarter of --memory]"},
     Option{"client-threads", Kind::kNumber,
-           "threads that serve clients beside the main one, 0..64 [0]"},
+           "threads that serve clients beside the main one, 0..64; one for each 256 MiB of "
+           "--memory at most [0]"},
     Option{"users", Kind::kPath, "file of the users, who then must log in (see `torc user`)"},
     Option{"tls-cert", Kind::kPath, "certificate file: clients must use TLS"},
     Option{"tls-key", Kind::kPath, "its private key file"},

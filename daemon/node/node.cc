@@ -11,12 +11,26 @@ namespace torc::node {
 
 // ---- Which part a message or a request goes to
 
-void Node::Impl::on_peer_message(pb::Envelope& message) {
+void Node::Impl::on_peer_message(pb::Envelope& message, Permit permit) {
+  // A parcel is judged when it has come.
+  if (message.has_parcel_offer()) {
+    const pb::ParcelOffer& offer = message.parcel_offer();
+    const bool is_wanted =
+        offer.kind() != pb::Envelope::kReadReply || coordinator_.is_running(offer.operation());
+    return runtime_.parcels.on_offer(message, is_wanted);
+  }
+  if (message.has_parcel_pull()) return runtime_.parcels.on_pull(message);
+  if (message.has_parcel_piece()) {
+    auto arrived = runtime_.parcels.on_piece(message);
+    if (arrived) on_peer_message(arrived->message, std::move(arrived->permit));
+    return;
+  }
   const Judgment judgment = gate_.judge(message);
   if (judgment.is_heard) on_heard(message, judgment.tells_health);
   switch (judgment.verdict) {
     case Judgment::Verdict::kTake:
-      return is_member() ? take(message, judgment.tells_health) : take_as_newcomer(message);
+      return is_member() ? take(message, judgment.tells_health, std::move(permit))
+                         : take_as_newcomer(message);
     case Judgment::Verdict::kHold:
       return return_check_.hold(message);
     case Judgment::Verdict::kDrop:
@@ -29,6 +43,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message) {
 void Node::Impl::on_heard(const pb::Envelope& message, bool tells_health) {
   const NodeId from{message.from()};
   features_.on_heard(message);
+  if (tells_health) stalls_.on_heard(message);
   if (tells_health && service_.on_doubt(from, is_in_doubt(message))) repairer_.on_doubt_changed();
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
   if (cluster_.liveness_of(from) == membership::Liveness::kDead) redialer_.redial(from);
@@ -75,14 +90,21 @@ void Node::Impl::on_join_refused(const pb::Envelope& message) {
   agreement_.start({});
 }
 
-void Node::Impl::take(pb::Envelope& message, bool tells_health) {
+void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
   using Message = pb::Envelope;
   const NodeId from{message.from()};
   if (message.majority_floor() != 0)
     expiry_clock_.on_majority_floor(from, message.majority_floor());
   switch (message.message_case()) {
+    case Message::kReadBatch:
+    case Message::kWriteBatch:
+      return replica_batches_.on_batch(message);
+    case Message::kReadBatchReply:
+      return reads_.on_reply(message);
+    case Message::kWriteBatchReply:
+      return writes_.on_reply(message);
     case Message::kMerge:
-      return replica_.on_merge(message);
+      return replica_.on_merge(message, std::move(permit));
     case Message::kMergeReply:
       return coordinator_.on_merge_reply(message);
     case Message::kRead:
@@ -90,7 +112,7 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health) {
     case Message::kReadReply:
       return coordinator_.on_read_reply(message);
     case Message::kAtomicBundle:
-      return atomic_.on_bundle(message);
+      return atomic_.on_bundle(message, std::move(permit));
     case Message::kAtomicReply:
       return atomic_.on_reply(message);
     case Message::kPage:
@@ -157,42 +179,83 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health) {
     case Message::kDuplicateIdentity:
     case Message::kRelayedIdentity:
     case Message::kMemberSearch:
+    case Message::kParcelOffer:
+    case Message::kParcelPull:
+    case Message::kParcelPiece:
     case Message::MESSAGE_NOT_SET:
       return;  // a message of a later minor version
   }
 }
 
-void Node::Impl::on_command(RequestId id, Request request) {
-  if (std::holds_alternative<HangUp>(request)) {
-    coordinator_.on_hang_up(connection_of(id));
-    scanner_.on_hang_up(connection_of(id));
-    return atomic_.on_hang_up(connection_of(id));
-  }
+bool Node::Impl::on_command(RequestId id, Request& request) {
   if (const auto* info = std::get_if<InfoRequest>(&request)) {
-    return runtime_.env.answer(id, TextReply{info_text(runtime_, cluster_, time_, metrics(),
-                                                       started_, *info, unready().is_loading)});
+    runtime_.env.answer(id, TextReply{info_text(runtime_, cluster_, time_, metrics(), started_,
+                                                *info, unready().is_loading)});
+    return true;
   }
-  if (!cluster_.self) return refuse(id, "this daemon is starting");
+  if (refuses(id, request)) return true;
+  count(request);
+  const bool has_batches = runtime_.has_level(FeatureLevel::kBatches);
+  if (auto* get = std::get_if<GetRequest>(&request); get && has_batches && reads_.takes(*get)) {
+    reads_.add(id, std::move(*get));
+    return false;
+  }
+  if (auto* put = std::get_if<PutRequest>(&request); put && has_batches && writes_.takes(*put)) {
+    writes_.add(id, std::move(*put));
+    return false;
+  }
+  run(id, request);
+  return true;
+}
+
+void Node::Impl::count(const Request& request) {
+  const Instant now = runtime_.now.at;
+  if (const auto* get = std::get_if<GetRequest>(&request)) {
+    runtime_.metrics.gets += get->commands;
+    hot_keys_.note(get->key, get->commands, now);
+  } else if (const auto* put = std::get_if<PutRequest>(&request)) {
+    runtime_.metrics.puts += put->commands;
+    hot_keys_.note(put->key, put->commands, now);
+  } else if (const auto* causal = std::get_if<CausalPutRequest>(&request)) {
+    ++runtime_.metrics.puts;
+    hot_keys_.note(causal->key, 1, now);
+  } else if (const auto* atomic = std::get_if<AtomicRequest>(&request)) {
+    hot_keys_.note(atomic->key, 1, now);
+  }
+}
+
+bool Node::Impl::refuses(RequestId id, const Request& request) {
+  const auto refuse = [&](std::string words) {
+    runtime_.env.answer(id, ErrorReply{ErrorReply::kUnavailable, std::move(words)});
+    return true;
+  };
+  if (!cluster_.self) return refuse("this daemon is starting");
   if (!is_member()) {
-    return refuse(id, "this daemon is not yet a member of a cluster" +
-                          (config_.repairs.empty() ? "" : ": " + config_.repairs));
+    return refuse("this daemon is not yet a member of a cluster" +
+                  (config_.repairs.empty() ? "" : ": " + config_.repairs));
   }
   // The members would not answer it.
   if (cluster_.dismissal != nullptr && !std::holds_alternative<StatusRequest>(request)) {
-    return refuse(id, "this daemon is no longer a member of its cluster");
+    return refuse("this daemon is no longer a member of its cluster");
   }
   // A cluster of one that has served before goes on, or anybody could stop it.
   if (state_.restarts() == 1 && service_.is_misplaced() &&
       !std::holds_alternative<StatusRequest>(request) &&
       !std::holds_alternative<RingRequest>(request)) {
-    return refuse(id, std::string("this daemon is ") + kStrayWords);
+    return refuse(std::string("this daemon is ") + kStrayWords);
   }
-  if (auto refusal = features_.refusal(request))
-    return runtime_.env.answer(id, *std::move(refusal));
+  if (auto refusal = features_.refusal(request)) {
+    runtime_.env.answer(id, *std::move(refusal));
+    return true;
+  }
   if (operations_running() >= config_.operations_max) {
-    return refuse(
-        id, "this daemon already runs " + std::to_string(config_.operations_max) + " requests");
+    return refuse("this daemon already runs " + std::to_string(config_.operations_max) +
+                  " requests");
   }
+  return false;
+}
+
+void Node::Impl::run(RequestId id, Request& request) {
   if (auto* get = std::get_if<GetRequest>(&request)) {
     coordinator_.on_get(id, std::move(*get));
   } else if (auto* put = std::get_if<PutRequest>(&request)) {
@@ -205,6 +268,8 @@ void Node::Impl::on_command(RequestId id, Request request) {
     scanner_.on_scan(id, std::move(*scan));
   } else if (auto* keys = std::get_if<KeysRequest>(&request)) {
     scanner_.on_keys(id, std::move(*keys));
+  } else if (const auto* hot = std::get_if<HotKeysRequest>(&request)) {
+    runtime_.env.answer(id, hot_keys_.reply_to(*hot, runtime_.now.at));
   } else if (auto* owners = std::get_if<OwnersRequest>(&request)) {
     runtime_.env.answer(id, owners_reply(cluster_, owners->key));
   } else if (std::holds_alternative<RingRequest>(request)) {
@@ -270,6 +335,8 @@ void Node::Impl::follow_up() {
     proposer_.on_doubt_changed();
     service_.look();
     coordinator_.on_doubt_changed();
+    reads_.on_doubt_changed();
+    writes_.on_doubt_changed();
     repairer_.on_doubt_changed();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
@@ -282,10 +349,15 @@ void Node::Impl::follow_up() {
     copy_receiver_.on_liveness_changed();
     repairer_.on_liveness_changed();
   }
-  coordinator_.follow_up();
-  scanner_.follow_up();
-  atomic_.follow_up();
-  repairer_.follow_up();
+  do {
+    if (replica_batches_.has_own_replies()) {
+      for (pb::Envelope& reply : replica_batches_.take_own_replies())
+        reply.has_read_batch_reply() ? reads_.on_reply(reply) : writes_.on_reply(reply);
+    }
+    scanner_.follow_up();
+    atomic_.follow_up();
+    repairer_.follow_up();
+  } while (runtime_.permits.grant());
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;
   drain_.advance(runtime_.now.at,
@@ -377,6 +449,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     service_.start();
     streams_.start();
     flaps_.start(state_.restarts());
+    stalls_.start();
     autopilot_.start();
   } else {
     interval_clock_.on_view_changed();
@@ -387,6 +460,8 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   agreement_.on_view_changed();
   proposer_.on_view_changed();
   coordinator_.on_view_changed();
+  reads_.on_view_changed();
+  writes_.on_view_changed();
   cutover_.on_view_changed();
   copy_source_.on_view_changed();
   copy_receiver_.on_view_changed();
@@ -438,7 +513,7 @@ NodeMetrics Node::Impl::metrics() const {
   metrics.partitions_moving = is_member() ? cluster_.view->unsettled_count() : 0;
   metrics.copy_rate = copy_receiver_.bytes_per_second();
   metrics.operations_running = operations_running();
-  metrics.operation_bytes = coordinator_.held_bytes();
+  metrics.operation_bytes = coordinator_.held_bytes() + runtime_.permits.held();
   if (is_member()) repairer_.describe(metrics);
   metrics.closed_hlc = fence_.closed();
   gossip_.count_members(metrics);
@@ -454,8 +529,9 @@ void Node::start(Now now) {
 void Node::on_peer_message(pb::Envelope& message, Now now) {
   impl_->input(now, [&] { impl_->on_peer_message(message); });
 }
-void Node::on_command(RequestId id, Request request, Now now) {
-  impl_->input(now, [&] { impl_->on_command(id, std::move(request)); });
+void Node::on_command(RequestId id, Request&& request, Now now) {
+  impl_->begin_input(now);
+  if (impl_->on_command(id, request)) impl_->end_input();
 }
 void Node::on_storage_done(storage::StorageResult result, Now now) {
   impl_->input(now, [&] { impl_->on_storage_done(result); });
@@ -468,9 +544,6 @@ void Node::on_peer_lost(const Address& peer, Now now) {
 }
 void Node::on_seed_moved(const Address& former, const Address& present, Now now) {
   impl_->input(now, [&] { impl_->on_seed_moved(former, present); });
-}
-void Node::on_client_bytes(ClientBytes bytes) {
-  impl_->on_client_bytes(bytes);
 }
 void Node::on_foreign_peer(Now now, const Address& peer) {
   impl_->input(now, [&] { impl_->on_foreign_peer(peer); });
@@ -508,9 +581,6 @@ NodeMetrics Node::metrics() const {
 }
 bool Node::is_ready() const {
   return impl_->unready().why.empty();
-}
-bool Node::has_room_for_reports() const {
-  return impl_->has_room_for_reports();
 }
 uint64_t Node::epoch() const {
   return impl_->epoch();

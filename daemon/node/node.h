@@ -31,14 +31,12 @@ class Node {
 
   // May move the contents out of `message`.
   void on_peer_message(pb::Envelope& message, Now now);
-  // Answered exactly once, within the request timeout, unless it is a HangUp. A request cannot be
-  // cancelled: when its client has disconnected, the caller drops the answer.
-  void on_command(RequestId id, Request request, Now now);
+  // Answered exactly once: within the request timeout, unless a large record of it is still moving
+  // then. A request cannot be cancelled: when its client has disconnected, the caller drops the
+  // answer. Small ones wait for on_time(), which is due at once, and then begin together.
+  void on_command(RequestId id, Request&& request, Now now);
   void on_storage_done(storage::StorageResult result, Now now);
   void on_time(Now now);
-  // How much the world holds of answers that clients have not taken. Large records are read only
-  // while there is room for their answers.
-  void on_client_bytes(ClientBytes bytes);
   // The stream to this address broke or cannot be made; what was sent on it may be lost.
   void on_peer_lost(const Address& peer, Now now);
   // A host name in --join has another address now; `former` is none if it had no address.
@@ -69,9 +67,6 @@ class Node {
   NodeMetrics metrics() const;
   // As in metrics(), and cheap.
   bool is_ready() const;
-  // False while nearly all places for requests that ask every member are taken. The rest is for
-  // plans and aborts.
-  bool has_room_for_reports() const;
   uint64_t epoch() const;
   // Without a name while this daemon is no member.
   pb::Place place() const;

@@ -11,6 +11,9 @@
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
+#include "daemon/node/batches/read_batches.h"
+#include "daemon/node/batches/replica_batches.h"
+#include "daemon/node/batches/write_batches.h"
 #include "daemon/node/data/coordinator.h"
 #include "daemon/node/data/redialer.h"
 #include "daemon/node/data/replica.h"
@@ -28,6 +31,7 @@
 #include "daemon/node/epochs/topology_keeper.h"
 #include "daemon/node/health/flap_watch.h"
 #include "daemon/node/health/service_watch.h"
+#include "daemon/node/health/stall_watch.h"
 #include "daemon/node/health/stream_watch.h"
 #include "daemon/node/health/version_watch.h"
 #include "daemon/node/identity/address_book.h"
@@ -46,6 +50,7 @@
 #include "daemon/node/operators/backup_desk.h"
 #include "daemon/node/operators/change_desk.h"
 #include "daemon/node/operators/drain.h"
+#include "daemon/node/operators/hot_keys.h"
 #include "daemon/node/operators/info_text.h"
 #include "daemon/node/operators/owners_reply.h"
 #include "daemon/node/operators/ring_json.h"
@@ -73,20 +78,24 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     disk_doubt_.start();
   }
 
-  void on_peer_message(pb::Envelope& message);
-  void on_command(RequestId id, Request request);
+  // `permit`: under which it has come, as a parcel.
+  void on_peer_message(pb::Envelope& message, Permit permit = {});
+  // False: it only waits in a batch, and nothing follows from that yet.
+  bool on_command(RequestId id, Request& request);
   void on_storage_done(storage::StorageResult& result) { runtime_.complete(result); }
   void on_time();
 
   void on_peer_lost(const Address& peer) {
     if (!is_member()) return;
     redialer_.on_peer_lost(peer);
+    runtime_.parcels.on_peer_lost(peer);
+    reads_.on_peer_lost(peer);
+    writes_.on_peer_lost(peer);
     coordinator_.on_peer_lost(peer);
     atomic_.on_peer_lost(peer);
     repairer_.on_peer_lost(peer);
   }
   void on_seed_moved(const Address& former, const Address& present);
-  void on_client_bytes(ClientBytes bytes) { runtime_.client_bytes = bytes; }
   void on_foreign_peer(const Address& peer) {
     if (is_member()) service_.on_foreign_peer(peer);
   }
@@ -120,7 +129,6 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     bool is_loading = false;  // it is on its way, and a client does well to wait for it
   };
   Unready unready() const;
-  bool has_room_for_reports() const { return status_.running() < StatusDesk::kCrowdedFrom; }
   uint64_t epoch() const { return runtime_.metrics.epoch; }
   pb::Place place() const {
     return is_member() ? place_of_self(runtime_, cluster_, cluster_.dismissal.get()) : pb::Place();
@@ -128,9 +136,15 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
 
   template <typename Handle>
   void input(Now now, Handle handle) {
+    begin_input(now);
+    handle();
+    end_input();
+  }
+  void begin_input(Now now) {
     const Instant before = std::exchange(runtime_.now, now).at;
     if (now.at - before > IntervalClock::kPauseMax && is_member()) interval_clock_.start();
-    handle();
+  }
+  void end_input() {
     follow_up();
     if (cluster_.dismissal != nullptr) {
       proposer_.on_dismissed(*cluster_.dismissal);
@@ -149,23 +163,25 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
  private:
   bool is_member() const { return cluster_.view != nullptr; }
   size_t operations_running() const {
-    return coordinator_.running() + atomic_.running() + scanner_.running() + status_.running() +
-           changes_.running() + backups_.running() + time_desk_.running();
+    return reads_.running() + writes_.running() + coordinator_.running() + atomic_.running() +
+           scanner_.running() + status_.running() + changes_.running() + backups_.running() +
+           time_desk_.running();
   }
 
   void on_heard(const pb::Envelope& message, bool tells_health);
   void answer(pb::Envelope& message, Judgment::Outsider outsider);
   void take_as_newcomer(pb::Envelope& message);
   void on_join_refused(const pb::Envelope& message);
-  void take(pb::Envelope& message, bool tells_health);
+  void take(pb::Envelope& message, bool tells_health, Permit permit);
+  // True: the request has its answer.
+  bool refuses(RequestId id, const Request& request);
+  void count(const Request& request);
+  void run(RequestId id, Request& request);
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
   void follow_catch_up();
   void on_state_ready();
   void on_view_changed(const ClusterView* before);
-  void refuse(RequestId id, std::string words) {
-    runtime_.env.answer(id, ErrorReply{ErrorReply::kUnavailable, std::move(words)});
-  }
 
   NodeConfig config_;
   Runtime runtime_;
@@ -200,6 +216,12 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Replica replica_{runtime_, cluster_, time_, disk_, clock_, expiry_clock_, fence_, *this};
   Coordinator coordinator_{runtime_,      cluster_, time_, health_, disk_,    clock_,
                            expiry_clock_, replica_, *this, *this,   redialer_};
+  ReplicaBatches replica_batches_{runtime_, cluster_, time_, expiry_clock_,
+                                  fence_,   replica_, *this};
+  ReadBatches reads_{runtime_,      cluster_,     time_,           health_,
+                     expiry_clock_, coordinator_, replica_batches_};
+  WriteBatches writes_{runtime_,      cluster_, time_,        clock_,
+                       expiry_clock_, *this,    coordinator_, replica_batches_};
   AtomicDesk atomic_{runtime_, cluster_, time_,         health_,
                      disk_,    clock_,   expiry_clock_, coordinator_};
   Scanner scanner_{runtime_, cluster_, coordinator_};
@@ -227,6 +249,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   ServiceWatch service_{runtime_, cluster_, time_, health_, disk_};
   StreamWatch streams_{runtime_, cluster_, health_, twin_};
   FlapWatch flaps_{runtime_, cluster_, health_};
+  StallWatch stalls_{runtime_, cluster_, health_};
+  HotKeys hot_keys_;
   Drain drain_;
 };
 

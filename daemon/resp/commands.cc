@@ -107,6 +107,8 @@ constexpr auto kCommands = std::to_array<Command>({
     {"TORC.GET", -2, "readonly fast", 1, 1, 1, handlers::get_at, "Reads a value at a level"},
     {"TORC.GETV", 2, "readonly fast", 1, 1, 1, handlers::get_causal,
      "Reads the values of a causal key, with the context for writing"},
+    {"TORC.HOTKEYS", 1, "readonly", 0, 0, 0, handlers::hot_keys,
+     "The keys that this daemon was asked for most in the last second, with their rates"},
     {"TORC.MIGRATION", -1, "admin", 0, 0, 0, handlers::migration,
      "Shows how far the moving of data is, as JSON, or sets its rate, pauses or resumes it"},
     {"TORC.OWNERS", 2, "readonly fast", 1, 1, 1, handlers::owners, "The daemons that hold a key"},

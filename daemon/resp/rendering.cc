@@ -185,6 +185,14 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRan
       return writer.bulk(as<node::TextReply>(reply).text);
     case Rendering::kOwners:
       return render_owners(as<node::OwnersReply>(reply), writer);
+    case Rendering::kHotKeys:
+      writer.array(as<node::HotKeysReply>(reply).keys.size());
+      for (const auto& [key, per_second] : as<node::HotKeysReply>(reply).keys) {
+        writer.array(2);
+        writer.bulk(key);
+        writer.integer(static_cast<int64_t>(per_second));
+      }
+      return;
     case Rendering::kCausal: {
       const auto& causal = as<node::CausalReply>(reply);
       writer.array(1 + causal.values.size());

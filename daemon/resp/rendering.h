@@ -38,6 +38,7 @@ enum class Rendering : uint8_t {
   kVerbatim,     // INFO
   kDocument,     // TORC.STATUS, TORC.RING
   kOwners,       // TORC.OWNERS
+  kHotKeys,      // TORC.HOTKEYS
   kCausal,       // TORC.GETV: the context, then the values
   kTransaction,  // EXEC: see render_transaction()
   kQuestion,     // TIME or the like in a transaction: the reply becomes a part of EXEC's

@@ -1,7 +1,9 @@
 #include "daemon/resp/session.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "daemon/node/base/node_config.h"
 #include "daemon/resp/action.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/connection.h"
@@ -39,8 +41,13 @@ void release(Value& value) {
 
 class Session::Impl {
  public:
-  Impl(SessionInfo info, SessionLimits limits, SessionEnv& env, CommandCounts* counts)
-      : env_(env), limits_(limits), parser_(limits), pipeline_(info.id, limits, env, counts) {
+  Impl(SessionInfo info, SessionLimits limits, SessionEnv& env, Budget& budget,
+       CommandCounts* counts)
+      : env_(env),
+        budget_(budget),
+        limits_(limits),
+        parser_(limits),
+        pipeline_(info.id, limits, env, budget, counts) {
     connection_.info = std::move(info);
     connection_.usage = [this] { return usage(); };
     choose_limits();
@@ -65,7 +72,9 @@ class Session::Impl {
       input_.erase(0, consumed_);
       consumed_ = 0;
     }
-    if (input_.size() + bytes.size() > std::max(input_.capacity(), kDoublingBytesMax)) {
+    if (missing_bytes() > bytes.size() && permit_.bytes() >= parser_.declared_end()) {
+      input_.reserve(consumed_ + parser_.declared_end() + kTurnBytes);  // a large value, in one go
+    } else if (input_.size() + bytes.size() > std::max(input_.capacity(), kDoublingBytesMax)) {
       std::string larger;
       larger.reserve((input_bytes() + bytes.size()) / 4 * 5);
       input_.swap(larger.append(input_, std::exchange(consumed_, 0)));
@@ -81,10 +90,11 @@ class Session::Impl {
     release_if_large(input_);
   }
 
-  void on_reply(node::RequestId id, node::Reply reply) {
-    if (has_given_up_ || pipeline_.overflowed() || pipeline_.postpone(id, reply)) return;
+  void on_reply(node::RequestId id, node::Reply&& reply) {
+    if (has_given_up_ || pipeline_.overflowed()) return;
     // A WATCH is the newest command: nothing is read meanwhile.
-    if (watching_ && !stopped() && pipeline_.is_for_newest(id, reply)) {
+    if (watching_ && !stopped() && pipeline_.is_newest(id) &&
+        !std::holds_alternative<node::LargeReply>(reply)) {
       watching_ = false;
       connection_.transaction.on_watched(reply);
     }
@@ -132,14 +142,13 @@ class Session::Impl {
   }
 
   std::string& output() { return pipeline_.output(); }
-  void on_output_taken(bool waits) { pipeline_.on_output_taken(waits); }
+  void on_output_taken(bool is_sending) { pipeline_.on_output_taken(is_sending); }
   CommandNumber command_of(node::RequestId id) const { return pipeline_.command_of(id); }
 
   bool wants_bytes() const {
-    if (stopped() || logging_in_ || watching_ || env_.has_had_its_share()) return false;
+    if (stopped() || logging_in_ || watching_ || permit_.is_waiting()) return false;
     if (changes_user_ && !pipeline_.empty()) return false;
-    if (connection_.is_stranger() &&
-        pipeline_.answer_bytes() >= kStrangerLimits.output_bytes_pause) {
+    if (connection_.is_stranger() && pipeline_.answer_bytes() >= kStrangerLimits.pause_bytes) {
       return false;
     }
     return in_parts_ ? pipeline_.has_room_for_part() : pipeline_.has_room();
@@ -157,7 +166,7 @@ class Session::Impl {
   }
 
   bool is_behind() const { return is_behind_; }
-  bool is_in_transaction() const { return connection_.transaction.is_open; }
+  bool is_busy() const { return logging_in_ || !pipeline_.empty(); }
   bool closing() const { return stopping_ && pipeline_.empty(); }
   bool overflowed() const { return pipeline_.overflowed(); }
   void trim() {
@@ -181,6 +190,15 @@ class Session::Impl {
   size_t waiting_bytes() const {
     return pipeline_.waiting_bytes() + connection_.transaction.held_bytes();
   }
+  size_t permitted_bytes() const { return permit_.bytes() + pipeline_.permitted_answer_bytes(); }
+  size_t contended_bytes() const {
+    return (permit_.is_contended() ? permit_.bytes() : 0) + pipeline_.contended_bytes();
+  }
+  Leftovers take_leftovers() {
+    Leftovers leftovers;
+    pipeline_.leave_to(leftovers);
+    return leftovers;
+  }
 
  private:
   bool stopped() const { return stopping_ || pipeline_.overflowed(); }
@@ -200,6 +218,30 @@ class Session::Impl {
   // Runs the commands at the beginning of `bytes` while there is room, and for one turn at most;
   // returns how many bytes were used.
   size_t consume(std::string_view bytes, size_t commands_max) {
+    const size_t used = add_commands(bytes, commands_max);
+    pipeline_.start();
+    return used;
+  }
+
+  // Whether the command, of so many bytes so far, may be read on. The permit covers the open
+  // transaction, too.
+  bool has_permit_for(size_t bytes) {
+    bytes = std::max(bytes, parser_.held_bytes()) + connection_.transaction.held_bytes();
+    return bytes <= node::kSmallBytesMax ||
+           budget_.for_command(bytes).acquire(permit_, bytes, connection_.info.id,
+                                              [this] { env_.on_permit(); });
+  }
+
+  // What is still queued keeps its part of the permit.
+  void pass_permit_on() {
+    if (permit_.bytes() == 0) return;
+    const size_t queued = connection_.transaction.held_bytes();
+    if (connection_.transaction.is_open && queued > node::kSmallBytesMax)
+      return permit_.resize(queued);
+    pipeline_.hold(std::move(permit_));
+  }
+
+  size_t add_commands(std::string_view bytes, size_t commands_max) {
     size_t used = 0;
     const size_t turn_end = pipeline_.answer_bytes() + kTurnBytes;
     is_behind_ = false;
@@ -207,7 +249,10 @@ class Session::Impl {
       const std::string_view rest = bytes.substr(used);
       if (!in_parts_) {
         const Parser::Outcome outcome = parser_.parse(rest);
-        if (outcome == Parser::Outcome::kMore) return used;
+        if (outcome == Parser::Outcome::kMore) {
+          if (!rest.empty()) has_permit_for(std::max(parser_.declared_end(), rest.size()));
+          return used;
+        }
         if (outcome == Parser::Outcome::kError) {
           stop_with_error();
           break;
@@ -215,13 +260,14 @@ class Session::Impl {
         // All commands under way are those of the present user, whose rights set_user() checks.
         changes_user_ =
             connection_.user && !pipeline_.empty() && may_change_user(parser_.arguments(rest));
-        if (changes_user_) {
+        if (changes_user_ || !has_permit_for(parser_.consumed())) {
           parser_.reset();
           return used;
         }
         begin_command(parser_.arguments(rest));
       }
       if (in_parts_ && !add_parts(parser_.arguments(rest))) return used;
+      pass_permit_on();
       stopping_ |= is_last_command_;
       used += parser_.consumed();
       parser_.reset();
@@ -234,6 +280,8 @@ class Session::Impl {
 
   void begin_command(const Arguments& arguments) {
     if (arguments.size() == 0) return;
+    const size_t bytes =
+        permit_.bytes() != 0 ? 0 : parser_.consumed() + connection_.transaction.held_bytes();
     interpret(arguments, connection_, action_);
     if (connection_.info.needs_user) choose_limits();  // RESET ends a login
     pipeline_.begin(action_.command, arguments.size() - 1);
@@ -250,19 +298,20 @@ class Session::Impl {
         return release_if_large(action_.answer);
       case Action::Kind::kRequest:
         return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request),
-                             action_.range);
+                             bytes, action_.range);
       case Action::Kind::kReadThenWrite:
         return pipeline_.add_read_then_write(action_.rendering, connection_.protocol,
-                                             std::move(action_.read_then_write));
+                                             std::move(action_.read_then_write), bytes);
       case Action::Kind::kEachKey:
         in_parts_ = true;
         next_part_ = 0;
         return;
       case Action::Kind::kTransaction:
-        return pipeline_.add_transaction(std::move(action_.exec), connection_.protocol);
+        return pipeline_.add_transaction(std::move(action_.exec), connection_.protocol, bytes);
       case Action::Kind::kWatch:
         watching_ = true;
-        return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request));
+        return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request),
+                             bytes);
       case Action::Kind::kLogIn:
         logging_in_ = true;
         if (auto result = env_.log_in(action_.login.user, action_.login.password)) {
@@ -279,8 +328,11 @@ class Session::Impl {
         next_part_ = 0;
       }
       if (!wants_bytes()) return false;
+      const size_t key = action_.keys[next_part_];
+      const size_t value_bytes = action_.part == Action::Part::kSet ? arguments[key + 1].size() : 0;
       pipeline_.add(action_.rendering, connection_.protocol,
-                    part_request(action_, arguments, next_part_, connection_));
+                    part_request(action_, arguments, next_part_, connection_),
+                    arguments[key].size() + value_bytes);
       ++next_part_;
     }
     pipeline_.add_end(action_.end, connection_.protocol);
@@ -298,11 +350,13 @@ class Session::Impl {
   }
 
   SessionEnv& env_;
+  Budget& budget_;
   const SessionLimits limits_;
   Parser parser_;
   Pipeline pipeline_;
   Connection connection_;
   Action action_;
+  node::Permit permit_;    // for a large command while it arrives, and for a large transaction
   bool in_parts_ = false;  // action_ has keys left, and its bytes are kept
   size_t next_part_ = 0;
   bool logging_in_ = false;    // action_ is a login, whose result is to come
@@ -318,8 +372,9 @@ class Session::Impl {
   size_t consumed_ = 0;  // of input_
 };
 
-Session::Session(SessionInfo info, SessionLimits limits, SessionEnv& env, CommandCounts* counts)
-    : impl_(std::make_unique<Impl>(std::move(info), limits, env, counts)) {}
+Session::Session(SessionInfo info, SessionLimits limits, SessionEnv& env, Budget& budget,
+                 CommandCounts* counts)
+    : impl_(std::make_unique<Impl>(std::move(info), limits, env, budget, counts)) {}
 
 Session::~Session() = default;
 
@@ -331,7 +386,7 @@ void Session::keep(std::string_view bytes) {
   impl_->keep(bytes);
 }
 
-void Session::on_reply(node::RequestId id, node::Reply reply) {
+void Session::on_reply(node::RequestId id, node::Reply&& reply) {
   impl_->on_reply(id, std::move(reply));
 }
 
@@ -359,8 +414,8 @@ std::string& Session::output() {
   return impl_->output();
 }
 
-void Session::on_output_taken(bool waits) {
-  impl_->on_output_taken(waits);
+void Session::on_output_taken(bool is_sending) {
+  impl_->on_output_taken(is_sending);
 }
 
 CommandNumber Session::command_of(node::RequestId id) const {
@@ -383,8 +438,8 @@ bool Session::is_behind() const {
   return impl_->is_behind();
 }
 
-bool Session::is_in_transaction() const {
-  return impl_->is_in_transaction();
+bool Session::is_busy() const {
+  return impl_->is_busy();
 }
 
 bool Session::closing() const {
@@ -413,6 +468,18 @@ size_t Session::input_capacity() const {
 
 size_t Session::held_bytes() const {
   return impl_->held_bytes();
+}
+
+size_t Session::permitted_bytes() const {
+  return impl_->permitted_bytes();
+}
+
+size_t Session::contended_bytes() const {
+  return impl_->contended_bytes();
+}
+
+Leftovers Session::take_leftovers() {
+  return impl_->take_leftovers();
 }
 
 size_t Session::waiting_bytes() const {

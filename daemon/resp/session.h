@@ -9,8 +9,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "daemon/node/base/request.h"
+#include "daemon/resp/budget.h"
 #include "daemon/resp/command_counts.h"
 #include "daemon/resp/user.h"
 
@@ -20,14 +22,11 @@ namespace torc::resp {
 struct SessionLimits {
   size_t inline_bytes_max = 64 * 1024;
   size_t arguments_max = 1024 * 1024;
-  size_t command_bytes_max = 64 * 1024 * 1024;    // all arguments of one command
-  size_t pipeline_max = 1024;                     // commands running; reading pauses at this many
-  size_t running_bytes_pause = 64 * 1024 * 1024;  // or when their keys and values measure this much
-  // Or this much in small requests, with the records of atomic keys. Most of those take no turns,
-  // and share one stream with the requests of all other clients.
-  size_t small_bytes_pause = 1024 * 1024;
-  // Reading pauses while this much is unsent, with the values that are being read. One always is.
-  size_t output_bytes_pause = 1024 * 1024;
+  size_t command_bytes_max = 64 * 1024 * 1024;  // all arguments of one command
+  size_t pipeline_max = 1024;                   // commands running; reading pauses at this many
+  // Or while its small requests measure so much, or its unsent answers with the large values that
+  // are being read. One always is.
+  size_t pause_bytes = 1024 * 1024;
   size_t output_bytes_max = 64 * 1024 * 1024;  // the connection is closed beyond this
 };
 
@@ -35,7 +34,7 @@ struct SessionLimits {
 constexpr SessionLimits kStrangerLimits = {.inline_bytes_max = 16 * 1024,
                                            .arguments_max = 10,
                                            .command_bytes_max = 16 * 1024,
-                                           .output_bytes_pause = 16 * 1024};
+                                           .pause_bytes = 16 * 1024};
 
 // The user, or the error for the client, which begins with its code.
 using LoginResult = std::expected<UserPtr, std::string_view>;
@@ -45,18 +44,19 @@ struct SocketFacts {
   uint64_t age_seconds = 0;
 };
 
+// What the requests of an ended session hold until the Node has answered them.
+struct Leftovers {
+  size_t running = 0;  // still counted in Budget::running
+  std::vector<node::Permit> permits{};
+};
+
 class SessionEnv {
  public:
   virtual ~SessionEnv() = default;
   // Answered by Session::on_reply with the same id, never before submit() returns.
-  virtual void submit(node::RequestId id, node::Request request) = 0;
-  // Whether the session may hold so many bytes more than it needs to go on.
-  virtual bool has_room_to_hold(size_t /*bytes*/) const { return true; }
-  // Its requests that are submitted and have no reply now measure so much: small ones with a guess
-  // of the records that they send, large ones by half.
-  virtual void on_submitted_bytes(size_t /*bytes*/) {}
-  // No further command begins while this is true. It must be false while no request runs.
-  virtual bool has_had_its_share() const { return false; }
+  virtual void submit(node::RequestId id, node::Request&& request) = 0;
+  // Budget::grant() has given it a permit, so it may want bytes again.
+  virtual void on_permit() {}
   // For CLIENT INFO.
   virtual SocketFacts socket_facts() const { return {}; }
   // Without a result the answer comes later, by Session::on_login. The session runs nothing until
@@ -77,14 +77,15 @@ struct SessionInfo {
 class Session {
  public:
   // `counts`, of all sessions together, must outlive it; null: nothing is counted.
-  Session(SessionInfo info, SessionLimits limits, SessionEnv& env, CommandCounts* counts = nullptr);
+  Session(SessionInfo info, SessionLimits limits, SessionEnv& env, Budget& budget,
+          CommandCounts* counts = nullptr);
   ~Session();
 
   // Accepts received bytes. Unless wants_bytes(), they are only kept.
   void on_bytes(std::string_view bytes);
   // Only keeps them, until resume().
   void keep(std::string_view bytes);
-  void on_reply(node::RequestId id, node::Reply reply);
+  void on_reply(node::RequestId id, node::Reply&& reply);
   void on_login(LoginResult result);
 
   // The daemon stops: no further command begins, whatever was received. Those that have begun go
@@ -100,10 +101,10 @@ class Session {
   // rights under which requests wait, for as long as the client likes.
   bool set_user(UserPtr user);
 
-  // Bytes ready for the socket, in order; the caller removes what it has taken, and says so.
-  // `waits`: no command begins until it says so again.
+  // Bytes ready for the socket, in order; the caller takes all of them, once what it took before
+  // is sent, and says so. `is_sending`: it still holds these.
   std::string& output();
-  void on_output_taken(bool waits = false);
+  void on_output_taken(bool is_sending = false);
   // Of a request that is submitted or running.
   CommandNumber command_of(node::RequestId id) const;
   // False while the pipeline or the output is full: stop reading from the socket. When it turns
@@ -118,8 +119,8 @@ class Session {
   // The bytes that wait are one command, or its beginning: of up to 64 KiB, or with few arguments.
   // Parses it to tell.
   bool has_one_command();
-  // Between MULTI and EXEC.
-  bool is_in_transaction() const;
+  // Some command has no answer yet.
+  bool is_busy() const;
   // The connection is to be closed once output() has been sent (QUIT, a protocol error, ...).
   bool closing() const;
   // The connection is to be closed at once: its output is over the limit.
@@ -135,6 +136,12 @@ class Session {
   size_t waiting_bytes() const;
   // All of its memory that depends on the client.
   size_t held_bytes() const;
+  // Of that, and of the output that is being sent: how much its permits cover at most.
+  size_t permitted_bytes() const;
+  // Of its permits, those for which others wait.
+  size_t contended_bytes() const;
+  // The last call, if requests are running.
+  Leftovers take_leftovers();
 
  private:
   class Impl;

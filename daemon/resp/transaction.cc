@@ -3,7 +3,6 @@
 #include <climits>
 #include <utility>
 
-#include "daemon/resp/held_bytes.h"
 #include "daemon/resp/words.h"
 
 namespace torc::resp {
@@ -49,7 +48,11 @@ void Transaction::add_question(node::Request question, Rendering rendering) {
   if (questions.size() == kQuestionsMax) {
     refuse(": it has more than " + std::to_string(kQuestionsMax) + " of TIME, INFO and DBSIZE");
   }
-  if (!takes_command(bytes_of(question))) return;
+  size_t words = 0;
+  if (const auto* const info = std::get_if<node::InfoRequest>(&question)) {
+    for (const std::string& section : info->sections) words += sizeof section + section.size();
+  }
+  if (!takes_command(words)) return;
   questions.push_back(std::move(question));
   answers.push_back({.rendering = rendering, .is_question = true});
 }

@@ -10,7 +10,6 @@
 
 #include "daemon/node/base/disk_space.h"
 #include "daemon/node/base/key_hash.h"
-#include "daemon/node/base/turns.h"
 #include "daemon/shell/stop_signals.h"
 #include "storage/rocks/data_dir.h"
 
@@ -25,7 +24,6 @@ constexpr uint64_t kStopMsMax = 5000;
 // The most rounds in which answers lead to new requests that are answered at once, before sockets
 // are served again.
 constexpr int kAnswerRoundsMax = 16;
-constexpr int kReportsMax = 8;  // that begin in one turn
 // After so long the sockets come first, however little was done: some answers take long to compute.
 constexpr Duration kTurnMax = std::chrono::milliseconds(5);
 
@@ -148,22 +146,12 @@ bool EventLoop::send(const Address& to, node::Channel channel, const pb::Envelop
   return true;
 }
 
-node::Backlog EventLoop::backlog(const Address& to, node::Channel channel) {
-  return peers_->backlog(to, channel);
-}
-
 void EventLoop::submit(storage::StorageRequest request) {
   if (config_.crash_at.is_before(request)) crash();
   storage_requests_.push_back(std::move(request));
 }
 
 void EventLoop::answer(node::RequestId request, node::Reply reply) {
-  // Other reads of this turn must not take the room that its operation has just given up.
-  if (const auto* const read = std::get_if<node::GetReply>(&reply)) {
-    client_bytes_.all += read->record.size();
-    if (node::is_huge(read->record.size())) client_bytes_.huge += read->record.size();
-    node_->on_client_bytes(client_bytes_);
-  }
   answers_.emplace_back(request, std::move(reply));
 }
 
@@ -200,31 +188,9 @@ void EventLoop::on_message(pb::Envelope& message) {
   if (running_) node_->on_peer_message(message, now());
 }
 
-void EventLoop::on_command(node::RequestId id, node::Request request) {
-  if (ReportQueue::is_report(request)) {
-    if (!reports_.add(id, std::move(request), now().at)) refuse_report(id);
-  } else if (running_) {
-    node_->on_command(id, std::move(request), now());
-  }
-}
-
-void EventLoop::begin_reports() {
-  for (int begun = 0; begun < kReportsMax && running_;) {
-    auto report = reports_.take(now().at, node_->has_room_for_reports());
-    if (!report) return;
-    if (report->late_at <= now().at) {
-      refuse_report(report->id);
-      continue;
-    }
-    if (auto* info = std::get_if<node::InfoRequest>(&report->request)) describe_clients(*info);
-    node_->on_command(report->id, std::move(report->request), now());
-    ++begun;
-  }
-}
-
-void EventLoop::refuse_report(node::RequestId id) {
-  answer(id, node::ErrorReply{node::ErrorReply::kBusy,
-                              "too many ask this daemon for reports or plans"});
+void EventLoop::on_command(node::RequestId id, node::Request&& request) {
+  if (auto* info = std::get_if<node::InfoRequest>(&request)) describe_clients(*info);
+  if (running_) node_->on_command(id, std::move(request), now());
 }
 
 void EventLoop::describe_clients(node::InfoRequest& info) const {
@@ -245,7 +211,7 @@ void EventLoop::on_wake() {
   for (StatusBoard::Question& question : board_.take_questions()) {
     const node::RequestId id = node::first_request_of(ClientServer::kNoClient) | ++last_question_;
     questions_.insert_or_assign(id, std::move(question));
-    reports_.add_urgent(id);
+    on_command(id, node::StatusRequest{});
   }
 }
 
@@ -259,7 +225,13 @@ void EventLoop::deliver_results() {
 
 void EventLoop::on_timer() {
   armed_for_ = kNever;
-  if (running_ && node_->next_deadline() <= now().at) node_->on_time(now());
+  run_due();
+}
+
+bool EventLoop::run_due() {
+  const bool is_due = running_ && node_->next_deadline() <= now().at;
+  if (is_due) node_->on_time(now());
+  return is_due;
 }
 
 void EventLoop::on_signal(int number) {
@@ -280,13 +252,12 @@ void EventLoop::flush() {
   const Instant began_at = now().at;
   deliver_lost();
   if (const Address caller = gossip_->take_foreign()) on_foreign_call(caller);
-  begin_reports();
   for (int round = 0; round < kAnswerRoundsMax; ++round) {
+    const bool has_run = run_due();  // the batches of this turn begin
     const bool has_read = read_cached();
     deliver_answers();
     clients_->flush();
-    node_->on_client_bytes(client_bytes_ = clients_->answer_bytes());
-    if (answers_.empty() && !has_read) break;
+    if (answers_.empty() && !has_read && !has_run && node_->next_deadline() > now().at) break;
     if (monotonic_now() - began_at > kTurnMax) break;
   }
   if (running_ && !was_ready_ && node_->is_ready()) publish();  // /readyz need not wait for a tick
@@ -336,8 +307,6 @@ void EventLoop::deliver_answers() {
   if (answers_.empty()) return;
   auto batch = std::exchange(answers_, {});
   for (auto& [id, reply] : batch) {
-    if (reports_.is_planning(id))
-      reports_.end_plan(monotonic_now());  // the turn may have been long
     if (node::connection_of(id) != ClientServer::kNoClient) {
       clients_->on_reply(id, std::move(reply));
       continue;
@@ -357,8 +326,7 @@ void EventLoop::deliver_answers() {
 
 // The timer is moved only to an earlier time: a later deadline is found when it fires.
 void EventLoop::arm_timer() {
-  const Instant deadline =
-      std::min(node_->next_deadline(), reports_.next_at(node_->has_room_for_reports()));
+  const Instant deadline = node_->next_deadline();
   if (deadline >= armed_for_) return;
   armed_for_ = deadline;
   uv_update_time(&loop_);

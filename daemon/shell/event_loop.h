@@ -31,7 +31,6 @@
 #include "daemon/shell/peers/peer_transport.h"
 #include "daemon/shell/peers/seed_names.h"
 #include "daemon/shell/read_buffer.h"
-#include "daemon/shell/report_queue.h"
 #include "daemon/shell/storage_queue.h"
 #include "daemon/shell/uv_handle.h"
 #include "daemon/shell/wake.h"
@@ -83,7 +82,6 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
 
   // node::Env
   bool send(const Address& to, node::Channel channel, const pb::Envelope& message) override;
-  node::Backlog backlog(const Address& to, node::Channel channel) override;
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId request, node::Reply reply) override;
   uint64_t random() override { return random_(); }
@@ -96,17 +94,16 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   void on_lost(const Address& peer) override { lost_.push_back(peer); }
   void on_foreign_call(const Address& caller) override;
   void on_foreign_peer(const Address& peer) override;
-  void on_command(node::RequestId id, node::Request request) override;
+  void on_command(node::RequestId id, node::Request&& request) override;
   void describe_clients(node::InfoRequest& info) const;
   void on_wake();
   void on_timer();
   void on_signal(int number);
 
   void flush();
-  // False: there was nothing to read.
+  // Both: false if there was nothing to do.
+  bool run_due();
   bool read_cached();
-  void begin_reports();
-  void refuse_report(node::RequestId id);
   void deliver_results();
   void deliver_answers();
   void deliver_lost();
@@ -143,8 +140,6 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::string stop_reason_;
 
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;
-  node::ClientBytes client_bytes_{};  // of these, and of answers that clients have not taken
-  ReportQueue reports_;
   uint64_t disk_bytes_ = 0;  // its size, as last seen
   std::vector<Address> lost_;
   std::vector<storage::StorageRequest> storage_requests_;

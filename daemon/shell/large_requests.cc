@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <optional>
+#include <variant>
+
+#include "storage/key_codec.h"
 
 namespace torc::shell {
 namespace {
@@ -9,13 +12,37 @@ namespace {
 using storage::StorageRequest;
 using storage::StorageResult;
 
+constexpr char kSeemsLarge[] = "the record seems large";
 constexpr uint64_t kStoredBytesMin = 16 << 10;  // a large record may be compressed to this
 
 bool is_of_large_record(const StorageResult& result) {
   if (const auto* read = std::get_if<storage::ReadRecordResult>(&result.value))
     return read->record.size() + read->left_out >= storage::kLargeRecordBytes;
+  if (const auto* reads = std::get_if<storage::ReadRecords>(&result.value)) {
+    return std::ranges::any_of(
+        reads->items, [](const auto& item) { return item.bytes >= storage::kLargeRecordBytes; });
+  }
+  if (const auto* merges = std::get_if<storage::MergeRecordsResult>(&result.value)) {
+    return std::ranges::any_of(merges->results, [](const auto& merge) {
+      return merge && merge->read_bytes >= storage::kLargeRecordBytes;
+    });
+  }
   const auto* merge = std::get_if<storage::MergeRecordResult>(&result.value);
   return merge != nullptr && merge->read_bytes >= storage::kLargeRecordBytes;
+}
+
+// Of a batch of small requests: whether one of them would read a record that seems large.
+bool has_large_key(const storage::BatchExecutor& executor, const StorageRequest& request) {
+  if (const auto* reads = std::get_if<storage::ReadRecords>(&request.op)) {
+    for (size_t i = 0; i < reads->items.size(); ++i) {
+      const auto key = storage::decode_data_key(reads->key_of(i));
+      if (key && executor.stored_bytes(key->partition, key->key) >= kStoredBytesMin) return true;
+    }
+  }
+  const auto* merges = std::get_if<storage::MergeRecords>(&request.op);
+  return merges != nullptr && std::ranges::any_of(merges->merges, [&](const auto& merge) {
+           return executor.stored_bytes(merge.partition, merge.key) >= kStoredBytesMin;
+         });
 }
 
 // From what size on disk a merge is deferred. Less beside large ones that are compressed well,
@@ -36,9 +63,10 @@ std::optional<StorageResult> answer_if_large(const storage::BatchExecutor& execu
                                              const StorageRequest& request,
                                              uint64_t merge_bytes_min) {
   const auto busy = [&](auto value) {
-    return StorageResult{
-        request.tag, {StatusCode::kBusy, "the record seems large"}, std::move(value)};
+    return StorageResult{request.tag, {StatusCode::kBusy, kSeemsLarge}, std::move(value)};
   };
+  // Its keys come again one by one.
+  if (has_large_key(executor, request)) return busy(storage::ReadRecords());
   if (const auto* read = std::get_if<storage::ReadRecord>(&request.op); read && !read->in_order) {
     const size_t bytes = executor.stored_bytes(read->partition, read->key);
     if (bytes < kStoredBytesMin) return {};
@@ -46,8 +74,9 @@ std::optional<StorageResult> answer_if_large(const storage::BatchExecutor& execu
   }
   const auto* merge = std::get_if<storage::MergeRecord>(&request.op);
   if (merge == nullptr || !merge->may_be_deferred) return {};
-  if (executor.stored_bytes(merge->partition, merge->key) < merge_bytes_min) return {};
-  return busy(storage::MergeDeferred{merge->key, merge->record});
+  const size_t bytes = executor.stored_bytes(merge->partition, merge->key);
+  if (bytes < merge_bytes_min) return {};
+  return busy(storage::MergeDeferred{merge->key, merge->record, bytes});
 }
 
 }  // namespace
@@ -65,8 +94,7 @@ void send_back_large(const storage::BatchExecutor& executor, std::vector<Storage
 }
 
 bool is_sent_back(const StorageResult& result) {
-  return std::holds_alternative<storage::RecordSeemsLarge>(result.value) ||
-         std::holds_alternative<storage::MergeDeferred>(result.value);
+  return result.status.code() == StatusCode::kBusy && result.status.message() == kSeemsLarge;
 }
 
 }  // namespace torc::shell

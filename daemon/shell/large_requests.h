@@ -1,5 +1,5 @@
-// Keeps requests for large records from holding up a lane of the StorageQueue. After a start no
-// sizes are known, so they come among the small ones. For the threads of the lanes.
+// Keeps requests for large records from holding up a lane of the StorageQueue. Those whose
+// heads are not cached come among the small ones. For the threads of the lanes.
 #pragma once
 
 #include <vector>
@@ -11,7 +11,7 @@ namespace torc::shell {
 
 // A batch has given `results`, and left `rest`. If it has met a large record, those of the rest
 // whose records seem large are answered, too, with kBusy. A read comes again in its own lane
-// (RecordSeemsLarge), a merge with few others (MergeDeferred).
+// (RecordSeemsLarge), a merge with few others (MergeDeferred), and a batch key by key.
 void send_back_large(const storage::BatchExecutor& executor,
                      std::vector<storage::StorageRequest>& rest,
                      std::vector<storage::StorageResult>& results);

@@ -10,14 +10,15 @@ namespace {
 
 constexpr size_t kMib = 1 << 20;
 constexpr size_t kTableBytes = kMib * 4 / 3;  // assumed for the filter and index of an open table
-// What one client or peer may need for one command: a buffer that grows takes twice its contents.
-constexpr size_t kCommandBytes = 128 * kMib;
+// What one client may send before it reads, with room for the others.
+constexpr size_t kBufferBytes = 128 * kMib;
+constexpr size_t kThreadBytes = 256 * kMib;
 constexpr size_t kFrameBytes = 48 * kMib;
 
 }  // namespace
 
-// The shares are hundredths, at most 94 together: the program, its threads and what malloc keeps
-// take the rest. Not all are used at once, since a value goes from one to the next.
+// The shares are hundredths. Not all are used at once, since a value goes from one to the next:
+// that leaves room for the program, its threads and what malloc keeps.
 size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& store) {
   assert(bytes >= kMemoryMibMin * kMib);
   const auto share = [&](size_t hundredths) { return bytes / 100 * hundredths; };
@@ -25,9 +26,17 @@ size_t plan_memory(size_t bytes, EventLoopConfig& loop, storage::StoreMemory& st
   store.memtable_bytes = share(10);
   store.tables_max = std::min(share(12) / kTableBytes, store.tables_max);
 
-  loop.clients.held_bytes_max = std::max(share(10), kCommandBytes);
-  loop.clients.held_bytes_tight = share(4);
-  loop.node.operation_bytes_max = share(8);
+  // Each thread can take one command and one answer beyond its share.
+  loop.clients.threads =
+      std::min(loop.clients.threads, static_cast<unsigned>(bytes / kThreadBytes));
+  resp::BudgetLimits& clients = loop.clients.budget;
+  clients.buffer_bytes = std::max(share(8), kBufferBytes);
+  clients.running_max = std::min(clients.running_max, share(4) / node::kSmallBytesMax);
+  // More of these would only make each large value slower.
+  clients.command_bytes = std::min(clients.command_bytes, share(3));
+  clients.answer_bytes = std::min(clients.answer_bytes, share(4));
+  loop.node.permit_bytes = std::min(loop.node.permit_bytes, share(2));
+  loop.node.offered_bytes_max = std::min(loop.node.offered_bytes_max, share(13));
   loop.node.replica_bytes_max = share(4);
 
   loop.storage.queue_bytes_max = share(2);  // of each of the five lanes

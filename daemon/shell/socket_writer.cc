@@ -28,7 +28,6 @@ struct SocketWriter::Request {
 bool SocketWriter::write(std::string& bytes) {
   assert(!busy());
   if (bytes.empty()) return true;
-  begun_bytes_ += bytes.size();
   const uv_buf_t first = slice(bytes, 0);
   const int taken = uv_try_write(stream_, &first, 1);
   if (taken < 0 && taken != UV_EAGAIN) return false;
@@ -43,7 +42,7 @@ bool SocketWriter::write(std::string& bytes) {
   }
 
   write_bytes_ = bytes.size();
-  began_ms_ = ended_ms_ = behind_since_ms_ = uv_now(stream_->loop);
+  behind_since_ms_ = uv_now(stream_->loop);
   auto request = std::make_unique<Request>();
   request->writer = this;
   request->bytes.swap(bytes);
@@ -68,7 +67,6 @@ int SocketWriter::write_slice(std::unique_ptr<Request> request) {
       if (status == 0) return;
     }
     writer.bytes_under_way_ = 0;
-    writer.ended_ms_ = uv_now(done->handle->loop);
     const auto on_done = writer.on_done_;  // it may destroy the writer
     on_done(status);
   });

@@ -5,7 +5,6 @@
 
 #include <uv.h>
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -32,22 +31,11 @@ class SocketWriter {
 
   bool busy() const { return bytes_under_way_ > 0; }
   size_t bytes_under_way() const { return bytes_under_way_; }
-  // Of those, what the kernel has not taken.
-  size_t unwritten_bytes() const {
-    if (!busy()) return 0;
-    return bytes_under_way_ - std::min(bytes_under_way_, slice_bytes_) +
-           uv_stream_get_write_queue_size(stream_);
-  }
   // All of a write stays in memory until its last byte is sent.
   size_t held_bytes() const { return busy() ? write_bytes_ : 0; }
   // The loop's time since which the receiver has held up the write; each slice that it takes makes
   // up for its share of kBytesPerMsMin. 0: no write is under way.
   uint64_t behind_since_ms() const { return busy() ? behind_since_ms_ : 0; }
-
-  // Of all writes that have ended.
-  uint64_t sent_bytes() const { return begun_bytes_ - held_bytes(); }
-  // How long the write under way has taken, or else the last one that was delayed.
-  uint64_t delay_ms() const { return (busy() ? uv_now(stream_->loop) : ended_ms_) - began_ms_; }
 
   // Takes all of `bytes` and leaves it empty. False: the stream is broken. REQUIRES: !busy().
   bool write(std::string& bytes);
@@ -63,11 +51,8 @@ class SocketWriter {
   uv_stream_t* stream_;
   const size_t slice_bytes_;
   std::function<void(int)> on_done_;
-  uint64_t begun_bytes_ = 0;  // of all writes
   size_t bytes_under_way_ = 0;
   size_t write_bytes_ = 0;  // of the last delayed write
-  uint64_t began_ms_ = 0;   // likewise
-  uint64_t ended_ms_ = 0;
   uint64_t behind_since_ms_ = 0;
 };
 

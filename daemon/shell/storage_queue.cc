@@ -35,6 +35,10 @@ size_t bytes_of(const StorageRequest& request) {
     bytes += read->key.size();
   } else if (const auto* merge = std::get_if<storage::MergeRecord>(&request.op)) {
     bytes += merge->key.size() + merge->record.size();
+  } else if (const auto* reads = std::get_if<storage::ReadRecords>(&request.op)) {
+    bytes += reads->keys.size() + reads->records.size();
+  } else if (const auto* many = std::get_if<storage::MergeRecords>(&request.op)) {
+    for (const auto& one : many->merges) bytes += sizeof one + one.key.size() + one.record.size();
   } else if (const auto* write = std::get_if<storage::WriteMeta>(&request.op)) {
     for (const auto& [name, value] : write->values) bytes += name.size() + value.size();
     for (const std::string& name : write->removed) bytes += name.size();
@@ -48,6 +52,8 @@ size_t bytes_of(const StorageResult& result) {
   size_t bytes = sizeof(StorageResult);
   if (const auto* read = std::get_if<storage::ReadRecordResult>(&result.value)) {
     bytes += read->key.size() + read->record.size();
+  } else if (const auto* reads = std::get_if<storage::ReadRecords>(&result.value)) {
+    bytes += reads->keys.size() + reads->records.size();
   } else if (const auto* page = std::get_if<storage::ReadPageResult>(&result.value)) {
     for (const auto& [key, record] : page->keys) bytes += key.size() + record.size();
   } else if (const auto* scanned = std::get_if<storage::ReadBlockResult>(&result.value)) {
@@ -151,7 +157,9 @@ void StorageQueue::run(Lane& lane) {
       if (began > late_at) {
         const auto late = std::ranges::stable_partition(batch, [](const StorageRequest& request) {
           return !std::holds_alternative<storage::ReadRecord>(request.op) &&
-                 !std::holds_alternative<storage::MergeRecord>(request.op);
+                 !std::holds_alternative<storage::ReadRecords>(request.op) &&
+                 !std::holds_alternative<storage::MergeRecord>(request.op) &&
+                 !std::holds_alternative<storage::MergeRecords>(request.op);
         });
         refuse_taken(lane, late, "it has waited too long");
         batch.erase(late.begin(), late.end());

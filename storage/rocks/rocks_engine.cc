@@ -40,6 +40,21 @@ std::string_view view(const rocksdb::Slice& bytes) {
   return {bytes.data(), bytes.size()};
 }
 
+// By the first bytes of their keys: each search in the memtable then begins where the last has
+// ended. Those of one key keep their order.
+std::vector<std::pair<uint64_t, const Mutation*>> by_key(std::span<const Mutation> mutations) {
+  std::vector<std::pair<uint64_t, const Mutation*>> sorted;
+  sorted.reserve(mutations.size());
+  for (const Mutation& mutation : mutations) {
+    uint64_t prefix = 0;
+    for (size_t i = 0; i < sizeof prefix; ++i)
+      prefix = prefix << 8 | (i < mutation.key.size() ? static_cast<uint8_t>(mutation.key[i]) : 0);
+    sorted.emplace_back(prefix, &mutation);
+  }
+  std::ranges::sort(sorted);
+  return sorted;
+}
+
 }  // namespace
 
 struct RocksEngine::Impl {
@@ -224,7 +239,7 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   };
   std::vector<Miss> misses;
   std::vector<rocksdb::Slice> slices;
-  for (const std::string& key : keys) impl_->values.prefetch(key);
+  prefetch(std::vector<std::string_view>(keys.begin(), keys.end()));
   for (size_t i = 0; i < keys.size(); ++i) {
     Miss miss{i, 0};
     if (auto cached = impl_->values.find(keys[i], miss.ticket); cached && cached->left_out == 0) {
@@ -264,9 +279,12 @@ std::vector<Result<std::optional<std::string>>> RocksEngine::multi_get(
   return results;
 }
 
-std::optional<CachedValue> RocksEngine::find_cached(std::string_view key) {
-  ValueCache::Ticket ticket = 0;
-  return impl_->values.find(key, ticket);
+std::optional<size_t> RocksEngine::append_cached(std::string_view key, std::string& out) {
+  return impl_->values.append(key, out);
+}
+
+void RocksEngine::prefetch(std::span<const std::string_view> keys) {
+  impl_->values.prefetch(keys);
 }
 
 Status RocksEngine::write(std::span<const Mutation> mutations, bool sync) {
@@ -278,14 +296,16 @@ Status RocksEngine::write(std::span<const Mutation> mutations, bool sync) {
   }
   rocksdb::WriteBatch batch = impl_->new_batch(bytes);
   impl_->logged->add_if_due(*this, batch);
-  for (const Mutation& mutation : mutations) {
+  for (const auto& [prefix, mutation] : by_key(mutations)) {
     const rocksdb::Status added =
-        mutation.value ? batch.Put(mutation.key, *mutation.value) : batch.Delete(mutation.key);
+        mutation->value ? batch.Put(mutation->key, *mutation->value) : batch.Delete(mutation->key);
     if (!added.ok()) return from_rocks(added);
   }
   const Status written = impl_->write(batch, sync);
   impl_->logged->note_write(written);
-  for (const Mutation& mutation : mutations) impl_->values.prefetch(mutation.key);
+  std::vector<std::string_view> keys(mutations.size());
+  std::ranges::transform(mutations, keys.begin(), &Mutation::key);
+  prefetch(keys);
   for (const Mutation& mutation : mutations) {
     // After a failed write, only the map knows what is stored.
     if (written.ok() && mutation.value && !mutation.is_cold) {
@@ -324,6 +344,7 @@ std::vector<std::string> RocksEngine::keys_in_gap(std::string_view begin, std::s
 Status RocksEngine::delete_range(std::string_view begin, std::string_view end, bool sync) {
   assert(!end.empty());
   if (begin >= end) return {};
+  if (has_insert_hint(begin)) return {StatusCode::kInvalidArgument, "a range begins at a record"};
   rocksdb::WriteBatch batch = impl_->new_batch();
   const rocksdb::Status added = batch.DeleteRange(begin, end);
   if (!added.ok()) return from_rocks(added);

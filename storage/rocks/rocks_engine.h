@@ -50,7 +50,8 @@ class RocksEngine : public Engine {
 
   std::vector<Result<std::optional<std::string>>> multi_get(
       std::span<const std::string> keys) override;
-  std::optional<CachedValue> find_cached(std::string_view key) override;
+  std::optional<size_t> append_cached(std::string_view key, std::string& out) override;
+  void prefetch(std::span<const std::string_view> keys) override;
   Status write(std::span<const Mutation> mutations, bool sync) override;
   Status sync() override;
   using Engine::scan;

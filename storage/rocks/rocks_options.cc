@@ -4,10 +4,13 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/flush_block_policy.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
+#include <array>
 #include <memory>
+#include <numeric>
 #include <utility>
 
 #include "storage/key_codec.h"
@@ -77,7 +80,31 @@ struct BlockPolicyFactory : rocksdb::FlushBlockBySizePolicyFactory {
   }
 };
 
+// The search for a key in a memtable begins where that for the last key of its group has ended. A
+// group is 16 neighbouring partitions.
+class NeighbourGroups : public rocksdb::SliceTransform {
+ public:
+  NeighbourGroups() { std::iota(names_.begin(), names_.end(), 0); }
+  const char* Name() const override { return "torc.NeighbourGroups"; }
+  bool InDomain(const rocksdb::Slice& key) const override {
+    return has_insert_hint(key.ToStringView());
+  }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    const uint16_t& name = names_[decode_data_key(key.ToStringView())->partition / 16 % kGroups];
+    return {reinterpret_cast<const char*>(&name), sizeof name};
+  }
+
+ private:
+  static constexpr size_t kGroups = 256;
+  std::array<uint16_t, kGroups> names_{};
+};
+
 }  // namespace
+
+bool has_insert_hint(std::string_view key) {
+  const auto data = decode_data_key(key);
+  return data && !data->key.empty();  // with an empty one a partition begins
+}
 
 rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   const uint64_t table_bytes =
@@ -105,9 +132,8 @@ rocksdb::Options make_options(StoreMemory& memory, uint64_t disk_bytes) {
   options.write_buffer_size = memory.memtable_bytes / kMemtablesMax;
   options.max_write_buffer_number = kMemtablesMax;
   options.min_write_buffer_number_to_merge = kMemtablesOfTable;
-  // A filter spares most searches for keys that are not there. Insert hints
-  // (memtable_insert_with_hint_prefix_extractor) must stay off: a range deletion would follow a
-  // hint into the list of the records, and damage both.
+  options.memtable_insert_with_hint_prefix_extractor = std::make_shared<NeighbourGroups>();
+  // A filter spares most searches for keys that are not there.
   options.memtable_whole_key_filtering = true;
   options.memtable_prefix_bloom_size_ratio = 0.02;
   options.max_total_wal_size = memory.memtable_bytes / 3 * 4;

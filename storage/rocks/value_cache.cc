@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <array>
 #include <cassert>
 #include <cstring>
 #include <memory>
@@ -79,9 +80,18 @@ ValueCache::ValueCache(size_t bytes_max) : shards_(kShards) {
   for (Shard& shard : shards_) shard.allocate(bytes_max / kShards);
 }
 
-void ValueCache::prefetch(std::string_view key) {
-  const uint64_t hash = hash_of(key);
-  shard_of(hash).prefetch(hash);
+// First all buckets, then the entries that they name: the waits for memory overlap.
+void ValueCache::prefetch(std::span<const std::string_view> keys) {
+  constexpr size_t kAtOnce = 64;
+  for (; !keys.empty(); keys = keys.subspan(std::min(keys.size(), kAtOnce))) {
+    std::array<uint64_t, kAtOnce> hashes;
+    const size_t count = std::min(keys.size(), kAtOnce);
+    for (size_t i = 0; i < count; ++i) {
+      hashes[i] = hash_of(keys[i]);
+      shard_of(hashes[i]).prefetch_bucket(hashes[i]);
+    }
+    for (size_t i = 0; i < count && count > 1; ++i) shard_of(hashes[i]).prefetch_entry(hashes[i]);
+  }
 }
 
 std::optional<CachedValue> ValueCache::find(std::string_view key, Ticket& ticket) {
@@ -90,6 +100,13 @@ std::optional<CachedValue> ValueCache::find(std::string_view key, Ticket& ticket
   const std::lock_guard lock(shard.mutex);
   ticket = shard.writes;
   return shard.find(key, hash);
+}
+
+std::optional<size_t> ValueCache::append(std::string_view key, std::string& out) {
+  const uint64_t hash = hash_of(key);
+  Shard& shard = shard_of(hash);
+  const std::lock_guard lock(shard.mutex);
+  return shard.copy(key, hash, out);
 }
 
 std::optional<std::string> ValueCache::fill(std::string_view key,
@@ -153,12 +170,23 @@ void ValueCache::Shard::allocate(size_t bytes_max) {
 }
 
 std::optional<CachedValue> ValueCache::Shard::find(std::string_view key, uint64_t hash) {
+  CachedValue value;
+  const std::optional<size_t> bytes = copy(key, hash, value.bytes);
+  if (!bytes) return std::nullopt;
+  value.left_out = *bytes - value.bytes.size();
+  return value;
+}
+
+std::optional<size_t> ValueCache::Shard::copy(std::string_view key, uint64_t hash,
+                                              std::string& out) {
   Slot* const slot = slot_of(key, hash);
   if (slot == nullptr) return std::nullopt;
   Entry& entry = entry_of(*slot);
-  CachedValue value{std::string(entry.kept()), entry.value_bytes - entry.kept().size()};
-  if (is_old(*slot)) *slot = append(key, value.bytes, entry.value_bytes, hash);
-  return value;
+  const size_t begin = out.size();
+  const size_t bytes = entry.value_bytes;
+  out += entry.kept();
+  if (is_old(*slot)) *slot = append(key, std::string_view(out).substr(begin), bytes, hash);
+  return bytes;
 }
 
 void ValueCache::Shard::put(std::string_view key, std::string_view value, uint64_t hash) {
@@ -167,7 +195,7 @@ void ValueCache::Shard::put(std::string_view key, std::string_view value, uint64
   if (slot == nullptr) {
     slot = std::ranges::min_element(bucket_of(hash).slots);
   } else if (Entry& entry = entry_of(*slot); entry.value_bytes == value.size() && !is_old(*slot)) {
-    std::ranges::copy(kept, entry.bytes() + entry.key_bytes);
+    kept.copy(entry.bytes() + entry.key_bytes, kept.size());
     return;
   }
   *slot = append(key, kept, value.size(), hash);
@@ -188,6 +216,17 @@ ValueCache::Slot* ValueCache::Shard::slot_of(std::string_view key, uint64_t hash
   return nullptr;
 }
 
+void ValueCache::Shard::prefetch_entry(uint64_t hash) {
+  constexpr size_t kLineBytes = 64;
+  const std::lock_guard lock(mutex);
+  for (const Slot slot : bucket_of(hash).slots) {
+    if ((slot & kTagMask) != tag_of(hash)) continue;
+    const auto* const entry = reinterpret_cast<const char*>(&entry_of(slot));
+    for (size_t line = 0; line < 3; ++line) __builtin_prefetch(entry + line * kLineBytes);
+    return;
+  }
+}
+
 ValueCache::Shard::Entry& ValueCache::Shard::entry_of(Slot slot) {
   return reinterpret_cast<Entry&>(log_[position_of(slot) % words_]);
 }
@@ -206,8 +245,8 @@ ValueCache::Slot ValueCache::Shard::append(std::string_view key, std::string_vie
   const Slot slot = head_ << kTagBits | tag_of(hash);
   Entry* const entry = new (&log_[head_ % words_])
       Entry{static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value_bytes)};
-  std::ranges::copy(key, entry->bytes());
-  std::ranges::copy(kept, entry->bytes() + key.size());
+  key.copy(entry->bytes(), key.size());
+  kept.copy(entry->bytes() + key.size(), kept.size());
   head_ += words;
   return slot;
 }

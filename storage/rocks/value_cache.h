@@ -16,6 +16,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,14 +35,16 @@ class ValueCache {
   // Takes at most `bytes_max` bytes of memory, but at least 9 KiB, and only as they are used.
   explicit ValueCache(size_t bytes_max);
 
-  // The key will soon be looked up: the processor begins to load where it would stand.
-  void prefetch(std::string_view key);
+  // The keys will soon be looked up: the processor begins to load them.
+  void prefetch(std::span<const std::string_view> keys);
 
   // How often this part of the map had been written when the key was looked up; for fill().
   using Ticket = uint64_t;
 
   // Who needs more than this reads the map, and passes the result to fill() with this ticket.
   std::optional<CachedValue> find(std::string_view key, Ticket& ticket);
+  // As Engine::append_cached().
+  std::optional<size_t> append(std::string_view key, std::string& out);
   // No `value`: the map has none, or cannot read it. Returns the whole value that was cached
   // meanwhile, if any. The reader must use that one: the map can be one write ahead of the cache,
   // and the next reader would see the key go back.
@@ -75,8 +78,10 @@ class ValueCache {
    public:
     void allocate(size_t bytes_max);
 
-    void prefetch(uint64_t hash) const { __builtin_prefetch(&index_[hash % buckets_]); }
+    void prefetch_bucket(uint64_t hash) const { __builtin_prefetch(&index_[hash % buckets_]); }
+    void prefetch_entry(uint64_t hash);  // takes the lock
     std::optional<CachedValue> find(std::string_view key, uint64_t hash);
+    std::optional<size_t> copy(std::string_view key, uint64_t hash, std::string& out);
     void put(std::string_view key, std::string_view value, uint64_t hash);
     void erase(std::string_view key, uint64_t hash);
     void erase_group(size_t group) { erased_[group] = head_; }

@@ -109,8 +109,15 @@ class Daemon final : public node::Env, private resp::SessionEnv {
                                               std::vector<storage::StorageRequest>& requests) {
     // A sync costs the kernel's instructions, which are not counted.
     if (lane == storage::Lane::kWrites) return executor_->execute_writes(requests, false);
-    if (lane == storage::Lane::kReads) return executor_->execute_reads(requests);
     std::vector<storage::StorageResult> results;
+    if (lane == storage::Lane::kReads) {
+      std::erase_if(requests, [&](storage::StorageRequest& request) {
+        auto cached = executor_->execute_cached(request);
+        if (cached) results.push_back(*std::move(cached));
+        return cached.has_value();
+      });
+      return results.empty() ? executor_->execute_reads(requests) : std::move(results);
+    }
     for (const auto& request : std::exchange(requests, {})) {
       results.push_back(executor_->execute_scan(request));
     }
@@ -118,7 +125,7 @@ class Daemon final : public node::Env, private resp::SessionEnv {
   }
 
   // resp::SessionEnv
-  void submit(node::RequestId id, node::Request request) override {
+  void submit(node::RequestId id, node::Request&& request) override {
     node_->on_command(id, std::move(request), now_);
   }
   std::optional<resp::LoginResult> log_in(const std::string&, const std::string&) override {
@@ -155,7 +162,8 @@ class Daemon final : public node::Env, private resp::SessionEnv {
   std::array<node::FrameWriter, kMembers> writers_{
       node::FrameWriter(frames_[0]), node::FrameWriter(frames_[1]), node::FrameWriter(frames_[2])};
   std::array<node::FrameReader, kMembers> readers_;
-  resp::Session session_{{1, "", "", "", false}, {}, *this};
+  resp::Budget budget_;
+  resp::Session session_{{1, "", "", "", false}, {}, *this, budget_};
   std::unique_ptr<node::Node> node_;
 };
 

@@ -319,14 +319,14 @@ TEST_CASE("atomic: a command that would return more than its limit does not happ
   take.command.mutable_steps(0)->set_wants_value(true);
   take.command.set_returned_bytes_max(4);
   for (size_t i = 0; i < 3; ++i) {
-    CHECK(std::get<node::AtomicReply>(*story.call(i, take)).outcome.refused_bytes() == 5);
+    CHECK(std::get<node::LargeReply>(*story.call(i, take)).bytes == 5);
   }
   take.command.set_returned_bytes_max(5);
   CHECK(std::get<node::AtomicReply>(*story.call(0, take)).outcome.steps(0).value() == "12345");
   // What it writes itself counts, too.
   node::AtomicRequest both = AtomicStory::step("k", pb::AtomicStep::SET, "123456");
   both.command.MergeFrom(take.command);
-  CHECK(std::get<node::AtomicReply>(*story.call(0, both)).outcome.refused_bytes() == 6);
+  CHECK(std::get<node::LargeReply>(*story.call(0, both)).bytes == 6);
 }
 
 TEST_CASE("atomic: commands on large values take turns, and those on small ones pass them") {
@@ -344,7 +344,7 @@ TEST_CASE("atomic: commands on large values take turns, and those on small ones 
   CHECK(story.increment(0, "small") == "1");
   CHECK(done.size() < 3);
   story.run_for(seconds(5));
-  CHECK(done == keys);
+  CHECK(std::ranges::is_permutation(done, keys));
 }
 
 TEST_CASE("atomic: WATCH of an absent key notices a value that came and was purged") {

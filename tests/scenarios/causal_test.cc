@@ -200,7 +200,7 @@ TEST_CASE("causal: after a restart of all daemons a plain write still does not o
   for (size_t i = 0; i < story.size(); ++i) story.crash(i);
   story.start_all();
   story.settle();
-  CHECK(story.set(0, "k", "w") == "TIMEOUT");  // one owner had not stored the value yet
+  CHECK(story.set(0, "k", "w") != "OK");  // a timeout, if one owner had not stored the value yet
   CHECK(story.getv(0, "k").values == Values{"v"});
   story.run_for(seconds(10));
   CHECK(is_wrong_type(story.put(0, "k", "w")));

@@ -150,9 +150,10 @@ TEST_CASE("cut link: a large answer that is lost does not hold up the next comma
     story.begin(3);
     node::AtomicRequest request{.key = "large" + std::to_string(k), .command = {}};
     request.command.add_steps()->set_kind(pb::AtomicStep::GET);
-    pb::AtomicStep& set = *request.command.add_steps();
-    set.set_kind(pb::AtomicStep::SET);
-    set.set_value(std::string(30'000, 'v'));
+    pb::AtomicStep& append = *request.command.add_steps();
+    append.set_kind(pb::AtomicStep::APPEND);
+    append.set_value("v");
+    REQUIRE(story.set(0, request.key, std::string(30'000, 'v')) == "OK");
     for (int i = 0; i < 2; ++i)
       REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
     story.network().cut(2, 0);

@@ -233,6 +233,7 @@ TEST_CASE("self-healing: two of five are lost; their heirs wait for force, and a
   story.change(0, {.removes = {"n4", "n5"}, .force = true});
   story.settle();
   CHECK(story.members(0) == "n1 n2 n3 n4 n5");
+  story.run_for(seconds(2));
   CHECK(story.status(0)["health"] == "healthy");
 }
 

@@ -29,6 +29,8 @@ node::NodeConfig node_config(const ClusterOptions& options, size_t i) {
   config.partitions = options.partitions;
   config.gossip = options.gossip;
   config.summary_bytes_min = options.summary_bytes_min;
+  config.piece_bytes = options.piece_bytes;
+  config.permit_bytes = options.permit_bytes;
   config.copy_block_bytes = options.copy_block_bytes;
   config.repair = options.repair;
   config.rules = options.rules;
@@ -244,11 +246,12 @@ void Cluster::watch(node::RequestId id, Instant from) {
     const auto found = pending_.find(id);
     if (found == pending_.end()) return;
     const SimNode& asked = *nodes_[found->second.node];
+    // What was sent to a stopped process it reads when it runs again, and its time begins then.
+    const Instant began = std::max(asked.awake_since(), asked.carried_at());
     if (asked.paused()) {
       watch(id, now());
-    } else if (now() < asked.awake_since() + limit) {
-      // What was sent to a stopped process it reads when it runs again, and its time begins then.
-      watch(id, asked.awake_since());
+    } else if (now() < began + limit) {
+      watch(id, began);
     } else {
       verdict_.fail(Outcome::kStuck, "n" + std::to_string(asked.index() + 1) + " left request " +
                                          std::to_string(id) + " without an answer");

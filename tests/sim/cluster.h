@@ -33,7 +33,9 @@ struct ClusterOptions {
   uint32_t partitions = 16;
   uint32_t replication = 3;
   size_t copy_block_bytes = 1 << 20;
-  size_t summary_bytes_min = 100;  // so that the larger values of the workload are summarized
+  size_t summary_bytes_min = 200;  // so that the workload has small values, and large ones
+  size_t piece_bytes = 64 << 10;
+  size_t permit_bytes = node::NodeConfig().permit_bytes;
   membership::GossipConfig gossip{};
   DiskConfig disk{};
   node::RepairConfig repair{};

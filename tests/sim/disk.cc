@@ -83,6 +83,10 @@ void Disk::submit(storage::StorageRequest request) {
       merge != nullptr && config_.joins_all_writes) {
     merge->origin = storage::Origin::kRepair;
   }
+  if (auto* many = std::get_if<storage::MergeRecords>(&request.op);
+      many != nullptr && config_.joins_all_writes) {
+    for (storage::MergeRecord& merge : many->merges) merge.origin = storage::Origin::kRepair;
+  }
   if (storage::lane_of(request) == storage::Lane::kScans) {
     queue_.after(latency(config_.read_min, config_.read_max),
                  [this, life = life_, scan = std::move(request)] {

@@ -77,6 +77,15 @@ void History::acknowledge(OperationId id, storage::Version version) {
   see(id, {version, {}}, {tombstone, tombstone ? kNoWriter : id});
 }
 
+void History::acknowledge_collapsed(OperationId id, storage::Version version) {
+  const Operation& operation = operations_[id];
+  if (operation.kind != Kind::kPut || version <= operation.floor.version)
+    return fail(describe(id) + " was collapsed into " + to_string(version) + ", not a later put");
+  operation.key->open_ends -= operation.expires;
+  refuse(id);
+  see(id, {version, {}});
+}
+
 void History::refuse(OperationId id) {
   assert(operations_[id].kind != Kind::kGet);
   operations_[id].refused = true;

@@ -29,6 +29,8 @@ class History {
 
   // The put or deletion was acknowledged under this version.
   void acknowledge(OperationId id, storage::Version version);
+  // The put was acknowledged as overwritten at once by the put of this version: nobody reads it.
+  void acknowledge_collapsed(OperationId id, storage::Version version);
   // The EXPIRE has found this version of the value, and is to write when it expires.
   void note_expiry(OperationId id, storage::Version of) { operations_[id].expiry_of = of; }
   // It was acknowledged under a version of its own.

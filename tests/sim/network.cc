@@ -71,17 +71,11 @@ void Network::send(size_t from, const Address& to, node::Channel channel, std::s
   }
 }
 
-node::Backlog Network::backlog(size_t from, const Address& to, node::Channel channel) {
-  const auto found = by_address_.find(to);
-  if (found == by_address_.end()) return {};
-  const StreamPtr& stream = link(from, found->second).stream(channel);
-  return stream ? meter_of(*stream).at(queue_.now()) : node::Backlog();
-}
-
-node::BacklogMeter& Network::meter_of(Stream& stream) {
-  if (stream.meter.is_stale(queue_.now()))
-    stream.meter.note_left(queue_.now(), stream.bytes_under_way);
-  return stream.meter;
+size_t Network::bytes_under_way(size_t from, size_t to) {
+  size_t bytes = 0;
+  for (const StreamPtr& stream : link(from, to).streams)
+    bytes += stream ? stream->bytes_under_way : 0;
+  return bytes;
 }
 
 // Mostly near the minimum, with a tail.
@@ -169,7 +163,6 @@ void Network::send_stream(size_t from, size_t to, node::Channel channel, std::st
 
 void Network::schedule_stream(size_t from, size_t to, StreamPtr stream, Instant at,
                               std::string bytes) {
-  meter_of(*stream).add(queue_.now(), bytes.size());
   stream->bytes_under_way += bytes.size();
   queue_.at(at, [this, from, to, stream = std::move(stream), sent = std::move(bytes)]() mutable {
     arrive_stream(from, to, stream, std::move(sent));

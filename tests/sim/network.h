@@ -80,7 +80,8 @@ class Network {
   void set_down(size_t endpoint);
 
   void send(size_t from, const Address& to, node::Channel channel, std::string bytes);
-  node::Backlog backlog(size_t from, const Address& to, node::Channel channel);
+  // Of one direction, on all its streams.
+  size_t bytes_under_way(size_t from, size_t to);
 
   // Cuts one direction; cuts of several faults add up.
   void cut(size_t from, size_t to);
@@ -103,7 +104,6 @@ class Network {
     std::deque<std::string> held;  // stands before a cut, in order
     Instant last_departure{};
     size_t bytes_under_way = 0;
-    node::BacklogMeter meter;
   };
   using StreamPtr = std::shared_ptr<Stream>;
 
@@ -127,7 +127,6 @@ class Network {
   void release_held(size_t from, size_t to, const StreamPtr& stream);
   void break_stream(size_t from, size_t to, const StreamPtr& stream, Duration until_noticed);
   void drop(Stream& stream);
-  node::BacklogMeter& meter_of(Stream& stream);
   void refuse_stream(size_t from, const Address& to);
 
   struct Endpoint {

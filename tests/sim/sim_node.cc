@@ -9,6 +9,7 @@
 #include "daemon/node/base/durable_counter.h"
 #include "daemon/node/base/frame.h"
 #include "daemon/node/base/needed_level.h"
+#include "daemon/node/batches/flat_entries.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "storage/record.h"
 #include "tests/sim/describe.h"
@@ -29,6 +30,15 @@ void forget_ceiling(storage::StorageResult& result) {
   if (read == nullptr || read->values.size() != 10) return;
   read->values[3].reset();
   read->values[5].reset();
+}
+
+pb::BatchReply reply_to(const pb::Batch& batch) {
+  pb::BatchReply reply;
+  reply.set_id(batch.id());
+  reply.set_leg(batch.leg());
+  reply.set_sent_us(batch.sent_us());
+  reply.set_epoch(batch.epoch());
+  return reply;
 }
 
 bool stores_epoch(const storage::StorageRequest& request) {
@@ -80,6 +90,7 @@ void SimNode::start() {
   stop_reason_.reset();
   data_lost_ = is_draining_ = false;
   unanswered_ = 0;
+  small_reads_.clear();
   awake_since_ = world_.queue.now();
   disk_.power_on();
   world_.network.set_up(index_);
@@ -239,7 +250,11 @@ void SimNode::tell_seed_moved(const Address& former, const Address& present) {
 
 void SimNode::command(node::RequestId id, node::Request request) {
   assert(takes_commands());
-  if (!std::holds_alternative<node::HangUp>(request)) ++unanswered_;
+  ++unanswered_;
+  if (auto* const get = std::get_if<node::GetRequest>(&request); get && get->bytes_max == 0) {
+    get->bytes_max = config_.summary_bytes_min;
+    small_reads_.emplace(id, *get);
+  }
   input([this, id, asked = std::move(request)]() mutable {
     record(EventKind::kCommand, {reinterpret_cast<const char*>(&id), sizeof(id)});
     if (world_.trace.verbose()) {
@@ -281,13 +296,16 @@ void SimNode::deliver(pb::Envelope& message) {
   if (bug_ != PlantedBug::kNone && forge(message)) return;
   if (node::needed_level(message) > config_.feature_level)
     world_.host.on_violation(index_, "got a message that is too new for its program");
+  if (message.has_parcel_piece() || message.parcel_pull().has_moved())
+    carried_at_ = world_.queue.now();
   node_->on_peer_message(message, now());
   after_input();
 }
 
 bool SimNode::forge(const pb::Envelope& message) {
   pb::Envelope reply;
-  if (bug_ == PlantedBug::kAbort && message.has_merge()) std::abort();
+  if (bug_ == PlantedBug::kAbort && (message.has_merge() || message.has_write_batch()))
+    std::abort();
   if (bug_ == PlantedBug::kForgeAcknowledgement && message.has_merge()) {
     if (!chaos_.chance(300'000)) return false;
     reply.mutable_merge_reply()->set_operation(message.merge().operation());
@@ -296,6 +314,13 @@ bool SimNode::forge(const pb::Envelope& message) {
     if (!chaos_.chance(300'000)) return false;
     reply.mutable_read_reply()->set_operation(message.read().operation());
     reply.mutable_read_reply()->set_epoch(message.read().epoch());
+  } else if (bug_ == PlantedBug::kForgeAcknowledgement && message.has_write_batch()) {
+    if (!chaos_.chance(300'000)) return false;
+    *reply.mutable_write_batch_reply() = reply_to(message.write_batch());
+  } else if (bug_ == PlantedBug::kForgeAbsence && message.has_read_batch()) {
+    if (!chaos_.chance(300'000)) return false;
+    pb::BatchReply& absent = *reply.mutable_read_batch_reply() = reply_to(message.read_batch());
+    absent.mutable_entries()->resize(message.read_batch().entries().size() * 3);  // all zeros
   } else {
     return false;
   }
@@ -308,11 +333,15 @@ bool SimNode::forge(const pb::Envelope& message) {
 }
 
 void SimNode::check_clock(const pb::Envelope& message) {
-  if (message.has_merge()) {
-    const auto record = storage::RecordView::parse(message.merge().record());
-    if (record && record->version.node.value == message.from()) {
+  const auto note_minted = [&](std::string_view encoded) {
+    const auto record = storage::RecordView::parse(encoded);
+    if (record && record->version.node.value == message.from())
       clock_floor_ = std::max(clock_floor_, record->version.hlc);
-    }
+  };
+  note_minted(message.merge().record());
+  for (node::EntryReader entries(message.write_batch().entries()); entries.has_more();) {
+    entries.bytes();
+    note_minted(entries.bytes());
   }
   // A daemon whose disk is in doubt may have forgotten its clock, but gives nothing a time.
   if (message.hlc() < clock_floor_ && node_->metrics().ready) {
@@ -360,10 +389,6 @@ bool SimNode::send(const Address& to, node::Channel channel, const pb::Envelope&
   return true;
 }
 
-node::Backlog SimNode::backlog(const Address& to, node::Channel channel) {
-  return world_.network.backlog(index_, to, channel);
-}
-
 void SimNode::submit(storage::StorageRequest request) {
   if (trap_ && stores_epoch(request)) std::exchange(trap_, {})();
   disk_.submit(std::move(request));
@@ -374,6 +399,20 @@ void SimNode::answer(node::RequestId id, node::Reply reply) {
   if (world_.trace.verbose()) {
     world_.trace.say(world_.queue.now(), index_,
                      "answers #" + std::to_string(id) + " " + describe(reply));
+  }
+  auto read = small_reads_.extract(id);
+  if (const auto* const large = std::get_if<node::LargeReply>(&reply); large && read) {
+    read.mapped().bytes_max = std::max(large->bytes, 2 * read.mapped().bytes_max);
+    carried_at_ = world_.queue.now();
+    const node::GetRequest& again = small_reads_.insert(std::move(read)).position->second;
+    world_.queue.after({}, [this, id, again, life = life_] {
+      if (life != life_) return;
+      input([this, id, again] {
+        node_->on_command(id, again, now());
+        after_input();
+      });
+    });
+    return;
   }
   --unanswered_;
   world_.host.on_answer(index_, id, std::move(reply));

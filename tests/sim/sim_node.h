@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -113,6 +114,9 @@ class SimNode : public node::Env, public NetworkEndpoint {
   const std::string& last_warning() const { return last_warning_; }
   // When it was last started or resumed.
   Instant awake_since() const { return awake_since_; }
+  // When it last found a record to be large, or had a part of one come or go. Either gives a
+  // request its time anew.
+  Instant carried_at() const { return carried_at_; }
 
   // REQUIRES: takes_commands().
   void command(node::RequestId id, node::Request request);
@@ -135,7 +139,6 @@ class SimNode : public node::Env, public NetworkEndpoint {
 
   // node::Env
   bool send(const Address& to, node::Channel channel, const pb::Envelope& message) override;
-  node::Backlog backlog(const Address& to, node::Channel channel) override;
   void submit(storage::StorageRequest request) override;
   void answer(node::RequestId id, node::Reply reply) override;
   uint64_t random() override { return random_.next(); }
@@ -185,6 +188,9 @@ class SimNode : public node::Env, public NetworkEndpoint {
   bool is_draining_ = false;
   size_t unanswered_ = 0;  // requests of this life
 
+  // Reads that were first asked for as small ones, as a session does.
+  std::map<node::RequestId, node::GetRequest> small_reads_;
+
   bool deaf_ = false;
   EventQueue::Action trap_;
   bool paused_ = false;
@@ -192,6 +198,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   size_t paused_datagrams_ = 0;
   std::deque<EventQueue::Action> backlog_;  // inputs that came while paused
   Instant awake_since_{};
+  Instant carried_at_{};
 };
 
 }  // namespace torc::sim

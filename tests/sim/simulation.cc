@@ -31,7 +31,8 @@ constexpr Duration kSettlePace = milliseconds(200);  // a look costs more than t
 constexpr Duration kClogMax = seconds(12);
 // Clocks that were two minutes ahead need eight times as long to be caught up (ExpiryClock).
 constexpr Duration kAlarmMax = seconds(3600);
-constexpr Duration kDrainMax = Cluster::kRequestTimeout + seconds(1);
+// A large record is read in two steps.
+constexpr Duration kDrainMax = 2 * Cluster::kRequestTimeout + seconds(1);
 
 // One run, phase by phase; `step` is the only one that lets time pass.
 class Run {

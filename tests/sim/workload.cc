@@ -121,7 +121,7 @@ void Workload::ask_delete(size_t i, const std::string& key, size_t client) {
 void Workload::ask_expire(size_t i, const std::string& key, size_t client) {
   const History::OperationId id = history_.begin_expire(key);
   ++running_;
-  const node::GetRequest get{.key = key, .level = {}, .is_rewrite = true};
+  const node::GetRequest get{.key = key, .level = {}};
   cluster_.submit(i, get, [this, i, key, id, client](const node::Reply* reply) {
     const auto* got = reply == nullptr ? nullptr : std::get_if<node::GetReply>(reply);
     const bool found = got != nullptr && got->found;
@@ -184,7 +184,8 @@ void Workload::hear(History::OperationId id, Instant asked_at, const node::Reply
       return history_.acknowledge_expiry(id, put->version);
     }
     ++(history_.is_delete(id) ? figures_.deletes : figures_.puts);
-    history_.acknowledge(id, put->version);
+    put->is_collapsed ? history_.acknowledge_collapsed(id, put->version)
+                      : history_.acknowledge(id, put->version);
   } else if (const auto* got = std::get_if<node::GetReply>(reply)) {
     hear_get(id, asked_at, *got);
   } else if (const auto* error = std::get_if<node::ErrorReply>(reply)) {

@@ -50,7 +50,6 @@ TEST_CASE("large heads: writes that lose, and a deletion, do not read the value"
   const int reads = engine.multi_gets;
   const MergeRecordResult lost = merged(*executor, {.version = kOld, .value = "old"});
   CHECK(lost.stored == kNow);
-  CHECK(lost.record_bytes > kLargeRecordBytes);
   CHECK(merged(*executor, {.version = kNew, .tombstone = true}).existed);
   CHECK(engine.multi_gets == reads);
 }
@@ -136,7 +135,7 @@ auto seen(const StorageResult& result) {
   const auto* const is_merge = std::get_if<MergeRecordResult>(&result.value);
   const MergeRecordResult is = is_merge != nullptr ? *is_merge : MergeRecordResult{};
   return std::tuple(result.status.ok(), read != nullptr ? read->record : "", is.stored, is.existed,
-                    is.before, is.refused, is.outvoted, is.wrong_type, is.record_bytes);
+                    is.before, is.refused, is.outvoted, is.wrong_type);
 }
 
 TEST_CASE("large heads: results and records are those of an executor that reads everything") {

@@ -27,14 +27,6 @@ bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& co
 // More wait for the next bundle. One command is always taken, so a bundle fits a frame (frame.h).
 constexpr size_t kBundleBytesMax = kValueBytesMax;
 constexpr int kBundleStepsMax = 2048;  // the leader runs them all at once
-// What a step counts for. The slowest one is INCRBYFLOAT near 1e308, with its 309 digits.
-constexpr size_t kStepBytes = 4 << 10;
-// Only its reply tells the limits of the clients that a plain GET, SET or DEL was atomic. For the
-// first burst, each takes a turn of kPlainBytes while kCrowdedKeys keys or more have commands.
-constexpr size_t kPlainBytes = kSmallBytesMax / 2;
-constexpr size_t kPlainBytesMin = 512;  // what it counts for once the records prove to be tiny
-constexpr size_t kCrowdedKeys = 1024;
-constexpr size_t kHungUpMax = 4096;
 
 enum class Reach { kNone, kBad, kGood };  // of a majority of the owners, by a leader
 
@@ -45,8 +37,6 @@ constexpr Duration kDeadlinesApart = std::chrono::milliseconds(500);
 
 void AtomicDesk::on_request(AtomicTurn turn) {
   const std::string& key = turn.command.key;
-  const size_t bytes = turn.command.held_bytes();
-  const size_t held_bytes = bytes + turn.command.key_copy_bytes();
   Command command{.as = turn.as,
                   .request = turn.request,
                   .level = turn.command.level,
@@ -58,49 +48,31 @@ void AtomicDesk::on_request(AtomicTurn turn) {
     auto refusal = LevelOperation::refusal_of(runtime_, cluster_, key, command.level);
     if (refusal) return answer(command, *std::move(refusal));
   }
-  const HeldBytes held = held_ + coordinator_.held();
-  if (!held.has_room(held_bytes, runtime_.config.operation_bytes_max)) {
-    return answer(command, ErrorReply{ErrorReply::kUnavailable, "this daemon already holds " +
-                                                                    std::to_string(held.all()) +
-                                                                    " bytes of running requests"});
-  }
   if (command.deadline == Instant{}) {
     command.deadline = runtime_.now.at + request_timeout(*cluster_.view);
   }
   command.command = std::move(turn.command.command);
-  command.returned_bytes_max = command.command.returned_bytes_max();
-  command.bytes = bytes + padding_bytes_max(command.command);
-  command.held_bytes = held_bytes;
-  command.work_bytes = work_bytes_of(command);
-  held_.add(held_bytes);
+  command.bytes = command.command.ByteSizeLong() + padding_bytes_max(command.command);
   auto [at, is_new] = by_key_.try_emplace(key);
   if (is_new) at->second = queues_.insert({.key = key});
   Queue& queue = *queues_.find(at->second);
   const Instant deadline = command.deadline;
   queue.waiting.push_back(std::move(command));
-  if (queue.line_bytes != 0)
-    turns_.share(queue.line_bytes, queue.place, client_of(queue.waiting.back()));
-  if (queue.sent.empty() && queue.line_bytes == 0) {
+  if (queue.sent.empty()) {
     go_on(at->second);
   } else if (deadline < queue.wakes_at) {
     wake_at(at->second, deadline);
   }
 }
 
-void AtomicDesk::go_on(Queues::Id id, bool is_called) {
+void AtomicDesk::go_on(Queues::Id id) {
   Queue& queue = *queues_.find(id);
-  turns_.end(queue.large_bytes);
-  queue.large_bytes = 0;
-  if (!queue.waiting.empty() && large_bytes_of(queue, queue.waiting.front()) > 0)
-    refuse_waiting(queue, kLargeRoundTime);
   if (queue.waiting.empty()) {
-    leave_line(queue);
     runtime_.deadlines.cancel(queue.timer);
     by_key_.erase(queue.key);
     queues_.erase(id);
     return;
   }
-  if (!take_turn(id, is_called)) return arm(id, kResendMax);
   const auto bundle_id = clock_.mint();
   if (!bundle_id) return arm(id, kSoon);
   fill_bundle(queue);
@@ -109,11 +81,7 @@ void AtomicDesk::go_on(Queues::Id id, bool is_called) {
   bundle.set_operation(id);
   bundle.set_id(*bundle_id);
   bundle.set_key(queue.key);
-  bundle.set_has_turn(runtime_.large_records.noted_bytes_of(queue.key) > 0);
-  for (Command& command : queue.sent) {
-    limit_answer(queue, command);
-    *bundle.add_commands() = std::move(command.command);
-  }
+  for (Command& command : queue.sent) *bundle.add_commands() = std::move(command.command);
   queue.tries = queue.times_sent = 0;
   queue.without_time.clear();
   send(id);
@@ -123,12 +91,14 @@ void AtomicDesk::send(Queues::Id id) {
   Queue& queue = *queues_.find(id);
   const NodeId former = std::exchange(queue.leader, choose_leader(queue));
   const Duration delay = kResendFirst * (1u << std::min(queue.tries++, 4u));
-  arm(id, std::min(delay, kResendMax) + carrying_time(std::max(queue.bytes, queue.large_bytes)));
+  arm(id, std::min(delay, kResendMax) + carrying_time(queue.bytes));
   const Address to = cluster_.address_of(queue.leader);
   const Duration waited = runtime_.now.at - queue.sent_at;
-  if (queue.times_sent > 0 && queue.leader == former && waited >= kResendFirst &&
-      may_be_queued(runtime_.backlog(to, value_bytes(queue.bundle)), waited)) {
-    return;  // it is still in the queue
+  if (queue.times_sent > 0 && queue.leader == former && !queue.has_reply &&
+      !runtime_.has_just_lost(former) &&
+      (waited < std::min(round_trips_.limit(former, runtime_.now.at), kLastResortTime) ||
+       runtime_.parcels.moved_at(to, queue.bundle.atomic_bundle().id()))) {
+    return;  // it is on its way, or its answer
   }
   queue.sent_at = runtime_.now.at;
   queue.has_reply = false;
@@ -179,14 +149,8 @@ void AtomicDesk::expire(Queue& queue) {
                                "outcome unknown: " + cluster_.name_of(queue.leader) +
                                    " leads the key, and it or other owners did not answer"});
   }
-  refuse_waiting(queue, {});
-}
-
-void AtomicDesk::refuse_waiting(Queue& queue, Duration large_needs) {
   std::erase_if(queue.waiting, [&](Command& command) {
-    const Duration left = command.deadline - runtime_.now.at;
-    const Duration needs = only_reads(command.command) ? large_needs / 2 : large_needs;
-    if (left > needs || (left > Duration() && large_bytes_of(queue, command) == 0)) return false;
+    if (now < command.deadline) return false;
     const std::string why = disk_.is_doubtful ? kDoubtWords : "earlier commands took too long";
     const char* const outcome = command.may_be_done ? "" : "nothing has happened: ";
     answer(command, ErrorReply{ErrorReply::kUnavailable, outcome + why});
@@ -194,17 +158,15 @@ void AtomicDesk::refuse_waiting(Queue& queue, Duration large_needs) {
   });
 }
 
-void AtomicDesk::on_bundle(pb::Envelope& message) {
+void AtomicDesk::on_bundle(pb::Envelope& message, Permit permit) {
   pb::AtomicBundle& commands = *message.mutable_atomic_bundle();
   const Address sender = Address::from_bytes(message.sender());
   if (commands.key().size() > kKeyBytesMax || commands.id() == 0 ||
       !runtime_.observe(commands.id())) {
     return;
   }
-  const size_t bytes_max = runtime_.config.operation_bytes_max;
   if (coordinator_.running() >= runtime_.config.operations_max ||
-      (coordinator_.held_bytes() >= bytes_max &&
-       !coordinator_.held().has_reserve(commands.ByteSizeLong(), bytes_max))) {
+      coordinator_.held_bytes() >= runtime_.config.replica_bytes_max) {
     pb::Envelope busy;
     busy.mutable_atomic_reply()->set_operation(commands.operation());
     busy.mutable_atomic_reply()->set_id(commands.id());
@@ -212,25 +174,20 @@ void AtomicDesk::on_bundle(pb::Envelope& message) {
     runtime_.send(sender, Channel::kStream, busy);
     return;
   }
-  leader_.add(
-      {.from = NodeId{message.from()}, .reply_to = sender, .commands = std::move(commands)});
+  leader_.add({.from = NodeId{message.from()},
+               .reply_to = sender,
+               .commands = std::move(commands),
+               .permit = std::move(permit)});
 }
 
 void AtomicDesk::follow_up() {
   while (true) {
     for (AtomicTurn& turn : coordinator_.take_atomic()) on_request(std::move(turn));
-    while (const auto id = turns_.take_next()) {
-      queues_.find(*id)->line_bytes = 0;
-      go_on(*id, true);
-    }
     std::vector<Bundle> done = leader_.take_done();
     if (done.empty()) return;
     for (Bundle& bundle : done) {
       bundle.reply.set_operation(bundle.commands.operation());
       bundle.reply.set_id(bundle.commands.id());
-      if (bundle.reply.result() == pb::AtomicReply::DONE) {  // else it may not have seen the record
-        bundle.reply.set_large_bytes(runtime_.large_records.noted_bytes_of(bundle.commands.key()));
-      }
       if (bundle.from == cluster_.self) {
         on_reply(cluster_.self, bundle.reply);
       } else {
@@ -250,7 +207,7 @@ void AtomicDesk::on_reply(NodeId from, pb::AtomicReply& reply) {
   }
   if (reply.lacks_time() && pass_on(id, from)) return;
   queue->has_reply = true;
-  if (reply.has_large_bytes()) runtime_.large_records.note(queue->key, reply.large_bytes());
+  round_trips_.note(from, runtime_.now.at - queue->sent_at, runtime_.now.at);
   // What an earlier sending has found may not be what a later one does.
   const bool is_only_one = queue->times_sent == 1;
   if (reply.result() == pb::AtomicReply::DONE && !is_only_one && !reply.is_final()) return;
@@ -293,15 +250,13 @@ void AtomicDesk::take_outcomes(Queue& queue, pb::AtomicReply& reply) {
       std::min<uint64_t>(expiry_.begin_ms().value_or(reply.now_ms()), INT64_MAX));
   const size_t twice = std::min(2 * static_cast<size_t>(count), kBundleCommandsMax);
   queue.commands_max = count < commands.size() ? twice : std::max(queue.commands_max, twice);
-  note_record(reply.record_bytes());
   std::vector<Command> again;
   std::vector<Decided> decided;
   for (int i = 0; i < commands.size(); ++i) {
     Command& command = queue.sent[static_cast<size_t>(i)];
     if (command.is_answered) continue;
-    if (i < count && !needs_turn(command, outcomes[i])) {
-      answer_done(queue, command, reply_of(command, now_ms, reply.record_bytes(), outcomes[i]),
-                  decided);
+    if (i < count) {
+      answer_done(queue, command, reply_of(command, now_ms, outcomes[i]), decided);
     } else {
       command.command = std::move(commands[i]);
       again.push_back(std::move(command));
@@ -345,68 +300,7 @@ void AtomicDesk::on_liveness_changed() {
   }
 }
 
-// ---- How commands with large records, large answers or many steps wait for each other in an
-// AtomicDesk.
-
-size_t AtomicDesk::work_bytes_of(const Command& command) const {
-  const size_t steps = static_cast<size_t>(command.command.steps_size());
-  const size_t bytes = std::max(command.bytes, steps * kStepBytes);
-  if (bytes > kSmallBytesMax) return bytes;
-  const bool was_plain = command.as == AtomicTurn::As::kGet || command.as == AtomicTurn::As::kPut;
-  return was_plain && by_key_.size() >= kCrowdedKeys ? kPlainBytes : 0;
-}
-
-size_t AtomicDesk::large_bytes_of(const Queue& queue, const Command& command) const {
-  return std::max(runtime_.large_records.noted_bytes_of(queue.key), command.work_bytes);
-}
-
-bool AtomicDesk::take_turn(Queues::Id id, bool is_called) {
-  Queue& queue = *queues_.find(id);
-  const size_t bytes = large_bytes_of(queue, queue.waiting.front());
-  if (turns_.line_for(bytes) != turns_.line_for(queue.line_bytes)) leave_line(queue);
-  if (queue.line_bytes != 0) return false;
-  if (!(is_called ? turns_.has_room(bytes) : turns_.is_free(bytes))) {
-    queue.line_bytes = bytes;
-    queue.place = turns_.wait(bytes, id, first_client_of(queue));
-    return false;
-  }
-  if (by_key_.size() < kCrowdedKeys) recent_record_bytes_ = kSmallBytesMax;  // unknown again
-  const size_t guess = std::max(recent_record_bytes_, queue.waiting.front().bytes);
-  queue.large_bytes = bytes == kPlainBytes ? std::clamp(guess, kPlainBytesMin, bytes) : bytes;
-  turns_.begin(queue.large_bytes);
-  return true;
-}
-
-void AtomicDesk::note_record(size_t bytes) {
-  recent_record_bytes_ = std::max(std::min(bytes, kSmallBytesMax), recent_record_bytes_ * 63 / 64);
-}
-
-void AtomicDesk::leave_line(Queue& queue) {
-  const size_t bytes = std::exchange(queue.line_bytes, 0);
-  if (bytes != 0) turns_.leave(bytes, queue.place);
-}
-
-Client AtomicDesk::client_of(const Command& command) const {
-  const uint32_t connection = connection_of(command.request);
-  return hung_up_.contains(connection) ? Client() : connection;
-}
-
-Client AtomicDesk::first_client_of(const Queue& queue) const {
-  return client_of(*std::ranges::min_element(queue.waiting, {}, [&](const Command& command) {
-    return turns_.round_for(queue.line_bytes, client_of(command));
-  }));
-}
-
-void AtomicDesk::on_hang_up(uint32_t connection) {
-  if (running_ == 0 || hung_up_.size() >= kHungUpMax) hung_up_.clear();
-  hung_up_.insert(connection);
-  turns_.hang_up(connection, [&](Queues::Id id) {
-    const Queue& queue = *queues_.find(id);
-    turns_.share(queue.line_bytes, queue.place, first_client_of(queue));
-  });
-}
-
-void AtomicDesk::fill_bundle(Queue& queue) const {
+void AtomicDesk::fill_bundle(Queue& queue) {
   auto end = queue.waiting.begin();
   const auto last =
       end + static_cast<std::ptrdiff_t>(std::min(queue.waiting.size(), queue.commands_max));
@@ -414,8 +308,7 @@ void AtomicDesk::fill_bundle(Queue& queue) const {
   int steps = 0;
   const auto fits = [&](const Command& command) {
     return queue.bytes + command.bytes <= kBundleBytesMax &&
-           steps + command.command.steps_size() <= kBundleStepsMax &&
-           turns_.line_for(command.work_bytes) <= turns_.line_for(queue.large_bytes);
+           steps + command.command.steps_size() <= kBundleStepsMax;
   };
   do {
     queue.bytes += end->bytes;
@@ -423,28 +316,6 @@ void AtomicDesk::fill_bundle(Queue& queue) const {
   } while (++end != last && fits(*end));
   queue.sent.assign(std::make_move_iterator(queue.waiting.begin()), std::make_move_iterator(end));
   queue.waiting.erase(queue.waiting.begin(), end);
-}
-
-// A transaction can return a small value a thousand times. Its leader refuses it if that is more
-// than was counted for it here; then it comes again, with a turn.
-void AtomicDesk::limit_answer(const Queue& queue, Command& command) {
-  const auto values = std::ranges::count_if(command.command.steps(), returns_value);
-  if (values < 2) return;
-  size_t limit = command.returned_bytes_max;
-  // It may have grown since. No answer has more than kValueBytesMax, whatever it asks for.
-  if (const size_t counted = std::max({kSmallBytesMax, command.bytes, 2 * queue.large_bytes});
-      counted < kValueBytesMax && (limit == 0 || counted < limit)) {
-    limit = counted;
-  }
-  command.command.set_returned_bytes_max(limit);
-}
-
-bool AtomicDesk::needs_turn(Command& command, const pb::AtomicOutcome& outcome) {
-  const size_t bytes = outcome.refused_bytes();
-  const bool is_too_much = command.returned_bytes_max != 0 && bytes > command.returned_bytes_max;
-  if (bytes == 0 || is_too_much) return false;
-  command.work_bytes = std::max(command.work_bytes, std::min(bytes, kValueBytesMax));
-  return true;
 }
 
 // ---- Which member an AtomicDesk asks to lead a key.
@@ -457,9 +328,7 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   const uint32_t partition = cluster_.view->partition_of(queue.key);
   const auto owners = cluster_.view->owners(partition);
   // Small commands pass a bad link, and two leaders hinder each other.
-  const bool avoids_bad_links =
-      queue.tries > 0 ||
-      runtime_.stream_for(std::max(queue.bytes, queue.large_bytes)) != Channel::kStream;
+  const bool avoids_bad_links = queue.tries > 0 || queue.bytes > kTinyBytesMax;
   const auto reach_by = [&](NodeId member) {
     if (is_cut_off(cluster_, health_, member, partition)) return Reach::kNone;
     return avoids_bad_links && needs_bad_link(cluster_, health_, member, partition) ? Reach::kBad
@@ -480,8 +349,8 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
     if (lacks_time(queue, owner)) continue;
     const auto told = health_.refusals.find(owner);
     const bool has_told = told != health_.refusals.end();
-    const bool is_slow =
-        reach == Reach::kBad || (has_told && told->second.pace != DiskPace::kSound);
+    const bool is_slow = reach == Reach::kBad || health_.stalling.contains(owner) ||
+                         (has_told && told->second.pace != DiskPace::kSound);
     reachable.insert(is_slow ? reachable.end() : reachable.begin() + quick++, owner);
   }
   // Nobody can lead the key. This daemon alone knows for certain that it has done nothing.
@@ -489,7 +358,7 @@ NodeId AtomicDesk::choose_leader(const Queue& queue) const {
   // It may reach the owners that do not reach each other.
   const bool may_lead = reachable.empty() || (!disk_.is_doubtful && !time_.has_no_time);
   if (quick == 0 && may_lead && reach_by(cluster_.self) > worst) return cluster_.self;
-  const bool can_wait = queue.sent.front().deadline - runtime_.now.at > kLargeRoundTime;
+  const bool can_wait = queue.sent.front().deadline - runtime_.now.at > kLastResortTime;
   if (quick > 0 && can_wait) reachable.resize(static_cast<size_t>(quick));
   const std::vector<NodeId>& leaders = reachable.empty() ? living : reachable;
   return leaders[queue.tries / kTriesMax % leaders.size()];
@@ -513,18 +382,19 @@ bool AtomicDesk::pass_on(Queues::Id id, NodeId from) {
 
 // ---- How an AtomicDesk answers its commands.
 
-Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, size_t record_bytes,
+Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms,
                            pb::AtomicOutcome& outcome) const {
+  if (outcome.refused_bytes() > 0) return LargeReply{outcome.refused_bytes()};
   switch (command.as) {
     case AtomicTurn::As::kAtomic:
-      return AtomicReply{std::move(outcome), now_ms, record_bytes};
+      return AtomicReply{std::move(outcome), now_ms};
     case AtomicTurn::As::kHeal:
       return IntegerReply{1};
     case AtomicTurn::As::kGet: {
       pb::StepOutcome& step = *outcome.mutable_steps(0);
       GetReply reply;
       reply.found = step.existed();
-      reply.is_atomic = reply.is_of_leader = true;
+      reply.is_atomic = true;
       reply.record = std::move(*step.mutable_value());
       reply.expires_at_ms = step.expires_at_ms();
       reply.now_ms = now_ms;
@@ -535,14 +405,14 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms, size_t record
     default:
       // Only a change of the expiry can be left undone: the value has ended since it was read.
       if (!outcome.steps(0).is_done() && !outcome.steps(0).existed()) return GetReply{};
-      return PutReply{.existed = outcome.steps(0).existed(), .is_of_leader = true};
+      return PutReply{.existed = outcome.steps(0).existed()};
   }
 }
 
 void AtomicDesk::answer_done(const Queue& queue, Command& command, Reply reply,
                              std::vector<Decided>& decided) {
   const auto* const atomic = std::get_if<AtomicReply>(&reply);
-  const bool is_refused = atomic != nullptr && atomic->outcome.refused_bytes() > 0;
+  const bool is_refused = std::holds_alternative<LargeReply>(reply);
   if (is_refused || !LevelOperation::is_needed(*cluster_.view, queue.key, command.level))
     return answer(command, std::move(reply));
   release(command);
@@ -567,7 +437,6 @@ void AtomicDesk::await_level(const Queue& queue, Decided decided) {
 
 void AtomicDesk::release(Command& command) {
   command.is_answered = true;
-  held_.remove(command.held_bytes);
   --running_;
 }
 

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -19,7 +18,6 @@
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/slot_table.h"
 #include "daemon/node/base/time_state.h"
-#include "daemon/node/base/turns.h"
 #include "daemon/node/data/coordinator.h"
 #include "daemon/node/time/clock_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
@@ -43,10 +41,8 @@ class AtomicDesk final : public Part {
 
   // REQUIRES: the view is set.
   void on_request(AtomicTurn turn);
-  // Those of its commands that need a turn wait apart from the others.
-  void on_hang_up(uint32_t connection);
   // From a daemon that sends commands here, or the answer of one that leads.
-  void on_bundle(pb::Envelope& message);
+  void on_bundle(pb::Envelope& message, Permit permit = {});
   void on_reply(pb::Envelope& message) {
     on_reply({message.from()}, *message.mutable_atomic_reply());
   }
@@ -72,18 +68,14 @@ class AtomicDesk final : public Part {
     RequestId request = 0;
     Level level{};
     Instant deadline{};
-    size_t bytes = 0;               // with the zeros that it may add to the value
-    size_t held_bytes = 0;          // with the copies of its key
-    size_t returned_bytes_max = 0;  // as its client wants it
-    size_t work_bytes = 0;          // that it needs a turn for, beside its record; 0: none
+    size_t bytes = 0;  // with the zeros that it may add to the value
     bool is_answered = false;
     bool may_be_done = false;     // it was a plain write first, which some owner may hold
     pb::AtomicCommand command{};  // until it is sent
   };
 
-  // A large command with less time left does not begin: its outcome would stay unknown. A read
-  // needs half of it, since it seldom writes.
-  static constexpr Duration kLargeRoundTime = std::chrono::seconds(2);
+  // With less time left, a command may go to a leader that is slow.
+  static constexpr Duration kLastResortTime = std::chrono::seconds(2);
   // A leader that is alive but does not answer is asked so often before another one is.
   static constexpr uint32_t kTriesMax = 3;
 
@@ -92,17 +84,14 @@ class AtomicDesk final : public Part {
     std::string key;
     std::vector<Command> waiting{};
     std::vector<Command> sent{};
-    pb::Envelope bundle{};   // of those; holds them until they are answered
-    size_t bytes = 0;        // of those
-    size_t large_bytes = 0;  // of the turn that they have
+    pb::Envelope bundle{};  // of those; holds them until they are answered
+    size_t bytes = 0;       // of those
     // Of the next bundle. Fewer after a leader has left some for later: they would be sent in vain.
     size_t commands_max = kBundleCommandsMax;
-    size_t line_bytes = 0;  // of the turn that it waits for; 0: it is in no line
-    Place place = 0;        // in that line
     NodeId leader{};
     std::vector<NodeId> without_time{};  // leaders that have given this bundle up for that
     uint32_t tries = 0;
-    uint32_t times_sent = 0;  // a try sends nothing while the bundle waits in the stream
+    uint32_t times_sent = 0;  // a try sends nothing while the bundle is on its way
     bool has_reply = false;   // since the last sending; it has decided nothing
     Instant sent_at{};        // to that leader
     Deadlines::Handle timer = 0;
@@ -110,24 +99,9 @@ class AtomicDesk final : public Part {
   };
   using Queues = SlotTable<Queue, 20>;
 
-  // `is_called`: its turn has come, and it has just left its line.
-  void go_on(Queues::Id id, bool is_called = false);
+  void go_on(Queues::Id id);
   // Moves the commands of the next bundle from `waiting` to `sent`.
-  void fill_bundle(Queue& queue) const;
-  // What the values and steps of a command count for in a turn; 0: they need none.
-  size_t work_bytes_of(const Command& command) const;
-  // The turn that it needs; 0: none. A round reads and writes the whole record.
-  size_t large_bytes_of(const Queue& queue, const Command& command) const;
-  // False: it is in a line now. REQUIRES: a command waits.
-  bool take_turn(Queues::Id id, bool is_called);
-  void note_record(size_t bytes);
-  void leave_line(Queue& queue);
-  Client client_of(const Command& command) const;
-  // Its commands run together, so in the earliest round that one of them has.
-  Client first_client_of(const Queue& queue) const;
-  static void limit_answer(const Queue& queue, Command& command);
-  // Whether it was refused for that limit alone; notes what it needs.
-  static bool needs_turn(Command& command, const pb::AtomicOutcome& outcome);
+  static void fill_bundle(Queue& queue);
   void send(Queues::Id id);
   // To whom the bundle goes next.
   NodeId choose_leader(const Queue& queue) const;
@@ -143,8 +117,6 @@ class AtomicDesk final : public Part {
   void take_outcomes(Queue& queue, pb::AtomicReply& reply);
   // Answers those that have waited for too long.
   void expire(Queue& queue);
-  // Those without time left, and large ones with less than they need.
-  void refuse_waiting(Queue& queue, Duration large_needs);
   // The leader has carried it out. An answer that has to wait for its level goes into `decided`.
   void answer_done(const Queue& queue, Command& command, Reply reply,
                    std::vector<Decided>& decided);
@@ -152,8 +124,7 @@ class AtomicDesk final : public Part {
   void answer(Command& command, Reply reply);
   void release(Command& command);
   void answer_all(std::vector<Command>& commands, ErrorReply::Code code, const std::string& why);
-  Reply reply_of(const Command& command, int64_t now_ms, size_t record_bytes,
-                 pb::AtomicOutcome& outcome) const;
+  Reply reply_of(const Command& command, int64_t now_ms, pb::AtomicOutcome& outcome) const;
 
   Runtime& runtime_;
   const ClusterState& cluster_;
@@ -167,10 +138,7 @@ class AtomicDesk final : public Part {
   Queues queues_{};
   std::unordered_map<std::string, Queues::Id, KeyHash> by_key_;
   size_t running_ = 0;
-  HeldBytes held_;
-  Turns<Queues::Id> turns_;
-  size_t recent_record_bytes_ = kSmallBytesMax;  // in this burst; rises at once, and falls slowly
-  std::set<uint32_t> hung_up_;  // recent connections, whose commands may yet need a turn
+  RoundTrips round_trips_;  // of bundles
 };
 
 }  // namespace torc::node

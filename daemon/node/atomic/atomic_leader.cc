@@ -73,14 +73,11 @@ void AtomicLeader::start(const std::string& key, std::vector<Bundle> bundles) {
   const uint32_t partition = cluster_.view->partition_of(key);
   size_t bytes = 0;
   for (const Bundle& bundle : work.bundles) bytes += bundle.commands.ByteSizeLong();
-  // Only these: a round whose owners are silent keeps the next ones of all desks waiting.
-  const bool is_paced =
-      std::ranges::none_of(work.bundles, &pb::AtomicBundle::has_turn, &Bundle::commands);
   coordinator_.run(
       [&](OperationServices& services) {
         return std::make_unique<AtomicRound>(services, partition, std::move(work), done_);
       },
-      bytes, is_paced);
+      bytes);
 }
 
 std::vector<Bundle> AtomicLeader::take_done() {

@@ -57,6 +57,16 @@ bool has_removed(const RecordView& record, const std::vector<Replaced>& plain) {
   return record.tombstone && newest.existed;
 }
 
+// By so much the value can grow beyond the bytes of the commands, which have their own permits.
+size_t padding_of(const KeyWork& work) {
+  size_t bytes = 0;
+  for (const Bundle& bundle : work.bundles) {
+    for (const pb::AtomicCommand& command : bundle.commands.commands())
+      bytes += padding_bytes_max(command);
+  }
+  return std::min(bytes, kValueBytesMax);
+}
+
 bool begins_lifetime(const KeyWork& work) {
   for (const Bundle& bundle : work.bundles) {
     for (const pb::AtomicCommand& command : bundle.commands.commands()) {
@@ -157,9 +167,9 @@ bool AtomicRound::decide() {
     for (Bundle& bundle : done_.back().bundles) bundle.reply.set_lacks_time(true);
   }
   if (!now_ms) return false;
+  if (!has_room_for(work_.lead->record.size() + padding_of(work_))) return false;
   const auto base = RecordView::parse(work_.lead->record);
   assert(base.has_value());
-  runtime().large_records.note(work_.key, work_.lead->record.size());
   if (base->has_siblings()) {
     if (!is_prepared_) {
       prepare();  // they may have been deleted since
@@ -599,7 +609,6 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
   reply.Clear();
   reply.set_is_final(true);
   reply.set_now_ms(now_ms);
-  reply.set_record_bytes(static_cast<uint32_t>(work_.lead->record.size()));
   switch (!is_read && runtime().keeps(Rule::kFindInLog)
               ? log.find(bundle.from, bundle.commands.id(), *reply.mutable_outcomes())
               : AtomicLog::Found::kNothing) {

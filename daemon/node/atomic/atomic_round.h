@@ -46,6 +46,7 @@ struct Bundle {
   Address reply_to{};
   pb::AtomicBundle commands;
   pb::AtomicReply reply{};
+  Permit permit{};       // under which a large one has come
   uint64_t attempt = 0;  // that has made the reply, and put it into a log; 0: none
 
   // A command without steps has the record written again.
@@ -89,6 +90,7 @@ class AtomicRound final : public Operation {
   void give_up() override;
   // Less than its commands have, so that their clients hear whether anything has happened.
   Duration time_limit() const override { return request_timeout(view()) / 10 * 9; }
+  bool may_outlast_limit() const override { return false; }
   void answer(Reply reply) override;
 
   // Begins to lead the key under a new ballot. False while the clock has none.

@@ -34,7 +34,6 @@ class LevelOperation final : public Operation {
 
   void on_merge_outcome(NodeId /*from*/, const MergeOutcome& /*outcome*/) override {}
   void on_read_outcome(NodeId from, ReadOutcome outcome) override;
-  bool is_on_majority() const override { return true; }
 
  private:
   using Rank = std::pair<storage::Version, storage::Version>;  // ballot and version of a record

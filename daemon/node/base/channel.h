@@ -9,8 +9,8 @@ namespace torc::node {
 
 enum class Channel {
   kStream,  // the protocol itself, and keys and values up to kTinyBytesMax
-  kMedium,  // up to kSmallBytesMax; these take no turns, so a thousand can come at once
-  kBulk,    // larger ones, and moving data
+  kMedium,  // up to kSmallBytesMax; these need no permit, so a thousand can come at once
+  kBulk,    // the pieces of larger ones, and moving data
   kDatagram,
 };
 

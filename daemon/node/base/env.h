@@ -1,13 +1,11 @@
 // Env: the functions through which a Node acts on the outside world. Their effects come back later,
-// as separate inputs; no call re-enters the Node, but answer() may call on_client_bytes(), which
-// only notes a number. Implemented by the shell over libuv and by the simulator over a virtual
-// clock; called only from the Node's thread.
+// as separate inputs; no call re-enters the Node. Implemented by the shell over libuv and by the
+// simulator over a virtual clock; called only from the Node's thread.
 #pragma once
 
 #include <cstdint>
 #include <string_view>
 
-#include "daemon/node/base/backlog.h"
 #include "daemon/node/base/channel.h"
 #include "daemon/node/base/peer.pb.h"
 #include "daemon/node/base/request.h"
@@ -44,8 +42,6 @@ class Env {
   // breaks. False: the message was dropped at once, because too much is queued for this address. A
   // small message can still be sent when a large one was dropped.
   virtual bool send(const Address& to, Channel channel, const pb::Envelope& message) = 0;
-  // Of what was sent on this stream. Nothing is behind in a world without delays.
-  virtual Backlog backlog(const Address& /*to*/, Channel /*channel*/) { return {}; }
   // Answered by Node::on_storage_done with the same tag.
   virtual void submit(storage::StorageRequest request) = 0;
   virtual void answer(RequestId request, Reply reply) = 0;

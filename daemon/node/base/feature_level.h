@@ -13,7 +13,8 @@ enum class FeatureLevel : uint32_t {
   kFirst = 0,        // the programs before there were levels
   kSetRange = 1,     // the atomic step SET_RANGE
   kSelfHealing = 2,  // members that are out, records that are shed, and purges in bulk
+  kBatches = 3,      // small requests in batches, large messages as parcels
 };
-constexpr FeatureLevel kFeatureLevelMax = FeatureLevel::kSelfHealing;
+constexpr FeatureLevel kFeatureLevelMax = FeatureLevel::kBatches;
 
 }  // namespace torc::node

@@ -38,6 +38,8 @@ class HealthState {
   std::set<NodeId> flapping{};
   // The same as other members find it. Set by StreamWatch.
   std::map<NodeId, std::set<NodeId>> others_flapping{};
+  // Members that keep being held up, as they have last told, this one included. Set by StallWatch.
+  std::set<NodeId> stalling{};
   // As their probes have told. Set by StreamWatch.
   std::map<NodeId, DiskUse> disks{};
   // Other members whose last message said that they are doubtful. Set by ServiceWatch.

@@ -49,6 +49,15 @@ FeatureLevel needed_level(const pb::Envelope& message) {
       for (const pb::AtomicCommand& command : message.atomic_bundle().commands())
         level = std::max(level, level_of_command(command));
       break;
+    case pb::Envelope::kReadBatch:
+    case pb::Envelope::kWriteBatch:
+    case pb::Envelope::kParcelOffer:
+      return FeatureLevel::kBatches;
+    // Who answers these may not have heard of the level yet, but the asker has it.
+    case pb::Envelope::kReadBatchReply:
+    case pb::Envelope::kWriteBatchReply:
+    case pb::Envelope::kParcelPull:
+    case pb::Envelope::kParcelPiece:
     case pb::Envelope::kGossip:
     case pb::Envelope::kPushPull:
     case pb::Envelope::kTopologyPull:

@@ -13,7 +13,7 @@
 
 namespace torc::node {
 
-// Values and messages up to this size are small: limits that hold back large ones let them pass.
+// Values and messages up to this size are small. Larger ones need a permit (permits.h).
 constexpr size_t kSmallBytesMax = 16 << 10;
 
 // How copies are kept equal in the background (repair/comparer.h).
@@ -86,13 +86,15 @@ struct NodeConfig {
 
   membership::GossipConfig gossip;
   size_t operations_max = 100'000;  // client requests running at once; more are refused
-  // Values and records held for client requests. Above this limit new writes are refused, and
-  // replies with records are dropped and requested again later.
-  size_t operation_bytes_max = 512 << 20;
+  size_t permit_bytes = 48 << 20;   // of each semaphore (permits.h)
+  // Large messages that peers have yet to pull, and the pieces in which they do (parcels.h).
+  size_t offered_bytes_max = 384 << 20;
+  size_t piece_bytes = 64 << 10;
   // Replica requests waiting for storage, and their keys and records; more are refused with BUSY.
   size_t replica_requests_max = 65'536;
   size_t replica_bytes_max = 256 << 20;
-  // Of a record beyond this, one replica sends all of it, and the others what it takes to compare.
+  // What counts as large; less only in the simulator. Of such a record one replica sends all, and
+  // the others what it takes to compare.
   size_t summary_bytes_min = kSmallBytesMax;
 };
 

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -30,13 +31,6 @@ constexpr RequestId first_request_of(uint32_t connection) {
   return RequestId{connection} << 32;
 }
 
-// Of answers that clients have not taken yet.
-struct ClientBytes {
-  size_t all = 0;
-  size_t huge = 0;    // of these, for connections that read huge values (turns.h)
-  size_t prompt = 0;  // of all, for connections as in GetRequest::is_prompt
-};
-
 constexpr size_t kKeyBytesMax = 64 * 1024;
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
 constexpr size_t kSiblingsMax = 100;  // values of a causal key
@@ -51,6 +45,8 @@ struct Level {
   enum Kind : uint8_t { kOne, kQuorum, kAll, kCount, kSloppy, kLinear };
   Kind kind = kQuorum;
   uint8_t count = 0;  // kCount only
+
+  bool operator==(const Level&) const = default;
 };
 
 // What a reader takes; a key that holds something else answers kWrongType.
@@ -64,15 +60,8 @@ struct GetRequest {
   std::string key;
   Level level;
   ValueKind wanted = ValueKind::kPlain;
-  // A PutRequest with `expiry_of` may follow. Of a large value, the read waits for earlier ones of
-  // these, so that short commands cannot fill the memory and the line of writes.
-  bool is_rewrite = false;
-  // Its connection has shown that it takes its answers without delay. Such reads do not wait for
-  // the memory that other clients hold.
-  bool is_prompt = false;
-  // Of a read that begins ahead of earlier answers. A larger record is not fetched if it would need
-  // a turn: the answer is no_room_error() at once.
-  uint32_t record_bytes_max = UINT32_MAX;
+  size_t bytes_max = 0;   // if the record has more, the answer is a LargeReply; 0: any
+  uint32_t commands = 1;  // of clients, that it stands for
 };
 
 struct PutRequest {
@@ -93,7 +82,14 @@ struct PutRequest {
   // Other members have acknowledged the write under this version, at level sloppy; now its owners
   // are to have it.
   std::optional<storage::Version> kept_under{};
-  Level read_level{};  // at which the value of `expiry_of` was read
+  uint32_t commands = 1;  // as in GetRequest
+
+  bool only_sets() const { return !tombstone && !written_at_ms && !expiry_of && !kept_under; }
+  // Whether `later`, if both wait at once, may stand for this write: it fails for the same reasons.
+  bool collapses_into(const PutRequest& later) const {
+    return key == later.key && only_sets() && later.only_sets() && level == later.level &&
+           expires_in_ms.has_value() == later.expires_in_ms.has_value();
+  }
 };
 
 // Replaces the values of a causal key that its reader has seen, and keeps the others. Written and
@@ -114,11 +110,6 @@ struct AtomicRequest {
   Level level{};
 
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
-  size_t held_bytes() const {
-    return key.size() + command.ByteSizeLong() + command.steps_size() * kStepBytes;
-  }
-  // What it costs in memory besides: the key in its queue, their index, the bundle and the round.
-  size_t key_copy_bytes() const { return 4 * key.size(); }
 };
 
 // The patterns of the keys that a client may see; null: all.
@@ -140,6 +131,11 @@ struct ScanRequest {
 struct KeysRequest {
   std::string pattern;
   Level level;
+  VisibleKeys visible{};
+};
+
+// TORC.HOTKEYS: the keys that this daemon was asked for most in the last second.
+struct HotKeysRequest {
   VisibleKeys visible{};
 };
 
@@ -202,15 +198,11 @@ struct BackupRequest {
   int64_t id = 0;  // to create: the same in all parts of one backup; 0: none
 };
 
-// The client of all requests whose ids have the same high half as this one has closed its
-// connection, or its side of it. It gets no answer.
-struct HangUp {};
-
 using Request =
     std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, ScanRequest, KeysRequest,
                  OwnersRequest, RingRequest, SizeRequest, StatusRequest, InfoRequest, TimeRequest,
                  PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
-                 AcceptLossRequest, BackupRequest, AutopilotRequest, HangUp>;
+                 AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest>;
 
 struct GetReply {
   bool found = false;
@@ -221,31 +213,32 @@ struct GetReply {
   storage::Version version{};  // zero: not known, since the leader of an atomic key has answered
   bool causal = false;         // the value is not in the reply
   bool is_atomic = false;      // a leader has written the key, or has answered
-  bool is_of_leader = false;   // a leader has answered, after a round of unknown size
   uint64_t read_at = 0;        // of a key without a version: this daemon's clock (HLC)
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
 };
 
+// Nothing was read, since it takes a permit for so many bytes.
+struct LargeReply {
+  size_t bytes = 0;
+};
+
 struct CausalReply {
   std::string context;              // printable; says which writes the reader has seen
   std::vector<std::string> values;  // the oldest first
-  size_t record_bytes = 0;          // of what was read, which may be an expired plain value
 };
 
 struct PutReply {
   // A quorum read would have found a value before; of a causal write: it replaced a value.
   bool existed = false;
-  bool is_of_leader = false;   // as in GetReply
   storage::Version version{};  // of the acknowledged write
   std::string kept_by{};       // at level sloppy: the members that keep it for owners, by name
-  size_t record_bytes = 0;     // of a causal key, which the write has sent to its owners anew
+  bool is_collapsed = false;   // into a later write, which has that version
 };
 
 struct AtomicReply {
   pb::AtomicOutcome outcome;
-  int64_t now_ms = 0;       // as in GetReply
-  size_t record_bytes = 0;  // of the key, which the command has sent to its owners anew
+  int64_t now_ms = 0;  // as in GetReply
 };
 
 struct ScanReply {
@@ -264,6 +257,10 @@ struct OwnersReply {
   uint32_t partition = 0;
   std::vector<Owner> owners;
   std::vector<Owner> next_owners;  // while its data moves to them
+};
+
+struct HotKeysReply {
+  std::vector<std::pair<std::string, uint64_t>> keys;  // with requests a second, the hottest first
 };
 
 struct IntegerReply {
@@ -285,20 +282,11 @@ struct ErrorReply {
     kBusy,
   };
   Code code = kError;
-  std::string message;       // without the code
-  bool had_no_room = false;  // in memory; the request may be sent again
+  std::string message;  // without the code
 };
 
 inline ErrorReply long_key_error() {
   return {ErrorReply::kTooBig, "a key has at most " + std::to_string(kKeyBytesMax) + " bytes"};
-}
-
-inline ErrorReply no_room_error() {
-  return {.code = ErrorReply::kUnavailable,
-          .message =
-              "this daemon had no room for the value: other large requests, or answers that "
-              "clients have not taken, hold all of it",
-          .had_no_room = true};
 }
 
 inline ErrorReply no_time_error() {
@@ -307,6 +295,6 @@ inline ErrorReply no_time_error() {
 }
 
 using Reply = std::variant<GetReply, CausalReply, PutReply, AtomicReply, ScanReply, OwnersReply,
-                           IntegerReply, TextReply, ErrorReply>;
+                           IntegerReply, TextReply, ErrorReply, LargeReply, HotKeysReply>;
 
 }  // namespace torc::node

@@ -7,34 +7,11 @@
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/needed_level.h"
+#include "daemon/node/base/payload.h"
 #include "daemon/node/base/time_state.h"
 #include "storage/engine.h"
 
 namespace torc::node {
-
-size_t value_bytes(const pb::Envelope& message) {
-  switch (message.message_case()) {
-    case pb::Envelope::kMerge:
-      return message.merge().key().size() + message.merge().record().size();
-    case pb::Envelope::kRead:
-      return message.read().key().size();
-    case pb::Envelope::kReadReply:
-      return message.read_reply().record().size();
-    case pb::Envelope::kPageReply: {
-      size_t bytes = 0;
-      for (const auto& key : message.page_reply().keys())
-        bytes += key.key().size() + key.record().size();
-      return bytes;
-    }
-    case pb::Envelope::kHandoff:
-      return message.handoff().key().size() + message.handoff().record().size();
-    case pb::Envelope::kAtomicBundle:
-    case pb::Envelope::kAtomicReply:
-      return message.ByteSizeLong();
-    default:
-      return 0;
-  }
-}
 
 int64_t Runtime::time_ms() const {
   const uint64_t last = hlc.read(0);
@@ -54,10 +31,13 @@ bool Runtime::observe(uint64_t seen) {
   return true;
 }
 
-bool Runtime::send(const Address& to, Channel channel, pb::Envelope& message) {
-  const FeatureLevel level =
-      cluster_.view != nullptr ? level_of(cluster_.view->topology()) : FeatureLevel::kFirst;
-  if (level < kFeatureLevelMax && needed_level(message) > level) return false;
+bool Runtime::has_level(FeatureLevel level) const {
+  return level == FeatureLevel::kFirst ||
+         (cluster_.view != nullptr && level_of(cluster_.view->topology()) >= level);
+}
+
+bool Runtime::send(const Address& to, Channel channel, pb::Envelope& message, Permit permit) {
+  if (!has_level(kFeatureLevelMax) && !has_level(needed_level(message))) return false;
   // No two datagrams have the same clock, so that one which is sent again can be told.
   if (channel == Channel::kDatagram) tick();
   message.set_from(cluster_.self.value);
@@ -67,13 +47,18 @@ bool Runtime::send(const Address& to, Channel channel, pb::Envelope& message) {
   message.set_majority_floor(time_.majority_floor.at(monotonic_ms()));
   message.set_disk_mark(disk_.is_doubtful ? 0 : disk_mark.stored);
   message.set_disk_start(disk_mark.start);
-  if (channel == Channel::kStream) channel = stream_for(value_bytes(message));
-  return env.send(to, channel, message);
+  message.set_is_stalling(is_stalling);
+  const size_t bytes = payload_of(message).bytes;
+  if (is_large(bytes) && has_level(FeatureLevel::kBatches)) {
+    parcels.offer(to, message, std::move(permit));
+    return true;
+  }
+  return env.send(to, channel == Channel::kStream ? stream_for(bytes) : channel, message);
 }
 
-Channel Runtime::stream_for(size_t value_bytes) const {
-  if (value_bytes > config.summary_bytes_min) return Channel::kBulk;
-  return value_bytes > kTinyBytesMax ? Channel::kMedium : Channel::kStream;
+Channel Runtime::stream_for(size_t payload_bytes) const {
+  if (is_large(payload_bytes)) return Channel::kBulk;
+  return payload_bytes > kTinyBytesMax ? Channel::kMedium : Channel::kStream;
 }
 
 bool Runtime::has_just_lost(NodeId member) const {
@@ -92,7 +77,25 @@ void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict
     outcomes.has_quorum_timeout |= is_out_of_time && !is_strict;
     count_error(reply);
   }
+  if (const auto others = sharers_.empty() ? sharers_.end() : sharers_.find(id);
+      others != sharers_.end()) {
+    for (const RequestId other : others->second) {
+      Reply shared = reply;
+      if (auto* const put = std::get_if<PutReply>(&shared)) put->is_collapsed = true;
+      count_error(shared);
+      env.answer(other, std::move(shared));
+    }
+    sharers_.erase(others);
+  }
   env.answer(id, std::move(reply));
+}
+
+void Runtime::share_answer(RequestId id, RequestId other) {
+  if (auto earlier = sharers_.extract(other)) {
+    earlier.key() = id;
+    sharers_.insert(std::move(earlier));
+  }
+  sharers_[id].push_back(other);
 }
 
 void Runtime::count_error(const Reply& reply) {

@@ -6,16 +6,18 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "daemon/node/base/conditions.h"
 #include "daemon/node/base/deadlines.h"
 #include "daemon/node/base/env.h"
-#include "daemon/node/base/large_records.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/base/node_metrics.h"
+#include "daemon/node/base/parcels.h"
 #include "daemon/node/base/part.h"
+#include "daemon/node/base/permits.h"
 #include "membership/instant.h"
 #include "storage/hlc.h"
 
@@ -38,9 +40,6 @@ constexpr int64_t kClockLeadMsMax = int64_t{100} * 365 * 24 * 3600 * 1000;
 // plausible. Else several jumps could take the cluster out of reach of a daemon with a right clock.
 constexpr int64_t kClockMsMax = int64_t{7'258'118'400} * 1000;
 
-// Of the keys, records or atomic commands in a message.
-size_t value_bytes(const pb::Envelope& message);
-
 // How requests for keys have ended.
 struct Outcomes {
   bool has_served = false;  // one at least, without an error
@@ -61,7 +60,10 @@ class Runtime {
   Deadlines deadlines{};
   NodeMetrics metrics{};
   Conditions conditions{env};
+  Permits permits{config.permit_bytes};
 
+  bool is_large(size_t bytes) const { return bytes > config.summary_bytes_min; }
+  bool has_level(FeatureLevel level) const;
   bool keeps(Rule rule) const { return config.rules.keeps(rule); }
   int64_t monotonic_ms() const { return ms_of(now.at); }
 
@@ -83,12 +85,12 @@ class Runtime {
   // ---- Messages
 
   // Fills in `from`, `sender` and `hlc`, and sends; false as in Env::send. For kStream it takes
-  // the stream that fits the message's value_bytes().
-  bool send(const Address& to, Channel channel, pb::Envelope& message);
-  Channel stream_for(size_t value_bytes) const;
-  Backlog backlog(const Address& to, size_t value_bytes) const {
-    return env.backlog(to, stream_for(value_bytes));
-  }
+  // the stream that fits the message's payload. A large one becomes a parcel, and keeps `permit`
+  // until it is pulled; an older cluster gets it in one piece.
+  bool send(const Address& to, Channel channel, pb::Envelope& message, Permit permit = {});
+  Channel stream_for(size_t payload_bytes) const;
+  Parcels parcels{*this};
+  bool is_stalling = false;  // this daemon; each message tells it. Kept by the StallWatch.
   // When the streams to members last broke or were refused. Kept by the AtomicDesk.
   std::map<NodeId, Instant> streams_lost_at{};
   // Whether its stream broke within the last second, so that no answer is likely.
@@ -96,13 +98,14 @@ class Runtime {
 
   // ---- Clients
 
-  ClientBytes client_bytes{};
-  LargeRecords large_records{};
   Outcomes outcomes{};  // since FlapWatch last took them
   // Answers a client's request for a key, and counts the outcome. A TIMEOUT counts in `outcomes`
   // only near the request's `deadline`: a race of clients can give one at once. `is_strict`: the
   // request needs more than a majority of the owners.
   void answer(RequestId id, Reply reply, Instant deadline = kNever, bool is_strict = false);
+  // `other`, and those that share its answer, get that of `id`, whoever gives it. REQUIRES: not
+  // both have such sharers.
+  void share_answer(RequestId id, RequestId other);
   // Counts the reply in the metrics, if it is an error.
   void count_error(const Reply& reply);
   // Logs a warning that any client can cause: one a second, so that other warnings keep their room.
@@ -131,6 +134,7 @@ class Runtime {
   const TimeState& time_;
   const DiskState& disk_;
   Instant next_client_warning_{};
+  std::unordered_map<RequestId, std::vector<RequestId>> sharers_{};
   std::vector<Part*> askers_{};  // parts that use storage, by first request
 };
 

@@ -86,16 +86,12 @@ bool CausalPutOperation::prepare() {
       }
       reading_ = Reading::kDone;
       if (!use_read()) return false;
-      counted_bytes_ = shared_bytes();
       break;
 
     case Reading::kDone:
-      // While it waited for a version the values may have grown, or another write may have put an
-      // earlier read in place of this one (build_on), without what the context has seen.
-      if (shared_bytes() <= 2 * counted_bytes_ + kSmallBytesMax &&
-          running_->second.closed == closed_lowest_) {
-        break;
-      }
+      // While it waited for a version or a permit, another write may have put an earlier read in
+      // place of this one (build_on), without what the context has seen.
+      if (running_->second.closed == closed_lowest_) break;
       reading_ = Reading::kToBegin;
       return prepare();
   }
@@ -104,6 +100,7 @@ bool CausalPutOperation::prepare() {
     succeed();  // no causal value was ever written, or all are purged
     return false;
   }
+  if (!has_room_for(shared_bytes())) return false;
   keep_version(changes_nothing() ? newest : Version());
   // Late replies to the read must not be taken for replies to the write.
   return check_room() && choose_owners() && mint_versions();
@@ -137,10 +134,6 @@ size_t CausalPutOperation::shared_bytes() const {
   size_t bytes = 0;
   for (const auto& sibling : running_->second.newest.siblings) bytes += sibling.value.size();
   return bytes;
-}
-
-size_t CausalPutOperation::bytes_to_build() const {
-  return reading_ == Reading::kRunning ? shared_bytes() : 0;
 }
 
 uint64_t CausalPutOperation::closed_since() const {

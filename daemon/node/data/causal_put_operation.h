@@ -39,9 +39,6 @@ class CausalPutOperation final : public PutOperation {
 
   void on_merge_outcome(NodeId from, const MergeOutcome& outcome) override;
   void on_read_outcome(NodeId from, ReadOutcome outcome) override;
-  const std::string* key_to_read() const override { return &ask_.read().key(); }
-  size_t copies_of_record() const override { return 4; }  // of three owners, and the new one
-  size_t bytes_to_build() const override;
 
  private:
   enum class Reading { kToBegin, kRunning, kDone };
@@ -82,8 +79,7 @@ class CausalPutOperation final : public PutOperation {
   Reading reading_ = Reading::kToBegin;
   pb::Envelope ask_;
   QuorumTally replies_;
-  size_t counted_bytes_ = 0;  // shared_bytes() when the Coordinator last made room for them
-  std::string read_;          // the join of the replies
+  std::string read_;  // the join of the replies
   // The lowest and the highest fence of the owners that replied (purge_fence.h).
   uint64_t closed_lowest_ = UINT64_MAX;
   uint64_t closed_highest_ = 0;

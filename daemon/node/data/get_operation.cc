@@ -19,6 +19,13 @@ GetOperation::GetOperation(OperationServices& services, RequestId request_id, ui
                            GetRequest request)
     : Operation(services, request_id, partition), level_(request.level), wanted_(request.wanted) {
   ask_.mutable_read()->set_key(std::move(request.key));
+  set_permitted_bytes(request.bytes_max != 0 ? request.bytes_max : kRecordBytesMax);
+}
+
+bool GetOperation::make_room(size_t bytes) {
+  if (stage_ != Stage::kRepairing) answer(LargeReply{bytes});
+  finish();
+  return false;
 }
 
 void GetOperation::advance() {
@@ -90,7 +97,6 @@ void GetOperation::on_read_outcome(NodeId from, ReadOutcome outcome) {
     return advance();
   }
   heard_from(*index);
-  no_room_ |= outcome.no_room;
   if (outcome.status == pb::OK && is_compared(*index)) note_fence(outcome.closed);
   if (outcome.status == pb::OK && outcome.left_out > 0) {
     std::erase_if(summaries_, [&](const Summary& summary) { return summary.first == *index; });
@@ -128,7 +134,6 @@ void GetOperation::restart() {
   read_.clear();
   expires_at_ = 0;
   summaries_.clear();
-  no_room_ = false;
   closed_ = UINT64_MAX;
   closed_highest_ = 0;
   holders_ = claimed_ = without_time_ = 0;
@@ -141,8 +146,7 @@ void GetOperation::restart() {
 void GetOperation::resend() {
   if (stage_ == Stage::kExpiring) return ask_expiry();
   if (stage_ != Stage::kReading && stage_ != Stage::kPlacing) return;
-  no_room_ = stage_ == Stage::kReading && waits_for_room();
-  if (!summaries_.empty() && is_source_late()) set_source(summaries_.front().first);
+  if (!summaries_.empty() && is_source_late()) source_ = summaries_.front().first;
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (!reachable(i) || (stage_ == Stage::kReading && !is_compared(i))) continue;
     if (!replies_.agreed(i) && !replies_.failed(i)) {
@@ -165,7 +169,6 @@ void GetOperation::give_up() {
                 "too few replicas have confirmed whether the lifetime of the value is over: " +
                     who_answered(replies_.agreed_set(), replies_.failed_set(), compared()));
   }
-  if (no_room_) return fail(no_room_error());
   if (stage_ == Stage::kPlacing && lacks_room(majority())) return fail_for_room(placed_);
   const QuorumTally& tally = stage_ == Stage::kPlacing ? placed_ : replies_;
   ReplicaSet answered = tally.agreed_set();
@@ -247,6 +250,7 @@ void GetOperation::ask_leader() {
   if (wanted_ == ValueKind::kCausal) return fail(ErrorReply::kWrongType, wrong_type_text(false));
   pb::AtomicCommand command;
   command.add_steps()->set_kind(pb::AtomicStep::GET);
+  command.set_returned_bytes_max(record_bytes_max());
   go_on_as(AtomicTurn::As::kGet, ask_.read().key(), std::move(command));
 }
 
@@ -300,31 +304,33 @@ void GetOperation::note_late_record(uint32_t index, std::string record) {
   const std::string before = read_;
   join_in(index, std::move(record));
   const bool is_news = read_ != before;
-  if (is_news) {
-    write_back_.clear_message();
-    has_changed_result_ = true;
-    services().shared_repairs.forget(id());
-  }
+  if (is_news) write_back_.clear_message();
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if ((is_news || i == index) && replies_.agreed(i) && (holders_ >> i & 1) == 0) repair(i);
   }
 }
 
+GetReply reply_to_read(const RecordView& record, const Runtime& runtime,
+                       const ExpiryClock& expiry) {
+  GetReply reply;
+  if (record.version != storage::kNeverWritten) reply.version = record.version;
+  if (!reply.version) reply.read_at = runtime.clock();
+  reply.found = record.is_live(0);
+  reply.causal = record.has_siblings();
+  reply.is_atomic = bool{record.ballot};
+  reply.expires_at_ms = static_cast<int64_t>(record.expires_at());
+  if (reply.expires_at_ms != 0) reply.now_ms = static_cast<int64_t>(expiry.begin_ms().value_or(0));
+  return reply;
+}
+
 void GetOperation::tell_client() {
   const auto record = RecordView::parse(read_);
   assert(record.has_value());
-  GetReply reply;
-  if (record->version != storage::kNeverWritten) reply.version = record->version;
-  if (!reply.version) reply.read_at = runtime().clock();
-  reply.found = record->is_live(0);
-  reply.causal = record->has_siblings();
-  reply.is_atomic = bool{record->ballot};
+  GetReply reply = reply_to_read(*record, runtime(), services().expiry);
   if (expires_at_ != 0) {
     // Below a majority one replica's floor is enough. Its time is not: that promises nothing.
     const Expiry judged = judge_expiry();
     reply.found &= judged.past == 0 || majority().is_blocked_by(judged.ahead);
-    reply.expires_at_ms = static_cast<int64_t>(expires_at_);
-    reply.now_ms = static_cast<int64_t>(services().expiry.begin_ms().value_or(0));
   }
   if (reply.found && !takes(wanted_, reply.causal)) {
     return fail(ErrorReply::kWrongType, wrong_type_text(reply.causal));
@@ -332,9 +338,7 @@ void GetOperation::tell_client() {
   if (reply.found) reply.value_offset = read_.size() - record->value.size();
   const bool goes_on = awaited() != 0 && go_on_in_background(read_.size());
   if (wanted_ == ValueKind::kCausal) {
-    CausalReply causal = causal_reply(ask_.read().key(), *record);
-    causal.record_bytes = read_.size();
-    answer(std::move(causal));
+    answer(causal_reply(ask_.read().key(), *record));
   } else {
     reply.record = goes_on ? read_ : std::move(read_);
     answer(std::move(reply));
@@ -373,30 +377,17 @@ bool GetOperation::is_source_late() const {
   // This daemon's own reads do not get lost, but wait for others. To read the record elsewhere,
   // too, would make all of them slower.
   if (index_of(cluster().self) == source_) return silence >= kReadWaitMax;
-  // Likewise, a member that keeps sending large records has a queue of them.
-  const auto sending = services().sending_until.find(owner(*source_));
-  const bool has_queue =
-      sending != services().sending_until.end() && runtime().now.at < sending->second;
-  const size_t bytes = summaries_.front().second.left_out;
-  const Duration patience = carrying_time(bytes) + (has_queue ? kReadWaitMax : Duration(0));
-  // The next needs time, too. But on a link that is slow for all, it would only delay the first.
-  return silence >= std::min(patience, carrying_time(kValueBytesMax)) &&
-         services().fetches.is_overdue(runtime().now.at, bytes, silence, time_limit() * 3 / 5);
-}
-
-bool GetOperation::is_fetching() const {
-  return stage_ == Stage::kReading &&
-         (source_ ? awaits_source() && !is_source_guessed_ : replies_.agreed_set() == 0);
+  // It is busy with this record, or with those before it.
+  const Instant moved = std::max(moved_at(*source_).value_or(Instant()),
+                                 runtime().parcels.moved_at(cluster().address_of(owner(*source_))));
+  if (runtime().now.at - moved < kReadWaitMax) return false;
+  return silence >= carrying_time(summaries_.front().second.left_out);
 }
 
 void GetOperation::choose_source(ReplicaSet asked) {
   const auto self = index_of(cluster().self);
-  if (self && (asked >> *self & 1) != 0) return set_source(*self);  // needs no network
-  // A large record comes from the owner whose summary is first. That takes one more round trip, but
-  // to tell a silent source from one that is sending takes seconds.
-  is_source_guessed_ = runtime().large_records.bytes_of(ask_.read().key()) == 0;
-  source_.reset();
-  if (is_source_guessed_) source_ = static_cast<uint32_t>(std::countr_zero(asked));
+  // This daemon needs no network. Of the others, the first that tells the size is asked.
+  source_ = self && (asked >> *self & 1) != 0 ? self : std::nullopt;
 }
 
 void GetOperation::use_summaries() {
@@ -407,10 +398,12 @@ void GetOperation::use_summaries() {
       note_holder(index);
     } else if (auto record = completed(summary, read_)) {
       note_record(index, *std::move(record));
-    } else if (no_room_ || waits_for_room() || awaits_source()) {
+    } else if (!has_room_for(summary.record.size() + summary.left_out)) {
+      return;
+    } else if (awaits_source()) {
       summaries_.emplace_back(index, std::move(summary));
     } else {
-      set_source(index);
+      source_ = index;
       ask(index, true);
     }
   }
@@ -471,29 +464,9 @@ void GetOperation::repair(uint32_t index) {
   write_back(index);
 }
 
-std::optional<SharedRepairs::Repair> GetOperation::repair_to_share(uint32_t index) const {
-  const size_t value_bytes = storage::RecordView::parse(read_)->value.size();
-  if (is_self(index) || value_bytes <= runtime().config.summary_bytes_min) return std::nullopt;
-  return SharedRepairs::Repair{
-      .to = owner(index),
-      .epoch = epoch(),
-      .closed = write_back_.has_merge() ? write_back_.merge().closed() : closed_,
-      .head = read_.substr(0, read_.size() - value_bytes),
-      .key = ask_.read().key()};
-}
-
 void GetOperation::write_back(uint32_t index) {
-  SharedRepairs& shared = services().shared_repairs;
-  const Instant now = runtime().now.at;
-  auto repair = repair_to_share(index);
-  if (repair && shared.share(*repair, id(), now)) {
-    await(index);
-    return note_sent(index);
-  }
   if (!write_back_.has_merge()) write_back_ = repair_of(ask_.read().key(), read_, closed_);
   const pb::ReplicaStatus status = send_repair(index, write_back_);
-  if (repair && has_just_sent(index) && !has_changed_result_)
-    shared.on_sent(*std::move(repair), id(), now + kRetryDelayFirst + carrying_time(read_.size()));
   if (status == pb::PROMISED || status == pb::DISK_FULL) note_failed_write(index, status);
 }
 

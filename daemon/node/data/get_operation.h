@@ -19,6 +19,10 @@
 
 namespace torc::node {
 
+// What a reader is told of this record, which has not expired. Without the record itself.
+GetReply reply_to_read(const storage::RecordView& record, const Runtime& runtime,
+                       const ExpiryClock& expiry);
+
 class GetOperation final : public Operation {
  public:
   GetOperation(OperationServices& services, RequestId request_id, uint32_t partition,
@@ -26,10 +30,6 @@ class GetOperation final : public Operation {
 
   void on_merge_outcome(NodeId from, const MergeOutcome& outcome) override;
   void on_read_outcome(NodeId from, ReadOutcome outcome) override;
-  const std::string* key_to_read() const override { return &ask_.read().key(); }
-  bool is_fetching() const override;
-  // No summary leaves out siblings, so each owner sends them.
-  size_t copies_of_record() const override { return wanted_ == ValueKind::kCausal ? 3 : 1; }
 
  private:
   enum class Stage {
@@ -47,15 +47,13 @@ class GetOperation final : public Operation {
   void resend() override;
   void give_up() override;
   Level asked_level() const override { return level_; }
+  // The permit is its client's to take, in the order of its replies.
+  bool make_room(size_t bytes) override;
 
   // The owners whose records make up the result; the others only have to store it.
   ReplicaSet compared() const { return replies_.quorum().members(); }
   bool is_compared(uint32_t index) const { return (compared() >> index & 1) != 0; }
   void choose_source(ReplicaSet asked);
-  void set_source(uint32_t index) {
-    source_ = index;
-    is_source_guessed_ = false;
-  }
   bool awaits_source() const { return source_ && (expected() >> *source_ & 1) != 0; }
   // With the whole record, by what a summary tells of its size.
   bool is_source_late() const;
@@ -98,8 +96,6 @@ class GetOperation final : public Operation {
   void note_late_record(uint32_t index, std::string record);
   void repair(uint32_t index);
   void write_back(uint32_t index);
-  // Nullopt unless it takes a large value to another daemon.
-  std::optional<SharedRepairs::Repair> repair_to_share(uint32_t index) const;
   void note_failed_write(uint32_t index, pb::ReplicaStatus status);
   // Owners without room for the result may be a quorum by themselves. Then no quorum has it, and
   // the read begins again with these alone. False if they are not, or that was tried.
@@ -118,9 +114,7 @@ class GetOperation final : public Operation {
   uint64_t closed_ = UINT64_MAX;  // the lowest fence of the owners that replied (purge_fence.h)
   uint64_t closed_highest_ = 0;
   uint64_t fence_ = 0;              // the highest that has refused the result
-  bool is_source_guessed_ = false;  // it is another member, and has not been heard from
   std::optional<uint32_t> source_;  // the owner asked for the whole record last
-  bool no_room_ = false;            // for the whole record; it is asked for later
   std::vector<Summary> summaries_;  // not compared with a whole record yet
   ReplicaSet holders_ = 0;          // that replied with all of `read_`
   ReplicaSet claimed_ = 0;          // that have refused causal values, and are asked again
@@ -130,7 +124,6 @@ class GetOperation final : public Operation {
   ReplicaSet without_time_ = 0;
   bool is_atomic_ = false;  // an owner has said so
   bool reads_full_owners_ = false;
-  bool has_changed_result_ = false;  // after its answer: a reply may be about the former one
   QuorumTally replies_;
   QuorumTally placed_;
 };

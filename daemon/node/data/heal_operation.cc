@@ -12,10 +12,6 @@ namespace torc::node {
 
 using storage::RecordView;
 
-// A heal has the time to carry its value at this rate, 1 Mbit/s. If it gave up sooner, each try
-// would fill a slow link in vain.
-constexpr size_t kBytesPerMsMin = 128;
-
 HealOperation::HealOperation(OperationServices& services, RequestId request_id, uint32_t partition,
                              HealRequest request)
     : Operation(services, request_id, partition), member_(request.member) {
@@ -160,15 +156,11 @@ void HealOperation::compare() {
     is_equal = is_equal && is_same;
   }
   if (is_equal) return end_equal();
-  const size_t bytes = std::min(best.record.size() + best.left_out, kRecordBytesMax);
-  extend(std::chrono::milliseconds(bytes / kBytesPerMsMin));
   if (best.left_out == 0) return place();
   stage_ = Stage::kFetching;
   done_ &= ~(1u << source);
   asked_ = done_ | 1u << source;
-  if (bytes < LargeRecords::kReadTurnBytesMin) return ask(source, true);
-  wanted_bytes_ = bytes;
-  wait_for_room();
+  if (has_room_for(best.record.size() + best.left_out)) ask(source, true);
 }
 
 void HealOperation::place() {

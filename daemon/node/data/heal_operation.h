@@ -6,7 +6,6 @@
 
 #include <array>
 #include <string>
-#include <utility>
 
 #include "daemon/node/data/operation.h"
 
@@ -19,7 +18,6 @@ class HealOperation final : public Operation {
 
   void on_merge_outcome(NodeId from, const MergeOutcome& outcome) override;
   void on_read_outcome(NodeId from, ReadOutcome outcome) override;
-  size_t take_wanted_bytes() override { return std::exchange(wanted_bytes_, 0); }
 
  private:
   enum class Stage {
@@ -35,6 +33,7 @@ class HealOperation final : public Operation {
   void give_up() override;
   // To the Healer: an IntegerReply with the number of owners that were written to, or an error.
   void answer(Reply reply) override;
+  Semaphore& semaphore() const override { return runtime().permits.repairs; }
 
   ReplicaSet compared() const { return done_ & compared_; }
   bool is_waiting() const { return (asked_ & ~done_ & reachable()) != 0; }
@@ -60,7 +59,6 @@ class HealOperation final : public Operation {
   ReplicaSet done_ = 0;      // of those, as the stage goes
   ReplicaSet compared_ = 0;  // whose records make up the join; the others only get it
   uint32_t written_ = 0;
-  size_t wanted_bytes_ = 0;
   uint64_t closed_ = UINT64_MAX;  // the lowest fence of the owners that replied (purge_fence.h)
   uint64_t fence_ = 0;            // the highest that has refused the join
   std::array<ReadOutcome, kReplicasMax> records_{};

@@ -18,43 +18,47 @@ Operation::~Operation() {
   services_.repairs.bytes -= kept_bytes_;
 }
 
-void Operation::start(OperationId id) {
+void Operation::start(OperationId id, Instant began) {
   id_ = id;
-  deadline_ = runtime().now.at + time_limit();
+  deadline_ = began + time_limit();
   arm(runtime().now.at + kRetryDelayFirst);
   go_on();
 }
 
-void Operation::go_on() {
-  if (!finished_ && (epoch_ != 0 || !waits_for_room_)) advance();
+bool Operation::make_room(size_t bytes) {
+  if (waits_for_room()) return false;
+  // Twice as much if the record has grown, or one that keeps growing would never fit.
+  const size_t wanted = std::min(std::max(bytes, 2 * permit_.bytes()), kRecordBytesMax);
+  return semaphore().acquire(permit_, wanted, connection_of(request_), [this] {
+    retry_delay_ = kRetryDelayFirst / 2;
+    wake_after({});
+  });
 }
 
-void Operation::put_off() {
-  runtime().env.answer(request_, no_room_error());
-  finish();
+void Operation::on_large(size_t bytes) {
+  if (has_room_for(bytes)) wake_after({});
 }
 
-void Operation::on_room() {
-  waits_for_room_ = false;
-  retry_delay_ = kRetryDelayFirst;
-  arm(runtime().now.at + retry_delay_);
-  resend();
-  go_on();
+void Operation::follow_parcels() {
+  for (uint32_t i = 0; i < owner_count_; ++i) {
+    const std::optional<Instant> moved = is_awaited(i) && !is_self(i) ? moved_at(i) : std::nullopt;
+    const ReplicaSet owner = 1u << i;
+    if (!moved) {
+      carried_ |= carrying_ & owner;
+      continue;
+    }
+    carrying_ |= owner;
+    sent_at_[i] = runtime().now.at;
+    if (may_outlast_limit() && (carried_ & owner) == 0)
+      deadline_ = std::max(deadline_, *moved + time_limit());
+  }
 }
 
 void Operation::on_timer() {
   timer_ = 0;
   const Instant now = runtime().now.at;
-  if (now >= deadline_) {
-    if (redialled_for_) {
-      fail_unreachable();
-    } else if (waits_for_room_ && epoch_ == 0) {
-      fail(no_room_error());
-    } else {
-      give_up();
-    }
-    return;
-  }
+  follow_parcels();
+  if (now >= deadline_) return redialled_for_ ? fail_unreachable() : give_up();
   retry_delay_ = std::min(retry_delay_ * 2, kRetryDelayMax);
   arm(now + retry_delay_);
   is_resending_ = true;
@@ -72,10 +76,6 @@ void Operation::on_doubt_changed() {
   // Also when it ends: until then this daemon did not know which starts of the others count.
   if (epoch_ != 0) restart();
   go_on();
-}
-
-bool Operation::is_at_owner() const {
-  return contains(view().owners(partition_), cluster().self);
 }
 
 bool Operation::has_other_owners() const {
@@ -193,9 +193,11 @@ bool Operation::check_reachable(const Quorum& quorum) {
 }
 
 void Operation::note_round_trip(uint32_t index) {
-  const auto took =
-      std::chrono::duration_cast<std::chrono::microseconds>(runtime().now.at - sent_at_[index]);
-  runtime().metrics.replica_round_trips.add(static_cast<uint64_t>(took.count()), 1);
+  const Instant now = runtime().now.at;
+  const Duration took = now - sent_at_[index];
+  services_.round_trips.note(owners_[index], took, now);
+  runtime().metrics.replica_round_trips.add(
+      static_cast<uint64_t>(took / std::chrono::microseconds(1)), 1);
 }
 
 void Operation::fail_unreachable() {
@@ -215,7 +217,7 @@ bool Operation::note_refusal(uint32_t index, pb::ReplicaStatus status, uint64_t 
     default:
       return false;
   }
-  if (status == pb::BUSY && !waits_for_room_) refused_ |= 1u << index;
+  if (status == pb::BUSY && !waits_for_room()) refused_ |= 1u << index;
   if (epoch > view().epoch()) {
     services_.hooks.behind(cluster().address_of(owners_[index]), epoch);
   }
@@ -233,18 +235,16 @@ void Operation::hurry() {
 }
 
 void Operation::send(uint32_t index, pb::Envelope& message) {
-  const Address to = cluster().address_of(owners_[index]);
-  const size_t bytes = value_bytes(message);
-  const Backlog backlog = runtime().backlog(to, bytes);
   const Instant now = runtime().now.at;
   // To repeat a message that is still in the queue would make a slow link slower.
   if (is_resending_ && (expected() >> index & 1) != 0 &&
-      may_be_queued(backlog, now - sent_at_[index]))
+      now - sent_at_[index] <
+          std::min(services_.round_trips.limit(owners_[index], now), time_limit() / 2)) {
     return;
+  }
   await(index);
-  if (comes_in_time(backlog, bytes, time_for_message()) &&
-      runtime().send(to, Channel::kStream, message)) {
-    note_sent(index);
+  if (runtime().send(cluster().address_of(owners_[index]), Channel::kStream, message)) {
+    note_sent(index, now);
   } else {
     stream_lost_ |= 1u << index;
     sent_at_[index] = {};
@@ -253,7 +253,8 @@ void Operation::send(uint32_t index, pb::Envelope& message) {
 
 pb::ReplicaStatus Operation::send_read(uint32_t index, pb::Envelope& message) {
   pb::ReadRequest& read = *message.mutable_read();
-  if (waits_for_room_ && !read.summary()) return pb::OK;
+  if (waits_for_room() && !read.summary()) return pb::OK;
+  read.set_bytes_max(static_cast<uint32_t>(record_bytes_max()));
   read.set_operation(id_);
   read.set_epoch(epoch_);
   read.set_partition(partition_);
@@ -266,7 +267,8 @@ pb::ReplicaStatus Operation::send_read(uint32_t index, pb::Envelope& message) {
                                                                  .closed = read.closed(),
                                                                  .ballot = read.ballot(),
                                                                  .yields = read.yields(),
-                                                                 .summary = read.summary()});
+                                                                 .summary = read.summary(),
+                                                                 .bytes_max = read.bytes_max()});
   if (status == pb::PROMISED) return status;
   if (!note_refusal(index, status, view().epoch())) await(index);
   return pb::OK;
@@ -335,7 +337,8 @@ std::string Operation::who_answered(ReplicaSet answered, ReplicaSet failed,
   add(silent & refused_,
       " refused (busy, behind a slow link, without the time, or a disk that is full or in doubt)");
   const char* const silence = text.ends_with(" answered") ? " did not" : " did not answer";
-  add(silent & ~refused_, waits_for_room_ ? " could not be read: no room for the record" : silence);
+  add(silent & ~refused_,
+      waits_for_room() ? " could not be read: no room for the record" : silence);
   return text;
 }
 
@@ -372,6 +375,7 @@ bool Operation::go_on_in_background(size_t bytes) {
 
 void Operation::finish() {
   finished_ = true;
+  permit_ = {};
   runtime().deadlines.cancel(std::exchange(timer_, 0));
 }
 

@@ -1,7 +1,7 @@
 // Operation: one client request that waits for replicas, and what all kinds of request share: the
-// owners addressed, one timer, one answer. It answers its client exactly once, within the deadline.
-// Event handlers only record what happened; each kind decides in one place, advance(). Driven by
-// the Coordinator only.
+// owners addressed, one timer, one answer. It answers its client exactly once, within the deadline,
+// which begins anew while a large record of its own is crossing the network. Event handlers only
+// record what happened; each kind decides in one place, advance(). Driven by the Coordinator only.
 #pragma once
 
 #include <algorithm>
@@ -18,16 +18,15 @@
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/health_state.h"
+#include "daemon/node/base/round_trips.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/slot_table.h"
 #include "daemon/node/base/time_state.h"
-#include "daemon/node/data/fetch_meter.h"
 #include "daemon/node/data/missed_writes.h"
 #include "daemon/node/data/quorum_tally.h"
 #include "daemon/node/data/redialer.h"
 #include "daemon/node/data/replica.h"
 #include "daemon/node/data/request_rules.h"
-#include "daemon/node/data/shared_repairs.h"
 #include "daemon/node/data/topology_hooks.h"
 #include "daemon/node/time/clock_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
@@ -92,39 +91,9 @@ struct AtomicTurn {
 class Operation;
 // An operation, and what the Coordinator counts for it.
 struct OperationEntry {
-  enum class Purpose : uint8_t {
-    kOrdinary,
-    kStrict,         // it reads at a level that may need every owner
-    kRemote,         // it reads a huge record of which this daemon is no owner
-    kStrictRemote,   // likewise, and it is strict
-    kRewrite,        // it reads a value to give it another expiry, or writes it back
-    kStrictRewrite,  // likewise, and its read is strict
-    kCausal,         // a causal write: it reads all values of its key, and writes them back
-    kAtomic,         // it runs atomic commands, mostly for clients of other daemons
-    kPacedAtomic,    // likewise, and their desks have given them no turn for a large record
-    kHeal,
-  };
-
   std::unique_ptr<Operation> operation{};
-  bool running = true;     // its client waits
-  size_t bytes = 0;        // values and records held for it, while it is running
-  size_t value_bytes = 0;  // its turn among large writes: the size of its value or key
-  size_t key_bytes = 0;
-  Purpose purpose = Purpose::kOrdinary;
-  bool is_prompt = false;    // as in GetRequest
-  bool has_record = false;   // a whole one, that a replica has sent
-  bool is_fetching = false;  // its turn is counted in Line::fetching_bytes
-
-  uint32_t record_bytes_max = UINT32_MAX;  // as in GetRequest
-
-  size_t turn_bytes = 0;  // the room for a large record, which it has or waits for
-  size_t copies = 1;      // of the record in that room
-  uint64_t place = 0;     // in the line for that room; 0: it does not wait
-
-  size_t record_bytes() const { return turn_bytes / copies; }
-  bool is_remote() const {
-    return purpose == Purpose::kRemote || purpose == Purpose::kStrictRemote;
-  }
+  size_t bytes = 0;     // of the values that it was given
+  bool running = true;  // its client waits
 };
 using OperationTable = SlotTable<OperationEntry, 20>;
 
@@ -144,11 +113,7 @@ struct OperationServices {
   Part& owner;  // of the timers, whose cookies are slots of the table
   OperationTable& table;
   RepairBudget repairs{};
-  SharedRepairs shared_repairs{};
-  // By member that has sent a large record: when another of that size would have come at the
-  // latest.
-  std::map<NodeId, Instant> sending_until{};
-  FetchMeter fetches{};
+  RoundTrips round_trips{};
   std::map<std::string, CausalWrites> causal_writes{};  // by key
   std::vector<std::pair<RequestId, Reply>> pages{};     // for the Scanner
   std::vector<std::pair<RequestId, Reply>> healed{};    // for the Healer
@@ -162,8 +127,8 @@ class Operation {
   Operation(const Operation&) = delete;
   Operation& operator=(const Operation&) = delete;
 
-  // `id` is its current id in the table.
-  void start(OperationId id);
+  // `id` is its current id in the table. Its time counts from `began`.
+  void start(OperationId id, Instant began);
   // One replica's answer to the current attempt.
   virtual void on_merge_outcome(NodeId from, const MergeOutcome& outcome) = 0;
   virtual void on_read_outcome(NodeId from, ReadOutcome outcome) = 0;
@@ -180,49 +145,17 @@ class Operation {
   // A member was found alive or dead.
   void on_liveness_changed();
 
-  // There is no room for the record: it asks for no whole one until on_room(). Before start(), it
-  // does not begin until then.
-  void wait_for_room() { waits_for_room_ = true; }
-  void on_room();
-  // Ends it for GetRequest::record_bytes_max. That counts as no error: no client will see it.
-  void put_off();
-  // How long it has run; 0 before start().
-  Duration age() const {
-    return deadline_ == Instant{} ? Duration()
-                                  : runtime().now.at + time_limit() + extension_ - deadline_;
+  // Of a record that it may be sent.
+  size_t record_bytes_max() const {
+    return std::max({runtime().config.summary_bytes_min, permitted_bytes_, permit_.bytes()});
   }
-  // It has too little time left to begin with a large record, which `needs` so long if that is
-  // known. One that has hardly waited may always try.
-  bool is_late(Duration needs = {}) const {
-    const Duration fifth = time_limit() / 5;
-    return runtime().now.at + std::clamp(needs, fifth, 4 * fifth) > deadline_;
-  }
-  // Whether this daemon stores its key.
-  bool is_at_owner() const;
-  // How long that member has owed it a reply; 0 when it owes none.
-  Duration wait_for(NodeId member) const {
-    const auto index = index_of(member);
-    return index ? silence_of(*index) : Duration();
-  }
-  // Null unless it begins by reading a client's key.
-  virtual const std::string* key_to_read() const { return nullptr; }
-  // It waits for the whole record from a replica that is known to answer.
-  virtual bool is_fetching() const { return false; }
-  // How many copies of the record it has on their way or in memory at once.
-  virtual size_t copies_of_record() const { return 1; }
-  // While it reads: how large its record will be at least, whatever the owners hold.
-  virtual size_t bytes_to_build() const { return 0; }
-  // Once, if it waits for room before it asks for a record: the size of that. Else 0.
-  virtual size_t take_wanted_bytes() { return 0; }
+  // An owner has a larger one, and is asked again when there is room for it.
+  void on_large(size_t bytes);
 
   OperationId id() const { return id_; }
   RequestId request() const { return request_; }
   // The client has its answer, and the operation goes on within the repair budget.
   bool in_background() const { return kept_bytes_ != 0; }
-  // A majority has stored what it writes. It may wait for more, but no longer keeps them busy.
-  virtual bool is_on_majority() const { return false; }
-  // Too few owners are reachable. It sends nothing, and waits for the dead to answer.
-  bool is_redialling() const { return redialled_for_.has_value(); }
   // The operation has ended; the Coordinator erases it.
   bool finished() const { return finished_; }
 
@@ -234,10 +167,19 @@ class Operation {
   virtual void resend() = 0;
   virtual void give_up() = 0;
   virtual Duration time_limit() const { return request_timeout(view()); }
-  // It may take so much longer than that. Not for the requests of clients.
-  void extend(Duration time) {
-    if (time > extension_) deadline_ += time - std::exchange(extension_, time);
+  virtual bool may_outlast_limit() const { return true; }  // for a record that is on its way
+  Duration age() const { return runtime().now.at + time_limit() - deadline_; }
+
+  // Whether it may hold a record of this size. If not, it waits for a permit, or has ended.
+  bool has_room_for(size_t bytes) {
+    return std::min(bytes, kRecordBytesMax) <= record_bytes_max() || make_room(bytes);
   }
+  // By default it takes a permit of `semaphore()`, and resend() follows a wait for that.
+  virtual bool make_room(size_t bytes);
+  virtual Semaphore& semaphore() const { return runtime().permits.records; }
+  // Its client has a permit for so many bytes.
+  void set_permitted_bytes(size_t bytes) { permitted_bytes_ = bytes; }
+  bool waits_for_room() const { return permit_.is_waiting(); }
 
   Runtime& runtime() const { return services_.runtime; }
   const ClusterState& cluster() const { return services_.cluster; }
@@ -246,7 +188,6 @@ class Operation {
   const DiskState& disk() const { return services_.disk; }
   OperationServices& services() const { return services_; }
   const ClusterView& view() const { return *services_.cluster.view; }
-  bool waits_for_room() const { return waits_for_room_; }
   uint32_t partition() const { return partition_; }
   // The epoch that this attempt's requests are stamped with.
   uint64_t epoch() const { return epoch_; }
@@ -290,8 +231,8 @@ class Operation {
     awaited_ |= 1u << index;
   }
   void heard_from(uint32_t index) {
+    if (is_awaited(index) && sent_at_[index] != Instant{}) note_round_trip(index);
     awaited_ &= ~(1u << index);
-    if (is_timed() && sent_at_[index] != Instant{}) note_round_trip(index);
   }
   // Awaited; the message was sent, and their streams have not broken since.
   ReplicaSet expected() const { return awaited_ & ~stream_lost_; }
@@ -302,15 +243,18 @@ class Operation {
   // BEHIND, AHEAD, NOT_OWNER and BUSY are refusals: the owner has done nothing and may be asked
   // again. Asks for a newer view where there is one, and retries soon; false for any other status.
   bool note_refusal(uint32_t index, pb::ReplicaStatus status, uint64_t epoch);
-  // The owner is awaited from now on. On a stream that is behind, the message may be left to a
-  // later resend().
+  // The owner is awaited from now on. A resend() leaves out one whose answer is not late yet.
   void send(uint32_t index, pb::Envelope& message);
-  // As after a send() that has succeeded; and whether the last one has, in this instant.
-  void note_sent(uint32_t index) {
+  // As after a send() at that time.
+  void note_sent(uint32_t index, Instant at) {
+    await(index);
     stream_lost_ &= ~(1u << index);
-    sent_at_[index] = runtime().now.at;
+    sent_at_[index] = at;
   }
-  bool has_just_sent(uint32_t index) const { return sent_at_[index] == runtime().now.at; }
+  // As in Parcels::moved_at(), with this owner.
+  std::optional<Instant> moved_at(uint32_t index) const {
+    return runtime().parcels.moved_at(cluster().address_of(owners_[index]), id_);
+  }
   // Sends a ReadRequest of this attempt. This daemon's own replica is asked directly; PROMISED: it
   // refuses for good, and anything else is OK.
   pb::ReplicaStatus send_read(uint32_t index, pb::Envelope& message);
@@ -324,13 +268,13 @@ class Operation {
   Duration silence_of(uint32_t index) const;
   // Whether each owner whose reply is expected has owed it for so long.
   bool are_silent_for(Duration time) const;
-  // Into a ReadRequest or PageRequest, so that the owner sends nothing twice or too late.
+  // Into a ReadRequest or PageRequest, so that the owner sends nothing twice.
   template <typename Question>
   void tell_times(uint32_t index, Question& question) const {
     constexpr std::chrono::milliseconds kMs(1);
     const bool was_asked = (expected() >> index & 1) != 0;
     question.set_waited_ms(was_asked ? static_cast<uint32_t>(silence_of(index) / kMs) : 0);
-    question.set_age_ms(static_cast<uint32_t>((time_limit() - time_for_message()) / kMs));
+    question.set_age_ms(static_cast<uint32_t>(age() / kMs));
   }
 
   // "n2 n3 answered, n1 failed, n4 did not". Only those of `wanted` count as silent.
@@ -364,17 +308,14 @@ class Operation {
   void finish();
 
  private:
-  // advance(), unless it has ended, or waits for room to begin.
-  void go_on();
+  void go_on() {
+    if (!finished_) advance();
+  }
+  void follow_parcels();
   // Than when this attempt began.
   bool has_other_owners() const;
   void arm(Instant at);
-  // The time left. An extension is for carrying a record, not for filling a stream further.
-  Duration time_for_message() const { return std::min(deadline_ - runtime().now.at, time_limit()); }
   void fail_unreachable();
-  // One operation in eight, by Fibonacci hashing: the low bits of an id are its slot, and in calm
-  // times all have the first one.
-  bool is_timed() const { return id_ * 0x9e3779b97f4a7c15 >> 61 == 0; }
   void note_round_trip(uint32_t index);
 
   OperationServices& services_;
@@ -383,7 +324,6 @@ class Operation {
   const uint32_t partition_;
   bool finished_ = false;
   bool is_promised_ = false;
-  bool waits_for_room_ = false;
   bool is_resending_ = false;
   bool hurried_ = false;                   // a refusal has brought a retry forward
   std::optional<Quorum> redialled_for_{};  // while too few owners are reachable: what is needed
@@ -396,16 +336,20 @@ class Operation {
   ReplicaSet full_ = 0;
   ReplicaSet refused_ = 0;  // with BUSY, in this attempt
   ReplicaSet stream_lost_ = 0;
+  // Only the first parcel to or from an owner extends the deadline: it may be refused each time.
+  ReplicaSet carrying_ = 0;
+  ReplicaSet carried_ = 0;
   std::array<NodeId, kReplicasMax> owners_{};
   std::vector<NodeId> left_out_;
   std::array<Instant, kReplicasMax> sent_at_{};        // the latest message to each
   std::array<Instant, kReplicasMax> awaited_since_{};  // the first that is unanswered
   Instant redialling_until_{};
   Instant deadline_{};
-  Duration extension_{};
   Instant retry_at_{};
   Duration retry_delay_ = kRetryDelayFirst;
   size_t kept_bytes_ = 0;  // of the repair budget
+  size_t permitted_bytes_ = 0;
+  Permit permit_;
   Deadlines::Handle timer_ = 0;
 };
 

@@ -10,6 +10,15 @@
 
 namespace torc::node {
 
+storage::RecordView plain_record(const storage::Version& version, bool tombstone,
+                                 std::string_view value, uint64_t expires_at) {
+  // Without an expiry the record has no expiry register. An expiry stored earlier belongs to an
+  // older value and is void.
+  storage::RecordView record{.version = version, .tombstone = tombstone, .value = value};
+  if (expires_at != 0 && !tombstone) record.expiry = {version, version, expires_at};
+  return record;
+}
+
 PutOperation::PutOperation(OperationServices& services, RequestId request_id, uint32_t partition,
                            PutRequest request)
     : Operation(services, request_id, partition),
@@ -28,6 +37,17 @@ PutOperation::PutOperation(OperationServices& services, RequestId request_id, ui
   if (expiry_of_ && level_.kind == Level::kSloppy) level_ = {};
   if (request.expires_at_ms) expires_at_ = expiry_at(*request.expires_at_ms);
   merge_.mutable_merge()->set_key(std::move(request.key));
+}
+
+void PutOperation::take_over(const SentWrite& sent) {
+  taken_over_ = sent;
+  version_ = first_version_ = sent.version;
+  counted_from_ = sent.counted_from;
+  if (expires_in_ms_) expires_at_ = expiry_in(*expires_in_ms_, counted_from_);
+  merge_.mutable_merge()->set_record(make_record(version_));
+  needs_version_ = false;
+  was_taken_ = sent.owners == 0;
+  note_version_sent();
 }
 
 void PutOperation::advance() {
@@ -139,10 +159,7 @@ void PutOperation::resend() {
 }
 
 void PutOperation::succeed() {
-  answer(PutReply{.existed = has_existed(),
-                  .version = version_,
-                  .kept_by = kept_by(),
-                  .record_bytes = is_causal_ ? merge_.merge().record().size() : 0});
+  answer(PutReply{.existed = has_existed(), .version = version_, .kept_by = kept_by()});
   finish();
 }
 
@@ -237,10 +254,7 @@ std::string PutOperation::make_record(const storage::Version& version) {
                                      ? std::string_view(value_)
                                      : std::string_view(previous).substr(value_offset_);
 
-  // Without an expiry the record has no expiry register. An expiry stored earlier belongs to an
-  // older value and is void.
-  storage::RecordView record{.version = version, .tombstone = tombstone_, .value = value};
-  if (expires_at_ != 0 && !tombstone_) record.expiry = {version, version, expires_at_};
+  storage::RecordView record = plain_record(version, tombstone_, value, expires_at_);
   if (expiry_of_) {
     record.version = *expiry_of_;
     record.expiry = {version, *expiry_of_, expires_at_};
@@ -254,7 +268,7 @@ std::string PutOperation::make_record(const storage::Version& version) {
 void PutOperation::note_causal(bool replaces) {
   before_.existed |= replaces;
   stale_is_stored_ = true;
-  note_sent();
+  note_version_sent();
 }
 
 void PutOperation::keep_version(const storage::Version& version) {
@@ -274,8 +288,11 @@ void PutOperation::place() {
                  : expiry_of_     ? pb::MergeRequest::EXPIRY
                                   : pb::MergeRequest::WRITE);
   merge.set_closed(closed_);
+  const ReplicaSet have_it = std::exchange(taken_over_.owners, 0);
   for (uint32_t i = 0; i < owner_count(); ++i) {
-    if ((without_room_ >> i & 1) != 0) {
+    if ((have_it >> i & 1) != 0) {
+      note_sent(i, taken_over_.at);
+    } else if ((without_room_ >> i & 1) != 0) {
       tally_.fail(i);
     } else if (reachable(i)) {
       send_to(i);
@@ -286,7 +303,7 @@ void PutOperation::place() {
 void PutOperation::send_to(uint32_t index) {
   if (is_stand_in(index)) return send_to_stand_in(index);
   if (!is_self(index)) {
-    note_sent();
+    note_version_sent();
     send(index, merge_);
     return;
   }
@@ -316,11 +333,11 @@ void PutOperation::send_to(uint32_t index) {
     return note_promise();
   }
   if (note_refusal(index, status, view().epoch())) return;
-  note_sent();
+  note_version_sent();
   await(index);
 }
 
-void PutOperation::note_sent() {
+void PutOperation::note_version_sent() {
   if (sent_.empty() || sent_.back() != version_.hlc) sent_.push_back(version_.hlc);
 }
 
@@ -457,7 +474,7 @@ bool PutOperation::replace_full() {
 }
 
 void PutOperation::send_to_stand_in(uint32_t index) {
-  note_sent();
+  note_version_sent();
   if (!is_self(index)) {
     pb::Envelope message;
     *message.mutable_handoff() = merge_.merge();

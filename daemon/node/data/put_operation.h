@@ -6,12 +6,27 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "daemon/node/data/operation.h"
 #include "daemon/node/data/quorum_tally.h"
 
 namespace torc::node {
+
+// What a client's write stores. `expires_at`: 0 for never.
+storage::RecordView plain_record(const storage::Version& version, bool tombstone,
+                                 std::string_view value, uint64_t expires_at);
+
+// A write that a batch has sent already (batches/write_batches.h).
+struct SentWrite {
+  storage::Version version{};
+  uint64_t counted_from = 0;  // the time at which its lifetime begins
+  // The owners that it went to, by their places in the present list. Their replies are passed on.
+  // None: those count no more.
+  ReplicaSet owners = 0;
+  Instant at{};
+};
 
 class PutOperation : public Operation {
  public:
@@ -20,9 +35,8 @@ class PutOperation : public Operation {
 
   void on_merge_outcome(NodeId from, const MergeOutcome& outcome) override;
   void on_read_outcome(NodeId /*from*/, ReadOutcome /*outcome*/) override {}  // it sends none
-  bool is_on_majority() const override {
-    return stage_ == Stage::kPlacing && majority().is_met_by(tally_.agreed_set());
-  }
+  // Before start(): its first attempt is this one.
+  void take_over(const SentWrite& sent);
 
  protected:
   void advance() override;
@@ -72,8 +86,9 @@ class PutOperation : public Operation {
   void place();
   void send_to(uint32_t index);
   void send_to_stand_in(uint32_t index);
+  bool is_on_majority() const { return majority().is_met_by(tally_.agreed_set()); }
   // Some replica may have the record.
-  void note_sent();
+  void note_version_sent();
   // Not every owner that it was sent to has refused it, in this attempt or an earlier one.
   bool may_be_taken() const { return was_taken_ || tally_.agreed_set() != 0 || awaited() != 0; }
   // As in a quorum read, the newest record among the replies decides whether there was a value.
@@ -124,6 +139,7 @@ class PutOperation : public Operation {
   Replaced before_;                 // the newest that a replica had
   uint64_t past_ms_ = 0;            // the highest ExpiryClock::past_by() of the replies
   pb::Envelope merge_;              // the key and the record live in it
+  SentWrite taken_over_;            // until its attempt has begun
   Quorum quorum_;
   QuorumTally tally_;
   ReplicaSet stale_ = 0;         // owners that hold a newer version

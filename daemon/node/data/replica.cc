@@ -31,20 +31,44 @@ Symptom symptom_of_low(const DiskSpace& disk) {
   return disk.lacks_inodes ? Symptom::kLowInodes : Symptom::kLowSpace;
 }
 
-// Of the records that resumed merges read: some tens of milliseconds, worth a sync of their own.
-constexpr size_t kResumedBytesMax = 64 << 20;
-constexpr size_t kResumedMax = 64;  // if the next records are far larger than the last
+// What a deferred merge counts as at least: the record that it reads may be compressed.
+constexpr size_t kDeferredBytesMin = 1 << 20;
 
 }  // namespace
 
-void Replica::on_merge(pb::Envelope& message) {
+MergeOutcome MergeOutcome::of(const pb::MergeReply& reply) {
+  return {.status = reply.status(),
+          .epoch = reply.epoch(),
+          .stale = {reply.stale_hlc(), NodeId{reply.stale_node()}},
+          .before = {.existed = reply.existed(),
+                     .version = {reply.before_hlc(), NodeId{reply.before_node()}},
+                     .expiry = reply.before_expiry(),
+                     .expires_at = reply.before_expires_at()},
+          .expiry_floor = reply.expiry_floor()};
+}
+
+void MergeOutcome::write_to(pb::MergeReply& reply) const {
+  reply.set_status(status);
+  reply.set_epoch(epoch);
+  reply.set_stale_hlc(stale.hlc);
+  reply.set_stale_node(stale.node.value);
+  reply.set_existed(before.existed);
+  reply.set_before_expiry(before.expiry);
+  reply.set_before_expires_at(before.expires_at);
+  reply.set_expiry_floor(expiry_floor);
+  reply.set_before_hlc(before.version.hlc);
+  reply.set_before_node(before.version.node.value);
+}
+
+void Replica::on_merge(pb::Envelope& message, Permit permit) {
   pb::MergeRequest& request = *message.mutable_merge();
   const Address sender = Address::from_bytes(message.sender());
   pb::ReplicaStatus status =
-      check_peer(sender, request.epoch(), request.partition(), request.key(), true);
+      check_peer(sender, request.epoch(), request.partition(), request.key());
   MergeCommand command{.kind = request.kind(),
                        .closed = request.closed(),
                        .alive_until = request.alive_until(),
+                       .key = std::move(*request.mutable_key()),
                        .record = std::move(*request.mutable_record())};
   if (status == pb::OK) {
     const auto record = storage::RecordView::parse(command.record);
@@ -58,36 +82,26 @@ void Replica::on_merge(pb::Envelope& message) {
         command.is_claim = !record->ballot;
         if (command.is_claim) command.version = {};
       }
-      status = check_write(request.key(), command);
+      status = take_merge({.operation = request.operation(),
+                           .partition = request.partition(),
+                           .epoch = request.epoch(),
+                           .reply_to = sender,
+                           .permit = std::move(permit)},
+                          std::move(command));
     } else {
       ++runtime_.metrics.replica_refusals;
       status = pb::STORAGE_ERROR;
     }
   }
-  if (status != pb::OK) {
-    reply_merge(sender, request.operation(), refused_merge(status));
-    return;
-  }
-  Pending pending{.is_merge = true,
-                  .is_of_client = command.kind == pb::MergeRequest::WRITE,
-                  .operation = request.operation(),
-                  .partition = request.partition(),
-                  .bytes = request.key().size() + command.record.size(),
-                  .version = command.version,
-                  .epoch = request.epoch(),
-                  .sender_closed = command.closed,
-                  .reply_to = sender};
-  if (!asked_.insert(key_of(pending)).second) return;  // the first will be answered
-  const uint64_t cookie = admit(std::move(pending));
-  command.key = std::move(*request.mutable_key());
-  submit_merge(cookie, request.partition(), std::move(command));
+  if (status != pb::OK) reply_merge(sender, request.operation(), refused_merge(status));
 }
 
 void Replica::on_read(pb::Envelope& message) {
   pb::ReadRequest& request = *message.mutable_read();
   const Address sender = Address::from_bytes(message.sender());
   pb::ReplicaStatus status =
-      check_peer(sender, request.epoch(), request.partition(), request.key(), false);
+      check_peer(sender, request.epoch(), request.partition(), request.key());
+  if (status == pb::OK) status = check_room(false);
   const storage::Version ballot{request.ballot(), NodeId{message.from()}};
   if (status == pb::OK)
     status = prepare_read(request.key(), request.closed(), ballot, request.yields());
@@ -97,22 +111,19 @@ void Replica::on_read(pb::Envelope& message) {
     return;
   }
   Pending pending{.summary = request.summary(),
+                  .yields = request.yields(),
                   .operation = request.operation(),
                   .partition = request.partition(),
+                  .epoch = request.epoch(),
                   .waited = std::chrono::milliseconds(request.waited_ms()),
-                  .age = std::chrono::milliseconds(request.age_ms()),
                   .bytes = request.key().size(),
                   .expires_at = request.expires_at(),
-                  .ballot = request.ballot(),
+                  .ballot = ballot ? ballot : storage::Version(),
+                  .bytes_max = request.bytes_max(),
                   .reply_to = sender};
-  // As tell_read() would find, after the work of reading a large record.
-  const size_t known_bytes = pending.summary ? 0 : seen_bytes(request.key());
-  if (known_bytes > 0 && is_on_its_way(pending, known_bytes)) return;
   if (!asked_.insert(key_of(pending)).second) return;  // the first will be answered
-  storage::ReadRecord read{.partition = request.partition(),
-                           .key = std::move(*request.mutable_key()),
-                           .in_order = bool{ballot}};
-  submit_read(std::move(pending), std::move(read));
+  ++runtime_.metrics.replica_reads;
+  submit_read(admit(std::move(pending)), std::move(*request.mutable_key()));
 }
 
 void Replica::on_page(const pb::Envelope& message) {
@@ -136,7 +147,6 @@ void Replica::on_page(const pb::Envelope& message) {
                   .operation = request.operation(),
                   .partition = request.partition(),
                   .waited = std::chrono::milliseconds(request.waited_ms()),
-                  .age = std::chrono::milliseconds(request.age_ms()),
                   .reply_to = sender};
   if (!asked_.insert(key_of(pending)).second) return;  // the first will be answered
   const uint64_t cookie = admit(std::move(pending));
@@ -145,42 +155,33 @@ void Replica::on_page(const pb::Envelope& message) {
 
 pb::ReplicaStatus Replica::merge_local(uint64_t operation, uint64_t epoch, uint32_t partition,
                                        MergeCommand command) {
-  pb::ReplicaStatus status = check_stamp(epoch, partition);
-  if (status == pb::OK) status = check_room(true);
-  if (status == pb::OK) status = check_write(command.key, command);
+  const pb::ReplicaStatus status = check_stamp(epoch, partition);
   if (status != pb::OK) return status;
-  const uint64_t cookie = admit({.is_merge = true,
-                                 .is_of_client = command.kind == pb::MergeRequest::WRITE,
-                                 .local = true,
-                                 .operation = operation,
-                                 .partition = partition,
-                                 .bytes = command.key.size() + command.record.size(),
-                                 .version = command.version,
-                                 .epoch = epoch,
-                                 .sender_closed = command.closed});
-  submit_merge(cookie, partition, std::move(command));
-  return pb::OK;
+  return take_merge({.local = true, .operation = operation, .partition = partition, .epoch = epoch},
+                    std::move(command));
 }
 
 pb::ReplicaStatus Replica::read_local(uint64_t operation, uint64_t epoch, uint32_t partition,
                                       ReadCommand command) {
   pb::ReplicaStatus status = check_stamp(epoch, partition);
-  if (status == pb::OK) status = check_room(false, seen_bytes(command.key));
+  if (status == pb::OK) status = check_room(false);
   if (status == pb::OK) {
     status =
         prepare_read(command.key, command.closed, {command.ballot, cluster_.self}, command.yields);
   }
   if (status != pb::OK) return status;
-  const Pending pending{.local = true,
-                        .summary = command.summary,
-                        .operation = operation,
-                        .partition = partition,
-                        .bytes = command.key.size(),
-                        .expires_at = command.expires_at,
-                        .ballot = command.ballot};
-  submit_read(
-      pending,
-      {.partition = partition, .key = std::move(command.key), .in_order = command.ballot != 0});
+  ++runtime_.metrics.replica_reads;
+  submit_read(admit({.local = true,
+                     .summary = command.summary,
+                     .yields = command.yields,
+                     .operation = operation,
+                     .partition = partition,
+                     .epoch = epoch,
+                     .bytes = command.key.size(),
+                     .expires_at = command.expires_at,
+                     .ballot = {command.ballot, command.ballot != 0 ? cluster_.self : NodeId()},
+                     .bytes_max = command.bytes_max}),
+              std::move(command.key));
   return pb::OK;
 }
 
@@ -199,9 +200,12 @@ pb::ReplicaStatus Replica::read_page_local(const pb::PageRequest& request) {
 uint64_t Replica::key_of(const Pending& request) {
   // The versions of one operation's merges differ, and a read has none; a summary is another read.
   const std::array<uint64_t, 6> parts{
-      request.operation,   std::hash<Address>()(request.reply_to),
-      request.ballot,      request.expires_at,
-      request.version.hlc, uint64_t{request.is_merge} * 2 + request.summary};
+      request.operation,
+      std::hash<Address>()(request.reply_to),
+      request.ballot.hlc,
+      request.expires_at,
+      request.version.hlc,
+      request.bytes_max * 4 + uint64_t{request.is_merge} * 2 + request.summary};
   return XXH3_64bits(parts.data(), sizeof parts);
 }
 
@@ -221,9 +225,35 @@ Replica::Pending Replica::release(uint64_t cookie) {
   return request;
 }
 
-void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command,
-                           bool is_resumed) {
-  if (!is_resumed) ++runtime_.metrics.replica_merges;
+pb::ReplicaStatus Replica::take_merge(Pending request, MergeCommand command) {
+  request.is_merge = true;
+  request.is_of_client = command.kind == pb::MergeRequest::WRITE;
+  request.bytes = command.key.size() + command.record.size();
+  request.version = command.version;
+  request.sender_closed = command.closed;
+  const size_t bytes = request.bytes;
+  Semaphore& writes = runtime_.permits.writes;
+  const bool waits = runtime_.is_large(bytes) && !writes.has_room(bytes, request.sender());
+  pb::ReplicaStatus status = check_room(true, bytes);
+  if (status == pb::OK && !waits) status = check_write(command.key, command);
+  if (status != pb::OK) return status;
+  if (!request.local && !asked_.insert(key_of(request)).second) return pb::OK;  // as the first
+  ++runtime_.metrics.replica_merges;
+  if (waits) {
+    wait_for_disk(admit(std::move(request)), std::move(command), bytes);
+    return pb::OK;
+  }
+  if (runtime_.is_large(bytes)) writes.acquire(request.disk_permit, bytes, request.sender(), {});
+  const bool may_be_deferred =
+      !command.ballot && !command.is_causal && command.record.size() < storage::kLargeRecordBytes &&
+      (command.kind == pb::MergeRequest::WRITE || command.kind == pb::MergeRequest::REPAIR);
+  storage::MergeRecord merge = begin_merge(request.partition, std::move(command));
+  merge.may_be_deferred = may_be_deferred;
+  runtime_.submit(*this, admit(std::move(request)), std::move(merge));
+  return pb::OK;
+}
+
+storage::MergeRecord Replica::begin_merge(uint32_t partition, MergeCommand command) {
   ++writes_[partition % writes_.size()];
   const bool is_clients =
       command.kind == pb::MergeRequest::WRITE || command.kind == pb::MergeRequest::EXPIRY;
@@ -233,31 +263,29 @@ void Replica::submit_merge(uint64_t cookie, uint32_t partition, MergeCommand com
                           : storage::Origin::kRepair;
   const bool must_be_held = may_be_purged(partition, command);
   take_disk_room(command.record.size());
-  // A small one may lose to a large one; the result tells.
-  const bool brings_large = command.record.size() >= storage::kLargeRecordBytes;
-  const bool was_large = brings_large || seen_bytes(command.key) > 0;
-  if (brings_large || !was_large) runtime_.large_records.note(command.key, command.record.size());
-  const bool is_plain =
-      !command.ballot && !command.is_causal &&
-      (command.kind == pb::MergeRequest::WRITE || command.kind == pb::MergeRequest::REPAIR);
-  runtime_.submit(
-      *this, cookie,
-      storage::MergeRecord{.partition = partition,
-                           .key = std::move(command.key),
-                           .record = std::move(command.record),
-                           .now_ms = std::max(expiry_.past_ms(), expiry_.floor()),
-                           .origin = origin,
-                           .must_be_held = must_be_held,
-                           .is_large = was_large,
-                           .may_be_deferred = is_plain && !brings_large && !is_resumed});
+  // Only a deletion asks whether the old value had expired.
+  const uint64_t now_ms = command.is_deletion ? std::max(expiry_.past_ms(), expiry_.floor()) : 0;
+  return {.partition = partition,
+          .key = std::move(command.key),
+          .record = std::move(command.record),
+          .now_ms = now_ms,
+          .origin = origin,
+          .must_be_held = must_be_held};
 }
 
-void Replica::submit_read(Pending request, storage::ReadRecord read) {
-  read.seen_bytes = seen_bytes(read.key);
-  request.lane = storage::read_lane(read.seen_bytes);
-  if (request.summary) read.record_bytes_max = runtime_.config.summary_bytes_min;
-  ++runtime_.metrics.replica_reads;
-  runtime_.submit(*this, admit(std::move(request)), std::move(read));
+void Replica::submit_read(uint64_t cookie, std::string key) {
+  const Pending& request = *pending_.find(cookie);
+  const size_t small = runtime_.config.summary_bytes_min;
+  runtime_.submit(
+      *this, cookie,
+      storage::ReadRecord{
+          .partition = request.partition,
+          .key = std::move(key),
+          .in_order = bool{request.ballot},
+          .record_bytes_max = request.summary ? small : std::max(small, request.seen_bytes),
+          .seen_bytes = request.lane == storage::Lane::kHugeReads    ? storage::kHugeRecordBytes
+                        : request.lane == storage::Lane::kLargeReads ? storage::kLargeRecordBytes
+                                                                     : 0});
 }
 
 void Replica::submit_page(uint64_t cookie, const pb::PageRequest& request) {
@@ -271,20 +299,25 @@ void Replica::submit_page(uint64_t cookie, const pb::PageRequest& request) {
 
 void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   if (auto* const merge = std::get_if<storage::MergeDeferred>(&result.value)) {
-    deferred_.push_back({cookie, std::move(*merge)});
-    return resume_merges();
+    const Pending& request = *pending_.find(cookie);
+    MergeCommand command{
+        .kind = request.is_of_client ? pb::MergeRequest::WRITE : pb::MergeRequest::REPAIR,
+        .closed = request.sender_closed,
+        .key = std::move(merge->key),
+        .record = std::move(merge->record)};
+    // A malformed one is for storage to refuse.
+    command.describe(storage::RecordView::parse(command.record).value_or(storage::RecordView()));
+    return wait_for_disk(cookie, std::move(command),
+                         std::max(merge->stored_bytes, kDeferredBytesMin));
   }
   Pending request = release(cookie);
-  if (request.is_merge) ++writes_[request.partition % writes_.size()];
-  constexpr int kSmoothing = 32;
-  disk_.storage_wait += (runtime_.now.at - request.since - disk_.storage_wait) / kSmoothing;
-  ++disk_.storage_waits;
-
-  watch_disk(request, result.status);
+  watch_disk(request.since, request.is_merge, result.status);
   if (!request.is_merge) disk_.note_read(request.partition, result.status, false);
   if (request.is_merge) {
-    finish_merge(request, result);
-    if (request.is_resumed) on_resumed_done(result);
+    Result<storage::MergeRecordResult> merged = std::unexpected(result.status);
+    if (result.status.ok()) merged = std::get<storage::MergeRecordResult>(result.value);
+    tell_merge(request,
+               end_merge(request.partition, request.version, request.is_of_client, merged));
   } else if (request.lane == storage::Lane::kScans) {
     finish_page(request, result);
   } else {
@@ -292,7 +325,10 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
   }
 }
 
-void Replica::watch_disk(const Pending& request, const Status& status) {
+void Replica::watch_disk(Instant since, bool is_merge, const Status& status) {
+  constexpr int kSmoothing = 32;
+  disk_.storage_wait += (runtime_.now.at - since - disk_.storage_wait) / kSmoothing;
+  ++disk_.storage_waits;
   Conditions& conditions = runtime_.conditions;
   // The first error is the one to show.
   const auto raise = [&](Symptom symptom) {
@@ -303,7 +339,7 @@ void Replica::watch_disk(const Pending& request, const Status& status) {
       return;
     case StatusCode::kOk:
       if (runtime_.now.at - failed_at_ > kErrorShown) conditions.clear(Symptom::kStorageErrors);
-      if (request.is_merge) conditions.clear(Symptom::kWriteFoundNoSpace);
+      if (is_merge) conditions.clear(Symptom::kWriteFoundNoSpace);
       return;
     case StatusCode::kDiskFull:
       return raise(Symptom::kWriteFoundNoSpace);
@@ -314,25 +350,30 @@ void Replica::watch_disk(const Pending& request, const Status& status) {
 }
 
 void Replica::finish_read(Pending request, storage::StorageResult& result) {
-  if (!result.status.ok()) {
-    const auto* large = std::get_if<storage::RecordSeemsLarge>(&result.value);
-    if (large != nullptr && seen_bytes(large->key) == 0)
-      runtime_.large_records.note(large->key, std::min(large->bytes, kRecordBytesMax));
-    return tell_read(request, {}, {.status = refusal_of(result.status), .epoch = own_epoch()});
+  if (auto* const large = std::get_if<storage::RecordSeemsLarge>(&result.value)) {
+    request.lane = storage::read_lane(large->bytes);
+    if (!request.local) asked_.insert(key_of(request));
+    return resume_read(admit(std::move(request)), std::move(large->key));
   }
+  if (!result.status.ok())
+    return tell_read(request, {}, {.status = refusal_of(result.status), .epoch = own_epoch()});
   auto& read = std::get<storage::ReadRecordResult>(result.value);
-  const size_t bytes = read.record.size() + read.left_out;
-  if (storage::read_lane(bytes) != request.lane) runtime_.large_records.note(read.key, bytes);
+  const size_t bytes = read.record.size() + (request.summary ? 0 : read.left_out);
+  if (request.bytes_max != 0 && bytes > request.bytes_max)
+    return tell_read(request, {}, {.status = pb::LARGE, .epoch = own_epoch(), .left_out = bytes});
+  if (is_on_its_way(request, pb::Envelope::kReadReply, bytes)) return;
+  if (runtime_.is_large(bytes) && bytes > request.seen_bytes)
+    return read_large(std::move(request), std::move(read.key), bytes);
   // A malformed one is the coordinator's to refuse.
   const auto record = storage::RecordView::parse(read.record).value_or(storage::RecordView());
   const uint64_t expires_at = record.expires_at();
   const bool is_atomic = record.ballot || record.claimed_at != 0;
-  if (request.ballot != 0 && record.has_siblings()) promises_.note_causal(read.key, request.ballot);
+  if (request.ballot && record.has_siblings()) promises_.note_causal(read.key, request.ballot.hlc);
   ReadOutcome outcome{.epoch = own_epoch(),
                       .record = std::move(read.record),
                       .left_out = read.left_out,
                       .is_atomic = is_atomic};
-  if (request.ballot != 0 && record.tombstone && !record.ballot) {
+  if (request.ballot && record.tombstone && !record.ballot) {
     // The search takes time, and the client of an older deletion has its answer.
     const int64_t age_ms =
         storage::Hlc::to_ms(runtime_.clock()) - storage::Hlc::to_ms(record.version.hlc);
@@ -361,8 +402,7 @@ void Replica::finish_page(const Pending& request, storage::StorageResult& result
   }
   size_t bytes = 0;
   for (const auto& [key, record] : outcome.page.keys) bytes += key.size() + record.size();
-  if (is_on_its_way(request, bytes)) return;
-  if (is_too_late(request, bytes)) outcome = {.status = pb::BUSY, .epoch = own_epoch()};
+  if (is_on_its_way(request, pb::Envelope::kPageReply, bytes)) return;
   if (request.local) {
     sink_->on_local_page(request.operation, std::move(outcome));
   } else {
@@ -385,7 +425,7 @@ void Replica::on_expiry_clock() {
   }
 }
 
-void Replica::tell_read(const Pending& request, const std::string& key, ReadOutcome outcome) {
+void Replica::tell_read(Pending& request, const std::string& key, ReadOutcome outcome) {
   if (outcome.status == pb::OK) {
     outcome.expiry_floor = expiry_.floor();
     outcome.expiry_time = expiry_.now_ms().value_or(0);
@@ -394,13 +434,10 @@ void Replica::tell_read(const Pending& request, const std::string& key, ReadOutc
     outcome.is_atomic = outcome.is_atomic || promises_.has_accepted(key, request.closed);
     outcome.closed = request.closed;
   }
-  if (is_on_its_way(request, outcome.record.size())) return;
-  if (is_too_late(request, outcome.record.size()))
-    outcome = {.status = pb::BUSY, .epoch = own_epoch()};
   if (request.local) {
     sink_->on_local_read(request.operation, std::move(outcome));
   } else {
-    reply_read(request.reply_to, request.operation, std::move(outcome));
+    reply_read(request.reply_to, request.operation, std::move(outcome), std::move(request.permit));
   }
 }
 
@@ -446,11 +483,12 @@ pb::ReplicaStatus Replica::check_stamp(uint64_t epoch, uint32_t partition) const
   return owns ? pb::OK : pb::NOT_OWNER;
 }
 
-pb::ReplicaStatus Replica::check_room(bool is_write, size_t read_bytes) const {
-  const bool has_room = pending_.size() < runtime_.config.replica_requests_max &&
-                        pending_bytes_ < runtime_.config.replica_bytes_max;
-  if (!has_room) return pb::BUSY;
-  return is_write || (!is_late(storage::read_lane(read_bytes)) && can_read()) ? pb::OK : pb::BUSY;
+pb::ReplicaStatus Replica::check_room(bool is_write, size_t bytes) const {
+  // Large writes leave a half to the small ones.
+  const size_t bytes_max = runtime_.config.replica_bytes_max / (runtime_.is_large(bytes) ? 2 : 1);
+  if (pending_.size() >= runtime_.config.replica_requests_max || pending_bytes_ >= bytes_max)
+    return pb::BUSY;
+  return is_write || (!is_late(storage::Lane::kReads) && can_read()) ? pb::OK : pb::BUSY;
 }
 
 pb::ReplicaStatus Replica::check_page_room() const {
@@ -465,7 +503,7 @@ bool Replica::is_late(storage::Lane lane) const {
 }
 
 pb::ReplicaStatus Replica::check_peer(const Address& sender, uint64_t epoch, uint32_t partition,
-                                      const std::string& key, bool is_write) {
+                                      const std::string& key) {
   if (epoch > own_epoch()) {
     hooks_.behind(sender, epoch);
     return pb::AHEAD;
@@ -476,8 +514,7 @@ pb::ReplicaStatus Replica::check_peer(const Address& sender, uint64_t epoch, uin
     ++runtime_.metrics.replica_refusals;
     return pb::STORAGE_ERROR;
   }
-  const pb::ReplicaStatus status = check_stamp(epoch, partition);
-  return status == pb::OK ? check_room(is_write, is_write ? 0 : seen_bytes(key)) : status;
+  return check_stamp(epoch, partition);
 }
 
 pb::ReplicaStatus Replica::prepare_read(const std::string& key, uint64_t closed,
@@ -554,84 +591,90 @@ bool Replica::may_be_purged(uint32_t partition, const MergeCommand& command) con
   return record && storage::oldest_hlc(*record) <= fence_.closed();
 }
 
-// ---- How a Replica goes on with merges that storage has deferred. Epochs, fences and promises
-// have overtaken them, so each is checked again like a message that arrives only now.
+// ---- How a Replica goes on with requests that have waited for a permit. Epochs, fences and
+// promises have overtaken them, so each is checked again like a message that arrives only now.
 
-void Replica::resume_merges() {
-  while (!deferred_.empty() && resumed_ < kResumedMax &&
-         resumed_ * resumed_bytes_each_ < kResumedBytesMax) {
-    auto [cookie, merge] = std::move(deferred_.front());
-    deferred_.pop_front();
-    Pending& request = *pending_.find(cookie);
-    MergeCommand command{
-        .kind = request.is_of_client ? pb::MergeRequest::WRITE : pb::MergeRequest::REPAIR,
-        .closed = request.sender_closed,
-        .key = std::move(merge.key),
-        .record = std::move(merge.record)};
-    // A malformed one is for storage to refuse.
-    command.describe(storage::RecordView::parse(command.record).value_or(storage::RecordView()));
-    const bool is_late = runtime_.now.at - request.since > request_timeout(*cluster_.view);
-    pb::ReplicaStatus status = is_late ? pb::BUSY : check_stamp(request.epoch, request.partition);
-    if (status == pb::OK) status = check_write(command.key, command);
-    if (status != pb::OK) {
-      tell_merge(release(cookie), refused_merge(status));
-      continue;
-    }
-    request.is_resumed = true;
-    ++resumed_;
-    submit_merge(cookie, request.partition, std::move(command), true);
-  }
+void Replica::wait_for_disk(uint64_t cookie, MergeCommand command, size_t bytes) {
+  Pending& request = *pending_.find(cookie);
+  request.held = std::make_unique<MergeCommand>(std::move(command));
+  request.disk_permit = {};
+  const auto go_on = [this, cookie] { resume_merge(cookie); };
+  if (runtime_.permits.writes.acquire(request.disk_permit, bytes, request.sender(), go_on)) go_on();
 }
 
-void Replica::on_resumed_done(const storage::StorageResult& result) {
-  --resumed_;
-  if (const auto* const merged = std::get_if<storage::MergeRecordResult>(&result.value))
-    resumed_bytes_each_ = std::max<size_t>(merged->read_bytes, resumed_bytes_each_ / 8 * 7);
-  resume_merges();
-  if (resumed_ == 0) resumed_bytes_each_ = kRecordBytesMax;  // the next ones may be of any size
+pb::ReplicaStatus Replica::check_resumed(const Pending& request) {
+  const bool is_awaited = runtime_.now.at - request.since < request_timeout(*cluster_.view);
+  return is_awaited ? check_stamp(request.epoch, request.partition) : pb::BUSY;
+}
+
+void Replica::resume_merge(uint64_t cookie) {
+  Pending& request = *pending_.find(cookie);
+  const std::unique_ptr<MergeCommand> command = std::move(request.held);
+  pb::ReplicaStatus status = check_resumed(request);
+  if (status == pb::OK) status = check_write(command->key, *command);
+  if (status != pb::OK) return tell_merge(release(cookie), refused_merge(status));
+  runtime_.submit(*this, cookie, begin_merge(request.partition, std::move(*command)));
+}
+
+void Replica::read_large(Pending request, std::string key, size_t bytes) {
+  request.seen_bytes = bytes;
+  request.lane = storage::read_lane(bytes);
+  request.permit = {};
+  if (!request.local) asked_.insert(key_of(request));
+  const uint64_t cookie = admit(std::move(request));
+  Pending& admitted = *pending_.find(cookie);
+  const auto go_on = [this, cookie, asked = std::move(key)] { resume_read(cookie, asked); };
+  // An operation of this daemon has a permit of its own.
+  if (admitted.local ||
+      runtime_.permits.serving.acquire(admitted.permit, bytes, admitted.sender(), go_on))
+    go_on();
+}
+
+void Replica::resume_read(uint64_t cookie, std::string key) {
+  const Pending& request = *pending_.find(cookie);
+  pb::ReplicaStatus status = can_read() ? check_resumed(request) : pb::BUSY;
+  if (status == pb::OK) status = prepare_read(key, 0, request.ballot, request.yields);
+  if (status == pb::OK) return submit_read(cookie, std::move(key));
+  Pending refused = release(cookie);
+  tell_read(refused, key, {.status = status, .epoch = own_epoch(), .promised = promised()});
 }
 
 // ---- How a Replica answers other daemons.
 
-bool Replica::is_on_its_way(const Pending& request, size_t bytes) const {
+bool Replica::is_on_its_way(const Pending& request, pb::Envelope::MessageCase kind,
+                            size_t bytes) const {
   if (request.waited == Duration(0)) return false;
   return request.waited < carrying_time(bytes) ||
-         may_be_queued(runtime_.backlog(request.reply_to, bytes), request.waited);
-}
-
-bool Replica::is_too_late(const Pending& request, size_t bytes) const {
-  if (request.local || bytes == 0) return false;
-  return !comes_in_time(runtime_.backlog(request.reply_to, bytes), bytes,
-                        request_timeout(*cluster_.view) - request.age);
+         runtime_.parcels.is_on_offer(request.reply_to, kind, request.operation);
 }
 
 pb::ReplicaStatus Replica::refusal_of(const Status& status) {
   return status.code() == StatusCode::kBusy ? pb::BUSY : pb::STORAGE_ERROR;
 }
 
-void Replica::finish_merge(const Pending& request, const storage::StorageResult& result) {
-  MergeOutcome outcome{.status = refusal_of(result.status), .epoch = own_epoch()};
-  if (result.status.ok()) {
-    const auto& merged = std::get<storage::MergeRecordResult>(result.value);
-    if (merged.key) runtime_.large_records.note(*merged.key, merged.record_bytes);
-    outcome.before = {merged.existed, merged.before, merged.before_expiry,
-                      merged.before_expires_at};
-    if (merged.before && merged.before != merged.stored) {
-      deletions_.add(merged.stored, outcome.before);
-    } else if (merged.before && merged.before == request.version && request.is_of_client) {
-      outcome.before = deletions_.find(request.version);
-    }
-    if (merged.before) outcome.expiry_floor = expiry_.floor();
-    // A record with only an expiry has no value version, so it cannot be STALE.
-    const bool stale = request.version && merged.stored > request.version;
-    outcome.status = merged.wrong_type ? pb::WRONG_TYPE : stale ? pb::STALE : pb::OK;
-    if (stale) outcome.stale = merged.stored;
-    if (merged.refused) {
-      outcome = {.status = pb::OUTDATED, .epoch = own_epoch(), .stale = {fence_.closed(), {}}};
-    }
-    if (merged.outvoted) outcome = refused_merge(pb::PROMISED);
+MergeOutcome Replica::end_merge(uint32_t partition, const storage::Version& version,
+                                bool is_of_client,
+                                const Result<storage::MergeRecordResult>& result) {
+  ++writes_[partition % writes_.size()];
+  if (!result) return {.status = refusal_of(result.error()), .epoch = own_epoch()};
+  const storage::MergeRecordResult& merged = *result;
+  if (merged.outvoted) return refused_merge(pb::PROMISED);
+  if (merged.refused)
+    return {.status = pb::OUTDATED, .epoch = own_epoch(), .stale = {fence_.closed(), {}}};
+  MergeOutcome outcome{
+      .epoch = own_epoch(),
+      .before = {merged.existed, merged.before, merged.before_expiry, merged.before_expires_at}};
+  if (merged.before && merged.before != merged.stored) {
+    deletions_.add(merged.stored, outcome.before);
+  } else if (merged.before && merged.before == version && is_of_client) {
+    outcome.before = deletions_.find(version);
   }
-  tell_merge(request, outcome);
+  if (merged.before) outcome.expiry_floor = expiry_.floor();
+  // A record with only an expiry has no value version, so it cannot be STALE.
+  const bool stale = version && merged.stored > version;
+  outcome.status = merged.wrong_type ? pb::WRONG_TYPE : stale ? pb::STALE : pb::OK;
+  if (stale) outcome.stale = merged.stored;
+  return outcome;
 }
 
 MergeOutcome Replica::refused_merge(pb::ReplicaStatus status) const {
@@ -653,20 +696,12 @@ void Replica::reply_merge(const Address& to, uint64_t operation, const MergeOutc
   if (!to) return;
   pb::MergeReply& reply = *reply_.mutable_merge_reply();
   reply.set_operation(operation);
-  reply.set_status(outcome.status);
-  reply.set_epoch(outcome.epoch);
-  reply.set_stale_hlc(outcome.stale.hlc);
-  reply.set_stale_node(outcome.stale.node.value);
-  reply.set_existed(outcome.before.existed);
-  reply.set_before_expiry(outcome.before.expiry);
-  reply.set_before_expires_at(outcome.before.expires_at);
-  reply.set_expiry_floor(outcome.expiry_floor);
-  reply.set_before_hlc(outcome.before.version.hlc);
-  reply.set_before_node(outcome.before.version.node.value);
+  outcome.write_to(reply);
   runtime_.send(to, Channel::kStream, reply_);
 }
 
-void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outcome) {
+void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outcome,
+                         Permit permit) {
   if (!to) return;
   pb::ReadReply& reply = *reply_.mutable_read_reply();
   reply.set_operation(operation);
@@ -684,8 +719,8 @@ void Replica::reply_read(const Address& to, uint64_t operation, ReadOutcome outc
   reply.set_replaced_node(outcome.replaced.version.node.value);
   reply.set_replaced_value(outcome.replaced.existed);
   reply.set_replaced_expiry(outcome.replaced.expiry);
-  const bool is_large = reply.record().size() > runtime_.config.summary_bytes_min;
-  if (!runtime_.send(to, Channel::kStream, reply_)) {
+  const bool is_large = runtime_.is_large(reply.record().size());
+  if (!runtime_.send(to, Channel::kStream, reply_, std::move(permit))) {
     reply.set_status(pb::BUSY);  // else the reader would wait for it
     reply.clear_record();
     runtime_.send(to, Channel::kStream, reply_);

@@ -8,6 +8,8 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_set>
@@ -57,6 +59,9 @@ struct MergeOutcome {
   storage::Version stale{};
   Replaced before{};
   uint64_t expiry_floor = 0;  // as in pb::MergeReply
+
+  static MergeOutcome of(const pb::MergeReply& reply);
+  void write_to(pb::MergeReply& reply) const;
 };
 struct ReadOutcome {
   pb::ReplicaStatus status = pb::OK;
@@ -70,7 +75,6 @@ struct ReadOutcome {
   uint64_t closed = 0;        // OK: of its PurgeFence, before it read
   uint64_t promised = 0;      // PROMISED: as in pb::ReadReply
   Replaced replaced{};        // OK: likewise
-  bool no_room = false;  // BUSY: the record came, and the coordinator had no memory left for it
 
   // Whether `whole` is the record that this is a summary of: a version has one value.
   bool is_summary_of(std::string_view whole) const {
@@ -103,6 +107,7 @@ struct ReadCommand {
   uint64_t ballot = 0;
   bool yields = false;
   bool summary = false;
+  size_t bytes_max = 0;
 };
 
 // A record that is to be stored, and what it is.
@@ -148,8 +153,8 @@ class Replica final : public Part {
   void attach(ReplicaSink& sink) { sink_ = &sink; }
 
   // A peer's MergeRequest, ReadRequest or PageRequest; its key and record are moved out of the
-  // message.
-  void on_merge(pb::Envelope& message);
+  // message. `permit`: under which a large one has come.
+  void on_merge(pb::Envelope& message, Permit permit = {});
   void on_read(pb::Envelope& message);
   void on_page(const pb::Envelope& message);
 
@@ -174,35 +179,61 @@ class Replica final : public Part {
   // An attempt to raise the expiry clock's floor has ended.
   void on_expiry_clock();
 
+  // ---- The same rules for the keys of a batch (batches/replica_batches.h)
+
+  // Whether a request stamped with `epoch` may enter the partition's queue: OK, or the reason
+  // against it.
+  pb::ReplicaStatus check_stamp(uint64_t epoch, uint32_t partition) const;
+  bool can_read() const { return !disk_.is_doubtful && cleared_.may_read(); }
+  // OK, or what keeps it out: the fence, the disk, or a promise.
+  pb::ReplicaStatus check_write(const std::string& key, const MergeCommand& command);
+  MergeOutcome refused_merge(pb::ReplicaStatus status) const;
+  // For a write that check_write() has just let pass. end_merge() must follow.
+  storage::MergeRecord begin_merge(uint32_t partition, MergeCommand command);
+  MergeOutcome end_merge(uint32_t partition, const storage::Version& version, bool is_of_client,
+                         const Result<storage::MergeRecordResult>& result);
+  // A request that came then has ended in storage.
+  void watch_disk(Instant since, bool is_merge, const Status& status);
+  // As KeyPromises::has_accepted().
+  bool has_accepted(const std::string& key, uint64_t closed) const {
+    return promises_.has_accepted(key, closed);
+  }
+
   // Requests that wait for storage.
   size_t pending() const { return pending_.size(); }
   // Changes when a write enters the partition's queue, and when it is done.
   uint32_t writes_of(uint32_t partition) const { return writes_[partition % writes_.size()]; }
 
  private:
-  // A request in the storage queue, or among the deferred ones.
+  // A request that waits for a permit, or in the storage queue.
   struct Pending {
     bool is_merge = false;
     bool is_of_client = false;  // a write, and no repair
-    bool is_resumed = false;    // a merge that was deferred
     bool local = false;
     bool summary = false;  // may leave out the value
+    bool yields = false;   // of a read with a ballot
     storage::Lane lane{};  // kScans for a page; else by the size of the record, if known
     Instant since{};
     uint64_t operation = 0;
     uint32_t partition = 0;
-    Duration waited{};           // how long the sender of a read has waited
-    Duration age{};              // of the sender's request
-    size_t bytes = 0;            // of key and record
-    storage::Version version{};  // of the merge
-    uint64_t epoch = 0;          // likewise
-    uint64_t sender_closed = 0;  // likewise, as MergeCommand::closed
-    uint64_t closed = 0;         // of the fence, when it came
-    uint64_t expires_at = 0;     // of the read: to be judged, too
-    uint64_t ballot = 0;         // of the read
-    Address reply_to{};          // of a peer's request
+    uint64_t epoch = 0;
+    Duration waited{};                     // how long the sender of a read has waited
+    size_t bytes = 0;                      // of key and record
+    storage::Version version{};            // of the merge
+    uint64_t sender_closed = 0;            // likewise, as MergeCommand::closed
+    uint64_t closed = 0;                   // of the fence, when it came
+    uint64_t expires_at = 0;               // of the read: to be judged, too
+    storage::Version ballot{};             // of the read
+    size_t bytes_max = 0;                  // likewise, as in pb::ReadRequest
+    size_t seen_bytes = 0;                 // of the large answer that it has a permit for
+    Address reply_to{};                    // of a peer's request
+    Permit permit{};                       // for the memory of a large record
+    Permit disk_permit{};                  // for its place in the queue of writes
+    std::unique_ptr<MergeCommand> held{};  // while it waits for that
 
-    bool is_timed() const { return !is_merge && ballot == 0; }  // it counts in read_since_
+    // It counts in read_since_. A large read is limited by its permit instead.
+    bool is_timed() const { return !is_merge && !ballot && seen_bytes == 0; }
+    uint32_t sender() const { return static_cast<uint32_t>(std::hash<Address>()(reply_to)); }
   };
   // A record that has expired, and may be shown as such once the floor has risen.
   struct Expired {
@@ -211,33 +242,21 @@ class Replica final : public Part {
     uint64_t expires_at;
     ReadOutcome outcome;
   };
-  // A merge that storage has sent back. It stays among the pending ones.
-  struct Deferred {
-    uint64_t cookie;
-    storage::MergeDeferred merge;
-  };
 
   uint64_t own_epoch() const { return cluster_.view ? cluster_.view->epoch() : 0; }
-  // Whether a request stamped with `epoch` may enter the partition's queue: OK, or the reason
-  // against it.
-  pb::ReplicaStatus check_stamp(uint64_t epoch, uint32_t partition) const;
-  pb::ReplicaStatus check_room(bool is_write, size_t read_bytes = 0) const;
+  pb::ReplicaStatus check_room(bool is_write, size_t bytes = 0) const;
   pb::ReplicaStatus check_page_room() const;
   bool is_late(storage::Lane lane) const;  // see kReadWaitMax
-  bool can_read() const { return !disk_.is_doubtful && cleared_.may_read(); }
   // OK, or why a peer's request does not enter the queue; tells the hooks of a newer epoch.
   pb::ReplicaStatus check_peer(const Address& sender, uint64_t epoch, uint32_t partition,
-                               const std::string& key, bool is_write);
+                               const std::string& key);
   static uint64_t key_of(const Pending& request);
   // The cookie for the storage queue.
   uint64_t admit(Pending request);
   Pending release(uint64_t cookie);
-  size_t seen_bytes(const std::string& key) const { return runtime_.large_records.bytes_of(key); }
   // Closes as far as another replica, and promises the key to the ballot; OK, or why not now.
   pb::ReplicaStatus prepare_read(const std::string& key, uint64_t closed,
                                  const storage::Version& ballot, bool yields);
-  // OK, or what keeps it out: the fence, the disk, or a promise.
-  pb::ReplicaStatus check_write(const std::string& key, const MergeCommand& command);
   bool has_disk_room(const MergeCommand& command) const;
   // A write takes so many bytes, of which the shell tells the Node a while later.
   void take_disk_room(size_t bytes);
@@ -245,31 +264,30 @@ class Replica final : public Part {
   pb::ReplicaStatus check_promise(const std::string& key, const MergeCommand& command);
   // It may have been purged here since it was read elsewhere.
   bool may_be_purged(uint32_t partition, const MergeCommand& command) const;
-  void submit_merge(uint64_t cookie, uint32_t partition, MergeCommand command,
-                    bool is_resumed = false);
-  // Submits the oldest deferred merges again, so few that other writes wait little for them.
-  void resume_merges();
-  void on_resumed_done(const storage::StorageResult& result);
-  void submit_read(Pending request, storage::ReadRecord read);
+  // OK: it waits for a permit, or for storage.
+  pb::ReplicaStatus take_merge(Pending request, MergeCommand command);
+  // The merge takes so many bytes of the queue of writes, and is checked when it has them.
+  void wait_for_disk(uint64_t cookie, MergeCommand command, size_t bytes);
+  pb::ReplicaStatus check_resumed(const Pending& request);  // it has waited for a permit
+  void resume_merge(uint64_t cookie);
+  void submit_read(uint64_t cookie, std::string key);
+  // Its head has shown that the answer has so many bytes: it is read again, with a permit for them.
+  void read_large(Pending request, std::string key, size_t bytes);
+  void resume_read(uint64_t cookie, std::string key);
   void submit_page(uint64_t cookie, const pb::PageRequest& request);
 
-  void watch_disk(const Pending& request, const Status& status);
   // BUSY: the storage queue was full and has done nothing, so the request can be sent again.
   static pb::ReplicaStatus refusal_of(const Status& status);
-  void finish_merge(const Pending& request, const storage::StorageResult& result);
-  MergeOutcome refused_merge(pb::ReplicaStatus status) const;
   void tell_merge(const Pending& request, const MergeOutcome& outcome);
   void finish_read(Pending request, storage::StorageResult& result);
   void finish_page(const Pending& request, storage::StorageResult& result);
   // What the expiries say of which the record or the reader tells.
   ExpiryClock::Verdict judge(const Pending& request, uint64_t expires_at);
-  void tell_read(const Pending& request, const std::string& key, ReadOutcome outcome);
-  // Of an answer with so many bytes of records: an earlier one may still be on its way; it would
-  // wait in the stream until it is of no use.
-  bool is_on_its_way(const Pending& request, size_t bytes) const;
-  bool is_too_late(const Pending& request, size_t bytes) const;
+  void tell_read(Pending& request, const std::string& key, ReadOutcome outcome);
+  // Whether an earlier answer of this kind, with so many bytes, may still be on its way.
+  bool is_on_its_way(const Pending& request, pb::Envelope::MessageCase kind, size_t bytes) const;
   void reply_merge(const Address& to, uint64_t operation, const MergeOutcome& outcome);
-  void reply_read(const Address& to, uint64_t operation, ReadOutcome outcome);
+  void reply_read(const Address& to, uint64_t operation, ReadOutcome outcome, Permit permit = {});
   void reply_page(const Address& to, uint64_t operation, PageOutcome outcome);
 
   Runtime& runtime_;
@@ -287,9 +305,6 @@ class Replica final : public Part {
   SlotTable<Pending, 32, Runtime::kCookieBits> pending_;  // by cookie
   size_t pending_bytes_ = 0;                              // and those of expired_
   std::vector<Expired> expired_;
-  std::deque<Deferred> deferred_;
-  size_t resumed_ = 0;                           // merges in the storage queue
-  size_t resumed_bytes_each_ = kRecordBytesMax;  // that one of them reads, judged by the last ones
   // Peers' requests among them, by key_of(): one that is sent again meanwhile is not run again.
   std::unordered_set<uint64_t> asked_;
   // When the reads among them came, by Pending::lane. Each answer takes out the oldest, so the

@@ -11,10 +11,6 @@ Duration request_timeout(const ClusterView& view) {
   return std::chrono::milliseconds(ms == 0 ? kDefaultMs : ms);
 }
 
-bool comes_in_time(const Backlog& backlog, size_t value_bytes, Duration time_left) {
-  return backlog.wait <= std::max(time_left, Duration(0)) / (value_bytes > kTinyBytesMax ? 2 : 1);
-}
-
 std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners) {
   switch (level.kind) {
     case Level::kOne:

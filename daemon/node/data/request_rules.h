@@ -18,17 +18,6 @@ constexpr Duration kFirstWordMax = std::chrono::seconds(2);
 // How long a request may take.
 Duration request_timeout(const ClusterView& view);
 
-// Whether a message, or the answer to one, that was sent so long ago may still wait in this stream.
-// An answer is younger than its question, so half of that time is enough.
-inline bool may_be_queued(const Backlog& backlog, Duration waited) {
-  return waited < 2 * backlog.age;
-}
-
-// Whether a message with so many bytes of values is worth sending behind this backlog, when its
-// request has so much time left. What comes too late would only delay others. Values above 1 KiB
-// get half of the time: a request may have to wait twice, and other streams share the link.
-bool comes_in_time(const Backlog& backlog, size_t value_bytes, Duration time_left);
-
 // How many of so many owners a level needs; the error says why it cannot be.
 std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners);
 // UNAVAILABLE. `missing`: the names of those that are down.

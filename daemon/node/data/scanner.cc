@@ -1,7 +1,6 @@
 #include "daemon/node/data/scanner.h"
 
 #include <algorithm>
-#include <cassert>
 #include <utility>
 
 #include "daemon/node/data/request_rules.h"
@@ -21,6 +20,7 @@ constexpr const char* kTooManyStepsWords =
 // The request id of a page: the number of its call and its place in the batch.
 constexpr int kPlaceBits = 8;
 static_assert(Scanner::kPartitionsAtOnce <= 1 << kPlaceBits);
+static_assert(Scanner::kPagesAtOnce >= 2 * Scanner::kCallsMax);  // so that no share is 0
 
 // At most, but for a few steps a key.
 uint64_t steps_of(const Reply& page, const Glob& glob, const VisibleKeys& visible) {
@@ -75,92 +75,41 @@ void Scanner::add(Call call) {
     finish(call, ErrorReply{ErrorReply::kError, "invalid cursor"});
   } else if (call.cursor >> kPositionBits >= cluster_.view->partitions()) {
     finish(call, ScanReply{});  // as Redis, which takes any number for a cursor
-  } else if (waiting_.size() >= (call.is_strict   ? kStrictWaitingMax
-                                 : call.wants_all ? kKeysWaitingMax
-                                                  : kWaitingMax)) {
-    refuse(call);
+  } else if (calls_.size() == kCallsMax) {
+    finish(call, ErrorReply{ErrorReply::kBusy,
+                            "this daemon already runs " + std::to_string(kCallsMax) + " scans"});
   } else {
-    if (waiting_.size() + hung_up_.size() == kWaitingMax) {
-      refuse(hung_up_.back());
-      hung_up_.pop_back();
-    }
-    call.came_at = runtime_.now.at;
-    waiting_.push_back(std::move(call));
-    admit();
+    begin(std::move(call));
   }
 }
 
-void Scanner::on_hang_up(uint32_t connection) {
-  for (auto& [number, call] : calls_) call.has_hung_up |= connection_of(call.client) == connection;
-  for (auto at = waiting_.begin(); at != waiting_.end();) {
-    if (connection_of(at->client) != connection) {
-      ++at;
-      continue;
-    }
-    at->has_hung_up = true;
-    const auto place = std::ranges::upper_bound(hung_up_, at->came_at, {}, &Call::came_at);
-    hung_up_.insert(place, std::move(*at));
-    at = waiting_.erase(at);
-  }
-}
-
-void Scanner::refuse(Call& call) {
-  finish(call, ErrorReply{ErrorReply::kBusy,
-                          "this daemon already runs " + std::to_string(calls_.size()) + " scans"});
-}
-
-void Scanner::admit() {
-  admit(waiting_);
-  admit(hung_up_);
-}
-
-void Scanner::admit(std::deque<Call>& line) {
-  if (line.empty()) return;
-  size_t keys_calls =
-      std::ranges::count_if(calls_, [](const auto& one) { return one.second.wants_all; });
-  size_t strict_calls =
-      std::ranges::count_if(calls_, [](const auto& one) { return one.second.is_strict; });
-  for (auto at = line.begin(); at != line.end() && calls_.size() < kCallsMax;) {
-    if ((at->wants_all && keys_calls >= kKeysCallsMax) ||
-        (at->is_strict && strict_calls >= kStrictCallsMax)) {
-      ++at;
-      continue;
-    }
-    last_number_ = last_number_ % UINT32_MAX + 1;
-    Call& call = calls_.emplace(last_number_, std::move(*at)).first->second;
-    at = line.erase(at);
-    keys_calls += call.wants_all;
-    strict_calls += call.is_strict;
-    call.ends_at = call.wants_all ? call.came_at + kKeysTimeMax : runtime_.now.at + kScanTimeMax;
-    call.timer = runtime_.deadlines.set(
-        call.came_at + request_timeout(*cluster_.view) + kPagesFirst, *this, last_number_);
-    call.glob.emplace(call.pattern);
-    call.batch_max = batch_max_;
-    read_on(last_number_, call);
-  }
+void Scanner::begin(Call call) {
+  last_number_ = last_number_ % UINT32_MAX + 1;
+  Call& begun = calls_.emplace(last_number_, std::move(call)).first->second;
+  const Instant now = runtime_.now.at;
+  begun.ends_at = now + (begun.wants_all ? kKeysTimeMax : kScanTimeMax);
+  begun.timer = runtime_.deadlines.set(now + request_timeout(*cluster_.view) + kPagesFirst, *this,
+                                       last_number_);
+  begun.glob.emplace(begun.pattern);
+  begun.batch_max = batch_max_;
+  read_on(last_number_, begun);
 }
 
 uint32_t Scanner::share_of(const Call& call) const {
-  uint32_t open = 0;
-  uint32_t hung_up = 0;
   uint32_t strict_left = kPagesAtOnce / 2;
-  const auto is_in_line = [](const Call& one) { return !one.has_hung_up && !one.is_strict; };
   uint32_t in_line = 0;
   const Call* first = nullptr;
   for (const auto& [number, one] : calls_) {
-    ++(one.has_hung_up ? hung_up : open);
-    in_line += is_in_line(one);
-    if (first == nullptr && one.wants_all && is_in_line(one)) first = &one;
+    in_line += !one.is_strict;
+    if (first == nullptr && one.wants_all && !one.is_strict) first = &one;
     if (one.is_strict && &one != &call)
       strict_left -= std::min(strict_left - 1, static_cast<uint32_t>(one.pages.size()));
   }
-  assert(open + hung_up > 0);  // `call` is among them
-  uint32_t share = kPagesAtOnce / (open + std::min(hung_up, 1u));
+  const uint32_t share = kPagesAtOnce / static_cast<uint32_t>(calls_.size());
+  if (call.is_strict) return std::min(share / 2, strict_left);
   // The oldest KEYS gets half of each other call's share: unlike a SCAN, it fails if it is late.
-  if (first != nullptr && is_in_line(call))
-    share = &call == first ? share * (in_line + 1) / 2 : share / 2;
-  if (call.is_strict) share = std::min(share / 2, strict_left);
-  return call.has_hung_up ? std::max(share / hung_up, 1u) : share;
+  if (first == nullptr) return share;
+  return &call == first ? share * (in_line + 1) / 2 : share / 2;
 }
 
 void Scanner::read_on(uint32_t number, Call& call) {
@@ -184,12 +133,6 @@ void Scanner::read_on(uint32_t number, Call& call) {
 }
 
 void Scanner::follow_up() {
-  for (std::deque<Call>* const line : {&waiting_, &hung_up_}) {
-    while (!line->empty() && runtime_.now.at - line->front().came_at >= kWaitMax) {
-      refuse(line->front());
-      line->pop_front();
-    }
-  }
   while (true) {
     auto pages = coordinator_.take_pages();
     for (auto& [id, page] : pages) {
@@ -236,7 +179,6 @@ void Scanner::take_turn(uint32_t number) {
   pages_awaited_ -= static_cast<uint32_t>(call.pages.size());
   if (next == Next::kBatch) return read_on(number, call);
   calls_.erase(number);
-  admit();
 }
 
 Scanner::Next Scanner::take_pages(Call& call) {

@@ -24,16 +24,8 @@ class Scanner final : public Part {
  public:
   static constexpr uint32_t kCountMax = 10'000;  // of one SCAN
   static constexpr uint32_t kKeysMax = 100'000;  // of the cluster, for KEYS
-  static constexpr size_t kCallsMax = 64;        // running at once
-  static constexpr size_t kKeysCallsMax = 48;    // KEYS takes long, and leaves room for SCAN
-  // Above a majority a call can wait for a silent owner. These leave places, and half of the pages.
-  static constexpr size_t kStrictCallsMax = 8;
-  // So many more wait for a place, in the order of their arrival and about so long.
-  static constexpr size_t kWaitingMax = 1024;
-  static constexpr Duration kWaitMax = std::chrono::seconds(2);
-  // KEYS and strict calls are refused once so many calls wait.
-  static constexpr size_t kKeysWaitingMax = kWaitingMax / 2;
-  static constexpr size_t kStrictWaitingMax = kWaitingMax / 4;
+  // Running at once; more are refused. Clients' calls wait for a permit first (resp/budget.h).
+  static constexpr size_t kCallsMax = 256;
   // Few keys are in many partitions, and a busy machine makes each batch wait for its turn.
   static constexpr uint32_t kPartitionsAtOnce = 256;
   // The pages behind one that is too small for its partition were read in vain. The next batch then
@@ -57,15 +49,12 @@ class Scanner final : public Part {
   // REQUIRES: the view is set.
   void on_scan(RequestId id, ScanRequest request);
   void on_keys(RequestId id, KeysRequest request);
-  // The waiting calls of this connection go behind all others, and give up their places to them.
-  // The running calls of all such connections together get the pages of one call.
-  void on_hang_up(uint32_t connection);
   // Goes on with the pages that have come; to be called after every input.
   void follow_up();
   // `cookie`: the number of a call whose time is over; 0: there are steps again.
   void on_deadline(uint64_t cookie) override;
 
-  size_t running() const { return calls_.size() + waiting_.size() + hung_up_.size(); }
+  size_t running() const { return calls_.size(); }
 
  private:
   struct Call {
@@ -78,9 +67,9 @@ class Scanner final : public Part {
     ValueKind wanted = ValueKind::kAny;
     VisibleKeys visible{};
     bool is_exhaustive = false;
-    bool is_strict = false;  // its level is above a majority
-    bool has_hung_up = false;
-    Instant came_at{};
+    // Its level is above a majority, so it can wait for a silent owner. Such calls leave half of
+    // the pages to others.
+    bool is_strict = false;
     Instant ends_at{};
     Deadlines::Handle timer = 0;  // for the request's time limit, which no batch may outlast
     bool is_answered = false;     // it only waits for the end of its batch
@@ -101,10 +90,7 @@ class Scanner final : public Part {
   };
 
   void add(Call call);
-  void refuse(Call& call);
-  // Begins the waiting calls that have a place.
-  void admit();
-  void admit(std::deque<Call>& line);
+  void begin(Call call);
   // Of kPagesAtOnce; at least 1.
   uint32_t share_of(const Call& call) const;
   void read_on(uint32_t number, Call& call);
@@ -123,8 +109,6 @@ class Scanner final : public Part {
   const ClusterState& cluster_;
   Coordinator& coordinator_;
   std::map<uint32_t, Call> calls_;  // by number
-  std::deque<Call> waiting_;        // in the order of their arrival
-  std::deque<Call> hung_up_;        // likewise
   uint32_t last_number_ = 0;
   uint32_t batch_max_ = kPartitionsAtOnce;  // of the call that took in the last batch
 

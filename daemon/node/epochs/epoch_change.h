@@ -51,7 +51,7 @@ struct EpochChange {
     };
     Kind kind = Kind::kOut;
     std::vector<NodeId> members{};
-    uint64_t epoch = 0;  // for which it was found; it is refused in any other
+    uint64_t epoch = 0;                  // for which it was found; it is refused in any other
     std::optional<NodeId> next_voter{};  // kOut: a joining member that gets its vote already
   };
   std::optional<Steering> steering{};

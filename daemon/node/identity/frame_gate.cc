@@ -9,11 +9,14 @@ namespace {
 bool relies_on_disk(const pb::Envelope& message) {
   return message.has_read() || message.has_read_reply() || message.has_merge() ||
          message.has_merge_reply() || message.has_page() || message.has_page_reply() ||
-         message.has_copy_reply() || message.has_agreement();
+         message.has_copy_reply() || message.has_agreement() || message.has_read_batch() ||
+         message.has_read_batch_reply() || message.has_write_batch() ||
+         message.has_write_batch_reply();
 }
 
 bool has_records(const pb::Envelope& message) {
   return (message.has_read_reply() && message.read_reply().status() == pb::OK) ||
+         (message.has_read_batch_reply() && message.read_batch_reply().status() == pb::OK) ||
          (message.has_page_reply() && message.page_reply().status() == pb::OK);
 }
 

@@ -31,7 +31,7 @@ void CopySource::on_request(const pb::Envelope& message) {
   auto at = sessions_.find(receiver);
   if (at != sessions_.end() && at->second.number > request.session()) return;  // an old one
   if (at != sessions_.end()) at->second.used_at = runtime_.now.at;
-  if (is_on_its_way(receiver, address)) return;
+  if (runtime_.parcels.is_on_offer(address, pb::Envelope::kCopyReply, request.session())) return;
   if (at != sessions_.end() && at->second.number < request.session()) {
     close(at);
     at = sessions_.end();
@@ -44,14 +44,6 @@ void CopySource::on_request(const pb::Envelope& message) {
   if (session.reading) return;  // it was asked again, and the answer is on its way
   session.request = request;
   read(session);
-}
-
-bool CopySource::is_on_its_way(NodeId receiver, const Address& address) const {
-  const auto sent = sent_at_.find(receiver);
-  if (sent == sent_at_.end()) return false;
-  const Duration waited = runtime_.now.at - sent->second;
-  return waited >= BacklogMeter::kAgeMin &&
-         waited < runtime_.env.backlog(address, Channel::kBulk).age + BacklogMeter::kStep;
 }
 
 void CopySource::open(NodeId receiver, const Address& address, const pb::CopyRequest& request) {
@@ -105,7 +97,6 @@ void CopySource::on_storage_done(uint64_t cookie, storage::StorageResult& result
     return read(at->second);
   }
   if (at == sessions_.end()) return;
-  sent_at_[at->first] = runtime_.now.at;
   // Should the answer get lost, the next request begins anew.
   if (!on_read(at->second, result)) close(at);
 }
@@ -142,7 +133,6 @@ void CopySource::reply(const Address& to, const pb::CopyRequest& request,
 }
 
 void CopySource::on_view_changed() {
-  if (cluster_.view->transition_id() == 0) sent_at_.clear();
   const uint64_t rate_max = cluster_.view->migration_rate();
   const bool is_new_rate = std::exchange(rate_max_, rate_max) != rate_max;
   for (auto at = sessions_.begin(); at != sessions_.end();) {

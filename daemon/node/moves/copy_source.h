@@ -59,8 +59,6 @@ class CopySource final : public Part {
   bool can_serve(const pb::CopyRequest& request) const;
   void reply(const Address& to, const pb::CopyRequest& request, pb::CopyReply::Status status);
   void open(NodeId receiver, const Address& address, const pb::CopyRequest& request);
-  // The last block for this receiver has been in the stream for a while, and still is.
-  bool is_on_its_way(NodeId receiver, const Address& address) const;
   void close(Sessions::iterator at);
   void read(Session& session);
   // Answers the receiver. False when the session is over: it has everything, or there is no
@@ -74,7 +72,6 @@ class CopySource final : public Part {
   const ExpiryClock& expiry_;
   TopologyKeeper& keeper_;
   Throttle& throttle_;
-  std::map<NodeId, Instant> sent_at_;  // the last block to each receiver; it outlasts the session
   Sessions sessions_;
   uint64_t last_id_ = 0;
   uint64_t rate_max_ = 0;  // bytes/s of each stream

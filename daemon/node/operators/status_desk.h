@@ -26,9 +26,8 @@ class StatusDesk final : public Part {
   // A report takes time for each partition, and all that wait for a late member end together. So
   // many of one kind are made at once; further requests share the next one.
   static constexpr size_t kReportsAtOnce = 2;
-  static constexpr size_t kOperationsMax = 1024;               // with the requests that share one
-  static constexpr size_t kCrowdedFrom = kOperationsMax - 64;  // see Node::has_room_for_reports()
-  static constexpr size_t kQuestionsMax = 1024;                // of peers; more are ignored
+  static constexpr size_t kOperationsMax = 1024;  // with the requests that share one
+  static constexpr size_t kQuestionsMax = 1024;   // of peers; more are ignored
 
   // `describe_moves` adds what this member copies.
   StatusDesk(Runtime& runtime, const ClusterState& cluster, const TimeState& time,

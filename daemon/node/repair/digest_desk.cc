@@ -124,7 +124,6 @@ void DigestDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result
 void DigestDesk::on_digest(Task& task, const storage::ReadDigestResult& read) {
   task.digest.add(read.digest);
   task.swept = read.swept;
-  for (const auto& [key, bytes] : read.large) runtime_.large_records.note(key, bytes);
   runtime_.metrics.compared_bytes += read.digest.bytes;
   if (read.next < storage::kPositionsEnd) return read_on(task, read.next);
   if (task.digest.leaves.size() == 1 && task.swept_elsewhere.hlc == 0) {

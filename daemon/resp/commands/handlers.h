@@ -66,6 +66,7 @@ TORC_HANDLER(ttl);
 TORC_HANDLER(keys);
 TORC_HANDLER(scan);
 TORC_HANDLER(scan_all);
+TORC_HANDLER(hot_keys);
 // connection_commands.cc
 TORC_HANDLER(ping);
 TORC_HANDLER(echo);

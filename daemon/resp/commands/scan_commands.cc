@@ -81,6 +81,12 @@ void scan_all(const Arguments& arguments, Connection& connection, Action& action
   begin_scan(arguments, true, connection, action);
 }
 
+void hot_keys(const Arguments& /*arguments*/, Connection& connection, Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kHotKeys;
+  action.request = node::HotKeysRequest{keys_of(connection.user)};
+}
+
 void keys(const Arguments& arguments, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kKeys;

@@ -6,8 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/node/base/node_config.h"
-#include "daemon/node/base/turns.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
 
@@ -30,13 +28,8 @@ constexpr size_t kInputBytesFirst = 2 * 1024 * 1024;
 constexpr size_t kThrownAwayBytesMax = 16 * 1024 * 1024;
 // A client that has sent nothing for so long is not in the middle of a pipeline.
 constexpr uint64_t kQuietMs = 200;
-// A prompt client has taken more than the buffers of its socket usually hold, and takes each write
-// within so long.
-constexpr uint64_t kPromptBytesMin = 1'000'000;
-constexpr uint64_t kPromptMs = 500;
-// An unfinished command or transaction of this size has stalled, until so much more of it has come.
+// An unfinished command or transaction of this size can stall.
 constexpr size_t kUnfinishedBytesMin = 2 * 1024;
-constexpr size_t kProgressBytes = 64 * 1024;
 
 constexpr char kTlsHandshake = 0x16;  // the first byte of every TLS connection
 constexpr std::string_view kPlainWords =
@@ -47,11 +40,12 @@ constexpr std::string_view kPlainWords =
 ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
                                    const std::string& version, bool needs_user,
                                    std::unique_ptr<TlsChannel> tls, ReadBuffer& buffer,
-                                   Owner& owner, resp::CommandCounts& counts)
+                                   Owner& owner, resp::Budget& budget, resp::CommandCounts& counts)
     : id_(id),
       needs_user_(needs_user),
       buffer_(buffer),
       owner_(owner),
+      budget_(budget),
       tls_(std::move(tls)),
       socket_(std::move(socket)),
       remote_(remote_address(socket_.get())),
@@ -61,7 +55,7 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
                 mark_dirty();
               }),
       session_({id, remote(), local_address(socket_.get()).to_string(), version, needs_user}, {},
-               *this, &counts) {
+               *this, budget, &counts) {
   socket_->data = this;
   accepted_ms_ = uv_now(socket_->loop);
 }
@@ -94,19 +88,9 @@ void ClientConnection::break_off(int error) {
     owner_.on_client_refused(remote(), "it reads too little of its replies, or cannot be reached");
 }
 
-void ClientConnection::submit(node::RequestId id, node::Request request) {
+void ClientConnection::submit(node::RequestId id, node::Request&& request) {
   ++running_;
-  is_hang_up_told_ = false;
-  if (auto* const get = std::get_if<node::GetRequest>(&request)) get->is_prompt = is_prompt();
   owner_.on_client_command(id, std::move(request));
-}
-
-void ClientConnection::on_submitted_bytes(size_t bytes) {
-  owner_.on_client_submitted_bytes(std::exchange(submitted_bytes_, bytes), bytes);
-}
-
-bool ClientConnection::has_had_its_share() const {
-  return running_ > 0 && owner_.is_crowded(running_, submitted_bytes_);
 }
 
 resp::SocketFacts ClientConnection::socket_facts() const {
@@ -115,28 +99,21 @@ resp::SocketFacts ClientConnection::socket_facts() const {
   return facts;
 }
 
-bool ClientConnection::on_reply(node::RequestId id, node::Reply reply) {
+void ClientConnection::on_reply(node::RequestId id, node::Reply&& reply) {
   assert(running_ > 0);
   --running_;
-  const auto* const read = std::get_if<node::GetReply>(&reply);
-  const bool is_large = read != nullptr && read->record.size() > node::kSmallBytesMax;
-  if (is_large) reads_huge_ = node::is_huge(read->record.size());
   session_.on_reply(id, std::move(reply));
   mark_dirty();
-  return is_large;
 }
 
 std::optional<resp::LoginResult> ClientConnection::log_in(const std::string& user,
                                                           const std::string& password) {
   auto result = owner_.on_client_login(id_, user, password);
   is_logging_in_ = !result;
-  if (!result) ++running_;
   return result;
 }
 
 void ClientConnection::on_login(resp::LoginResult result) {
-  assert(running_ > 0);
-  --running_;
   is_logging_in_ = false;
   session_.on_login(std::move(result));
   mark_dirty();
@@ -158,9 +135,11 @@ uv_buf_t ClientConnection::begin_read() {
   if (stop_ != ClientStop::kNone) return buffer_.slice(kReadBytesMax);
   if (is_in_handshake() && !owner_.handshakes().admit()) return {};
   has_time_ = owner_.has_time();
-  if (has_time_) return buffer_.slice(kReadBytesMax);
-  // The rest of a large value takes no time to parse.
+  // The rest of a large value has its permit, and takes no time to parse.
   const size_t missing = session_.missing_bytes();
+  if (has_time_)
+    return buffer_.slice(budget_.is_tight() ? std::clamp(missing, kLateReadBytesMax, kReadBytesMax)
+                                            : kReadBytesMax);
   has_time_ = missing > kLateReadBytesMax && owner_.may_read_more();
   return buffer_.slice(has_time_ ? std::min(missing, kReadBytesMax) : kLateReadBytesMax);
 }
@@ -187,8 +166,10 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
   std::string_view received(data, static_cast<size_t>(bytes));
   if (tls_) received = decrypt(received);
   // If more waits in the socket, it is not the client that is slow.
-  if (!has_time_ && static_cast<size_t>(bytes) == kLateReadBytesMax) unfinished_since_ms_ = 0;
-  received_since_ += received.size();
+  const auto count = static_cast<size_t>(bytes);
+  if (count == kReadBytesMax || (!has_time_ && count == kLateReadBytesMax))
+    unfinished_since_ms_ = 0;
+  received_ += received.size();
   has_time_ ? session_.on_bytes(received) : session_.keep(received);
   owner_.on_client_read(static_cast<size_t>(bytes));
   const bool may_go_on = owner_.may_read_more() && has_time_;
@@ -204,6 +185,7 @@ void ClientConnection::on_read(ssize_t bytes, const char* data) {
 bool ClientConnection::sends_before_it_reads() const {
   const bool is_unread = uv_now(socket_->loop) - writer_.behind_since_ms() >= kUnreadMs;
   return writer_.busy() && !is_stranger() && !session_.closing() && !tls_failed_ &&
+         !budget_.is_tight() &&
          session_.input_bytes() < (is_unread ? kInputBytesMax : kInputBytesFirst);
 }
 
@@ -214,11 +196,10 @@ bool ClientConnection::on_time() {
     break_off(error);
     return false;
   }
-  if (running_ > 0 && has_hung_up()) {  // it may not be read
-    tell_hang_up();
-    if (unanswered_since_ms_ == 0) unanswered_since_ms_ = uv_now(socket_->loop);
-  }
-  if (paused_ && !reading_ && sends_before_it_reads()) mark_dirty();
+  if (unanswered_since_ms_ == 0 && session_.is_busy() && has_hung_up())  // it may not be read
+    unanswered_since_ms_ = uv_now(socket_->loop);
+  // The clients may have more memory by now.
+  if (paused_ && !reading_ && (sends_before_it_reads() || session_.wants_bytes())) mark_dirty();
   return true;
 }
 
@@ -237,22 +218,12 @@ std::string_view ClientConnection::decrypt(std::string_view bytes) {
   return {};
 }
 
-bool ClientConnection::is_prompt() const {
-  return writer_.sent_bytes() >= kPromptBytesMin && writer_.delay_ms() <= kPromptMs;
-}
-
-node::ClientBytes ClientConnection::answer_bytes_by_kind() {
-  const size_t bytes = answer_bytes();
-  return {bytes, reads_huge_ ? bytes : 0, is_prompt() ? bytes : 0};
-}
-
 bool ClientConnection::write_output() {
-  if (!session_.output().empty()) unanswered_since_ms_ = input_since_ms_ = 0;
+  if (!session_.output().empty()) unanswered_since_ms_ = 0;
   if (writer_.busy()) return true;
   if (tls_ && !tls_failed_ && !session_.output().empty()) tls_->send(session_.output());
   if (!writer_.write(tls_ ? tls_->output() : session_.output())) return false;
-  // While memory is tight, a client with more than its share gets no second value to hold.
-  session_.on_output_taken(writer_.busy() && !owner_.has_room_to_hold(writer_.held_bytes()));
+  session_.on_output_taken(writer_.busy());
   return true;
 }
 
@@ -287,9 +258,7 @@ bool ClientConnection::flush(size_t commands_max) {
     if (!start_reading()) return false;
   }
   note_unfinished();
-  if (state_ == State::kHalfClosed) tell_hang_up();
-  const bool awaits_replies = running_ > 0 && stop_ != ClientStop::kGiveUp;
-  const bool all_said = !awaits_replies && session_.output().empty() && !writer_.busy();
+  const bool all_said = !session_.is_busy() && session_.output().empty() && !writer_.busy();
   if (!all_said) return true;
   if (session_.closing()) {
     if (state_ != State::kOpen) return false;
@@ -311,23 +280,21 @@ bool ClientConnection::flush(size_t commands_max) {
 }
 
 void ClientConnection::note_unfinished() {
-  const bool waits_for_client = running_ == 0 && !paused_;
-  if (session_.input_bytes() < kUnfinishedBytesMin) {
-    input_since_ms_ = 0;
-  } else if (input_since_ms_ == 0) {
-    input_since_ms_ = uv_now(socket_->loop);
-  }
+  const uint64_t now_ms = uv_now(socket_->loop);
+  const uint64_t made_up_ms = std::exchange(received_, 0) / SocketWriter::kBytesPerMsMin;
+  const bool waits_for_client = !session_.is_busy() && !paused_;
   if (!waits_for_client ||
-      session_.input_bytes() + session_.waiting_bytes() < kUnfinishedBytesMin) {
+      session_.input_bytes() + session_.waiting_bytes() + permitted_bytes() < kUnfinishedBytesMin) {
     unfinished_since_ms_ = 0;
-  } else if (unfinished_since_ms_ == 0 || received_since_ >= kProgressBytes) {
-    unfinished_since_ms_ = uv_now(socket_->loop);
-    received_since_ = 0;
+  } else {
+    unfinished_since_ms_ =
+        unfinished_since_ms_ == 0 ? now_ms : std::min(unfinished_since_ms_ + made_up_ms, now_ms);
   }
 }
 
 bool ClientConnection::has_bulk_output() {
-  return (running_ > 0 || session_.input_bytes() > 0) && answer_bytes() >= kQuickAnswerBytesMax;
+  return (session_.is_busy() || session_.input_bytes() > 0) &&
+         answer_bytes() >= kQuickAnswerBytesMax;
 }
 
 bool ClientConnection::has_backlog() const {
@@ -338,10 +305,6 @@ bool ClientConnection::has_backlog() const {
 bool ClientConnection::has_hung_up() {
   if (state_ != State::kOpen) return state_ == State::kHalfClosed;
   return !reading_ && shell::has_hung_up(socket_.get());
-}
-
-void ClientConnection::tell_hang_up() {
-  if (running_ > 0 && !std::exchange(is_hang_up_told_, true)) owner_.on_client_hang_up(id_);
 }
 
 void ClientConnection::trim() {

@@ -34,14 +34,7 @@ class ClientConnection : private resp::SessionEnv {
   class Owner {
    public:
     virtual ~Owner() = default;
-    virtual void on_client_command(node::RequestId id, node::Request request) = 0;
-    virtual void on_client_hang_up(uint32_t id) = 0;
-    // The submitted_bytes() of a client have changed.
-    virtual void on_client_submitted_bytes(size_t before, size_t now) = 0;
-    // Whether a client with so much running has to wait, since all together have much.
-    virtual bool is_crowded(size_t running, size_t submitted_bytes) const = 0;
-    // As in resp::SessionEnv.
-    virtual bool has_room_to_hold(size_t bytes) const = 0;
+    virtual void on_client_command(node::RequestId id, node::Request&& request) = 0;
     // flush() is to be called before the loop sleeps.
     virtual void on_client_dirty(uint32_t id) = 0;
     // Whether commands may still run in this turn of the loop.
@@ -60,11 +53,10 @@ class ClientConnection : private resp::SessionEnv {
   // Of an accepted socket. `tls` is null if the client speaks plainly.
   ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id, const std::string& version,
                    bool needs_user, std::unique_ptr<TlsChannel> tls, ReadBuffer& buffer,
-                   Owner& owner, resp::CommandCounts& counts);
+                   Owner& owner, resp::Budget& budget, resp::CommandCounts& counts);
 
   bool start_reading();
-  // Returns whether it is a large value.
-  bool on_reply(node::RequestId id, node::Reply reply);
+  void on_reply(node::RequestId id, node::Reply&& reply);
   void on_login(resp::LoginResult result);
   // REQUIRES: not kNone.
   void stop(ClientStop step);
@@ -83,24 +75,19 @@ class ClientConnection : private resp::SessionEnv {
   bool has_backlog() const;
   // Large answers are ready, and it has asked for more.
   bool has_bulk_output();
-  // Its commands wait: for EXEC, or while it has yet to get answers to earlier ones.
-  bool asks_ahead() const {
-    // One large answer pauses it, too, though it has asked for nothing else.
-    const size_t asked = running_ + (counted_answers.all > 0) + (session_.input_bytes() > 0);
-    return session_.is_in_transaction() || (paused_ && asked > 1);
-  }
-  // As in resp::SessionEnv::on_submitted_bytes.
-  size_t submitted_bytes() const { return submitted_bytes_; }
-  // Of a value that has yet to arrive.
-  size_t announced_bytes() const { return session_.missing_bytes(); }
   // Memory of unparsed input, running requests, waiting replies and unsent output.
   size_t held_bytes();
   // Of these, answers that wait for nothing but the client.
   size_t answer_bytes() { return session_.output().size() + writer_.held_bytes(); }
-  node::ClientBytes answer_bytes_by_kind();
-  // Both as its owner last counted them.
+  // As in resp::Session.
+  size_t permitted_bytes() const { return session_.permitted_bytes(); }
+  size_t contended_bytes() const { return session_.contended_bytes(); }
+  resp::Leftovers take_leftovers() { return session_.take_leftovers(); }
+  // Requests that the Node has yet to answer.
+  size_t running() const { return running_; }
+  // As its owner last counted them: all that it holds, and what no permit covers.
   size_t counted_bytes = 0;
-  node::ClientBytes counted_answers{};
+  size_t counted_buffer_bytes = 0;
 
   // It must log in, or begin TLS, before anything else.
   bool is_stranger() const {
@@ -110,21 +97,16 @@ class ClientConnection : private resp::SessionEnv {
   uint64_t stranger_since_ms = 0;
   std::string remote() const { return remote_.to_string(); }
 
-  // Since when memory is held because the client does not go on: it takes output too slowly,
-  // or leaves a command or transaction unfinished. 0: it is not.
+  // Since when memory is held because the client does not go on: it takes output, or sends the
+  // rest of a command or transaction, at less than 1 MB/s. 0: it is not.
   uint64_t stalled_since_ms() const {
     if (writer_.busy()) return writer_.behind_since_ms();
     return paused_ ? 0 : unfinished_since_ms_;
   }
 
-  // Since when it holds much input and has got no answer, whoever is slow. 0: it does not.
-  uint64_t input_since_ms() const { return input_since_ms_; }
-
   // It has closed its side, and still has commands or answers here. It may wait for these, or be
   // gone. May cost a system call.
   bool has_hung_up();
-  // Tells the owner that it has, if requests run that began after it last did so.
-  void tell_hang_up();
   // Since when it has hung up and got no answer; 0: it has not. Only a write would show it gone.
   uint64_t unanswered_since_ms() const { return unanswered_since_ms_; }
 
@@ -140,10 +122,8 @@ class ClientConnection : private resp::SessionEnv {
     kBroken,
   };
 
-  void submit(node::RequestId id, node::Request request) override;
-  bool has_room_to_hold(size_t bytes) const override { return owner_.has_room_to_hold(bytes); }
-  void on_submitted_bytes(size_t bytes) override;
-  bool has_had_its_share() const override;
+  void submit(node::RequestId id, node::Request&& request) override;
+  void on_permit() override { mark_dirty(); }
   resp::SocketFacts socket_facts() const override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;
@@ -156,8 +136,6 @@ class ClientConnection : private resp::SessionEnv {
   // Many clients send a whole pipeline before they read the first answer. If nothing was read from
   // them until they do, both sides would wait for ever.
   bool sends_before_it_reads() const;
-  // As node::GetRequest::is_prompt.
-  bool is_prompt() const;
   // False: the connection is broken.
   bool write_output();
   void note_unfinished();
@@ -173,6 +151,7 @@ class ClientConnection : private resp::SessionEnv {
   const bool needs_user_;
   ReadBuffer& buffer_;
   Owner& owner_;
+  const resp::Budget& budget_;
   State state_ = State::kOpen;
   ClientStop stop_ = ClientStop::kNone;
   bool dirty_ = false;
@@ -180,19 +159,15 @@ class ClientConnection : private resp::SessionEnv {
   bool has_time_ = false;  // the last read may be parsed at once
   bool paused_ = false;    // the session did not want bytes, or others had to have their turn
   bool has_one_command_ = false;  // a long one, that was kept for lack of time
-  bool is_hang_up_told_ = true;   // no request was sent since
   bool is_logging_in_ = false;
-  bool reads_huge_ = false;  // its last large value was huge (node::is_huge)
-  size_t submitted_bytes_ = 0;
-  uint32_t running_ = 0;    // requests and logins without a reply
+  uint32_t running_ = 0;
   size_t thrown_away_ = 0;  // bytes, while draining
   uint64_t accepted_ms_ = 0;
   uint64_t last_read_ms_ = 0;
   uint64_t draining_since_ms_ = 0;
   uint64_t unfinished_since_ms_ = 0;
-  uint64_t input_since_ms_ = 0;
   uint64_t unanswered_since_ms_ = 0;
-  size_t received_since_ = 0;  // bytes, since then
+  size_t received_ = 0;  // bytes, since the last flush()
   bool tls_begun_ = false;
   bool tls_failed_ = false;
   std::unique_ptr<TlsChannel> tls_;

@@ -66,7 +66,7 @@ void ClientPool::take_commands() {
   }
 }
 
-void ClientPool::on_reply(node::RequestId id, node::Reply reply) {
+void ClientPool::on_reply(node::RequestId id, node::Reply&& reply) {
   if (server_) return server_->on_reply(id, std::move(reply));
   threads_[node::connection_of(id) % threads_.size()]->on_reply(id, std::move(reply));
 }

@@ -5,7 +5,6 @@
 
 #include <uv.h>
 
-#include <algorithm>
 #include <expected>
 #include <memory>
 #include <string>
@@ -32,16 +31,10 @@ class ClientPool {
   // In this order: a thread counts a client as connected before it no longer counts as arriving.
   bool has_clients() const { return totals_.arriving > 0 || totals_.connected > 0; }
 
-  void on_reply(node::RequestId id, node::Reply reply);
+  void on_reply(node::RequestId id, node::Reply&& reply);
   // Writes ready output, or passes it on. Call once per turn of the loop.
   void flush();
 
-  // Of answers that clients have not taken.
-  node::ClientBytes answer_bytes() const {
-    const size_t all = totals_.answer_bytes;  // threads change one, and then the other
-    return {all, std::min<size_t>(all, totals_.huge_bytes),
-            std::min<size_t>(all, totals_.prompt_bytes)};
-  }
   ClientStats stats() const;
 
  private:

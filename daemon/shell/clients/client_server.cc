@@ -3,12 +3,12 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <ranges>
 #include <string_view>
 #include <utility>
 
-#include "daemon/resp/held_bytes.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
 
@@ -29,9 +29,7 @@ constexpr std::string_view kTooMany = "-ERR max number of clients reached\r\n";
 constexpr uint64_t kTurnNsMax = 10'000'000;
 // A client with more commands than these goes on in the line of the busy ones.
 constexpr size_t kQuickCommandsMax = 4;
-constexpr uint64_t kAheadWeightMs = 1000;       // see cut_off_heaviest()
-constexpr uint64_t kInputWeightMsMax = 10'000;  // likewise
-constexpr uint64_t kRefusalsLogged = 10;        // a second; strangers must not fill the log
+constexpr uint64_t kRefusalsLogged = 10;  // a second; strangers must not fill the log
 
 // A socket that was reset has no address.
 std::string client_at(const std::string& remote) {
@@ -57,6 +55,7 @@ ClientServer::ClientServer(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimi
           std::max<size_t>(std::min(limits.strangers_max, limits.clients_max / 2) / servers_, 1)),
       totals_(totals),
       sink_(sink),
+      budget_(limits.budget, servers_),
       last_id_(number),
       busy_(make_handle(uv_idle_init, loop, this)),
       sweeper_(make_handle(uv_timer_init, loop, this)) {
@@ -86,14 +85,14 @@ void ClientServer::add(UvHandle<uv_tcp_t> socket) {
 
   do {
     last_id_ = next_id(last_id_, servers_);
-  } while (last_id_ == kNoClient || connections_.contains(last_id_));
+  } while (last_id_ == kNoClient || connections_.contains(last_id_) || closed_.contains(last_id_));
   std::unique_ptr<TlsChannel> tls;
   if (access_.tls) {
     tls = std::make_unique<TlsChannel>(access_.tls->context(), TlsChannel::Side::kServer);
   }
   auto connection = std::make_unique<ClientConnection>(
       std::move(socket), last_id_, version_, access_.accounts != nullptr, std::move(tls), buffer_,
-      static_cast<ClientConnection::Owner&>(*this), stats_.by_command);
+      static_cast<ClientConnection::Owner&>(*this), budget_, stats_.by_command);
   if (!connection->start_reading()) return;
   ++stats_.accepted;
   ++totals_.connected;
@@ -114,54 +113,37 @@ void ClientServer::on_client_refused(const std::string& remote, std::string_view
   if (++refusals_ <= kRefusalsLogged) spdlog::warn("refused {}: {}", client_at(remote), why);
 }
 
-void ClientServer::on_client_command(node::RequestId id, node::Request request) {
-  ++stats_.commands;
-  ++running_;
-  if (is_one_in(kTimedEvery, id)) {
-    const bool is_read = std::holds_alternative<node::GetRequest>(request);
-    const bool is_write = std::holds_alternative<node::PutRequest>(request);
-    if (is_read || is_write) {
-      const auto& connection = *connections_.at(node::connection_of(id));
-      timed_.emplace(id, Timed{is_read ? &stats_.reads : &stats_.writes, connection.command_of(id),
-                               uv_hrtime()});
-    }
+void ClientServer::on_client_command(node::RequestId id, node::Request&& request) {
+  const auto* const get = std::get_if<node::GetRequest>(&request);
+  const auto* const put = std::get_if<node::PutRequest>(&request);
+  stats_.commands += get != nullptr ? get->commands : put != nullptr ? put->commands : 1;
+  if ((get != nullptr || put != nullptr) && is_one_in(kTimedEvery, id)) {
+    const auto& connection = *connections_.at(node::connection_of(id));
+    timed_.emplace(id, Timed{get != nullptr ? &stats_.reads : &stats_.writes,
+                             connection.command_of(id), uv_hrtime()});
   }
   sink_.on_command(id, std::move(request));
 }
 
-// Only by what this thread changes: a session and its connection must get the same answer.
-bool ClientServer::is_crowded(size_t running, size_t submitted_bytes) const {
-  const size_t if_all_alike = submitted_bytes * submitters_;
-  if (std::min(submitted_bytes_, if_all_alike) * servers_ >= limits_.request_bytes_crowded)
-    return true;
-  const auto are_many = [this](size_t requests) {
-    return requests >= limits_.running_crowded ||
-           requests * reply_bytes_ >= limits_.reply_bytes_crowded;
-  };
-  return are_many(running_ * servers_) &&
-         (running >= kShareMax || are_many(running * connections_.size() * servers_));
-}
-
-// Half of the memory is for those who come first, the other half for all in equal shares.
-bool ClientServer::has_room_to_hold(size_t bytes) const {
-  const size_t half = limits_.held_bytes_tight / 2;
-  return totals_.held_bytes + bytes <= half || bytes * totals_.connected <= half;
-}
-
-void ClientServer::on_reply(node::RequestId id, node::Reply reply) {
-  --running_;
+void ClientServer::on_reply(node::RequestId id, node::Reply&& reply) {
   if (is_one_in(kTimedEvery, id)) {
-    if (const auto timed = timed_.extract(id); !timed.empty()) {
+    const auto timed = timed_.extract(id);
+    if (!timed.empty() && !std::holds_alternative<node::LargeReply>(reply)) {
       const uint64_t us = (uv_hrtime() - timed.mapped().since_ns) / 1000;
       timed.mapped().latency->add(us, kTimedEvery);
       stats_.latencies.at(timed.mapped().command).add(us, kTimedEvery);
     }
   }
   const auto at = connections_.find(node::connection_of(id));
-  if (at == connections_.end()) return;
-  reply_bytes_ = (reply_bytes_ * 63 + resp::replica_bytes_of(reply)) / 64;
-  const bool is_large = at->second->on_reply(id, std::move(reply));
-  if (is_large) count_held(*at->second);  // at once, not at the end of the turn
+  if (at == connections_.end()) return on_reply_to_closed(node::connection_of(id));
+  at->second->on_reply(id, std::move(reply));
+}
+
+void ClientServer::on_reply_to_closed(uint32_t id) {
+  const auto at = closed_.find(id);
+  if (at == closed_.end() || --at->second.requests > 0) return;
+  budget_.running -= at->second.leftovers.running;
+  closed_.erase(at);
 }
 
 bool ClientServer::has_time() {
@@ -188,7 +170,7 @@ void ClientServer::serve(std::vector<uint32_t>& line) {
     } else if (&line == &dirty_ && at->second->has_bulk_output()) {
       bulk_line_.push_back(id);
     } else if (at->second->flush(is_busy_line ? resp::Session::kAllCommands : kQuickCommandsMax)) {
-      if (totals_.held_bytes > limits_.held_bytes_tight) at->second->trim();
+      if (budget_.is_tight()) at->second->trim();
       count_held(*at->second);
       count_stranger(id, *at->second, at->second->is_stranger());
     } else {
@@ -205,15 +187,11 @@ void ClientServer::flush() {
   serve(dirty_);
   serve(bulk_line_);
   serve(busy_line_);
+  budget_.grant();
   if (dirty_.empty() && bulk_line_.empty() && busy_line_.empty()) {
     uv_idle_stop(busy_.get());
   } else {
     uv_idle_start(busy_.get(), [](uv_idle_t*) {});
-  }
-  // One server at least holds more than its share.
-  while (totals_.held_bytes > limits_.held_bytes_max &&
-         held_bytes_ > limits_.held_bytes_max / servers_) {
-    cut_off_heaviest();
   }
 }
 
@@ -222,20 +200,16 @@ void ClientServer::stop(ClientStop step) {
 }
 
 void ClientServer::count_held(ClientConnection& connection, bool is_open) {
-  const node::ClientBytes now = is_open ? connection.answer_bytes_by_kind() : node::ClientBytes();
-  const node::ClientBytes before = std::exchange(connection.counted_answers, now);
-  totals_.answer_bytes += now.all - before.all;
-  totals_.huge_bytes += now.huge - before.huge;
-  totals_.prompt_bytes += now.prompt - before.prompt;
   const size_t bytes = is_open ? connection.held_bytes() : 0;
-  held_bytes_ += bytes - connection.counted_bytes;
-  totals_.held_bytes += bytes - connection.counted_bytes;
-  connection.counted_bytes = bytes;
+  const size_t buffer_bytes = bytes - std::min(bytes, connection.permitted_bytes());
+  totals_.held_bytes += bytes - std::exchange(connection.counted_bytes, bytes);
+  budget_.buffer_bytes = totals_.buffer_bytes +=
+      buffer_bytes - std::exchange(connection.counted_buffer_bytes, buffer_bytes);
 }
 
 ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) {
-  at->second->tell_hang_up();
-  on_client_submitted_bytes(at->second->submitted_bytes(), 0);
+  if (const size_t requests = at->second->running(); requests > 0)
+    closed_.emplace(at->first, Closed{requests, at->second->take_leftovers()});
   count_held(*at->second, false);
   count_stranger(at->first, *at->second, false);
   if (at->second->is_logging_in()) {
@@ -246,41 +220,25 @@ ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) 
   return connections_.erase(at);
 }
 
-void ClientServer::cut_off(Connections::iterator at, std::string_view why) {
-  spdlog::warn("closed {}: clients hold {} MiB, and {}", client_at(at->second->remote()),
-               totals_.held_bytes >> 20, why);
-  end(at);
-  ++stats_.cut_off;
-}
-
-// Each client is within its own limits, but many together may hold too much. Bytes count for as
-// long as their client has stalled, or one that reads a large answer would go before many that read
-// none. Likewise those go first who ask for more before they have their answers. Input counts
-// for as long as it is held, or each new upload would go before many old and smaller ones.
-void ClientServer::cut_off_heaviest() {
-  const auto weight = [now_ms = uv_now(loop_)](const auto& entry) {
-    const ClientConnection& connection = *entry.second;
-    const auto age = [now_ms](uint64_t since_ms) { return since_ms != 0 ? now_ms - since_ms : 0; };
-    const uint64_t ms = std::max(age(connection.stalled_since_ms()),
-                                 std::min(age(connection.input_since_ms()), kInputWeightMsMax));
-    const size_t bytes = connection.counted_bytes + connection.announced_bytes();
-    return connection.counted_bytes == 0
-               ? 0
-               : bytes * (ms + (connection.asks_ahead() ? kAheadWeightMs : 1));
+void ClientServer::evict(uint64_t now_ms) {
+  const auto awaited_bytes = [this](const ClientConnection& connection) {
+    return connection.contended_bytes() +
+           (budget_.is_tight() ? connection.counted_buffer_bytes : 0);
   };
-  cut_off(std::ranges::max_element(connections_, {}, weight), "it holds most for longest");
-}
-
-// While memory is tight, a client that has stalled must not stand in the way of others.
-void ClientServer::cut_off_slowest(uint64_t now_ms) {
-  std::set<std::pair<uint64_t, uint32_t>> stalled;  // since when, and their ids
+  std::set<std::pair<size_t, uint32_t>, std::greater<>> stalled;  // their bytes, and their ids
   for (const auto& [id, connection] : connections_) {
     const uint64_t since_ms = connection->stalled_since_ms();
-    if (since_ms != 0 && since_ms + limits_.unsent_ms_max <= now_ms) stalled.emplace(since_ms, id);
+    if (since_ms != 0 && since_ms + limits_.evicted_after_ms <= now_ms)
+      stalled.emplace(awaited_bytes(*connection), id);
   }
-  for (const auto& [since_ms, id] : stalled) {
-    if (totals_.held_bytes <= limits_.held_bytes_tight) return;
-    cut_off(connections_.find(id), "it has stalled, or reads too slowly");
+  for (const auto& [bytes, id] : stalled) {
+    budget_.grant();
+    const auto at = connections_.find(id);
+    if (awaited_bytes(*at->second) == 0) continue;
+    spdlog::warn("closed {}: it has stalled, or is too slow, and holds {} KiB that others wait for",
+                 client_at(at->second->remote()), bytes >> 10);
+    end(at);
+    ++stats_.cut_off;
   }
 }
 
@@ -321,7 +279,7 @@ void ClientServer::sweep() {
         connection.is_logging_in() && connection.has_hung_up() && !logins_->hang_up(at->first);
     at = is_broken || over || may_be_gone || yields_login ? end(at) : std::next(at);
   }
-  cut_off_slowest(now_ms);
+  evict(now_ms);
   end_hung_up();
 }
 

@@ -31,17 +31,10 @@ namespace torc::shell {
 struct ClientLimits {
   unsigned threads = 0;  // that serve clients; 0: the loop's own
   size_t clients_max = 10'000;
-  // While so many requests run, those of closed connections included, pipelines are kept short.
-  size_t running_crowded = 8192;
-  // Or so many that their replies, judged by the last ones, would fill the queues of the peers.
-  size_t reply_bytes_crowded = 8 << 20;
-  // Likewise what they send to the peers, as in resp::SessionEnv::on_submitted_bytes.
-  size_t request_bytes_crowded = 8 << 20;
-  size_t held_bytes_max = size_t{1} << 30;  // of all clients; beyond it the largest is closed
-  // Beyond this, clients are closed that have stalled for `unsent_ms_max`, as in
-  // ClientConnection::stalled_since_ms().
-  size_t held_bytes_tight = 256 << 20;
-  uint64_t unsent_ms_max = 3000;
+  resp::BudgetLimits budget{};
+  // While others wait for memory, a client that holds some is closed once it has stalled for so
+  // long, as in ClientConnection::stalled_since_ms().
+  uint64_t evicted_after_ms = 3000;
   unsigned stalled_ms_max = 60'000;  // how long a client may leave its answers unread
   uint64_t drain_ms_max = 1000;      // how long a closed client may keep its socket
   // Clients that have not logged in, although they must: so many, the oldest leaves first, and for
@@ -60,7 +53,7 @@ struct ClientAccess {
 struct ClientStats {
   uint64_t accepted = 0;
   uint64_t refused = 0;    // over the limit
-  uint64_t cut_off = 0;    // closed because all together held too much memory
+  uint64_t cut_off = 0;    // closed because they stalled while others waited for memory
   uint64_t strangers = 0;  // closed because they did not log in
   uint64_t wrong_passwords = 0;
   uint64_t commands = 0;    // requests handed to the node
@@ -78,19 +71,16 @@ struct ClientStats {
 struct ClientTotals {
   std::atomic<size_t> arriving = 0;  // accepted, and waiting for a thread or for their handshake
   std::atomic<size_t> connected = 0;
-  std::atomic<size_t> held_bytes = 0;     // as last counted
-  std::atomic<size_t> answer_bytes = 0;   // of these
-  std::atomic<size_t> huge_bytes = 0;     // of those, as in node::ClientBytes
-  std::atomic<size_t> prompt_bytes = 0;   // likewise
-  std::atomic<size_t> passing_bytes = 0;  // of replies on their way to a thread
+  std::atomic<size_t> held_bytes = 0;    // as last counted
+  std::atomic<size_t> buffer_bytes = 0;  // of those, without a permit
   LoginQueue logins;
 };
 
 class CommandSink {
  public:
   virtual ~CommandSink() = default;
-  // Answered by on_reply() of the server, never before it returns; a HangUp is not.
-  virtual void on_command(node::RequestId id, node::Request request) = 0;
+  // Answered by on_reply() of the server, never before it returns.
+  virtual void on_command(node::RequestId id, node::Request&& request) = 0;
 };
 
 class ClientServer : private ClientConnection::Owner {
@@ -113,7 +103,7 @@ class ClientServer : private ClientConnection::Owner {
   // A client that was accepted.
   void add(UvHandle<uv_tcp_t> socket);
 
-  void on_reply(node::RequestId id, node::Reply reply);
+  void on_reply(node::RequestId id, node::Reply&& reply);
   // Writes ready output and ends finished connections. Call once per turn of the loop.
   void flush();
   // REQUIRES: not kNone; no client is added afterwards.
@@ -124,16 +114,7 @@ class ClientServer : private ClientConnection::Owner {
   const ClientStats& stats() const { return stats_; }
 
  private:
-  void on_client_command(node::RequestId id, node::Request request) override;
-  void on_client_hang_up(uint32_t id) override {
-    sink_.on_command(node::first_request_of(id), node::HangUp{});
-  }
-  void on_client_submitted_bytes(size_t before, size_t now) override {
-    submitted_bytes_ += now - before;
-    submitters_ += (now != 0) - (before != 0);
-  }
-  bool is_crowded(size_t running, size_t submitted_bytes) const override;
-  bool has_room_to_hold(size_t bytes) const override;
+  void on_client_command(node::RequestId id, node::Request&& request) override;
   void on_client_dirty(uint32_t id) override { dirty_.push_back(id); }
   bool has_time() override;
   HandshakeBudget& handshakes() override { return handshakes_; }
@@ -156,9 +137,9 @@ class ClientServer : private ClientConnection::Owner {
   void note_failed_login(const std::string& remote, std::string_view why);
   void renew_users();
   Connections::iterator end(Connections::iterator at);
-  void cut_off(Connections::iterator at, std::string_view why);
-  void cut_off_heaviest();
-  void cut_off_slowest(uint64_t now_ms);
+  // While others wait, closes the largest holder that has stalled.
+  void evict(uint64_t now_ms);
+  void on_reply_to_closed(uint32_t id);
   void end_hung_up();
 
   // One request in so many is timed, and counts for all of them.
@@ -174,8 +155,12 @@ class ClientServer : private ClientConnection::Owner {
   // Beyond this each client is read from once in a turn of the loop, so that large uploads neither
   // hold up everybody else nor take more memory than is counted.
   static constexpr size_t kReadBytesPerTurn = 4 << 20;
-  // Requests that a client may have running in a crowd; fewer if there are too many clients.
-  static constexpr size_t kShareMax = 16;
+
+  // A connection that has ended while the Node ran so many of its requests.
+  struct Closed {
+    size_t requests;
+    resp::Leftovers leftovers;
+  };
 
   uv_loop_t* loop_;
   ReadBuffer& buffer_;
@@ -189,12 +174,9 @@ class ClientServer : private ClientConnection::Owner {
   ClientStats stats_;
   HandshakeBudget handshakes_{totals_.arriving};
 
+  resp::Budget budget_;
   Connections connections_;
-  size_t held_bytes_ = 0;             // of all connections, as last counted
-  size_t running_ = 0;                // requests without a reply
-  size_t submitted_bytes_ = 0;        // of all connections
-  size_t submitters_ = 0;             // connections that have some
-  size_t reply_bytes_ = 0;            // a moving average, each up to kSmallBytesMax
+  std::unordered_map<uint32_t, Closed> closed_;
   size_t read_bytes_ = 0;             // in this turn of the loop
   std::optional<uint64_t> began_ns_;  // the reads of this turn, or its flush()
   uint32_t last_id_;

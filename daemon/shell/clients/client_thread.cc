@@ -9,23 +9,6 @@ namespace torc::shell {
 namespace {
 
 constexpr uint64_t kStatsMs = 250;
-// Short commands can have long answers, which the Node makes faster than threads send them.
-constexpr size_t kPassingBytesMax = 16 << 20;
-
-// Not of reads: these begin only while there is room for their answers.
-size_t passing_bytes(const std::vector<std::pair<node::RequestId, node::Reply>>& replies) {
-  size_t bytes = 0;
-  for (const auto& [id, reply] : replies) {
-    if (const auto* const atomic = std::get_if<node::AtomicReply>(&reply)) {
-      for (const pb::StepOutcome& step : atomic->outcome.steps()) bytes += step.value().size();
-    } else if (const auto* const scan = std::get_if<node::ScanReply>(&reply)) {
-      for (const std::string& key : scan->keys) bytes += sizeof(key) + key.size();
-    } else if (const auto* const text = std::get_if<node::TextReply>(&reply)) {
-      bytes += text->text.size();
-    }
-  }
-  return bytes;
-}
 
 }  // namespace
 
@@ -84,11 +67,6 @@ void ClientThread::add(uv_os_sock_t socket) {
 
 void ClientThread::flush() {
   if (replies_.empty()) return;
-  if (const size_t bytes = passing_bytes(replies_); bytes > 0) {
-    for (size_t passing = 0; (passing = totals_.passing_bytes) > kPassingBytesMax;)
-      totals_.passing_bytes.wait(passing);
-    totals_.passing_bytes += bytes;
-  }
   bool is_first = false;
   {
     const std::lock_guard lock(mutex_);
@@ -137,13 +115,8 @@ void ClientThread::on_wake() {
     if (auto handle = adopt_socket(&loop_, socket, this)) server_->add(std::move(handle));
   }
   totals_.arriving -= sockets.size();
-  const size_t bytes = passing_bytes(replying_);
   for (auto& [id, reply] : replying_) server_->on_reply(id, std::move(reply));
   replying_.clear();
-  if (bytes > 0) {
-    totals_.passing_bytes -= bytes;
-    totals_.passing_bytes.notify_one();
-  }
   if (step != ClientStop::kNone) {
     server_->stop(step);
     tells_when_empty_ = true;

@@ -33,10 +33,10 @@ class ClientThread final : private CommandSink {
 
   // A client that was accepted. The thread closes the socket.
   void add(uv_os_sock_t socket);
-  void on_reply(node::RequestId id, node::Reply reply) {
+  void on_reply(node::RequestId id, node::Reply&& reply) {
     replies_.emplace_back(id, std::move(reply));
   }
-  // Passes the replies on. Waits while the threads are far behind with long ones.
+  // Passes the replies on.
   void flush();
   // As ClientServer::stop, after the replies so far.
   void stop(ClientStop step);
@@ -49,7 +49,7 @@ class ClientThread final : private CommandSink {
   using Replies = std::vector<std::pair<node::RequestId, node::Reply>>;
 
   void run();
-  void on_command(node::RequestId id, node::Request request) override {
+  void on_command(node::RequestId id, node::Request&& request) override {
     commands_.emplace_back(id, std::move(request));
   }
   void on_wake();

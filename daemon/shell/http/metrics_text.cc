@@ -71,6 +71,7 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.counter("torc_served_bytes_total", "Bytes of moving data that this daemon has sent.",
                    node.served_bytes);
   families.gauge("torc_copy_bytes_per_second", "The same, at present.", node.copy_rate);
+  families.counter("torc_batched_total", "Reads and writes answered in a batch.", node.batched);
   families.counter("torc_gets_total", "Reads coordinated.", node.gets);
   families.counter("torc_puts_total", "Writes and deletions coordinated.", node.puts);
   families.counter("torc_unavailable_total", "Requests answered UNAVAILABLE.", node.unavailable);

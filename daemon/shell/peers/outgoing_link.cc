@@ -39,7 +39,6 @@ bool OutgoingLink::send(const pb::Envelope& message, uint64_t cluster_id) {
   if (queued >= limits_.queue_bytes_max) return false;
   if (queued >= limits_.large_bytes_max && message.ByteSizeLong() > node::kSmallBytesMax)
     return false;
-  const Instant now = measure();
   if (queue_.size() >= kFullBufferBytes) {
     frames_.finish();
     full_bytes_ += queue_.size();
@@ -50,19 +49,8 @@ bool OutgoingLink::send(const pb::Envelope& message, uint64_t cluster_id) {
                   to_.to_string());
     return false;
   }
-  meter_.add(now, queued_bytes() - queued);
   mark_dirty();
   return true;
-}
-
-Instant OutgoingLink::measure() {
-  const Instant now{std::chrono::milliseconds(uv_now(loop_))};
-  if (meter_.is_stale(now)) {
-    const size_t sent =
-        writer_ ? writer_->unwritten_bytes() + unacknowledged_bytes(socket_.get()) : 0;
-    meter_.note_left(now, waiting_bytes() + sent);
-  }
-  return now;
 }
 
 void OutgoingLink::mark_dirty() {
@@ -217,7 +205,6 @@ void OutgoingLink::lose(const char* reason) {
   std::string().swap(queue_);
   full_.clear();
   full_bytes_ = 0;
-  meter_ = {};
   state_ = State::kBackoff;
   start_timer(backoff_ms_);
   backoff_ms_ = std::min(backoff_ms_ * 2, limits_.backoff_ms_max);

@@ -15,7 +15,6 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/node/base/backlog.h"
 #include "daemon/node/base/channel.h"
 #include "daemon/node/base/frame.h"
 #include "daemon/shell/socket_writer.h"
@@ -28,7 +27,7 @@ namespace torc::shell {
 struct OutgoingLimits {
   size_t queue_bytes_max = 64 * 1024 * 1024;
   // What is left of the queue beyond this is for messages of at most kSmallBytesMax, among them the
-  // word that a large one was dropped.
+  // word that a large one was dropped. Only an older cluster sends so many large ones at once.
   size_t large_bytes_max = 48 * 1024 * 1024;
   uint64_t backoff_ms_min = 50;
   uint64_t backoff_ms_max = 1000;
@@ -60,7 +59,6 @@ class OutgoingLink {
   // Ends the open frame, so that the next message starts one of its own.
   void finish_frame() { frames_.finish(); }
   void flush();
-  node::Backlog backlog() { return meter_.at(measure()); }
 
   const Address& to() const { return to_; }
   node::Channel channel() const { return channel_; }
@@ -99,8 +97,6 @@ class OutgoingLink {
   bool write_next();  // false: the connection is broken
   void mark_dirty();
   void start_timer(uint64_t ms);
-  // Brings the meter up to date, and returns its time.
-  Instant measure();
 
   uv_loop_t* loop_;
   Address to_;
@@ -113,7 +109,6 @@ class OutgoingLink {
   size_t full_bytes_ = 0;
   std::string queue_;
   node::FrameWriter frames_{queue_};
-  node::BacklogMeter meter_;
   bool dirty_ = false;
   uint64_t last_used_ms_;
   uint64_t connected_at_ms_ = 0;

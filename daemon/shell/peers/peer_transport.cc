@@ -69,11 +69,6 @@ bool PeerTransport::send(const Address& to, const pb::Envelope& message, node::C
   return true;
 }
 
-node::Backlog PeerTransport::backlog(const Address& to, node::Channel stream) {
-  const auto at = outgoing_.find({to, stream});
-  return at == outgoing_.end() ? node::Backlog() : at->second->backlog();
-}
-
 // A peer that takes nothing must not use up the room of the others, nor values the room of votes,
 // acknowledgements and refusals.
 bool PeerTransport::has_room(const OutgoingLink& link, const pb::Envelope& message) const {

@@ -88,7 +88,6 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   // False: too much is queued, or the message fits no frame, and it is dropped.
   bool send(const Address& to, const pb::Envelope& message,
             node::Channel stream = node::Channel::kStream);
-  node::Backlog backlog(const Address& to, node::Channel stream = node::Channel::kStream);
   // From now on, frames carry this id and frames of other clusters are refused.
   void set_cluster(uint64_t cluster_id);
   // From now on streams are encrypted, and peers must have one of these keys. Ends connections

@@ -55,5 +55,13 @@ TEST_CASE("top: the screen and the line tell of the service, the traffic, member
   CHECK_FALSE(top_picture(Json::object(), {}, 1).empty());
 }
 
+TEST_CASE("top: the hottest keys of all members are added up, and stay text") {
+  const TrafficByMember traffic{{"n1", {.hot_keys = {{"a", 50}, {"b\x1b[2J", 40}}}},
+                                {"n2", {.hot_keys = {{"b\x1b[2J", 30}}}}};
+  CHECK(top_line(Json::object(), traffic, 1).ends_with("; hottest key, 70/s: b?[2J\n"));
+  CHECK(top_picture(Json::object(), traffic, 1)
+            .ends_with("REQUESTS/S  HOTTEST KEYS\n        70  b?[2J\n        50  a\n"));
+}
+
 }  // namespace
 }  // namespace torc::ctl::top_text_test

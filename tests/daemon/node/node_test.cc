@@ -260,7 +260,8 @@ TEST_CASE("node: more requests at once than it may run are refused, not queued")
   n1.operations_max = 2;
   n1.start(true, {});
   harness.run(seconds(1));
-  for (RequestId id = 1; id <= 5; ++id) n1.node->on_command(id, get("k"), harness.now());
+  for (RequestId id = 1; id <= 5; ++id)
+    n1.node->on_command(id, get(std::to_string(id)), harness.now());
   size_t refused = 0;
   for (const auto& [id, reply] : n1.answers) refused += error(reply) != nullptr;
   CHECK(refused == 3);

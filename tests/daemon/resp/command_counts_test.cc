@@ -13,7 +13,8 @@ namespace {
 struct CountedTalk {
   CommandCounts counts{};
   FakeNode node;
-  Session session{{.id = 5, .remote = "", .local = "", .version = ""}, {}, node, &counts};
+  Budget budget;
+  Session session{{.id = 5, .remote = "", .local = "", .version = ""}, {}, node, budget, &counts};
 
   void say(std::initializer_list<std::string_view> arguments) {
     session.on_bytes(command(arguments));

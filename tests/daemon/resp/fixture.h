@@ -37,13 +37,11 @@ struct FakeNode : SessionEnv {
     uint64_t version = 0;
   };
 
-  void submit(node::RequestId id, node::Request request) override {
+  void submit(node::RequestId id, node::Request&& request) override {
     running.push_back({id, std::move(request)});
     ++submitted;
     submitted_max = std::max(submitted_max, running.size());
   }
-
-  void on_submitted_bytes(size_t bytes) override { submitted_bytes = bytes; }
 
   // A test answers a login of user "slow" by itself.
   std::optional<LoginResult> log_in(const std::string& user, const std::string& password) override {
@@ -65,6 +63,8 @@ struct FakeNode : SessionEnv {
         return node::CausalReply{"context", {found->second.value}};
       }
       if (found == store.end()) return node::GetReply{};
+      const size_t bytes = 4 + found->second.value.size();
+      if (bytes > get->bytes_max) return node::LargeReply{bytes};
       return node::GetReply{.found = true,
                             .record = "head" + found->second.value,
                             .value_offset = 4,
@@ -96,7 +96,9 @@ struct FakeNode : SessionEnv {
     }
     if (const auto* atomic = std::get_if<node::AtomicRequest>(&request)) {
       if (broken.contains(atomic->key)) return broken[atomic->key];
-      return node::AtomicReply{execute(atomic->key, atomic->command), now_ms};
+      pb::AtomicOutcome outcome = execute(atomic->key, atomic->command);
+      if (outcome.refused_bytes() > 0) return node::LargeReply{outcome.refused_bytes()};
+      return node::AtomicReply{std::move(outcome), now_ms};
     }
     if (std::holds_alternative<node::OwnersRequest>(request)) {
       return node::OwnersReply{7, {{"n1", "a1", "127.0.0.1:7001", "alive"}}, {}};
@@ -147,7 +149,6 @@ struct FakeNode : SessionEnv {
   std::map<std::string, node::ErrorReply> broken;  // keys whose requests fail
   size_t submitted = 0;
   size_t submitted_max = 0;  // at once
-  size_t submitted_bytes = 0;
 };
 
 // A command as clients send it.
@@ -160,19 +161,22 @@ inline std::string command(std::initializer_list<std::string_view> arguments) {
 }
 
 struct Talk {
-  explicit Talk(SessionLimits limits = {}, bool needs_user = false)
-      : session({.id = 5,
+  // With `shared` it has no budget of its own, and an id that no other has.
+  explicit Talk(SessionLimits limits = {}, bool needs_user = false, Budget* shared = nullptr)
+      : budget(shared != nullptr ? *shared : own_budget),
+        session({.id = shared != nullptr ? ++last_id : 5,
                  .remote = "127.0.0.1:9",
                  .local = "127.0.0.1:7001",
                  .version = "0.1.0+20270104.055300.g9592d9d0",
                  .needs_user = needs_user},
-                limits, node) {}
+                limits, node, budget) {}
 
   // Answers the running request number `index`.
   void answer(size_t index) {
     FakeNode::Running running = std::move(node.running.at(index));
     node.running.erase(node.running.begin() + static_cast<std::ptrdiff_t>(index));
     session.on_reply(running.id, node.execute(running.request));
+    budget.grant();
   }
   // Answers all, the newest first, until nothing runs and nothing more is read.
   void answer_all() {
@@ -184,6 +188,7 @@ struct Talk {
   std::string take() {
     std::string taken = std::exchange(session.output(), {});
     session.on_output_taken();
+    budget.grant();
     return taken;
   }
 
@@ -197,7 +202,10 @@ struct Talk {
     return say(std::string_view(command(arguments)));
   }
 
+  static inline uint32_t last_id = 5;
   FakeNode node;
+  Budget own_budget;
+  Budget& budget;
   Session session;
 };
 

@@ -85,7 +85,7 @@ TEST_CASE("hostile: a value of 16 MiB in small pieces is taken, and looked at on
   const std::string bytes = command({"SET", "k", value});
   for (size_t i = 0; i < bytes.size(); i += 64 * 1024) {
     talk.session.on_bytes(std::string_view(bytes).substr(i, 64 * 1024));
-    CHECK(talk.session.input_capacity() <= 2 * (i + 64 * 1024));
+    CHECK(talk.session.input_capacity() <= bytes.size() + 128 * 1024);
   }
   CHECK(talk.session.input_capacity() <= 256 * 1024);  // given back
   talk.answer_all();

@@ -37,90 +37,12 @@ TEST_CASE(
   }
 }
 
-TEST_CASE(
-    "session memory: after small values, large ones are fetched once, and several at a time") {
-  constexpr size_t kBytes = 100'000;
-  constexpr size_t kReads = 600;
-  Talk talk;
-  for (int i = 0; i < 100; ++i) talk.say({"GET", "absent"});
-  std::string commands;
-  for (size_t i = 0; i < kReads; ++i) {
-    talk.node.store[std::to_string(i)].value.resize(kBytes);
-    commands += command({"GET", std::to_string(i)});
-  }
-  talk.session.on_bytes(commands);
-  REQUIRE(talk.node.running.size() == kReads);
-  size_t fetched = 0;
-  size_t rounds = 0;
-  size_t said = 0;
-  for (; !talk.node.running.empty(); ++rounds) {
-    for (size_t left = talk.node.running.size(); left > 0; --left) {
-      const auto first = talk.node.running.front();
-      if (std::get<node::GetRequest>(first.request).record_bytes_max >= kBytes) {
-        talk.answer(0);
-        ++fetched;
-        continue;
-      }
-      talk.node.running.erase(talk.node.running.begin());
-      talk.session.on_reply(first.id, node::no_room_error());
-    }
-    said += talk.take().size();
-  }
-  CHECK(said / kBytes == kReads);
-  CHECK(fetched == kReads);
-  CHECK(rounds < kReads / 4);
-}
-
-TEST_CASE("session memory: the value that EXPIRE writes again does not count against its client") {
-  Talk talk;
-  talk.node.store["k"].value = std::string(4 * kMib, 'v');
-  talk.session.on_bytes(command({"EXPIRE", "k", "100"}));
-  talk.answer(0);
-  REQUIRE(talk.node.running.size() == 1);
-  CHECK(talk.session.held_bytes() < kMib);
-}
-
-TEST_CASE(
-    "session memory: a read that began ahead and found no room runs once more, when it is next") {
-  Talk talk;
-  const auto refuse_last = [&] {
-    const node::RequestId id = talk.node.running.back().id;
-    talk.node.running.pop_back();
-    talk.session.on_reply(id, node::no_room_error());
-  };
-  talk.session.on_bytes(command({"GET", "a"}) + command({"GET", "b"}) + command({"GET", "c"}));
-  REQUIRE(talk.node.running.size() == 3);
-  refuse_last();
-  refuse_last();
-  REQUIRE(talk.node.running.size() == 1);
-  talk.answer(0);
-  REQUIRE(talk.node.running.size() == 1);
-  refuse_last();
-  CHECK(talk.node.running.empty());  // the third has failed with the second
-  const std::string refusal = "-UNAVAILABLE " + node::no_room_error().message + "\r\n";
-  CHECK(talk.take() == "$-1\r\n" + refusal + refusal);
-  CHECK(talk.node.submitted_bytes == 0);
-}
-
-TEST_CASE("session memory: a WATCH that fails with the read before it ends, and fails its EXEC") {
-  Talk talk;
-  talk.session.on_bytes(command({"GET", "a"}) + command({"WATCH", "b"}));
-  REQUIRE(talk.node.running.size() == 2);
-  for (; !talk.node.running.empty(); talk.node.running.pop_back())
-    talk.session.on_reply(talk.node.running.back().id, node::no_room_error());
-  const std::string refusal = "-UNAVAILABLE " + node::no_room_error().message + "\r\n";
-  CHECK(talk.take() == refusal + refusal);
-  REQUIRE(talk.session.wants_bytes());
-  talk.say({"MULTI"});
-  talk.say({"SET", "b", "v"});
-  CHECK(talk.say({"EXEC"}).contains("could not be read"));
-}
-
 TEST_CASE("session memory: nothing stays of a large MGET") {
   Talk talk;
   talk.node.store["k"].value = std::string(4 * kMib, 'v');
   const size_t before = heap_bytes();
-  CHECK(talk.say({"MGET", "k", "k"}).size() > 8 * kMib);
+  const size_t first = talk.say({"MGET", "k", "k"}).size();
+  CHECK(first + talk.say("").size() > 8 * kMib);
   CHECK(heap_bytes() < before + kMib);
 }
 
@@ -153,7 +75,7 @@ TEST_CASE("session memory: the words of an operator's commands count while they 
         command({"TORC.ACCEPTLOSS", word})}) {
     Talk talk;
     talk.session.on_bytes(bytes);
-    CHECK(talk.session.waiting_bytes() >= word.size());
+    CHECK(talk.budget.medium_commands.held() >= word.size());
   }
 }
 
@@ -164,15 +86,6 @@ TEST_CASE("session memory: the arguments of an unfinished command count, though 
   const size_t before = heap_bytes();
   talk.session.on_bytes(bytes);
   CHECK(heap_bytes() < before + talk.session.input_capacity() + kMib);
-}
-
-TEST_CASE("session memory: few atomic commands that return values run at once") {
-  Talk talk;
-  for (int i = 0; i < 50; ++i) talk.say({"GETDEL", "none"});
-  std::string commands;
-  for (int i = 0; i < 600; ++i) commands += command({"GETDEL", std::to_string(i)});
-  CHECK(talk.say(commands).size() == 600 * 5);
-  CHECK(talk.node.submitted_max == 32);
 }
 
 TEST_CASE("session memory: a write has no more values than a causal key can hold") {
@@ -232,7 +145,7 @@ TEST_CASE("session memory: a client that has not logged in gets few answers ahea
 }
 
 TEST_CASE("session memory: long descriptions of the cluster wait until the client takes answers") {
-  Talk talk({.output_bytes_pause = 100});
+  Talk talk({.pause_bytes = 100});
   std::string commands;
   for (int i = 0; i < 100; ++i) commands += "TORC.RING\r\nTORC.STATUS\r\nINFO\r\n";
   talk.session.on_bytes(commands);

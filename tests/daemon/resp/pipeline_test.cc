@@ -41,7 +41,7 @@ TEST_CASE("pipeline: requests about the whole cluster run one after another") {
   Talk talk;
   talk.session.on_bytes(command({"TORC.RING"}) + command({"DBSIZE"}) + command({"GET", "k"}) +
                         command({"SCAN", "0"}));
-  CHECK(talk.node.running.size() == 2);  // the first one, and the read of a key
+  CHECK(talk.node.running.size() == 1);
   talk.answer_all();
   CHECK(talk.take() == "$11\r\n{\"epoch\":1}\r\n:42\r\n$-1\r\n*2\r\n$2\r\n10\r\n*1\r\n$1\r\n*\r\n");
   CHECK(talk.node.submitted == 4);
@@ -140,7 +140,7 @@ TEST_CASE("pipeline: a command over many keys gives up the rest when one has fai
 }
 
 TEST_CASE("pipeline: requests that hold many bytes pause reading before their number does") {
-  Talk talk({.running_bytes_pause = 1000});
+  Talk talk({.pause_bytes = 1000});
   const std::string set =
       command({"SET", "a", std::string(600, 'v')}) + command({"SET", "b", std::string(600, 'v')});
   talk.session.on_bytes(set + command({"SET", "c", "v"}));
@@ -148,12 +148,6 @@ TEST_CASE("pipeline: requests that hold many bytes pause reading before their nu
   CHECK_FALSE(talk.session.wants_bytes());
   talk.answer_all();
   CHECK(talk.take() == "+OK\r\n+OK\r\n+OK\r\n");
-}
-
-TEST_CASE("pipeline: the copies of an atomic command's key count for its client") {
-  Talk talk({.running_bytes_pause = 100'000});
-  talk.session.on_bytes(command({"INCR", std::string(30'000, 'k')}));
-  CHECK_FALSE(talk.session.wants_bytes());
 }
 
 TEST_CASE("pipeline: one client runs a MiB of small writes at once, and more of large ones") {
@@ -168,12 +162,12 @@ TEST_CASE("pipeline: one client runs a MiB of small writes at once, and more of 
     CHECK(talk.session.wants_bytes());
     return running;
   };
-  CHECK(running_of(16 << 10) == 64);
-  CHECK(running_of(64 << 10) == 100);
+  CHECK(running_of(16'000) == 66);
+  CHECK(running_of(256 << 10) == 100);
 }
 
 TEST_CASE("pipeline: unsent answers pause reading until they are taken") {
-  Talk talk({.output_bytes_pause = 10});
+  Talk talk({.pause_bytes = 10});
   talk.session.on_bytes(command({"PING"}) + command({"PING"}) + command({"PING"}));
   CHECK_FALSE(talk.session.wants_bytes());
   CHECK(talk.take() == "+PONG\r\n+PONG\r\n");
@@ -183,10 +177,12 @@ TEST_CASE("pipeline: unsent answers pause reading until they are taken") {
 }
 
 TEST_CASE("pipeline: a command over many keys ends although its own answer is large") {
-  Talk talk({.pipeline_max = 2, .output_bytes_pause = 10});
+  Talk talk({.pipeline_max = 2, .pause_bytes = 10});
   for (const char* key : {"a", "b", "c", "d"}) talk.say({"SET", key, "0123456789"});
   const std::string bulk = "$10\r\n0123456789\r\n";
-  CHECK(talk.say({"MGET", "a", "b", "c", "d"}) == "*4\r\n" + bulk + bulk + bulk + bulk);
+  std::string said = talk.say({"MGET", "a", "b", "c", "d"});
+  for (int i = 0; i < 4; ++i) said += talk.say("");
+  CHECK(said == "*4\r\n" + bulk + bulk + bulk + bulk);
 }
 
 TEST_CASE("pipeline: a client that reads many large values at once is slowed down, not cut off") {
@@ -207,26 +203,6 @@ TEST_CASE("pipeline: a client that reads many large values at once is slowed dow
   }
   CHECK_FALSE(talk.session.overflowed());
   CHECK(received > 64 * value.size());
-}
-
-TEST_CASE("pipeline: few large values get an expiry at once, though the answers are small") {
-  Talk talk;
-  std::string commands;
-  std::string answers;
-  for (int i = 0; i < 50; ++i) {
-    talk.node.store["k" + std::to_string(i)] = {.value = std::string(1 << 20, 'v'), .version = 1};
-    commands += command({"EXPIRE", "k" + std::to_string(i), "100"});
-    answers += ":1\r\n";
-  }
-  CHECK(talk.say(commands) == answers);
-  CHECK(talk.node.submitted_max <= 3);
-}
-
-TEST_CASE(
-    "pipeline: a write that keeps the expiry counts its record, since the key may be atomic") {
-  Talk talk;
-  talk.session.on_bytes(command({"SET", "k", "1", "KEEPTTL"}));
-  CHECK(talk.node.submitted_bytes >= node::kSmallBytesMax);
 }
 
 TEST_CASE("pipeline: a client that takes no answers has few large values under way") {

@@ -61,7 +61,6 @@ TEST_CASE("stop: a command that hangs does not keep back the answers behind it")
   talk.session.give_up();
   CHECK(talk.take() == std::string(kUnknown) + "-UNAVAILABLE this daemon is stopping\r\n:1\r\n");
   CHECK(talk.session.closing());
-  CHECK(talk.node.submitted_bytes == 0);
   talk.answer_all();
   CHECK(talk.take().empty());
   CHECK(talk.node.store["slow"].value == "1");

@@ -114,7 +114,8 @@ TEST_CASE("users: SCAN and KEYS show the keys of the user who asked, whoever is 
 TEST_CASE("users: a client that is cut off with a SCAN under way does no harm") {
   GuardedTalk talk({.output_bytes_max = 1000});
   talk.log_in("default");
-  talk.session.on_bytes(command({"SCAN", "0"}) + command({"ECHO", std::string(2000, 'v')}));
+  talk.session.on_bytes(command({"SCAN", "0"}));
+  talk.session.on_bytes(command({"ECHO", std::string(2000, 'v')}));
   REQUIRE(talk.node.running.size() == 1);
   CHECK(talk.session.overflowed());
   talk.answer(0);

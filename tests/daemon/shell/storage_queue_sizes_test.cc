@@ -77,5 +77,19 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("storage queue: likewise, batches with such keys are refused") {
+  const std::string tombstone = storage::encode({.version = {2, NodeId{1}}, .tombstone = true});
+  const auto read = [](const std::string& key) {
+    storage::ReadRecords reads{.keys = storage::data_key(0, key), .record_bytes_max = 1024};
+    reads.items.push_back({.key_end = static_cast<uint32_t>(reads.keys.size())});
+    return reads;
+  };
+  const auto deletion = [&](const std::string& key) {
+    return storage::MergeRecords{{{.partition = 0, .key = key, .record = tombstone, .now_ms = 0}}};
+  };
+  CHECK(sent_back_of(read).size() >= kLarge / 2);
+  CHECK(sent_back_of(deletion).size() >= kLarge / 2);
+}
+
 }  // namespace
 }  // namespace torc::shell::storage_queue_sizes_test

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <fstream>
 
+#include "storage/key_codec.h"
 #include "storage/rocks/data_dir.h"
 #include "tests/storage/helper_process.h"
 #include "tests/storage/temp_dir.h"
@@ -177,6 +178,29 @@ TEST_CASE(
   REQUIRE((*engine)->delete_range("k", "l", true).ok());
   for (int tries = 0; tries < 600 && bytes() > 500'000; ++tries) ::usleep(50'000);
   CHECK(bytes() < 500'000);
+}
+
+TEST_CASE("rocks engine: a partition is dropped between writes to it and to its neighbour") {
+  const TempDir temp;
+  auto engine = RocksEngine::open(temp.data());
+  const auto write = [&](uint32_t partition, const std::string& prefix) {
+    std::vector<Mutation> mutations;
+    for (int i = 0; i < 100; ++i)
+      mutations.push_back({data_key(partition, prefix + std::to_string(i)), "v"});
+    REQUIRE((*engine)->write(mutations, true).ok());
+  };
+  for (const uint32_t partition : {1, 2}) write(partition, "before");
+  REQUIRE((*engine)->delete_range(partition_range(2).begin, partition_range(2).end, true).ok());
+  for (const uint32_t partition : {1, 2}) write(partition, "after");
+  CHECK_FALSE((*engine)->delete_range(data_key(1, "k"), data_range().end, true).ok());
+  for (int opened = 0; opened < 2; ++opened) {
+    int records = 0;
+    const auto count = [&](std::string_view, std::string_view) { return ++records > 0; };
+    REQUIRE((*engine)->scan(data_range().begin, data_range().end, count).ok());
+    CHECK(records == 300);
+    engine->reset();
+    engine = RocksEngine::open(temp.data());
+  }
 }
 
 TEST_CASE("rocks engine: a mark that cannot be read is no reason to refuse") {

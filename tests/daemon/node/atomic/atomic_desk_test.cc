@@ -16,7 +16,6 @@ TEST_CASE("atomic desk: a command that was a plain write first may have been don
   DataEnv env;
   AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
                   env.context.disk, env.clock, env.expiry, *env.coordinator);
-  env.config.operation_bytes_max = 1;
   const auto answer_to = [&](RequestId request, bool was_sent) {
     pb::AtomicCommand command;
     command.add_steps()->set_kind(pb::AtomicStep::DELETE);
@@ -24,10 +23,11 @@ TEST_CASE("atomic desk: a command that was a plain write first may have been don
     desk.on_request({AtomicTurn::As::kPut, request, {"k", std::move(command)}, {}});
     desk.follow_up();
   };
-  answer_to(9, false);  // takes all the room, so that the others are refused
+  answer_to(9, false);  // is never answered, so that the others wait until their time is over
   answer_to(1, false);
-  env.error(1, ErrorReply::kUnavailable);
   answer_to(2, true);
+  env.wait_ms(5000);
+  env.error(1, ErrorReply::kUnavailable);
   env.error(2, ErrorReply::kTimeout);
 }
 
@@ -242,24 +242,7 @@ TEST_CASE("atomic desk: a large answer counts though the reply to a later sendin
   CHECK(env.reply<AtomicReply>(1) != nullptr);
 }
 
-TEST_CASE("atomic desk: a leader learns that a record is large from reading it") {
-  DataEnv env;
-  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
-                  env.context.disk, env.clock, env.expiry, *env.coordinator);
-  const std::string key = key_led_by_n1(env);
-  const std::string value(LargeRecords::kNotedBytesMin, 'v');
-  const std::string record = storage::encode(
-      {.version = version_at(200, 2), .value = value, .ballot = version_at(100, 2)});
-  env.store(key, record);
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::GET);
-  desk.on_request({.request = 1, .command = {key, command}});
-  env.run_storage();
-  env.reply_read(2, env.take_read(2).operation(), record);
-  CHECK(env.context.runtime.large_records.noted_bytes_of(key) == record.size());
-}
-
-TEST_CASE("atomic desk: rounds that find large records take turns at their leader") {
+TEST_CASE("atomic desk: rounds that find large records wait for permits at their leader") {
   DataEnv env;
   AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
                   env.context.disk, env.clock, env.expiry, *env.coordinator);
@@ -276,47 +259,7 @@ TEST_CASE("atomic desk: rounds that find large records take turns at their leade
     env.run_storage();
     env.wait_ms(200);
   }
-  CHECK(env.coordinator->held_bytes() / record.size() == 1);
-}
-
-TEST_CASE("atomic desk: those that have had a turn at their desks do not wait for each other") {
-  DataEnv env;
-  AtomicLeader leader(env.context.cluster, *env.coordinator);
-  const std::string record =
-      storage::encode({.version = version_at(200, 2), .value = std::string(9 << 20, 'v')});
-  for (const int member : {2, 3}) {
-    pb::AtomicBundle commands;
-    commands.set_id(env.context.runtime.clock());
-    commands.set_key(std::to_string(member));
-    commands.set_has_turn(true);
-    env.store(commands.key(), record);
-    leader.add({.from = id_of(member), .commands = commands});
-  }
-  for (int i = 0; i < 3; ++i) {
-    env.run_storage();
-    env.wait_ms(200);
-  }
-  CHECK(env.coordinator->held_bytes() / record.size() == 2);
-}
-
-TEST_CASE("atomic desk: a leader does not wait for answers that its own clients have not taken") {
-  DataEnv env;
-  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
-                  env.context.disk, env.clock, env.expiry, *env.coordinator);
-  const std::string key = key_led_by_n1(env);
-  const std::string record = storage::encode({.version = version_at(200, 2),
-                                              .value = std::string(300'000, 'v'),
-                                              .ballot = version_at(100, 2)});
-  env.store(key, record);
-  env.context.runtime.large_records.note(key, record.size());
-  env.context.runtime.client_bytes.all = env.config.operation_bytes_max;
-  const RequestId get = env.get(key);  // it waits, and nobody behind it
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::GET);
-  desk.on_request({.request = get + 1, .command = {key, command}});
-  env.run_storage();
-  CHECK(env.coordinator->held_bytes() >= record.size());
-  CHECK_FALSE(env.answered(get));
+  CHECK(env.context.runtime.permits.records.held() / record.size() == 2);
 }
 
 TEST_CASE("atomic desk: a leader whose disk comes into doubt asks for promises again") {
@@ -366,33 +309,6 @@ TEST_CASE(
   for (const int member : {2, 3}) env.reply_merge(member, merge.operation());
   desk.follow_up();
   CHECK_FALSE(env.reply<AtomicReply>(1)->outcome.steps(0).is_done());
-}
-
-TEST_CASE("atomic desk: the copies of a long key count as memory") {
-  DataEnv env;
-  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
-                  env.context.disk, env.clock, env.expiry, *env.coordinator);
-  env.config.operation_bytes_max = 1 << 20;
-  for (RequestId request = 1; request <= 10; ++request) {
-    pb::AtomicCommand command;
-    command.add_steps()->set_kind(pb::AtomicStep::DELETE);
-    const std::string key = std::string(30'000, 'k') + std::to_string(request);
-    desk.on_request({AtomicTurn::As::kAtomic, request, {key, std::move(command)}, {}});
-  }
-  CHECK_FALSE(env.answered(1));
-  CHECK(env.answered(10));
-}
-
-TEST_CASE("atomic desk: large writes that hold all the room keep no small command out") {
-  DataEnv env;
-  AtomicDesk desk(env.context.runtime, env.context.cluster, env.context.time, env.context.health,
-                  env.context.disk, env.clock, env.expiry, *env.coordinator);
-  env.config.operation_bytes_max = 1 << 20;
-  env.put("large", std::string(1 << 20, 'v'));
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::DELETE);
-  desk.on_request({AtomicTurn::As::kAtomic, 1000, {"k", std::move(command)}, {}});
-  CHECK_FALSE(env.answered(1000));
 }
 
 TEST_CASE("atomic desk: a leader whose read comes after the others' promises still writes") {

@@ -66,8 +66,7 @@ TEST_CASE("causal put: what was deleted and purged since the key was read is not
   CHECK(second.closed() >= purged.hlc);
   env.reply_merge(2, second.operation());
   env.run_storage();
-  REQUIRE(env.reply<PutReply>(kPut) != nullptr);
-  CHECK(env.reply<PutReply>(kPut)->record_bytes > 0);
+  CHECK(env.reply<PutReply>(kPut) != nullptr);
 }
 
 TEST_CASE("causal put: it replaces what it has seen, though an earlier read ends while it waits") {
@@ -112,9 +111,11 @@ TEST_CASE("causal put: a plain value is refused by its summary") {
   env.error(1, ErrorReply::kWrongType);
 }
 
-TEST_CASE("causal put: writes that find a key empty take turns once others here have filled it") {
+TEST_CASE("causal put: writes that find a key empty need permits once others here have filled it") {
   DataEnv env;
-  env.config.operation_bytes_max = 8 << 20;
+  Semaphore& records = env.context.runtime.permits.records;
+  Permit most;
+  REQUIRE(records.acquire(most, records.limit() - (2 << 20), 1, {}));
   constexpr RequestId kWrites = 50;
   std::vector<uint64_t> reads;
   for (RequestId id = 1; id <= kWrites; ++id) {
@@ -125,7 +126,8 @@ TEST_CASE("causal put: writes that find a key empty take turns once others here 
   env.run_storage();
   env.sent.clear();
   for (const uint64_t read : reads) env.reply_read(2, read, "");
-  CHECK(env.sent_to(2) <= 4);
+  CHECK(env.sent_to(2) <= 5);
+  most = {};
   for (int round = 0; round < 200 && env.answers.size() < kWrites; ++round) {
     env.run_storage();
     for (const DataEnv::Sent& one : std::exchange(env.sent, {})) {
@@ -133,10 +135,10 @@ TEST_CASE("causal put: writes that find a key empty take turns once others here 
       if (one.message.has_read()) env.reply_read(2, one.message.read().operation(), "");
       if (one.message.has_merge()) env.reply_merge(2, one.message.merge().operation());
     }
-    env.coordinator->follow_up();
+    env.wait_ms(0);
   }
   for (RequestId id = 1; id <= kWrites; ++id) CHECK(env.reply<PutReply>(id) != nullptr);
-  CHECK(env.coordinator->held_bytes() == 0);
+  CHECK(records.held() == 0);
 }
 
 std::string one_causal_value() {
@@ -171,8 +173,7 @@ TEST_CASE("causal put: its value is read although one owner is claimed for an at
   CHECK_FALSE(env.answered(kGet));
   SUBCASE("the third owner has it") {
     env.reply_read(3, operation, one_causal_value());
-    REQUIRE(env.reply<CausalReply>(kGet) != nullptr);
-    CHECK(env.reply<CausalReply>(kGet)->record_bytes == one_causal_value().size());
+    CHECK(env.reply<CausalReply>(kGet) != nullptr);
   }
   SUBCASE("not if two are") {
     env.reply_read(3, operation, "");

@@ -170,8 +170,8 @@ class DataEnv : public Env,
                           .expires_at_ms = {},
                           .level = {}});
   }
-  RequestId get(std::string key, Level level = {}, bool is_rewrite = false) {
-    coordinator->on_get(++last_request_, {std::move(key), level, ValueKind::kPlain, is_rewrite});
+  RequestId get(std::string key, Level level = {}, size_t bytes_max = 0) {
+    coordinator->on_get(++last_request_, {std::move(key), level, ValueKind::kPlain, bytes_max});
     return last_request_;
   }
 
@@ -261,13 +261,12 @@ class DataEnv : public Env,
 
   // Answers everything that waits for storage, and what comes of it.
   void run_storage() {
-    while (!submitted.empty()) {
-      auto requests = std::exchange(submitted, {});
-      while (!requests.empty()) {
-        for (auto& result : executor_->execute_writes(requests, true)) {
-          finish_storage(std::move(result));
-        }
-      }
+    while (!submitted.empty()) run_storage_once();
+  }
+  void run_storage_once() {
+    for (auto requests = std::exchange(submitted, {}); !requests.empty();) {
+      for (auto& result : executor_->execute_writes(requests, true))
+        finish_storage(std::move(result));
     }
   }
   // The disk refuses everything that waits.
@@ -304,6 +303,7 @@ class DataEnv : public Env,
   void wait_ms(int64_t ms) {
     const Instant end = context.runtime.now.at + std::chrono::milliseconds(ms);
     const int64_t wall_end = context.runtime.now.wall_ms + ms;
+    context.runtime.permits.grant();
     while (context.runtime.deadlines.next() <= end) {
       const Instant at = std::max(context.runtime.deadlines.next(), context.runtime.now.at);
       context.runtime.now.wall_ms +=
@@ -313,6 +313,7 @@ class DataEnv : public Env,
       Deadlines::Due due{};
       REQUIRE(context.runtime.deadlines.pop(at, due));
       due.fire();
+      context.runtime.permits.grant();
     }
     context.runtime.now = {end, wall_end};
   }
@@ -389,6 +390,7 @@ class DataEnv : public Env,
     context.runtime.complete(result);
     if (clock.take_raised()) coordinator->on_clock_ready();
     if (expiry.take_ended()) replica.on_expiry_clock();
+    context.runtime.permits.grant();
   }
 
   uint64_t random_;

@@ -37,7 +37,6 @@ TEST_CASE("get: a majority that agrees is the answer, and nothing is written") {
   env.reply_read(3, to3.operation(), new_record());
   CHECK(env.sent.empty());
   CHECK(env.context.runtime.metrics.read_repairs == 0);
-  CHECK(env.context.runtime.metrics.gets == 1);
   CHECK(env.context.runtime.deadlines.size() == 0);
 }
 
@@ -223,51 +222,6 @@ TEST_CASE("get: a cluster of one answers from its own disk") {
   env.run_storage();
   CHECK(env.told(get) == "new");
   CHECK(env.sent.empty());
-}
-
-TEST_CASE("get: what replicas read waits when too much is held already, and is asked for again") {
-  DataEnv env;
-  env.config.operation_bytes_max = 250;  // one record; two of one operation when it is alone
-  const std::string large = record_of(std::string(150, 'v'), version_at(200, 3));
-  const RequestId first = env.get("a");
-  const RequestId second = env.get("b");
-  const auto operation_of = [&](const std::string& key) {
-    for (const auto& [to, message, channel] : env.sent) {
-      if (message.has_read() && message.read().key() == key) return message.read().operation();
-    }
-    FAIL("no read");
-    return uint64_t{0};
-  };
-  const uint64_t a = operation_of("a");
-  const uint64_t b = operation_of("b");
-  env.reply_read(2, a, large);
-  env.reply_read(2, b, large);
-  CHECK(env.coordinator->held_bytes() == large.size());
-  env.sent.clear();
-  env.reply_read(3, a, large);
-  CHECK(env.told(first) == std::string(150, 'v'));
-  CHECK(env.coordinator->held_bytes() == 0);
-
-  // The one that was turned away is asked for again, soon.
-  CHECK(env.told(second) == "?");
-  env.wait_ms(20);
-  CHECK(env.take_read(2).operation() == b);
-  env.reply_read(2, b, large);
-  CHECK(env.told(second) == "?");
-  env.reply_read(3, b, large);
-  CHECK(env.told(second) == std::string(150, 'v'));
-  CHECK(env.coordinator->held_bytes() == 0);
-}
-
-TEST_CASE("get: one that alone holds all that may be held gets on") {
-  DataEnv env;
-  env.config.operation_bytes_max = 10;
-  const std::string large = record_of(std::string(150, 'v'), version_at(200, 3));
-  env.store("k", large);
-  const RequestId get = env.get("k");
-  env.run_storage();
-  env.reply_read(2, env.take_read(2).operation(), large);
-  CHECK(env.told(get) == std::string(150, 'v'));
 }
 
 }  // namespace

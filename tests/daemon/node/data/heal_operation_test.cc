@@ -49,7 +49,7 @@ TEST_CASE("heal: it ends at once if this daemon has no room on its disk") {
   CHECK(std::get<ErrorReply>(healed[0].second).code == ErrorReply::kDiskFull);
 }
 
-TEST_CASE("heal: large values are fetched one after the other, and leave the memory to clients") {
+TEST_CASE("heal: large values are fetched as their permits allow, which are not those of clients") {
   DataEnv env;
   for (const RequestId id : {1, 2, 3}) {
     env.sent.clear();
@@ -63,9 +63,9 @@ TEST_CASE("heal: large values are fetched one after the other, and leave the mem
       reply.set_left_out(10 << 20);
       env.coordinator->on_read_reply(summary);
     }
-    CHECK(env.sent.size() == (id == 1 ? 1 : 0));
+    CHECK(env.sent.size() == (id < 3 ? 1 : 0));
   }
-  CHECK(env.coordinator->held_bytes() < 11 << 20);
+  CHECK(env.context.runtime.permits.records.held() == 0);
 }
 
 }  // namespace

@@ -44,7 +44,6 @@ TEST_CASE(
   CHECK_FALSE(env.reply<PutReply>(put)->existed);
   CHECK(env.coordinator->running() == 0);
   CHECK(env.context.runtime.deadlines.size() == 0);
-  CHECK(env.context.runtime.metrics.puts == 1);
 }
 
 TEST_CASE("put: the coordinator's own copy counts no more than any other") {
@@ -374,23 +373,6 @@ TEST_CASE("put: writes of one given time have different versions, however many t
   CHECK(versions.size() == 2000);
   CHECK(storage::Hlc::to_ms(versions.begin()->hlc) == *request.written_at_ms);
   CHECK(storage::Hlc::to_ms(versions.rbegin()->hlc) == *request.written_at_ms);
-}
-
-TEST_CASE("put: no more is begun while the values of the running ones measure what may be held") {
-  DataEnv env;
-  env.config.operation_bytes_max = 1000;
-  const RequestId first =
-      env.put("a", std::string(2000, 'v'));  // alone, it is taken whatever it is
-  const RequestId second = env.put("b", "v");
-  CHECK_FALSE(env.answered(first));
-  CHECK(env.error(second, ErrorReply::kUnavailable).message.find("2000 bytes") !=
-        std::string::npos);
-  env.run_storage();
-  env.reply_merge(2, env.take_merge(2).operation());
-  REQUIRE(env.reply<PutReply>(first) != nullptr);
-  CHECK(env.coordinator->held_bytes() == 0);
-  const RequestId third = env.put("b", "v");
-  CHECK_FALSE(env.answered(third));
 }
 
 }  // namespace

@@ -211,49 +211,17 @@ TEST_CASE("replica: a large record asked for again is sent again only when the f
   CHECK(ask(250) == 1);
 }
 
-TEST_CASE("replica: reads of records that were seen to be large hold up no others") {
+TEST_CASE("replica: a large record is read by its head first, and then in a lane of its own") {
   DataEnv env;
-  const auto lane_of_read = [&](const std::string& key, uint64_t operation) {
-    pb::Envelope read = read_from(env, 2, key);
-    read.mutable_read()->set_operation(operation);
-    env.replica.on_read(read);
-    REQUIRE_FALSE(env.submitted.empty());
-    return storage::lane_of(env.submitted.back());
-  };
   const std::string large = record_of(std::string(1 << 20, 'v'), version_at(5, 2));
-  SUBCASE("by a write") {
-    merge_reply(env, merge_from(env, 2, "k", large));
-  }
-  SUBCASE("by a read") {
-    env.store("k", large);
-    read_reply(env, read_from(env, 2, "k"));
-  }
-  SUBCASE("by a read that storage has sent back") {
-    REQUIRE(lane_of_read("k", 6) == storage::Lane::kReads);
-    size_t estimate = large.size();
-    SUBCASE("and that was not known") {}
-    SUBCASE("whose estimate does not replace a known size") {
-      env.context.runtime.large_records.note("k", std::exchange(estimate, 16 << 20));
-    }
-    storage::StorageResult back{env.submitted.back().tag,
-                                {StatusCode::kBusy, ""},
-                                storage::RecordSeemsLarge{"k", estimate}};
-    env.submitted.pop_back();
-    env.replica.on_storage_done(back.tag & ((uint64_t{1} << Runtime::kCookieBits) - 1), back);
-    CHECK(only_reply(env, 2).read_reply().status() == pb::BUSY);
-  }
-  SUBCASE("nor do they wait for much larger ones") {
-    env.context.runtime.large_records.note("k", large.size());
-    env.context.runtime.large_records.note("huge", 16 << 20);
-    CHECK(lane_of_read("huge", 6) == storage::Lane::kHugeReads);
-    env.wait_ms(1001);
-  }
-  CHECK(lane_of_read("k", 7) == storage::Lane::kLargeReads);
-  env.wait_ms(1001);
-  CHECK(lane_of_read("small", 8) == storage::Lane::kReads);
-  env.store("k", record_of("v", version_at(6, 2)));
+  env.store("k", large);
+  pb::Envelope read = read_from(env, 2, "k");
+  env.replica.on_read(read);
+  CHECK(storage::lane_of(env.submitted.at(0)) == storage::Lane::kReads);
+  env.run_storage_once();
+  CHECK(storage::lane_of(env.submitted.at(0)) == storage::Lane::kLargeReads);
   env.run_storage();
-  CHECK(lane_of_read("k", 9) == storage::Lane::kReads);
+  CHECK((only_reply(env, 2).read_reply().record() == large));
 }
 
 }  // namespace

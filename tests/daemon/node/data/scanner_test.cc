@@ -12,6 +12,8 @@
 namespace torc::node::scanner_test {
 namespace {
 
+constexpr RequestId kManyCalls = 32;
+
 // A daemon that has all keys, and the usual number of partitions.
 struct ScannerStory : DataEnv {
   explicit ScannerStory(uint32_t partitions = 4096) : DataEnv(1, 1, partitions) {}
@@ -93,72 +95,14 @@ TEST_CASE("scanner: a slow batch does not keep a call beyond the time of a reque
   CHECK(story.run() == 1);
 }
 
-TEST_CASE("scanner: many KEYS leave room for a SCAN") {
-  ScannerStory story;
-  for (RequestId id = 1; id <= Scanner::kCallsMax; ++id) story.scanner.on_keys(id, {"*", {}});
-  story.scanner.on_scan(100, {.count = 10, .level = {}});
-  story.wait_ms(Scanner::kWaitMax / std::chrono::milliseconds(1));
-  story.scanner.follow_up();
-  story.error(Scanner::kKeysCallsMax + 1, ErrorReply::kBusy);
-  CHECK_FALSE(story.answered(100));
-}
-
-TEST_CASE("scanner: calls at level all that wait leave places and pages to one at quorum") {
-  ScannerStory story;
-  for (RequestId id = 2; id < 2000; ++id)
-    story.scanner.on_scan(id, {.count = 10, .level = {Level::kAll}});
-  const size_t pages = story.submitted.size();
-  story.scanner.on_keys(1, {"*", {}});
-  CHECK(story.submitted.size() - pages == Scanner::kPagesAtOnce / (Scanner::kStrictCallsMax + 1));
-}
-
-TEST_CASE("scanner: a call that finds all places taken waits for one, unless too many do") {
+TEST_CASE("scanner: a call beyond the limit is refused at once") {
   ScannerStory story;
   story.add_keys(10'000, 0);
-  constexpr RequestId kTaken = Scanner::kCallsMax + Scanner::kWaitingMax;
-  for (RequestId id = 1; id <= kTaken + 1; ++id)
+  for (RequestId id = 1; id <= Scanner::kCallsMax + 1; ++id)
     story.scanner.on_scan(id, {.count = 1, .level = {}});
+  story.error(Scanner::kCallsMax + 1, ErrorReply::kBusy);
   story.run();
-  CHECK(story.reply<ScanReply>(kTaken) != nullptr);
-  story.error(kTaken + 1, ErrorReply::kBusy);
-}
-
-TEST_CASE("scanner: the calls of clients that have hung up yield to others") {
-  ScannerStory story(1);
-  constexpr uint32_t kTaken = Scanner::kCallsMax + Scanner::kWaitingMax;
-  for (uint32_t connection = 1; connection <= kTaken; ++connection) {
-    story.scanner.on_scan(first_request_of(connection), {.count = 1, .level = {}});
-    story.scanner.on_hang_up(connection);
-  }
-  const RequestId open = first_request_of(kTaken + 1);
-  story.scanner.on_scan(open, {.count = 1, .level = {}});
-  story.error(first_request_of(kTaken), ErrorReply::kBusy);
-  for (int round = 0; round < 2; ++round) {
-    story.run_storage();
-    story.scanner.follow_up();
-  }
-  CHECK(story.reply<ScanReply>(open) != nullptr);
-  CHECK(story.scanner.running() > Scanner::kWaitingMax / 2);
-  story.run();
-  CHECK(story.reply<ScanReply>(first_request_of(kTaken - 1)) != nullptr);
-}
-
-TEST_CASE("scanner: the running calls of clients that have hung up count as one") {
-  ScannerStory story;
-  for (uint32_t connection = 1; connection <= 40; ++connection) {
-    story.scanner.on_keys(first_request_of(connection), {"*", {}});
-    story.scanner.on_hang_up(connection);
-  }
-  const RequestId open = first_request_of(41);
-  story.scanner.on_keys(open, {"*", {}});
-  for (int round = 0; round < 20; ++round) {  // alone it takes 16
-    story.run_storage();
-    story.scanner.follow_up();
-  }
-  CHECK(story.answered(open));
-  story.run();
-  for (const RequestId id : {open, first_request_of(40)})
-    CHECK(story.reply<ScanReply>(id) != nullptr);
+  CHECK(story.reply<ScanReply>(Scanner::kCallsMax) != nullptr);
 }
 
 TEST_CASE("scanner: a scan reads little more than it answers") {
@@ -176,10 +120,10 @@ TEST_CASE("scanner: a scan reads little more than it answers") {
 TEST_CASE("scanner: many calls share what is read at once") {
   ScannerStory story;
   story.add_keys(100, 0);
-  for (RequestId id = 1; id <= Scanner::kKeysCallsMax; ++id) story.scanner.on_keys(id, {"*", {}});
+  for (RequestId id = 1; id <= kManyCalls; ++id) story.scanner.on_keys(id, {"*", {}});
   story.run();
-  CHECK(story.pages_max <= Scanner::kPagesAtOnce + Scanner::kKeysCallsMax);
-  for (RequestId id = 1; id <= Scanner::kKeysCallsMax; ++id) {
+  CHECK(story.pages_max <= Scanner::kPagesAtOnce + kManyCalls);
+  for (RequestId id = 1; id <= kManyCalls; ++id) {
     CHECK(story.reply<ScanReply>(id)->keys.size() == 100);
   }
 }

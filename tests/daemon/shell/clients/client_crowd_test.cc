@@ -11,30 +11,6 @@
 namespace torc::shell::client_crowd_test {
 namespace {
 
-TEST_CASE("client crowd: the node hears of a client that hangs up before it has its answers") {
-  Daemon daemon;
-  Client served(daemon);
-  served.write("GET k\r\n");
-  REQUIRE(daemon.run_until([&] { return served.received == "$-1\r\n"; }));
-  served.half_close();
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 0; }));
-  CHECK(daemon.hang_ups.empty());
-
-  daemon.answering = false;
-  Client waiting(daemon);
-  int gets = 1;
-  SUBCASE("its end is read") {}
-  SUBCASE("its pipeline is so long that it is not read from") {
-    gets = 5000;
-  }
-  waiting.write(times(gets, "GET k\r\n"));
-  waiting.half_close();
-  REQUIRE(daemon.run_until([&] { return !daemon.hang_ups.empty(); }));
-  CHECK(daemon.hang_ups == std::vector{node::RequestId{2} << 32});
-  daemon.answering = true;
-  CHECK(daemon.run_until([&] { return waiting.received == times(gets, "$-1\r\n"); }));
-}
-
 TEST_CASE("client crowd: a long command of a client that has hung up ends, that of another not") {
   Daemon daemon({.stalled_ms_max = 300});
   daemon.answering = false;
@@ -88,7 +64,7 @@ TEST_CASE("client crowd: commands that arrive together do not all run in one tur
 
 // Each request takes longer than a turn may, so each has a turn of its own.
 struct SlowDaemon : Daemon {
-  explicit SlowDaemon(size_t count, const ClientLimits& limits = {}) : Daemon(limits) {
+  explicit SlowDaemon(size_t count) {
     for (size_t i = 0; i < count; ++i) clients.emplace_back(*this);
     REQUIRE(run_until([&] { return server->stats().connected == count; }));
     on_each_command = [this] {
@@ -126,21 +102,6 @@ TEST_CASE("client crowd: ... nor for all pipelines that are short in bytes") {
   CHECK(daemon.turns < 15);
 }
 
-TEST_CASE("client crowd: ... nor for all pipelines that have large answers") {
-  SlowDaemon daemon(61, {.running_crowded = 1});
-  Client& other = daemon.clients.back();
-  other.write(set_command("k", std::string(60'000, 'v')));
-  REQUIRE(daemon.run_until([&] { return other.received == "+OK\r\n"; }));
-  daemon.answering = false;
-  for (int i = 0; i < 60; ++i) daemon.clients[i].write("GET k\r\nGET k\r\n");
-  REQUIRE(daemon.run_until([&] { return daemon.waiting() == 60; }));
-  daemon.answering = true;
-  daemon.turns = 0;
-  other.write("PING\r\n");
-  REQUIRE(daemon.run_until([&] { return other.received.ends_with("+PONG\r\n"); }));
-  CHECK(daemon.turns < 30);
-}
-
 TEST_CASE("client crowd: large answers do not wait for all clients that have many commands") {
   SlowDaemon daemon(101);
   Client& reader = daemon.clients.back();
@@ -168,8 +129,7 @@ TEST_CASE("client crowd: short commands with long answers run in turns") {
 
 TEST_CASE("client crowd: long pipelines get shorter when memory is tight, and none is cut off") {
   ClientLimits limits;
-  limits.held_bytes_tight = 1 << 20;
-  limits.held_bytes_max = 2 << 20;
+  limits.budget.buffer_bytes = 1 << 20;
   Daemon daemon(limits);
   daemon.answering = false;
   std::deque<Client> clients;
@@ -186,8 +146,8 @@ TEST_CASE("client crowd: long pipelines get shorter when memory is tight, and no
 
 TEST_CASE("client crowd: an upload that is read slowly because of others has not stalled") {
   ClientLimits limits;
-  limits.held_bytes_tight = 1;
-  limits.unsent_ms_max = 1000;
+  limits.budget.buffer_bytes = 1;
+  limits.evicted_after_ms = 1000;
   Daemon daemon(limits);
   // Each turn begins with a command that uses up its time.
   daemon.on_each_command = [] { std::this_thread::sleep_for(std::chrono::milliseconds(100)); };
@@ -208,14 +168,18 @@ TEST_CASE("client crowd: an upload that is read slowly because of others has not
 TEST_CASE("client crowd: a steady reader of a long answer has not stalled, a trickling one has") {
   constexpr size_t kBytes = 16 << 20;
   ClientLimits limits;
-  limits.held_bytes_tight = 1 << 20;
-  limits.unsent_ms_max = 1500;
+  limits.budget.answer_bytes = 2 * kBytes;
+  limits.evicted_after_ms = 1500;
   Daemon daemon(limits);
-  Client steady(daemon), trickling(daemon);
+  Client steady(daemon), trickling(daemon), waiting(daemon);
   steady.write(set_command("k", std::string(kBytes, 'v')));
+  daemon.store("more", std::string(kBytes + 1, 'v'));
   REQUIRE(daemon.run_until([&] { return steady.received == "+OK\r\n"; }));
   steady.write("GET k\r\n");
   trickling.write("GET k\r\n");
+  REQUIRE(
+      daemon.run_until([&] { return steady.received.size() > 5 && !trickling.received.empty(); }));
+  waiting.write("GET more\r\n");  // which fits beside neither
   const uint64_t begin_ms = uv_now(daemon.loop());
   const auto pace = [&](Client& client, size_t bytes_per_ms) {
     const size_t due = (uv_now(daemon.loop()) - begin_ms) * bytes_per_ms;
@@ -227,6 +191,10 @@ TEST_CASE("client crowd: a steady reader of a long answer has not stalled, a tri
     return steady.closed || steady.received.size() > kBytes;
   }));
   CHECK_FALSE(steady.closed);
+  CHECK(daemon.run_until([&] {
+    pace(trickling, SocketWriter::kBytesPerMsMin / 4);
+    return waiting.received.size() > kBytes;
+  }));
   CHECK(daemon.server->stats().cut_off == 1);
 }
 

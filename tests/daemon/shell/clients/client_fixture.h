@@ -48,19 +48,20 @@ class Daemon : public CommandSink {
     uv_loop_close(&loop_);
   }
 
-  void on_command(node::RequestId id, node::Request request) override {
-    if (std::holds_alternative<node::HangUp>(request)) return hang_ups.push_back(id);
+  void on_command(node::RequestId id, node::Request&& request) override {
     if (on_each_command) on_each_command();
     if (auto* put = std::get_if<node::PutRequest>(&request)) {
       values_[put->key] = put->value;
       answers_.emplace_back(id, node::PutReply{});
     } else if (const auto* get = std::get_if<node::GetRequest>(&request)) {
-      prompt_reads += get->is_prompt ? 1 : 0;
       node::GetReply reply;
       const auto at = values_.find(get->key);
       reply.found = at != values_.end();
+      if (reply.found && at->second.size() > get->bytes_max) {
+        answers_.emplace_back(id, node::LargeReply{at->second.size()});
+        return;
+      }
       if (reply.found) reply.record = at->second;
-      reply.is_of_leader = reply.record == "of leader";
       answers_.emplace_back(id, std::move(reply));
     } else {
       answers_.emplace_back(id, node::ErrorReply{node::ErrorReply::kError, "not in this test"});
@@ -83,12 +84,11 @@ class Daemon : public CommandSink {
     }
     return true;
   }
+  void store(const std::string& key, std::string value) { values_[key] = std::move(value); }
   uv_loop_t* loop() { return &loop_; }
   size_t waiting() const { return answers_.size(); }
 
   bool answering = true;
-  int prompt_reads = 0;
-  std::vector<node::RequestId> hang_ups;
   std::function<void()> on_each_command;
   std::unique_ptr<ClientPool> server;
   Address address;

@@ -23,8 +23,7 @@ ClientLimits each_way(ClientLimits limits = {}) {
 
 TEST_CASE("client server: idle clients that once sent much leave the memory to others") {
   ClientLimits limits;
-  limits.held_bytes_tight = 256 * 1024;
-  limits.held_bytes_max = 1024 * 1024;
+  limits.budget.buffer_bytes = 256 * 1024;
   Daemon daemon(each_way(limits));
   std::vector<std::unique_ptr<Client>> clients;
   for (int i = 0; i < 30; ++i) {
@@ -36,25 +35,9 @@ TEST_CASE("client server: idle clients that once sent much leave the memory to o
   CHECK(daemon.server->stats().connected == 30);
 }
 
-TEST_CASE(
-    "client server: who leaves a command or transaction unfinished goes when memory is tight") {
+TEST_CASE("client server: while many requests run, each pipeline gets only one more") {
   ClientLimits limits;
-  limits.held_bytes_tight = 16 * 1024;
-  limits.unsent_ms_max = 100;
-  Daemon daemon(each_way(limits));
-  Client idle(daemon);
-  Client halfway(daemon);
-  Client queuing(daemon);
-  const std::string command = set_command("k", std::string(60'000, 'v'));
-  halfway.write(command.substr(0, 50'000));
-  queuing.write("MULTI\r\n" + command);
-  CHECK(daemon.run_until([&] { return halfway.closed && queuing.closed; }));
-  CHECK_FALSE(idle.closed);
-}
-
-TEST_CASE("client server: while many requests run, each pipeline gets only a few more") {
-  ClientLimits limits;
-  limits.running_crowded = 100;
+  limits.budget.running_max = 100;
   Daemon daemon(limits);
   daemon.answering = false;
   std::string commands;
@@ -65,19 +48,16 @@ TEST_CASE("client server: while many requests run, each pipeline gets only a few
   std::string many = "MSET";
   for (int i = 0; i < 500; ++i) many += " " + std::to_string(i) + " v";
   second.write(many + "\r\n");
-  REQUIRE(daemon.run_until([&] { return daemon.waiting() >= 116; }));
-  CHECK(daemon.waiting() == 116);
-  // Reads wait for room that answers take. If commands behind them counted, that would be for ever.
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().held_bytes > 5000; }));
-  CHECK(daemon.server->answer_bytes().all == 0);
+  REQUIRE(daemon.run_until([&] { return daemon.waiting() >= 101; }));
+  run_for(daemon, std::chrono::milliseconds(20));
+  CHECK(daemon.waiting() == 101);
   daemon.answering = true;
   CHECK(daemon.run_until([&] { return first.received.size() + second.received.size() == 2505; }));
 }
 
 TEST_CASE("client server: large MGETs that do not fit together are sent while they are read") {
   ClientLimits limits;
-  limits.held_bytes_tight = 1 << 20;
-  limits.held_bytes_max = 64 << 20;
+  limits.budget.answer_bytes = 1 << 20;
   Daemon daemon(each_way(limits));
   const std::string value(100'000, 'v');
   Client writer(daemon);
@@ -96,41 +76,6 @@ TEST_CASE("client server: large MGETs that do not fit together are sent while th
     REQUIRE(daemon.run_until([&] { return client->closed; }));
     CHECK((client->received == answer));
   }
-}
-
-TEST_CASE("client server: values that wait for the rest of their MGET hold up no reads") {
-  Daemon daemon;
-  Client client(daemon);
-  client.write(set_command("k", std::string(100'000, 'v')) + "MGET k k k k k k k k\r\n");
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().commands > 5; }));
-  CHECK(daemon.server->stats().held_bytes > 300'000);
-  CHECK(daemon.server->answer_bytes().all < 100'000);
-}
-
-TEST_CASE("client server: many clients together read only as much at once as the peers can queue") {
-  ClientLimits limits;
-  limits.reply_bytes_crowded = 300'000;
-  Daemon daemon(limits);
-  std::vector<std::unique_ptr<Client>> clients(20);
-  for (auto& client : clients) client = std::make_unique<Client>(daemon);
-  std::string value(15'000, 'v');
-  SUBCASE("values") {}
-  SUBCASE("short answers of leaders") {
-    value = "of leader";
-  }
-  std::string command = "MGET";
-  for (int k = 0; k < 100; ++k) {
-    clients[0]->write(set_command(std::to_string(k), value));
-    command += " " + std::to_string(k);
-  }
-  REQUIRE(daemon.run_until([&] { return clients[0]->received.size() == 500; }));
-  for (auto& client : clients) client->write(command + "\r\n");
-  size_t most = 0;
-  REQUIRE(daemon.run_until([&] {
-    most = std::max(most, daemon.waiting());
-    return daemon.server->stats().commands == 2100;
-  }));
-  CHECK(most <= 100);
 }
 
 }  // namespace
@@ -300,24 +245,6 @@ TEST_CASE("client server: a client that leaves with a request running disturbs n
   REQUIRE(daemon.run_until([&] { return next.received == "+PONG\r\n"; }));
 }
 
-TEST_CASE("client server: a client that never reads its answers is cut off when memory is tight") {
-  ClientLimits limits;
-  limits.held_bytes_tight = 1024 * 1024;
-  limits.unsent_ms_max = 100;
-  Daemon daemon(each_way(limits));
-  Client client(daemon);
-  client.write(set_command("big", std::string(16 * 1024 * 1024, 'v')));
-  REQUIRE(daemon.run_until([&] { return client.received == "+OK\r\n"; }));
-  client.stop_reading();
-  std::string commands;
-  for (int i = 0; i < 32; ++i) commands += "GET big\r\n";
-  client.write(commands);
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 0; }));
-  Client next(daemon);
-  next.write("PING\r\n");
-  REQUIRE(daemon.run_until([&] { return next.received == "+PONG\r\n"; }));
-}
-
 TEST_CASE("client server: a client that leaves answers unread for long is cut off, however few") {
   ClientLimits limits;
   limits.stalled_ms_max = 100;
@@ -327,30 +254,8 @@ TEST_CASE("client server: a client that leaves answers unread for long is cut of
   REQUIRE(daemon.run_until([&] { return client.received == "+OK\r\n"; }));
   client.stop_reading();
   client.write("GET big\r\n");
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().commands == 2; }));
+  REQUIRE(daemon.run_until([&] { return daemon.server->stats().commands >= 2; }));
   CHECK(daemon.run_until([&] { return daemon.server->stats().connected == 0; }));
-}
-
-TEST_CASE(
-    "client server: when all together hold too much the heaviest is cut off, the light live") {
-  ClientLimits limits;
-  limits.held_bytes_max = 8 * 1024 * 1024;
-  Daemon daemon(each_way(limits));
-  Client light(daemon);
-  light.write("*2\r\n$3\r\nGET\r\n$1\r\n");
-  std::vector<std::unique_ptr<Client>> heavy;
-  const std::string half = set_command("k", std::string(3 * 1024 * 1024, 'v'));
-  for (int i = 0; i < 6; ++i) {
-    heavy.push_back(std::make_unique<Client>(daemon));
-    heavy.back()->write(half.substr(0, half.size() - 1));
-  }
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().cut_off >= 4; }));
-  CHECK(daemon.server->stats().held_bytes <= limits.held_bytes_max);
-  light.write("k\r\n");
-  REQUIRE(daemon.run_until([&] { return light.received == "$-1\r\n"; }));
-  heavy.clear();
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().connected == 1; }));
-  CHECK(daemon.run_until([&] { return daemon.server->stats().held_bytes < 1024 * 1024; }));
 }
 
 TEST_CASE("client server: an answer counts as held until all of it is sent") {
@@ -360,31 +265,8 @@ TEST_CASE("client server: an answer counts as held until all of it is sent") {
   client.write(set_command("k", std::string(kBytes, 'v')) + "GET k\r\n");
   REQUIRE(daemon.run_until([&] { return client.received.size() > (1 << 20); }));
   client.stop_reading();
-  client.write("GET none\r\n");
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().commands == 3; }));
-  daemon.server->flush();
+  run_for(daemon, std::chrono::milliseconds(300));
   CHECK(daemon.server->stats().held_bytes >= kBytes);
-}
-
-TEST_CASE("client server: what is under way counts as held, and so do answers out of turn") {
-  ClientLimits limits;
-  limits.held_bytes_max = 8 * 1024 * 1024;
-  Daemon daemon(each_way(limits));
-  daemon.answering = false;
-  std::vector<std::unique_ptr<Client>> clients;
-  for (int i = 0; i < 6; ++i) {
-    clients.push_back(std::make_unique<Client>(daemon));
-    clients.back()->write(set_command("k", std::string(3 * 1024 * 1024, 'v')));
-  }
-  // Each of the six sent a whole command; none has been answered yet.
-  REQUIRE(daemon.run_until([&] { return daemon.server->stats().cut_off >= 4; }));
-  CHECK(daemon.server->stats().held_bytes <= limits.held_bytes_max);
-  daemon.answering = true;
-  REQUIRE(daemon.run_until([&] {
-    return std::ranges::count_if(
-               clients, [](const auto& client) { return client->received == "+OK\r\n"; }) == 2;
-  }));
-  CHECK(daemon.run_until([&] { return daemon.server->stats().held_bytes < 1024 * 1024; }));
 }
 
 }  // namespace torc::shell::client_server_test

@@ -119,26 +119,6 @@ TEST_CASE("peer transport: a full queue drops messages, counts them, and goes on
   CHECK(receiver.numbers == std::vector<uint64_t>{0, 1, 2, 99});
 }
 
-TEST_CASE("peer transport: the backlog counts what waits in the kernel") {
-  Loop loop, stopped;
-  Peer sender(loop);
-  auto receiver = std::make_unique<Peer>(stopped);
-  const Address to = receiver->listen();
-  CHECK(sender.transport.backlog(to).age == Duration(0));
-  // More than the kernel of the receiver takes.
-  for (uint64_t i = 0; i < 10; ++i) sender.transport.send(to, message(i, 100'000));
-  REQUIRE(sender.run_until([&] { return sender.transport.backlog(to).wait > Duration(0); }));
-  CHECK(sender.transport.backlog(to).age >= node::BacklogMeter::kAgeMin);
-  SUBCASE("it arrives") {}
-  SUBCASE("it is lost") {
-    receiver.reset();
-  }
-  REQUIRE(sender.run_until([&] {
-    uv_run(stopped.get(), UV_RUN_NOWAIT);
-    return sender.transport.backlog(to).age == Duration(0);
-  }));
-}
-
 TEST_CASE("peer transport: whoever does not speak the protocol is told so, closed and counted") {
   Loop loop;
   Peer receiver(loop);

@@ -1,0 +1,109 @@
+// How a Pipeline writes and counts the answers that are next in order.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "daemon/node/base/node_config.h"
+#include "daemon/resp/pipeline.h"
+
+namespace torc::resp {
+
+void Pipeline::flush() {
+  while (count_ > 0 && entry(head_).state == State::kDone) {
+    Entry& front = entry(head_);
+    const size_t before = output_.size();
+    write(front);
+    front.content = std::monostate();
+    if (const size_t bytes = front.permit.bytes(); bytes != 0) {
+      done_permit_bytes_ -= bytes;
+      if (output_.size() - before > node::kSmallBytesMax) {
+        output_permit_bytes_ += bytes;
+        output_permits_.push_back(std::move(front.permit));
+      }
+    }
+    front.permit = {};
+    front.command_permit = {};
+    ++head_;
+    --count_;
+  }
+  check_output();
+}
+
+void Pipeline::on_output_taken(bool is_sending) {
+  const size_t sent = is_sending ? sending_permits_ : output_permits_.size();
+  for (size_t i = 0; i < sent; ++i) output_permit_bytes_ -= output_permits_[i].bytes();
+  output_permits_.erase(output_permits_.begin(),
+                        output_permits_.begin() + static_cast<std::ptrdiff_t>(sent));
+  sending_permits_ = output_permits_.size();
+  start();
+}
+
+void Pipeline::check_output() {
+  if (answer_bytes() <= limits_.output_bytes_max) return;
+  overflowed_ = true;
+  std::string().swap(output_);
+  std::vector<Entry>().swap(ring_);
+  gather_ = {};
+  transactions_.clear();
+  count_ = ready_ = 0;
+  waiting_bytes_ = 0;
+}
+
+void Pipeline::write(Entry& front) {
+  if (const auto* text = std::get_if<std::string>(&front.content)) {
+    waiting_bytes_ -= text->size();
+    count(front.command, text->starts_with('-'));
+    output_.append(*text);
+    return;
+  }
+  if (is_end(front.rendering)) {
+    --ends_;
+    count(front.command, gather_.failed());
+    return gather_.finish(front.rendering, output_, front.protocol);
+  }
+  auto& reply = std::get<node::Reply>(front.content);
+  waiting_bytes_ -= bytes_of(reply);
+  count_key(front.command, reply);
+  if (is_part(front.rendering)) return write_part(front, reply);
+  if (front.rendering == Rendering::kQuestion) return write_question(front, reply);
+  count(front.command, std::holds_alternative<node::ErrorReply>(reply));
+  if (front.rendering == Rendering::kTransaction) {
+    render_transaction(transactions_.front(), reply, ReplyWriter(output_, front.protocol));
+    for (const QueuedAnswer& answer : transactions_.front()) waiting_bytes_ -= answer.text.size();
+    transactions_.pop_front();
+  } else {
+    render(front.rendering, reply, ReplyWriter(output_, front.protocol), front.range);
+  }
+}
+
+void Pipeline::write_question(const Entry& front, node::Reply& reply) {
+  QueuedAnswer& answer = *std::ranges::find_if(transactions_.front(), &QueuedAnswer::is_question);
+  render(answer.rendering, reply, ReplyWriter(answer.text, front.protocol));
+  answer.rendering = Rendering::kText;
+  answer.is_question = false;
+  waiting_bytes_ += answer.text.size();
+}
+
+void Pipeline::write_part(const Entry& front, node::Reply& reply) {
+  const size_t more = front.rendering == Rendering::kPartValue ? bytes_of(reply) : 0;
+  const size_t gathered = gather_.bytes() + more;
+  if (more > 0 && gathered > pause_bytes())
+    gather_.stream(front.arguments, output_, front.protocol);
+  gather_.take(front.rendering, reply, output_, front.protocol);
+}
+
+void Pipeline::count(CommandNumber command, bool failed) {
+  if (counts_ == nullptr) return;
+  CommandCount& counted = (*counts_)[command];
+  ++counted.requests;
+  counted.errors += failed ? 1 : 0;
+}
+
+void Pipeline::count_key(CommandNumber command, const node::Reply& reply) {
+  const auto* read = std::get_if<node::GetReply>(&reply);
+  if (counts_ == nullptr || read == nullptr) return;
+  ++(read->found ? (*counts_)[command].hits : (*counts_)[command].misses);
+}
+
+}  // namespace torc::resp

@@ -1,0 +1,88 @@
+#include "daemon/resp/request_traits.h"
+
+#include <algorithm>
+#include <variant>
+#include <vector>
+
+#include "daemon/node/base/node_config.h"
+
+namespace torc::resp {
+namespace {
+
+template <typename... Kinds>
+bool is_one_of(const node::Request& request) {
+  return (std::holds_alternative<Kinds>(request) || ...);
+}
+
+size_t bytes_of_all(const std::vector<std::string>& texts) {
+  size_t bytes = texts.size() * sizeof(std::string);
+  for (const std::string& text : texts) bytes += text.size();
+  return bytes;
+}
+
+}  // namespace
+
+const std::string* key_of(const node::Request& request) {
+  if (const auto* get = std::get_if<node::GetRequest>(&request)) return &get->key;
+  if (const auto* put = std::get_if<node::PutRequest>(&request)) return &put->key;
+  if (const auto* put = std::get_if<node::CausalPutRequest>(&request)) return &put->key;
+  if (const auto* atomic = std::get_if<node::AtomicRequest>(&request)) return &atomic->key;
+  return nullptr;
+}
+
+bool runs_when_next(const node::Request& request) {
+  return is_one_of<node::RingRequest, node::StatusRequest, node::InfoRequest, node::ScanRequest,
+                   node::KeysRequest, node::BackupRequest>(request);
+}
+
+bool returns_value(const node::Request& request) {
+  const auto* atomic = std::get_if<node::AtomicRequest>(&request);
+  if (atomic == nullptr) return std::holds_alternative<node::GetRequest>(request);
+  return std::ranges::any_of(atomic->command.steps(), [](const pb::AtomicStep& step) {
+    return step.wants_value() || step.kind() == pb::AtomicStep::GET;
+  });
+}
+
+Need need_of(const node::Request& request, Budget& budget) {
+  constexpr size_t kListBytes = 128 << 10;  // of members, or of keys
+  constexpr size_t kRingBytes = 1 << 20;
+  if (is_one_of<node::ScanRequest, node::KeysRequest>(request)) return {&budget.scans, kListBytes};
+  // One can take a tenth of a second at a stretch.
+  if (is_one_of<node::PlanRequest>(request)) return {&budget.reports, budget.reports.limit()};
+  if (is_one_of<node::RingRequest>(request)) return {&budget.reports, kRingBytes};
+  const auto* const migration = std::get_if<node::MigrationRequest>(&request);
+  if (is_one_of<node::StatusRequest, node::HotKeysRequest>(request) ||
+      (migration != nullptr && migration->is_question())) {
+    return {&budget.reports, kListBytes};
+  }
+  const auto* const autopilot = std::get_if<node::AutopilotRequest>(&request);
+  if (is_one_of<node::InfoRequest, node::SizeRequest, node::CommitRequest>(request) ||
+      (autopilot != nullptr && autopilot->is_question())) {
+    return {&budget.reports, node::kSmallBytesMax};
+  }
+  return {};
+}
+
+bool may_share(const node::Request& first, const node::Request& next) {
+  if (const auto* const get = std::get_if<node::GetRequest>(&first)) {
+    const auto* const other = std::get_if<node::GetRequest>(&next);
+    return other != nullptr && other->key == get->key && other->level == get->level &&
+           other->wanted == get->wanted;
+  }
+  const auto* const put = std::get_if<node::PutRequest>(&first);
+  const auto* const other = std::get_if<node::PutRequest>(&next);
+  return put != nullptr && other != nullptr && put->collapses_into(*other);
+}
+
+size_t bytes_of(const node::Reply& reply) {
+  if (const auto* get = std::get_if<node::GetReply>(&reply)) return get->record.size();
+  if (const auto* text = std::get_if<node::TextReply>(&reply)) return text->text.size();
+  if (const auto* scan = std::get_if<node::ScanReply>(&reply)) return bytes_of_all(scan->keys);
+  if (const auto* causal = std::get_if<node::CausalReply>(&reply))
+    return causal->context.size() + bytes_of_all(causal->values);
+  if (const auto* atomic = std::get_if<node::AtomicReply>(&reply))
+    return atomic->outcome.ByteSizeLong();
+  return 0;
+}
+
+}  // namespace torc::resp
