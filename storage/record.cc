@@ -29,7 +29,7 @@ constexpr char kNodeTag = 0x11;
 
 uint64_t load_fixed(const char* bytes) {
   uint64_t number = 0;
-  google::protobuf::io::CodedInputStream::ReadLittleEndian64FromArray(
+  std::ignore = google::protobuf::io::CodedInputStream::ReadLittleEndian64FromArray(
       reinterpret_cast<const uint8_t*>(bytes), &number);
   return number;
 }
@@ -172,9 +172,10 @@ void append_bare_value(std::string& out, const Version& version, std::string_vie
   std::array<char, kBareHeadBytes> head{kBareHeadBytes - 1, kHlcTag};
   head[kBareNodeAt - 1] = kNodeTag;
   using Coded = google::protobuf::io::CodedOutputStream;
-  Coded::WriteLittleEndian64ToArray(version.hlc, reinterpret_cast<uint8_t*>(&head[kBareHlcAt]));
-  Coded::WriteLittleEndian64ToArray(version.node.value,
-                                    reinterpret_cast<uint8_t*>(&head[kBareNodeAt]));
+  std::ignore =
+      Coded::WriteLittleEndian64ToArray(version.hlc, reinterpret_cast<uint8_t*>(&head[kBareHlcAt]));
+  std::ignore = Coded::WriteLittleEndian64ToArray(version.node.value,
+                                                  reinterpret_cast<uint8_t*>(&head[kBareNodeAt]));
   out.append(head.data(), head.size());
   out.append(value);
 }
