@@ -169,8 +169,8 @@ is_long() { [[ ${TORC_LONG:-} == 1 ]]; }
 rest_needs_system_libraries() {
   if [[ -z $(ldd "$build_dir/torcd" | awk '$2 == "=>" && $3 !~ /^\/(usr\/)?lib/') ]]; then return; fi
   echo "skipped: $1, and this build has other libraries"
-  finish
-  exit
+  finished=yes
+  exit $((failures > 0))
 }
 # rest_is_long: the test ends here unless they do.
 rest_is_long() { is_long || { finish; exit; }; }
