@@ -36,15 +36,21 @@ std::vector<std::string> addresses_of(const std::string& host) {
 }
 
 // The daemon has done none of this, and another one may. A part of it is not sent again: commands
-// on one key would lose their order.
-bool is_unavailable(const std::vector<Reply>& replies) {
-  return !replies.empty() && std::ranges::all_of(replies, [](const Reply& reply) {
-    return reply->type == REDIS_REPLY_ERROR && text_of(*reply).starts_with("UNAVAILABLE");
-  });
+// on one key would lose their order. Of a transaction only the answer to EXEC tells.
+bool is_unavailable(const std::vector<std::vector<std::string_view>>& commands,
+                    const std::vector<Reply>& replies) {
+  bool is_queued = false;
+  for (size_t i = 0; i < replies.size(); ++i) {
+    const bool is_error = replies[i]->type == REDIS_REPLY_ERROR;
+    if (commands[i].front() == "MULTI") is_queued = !is_error;
+    if (commands[i].front() == "EXEC") is_queued = false;
+    if (!is_queued && !(is_error && text_of(*replies[i]).starts_with("UNAVAILABLE"))) return false;
+  }
+  return !replies.empty() && !is_queued;
 }
 
 bool is_from_newcomer(const std::vector<Reply>& replies) {
-  const std::string_view words = text_of(*replies.front());
+  const std::string_view words = text_of(*replies.back());
   return words.contains("not yet a member") || words.contains("is starting");
 }
 
@@ -229,12 +235,12 @@ std::expected<std::vector<Reply>, std::string> Client::run_here(
 std::expected<std::vector<Reply>, std::string> Client::run_all(
     const std::vector<std::vector<std::string_view>>& commands) {
   auto replies = run_here(commands);
-  for (size_t i = 1; i < endpoints_.size() && replies && is_unavailable(*replies); ++i) {
+  for (size_t i = 1; i < endpoints_.size() && replies && is_unavailable(commands, *replies); ++i) {
     if (!reconnect()) break;
     auto others = run_here(commands);
     // What a member says tells more than that a daemon is none.
-    const bool is_less = others && is_unavailable(*others) && !is_from_newcomer(*replies) &&
-                         is_from_newcomer(*others);
+    const bool is_less = others && is_unavailable(commands, *others) &&
+                         !is_from_newcomer(*replies) && is_from_newcomer(*others);
     if (!is_less) replies = std::move(others);
   }
   return replies;
