@@ -9,9 +9,11 @@
 
 #include "daemon/ctl/backup/backup_reader.h"
 #include "daemon/ctl/cluster_status.h"
+#include "daemon/ctl/collection_commands.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/key_reader.h"
 #include "daemon/ctl/redis_layout.h"
 #include "daemon/ctl/top_text.h"
 
@@ -21,7 +23,6 @@ namespace {
 constexpr std::string_view kScanCount = "500";
 // Values are up to 16 MiB, and those of one group are in memory together.
 constexpr size_t kReadAtOnce = 16;
-constexpr long long kNoKey = -2;  // says PEXPIRETIME
 
 // A SET that stores the key as it is, with its expiry.
 std::string set_command(std::string_view key, std::string_view value, long long expires_at_ms) {
@@ -29,12 +30,11 @@ std::string set_command(std::string_view key, std::string_view value, long long 
   return format_command({"SET", key, value, "PXAT", std::to_string(expires_at_ms)});
 }
 
-enum class Server { kTorc, kOlderTorc, kRedis };
-
 struct Exported {
+  bool strings_only = false;
   Server server = Server::kTorc;  // until it answers otherwise
   size_t keys = 0;
-  size_t left_out = 0;  // of types that SET cannot store
+  size_t left_out = 0;  // of types that the dump does not carry
   size_t unreadable_keys = 0;
   size_t unreadable_partitions = 0;  // from some key on
   uint64_t lead_ms = 0;              // the most that was taken off an expiry
@@ -46,83 +46,19 @@ std::string summary_of(const Exported& done) {
   return words + "left out " + std::to_string(done.left_out) + " keys that hold no plain value\n";
 }
 
-bool is_unreadable(std::string_view error) {
-  return error.starts_with("ERR storage failed");
-}
-
-// What GET and PEXPIRETIME answer for a key. Either can be an error.
-struct Read {
-  Reply first;
-  Reply second{};  // null: the first has both, or is an error
-
-  const redisReply& part(size_t i) const {
-    if (first->type == REDIS_REPLY_ARRAY && first->elements == 2) return *first->element[i];
-    return i == 1 && second ? *second : *first;
-  }
-};
-
-// Both parts are of one moment: two reads could pair the value of one write with the expiry of
-// another. Only older versions of torc offer nothing better, since a transaction writes to their
-// disks.
-std::expected<std::vector<Read>, std::string> read_keys(Client& client,
-                                                        const std::vector<std::string_view>& keys,
-                                                        Server& server) {
-  std::vector<std::vector<std::string_view>> commands;
-  for (const std::string_view key : keys) {
-    if (server == Server::kTorc) {
-      commands.push_back({"TORC.GET", key, "WITHEXPIRY"});
-    } else if (server == Server::kRedis) {
-      commands.insert(commands.end(), {{"MULTI"}, {"GET", key}, {"PEXPIRETIME", key}, {"EXEC"}});
-    } else {
-      commands.insert(commands.end(), {{"GET", key}, {"PEXPIRETIME", key}});
-    }
-  }
-  auto replies = ask_with_retries(client, commands);
-  if (!replies) return std::unexpected(replies.error());
-  if (server == Server::kTorc && replies->front()->type == REDIS_REPLY_ERROR) {
-    const std::string_view error = text_of(*replies->front());
-    if (error.starts_with("ERR unknown command")) server = Server::kRedis;
-    if (error.starts_with("ERR syntax")) server = Server::kOlderTorc;
-    if (server != Server::kTorc) return read_keys(client, keys, server);
-  }
-  std::vector<Read> reads;
-  const size_t each = commands.size() / keys.size();
-  for (size_t last = each - 1; last < commands.size(); last += each) {
-    Reply& reply = (*replies)[last];
-    // EXEC only says that a command before it was refused.
-    for (size_t i = last + 1 - each; server == Server::kRedis && i < last; ++i) {
-      if ((*replies)[i]->type != REDIS_REPLY_ERROR) continue;
-      const std::string error(text_of(*(*replies)[i]));
-      const bool is_old = error.starts_with("ERR unknown command");
-      return std::unexpected(error + (is_old ? " (an export needs Redis 7 or later)" : ""));
-    }
-    reads.push_back(server == Server::kOlderTorc
-                        ? Read{std::move((*replies)[last - 1]), std::move(reply)}
-                        : Read{std::move(reply)});
-  }
-  return reads;
-}
-
 Outcome export_group(Client& client, const std::vector<std::string_view>& keys, ExpiryLead& lead,
                      Exported& done) {
-  const auto reads = read_keys(client, keys, done.server);
-  if (!reads) return std::unexpected(reads.error());
+  const auto contents = read_keys(client, keys, done.strings_only, done.server);
+  if (!contents) return std::unexpected(contents.error());
   for (size_t i = 0; i < keys.size(); ++i) {
-    const redisReply& value = (*reads)[i].part(0);
-    const redisReply& expiry = (*reads)[i].part(1);
-    if (value.type == REDIS_REPLY_NIL) continue;  // deleted meanwhile
-    if (value.type == REDIS_REPLY_ERROR || expiry.type == REDIS_REPLY_ERROR) {
-      const std::string_view error = text_of(value.type == REDIS_REPLY_ERROR ? value : expiry);
-      const bool is_other_type = error.starts_with("WRONGTYPE");
-      if (!is_other_type && !is_unreadable(error)) return std::unexpected(std::string(error));
-      ++(is_other_type ? done.left_out : done.unreadable_keys);
-      continue;
-    }
-    if (expiry.type != REDIS_REPLY_INTEGER) return std::unexpected("an answer is not understood");
-    if (expiry.integer == kNoKey) continue;  // expired meanwhile
-    const auto at_ms = expiry.integer < 0 ? -1LL : lead.taken_from(expiry.integer);
+    const auto& [state, type, elements, expires_at_ms] = (*contents)[i];
+    if (state == KeyContent::State::kOtherType) ++done.left_out;
+    if (state == KeyContent::State::kUnreadable) ++done.unreadable_keys;
+    if (state != KeyContent::State::kFound) continue;
+    const auto at_ms = expires_at_ms < 0 ? -1LL : lead.taken_from(expires_at_ms);
     if (!at_ms) return std::unexpected(at_ms.error());
-    print(set_command(keys[i], text_of(value), *at_ms));
+    print(type == nullptr ? set_command(keys[i], elements.front(), *at_ms)
+                          : collection_commands(keys[i], type->name, elements, *at_ms));
     ++done.keys;
   }
   return flush_output();
@@ -231,8 +167,7 @@ Outcome export_redis(Client& client, Exported& done, RedisGaps& gaps) {
 }
 
 // Keys that the user has chosen to leave out are only mentioned.
-Outcome report_gaps(RedisGaps gaps, const Exported& done, std::optional<uint32_t> database,
-                    bool strings_only) {
+Outcome report_gaps(RedisGaps gaps, const Exported& done, std::optional<uint32_t> database) {
   gaps.databases.erase(database.value_or(0));
   std::string elsewhere;
   for (const auto& [number, keys] : gaps.databases) {
@@ -245,10 +180,11 @@ Outcome report_gaps(RedisGaps gaps, const Exported& done, std::optional<uint32_t
     gaps.others.push_back("it has database 0, and lacks " + elsewhere +
                           ": export each with --db N, also database 0");
   }
-  if (done.left_out > 0 && !strings_only) {
-    gaps.others.push_back("it lacks " + counted(done.left_out, "key") +
-                          " of other types than string, which torc cannot store: --strings-only "
-                          "accepts that");
+  if (done.left_out > 0 && !done.strings_only) {
+    gaps.others.push_back(
+        "it lacks " + counted(done.left_out, "key") +
+        " of other types than string, hash, set, zset and list, which torc cannot "
+        "store: --strings-only accepts that, but exports no collections");
   }
   std::string words;
   for (const std::string& gap : gaps.others) words += (words.empty() ? "" : "; ") + gap;
@@ -259,7 +195,7 @@ Outcome report_gaps(RedisGaps gaps, const Exported& done, std::optional<uint32_t
 }  // namespace
 
 Outcome export_keys(Client& client, bool strings_only) {
-  Exported done;
+  Exported done{.strings_only = strings_only};
   RedisGaps gaps;
   const auto reads_redis = is_redis(client);
   const Outcome read = !reads_redis   ? std::unexpected(reads_redis.error())
@@ -271,7 +207,7 @@ Outcome export_keys(Client& client, bool strings_only) {
   }
   print(summary_of(done) + lead_warning(done.lead_ms, "correct them, and export again"), stderr);
   if (*reads_redis) {
-    return report_gaps(std::move(gaps), done, client.credentials().database, strings_only);
+    return report_gaps(std::move(gaps), done, client.credentials().database);
   }
   if (done.unreadable_keys + done.unreadable_partitions == 0) return {};
   std::string what =
