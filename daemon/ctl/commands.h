@@ -46,14 +46,15 @@ Outcome get(Client& client, const std::string& key, bool json);
 Outcome put(Client& client, const std::string& key, const std::string& value, bool json);
 Outcome del(Client& client, const std::string& key, bool json);
 
-// transfer_commands.cc: all plain keys as SET commands on standard output, which `import` and
-// `redis-cli --pipe` read. Of a Redis they are those of the client's database, at all masters of
-// its cluster, and it fails if it leaves out keys that it was not told to.
+// transfer_commands.cc: all strings and collections as commands on standard output, which `import`
+// and `redis-cli --pipe` read. Of a Redis they are those of the client's database, at all masters
+// of its cluster, and it fails if it leaves out keys that it was not told to.
 Outcome export_keys(Client& client, bool strings_only);
 // Likewise those of one store, as visit_store() finds them.
 Outcome salvage_keys(const std::string& dir, bool ignores_lead);
 
-// import_command.cc: runs the SET commands of a file. Stops at the first that is refused.
+// import_command.cc: runs the SET commands of a file, and those of each collection in one
+// transaction. Stops at the first key that is refused.
 struct ImportOptions {
   std::string file = "-";      // standard input
   bool skips_refused = false;  // it names them, and goes on

@@ -1,13 +1,17 @@
+#include <algorithm>
 #include <charconv>
 #include <cstdio>
+#include <deque>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "daemon/ctl/cluster_status.h"
-#include "daemon/ctl/command_reader.h"
+#include "daemon/ctl/collection_commands.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
+#include "daemon/ctl/dump_reader.h"
 #include "daemon/ctl/files.h"
 #include "daemon/input/text.h"
 
@@ -18,16 +22,15 @@ constexpr size_t kImportedAtOnce = 256;
 constexpr size_t kImportedBytesAtOnce = 1 << 20;
 // At a longer command a daemon closes the connection, and so gives no answer that can be skipped.
 constexpr size_t kDaemonCommandBytesMax = 64 << 20;
+// As InputCollection::stored_bytes() counts.
+constexpr size_t kDaemonCollectionBytesMax = 4 << 20;
 
 // Whether the error is about this command, and not about the state of the cluster.
 bool is_refusal(std::string_view error) {
   const std::string_view code = error.substr(0, error.find(' '));
   return code == "TOOBIG" || code == "WRONGTYPE" || code == "NOPERM" ||
+         error.starts_with("EXECABORT Transaction discarded:") ||  // beyond a limit of a daemon
          (code == "ERR" && !error.starts_with("ERR storage failed"));
-}
-
-bool is_named(const InputCommand& command, std::string_view name) {
-  return !command.words.empty() && input::lower_case(command.words.front()) == name;
 }
 
 // `line 7, key "k"`
@@ -51,19 +54,81 @@ Outcome add_lead(std::vector<std::string>& words, ExpiryLead& lead) {
   return {};
 }
 
-// Sends commands in groups, and deals with refusals in the order of their lines.
+// Unlike for is_redis(), a denied INFO is no proof: a daemon denies it to users who may only write.
+bool is_surely_redis(Client& client) {
+  const auto info = client.ask({"INFO", "server"});
+  return info && !text_of(**info).contains("torc_version:");
+}
+
+size_t bytes_of(const DumpEntry& entry) {
+  size_t bytes = 0;
+  for (const std::string& word : entry.command.words) bytes += word.size();
+  if (!entry.collection) return bytes;
+  for (const std::string& element : entry.collection->elements) bytes += element.size();
+  return bytes;
+}
+
+// Without a DEL, its PEXPIREAT would also end a key of another type, which refuses the elements.
+bool needs_type_check(const DumpEntry& entry) {
+  return entry.command.flaw.empty() && entry.collection && !entry.collection->replaces &&
+         entry.collection->expires_at_ms;
+}
+
+// The first error among the answers for one key, or inside that of EXEC. Empty if there is none.
+std::string first_error(std::span<const Reply> replies) {
+  for (const Reply& reply : replies) {
+    if (reply->type == REDIS_REPLY_ERROR) return std::string(text_of(*reply));
+    for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; ++i) {
+      const redisReply& part = *reply->element[i];
+      if (part.type == REDIS_REPLY_ERROR) return std::string(text_of(part));
+    }
+  }
+  return {};
+}
+
+// The commands for a group of keys. They are views of the entries, and of `times`.
+struct ImportPipeline {
+  std::vector<std::vector<std::string_view>> commands{};
+  std::deque<std::string> times{};
+
+  Outcome add(DumpEntry& entry, ExpiryLead& lead) {
+    std::vector<std::string>& words = entry.command.words;
+    if (entry.collection) return add_collection(words[1], *entry.collection, lead);
+    if (Outcome led = add_lead(words, lead); !led) return led;
+    commands.emplace_back(words.begin(), words.end());
+    return {};
+  }
+
+  Outcome add_collection(std::string_view key, const InputCollection& collection,
+                         ExpiryLead& lead) {
+    commands.push_back({"MULTI"});
+    if (collection.replaces) commands.push_back({"DEL", key});
+    for (auto& command : add_commands(key, *collection.type, collection.elements)) {
+      commands.push_back(std::move(command));
+    }
+    if (const auto given_ms = collection.expires_at_ms) {
+      const auto at_ms = *given_ms <= 0 ? *given_ms : lead.added_to(*given_ms);
+      if (!at_ms) return std::unexpected(at_ms.error());
+      commands.push_back({"PEXPIREAT", key, times.emplace_back(std::to_string(*at_ms))});
+    }
+    commands.push_back({"EXEC"});
+    return {};
+  }
+};
+
+// Sends keys in groups, and deals with refusals in the order of their lines.
 class Importer {
  public:
   Importer(Client& client, bool skips_refused) : client_(client), skips_refused_(skips_refused) {}
 
-  Outcome read(CommandReader& reader) {
+  Outcome read(DumpReader& reader) {
     while (true) {
-      auto command = reader.next();
-      if (!command || !*command) {
-        if (Outcome sent = send(); !sent || command) return sent;
-        return std::unexpected(command.error());
+      auto entry = reader.next();
+      if (!entry || !*entry) {
+        if (Outcome sent = send(); !sent || entry) return sent;
+        return std::unexpected(entry.error());
       }
-      if (Outcome added = add(**std::move(command)); !added) return added;
+      if (Outcome added = add(**std::move(entry)); !added) return added;
     }
   }
 
@@ -71,29 +136,45 @@ class Importer {
   size_t skipped() const { return skipped_; }
 
  private:
-  Outcome add(InputCommand command) {
+  Outcome add(DumpEntry entry) {
+    InputCommand& command = entry.command;
     if (is_named(command, "select") && command.words.size() == 2 && command.flaw.empty()) {
       database_ = command.words[1];
       return {};
     }
-    size_t bytes = 0;
-    for (const std::string& word : command.words) bytes += word.size();
-    if (command.flaw.empty()) command.flaw = flaw_of(command, bytes);
+    const size_t bytes = bytes_of(entry);
+    if (command.flaw.empty()) command.flaw = flaw_of(entry, bytes);
+    // Types are asked for before their group is sent.
+    if (needs_type_check(entry) && is_waiting(command.words[1])) {
+      if (Outcome sent = send(); !sent) return sent;
+    }
     const bool is_last = !command.flaw.empty() && !skips_refused_;
-    waiting_.push_back(std::move(command));
+    waiting_.push_back(std::move(entry));
     bytes_ += bytes;
     const bool is_full = waiting_.size() >= kImportedAtOnce || bytes_ >= kImportedBytesAtOnce;
     return is_last || is_full ? send() : Outcome();
   }
 
+  bool is_waiting(std::string_view key) const {
+    return std::ranges::any_of(waiting_, [key](const DumpEntry& entry) {
+      return entry.command.words.size() > 1 && entry.command.words[1] == key;
+    });
+  }
+
   // Why it is not sent; empty if it is.
-  std::string flaw_of(const InputCommand& command, size_t bytes) {
+  std::string flaw_of(const DumpEntry& entry, size_t bytes) {
     // Others, such as MULTI, can answer OK for what is never stored.
-    if (!is_named(command, "set")) {
-      return "only SET is taken, not " + quoted_word(command.words.front());
+    if (!entry.collection && !is_named(entry.command, "set")) {
+      return "only SET is taken, not " + quoted_word(entry.command.words.front());
     }
     if (database_ != "0") {
       return "it follows SELECT " + quoted_word(database_) + ", and only database 0 is taken";
+    }
+    // A daemon would refuse it only after the DEL.
+    const size_t stored = entry.collection ? entry.collection->stored_bytes() : 0;
+    if (stored > kDaemonCollectionBytesMax && !is_surely_redis(client_)) {
+      return "TOOBIG the collection has " + std::to_string(stored) + " bytes, and the limit is " +
+             std::to_string(kDaemonCollectionBytesMax);
     }
     if (bytes > kDaemonCommandBytesMax && !is_redis(client_).value_or(true)) {
       return "TOOBIG the command has " + std::to_string(bytes) + " bytes";
@@ -102,38 +183,68 @@ class Importer {
   }
 
   Outcome send() {
-    std::vector<InputCommand> group = std::exchange(waiting_, {});
+    std::vector<DumpEntry> group = std::exchange(waiting_, {});
     bytes_ = 0;
-    const auto replies = run(group);
-    if (!replies) {
-      return std::unexpected(replies.error() + "; from line " + std::to_string(group.front().line) +
+    const auto errors = run(group);
+    if (!errors) {
+      return std::unexpected(errors.error() + "; from line " +
+                             std::to_string(group.front().command.line) +
                              " on, keys may be missing, and the import can be started again");
     }
     Outcome outcome;
-    auto reply = replies->begin();
-    for (const InputCommand& command : group) {
-      const redisReply* answer = command.flaw.empty() ? (reply++)->get() : nullptr;
-      if (answer != nullptr && answer->type != REDIS_REPLY_ERROR) {
+    for (size_t i = 0; i < group.size(); ++i) {
+      const InputCommand& command = group[i].command;
+      const std::string& error = (*errors)[i];
+      if (error.empty()) {
         ++imported_;
       } else if (outcome) {
-        outcome = answer == nullptr ? refuse(command, command.flaw, true)
-                                    : refuse(command, std::string(text_of(*answer)),
-                                             is_refusal(text_of(*answer)));
+        outcome = refuse(command, error, !command.flaw.empty() || is_refusal(error));
       }
     }
     return outcome;
   }
 
-  // The answers to those without a flaw.
-  std::expected<std::vector<Reply>, std::string> run(std::vector<InputCommand>& group) {
+  // For each entry its flaw or the error of the server; empty if it is stored.
+  std::expected<std::vector<std::string>, std::string> run(std::vector<DumpEntry>& group) {
+    auto errors = errors_before_sending(group);
+    if (!errors) return errors;
     ExpiryLead lead(client_);
-    std::vector<std::vector<std::string_view>> commands;
-    for (InputCommand& command : group) {
-      if (!command.flaw.empty()) continue;
-      if (Outcome led = add_lead(command.words, lead); !led) return std::unexpected(led.error());
-      commands.emplace_back(command.words.begin(), command.words.end());
+    ImportPipeline pipeline;
+    std::vector<size_t> starts = {0};  // of each entry's commands, and their end
+    for (size_t i = 0; i < group.size(); ++i) {
+      const Outcome added = (*errors)[i].empty() ? pipeline.add(group[i], lead) : Outcome();
+      if (!added) return std::unexpected(added.error());
+      starts.push_back(pipeline.commands.size());
     }
-    return client_.run_all(commands);
+    const auto replies = client_.run_all(pipeline.commands);
+    if (!replies) return std::unexpected(replies.error());
+    for (size_t i = 0; i < group.size(); ++i) {
+      if (!(*errors)[i].empty()) continue;
+      (*errors)[i] = first_error(std::span(*replies).subspan(starts[i], starts[i + 1] - starts[i]));
+    }
+    return errors;
+  }
+
+  std::expected<std::vector<std::string>, std::string> errors_before_sending(
+      const std::vector<DumpEntry>& group) {
+    std::vector<std::vector<std::string_view>> questions;
+    for (const DumpEntry& entry : group) {
+      if (needs_type_check(entry)) questions.push_back({"TYPE", entry.command.words[1]});
+    }
+    const auto types = client_.ask_all(questions);
+    if (!types) return std::unexpected(types.error());
+    std::vector<std::string> errors;
+    auto type = types->begin();
+    for (const DumpEntry& entry : group) {
+      errors.push_back(entry.command.flaw);
+      if (!needs_type_check(entry)) continue;
+      const redisReply& answer = **type++;
+      const std::string text(text_of(answer));
+      if (text == "none" || text == entry.collection->type->name) continue;
+      errors.back() =
+          answer.type == REDIS_REPLY_ERROR ? text : "WRONGTYPE the key has the type " + text;
+    }
+    return errors;
   }
 
   Outcome refuse(const InputCommand& command, const std::string& why, bool may_be_skipped) {
@@ -148,7 +259,7 @@ class Importer {
 
   Client& client_;
   const bool skips_refused_;
-  std::vector<InputCommand> waiting_;
+  std::vector<DumpEntry> waiting_;
   size_t bytes_ = 0;            // of those that wait
   std::string database_ = "0";  // by the last SELECT of the input
   size_t imported_ = 0;
@@ -161,7 +272,7 @@ Outcome import_keys(Client& client, const ImportOptions& options) {
   const auto file = open_input(options.file);
   if (!file) return std::unexpected(file.error());
   const std::string name = options.file == "-" ? "standard input" : options.file;
-  CommandReader reader(file->get());
+  DumpReader reader(file->get());
   Importer importer(client, options.skips_refused);
   const Outcome read = importer.read(reader);
   if (read || importer.imported() > 0) {

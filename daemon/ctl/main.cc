@@ -326,21 +326,22 @@ int main(int argc, char** argv) {
       ->required();
 
   bool strings_only = false;
-  CLI::App* export_command = command(
-      "export",
-      "print all plain keys, also of a Redis, as SET commands for `import` and `redis-cli --pipe`",
-      [&](Client& client) { return export_keys(client, strings_only); });
+  CLI::App* export_command =
+      command("export",
+              "print strings and collections, also of a Redis, as commands for `import` and "
+              "`redis-cli --pipe`",
+              [&](Client& client) { return export_keys(client, strings_only); });
   export_command
       ->add_option("--db", credentials.database,
                    "of a Redis: only this database [0, and it fails if others hold keys]")
       ->check(at_least(0));
   export_command->add_flag("--strings-only", strings_only,
-                           "of a Redis: it is no failure that keys of other types are left out");
+                           "only strings; it is no failure that keys of other types are left out");
 
   ImportOptions imported;
-  CLI::App* import_command =
-      command("import", "run SET commands, as `export` prints them or as redis-cli takes them",
-              [&](Client& client) { return import_keys(client, imported); });
+  CLI::App* import_command = command(
+      "import", "store strings and collections, as `export` prints them or as redis-cli takes them",
+      [&](Client& client) { return import_keys(client, imported); });
   import_command->add_option("FILE", imported.file, "[standard input]");
   import_command->add_flag("--skip-refused", imported.skips_refused,
                            "name each command that is refused, and go on");
