@@ -2,7 +2,7 @@
 
 from collections import namedtuple
 
-from . import atomic_checker, checker
+from . import atomic_checker, checker, workloads
 from .history import COUNT, LOCK, OK, READ, REPLACE, UNLOCK, WRITE, key_name
 
 SECOND = 1_000_000_000
@@ -21,6 +21,7 @@ PROMISES = {
     atomic_checker.COUNTED: "every increment counts once",
     atomic_checker.HELD: "a lock has one holder, until it is released or expires",
     atomic_checker.REPLACED: "a value is compared and replaced in one step",
+    **workloads.PROMISES,
     "deadline": "every request is answered within 5 s",
     "topology": "all daemons agree on one correct topology",
     "whole": "the cluster is whole again after the last fault",

@@ -13,6 +13,7 @@ import time
 from . import faults, helper, history, load
 from .final_reads import read_all, stale_copies
 from .observer import Observer
+from .workloads import Workloads
 
 HEAL_SECONDS = 180         # for copies to become equal after that
 SETTLE_SECONDS = 60        # for the cluster to start, and to be whole after the last fault
@@ -55,6 +56,9 @@ class Run:
         self.problems = []     # (promise, what is wrong)
         self.stalls = []       # (from, to) in monotonic ns: when the load could not run
         self.stale_copies = None
+        self.workloads = None
+        self.holds_workloads = False  # while the cluster is too old for their commands
+        self.workload_figures = {}
         self.began = 0.0       # monotonic; `ended` and all other times count from here
         self.ended = 0.0       # of the load
         self._folder = folder
@@ -102,6 +106,8 @@ class Run:
         self._continue_until(lambda: self.now() > whole + HEAL_SECONDS or self.cluster.is_compared())
         self.ended = self.now()
         operations = self._end_load()
+        violations, self.workload_figures = self.workloads.finish()
+        self.problems += violations
         self.observer.stop()
         self.stale_copies = stale_copies(self.cluster, self.options.keys)
         if self.stale_copies and self.stale_copies[0]:
@@ -183,7 +189,12 @@ class Run:
             process = helper.start(load.run, number, share, self.options.keys, self.options.seed, self.options.levels,
                                    theirs, path)
             self._loaders.append((process, ours, path))
+        self.workloads = Workloads(self.options.seed, self.began, self._folder)
         self._tell_targets()
+
+    def release_workloads(self):
+        self.holds_workloads = False
+        self.workloads.tell(self._targets)
 
     def _tell_targets(self):
         """Clients know the members of the topology, whether they run or not."""
@@ -193,6 +204,8 @@ class Run:
             self._targets = targets
             for _, pipe, _ in self._loaders:
                 pipe.send(targets)
+            if not self.holds_workloads:
+                self.workloads.tell(targets)
 
     def _end_load(self):
         operations = []

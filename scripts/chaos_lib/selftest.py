@@ -7,7 +7,7 @@ answers, writes that become visible late). Then one thing at a time is broken.
 import random
 import time
 
-from . import atomic_checker, checker
+from . import atomic_checker, checker, workload_stories
 from .history import (COUNT, COUNTERS, LOCK, LOCKS, NOT_HELD, OK, READ, REFUSED, REGISTERS, REPLACE, UNKNOWN, UNLOCK,
                       WRITE)
 
@@ -163,13 +163,19 @@ def run():
         expect(what, wanted, history)
     for what, history, wanted in ATOMIC_STORIES:
         expect(what, wanted, history, atomic_checker.check(history))
+    more_stories = workload_stories.stories()
+    for what, violations, kinds in more_stories:
+        if (found := sorted({each.kind for each in violations})) != sorted(kinds):
+            failures += 1
+            print(f"FAILED: {what}: wanted {', '.join(kinds) or 'nothing'}, found {', '.join(found) or 'nothing'}")
     seeds = 10
     for seed in range(seeds):
         history = sound_history(3000, seed)
         expect(f"sound history {seed}", None, history)
         for kind, broken in _plant(history, seed):
             expect(f"'{kind}' planted in history {seed}", kind, broken)
-    print(f"{len(STORIES) + len(ATOMIC_STORIES)} stories and {seeds} histories with 4 planted violations each: {failures} failures")
+    stories = len(STORIES) + len(ATOMIC_STORIES) + len(more_stories)
+    print(f"{stories} stories and {seeds} histories with 4 planted violations each: {failures} failures")
 
     history = sound_history(OPERATIONS_TIMED, 1, keys=5000)
     began = time.process_time()

@@ -11,6 +11,7 @@ def of(run, verdicts, operations, command):
         "command": command,
         "broken": {each.promise: each.problems for each in verdicts if each.problems},
         "operations": len(operations),
+        "workloads": run.workload_figures,
         "faults": outages.by_fault(),
         "kills": sum(each.kills for each in run.cluster.daemons.values()),
         "unavailable": {"seconds": round(seconds, 2), "since": round(since, 2),
@@ -27,6 +28,8 @@ def notes(summary):
     outage = summary["unavailable"]
     yield (f"no client had an answer for {outage['seconds']:.1f} s at most, from {outage['since']:.0f} s on: "
            + (", ".join(outage["during"]) or "no fault was at work"))
+    for name, counts in summary["workloads"].items():
+        yield f"{name}: " + (", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing")
     if summary["kills"]:
         yield f"daemons were killed {summary['kills']} times"
     if times := summary.get("healed_after_s"):

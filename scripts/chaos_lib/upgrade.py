@@ -33,6 +33,7 @@ class Upgrade:
     def __init__(self, run: Run, old: Path, new: Path) -> None:
         """`old` and `new` are folders of programs. The run has not begun."""
         self._run = run
+        run.holds_workloads = True
         self._cluster = run.cluster
         self._old, self._new = old, new
         self.is_rolling = True
@@ -83,8 +84,18 @@ class Upgrade:
             raise RunFailed(f"{NEW_COMMAND[0]} is refused after the upgrade: {reply}")
         if self._old_level < NEW_LEVEL:
             yield from self._try_old_program(members[0])
+        yield from self._start_workloads()
         yield from self._serve("after the upgrade", ALL_KINDS)
         yield from self._tool("check")
+
+    def _start_workloads(self) -> Steps:
+        """Scripts, collections and transactions over several keys are refused until the feature level has risen."""
+        self._say("the lock, the limiter and the transfers begin")
+        self._run.release_workloads()
+        workloads = self._run.workloads
+        assert workloads is not None
+        yield from self._until(workloads.has_loaded_scripts, "SCRIPT LOAD is refused after the upgrade")
+        yield LOAD_SECONDS
 
     def _try_old_program(self, daemon: Daemon) -> Steps:
         self._say(f"{daemon.name} tries the old program, which must refuse to start")
