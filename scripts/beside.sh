@@ -88,3 +88,35 @@ cpu_us_of() {
   done
   echo $((total * 1000000 / $(getconf CLK_TCK)))
 }
+
+# Compiles $scratch/command_load, which sends any commands, also MULTI blocks.
+build_command_load() {
+  cc -O2 -Wall -Wextra -o "$scratch/command_load" "$root/tests/bench/command_load.c" -lhiredis ||
+    die "command_load does not build"
+}
+
+# await_commands PORTS WORDS...: until each daemon takes them. A new cluster may still have to raise its feature level.
+await_commands() {
+  local port try
+  for port in ${1//,/ }; do
+    for ((try = 0; ; try++)); do
+      if "$scratch/command_load" "$port" 1 0 1 "${@:2}" >/dev/null 2>"$scratch/refusal"; then break; fi
+      ((try < 100)) || die "$2 is refused: $(head -n 1 "$scratch/refusal")"
+      sleep 0.1
+    done
+  done
+}
+
+# timed_load NAME ARGUMENTS...: runs command_load, and appends NAME and its figures to $scratch/timed.
+timed_load() {
+  local figures
+  figures=$("$scratch/command_load" "${@:2}") || die "no figures for $1"
+  echo "$1|${figures// /|}" >>"$scratch/timed"
+}
+
+# One JSON object of all that timed_load has noted, by name: the medians of the rounds, and the sum of the failures.
+timed_medians() {
+  jq -Rn 'def median: sort | (.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2 * 100 | round / 100;
+    reduce (inputs | split("|")) as $run ({}; .[$run[0]] += [$run[1:] | map(tonumber)])
+    | map_values({per_s: (map(.[0]) | median), p50_ms: (map(.[1]) | median), failed: (map(.[2]) | add)})' "$scratch/timed"
+}

@@ -1,0 +1,226 @@
+// command_load PORTS CONNECTIONS SECONDS KEYS WORD...: sends a batch of commands again and again to
+// servers of the Redis protocol on loopback. The connections take the PORTS (with commas) in turn,
+// and each waits for the replies to one batch before it sends the next. The word ";" separates the
+// commands of a batch. A word may end in:
+//
+//   @k   a random number below KEYS, another one for each @k of a batch (14 digits)
+//   @s   the same number as the last @k
+//   @r   any random number (14 digits)
+//   @d   a random digit
+//
+// With 0 SECONDS there are KEYS batches, in which @k counts up from 0. A batch has succeeded if no
+// reply is or contains an error, and the last one is not null, as that of an aborted EXEC is.
+// Prints the successful batches per second, their median time in milliseconds, and the number of
+// the others. The first error goes to standard error. scripts/beside.sh compiles this file.
+#include <errno.h>
+#include <hiredis/hiredis.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <time.h>
+
+enum { kDigits = 14, kSlotsMax = 64, kPortsMax = 16, kConnectionsMax = 1000, kWaitMs = 30000 };
+
+// Where a number stands in the text of a batch.
+struct Slot {
+  char kind;
+  size_t offset;
+};
+
+struct Batch {
+  char* text;
+  size_t size;
+  int commands;
+  struct Slot slots[kSlotsMax];
+  int slot_count;
+  long keys;
+  bool counts_up;
+  long sent;
+};
+
+struct Client {
+  redisContext* context;
+  int replies_left;
+  bool has_failed;
+  double sent_at;
+};
+
+static _Noreturn void fail(const char* words) {
+  fprintf(stderr, "command_load: %s\n", words);
+  exit(1);
+}
+
+static double now(void) {
+  struct timespec time;
+  clock_gettime(CLOCK_MONOTONIC, &time);
+  return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
+}
+
+static int digits_of(char kind) {
+  return kind == 'd' ? 1 : kDigits;
+}
+
+static void encode_word(struct Batch* batch, FILE* out, const char* word) {
+  const int size = (int)strlen(word);
+  if (size < 2 || word[size - 2] != '@' || strchr("ksrd", word[size - 1]) == NULL) {
+    fprintf(out, "$%d\r\n%s\r\n", size, word);
+    return;
+  }
+  if (batch->slot_count == kSlotsMax) fail("too many numbers in a batch");
+  const char kind = word[size - 1];
+  fprintf(out, "$%d\r\n%.*s", size - 2 + digits_of(kind), size - 2, word);
+  batch->slots[batch->slot_count++] = (struct Slot){kind, (size_t)ftell(out)};
+  fprintf(out, "%0*d\r\n", digits_of(kind), 0);
+}
+
+// Once; each sending only replaces the numbers.
+static void encode(struct Batch* batch, char** words, int count) {
+  FILE* out = open_memstream(&batch->text, &batch->size);
+  if (out == NULL) fail(strerror(errno));
+  for (int first = 0, end = 0; first < count; first = ++end) {
+    while (end < count && strcmp(words[end], ";") != 0) ++end;
+    if (end == first) fail("an empty command");
+    fprintf(out, "*%d\r\n", end - first);
+    for (int i = first; i < end; ++i) encode_word(batch, out, words[i]);
+    ++batch->commands;
+  }
+  fclose(out);
+  long keys = 0;
+  for (int i = 0; i < batch->slot_count; ++i) keys += batch->slots[i].kind == 'k';
+  if (keys > batch->keys) fail("a batch has more @k than there are KEYS");
+}
+
+static long draw_key(long keys, const long* taken, int count) {
+  for (;;) {
+    const long key = random() % keys;
+    int i = 0;
+    while (i < count && taken[i] != key) ++i;
+    if (i == count) return key;
+  }
+}
+
+static void send_batch(struct Batch* batch, struct Client* client) {
+  long taken[kSlotsMax];
+  long key = 0;
+  for (int i = 0, count = 0; i < batch->slot_count; ++i) {
+    const struct Slot slot = batch->slots[i];
+    if (slot.kind == 'k') {
+      key = batch->counts_up ? batch->sent : draw_key(batch->keys, taken, count);
+      taken[count++] = key;
+    }
+    long number = slot.kind == 'k' || slot.kind == 's' ? key : random();
+    for (int digit = digits_of(slot.kind); digit-- > 0; number /= 10)
+      batch->text[slot.offset + (size_t)digit] = (char)('0' + number % 10);
+  }
+  ++batch->sent;
+  *client = (struct Client){client->context, batch->commands, false, now()};
+  for (size_t written = 0; written < batch->size;) {
+    const ssize_t bytes =
+        send(client->context->fd, batch->text + written, batch->size - written, MSG_NOSIGNAL);
+    if (bytes < 0) fail(strerror(errno));
+    written += (size_t)bytes;
+  }
+}
+
+static bool has_error(const redisReply* reply) {
+  static bool has_told = false;
+  if (reply->type == REDIS_REPLY_ERROR) {
+    if (!has_told) fprintf(stderr, "command_load: %s\n", reply->str);
+    has_told = true;
+    return true;
+  }
+  for (size_t i = 0; i < reply->elements; ++i)
+    if (has_error(reply->element[i])) return true;
+  return false;
+}
+
+// What has arrived. True: the whole batch is answered.
+static bool take_replies(struct Client* client) {
+  if (redisBufferRead(client->context) != REDIS_OK) fail(client->context->errstr);
+  while (client->replies_left > 0) {
+    void* taken = NULL;
+    if (redisGetReplyFromReader(client->context, &taken) != REDIS_OK) fail(client->context->errstr);
+    if (taken == NULL) return false;
+    const redisReply* reply = taken;
+    const bool is_last = --client->replies_left == 0;
+    if (has_error(reply) || (is_last && reply->type == REDIS_REPLY_NIL)) client->has_failed = true;
+    freeReplyObject(taken);
+  }
+  return true;
+}
+
+static int compare(const void* left, const void* right) {
+  const double a = *(const double*)left, b = *(const double*)right;
+  return (a > b) - (a < b);
+}
+
+static void run(struct Batch* batch, struct Client* clients, int connections, double seconds) {
+  static struct pollfd polled[kConnectionsMax];
+  double* times = NULL;
+  size_t succeeded = 0, room = 0, failed = 0;
+  const double start = now();
+  for (int i = 0; i < connections; ++i) {
+    polled[i] = (struct pollfd){clients[i].context->fd, POLLIN, 0};
+    send_batch(batch, &clients[i]);
+  }
+  for (int waiting = connections; waiting > 0;) {
+    if (poll(polled, (nfds_t)connections, kWaitMs) <= 0) fail("no answer within 30 s");
+    for (int i = 0; i < connections; ++i) {
+      if (polled[i].revents == 0 || !take_replies(&clients[i])) continue;
+      if (succeeded == room) {
+        room = 2 * room + 4096;
+        times = realloc(times, room * sizeof *times);
+        if (times == NULL) fail("out of memory");
+      }
+      const double end = now();
+      if (clients[i].has_failed) {
+        ++failed;
+      } else {
+        times[succeeded++] = end - clients[i].sent_at;
+      }
+      if (batch->counts_up ? batch->sent < batch->keys : end < start + seconds) {
+        send_batch(batch, &clients[i]);
+      } else {
+        polled[i].fd = -1;
+        --waiting;
+      }
+    }
+  }
+  const double elapsed = now() - start;
+  if (succeeded == 0) fail("no batch has succeeded");
+  qsort(times, succeeded, sizeof *times, compare);
+  printf("%.1f %.3f %zu\n", (double)succeeded / elapsed, times[succeeded / 2] * 1000, failed);
+  free(times);
+}
+
+static int usage(void) {
+  fputs("command_load PORTS CONNECTIONS SECONDS KEYS WORD...\n", stderr);
+  return 2;
+}
+
+int main(int argc, char** argv) {
+  if (argc < 6) return usage();
+  int ports[kPortsMax];
+  int port_count = 0;
+  for (char* port = strtok(argv[1], ","); port && port_count < kPortsMax; port = strtok(NULL, ","))
+    ports[port_count++] = atoi(port);
+  const int connections = atoi(argv[2]);
+  const double seconds = atof(argv[3]);
+  struct Batch batch = {.keys = atol(argv[4]), .counts_up = seconds == 0};
+  if (port_count == 0 || connections < 1 || connections > kConnectionsMax || seconds < 0 ||
+      batch.keys < (batch.counts_up ? connections : 1))
+    return usage();
+  encode(&batch, argv + 5, argc - 5);
+  srandom((unsigned)(long long)(now() * 1e6));  // or a round would write what the last one wrote
+
+  static struct Client clients[kConnectionsMax];
+  for (int i = 0; i < connections; ++i) {
+    clients[i].context = redisConnect("127.0.0.1", ports[i % port_count]);
+    if (clients[i].context == NULL || clients[i].context->err != 0) fail("cannot connect");
+  }
+  run(&batch, clients, connections, seconds);
+  return 0;
+}
