@@ -1,0 +1,88 @@
+"""Random arguments: mostly usual ones, that meet each other often, and now and then one from the edge."""
+
+MAX, MIN = str(2**63 - 1), str(-(2**63))
+NO_INTEGERS = ["", "abc", "1.5", " 1", "1 ", "+1", "01", "-0", "1e2", "0x10", "inf", "nan", str(2**63), str(-(2**63) - 1)]
+_EDGE_INTEGERS = [MAX, MIN, str(2**63 - 2), str(1 - 2**63), str(2**31), str(-(2**31) - 1), str(2**32), *NO_INTEGERS]
+_EDGE_FLOATS = ["inf", "-inf", "+inf", "Infinity", "nan", "", "abc", " 1", "1 ", "1e", "1e308", "-1e308", "1e-7", "1e17",
+                "1e5000", "-0", ".5", "5.", "+2", "0x10", "1,5", "9007199254740993", "3.0e3"]
+_WORDS = ["a", "b", "c", "d", "e", "ab", "B"]
+_NUMBERS = ["1", "2", "3", "10", "-4", "0", "7"]
+_YEAR_2100 = 4102444800
+
+# For each kind, the usual values and the rare ones.
+_POOLS = {
+    "value": (["a", "hello", "0", "1", "10", "-7", "1.5", "", "\xff\xf0\x00"],
+              [MAX, MIN, " 1", "007", "1e3", "inf", "nan", "a\r\nb", "\x00\x00", "\xff\xff", "long " * 30]),
+    "integer": (["0", "1", "2", "-1", "-5", "100"], _EDGE_INTEGERS),
+    "index": (["0", "0", "1", "2", "3", "5", "-1", "-1", "-2", "-3", "9", "-9", "100", "-100"], _EDGE_INTEGERS),
+    "count": (["0", "1", "1", "2", "2", "3", "5", "20", "-1", "-3"], _EDGE_INTEGERS),
+    "offset": (["0", "1", "2", "7", "8", "13", "40", "300"], ["-1", *_EDGE_INTEGERS]),
+    "bit": (["0", "1"], ["2", "-1", *NO_INTEGERS]),
+    "float": (["1", "-1", "0", "0.5", "0.1", "-2.25", "10"], _EDGE_FLOATS),
+    "score": (["0", "1", "1", "2", "3", "-1", "1.5", "0.1", "10"], ["inf", "-inf"] * 5 + _EDGE_FLOATS),
+    "glob": (["*", "a*", "?", "[a-c]", "[^a]*", "*b", "1*"], ["", "\\a", "[", "[c-a]", "**?", "nothing"]),
+}
+
+
+class Arguments:
+    def __init__(self, random, keys_by_type):
+        self.random = random
+        self.keys_by_type = keys_by_type
+        self.keys = [key for keys in keys_by_type.values() for key in keys]
+        self.type = next(iter(keys_by_type))  # that the command at hand expects
+        # Numbers alone can be sorted without ALPHA, and Redis keeps sets of them in another way.
+        self.members = random.choice([_WORDS, _NUMBERS, _WORDS[:4] + _NUMBERS[:4]])
+        self.key_count = 1
+
+    def values_of(self, kind):
+        value = self.pick(*_POOLS[kind]) if kind in _POOLS else getattr(self, kind)()
+        return value if isinstance(value, list) else [value]
+
+    def pick(self, usual, rare):
+        return self.random.choice(rare if self.random.random() < 0.08 else usual)
+
+    def junk(self):
+        return self.random.choice(["0", "1", "-1", "2", "NOSUCH", *_EDGE_INTEGERS])
+
+    def key(self):
+        return self.pick(self.keys_by_type[self.type], self.keys)
+
+    def counted_keys(self):
+        self.key_count = self.random.randint(1, 3)
+        return [self.pick([str(self.key_count)], ["0", "-1", "1", "9", "abc", MAX])] + [self.key() for _ in range(self.key_count)]
+
+    def weights(self):
+        return [self.pick(["1", "2", "-1", "0", "0.5"], _EDGE_FLOATS) for _ in range(self.key_count)]
+
+    def member(self):
+        return self.pick(self.members, ["", "z\x00z", "\xff", "01", "1.0", "2.5", MAX, "m" * 70])
+
+    def _lifetime(self, per_second, start):
+        ahead = str((start + self.random.randint(1, 10**6) * 100) * per_second)
+        return self.pick([ahead], ["0", "-1", "-100"] * 4 + (["1", "1000"] * 3 if start else []) + _EDGE_INTEGERS)
+
+    def seconds(self):
+        return self._lifetime(1, 0)
+
+    def millis(self):
+        return self._lifetime(1000, 0)
+
+    def at_seconds(self):
+        return self._lifetime(1, _YEAR_2100)
+
+    def at_millis(self):
+        return self._lifetime(1000, _YEAR_2100)
+
+    def score_range(self):
+        low, high = ["-inf", "-inf", "-1", "0", "1", "1.5", "3"], ["+inf", "inf", "0", "1", "2", "3", "10"]
+        return [self.pick(["", "", "("], ["[", "(("]) + self.pick(bounds, _EDGE_FLOATS) for bounds in (low, high)]
+
+    def reverse_score_range(self):
+        return self.score_range()[::-1]
+
+    def lex_range(self):
+        return [self.pick([end, "[" + self.member(), "(" + self.member()], ["+", "-", "", "a", "[", "(", "+a", "-a"])
+                for end in "-+"]
+
+    def reverse_lex_range(self):
+        return self.lex_range()[::-1]

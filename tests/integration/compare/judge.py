@@ -1,0 +1,44 @@
+"""Whether torc's reply is as good as that of Redis."""
+
+import known_differences
+
+# The two servers read their clocks at different moments.
+_SLACK = {"TTL": 3, "EXPIRETIME": 3, "PTTL": 3000, "PEXPIRETIME": 3000}
+
+
+def culprit(call, wanted, got):
+    """None if the replies agree. Otherwise the call to blame, which for EXEC can be a queued one."""
+    if wanted == got:
+        return None
+    if call.queued and wanted.has_elements() and got.has_elements() and wanted.kind == got.kind:
+        if len(call.queued) == len(wanted.value) == len(got.value):
+            return next(filter(None, map(culprit, call.queued, wanted.value, got.value)), None)
+    return None if _agree(call.core, wanted, got) else call
+
+
+def _agree(call, wanted, got):
+    if call.name in _SLACK and wanted.kind == got.kind == ":":
+        one, other = int(wanted.value), int(got.value)
+        # Lua's numbers are doubles, which round the latest times.
+        return min(one, other) >= 0 and abs(one - other) <= _SLACK[call.name] + (one >> 52)
+    return (known_differences.is_too_big_for_both(wanted, got)
+            or known_differences.in_order(call, wanted) == known_differences.in_order(call, got))
+
+
+def is_fair_pick(call, wanted, got, content):
+    """`content` has the members or fields that the key had, each with its score or value."""
+    if wanted == got:
+        return True
+    if wanted.kind == "-" or _shape(wanted) != _shape(got):
+        return False
+    picked = got.texts()
+    if call.has_option("WITHVALUES", "WITHSCORES"):
+        picked, values = picked[::2], picked[1::2]
+        if values != [content.get(member) for member in picked]:
+            return False
+    may_repeat = (call.integer_at(2) or 0) < 0
+    return all(member in content for member in picked) and (may_repeat or len(set(picked)) == len(picked))
+
+
+def _shape(reply):
+    return reply.kind, [_shape(element) for element in reply.value] if reply.has_elements() else reply.value is None

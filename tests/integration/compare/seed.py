@@ -1,0 +1,175 @@
+"""The random sequence of one seed, on keys of its own."""
+
+from contextlib import closing
+from random import Random
+
+import judge
+import known_differences
+import lua_patterns
+import scripts
+from call import Call
+from connection import Connection
+from generator import Generator, is_lexical
+from pair import Pair
+
+# What the steps send beside the commands of the grammar.
+NAMES = {"MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "SCRIPT", "SCAN", "KEYS"}
+
+_READ_ALL = {"string": ["GET"], "hash": ["HGETALL"], "list": ["LRANGE", "0", "-1"], "set": ["SMEMBERS"],
+             "zset": ["ZRANGE", "0", "-1", "WITHSCORES"]}
+
+
+def protocol_of(number):
+    return 2 + number % 2
+
+
+def run(number, commands, redis_port, torc_ports):
+    """Returns how many commands were compared, or raises the first Difference."""
+    random, prefix = Random(number), f"s{number}:"
+    with closing(Connection(redis_port)) as redis:
+        generator = Generator(random, prefix, redis)
+        with closing(Pair(redis_port, torc_ports, protocol_of(number), generator.keys)) as pair:
+            Seed(random, prefix, redis, generator, pair).run(commands)
+            return len(pair.history)
+
+
+class Seed:
+    def __init__(self, random, prefix, redis, generator, pair):
+        self.random = random
+        self.prefix = prefix
+        self.redis = redis  # for looking at the state, and for mending it after SPOP
+        self.generator = generator
+        self.keys = generator.keys
+        self.pair = pair
+        self.session = 0
+
+    def run(self, commands):
+        steps = {self.pipeline: 30, self.single: 30, self.refill: 10, self.script: 12, self.loaded_script: 3,
+                 self.pattern: 5, self.transaction: 5, self.watch: 5, self.misplaced: 1, self.walk: 1}
+        list(self.pair.exchange(0, [Call(["DEL", *self.keys])]))  # what an earlier run has left
+        for _ in self.keys:
+            self.refill()
+        while len(self.pair.history) < commands:
+            self.session += 1
+            self.random.choices(list(steps), list(steps.values()))[0]()
+        self.compare_content()
+        self.list_keys()
+        self.compare([Call(["DEL", *self.keys])])
+
+    def compare(self, calls):
+        self.pair.compare(self.session, calls)
+
+    def pipeline(self):
+        self.compare([self.generator.plain_call() for _ in range(self.random.randint(2, 6))])
+
+    def refill(self):
+        self.compare(self.generator.refill())
+
+    def single(self):
+        self.compare_with_care(self.generator.call())
+
+    def script(self):
+        self.compare_with_care(scripts.wrap(self.random, self.generator.call(), self.keys))
+
+    def compare_with_care(self, call):
+        if known_differences.is_random_pick(call.core) and len(call.core.words) > 1:
+            self.compare_pick(call)
+            return
+        if is_lexical(call.core):
+            self.level_scores(call.core)
+        self.compare([call])
+
+    def level_scores(self, call):
+        """A lexical range is defined only where all scores are equal."""
+        for key in call.words[1:3]:
+            if key in self.keys and self.type_of(key) == "zset":
+                scores = self.content_of(key)
+                if len(set(scores.values())) > 1:
+                    self.compare([Call(["ZADD", key, *(word for member in scores for word in ("5", member.decode("latin-1")))])])
+
+    def compare_pick(self, call):
+        key = call.core.words[1]
+        content = self.content_of(key)
+        [(_, wanted, got)] = self.pair.exchange(self.session, [call])
+        if not judge.is_fair_pick(call.core, wanted, got, content):
+            raise self.pair.difference(call, wanted, got)
+        if call.core.name == "SPOP" and set(wanted.texts()) != set(got.texts()):
+            # Redis follows torc's choice. Some member is left, so the key keeps its expiry.
+            for name, reply in (("SADD", wanted), ("SREM", got)):
+                self.redis.ask(name, key, *(member.decode("latin-1") for member in reply.texts()))
+            self.pair.history[-1] = (self.session, call, got)
+
+    def loaded_script(self):
+        call = scripts.wrap(self.random, self.generator.plain_call(), self.keys)
+        source = call.words[1] = f"{call.words[1]} -- {self.prefix}{self.session}"
+        digest = scripts.digest_of(source)
+        if self.random.random() < 0.7:
+            self.compare([Call(["SCRIPT", "LOAD", source])])
+            self.session += 1  # another daemon must know it
+        else:
+            self.compare([call])
+        by_digest = [call.name.replace("EVAL", "EVALSHA"), self.random.choice([digest, digest.upper()]), *call.words[2:]]
+        self.compare([Call(by_digest, inner=call.inner), Call(["SCRIPT", "EXISTS", digest, scripts.UNKNOWN_DIGEST])])
+
+    def pattern(self):
+        self.compare([lua_patterns.call(self.random) for _ in range(4)])
+
+    def transaction(self):
+        calls, queued = [Call(["MULTI"])], []
+        for _ in range(self.random.randint(0, 5)):
+            call, chance = self.generator.plain_call(), self.random.random()
+            if chance < 0.03:
+                calls.append(Call(self.random.choice([["MULTI"], ["WATCH", self.keys[0]]])))  # refused, and not queued
+                continue
+            if chance < 0.06:
+                call = Call(self.random.choice([["PING"], ["ECHO", "a"], ["UNWATCH"]]))
+            elif chance < 0.16:
+                call = scripts.wrap(self.random, call, self.keys)
+            calls.append(call)
+            queued.append(call)
+        self.compare([*calls, Call(["EXEC"], queued=queued) if self.random.random() < 0.9 else Call(["DISCARD"])])
+
+    def watch(self):
+        for _ in range(self.random.randint(1, 2)):
+            self.compare([Call(["WATCH", *self.random.sample(self.keys, self.random.randint(1, 2))])])
+        for _ in range(self.random.randint(0, 3)):
+            self.pair.compare(self.session + (self.random.random() < 0.8), [self.generator.plain_call()])
+        if self.random.random() < 0.15:
+            self.compare([Call(["UNWATCH"])])
+        self.transaction()
+
+    def misplaced(self):
+        self.compare([Call(self.random.choice([["EXEC"], ["DISCARD"], ["UNWATCH"], ["WATCH"], ["MULTI", "a"], ["UNWATCH", "a"]]))])
+
+    def walk(self):
+        key = self.random.choice(self.keys)
+        name = {"hash": "HSCAN", "zset": "ZSCAN"}.get(self.type_of(key), "SSCAN")
+        self.pair.compare_scan(self.session, Call([name, key, "0", "COUNT", self.random.choice("123")]), 2)
+
+    def compare_content(self):
+        for key in self.keys:
+            self.session += 1
+            name, *rest = _READ_ALL.get(self.type_of(key), ["EXISTS"])
+            reads = [["TYPE", key], [name, key, *rest], ["PEXPIRETIME", key]]
+            self.compare([Call(words, topic=f"{words[0]} at the end") for words in reads])
+
+    def list_keys(self):
+        """Seldom, since it walks over the keys of all seeds."""
+        chance = self.random.random()
+        if chance < 0.25:
+            kind = self.random.choice(self.generator.types)
+            words = ["SCAN", "0", "MATCH", self.prefix + "*", "COUNT", "1000", "TYPE", self.random.choice([kind, kind.upper()])]
+            self.pair.compare_scan(self.session, Call(words), 1)
+        elif chance < 0.3:
+            self.compare([Call(["KEYS", self.prefix + "*"])])
+
+    def type_of(self, key):
+        return self.redis.ask("TYPE", key).value.decode()
+
+    def content_of(self, key):
+        kind = self.type_of(key)
+        if kind not in ("hash", "set", "zset"):
+            return {}
+        name, *rest = _READ_ALL[kind]
+        texts = self.redis.ask(name, key, *rest).texts()
+        return dict.fromkeys(texts) if kind == "set" else dict(zip(texts[::2], texts[1::2], strict=True))
