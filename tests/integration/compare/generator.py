@@ -19,6 +19,11 @@ def is_lexical(call):
     return "LEX" in call.name or call.has_option("BYLEX")
 
 
+def needs_care(call):
+    """Something must be done before or after it."""
+    return is_lexical(call) or known_differences.is_random_pick(call)
+
+
 class Generator:
     def __init__(self, random, prefix, redis):
         self.random = random
@@ -50,11 +55,9 @@ class Generator:
                 return call
 
     def plain_call(self):
-        """One that needs nothing done before or after it."""
-        while True:
-            call = self.call()
-            if not is_lexical(call) and not known_differences.is_random_pick(call):
-                return call
+        while needs_care(call := self.call()):
+            pass
+        return call
 
     def _expand(self, form):
         return grammar.expand(_PARSED[form], self.random, self.arguments.values_of)

@@ -9,7 +9,7 @@ import lua_patterns
 import scripts
 from call import Call
 from connection import Connection
-from generator import Generator, is_lexical
+from generator import Generator, is_lexical, needs_care
 from pair import Pair
 
 # What the steps send beside the commands of the grammar.
@@ -66,7 +66,11 @@ class Seed:
         self.compare(self.generator.refill())
 
     def single(self):
-        self.compare_with_care(self.generator.call())
+        """Prefers what pipelines and transactions leave out."""
+        for _ in range(6):
+            if needs_care(call := self.generator.call()):
+                break
+        self.compare_with_care(call)
 
     def script(self):
         self.compare_with_care(scripts.wrap(self.random, self.generator.call(), self.keys))
