@@ -1,0 +1,67 @@
+// ioredis, node-redis and redlock while their daemon is killed: failover.mjs PORT CASE. README.md describes the steps.
+import assert from 'node:assert/strict';
+import { existsSync, writeFileSync } from 'node:fs';
+import net from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import Redis from 'ioredis';
+import { createClient } from 'redis';
+import Redlock, { ExecutionError } from 'redlock';
+import { hosts, port, run, urls } from './checks.mjs';
+
+const name = `failover.mjs-${process.argv[3]}`;
+const host = 'torc.test';
+// Try all addresses of a name. Node.js does so by itself from version 20 on; Debian 12 has 18.
+net.setDefaultAutoSelectFamily(true);
+// Without a listener, node-redis ends the process when a connection breaks.
+const logged = (client) => client.on('error', (error) => console.log(String(error)));
+// With its default, family 4, ioredis 5.4 tries only the first address of a name.
+const byHostName = () => logged(new Redis({ host, port, family: 0 }));
+
+async function writeThroughTheKill(client) {
+  let last = Date.now(), longest = 0, errors = 0, rounds = 0;
+  for (; ; await sleep(50)) {
+    const isAfterKill = existsSync('killed');
+    try {
+      for (let i = 0; i < 12; i++) {
+        await client.set(`${name}:${i}`, String(rounds));
+        assert.equal(await client.get(`${name}:${i}`), String(rounds));
+      }
+    } catch (error) {
+      if (error instanceof assert.AssertionError) throw error;
+      errors++;
+      console.log(String(error));
+      continue;
+    }
+    longest = Math.max(longest, Date.now() - last);
+    last = Date.now();
+    if (++rounds === 1) writeFileSync(`${name}.ready`, String(process.pid));
+    if (isAfterKill) return `longest pause ${(longest / 1000).toFixed(2)} s, ${errors} errors`;
+  }
+}
+
+await run({
+  async ioredis() {
+    console.log(await writeThroughTheKill(byHostName()));
+  },
+
+  async cluster() {
+    const cluster = new Redis.Cluster(hosts.map((one) => ({ host: one, port })));
+    console.log(await writeThroughTheKill(logged(cluster)));
+  },
+
+  async nodeRedis() {
+    console.log(await writeThroughTheKill(await logged(createClient({ socket: { host, port } })).connect()));
+  },
+
+  async lock() {
+    const client = byHostName();
+    const resources = [`${name}:alice`, `${name}:bob`];
+    const lock = await new Redlock([client]).acquire(resources, 120000);
+    await writeThroughTheKill(client);
+    const rival = new Redlock([new Redis(urls[2])], { retryCount: 0 });
+    for (const resource of resources) await assert.rejects(rival.acquire([resource], 10000), ExecutionError);
+    await (await lock.extend(120000)).release();
+    await rival.acquire(resources, 10000);
+    console.log('still held');
+  },
+});
