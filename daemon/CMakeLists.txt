@@ -1,12 +1,12 @@
 # The core: pure protocol logic. It links neither libuv nor RocksDB.
 file(GLOB_RECURSE node_sources CONFIGURE_DEPENDS node/*.cc)
 torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.proto node/base/health.proto
-                      node/base/peer.proto node/base/plan.proto
+                      node/base/peer.proto node/base/plan.proto node/base/pubsub.proto
                       node/base/transition.proto node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto
                LINK torc_membership_proto)
 torc_library(torc_node SOURCES ${node_sources}
              LINK torc_membership torc_placement torc_storage torc_node_proto
-                  nlohmann_json::nlohmann_json)
+                  nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::LUA)
 
 # Readers for what people type and save, for the daemon and the tool.
 file(GLOB input_sources CONFIGURE_DEPENDS input/*.cc)

@@ -6,7 +6,7 @@ namespace torc::storage {
 
 bool is_garbage(const RecordView& record, const PurgeMark& mark) {
   if (newest_hlc(record) > mark.hlc || record.claimed_at > mark.hlc) return false;
-  if (!is_key(record)) return true;
+  if (!is_key(record)) return record.lock.empty();
   return record.expires_at() != 0 && record.expires_at() <= mark.expired_ms;
 }
 

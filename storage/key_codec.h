@@ -20,6 +20,13 @@ constexpr uint32_t kPartitionsMax = 1u << 24;
 uint32_t position_of(std::string_view key);
 constexpr uint64_t kPositionsEnd = uint64_t{1} << 32;
 
+// Keys that begin so hold what the cluster itself replicates, such as scripts. Clients can neither
+// use nor see them, and they are not counted.
+constexpr std::string_view kReservedPrefix{"\xff\0torc\0reserved\0", 16};
+inline bool is_reserved(std::string_view key) {
+  return key.starts_with(kReservedPrefix);
+}
+
 // What the keys of a partition, and only these, begin with.
 constexpr size_t kPartitionPrefixBytes = 1 + sizeof(uint32_t);
 

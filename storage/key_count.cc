@@ -15,6 +15,8 @@
 namespace torc::storage {
 
 uint64_t KeyCount::hash_of(std::string_view engine_key) {
+  const size_t key_at = std::min(kPartitionPrefixBytes + sizeof(uint32_t), engine_key.size());
+  if (is_reserved(engine_key.substr(key_at))) return kUncounted;
   return XXH3_64bits(engine_key.data(), engine_key.size());
 }
 

@@ -27,7 +27,9 @@ class KeyCount {
 
   // Whether whoever writes this key must say if that makes or removes one.
   bool follows(uint64_t hash) const { return follows(level_, hash); }
-  static bool follows(uint32_t level, uint64_t hash) { return rank_of(hash) >= level; }
+  static bool follows(uint32_t level, uint64_t hash) {
+    return rank_of(hash) >= level && hash != kUncounted;
+  }
   // It follows one key in 2^level. That never falls, unless the keys are counted anew.
   uint32_t level() const { return level_; }
   // One key more, or less. Nothing happens when it is not followed.
@@ -44,6 +46,7 @@ class KeyCount {
 
  private:
   static constexpr uint32_t kRanks = 48;
+  static constexpr uint64_t kUncounted = UINT64_MAX;  // the hash of all reserved keys
   // Zero bits at the end of the hash: rank r holds half as many keys as rank r - 1.
   static uint32_t rank_of(uint64_t hash);
 

@@ -21,6 +21,7 @@ Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request,
         read_bytes += stored.bytes();
         if (!is_garbage(stored.record, request.mark)) return true;
         ++found.records;
+        found.expired += is_key(stored.record);
         found.bytes += stored.bytes();
         const bool is_counted =
             is_key(stored.record) &&

@@ -8,6 +8,7 @@
 #include <cassert>
 #include <optional>
 #include <tuple>
+#include <utility>
 
 #include "storage/causal.h"
 #include "storage/record.pb.h"
@@ -15,7 +16,7 @@
 namespace torc::storage {
 namespace {
 
-// A header is at most 111 bytes today. Fields of later versions may make it longer; the limit keeps
+// A header is at most 118 bytes today. Fields of later versions may make it longer; the limit keeps
 // a damaged length from being believed.
 constexpr size_t kHeaderBytesMax = 1024;
 // RecordView::claimed_at of a claim that an older version has written.
@@ -78,6 +79,9 @@ const char* nonsense_in(const RecordView& record) {
     return "a log without a ballot";
   if (record.claimed_at != 0 && (record.ballot || !record.version))
     return "a claim to no plain record";
+  if (!record.ballot && !record.lock.empty()) return "a lock without a ballot";
+  if (record.type != ValueType::kString && (!record.ballot || record.tombstone))
+    return "a type of no atomic value";
   if (record.tombstone && !record.value.empty()) return "a tombstone with a value";
   if (record.is_shed && (!record.version || record.tombstone || !record.value.empty()))
     return "shed, but no value without its bytes";
@@ -96,10 +100,10 @@ const char* nonsense_in(const RecordView& record) {
 bool RecordView::operator==(const RecordView& other) const {
   const auto without_value = [](const RecordView& record) {
     // Does not compile when a field is added.
-    const auto& [written, deleted, bytes, lifetime, siblings, round, steps, claim, shed, rest] =
-        record;
+    const auto& [written, deleted, bytes, lifetime, siblings, round, steps, claim, shed, kind,
+                 holder, rest] = record;
     return std::tuple(written, deleted, bytes.size(), lifetime, siblings, round, steps, claim, shed,
-                      rest);
+                      kind, holder, rest);
   };
   return version == other.version && without_value(*this) == without_value(other) &&
          (value.data() == other.value.data() || value == other.value);
@@ -110,7 +114,8 @@ bool RecordView::has_siblings() const {
 }
 
 uint64_t RecordView::expires_at() const {
-  const bool applies = version && !tombstone && expiry.of == version && !has_siblings();
+  const bool applies =
+      version && !tombstone && expiry.of == version && lock.empty() && !has_siblings();
   return applies ? expiry.expires_at : 0;
 }
 
@@ -143,7 +148,9 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
   const auto unknown = unknown_fields_of(header, encoded.substr(0, *length));
   if (!unknown) return malformed("the header is not a RecordHeader");
   encoded.remove_prefix(*length);
-  const size_t before_value = size_t{header.causal_bytes()} + header.log_bytes();
+  if (header.type() > std::to_underlying(ValueType::kSortedSet)) return malformed("no known type");
+  const size_t before_lock = size_t{header.causal_bytes()} + header.log_bytes();
+  const size_t before_value = before_lock + header.lock_bytes();
   if (before_value > encoded.size()) return malformed("the siblings or the log are cut off");
   const RecordView record{
       .version = {header.hlc(), NodeId{header.node()}},
@@ -157,6 +164,8 @@ Result<RecordView> RecordView::parse(std::string_view encoded) {
       .log = encoded.substr(header.causal_bytes(), header.log_bytes()),
       .claimed_at = header.is_claimed() ? std::max(header.claimed_at(), kClaimUndated) : 0,
       .is_shed = header.is_shed(),
+      .type = static_cast<ValueType>(header.type()),
+      .lock = encoded.substr(before_lock, header.lock_bytes()),
       .unknown_fields = *unknown};
   if (const char* what = nonsense_in(record)) return malformed(what);
   return record;
@@ -199,6 +208,8 @@ std::string encode(const RecordView& record) {
   header.set_is_claimed(record.claimed_at != 0);
   if (record.claimed_at != kClaimUndated) header.set_claimed_at(record.claimed_at);
   header.set_is_shed(record.is_shed);
+  header.set_type(std::to_underlying(record.type));
+  header.set_lock_bytes(static_cast<uint32_t>(record.lock.size()));
   using Coded = google::protobuf::io::CodedOutputStream;
   const size_t known_bytes = header.ByteSizeLong();
   const auto header_bytes = static_cast<uint32_t>(known_bytes + record.unknown_fields.size());
@@ -206,13 +217,14 @@ std::string encode(const RecordView& record) {
 
   std::string out;
   out.reserve(length_bytes + header_bytes + record.causal.size() + record.log.size() +
-              record.value.size());
+              record.lock.size() + record.value.size());
   out.resize(length_bytes + known_bytes);
   static_cast<void>(header.SerializeWithCachedSizesToArray(
       Coded::WriteVarint32ToArray(header_bytes, reinterpret_cast<uint8_t*>(out.data()))));
   out.append(record.unknown_fields);
   out.append(record.causal);
   out.append(record.log);
+  out.append(record.lock);
   out.append(record.value);
   return out;
 }

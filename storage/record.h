@@ -21,6 +21,9 @@ struct Expiry {
   bool operator==(const Expiry&) const = default;
 };
 
+// What the bytes of a value are. All but strings are collections (collection.h), and atomic.
+enum class ValueType : uint8_t { kString, kHash, kList, kSet, kSortedSet };
+
 // The bytes it was parsed from must outlive it.
 struct RecordView {
   // Of the newest write, causal or not; zero: no value was ever written.
@@ -42,6 +45,10 @@ struct RecordView {
   // The value had expired, and its bytes were dropped (garbage.h). It is never live, unless it is
   // joined with a copy that has them.
   bool is_shed = false;
+  ValueType type = ValueType::kString;
+  // Names the transaction that holds this atomic key. Until it lets go, the record neither expires
+  // nor is garbage.
+  std::string_view lock = {};
   // Header fields of a later version, as they were encoded. They stay with the value register.
   std::string_view unknown_fields = {};
 

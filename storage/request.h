@@ -275,6 +275,7 @@ struct PurgeRecords {
   bool in_bulk = true;
   uint64_t next = 0;  // the position to go on at; kPositionsEnd when the partition ends here
   uint64_t records = 0;
+  uint64_t expired = 0;  // of these; the others were deleted
   uint64_t bytes = 0;
   // The engine keys to delete. In bulk only atomic ones, and those that the count of keys follows
   // at this level.

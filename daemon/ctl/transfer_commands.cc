@@ -230,7 +230,10 @@ Outcome salvage_keys(const std::string& dir, bool ignores_lead) {
       visit_store(**store, dir, done.lead_ms, [&done](const BackupKey& key) -> Outcome {
         ++(key.is_causal ? done.left_out : done.keys);
         const auto at_ms = key.expires_at_ms == 0 ? -1 : static_cast<long long>(key.expires_at_ms);
-        if (!key.is_causal) print(set_command(key.key, key.values.front(), at_ms));
+        if (key.is_causal) return {};
+        print(key.type_name() == "string"
+                  ? set_command(key.key, key.values.front(), at_ms)
+                  : collection_commands(key.key, key.type_name(), key.elements(), at_ms));
         return {};
       });
   constexpr const char* kCaveat =

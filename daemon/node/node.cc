@@ -157,6 +157,11 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
     case Message::kRepairOrder:
     case Message::kHandoff:
       return repairer_.on_message(message);
+    case Message::kInterests:
+    case Message::kInterestsAck:
+    case Message::kPublications:
+    case Message::kPublicationsAck:
+      return broker_.on_message(message);
     case Message::kStatus:
       return status_.on_question(message);
     case Message::kStatusReply:
@@ -193,8 +198,23 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
                                                 *info, unready().is_loading)});
     return true;
   }
+  // Never refused, since nobody would ask again.
+  if (const auto* const subscribe = std::get_if<SubscribeRequest>(&request);
+      subscribe != nullptr && subscribe->verb == SubscribeRequest::Verb::kClose) {
+    broker_.on_subscribe(id, *subscribe);
+    return true;
+  }
   if (refuses(id, request)) return true;
   count(request);
+  if (const pb::AtomicCommand* const command = command_of(request);
+      command != nullptr && ScriptDesk::takes(*command)) {
+    scripts_.on_steps(id, std::move(request));
+    return true;
+  }
+  return run(id, request, {});
+}
+
+bool Node::Impl::run(RequestId id, Request& request, Instant deadline) {
   const bool has_batches = runtime_.has_level(FeatureLevel::kBatches);
   if (auto* get = std::get_if<GetRequest>(&request); get && has_batches && reads_.takes(*get)) {
     reads_.add(id, std::move(*get));
@@ -204,7 +224,21 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
     writes_.add(id, std::move(*put));
     return false;
   }
-  run(id, request);
+  if (auto* get = std::get_if<GetRequest>(&request)) {
+    coordinator_.on_get(id, std::move(*get));
+  } else if (auto* put = std::get_if<PutRequest>(&request)) {
+    coordinator_.on_put(id, std::move(*put));
+  } else if (auto* causal = std::get_if<CausalPutRequest>(&request)) {
+    coordinator_.on_causal_put(id, std::move(*causal));
+  } else if (auto* atomic = std::get_if<AtomicRequest>(&request)) {
+    atomic_.on_request({.request = id, .command = std::move(*atomic), .deadline = deadline});
+  } else if (auto* scan = std::get_if<ScanRequest>(&request)) {
+    scanner_.on_scan(id, std::move(*scan));
+  } else if (auto* transaction = std::get_if<TransactionRequest>(&request)) {
+    transactions_.on_request(id, std::move(*transaction), deadline);
+  } else {
+    run_for_client(id, request);
+  }
   return true;
 }
 
@@ -255,19 +289,21 @@ bool Node::Impl::refuses(RequestId id, const Request& request) {
   return false;
 }
 
-void Node::Impl::run(RequestId id, Request& request) {
-  if (auto* get = std::get_if<GetRequest>(&request)) {
-    coordinator_.on_get(id, std::move(*get));
-  } else if (auto* put = std::get_if<PutRequest>(&request)) {
-    coordinator_.on_put(id, std::move(*put));
-  } else if (auto* causal = std::get_if<CausalPutRequest>(&request)) {
-    coordinator_.on_causal_put(id, std::move(*causal));
-  } else if (auto* atomic = std::get_if<AtomicRequest>(&request)) {
-    atomic_.on_request({.request = id, .command = std::move(*atomic)});
-  } else if (auto* scan = std::get_if<ScanRequest>(&request)) {
-    scanner_.on_scan(id, std::move(*scan));
-  } else if (auto* keys = std::get_if<KeysRequest>(&request)) {
+void Node::Impl::run_for_client(RequestId id, Request& request) {
+  if (auto* keys = std::get_if<KeysRequest>(&request)) {
     scanner_.on_keys(id, std::move(*keys));
+  } else if (auto* script = std::get_if<ScriptRequest>(&request)) {
+    scripts_.on_script(id, std::move(*script));
+  } else if (const auto* flush = std::get_if<FlushRequest>(&request)) {
+    flusher_.on_request(id, *flush);
+  } else if (const auto* publish = std::get_if<PublishRequest>(&request)) {
+    broker_.on_publish(id, *publish);
+  } else if (const auto* subscribe = std::get_if<SubscribeRequest>(&request)) {
+    broker_.on_subscribe(id, *subscribe);
+  } else if (const auto* topics = std::get_if<TopicsRequest>(&request)) {
+    broker_.on_topics(id, *topics);
+  } else if (const auto* slots = std::get_if<SlotsRequest>(&request)) {
+    runtime_.env.answer(id, TextReply{slots_text(runtime_, cluster_, *slots)});
   } else if (const auto* hot = std::get_if<HotKeysRequest>(&request)) {
     runtime_.env.answer(id, hot_keys_.reply_to(*hot, runtime_.now.at));
   } else if (auto* owners = std::get_if<OwnersRequest>(&request)) {
@@ -357,7 +393,8 @@ void Node::Impl::follow_up() {
     scanner_.follow_up();
     atomic_.follow_up();
     repairer_.follow_up();
-  } while (runtime_.permits.grant());
+  } while (runtime_.permits.grant() || run_inner_requests());
+  broker_.follow_up();
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;
   drain_.advance(runtime_.now.at,
@@ -365,6 +402,16 @@ void Node::Impl::follow_up() {
                   .leads_keys = atomic_.leads_keys(),
                   .lacks_majority = counted.partitions_unavailable > 0});
   if (drain_.stage() >= Drain::Stage::kPassingOn) atomic_.stop_leading();
+}
+
+bool Node::Impl::run_inner_requests() {
+  InnerRequests& inner = runtime_.inner;
+  if (inner.is_idle() && !atomic_.has_locked()) return false;
+  for (AtomicDesk::Locked& locked : atomic_.take_locked()) resolver_.on_locked(std::move(locked));
+  inner.pass_replies_on();
+  for (InnerRequests::Asked& asked : inner.take_asked())
+    run(asked.id, asked.request, asked.deadline);
+  return true;
 }
 
 void Node::Impl::follow_catch_up() {
@@ -451,6 +498,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     flaps_.start(state_.restarts());
     stalls_.start();
     autopilot_.start();
+    sweeper_.start();
   } else {
     interval_clock_.on_view_changed();
     service_.look();
@@ -467,6 +515,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   copy_receiver_.on_view_changed();
   cleanup_.on_view_changed();
   repairer_.on_view_changed();
+  broker_.on_view_changed();
 }
 
 void Node::Impl::on_seed_moved(const Address& former, const Address& present) {

@@ -15,6 +15,7 @@
 #include "daemon/node/batches/replica_batches.h"
 #include "daemon/node/batches/write_batches.h"
 #include "daemon/node/data/coordinator.h"
+#include "daemon/node/data/flusher.h"
 #include "daemon/node/data/redialer.h"
 #include "daemon/node/data/replica.h"
 #include "daemon/node/data/scanner.h"
@@ -49,18 +50,24 @@
 #include "daemon/node/moves/move_log.h"
 #include "daemon/node/operators/backup_desk.h"
 #include "daemon/node/operators/change_desk.h"
+#include "daemon/node/operators/cluster_slots.h"
 #include "daemon/node/operators/drain.h"
 #include "daemon/node/operators/hot_keys.h"
 #include "daemon/node/operators/info_text.h"
 #include "daemon/node/operators/owners_reply.h"
 #include "daemon/node/operators/ring_json.h"
 #include "daemon/node/operators/status_desk.h"
+#include "daemon/node/pubsub/broker.h"
 #include "daemon/node/repair/repairer.h"
+#include "daemon/node/scripts/script_desk.h"
 #include "daemon/node/time/clock_alarms.h"
 #include "daemon/node/time/clock_keeper.h"
 #include "daemon/node/time/expiry_clock.h"
 #include "daemon/node/time/interval_clock.h"
 #include "daemon/node/time/time_desk.h"
+#include "daemon/node/transactions/lock_resolver.h"
+#include "daemon/node/transactions/slot_sweeper.h"
+#include "daemon/node/transactions/transaction_desk.h"
 
 #include "daemon/node/node.h"
 
@@ -165,7 +172,8 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   size_t operations_running() const {
     return reads_.running() + writes_.running() + coordinator_.running() + atomic_.running() +
            scanner_.running() + status_.running() + changes_.running() + backups_.running() +
-           time_desk_.running();
+           time_desk_.running() + resolver_.running() + transactions_.running() +
+           flusher_.running() + broker_.running() + scripts_.running();
   }
 
   void on_heard(const pb::Envelope& message, bool tells_health);
@@ -176,7 +184,12 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   // True: the request has its answer.
   bool refuses(RequestId id, const Request& request);
   void count(const Request& request);
-  void run(RequestId id, Request& request);
+  // Of a client, or of a part. False as for on_command().
+  bool run(RequestId id, Request& request, Instant deadline);
+  // Those that only clients make.
+  void run_for_client(RequestId id, Request& request);
+  // False: there were none.
+  bool run_inner_requests();
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
   void follow_catch_up();
@@ -225,6 +238,12 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   AtomicDesk atomic_{runtime_, cluster_, time_,         health_,
                      disk_,    clock_,   expiry_clock_, coordinator_};
   Scanner scanner_{runtime_, cluster_, coordinator_};
+  Flusher flusher_{runtime_};
+  LockResolver resolver_{runtime_, atomic_};
+  TransactionDesk transactions_{runtime_, cluster_, time_, expiry_clock_};
+  SlotSweeper sweeper_{runtime_, cluster_};
+  Broker broker_{runtime_, cluster_};
+  ScriptDesk scripts_{runtime_, cluster_, broker_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
   FeatureGate features_{runtime_, cluster_, keeper_, propose_};
   Autopilot autopilot_{runtime_, cluster_, time_, health_, propose_};

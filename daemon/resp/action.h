@@ -1,5 +1,5 @@
 // Action: what a command asks its Session to do: send an answer, make one request, read and then
-// write, make one request per key, run a transaction, watch a key, or log in. Handlers only fill it
+// write, make one request per key, run a transaction, or log in. Handlers only fill it
 // in; the Session executes it when there is room. A plain value, reused for every command.
 #pragma once
 
@@ -23,7 +23,6 @@ struct Action {
     kReadThenWrite,
     kEachKey,
     kTransaction,
-    kWatch,
     kLogIn,
   };
   Kind kind = Kind::kAnswer;
@@ -32,10 +31,13 @@ struct Action {
   // The answer is an error for which a transaction is discarded: torc does not take the command at
   // all. Other errors are about its arguments, and are only its own answer to EXEC.
   bool is_refused = false;
+  // It begins when all commands before it are answered, and none begins until it is.
+  bool is_barrier = false;
 
   Rendering rendering = Rendering::kText;  // the others: of the reply, or of each part
-  node::Request request;                   // kRequest, kWatch
+  node::Request request;                   // kRequest
   ByteRange range;                         // of Rendering::kRange
+  pb::AtomicStep call;                     // of Rendering::kCall
   Pipeline::ReadThenWrite read_then_write;
   Pipeline::Exec exec;  // kTransaction
 
@@ -44,7 +46,7 @@ struct Action {
   Rendering end = Rendering::kText;
   std::vector<size_t> keys;
   size_t next_key = 0;  // the first argument behind them
-  enum class Part : uint8_t { kGet, kSet, kDelete } part = Part::kGet;
+  enum class Part : uint8_t { kGet, kSet, kDelete, kWatch } part = Part::kGet;
 
   // kLogIn: the credentials, and what holds from then on.
   struct Login {

@@ -2,140 +2,116 @@
 
 #include <algorithm>
 #include <array>
+#include <cassert>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/permissions.h"
 #include "daemon/resp/refusals.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 namespace {
 
-constexpr auto kCommands = std::to_array<Command>({
-    {"ACL", -2, "noscript loading stale", 0, 0, 0, handlers::acl,
-     "Who this connection speaks for (WHOAMI only)"},
-    {"APPEND", 3, "write denyoom fast", 1, 1, 1, handlers::append,
-     "Appends to a value, and answers its length"},
-    {"AUTH", -2, "noscript loading stale fast no_auth", 0, 0, 0, handlers::auth,
-     "Logs in, with a password or a user and a password"},
-    {"CLIENT", -2, "noscript loading stale", 0, 0, 0, handlers::client,
-     "Names and describes this connection"},
-    {"COMMAND", -1, "loading stale", 0, 0, 0, handlers::command, "Describes the commands"},
-    {"CONFIG", -2, "admin noscript loading stale", 0, 0, 0, handlers::config,
-     "Shows settings (GET only)"},
-    {"DBSIZE", 1, "readonly fast", 0, 0, 0, handlers::dbsize,
-     "Estimates the keys of the whole cluster"},
-    {"DECR", 2, "write denyoom fast", 1, 1, 1, handlers::decr, "Subtracts 1 from an integer"},
-    {"DECRBY", 3, "write denyoom fast", 1, 1, 1, handlers::decrby,
-     "Subtracts a number from an integer"},
-    {"DEL", -2, "write", 1, -1, 1, handlers::del, "Deletes keys"},
-    {"DELIFEQ", 3, "write fast", 1, 1, 1, handlers::delifeq, "Deletes a key if it has this value"},
-    {"DISCARD", 1, "noscript loading stale fast", 0, 0, 0, handlers::discard,
-     "Forgets what was queued since MULTI"},
-    {"ECHO", 2, "fast", 0, 0, 0, handlers::echo, "Returns its argument"},
-    {"EXEC", 1, "noscript loading stale", 0, 0, 0, handlers::exec,
-     "Runs what was queued since MULTI, in one step"},
-    {"EXISTS", -2, "readonly fast", 1, -1, 1, handlers::exists, "Counts which of the keys exist"},
-    {"EXPIRE", -3, "write fast", 1, 1, 1, handlers::expire, "Has a key expire after seconds"},
-    {"EXPIREAT", -3, "write fast", 1, 1, 1, handlers::expireat,
-     "Has a key expire at a time in seconds"},
-    {"EXPIRETIME", 2, "readonly fast", 1, 1, 1, handlers::expiretime,
-     "When a key expires, in seconds"},
-    {"GET", 2, "readonly fast", 1, 1, 1, handlers::get, "Reads a value"},
-    {"GETDEL", 2, "write fast", 1, 1, 1, handlers::getdel, "Reads and deletes a value"},
-    {"GETEX", -2, "write fast", 1, 1, 1, handlers::getex,
-     "Reads a value, then sets when it expires"},
-    {"GETRANGE", 4, "readonly", 1, 1, 1, handlers::getrange, "Reads a part of a value"},
-    {"GETSET", 3, "write denyoom fast", 1, 1, 1, handlers::getset,
-     "Writes a value, and answers the one before"},
-    {"HELLO", -1, "noscript loading stale fast no_auth", 0, 0, 0, handlers::hello,
-     "Chooses the protocol version"},
-    {"INCR", 2, "write denyoom fast", 1, 1, 1, handlers::incr, "Adds 1 to an integer"},
-    {"INCRBY", 3, "write denyoom fast", 1, 1, 1, handlers::incrby, "Adds a number to an integer"},
-    {"INCRBYFLOAT", 3, "write denyoom fast", 1, 1, 1, handlers::incrbyfloat,
-     "Adds a decimal number to another"},
-    {"INFO", -1, "readonly loading stale", 0, 0, 0, handlers::info, "Describes this daemon"},
-    {"KEYS", 2, "readonly", 0, 0, 0, handlers::keys,
-     "All keys that match a pattern, in a small cluster"},
-    {"MGET", -2, "readonly fast", 1, -1, 1, handlers::mget, "Reads several values"},
-    {"MSET", -3, "write denyoom", 1, -1, 2, handlers::mset, "Writes several values (not atomic)"},
-    {"MULTI", 1, "noscript loading stale fast", 0, 0, 0, handlers::multi,
-     "Queues the following commands, all on one key, for EXEC"},
-    {"PERSIST", 2, "write fast", 1, 1, 1, handlers::persist, "Has a key never expire"},
-    {"PEXPIRE", -3, "write fast", 1, 1, 1, handlers::pexpire,
-     "Has a key expire after milliseconds"},
-    {"PEXPIREAT", -3, "write fast", 1, 1, 1, handlers::pexpireat,
-     "Has a key expire at a time in milliseconds"},
-    {"PEXPIRETIME", 2, "readonly fast", 1, 1, 1, handlers::pexpiretime,
-     "When a key expires, in milliseconds"},
-    {"PING", -1, "fast", 0, 0, 0, handlers::ping, "Answers PONG"},
-    {"PSETEX", 4, "write denyoom", 1, 1, 1, handlers::psetex,
-     "Writes a value that expires after milliseconds"},
-    {"PTTL", 2, "readonly fast", 1, 1, 1, handlers::pttl, "How many milliseconds a key has left"},
-    {"QUIT", -1, "noscript loading stale fast no_auth", 0, 0, 0, handlers::quit,
-     "Closes the connection"},
-    {"RESET", 1, "noscript loading stale fast no_auth", 0, 0, 0, handlers::reset,
-     "Forgets what was set on this connection"},
-    {"SCAN", -2, "readonly", 0, 0, 0, handlers::scan, "Keys of the whole cluster, some at a time"},
-    {"SELECT", 2, "loading stale fast", 0, 0, 0, handlers::select, "Accepts database 0"},
-    {"SET", -3, "write denyoom", 1, 1, 1, handlers::set, "Writes a value"},
-    {"SETEX", 4, "write denyoom", 1, 1, 1, handlers::setex,
-     "Writes a value that expires after seconds"},
-    {"SETNX", 3, "write denyoom fast", 1, 1, 1, handlers::setnx,
-     "Writes a value if the key has none"},
-    {"SETRANGE", 4, "write denyoom", 1, 1, 1, handlers::setrange,
-     "Overwrites a part of a value, and answers its length"},
-    {"STRLEN", 2, "readonly fast", 1, 1, 1, handlers::strlen, "A value's length"},
-    {"TIME", 1, "loading stale fast", 0, 0, 0, handlers::time,
-     "The cluster's time: seconds and microseconds"},
-    {"TORC.ABORT", 1, "admin", 0, 0, 0, handlers::abort_change,
-     "Ends the moving of data: what has not moved stays where it is"},
-    {"TORC.ACCEPTLOSS", 2, "admin", 0, 0, 0, handlers::accept_loss,
-     "Gives up what the disk of a member has lost, so that it serves again"},
-    {"TORC.AUTOPILOT", -1, "admin", 0, 0, 0, handlers::autopilot,
-     "Shows the policy of the autopilot and its next step, as JSON, or sets the policy"},
-    {"TORC.BACKUP", -1, "admin", 0, 0, 0, handlers::backup,
-     "Lists, creates or deletes copies of this daemon's store on its disk, as JSON"},
-    {"TORC.COMMIT", 2, "admin", 0, 0, 0, handlers::commit_plan,
-     "Commits a planned change of the topology"},
-    {"TORC.CONSISTENCY", -1, "fast", 0, 0, 0, handlers::consistency,
-     "Shows or sets this connection's levels"},
-    {"TORC.DEL", -2, "write", 1, 1, 1, handlers::del_at, "Deletes a key at a level"},
-    {"TORC.DELV", 4, "write", 1, 1, 1, handlers::del_causal,
-     "Deletes the values of a causal key that a read has seen"},
-    {"TORC.GET", -2, "readonly fast", 1, 1, 1, handlers::get_at, "Reads a value at a level"},
-    {"TORC.GETV", 2, "readonly fast", 1, 1, 1, handlers::get_causal,
-     "Reads the values of a causal key, with the context for writing"},
-    {"TORC.HOTKEYS", 1, "readonly", 0, 0, 0, handlers::hot_keys,
-     "The keys that this daemon was asked for most in the last second, with their rates"},
-    {"TORC.MIGRATION", -1, "admin", 0, 0, 0, handlers::migration,
-     "Shows how far the moving of data is, as JSON, or sets its rate, pauses or resumes it"},
-    {"TORC.OWNERS", 2, "readonly fast", 1, 1, 1, handlers::owners, "The daemons that hold a key"},
-    {"TORC.PLAN", -2, "admin", 0, 0, 0, handlers::plan_change,
-     "Shows what a change of the topology would do, as JSON, and keeps it to be committed"},
-    {"TORC.REPAIR", -1, "admin", 0, 0, 0, handlers::repair,
-     "Has the copies of all partitions compared now, or of one"},
-    {"TORC.RING", 1, "readonly", 0, 0, 0, handlers::ring,
-     "The owners of all partitions as this daemon knows them, as JSON"},
-    {"TORC.SCAN", -2, "readonly", 0, 0, 0, handlers::scan_all,
-     "SCAN with a cursor of any bytes, which also lists all keys of one hash"},
-    {"TORC.SET", -3, "write denyoom", 1, 1, 1, handlers::set_at, "Writes a value at a level"},
-    {"TORC.SETV", -3, "write denyoom", 1, 1, 1, handlers::set_causal,
-     "Replaces the values of a causal key that a read has seen"},
-    {"TORC.STATUS", 1, "readonly", 0, 0, 0, handlers::status,
-     "The cluster as this daemon sees it, as JSON"},
-    {"TTL", 2, "readonly fast", 1, 1, 1, handlers::ttl, "How many seconds a key has left"},
-    {"TYPE", 2, "readonly fast", 1, 1, 1, handlers::type,
-     "The kind of a value: string, causal or none"},
-    {"UNLINK", -2, "write fast", 1, -1, 1, handlers::del, "Deletes keys"},
-    {"UNWATCH", 1, "noscript loading stale fast", 0, 0, 0, handlers::unwatch,
-     "Watches no key any more"},
-    {"WATCH", -2, "readonly noscript loading stale fast", 1, -1, 1, handlers::watch,
-     "Has EXEC do nothing if the key changes before it"},
+// clang-format off
+constexpr auto kOwnCommands = std::to_array<Command>({
+    {{"ACL", -2, "noscript loading stale", {}, "", "Who this connection speaks for (WHOAMI only)"}, handlers::acl},
+    {{"AUTH", -2, "noscript loading stale fast no_auth", {}, "connection", "Logs in, with a password or a user and a password"}, handlers::auth},
+    {{"CLIENT", -2, "noscript loading stale", {}, "connection", "Names and describes this connection"}, handlers::client},
+    {{"CLUSTER", -2, "stale", {}, "", "Describes the living members as a Redis Cluster"}, handlers::cluster},
+    {{"COMMAND", -1, "loading stale", {}, "connection", "Describes the commands"}, handlers::command},
+    {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings (GET only)"}, handlers::config},
+    {{"DBSIZE", 1, "readonly fast", {}, "keyspace", "Estimates the keys of the whole cluster"}, handlers::dbsize},
+    {{"DISCARD", 1, "noscript loading stale fast", {}, "transaction", "Forgets what was queued since MULTI"}, handlers::discard},
+    {{"EVAL", -3, "noscript stale", {.count_at = 2}, "scripting", "Runs a Lua script on its keys, in one step"}, handlers::eval},
+    {{"EVALSHA", -3, "noscript stale", {.count_at = 2}, "scripting", "Runs a script by its digest"}, handlers::eval},
+    {{"EVALSHA_RO", -3, "readonly noscript stale", {.count_at = 2}, "scripting", "Runs a script that only reads, by its digest"}, handlers::eval},
+    {{"EVAL_RO", -3, "readonly noscript stale", {.count_at = 2}, "scripting", "Runs a script that only reads"}, handlers::eval},
+    {{"EXEC", 1, "noscript loading stale", {}, "transaction", "Runs what was queued since MULTI, in one step"}, handlers::exec},
+    {{"FLUSHALL", -1, "write", {}, "keyspace", "Deletes all keys, one after the other"}, handlers::flush},
+    {{"FLUSHDB", -1, "write", {}, "keyspace", "Deletes all keys, one after the other"}, handlers::flush},
+    {{"HELLO", -1, "noscript loading stale fast no_auth", {}, "connection", "Chooses the protocol version"}, handlers::hello},
+    {{"INFO", -1, "readonly loading stale", {}, "", "Describes this daemon"}, handlers::info},
+    {{"KEYS", 2, "readonly", {}, "keyspace", "All keys that match a pattern, in a small cluster"}, handlers::keys},
+    {{"MULTI", 1, "noscript loading stale fast", {}, "transaction", "Queues the following commands for EXEC"}, handlers::multi},
+    {{"PSUBSCRIBE", -2, "pubsub noscript loading stale", {}, "pubsub", "Receives the messages of all channels that match"}, handlers::subscribe},
+    {{"PUBSUB", -2, "pubsub loading stale", {}, "pubsub", "Channels and subscribers of the whole cluster"}, handlers::pubsub},
+    {{"PUNSUBSCRIBE", -1, "pubsub noscript loading stale", {}, "pubsub", "Ends PSUBSCRIBE"}, handlers::subscribe},
+    {{"QUIT", -1, "noscript loading stale fast no_auth", {}, "connection", "Closes the connection"}, handlers::quit},
+    {{"READONLY", 1, "loading stale fast", {}, "connection", "Changes nothing: any daemon takes any key"}, handlers::accept},
+    {{"READWRITE", 1, "loading stale fast", {}, "connection", "Changes nothing: any daemon takes any key"}, handlers::accept},
+    {{"RESET", 1, "noscript loading stale fast no_auth", {}, "connection", "Forgets what was set on this connection"}, handlers::reset},
+    {{"SCAN", -2, "readonly", {}, "keyspace", "Keys of the whole cluster, some at a time"}, handlers::scan},
+    {{"SCRIPT", -2, "noscript", {}, "scripting", "Loads, finds or removes the scripts of the cluster"}, handlers::script},
+    {{"SELECT", 2, "loading stale fast", {}, "connection", "Accepts database 0"}, handlers::select},
+    {{"SSUBSCRIBE", -2, "pubsub noscript loading stale", {}, "pubsub", "Receives what SPUBLISH sends"}, handlers::subscribe},
+    {{"SUBSCRIBE", -2, "pubsub noscript loading stale", {}, "pubsub", "Receives the messages of channels"}, handlers::subscribe},
+    {{"SUNSUBSCRIBE", -1, "pubsub noscript loading stale", {}, "pubsub", "Ends SSUBSCRIBE"}, handlers::subscribe},
+    {{"TORC.ABORT", 1, "admin", {}, "", "Ends the moving of data: what has not moved stays where it is"}, handlers::abort_change},
+    {{"TORC.ACCEPTLOSS", 2, "admin", {}, "", "Gives up what the disk of a member has lost, so that it serves again"}, handlers::accept_loss},
+    {{"TORC.AUTOPILOT", -1, "admin", {}, "", "Shows the policy of the autopilot and its next step, as JSON, or sets the policy"}, handlers::autopilot},
+    {{"TORC.BACKUP", -1, "admin", {}, "", "Lists, creates or deletes copies of this daemon's store on its disk, as JSON"}, handlers::backup},
+    {{"TORC.COMMIT", 2, "admin", {}, "", "Commits a planned change of the topology"}, handlers::commit_plan},
+    {{"TORC.CONSISTENCY", -1, "fast", {}, "connection", "Shows or sets this connection's levels"}, handlers::consistency},
+    {{"TORC.DEL", -2, "write", {1, 1, 1}, "keyspace", "Deletes a key at a level"}, handlers::del_at},
+    {{"TORC.DELV", 4, "write", {1, 1, 1}, "string", "Deletes the values of a causal key that a read has seen"}, handlers::del_causal},
+    {{"TORC.GET", -2, "readonly fast", {1, 1, 1}, "string", "Reads a value at a level"}, handlers::get_at},
+    {{"TORC.GETV", 2, "readonly fast", {1, 1, 1}, "string", "Reads the values of a causal key, with the context for writing"}, handlers::get_causal},
+    {{"TORC.HOTKEYS", 1, "readonly", {}, "", "The keys that this daemon was asked for most in the last second, with their rates"}, handlers::hot_keys},
+    {{"TORC.MIGRATION", -1, "admin", {}, "", "Shows how far the moving of data is, as JSON, or sets its rate, pauses or resumes it"}, handlers::migration},
+    {{"TORC.OWNERS", 2, "readonly fast", {1, 1, 1}, "keyspace", "The daemons that hold a key"}, handlers::owners},
+    {{"TORC.PLAN", -2, "admin", {}, "", "Shows what a change of the topology would do, as JSON, and keeps it to be committed"}, handlers::plan_change},
+    {{"TORC.REPAIR", -1, "admin", {}, "", "Has the copies of all partitions compared now, or of one"}, handlers::repair},
+    {{"TORC.RING", 1, "readonly", {}, "", "The owners of all partitions as this daemon knows them, as JSON"}, handlers::ring},
+    {{"TORC.SCAN", -2, "readonly", {}, "keyspace", "SCAN with a cursor of any bytes, which also lists all keys of one hash"}, handlers::scan_all},
+    {{"TORC.SET", -3, "write denyoom", {1, 1, 1}, "string", "Writes a value at a level"}, handlers::set_at},
+    {{"TORC.SETV", -3, "write denyoom", {1, 1, 1}, "string", "Replaces the values of a causal key that a read has seen"}, handlers::set_causal},
+    {{"TORC.STATUS", 1, "readonly", {}, "", "The cluster as this daemon sees it, as JSON"}, handlers::status},
+    {{"UNSUBSCRIBE", -1, "pubsub noscript loading stale", {}, "pubsub", "Ends SUBSCRIBE"}, handlers::subscribe},
+    {{"UNWATCH", 1, "noscript loading stale fast", {}, "transaction", "Watches no key any more"}, handlers::unwatch},
+    {{"WATCH", -2, "readonly noscript loading stale fast", {1, -1, 1}, "transaction", "Has EXEC do nothing if one of the keys changes before it"}, handlers::watch},
 });
-static_assert(std::ranges::is_sorted(kCommands, {}, &Command::name));
-static_assert(kCommands.size() < kCommandNumbers);
+// clang-format on
+
+// These commands on values do not take the general way, handlers::call. Some need no leader, and
+// all work in a cluster that has older members.
+constexpr auto kShortcuts = std::to_array<std::pair<std::string_view, Handler>>({
+    {"APPEND", handlers::append},    {"DECR", handlers::add},
+    {"DECRBY", handlers::add},       {"DEL", handlers::del},
+    {"DELIFEQ", handlers::delifeq},  {"ECHO", handlers::echo},
+    {"EXISTS", handlers::exists},    {"EXPIRE", handlers::expire},
+    {"EXPIREAT", handlers::expire},  {"EXPIRETIME", handlers::expiretime},
+    {"GET", handlers::get},          {"GETDEL", handlers::getdel},
+    {"GETEX", handlers::getex},      {"GETRANGE", handlers::getrange},
+    {"GETSET", handlers::getset},    {"INCR", handlers::add},
+    {"INCRBY", handlers::add},       {"INCRBYFLOAT", handlers::incrbyfloat},
+    {"MGET", handlers::mget},        {"MSET", handlers::mset},
+    {"PERSIST", handlers::expire},   {"PEXPIRE", handlers::expire},
+    {"PEXPIREAT", handlers::expire}, {"PEXPIRETIME", handlers::pexpiretime},
+    {"PING", handlers::ping},        {"PSETEX", handlers::setex},
+    {"PTTL", handlers::pttl},        {"PUBLISH", handlers::publish},
+    {"SET", handlers::set},          {"SETEX", handlers::setex},
+    {"SETNX", handlers::setnx},      {"SETRANGE", handlers::setrange},
+    {"SPUBLISH", handlers::publish}, {"STRLEN", handlers::strlen},
+    {"SUBSTR", handlers::getrange},  {"TIME", handlers::time},
+    {"TOUCH", handlers::exists},     {"TTL", handlers::ttl},
+    {"TYPE", handlers::type},        {"UNLINK", handlers::del},
+});
+
+std::vector<Command> all_commands() {
+  std::vector<Command> all(kOwnCommands.begin(), kOwnCommands.end());
+  for (const node::ValueCommand& value : node::value_commands()) {
+    const auto* const shortcut =
+        std::ranges::find(kShortcuts, value.name, &std::pair<std::string_view, Handler>::first);
+    all.push_back(
+        {value, shortcut != kShortcuts.end() ? shortcut->second : handlers::call, &value});
+  }
+  std::ranges::sort(all, {}, &Command::name);
+  assert(all.size() < kCommandNumbers);
+  return all;
+}
 
 void answer_unknown(const Arguments& arguments, Action& action) {
   constexpr size_t kQuotedBytesMax = 128;
@@ -166,13 +142,19 @@ bool is_never_queued(const Command& command) {
   return std::ranges::find(kHandlers, command.handler) != kHandlers.end();
 }
 
+bool runs_while_listening(const Command& command) {
+  return command.handler == handlers::subscribe || command.handler == handlers::ping ||
+         command.handler == handlers::quit || command.handler == handlers::reset;
+}
+
 // Names, patterns and passwords wait in queues that count requests, not bytes.
 constexpr size_t kWordsBytesMax = 64 * 1024;
 
 // Whether a command without keys and values has more bytes than any use of it needs.
 bool is_too_long(const Command& command, const Arguments& arguments) {
-  const bool has_values = command.first_key != 0 || command.handler == handlers::echo ||
-                          command.handler == handlers::ping;
+  const bool has_values = command.has_keys() || command.value != nullptr ||
+                          command.handler == handlers::script ||
+                          command.handler == handlers::subscribe;
   if (has_values) return false;
   size_t bytes = 0;
   const size_t first = command.handler == handlers::scan_all ? 2 : 1;  // its cursor can hold a key
@@ -184,9 +166,7 @@ bool is_too_long(const Command& command, const Arguments& arguments) {
 // refused before, or queued.
 bool run(const Command& command, const Arguments& arguments, Connection& connection,
          Action& action) {
-  const auto given = static_cast<int64_t>(arguments.size());
-  const bool enough = command.arity >= 0 ? given == command.arity : given >= -command.arity;
-  if (!enough) {
+  if (!command.takes(arguments.size())) {
     command.handler == handlers::exec ? abort_exec(connection, action)
                                       : answer_wrong_arity(lower_case(command.name), action);
     return false;
@@ -194,6 +174,13 @@ bool run(const Command& command, const Arguments& arguments, Connection& connect
   if (is_too_long(command, arguments)) {
     answer_error("TOOBIG the arguments of '" + lower_case(command.name) + "' have more than " +
                      std::to_string(kWordsBytesMax) + " bytes",
+                 action);
+    return false;
+  }
+  if (connection.is_listening() && !runs_while_listening(command)) {
+    answer_error("ERR Can't execute '" + lower_case(command.name) +
+                     "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed "
+                     "in this context",
                  action);
     return false;
   }
@@ -210,28 +197,21 @@ bool run(const Command& command, const Arguments& arguments, Connection& connect
 }  // namespace
 
 std::span<const Command> commands() {
-  return kCommands;
+  static const std::vector<Command> kAll = all_commands();
+  return kAll;
 }
 
 const Command* find_command(std::string_view name) {
-  std::array<char, 32> upper;
-  if (name.size() > upper.size()) return nullptr;
-  for (size_t i = 0; i < name.size(); ++i) {
-    const char c = name[i];
-    upper[i] = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  }
-  const std::string_view wanted(upper.data(), name.size());
-  const auto* found = std::ranges::lower_bound(kCommands, wanted, {}, &Command::name);
-  return found != kCommands.end() && found->name == wanted ? found : nullptr;
+  return node::find_by_name(commands(), name);
 }
 
 void interpret(const Arguments& arguments, Connection& connection, Action& action) {
   action.kind = Action::Kind::kAnswer;
   action.answer.clear();
-  action.is_refused = false;
+  action.is_refused = action.is_barrier = false;
   const Command* command = find_command(arguments[0]);
   action.command =
-      command != nullptr ? static_cast<CommandNumber>(command - kCommands.data() + 1) : 0;
+      command != nullptr ? static_cast<CommandNumber>(command - commands().data() + 1) : 0;
   bool has_run = false;
   if (connection.is_stranger() && (command == nullptr || !command->needs_no_user())) {
     answer_error("NOAUTH Authentication required.", action);

@@ -1,5 +1,5 @@
-// The command table: every command of torc with its arity, flags, keys and handler, and the Redis
-// commands that torc refuses, with the reason. Every request results in an Action, possibly an
+// The command table: every command of torc with its arity, flags, keys and handler. Those on values
+// come from node/values/command_table.h. Every request results in an Action, possibly an
 // error. Pure functions of the arguments and the connection; used by Session.
 #pragma once
 
@@ -7,6 +7,7 @@
 #include <span>
 #include <string_view>
 
+#include "daemon/node/values/command_table.h"
 #include "daemon/resp/action.h"
 #include "daemon/resp/connection.h"
 #include "daemon/resp/parser.h"
@@ -15,15 +16,9 @@ namespace torc::resp {
 
 using Handler = void (*)(const Arguments&, Connection&, Action&);
 
-struct Command {
-  std::string_view name;   // in capitals
-  int arity;               // with the name; negative: at least so many
-  std::string_view flags;  // as in the answer to COMMAND
-  int first_key;           // 0: none
-  int last_key;            // negative: counted from the end
-  int key_step;
+struct Command : node::CommandFacts {
   Handler handler;
-  std::string_view summary;  // for people
+  const node::ValueCommand* value = nullptr;  // its row, if it works on values
 
   // It logs in or out, or ends the connection.
   bool needs_no_user() const { return flags.ends_with("no_auth"); }

@@ -5,13 +5,14 @@
 
 #include <cstddef>
 #include <functional>
+#include <vector>
 
 #include "daemon/node/base/request.h"
 #include "daemon/resp/client_names.h"
-#include "daemon/resp/reply.h"
 #include "daemon/resp/session.h"
 #include "daemon/resp/transaction.h"
 #include "daemon/resp/user.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 
@@ -35,7 +36,12 @@ struct Connection {
   node::Level write_level;
   Transaction transaction;
   UserPtr user;  // null before AUTH, and where there are no users
+  size_t subscriptions = 0;
+  uint64_t random = 0;            // the state of node::next_random(); 0: not yet seeded
+  std::vector<size_t> scripts{};  // hashes of the last ones that it has sent
 
+  // In RESP2 a reply could not be told from a message, so few commands are taken.
+  bool is_listening() const { return subscriptions > 0 && protocol == Protocol::kResp2; }
   // It has to log in before anything else.
   bool is_stranger() const { return info.needs_user && user == nullptr; }
 };

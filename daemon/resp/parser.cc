@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 namespace {

@@ -11,28 +11,9 @@
 #include <vector>
 
 #include "daemon/resp/session.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
-
-// The arguments of one request, the command's name first: views into the bytes they were found in.
-class Arguments {
- public:
-  struct Span {
-    size_t offset;
-    size_t size;
-  };
-  Arguments(std::string_view bytes, std::span<const Span> spans) : bytes_(bytes), spans_(spans) {}
-
-  size_t size() const { return spans_.size(); }
-  // REQUIRES: i < size()
-  std::string_view operator[](size_t i) const {
-    return bytes_.substr(spans_[i].offset, spans_[i].size);
-  }
-
- private:
-  std::string_view bytes_;
-  std::span<const Span> spans_;
-};
 
 class Parser {
  public:

@@ -1,10 +1,12 @@
 #include "daemon/resp/permissions.h"
 
+#include <numeric>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "daemon/resp/commands/handlers.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 namespace {
@@ -27,14 +29,25 @@ std::string_view likely_cause(const User& user, std::string_view key) {
              : "";
 }
 
+// A pattern may be any: its subscriber gets only the messages that are for its user.
+std::vector<size_t> channel_places(const Command& command, const Arguments& arguments) {
+  size_t first = arguments.size();
+  if (command.publishes()) return {1};
+  if (command.name == "SUBSCRIBE" || command.name == "SSUBSCRIBE") first = 1;
+  if (command.name == "PUBSUB" && lower_case(arguments[1]).ends_with("numsub")) first = 2;
+  std::vector<size_t> places(arguments.size() - first);
+  std::iota(places.begin(), places.end(), first);
+  return places;
+}
+
 }  // namespace
 
 bool is_permitted(const User& user, const Command& command, const Arguments& arguments,
                   Action& action) {
-  if (command.flags.starts_with("readonly") && !user.may_read) {
+  if ((command.reads() || (command.group == "pubsub" && !command.publishes())) && !user.may_read) {
     return refuse(user, command, "read", action);
   }
-  if (command.flags.starts_with("write") && !user.may_write) {
+  if ((command.writes() || command.publishes()) && !user.may_write) {
     return refuse(user, command, "write", action);
   }
   if (command.flags.starts_with("admin") && !user.is_admin) {
@@ -45,13 +58,20 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
     answer_error("NOPERM 'torc.scan' is for users who may use all keys: use SCAN", action);
     return false;
   }
-  if (command.first_key == 0) return true;
-  const size_t end = command.last_key < 0
-                         ? arguments.size() + 1 - static_cast<size_t>(-command.last_key)
-                         : static_cast<size_t>(command.last_key) + 1;
+  if (command.group == "scripting" && !user.may_read && !user.may_write)
+    return refuse(user, command, "write", action);
+  const bool flushes_scripts =
+      command.handler == handlers::script && equals_word(arguments[1], "FLUSH");
+  if ((command.handler == handlers::flush || flushes_scripts) &&
+      !(user.may_write && user.may_use_all())) {
+    answer_error("NOPERM '" + lower_case(command.name) + (flushes_scripts ? " flush" : "") +
+                     "' is for users who may write all keys",
+                 action);
+    return false;
+  }
   uint64_t steps = 0;
-  for (auto i = static_cast<size_t>(command.first_key); i < end;
-       i += static_cast<size_t>(command.key_step)) {
+  for (const size_t i : command.group == "pubsub" ? channel_places(command, arguments)
+                                                  : command.keys_in(arguments)) {
     if (steps > node::kUserStepsMax) {
       answer_error("TOOBIG the keys take too long to match with the patterns of user '" +
                        user.name + "': ask for fewer at once",
@@ -63,7 +83,8 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
       return false;
     }
     if (node::any_matches(user.keys, arguments[i], steps)) continue;
-    answer_error("NOPERM user '" + user.name + "' may not use the key '" +
+    answer_error("NOPERM user '" + user.name + "' may not use the " +
+                     (command.group == "pubsub" ? "channel '" : "key '") +
                      escaped(arguments[i], kQuotedBytesMax) + "'" +
                      std::string(likely_cause(user, arguments[i])),
                  action);

@@ -63,6 +63,18 @@ void Pipeline::add(Rendering rendering, Protocol protocol, node::Request&& reque
   enqueue(added, std::move(request), bytes);
 }
 
+void Pipeline::add_call(pb::AtomicStep call, Protocol protocol, node::Request&& request,
+                        size_t bytes) {
+  waiting_bytes_ += call.value().size();
+  calls_.push_back(std::move(call));
+  add(Rendering::kCall, protocol, std::move(request), bytes);
+}
+
+void Pipeline::make_barrier() {
+  if (empty() || entry(end() - 1).state == State::kDone) return;
+  has_barrier_ = entry(end() - 1).waits_for_all = true;
+}
+
 void Pipeline::add_read_then_write(Rendering rendering, Protocol protocol, ReadThenWrite command,
                                    size_t bytes) {
   Entry& added = push(rendering, protocol);
@@ -113,8 +125,8 @@ Pipeline::Entry& Pipeline::push(Rendering rendering, Protocol protocol) {
 
 void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
   const uint32_t sequence = end() - 1;
-  if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request))
-    bytes += static_cast<size_t>(atomic->command.steps_size()) * node::AtomicRequest::kStepBytes;
+  if (const pb::AtomicCommand* const command = node::command_of(request))
+    bytes += static_cast<size_t>(command->steps_size()) * node::AtomicRequest::kStepBytes;
   request_bytes_ += added.request_bytes = bytes;
   added.state = State::kParked;
   if (const std::string* const key = key_of(request)) {
@@ -122,9 +134,11 @@ void Pipeline::enqueue(Entry& added, node::Request&& request, size_t bytes) {
   } else {
     added.waits_for_all = runs_when_next(request);
     added.need = need_of(request, budget_);
-    added.may_need_permit = added.need.of != nullptr;
+    added.may_need_permit |= added.need.of != nullptr;
+    added.publishes = std::holds_alternative<node::PublishRequest>(request);
   }
   added.content.emplace<node::Request>(std::move(request));
+  if (added.publishes) return make_ready(sequence);  // it need not wait for the answer to the last
   if (const std::optional<uint32_t> before = key_order_.enter(added.key_hash, sequence)) {
     entry(*before).has_follower = true;
     entry(*before).follower = sequence;
@@ -156,7 +170,9 @@ bool Pipeline::may_start(uint32_t sequence) {
   const size_t permitted = is_read ? output_permit_bytes_ + running_permit_bytes_ : 0;
   if (sequence == head_)
     return output_.size() + (is_read ? output_permit_bytes_ : 0) < pause_bytes();
-  return !entry(sequence).waits_for_all && !budget_.is_crowded() &&
+  // The Node takes them in the order in which they begin.
+  const bool follows_suit = entry(sequence).publishes && entry(sequence - 1).publishes;
+  return (!entry(sequence).waits_for_all || follows_suit) && !budget_.is_crowded() &&
          answer_bytes() + permitted < pause_bytes();
 }
 
@@ -218,10 +234,10 @@ void Pipeline::submit(uint32_t sequence) {
     get->commands = 1 + next.sharers;
     return env_.submit(id_of(sequence), *get);
   }
-  if (auto* const atomic = std::get_if<node::AtomicRequest>(&request);
-      atomic && next.may_need_permit) {
-    atomic->command.set_returned_bytes_max(bytes_max);
-    return env_.submit(id_of(sequence), *atomic);
+  if (pb::AtomicCommand* const command = node::command_of(request);
+      command && next.may_need_permit) {
+    command->set_returned_bytes_max(bytes_max);
+    return env_.submit(id_of(sequence), node::Request(request));
   }
   if (auto* const put = std::get_if<node::PutRequest>(&request)) put->commands = 1 + next.sharers;
   env_.submit(id_of(sequence), std::move(request));
@@ -327,7 +343,8 @@ void Pipeline::complete(uint32_t sequence, node::Reply&& reply) {
     done.permit.resize(bytes > node::kSmallBytesMax ? bytes : 0);
     done_permit_bytes_ += done.permit.bytes();
   }
-  key_order_.leave(done.key_hash, sequence);
+  if (sequence == end() - 1) has_barrier_ = false;
+  if (!done.publishes) key_order_.leave(done.key_hash, sequence);
   if (done.has_follower && entry(done.follower).state == State::kParked) make_ready(done.follower);
 }
 

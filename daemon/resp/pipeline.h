@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,9 +21,9 @@
 #include "daemon/resp/commands/expiry_rule.h"
 #include "daemon/resp/key_order.h"
 #include "daemon/resp/rendering.h"
-#include "daemon/resp/reply.h"
 #include "daemon/resp/request_traits.h"
 #include "daemon/resp/session.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 
@@ -35,7 +36,9 @@ class Pipeline {
 
   // Whether there is room for one more command, or one more key of the current command. REQUIRED
   // before each add_*.
-  bool has_room() const { return has_room_for_part() && answer_bytes() < pause_bytes(); }
+  bool has_room() const {
+    return !has_barrier_ && has_room_for_part() && answer_bytes() < pause_bytes();
+  }
   bool has_room_for_part() const;
 
   // What is added from now on belongs to this command, which has so many arguments behind its name.
@@ -54,6 +57,13 @@ class Pipeline {
   void add(Rendering rendering, Protocol protocol, node::Request&& request, size_t bytes,
            ByteRange range = {});
 
+  // A read whose reply is what this step makes of the value.
+  void add_call(pb::AtomicStep call, Protocol protocol, node::Request&& request, size_t bytes);
+  // What was added last waits for all before it, and there is no room until it is answered.
+  void make_barrier();
+  // A message for a subscriber. It does not wait for answers.
+  void add_message(const node::MessageReply& message, Protocol protocol);
+
   // A read of the same key, then `put`: if that has `expiry_of` set, only another expiry for the
   // value that was found, else a value that inherits the expiry. The answer shows what was read if
   // `rendering` is kValue. If the key turns out to be atomic, its leader does both in one step.
@@ -66,8 +76,8 @@ class Pipeline {
                            size_t bytes);
   struct Exec {
     std::vector<QueuedAnswer> answers;
-    std::vector<node::Request> questions;        // of those answers that are questions; few
-    std::optional<node::AtomicRequest> request;  // none: it has no key
+    std::vector<node::Request> questions;  // of those answers that are questions; few
+    std::optional<node::Request> request;  // none: it has no step
   };
   void add_transaction(Exec exec, Protocol protocol, size_t bytes);
   // Ends a command whose keys were added as parts. Needs no room.
@@ -90,7 +100,7 @@ class Pipeline {
   void on_output_taken(bool is_sending);
   void on_reply(node::RequestId id, node::Reply&& reply);
   void leave_to(Leftovers& leftovers);
-  bool is_newest(node::RequestId id) const { return static_cast<uint32_t>(id) == end() - 1; }
+  node::RequestId newest() const { return id_of(end() - 1); }
 
   std::string& output() { return output_; }
   bool empty() const { return count_ == 0; }
@@ -123,6 +133,7 @@ class Pipeline {
     CommandNumber command = 0;
     bool may_need_permit = false;
     bool waits_for_all = false;
+    bool publishes = false;
     bool read_first = false;  // a ReadThenWrite that has not read yet
     bool has_follower = false;
     ExpiryRule expiry_rule{};
@@ -173,6 +184,7 @@ class Pipeline {
   void count(CommandNumber command, bool failed);
   void count_key(CommandNumber command, const node::Reply& reply);
   void check_output();
+  void overflow();
 
   const uint32_t session_id_;
   const SessionLimits limits_;
@@ -194,6 +206,9 @@ class Pipeline {
 
   // Of the entries with kTransaction, in order. Their texts count in waiting_bytes_.
   std::deque<std::vector<QueuedAnswer>> transactions_;
+  std::list<pb::AtomicStep> calls_;  // likewise, of those with kCall
+  std::string messages_;      // likewise; they wait for the end of an array that is being sent
+  bool has_barrier_ = false;  // the newest entry is one
   Gather gather_;
   std::string output_;
   std::vector<node::Permit> output_permits_;  // of output_, behind those of what is being sent

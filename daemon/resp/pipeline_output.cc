@@ -10,7 +10,8 @@
 namespace torc::resp {
 
 void Pipeline::flush() {
-  while (count_ > 0 && entry(head_).state == State::kDone) {
+  // A short command can have a long reply, so each is checked.
+  for (; count_ > 0 && entry(head_).state == State::kDone; check_output()) {
     Entry& front = entry(head_);
     const size_t before = output_.size();
     write(front);
@@ -27,7 +28,23 @@ void Pipeline::flush() {
     ++head_;
     --count_;
   }
+  if (!messages_.empty() && !gather_.is_streaming()) {
+    waiting_bytes_ -= messages_.size();
+    output_.append(std::exchange(messages_, {}));
+  }
   check_output();
+}
+
+void Pipeline::add_message(const node::MessageReply& message, Protocol protocol) {
+  // Nothing holds a publisher back for a subscriber, so one that does not read is closed.
+  constexpr size_t kUnreadBytesMax = 32 << 20;
+  const size_t bytes = message.publication->payload().size();
+  if (answer_bytes() + bytes > (budget_.is_tight() ? Budget::kMediumBytesMax : kUnreadBytesMax))
+    return overflow();
+  budget_.buffer_bytes += bytes;  // until it is counted anew: one message can go to thousands
+  const size_t before = messages_.size();
+  render_message(message, ReplyWriter(gather_.is_streaming() ? messages_ : output_, protocol));
+  waiting_bytes_ += messages_.size() - before;
 }
 
 void Pipeline::on_output_taken(bool is_sending) {
@@ -40,12 +57,17 @@ void Pipeline::on_output_taken(bool is_sending) {
 }
 
 void Pipeline::check_output() {
-  if (answer_bytes() <= limits_.output_bytes_max) return;
+  if (answer_bytes() > limits_.output_bytes_max) overflow();
+}
+
+void Pipeline::overflow() {
   overflowed_ = true;
   std::string().swap(output_);
   std::vector<Entry>().swap(ring_);
   gather_ = {};
   transactions_.clear();
+  calls_.clear();
+  std::string().swap(messages_);
   count_ = ready_ = 0;
   waiting_bytes_ = 0;
 }
@@ -72,6 +94,10 @@ void Pipeline::write(Entry& front) {
     render_transaction(transactions_.front(), reply, ReplyWriter(output_, front.protocol));
     for (const QueuedAnswer& answer : transactions_.front()) waiting_bytes_ -= answer.text.size();
     transactions_.pop_front();
+  } else if (front.rendering == Rendering::kCall) {
+    waiting_bytes_ -= calls_.front().value().size();
+    render_call(std::move(calls_.front()), reply, ReplyWriter(output_, front.protocol));
+    calls_.pop_front();
   } else {
     render(front.rendering, reply, ReplyWriter(output_, front.protocol), front.range);
   }

@@ -11,42 +11,19 @@ struct Group {
 };
 
 constexpr auto kGroups = std::to_array<Group>({
-    {"changes several keys in one step, and torc changes one", " COPY MSETNX RENAME RENAMENX "},
-    {"is a script or function, and torc runs none",
-     " EVAL EVALSHA EVALSHA_RO EVAL_RO FCALL FCALL_RO FUNCTION SCRIPT "},
-    {"is not available in this version of torc",
-     " BITCOUNT BITFIELD BITFIELD_RO BITOP BITPOS GETBIT LCS OBJECT RANDOMKEY SETBIT SUBSTR "
-     "TOUCH "},
-    {"is refused: it would delete all data of the cluster", " FLUSHALL FLUSHDB SWAPDB "},
-    {"is for lists, and torc stores strings only",
-     " BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH LINDEX LINSERT LLEN LMOVE LMPOP LPOP LPOS LPUSH LPUSHX "
-     "LRANGE"
-     " LREM LSET LTRIM RPOP RPOPLPUSH RPUSH RPUSHX SORT SORT_RO "},
-    {"is for hashes, and torc stores strings only",
-     " HDEL HEXISTS HGET HGETALL HINCRBY HINCRBYFLOAT HKEYS HLEN HMGET HMSET HRANDFIELD HSCAN HSET "
-     "HSETNX"
-     " HSTRLEN HVALS "},
-    {"is for sets, and torc stores strings only",
-     " SADD SCARD SDIFF SDIFFSTORE SINTER SINTERCARD SINTERSTORE SISMEMBER SMEMBERS SMISMEMBER "
-     "SMOVE SPOP"
-     " SRANDMEMBER SREM SSCAN SUNION SUNIONSTORE "},
-    {"is for sorted sets, and torc stores strings only",
-     " BZMPOP BZPOPMAX BZPOPMIN GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEOSEARCH"
-     " GEOSEARCHSTORE ZADD ZCARD ZCOUNT ZDIFF ZDIFFSTORE ZINCRBY ZINTER ZINTERCARD ZINTERSTORE "
-     "ZLEXCOUNT"
-     " ZMPOP ZMSCORE ZPOPMAX ZPOPMIN ZRANDMEMBER ZRANGE ZRANGEBYLEX ZRANGEBYSCORE ZRANGESTORE "
-     "ZRANK ZREM"
-     " ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREVRANGE ZREVRANGEBYLEX ZREVRANGEBYSCORE "
-     "ZREVRANK"
-     " ZSCAN ZSCORE ZUNION ZUNIONSTORE "},
-    {"is for streams, and torc stores strings only",
+    {"waits for other clients, and torc is no job queue",
+     " BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH BZMPOP BZPOPMAX BZPOPMIN "},
+    {"is for streams, and torc is no job queue",
      " XACK XADD XAUTOCLAIM XCLAIM XDEL XGROUP XINFO XLEN XPENDING XRANGE XREAD XREADGROUP "
-     "XREVRANGE XSETID"
-     " XTRIM "},
-    {"is for HyperLogLogs, and torc stores strings only", " PFADD PFCOUNT PFMERGE "},
-    {"is for messages between clients, and torc passes none on",
-     " PSUBSCRIBE PUBLISH PUBSUB PUNSUBSCRIBE SPUBLISH SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE "
-     "UNSUBSCRIBE "},
+     "XREVRANGE XSETID XTRIM "},
+    {"is for modules, and torc loads none", " MODULE "},
+    {"is for functions, and torc has scripts only: use EVAL", " FCALL FCALL_RO FUNCTION "},
+    {"is for several databases, and torc has only database 0", " MOVE SWAPDB "},
+    {"is for geographic indexes, which torc does not have",
+     " GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEOSEARCH GEOSEARCHSTORE "},
+    {"is for HyperLogLogs, which torc does not have", " PFADD PFCOUNT PFMERGE "},
+    {"is not available in this version of torc",
+     " BITFIELD BITFIELD_RO BITOP LCS OBJECT RANDOMKEY "},
 });
 
 }  // namespace

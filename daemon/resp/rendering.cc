@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "daemon/node/values/steps.h"
+#include "daemon/node/values/types/helpers.h"
 #include "daemon/resp/commands/expiry_rule.h"
 
 namespace torc::resp {
@@ -52,17 +54,27 @@ void render_value(node::GetReply& reply, ReplyWriter& writer) {
   }
 }
 
-// As in Redis 7, an end before the value stands for its first byte, unless the range is reversed.
 std::string_view part_of(std::string_view value, ByteRange range) {
-  if (range.first < 0 && range.first > range.last) return {};
-  const auto index = [&](int64_t at) {
-    const int64_t from_start = at < 0 ? at + static_cast<int64_t>(value.size()) : at;
-    return static_cast<size_t>(std::max<int64_t>(from_start, 0));
-  };
-  const size_t first = index(range.first);
-  const size_t last = index(range.last);
-  if (first > last || first >= value.size()) return {};
-  return value.substr(first, last - first + 1);
+  const node::commands::Range part =
+      node::commands::byte_range_of(range.first, range.last, value.size());
+  return value.substr(part.begin, part.size());
+}
+
+// Whether the reply is of a collection, and its command is for strings.
+bool is_wrong_type(Rendering rendering, const node::Reply& reply) {
+  const auto* const get = std::get_if<node::GetReply>(&reply);
+  return get != nullptr && get->type != node::ValueType::kString && get->found &&
+         (rendering == Rendering::kValue || rendering == Rendering::kValueAndExpiry ||
+          rendering == Rendering::kRange || rendering == Rendering::kLength);
+}
+
+// What a read has found.
+node::GetReply read_of(pb::StepOutcome& step, int64_t now_ms) {
+  return {.found = step.existed(),
+          .record = std::move(*step.mutable_value()),
+          .expires_at_ms = step.expires_at_ms(),
+          .now_ms = now_ms,
+          .type = static_cast<node::ValueType>(step.type())};
 }
 
 int64_t expiry_of(const node::GetReply& reply, Rendering rendering) {
@@ -98,18 +110,18 @@ void render_step(Rendering rendering, pb::StepOutcome& step, int64_t now_ms, Rep
       return writer.integer(step.number());
     case Rendering::kFloatSum:
       return writer.bulk(step.value());
+    case Rendering::kReply:
+      return writer.raw(step.value());
     case Rendering::kLength:
+      if (step.type() != 0) return writer.error(node::kWrongType);
       // A step that omits the value tells its length.
       return writer.integer(std::max(step.number(), static_cast<int64_t>(step.value().size())));
     case Rendering::kOneValue:
       writer.array(1);
-      return render_step(Rendering::kValue, step, now_ms, writer);
+      return step.type() != 0 ? writer.null()
+                              : render_step(Rendering::kValue, step, now_ms, writer);
     default: {
-      // What a read has found.
-      node::Reply read = node::GetReply{.found = step.existed(),
-                                        .record = std::move(*step.mutable_value()),
-                                        .expires_at_ms = step.expires_at_ms(),
-                                        .now_ms = now_ms};
+      node::Reply read = read_of(step, now_ms);
       render(rendering, read, writer, range);
     }
   }
@@ -122,7 +134,12 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRan
   if (auto* atomic = std::get_if<node::AtomicReply>(&reply)) {
     return render_step(rendering, *atomic->outcome.mutable_steps(0), atomic->now_ms, writer, range);
   }
+  if (is_wrong_type(rendering, reply)) return writer.error(node::kWrongType);
   switch (rendering) {
+    case Rendering::kReply: {
+      const auto* const subscribed = std::get_if<node::SubscribeReply>(&reply);
+      return writer.raw(subscribed != nullptr ? subscribed->text : as<node::TextReply>(reply).text);
+    }
     case Rendering::kValue:
       return render_value(std::get<node::GetReply>(reply), writer);
     case Rendering::kValueAndExpiry: {
@@ -141,7 +158,9 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRan
     }
     case Rendering::kType: {
       const auto& get = as<node::GetReply>(reply);
-      return writer.simple(!get.found ? "none" : get.causal ? "causal" : "string");
+      return writer.simple(!get.found   ? "none"
+                           : get.causal ? "causal"
+                                        : storage::name_of(get.type));
     }
     case Rendering::kOk:
       return writer.simple("OK");
@@ -205,6 +224,28 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRan
   }
 }
 
+void render_call(pb::AtomicStep call, node::Reply& reply, ReplyWriter writer) {
+  if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
+  auto* const atomic = std::get_if<node::AtomicReply>(&reply);
+  node::GetReply read = atomic != nullptr ? read_of(*atomic->outcome.mutable_steps(0), 0)
+                                          : std::get<node::GetReply>(std::move(reply));
+  node::AtomicState state;
+  if (read.found)
+    state = {.value = std::move(read.record.erase(0, read.value_offset)), .type = read.type};
+  pb::AtomicCommand command;
+  *command.add_steps() = std::move(call);
+  render_step(Rendering::kReply, *node::apply(command, state, 0).mutable_steps(0), 0, writer);
+}
+
+void render_message(const node::MessageReply& message, ReplyWriter writer) {
+  const pb::Publication& publication = *message.publication;
+  writer.push(message.pattern ? 4 : 3);
+  writer.bulk(message.pattern ? "pmessage" : publication.is_sharded() ? "smessage" : "message");
+  if (message.pattern) writer.bulk(*message.pattern);
+  writer.bulk(publication.channel());
+  writer.bulk(publication.payload());
+}
+
 void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& reply,
                         ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
@@ -231,9 +272,13 @@ void Gather::take(Rendering part, node::Reply& reply, std::string& out, Protocol
   }
   ++parts_;
   switch (part) {
-    case Rendering::kPartValue:
-      return render(Rendering::kValue, reply,
-                    ReplyWriter(is_streaming() ? out : values_, protocol));
+    case Rendering::kPartValue: {
+      ReplyWriter writer(is_streaming() ? out : values_, protocol);
+      if (auto* const atomic = std::get_if<node::AtomicReply>(&reply))
+        reply = read_of(*atomic->outcome.mutable_steps(0), 0);
+      return is_wrong_type(Rendering::kValue, reply) ? writer.null()
+                                                     : render(Rendering::kValue, reply, writer);
+    }
     case Rendering::kPartFound:
     case Rendering::kPartExisted:
       count_ += existed(reply) ? 1 : 0;

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "daemon/node/base/request.h"
-#include "daemon/resp/reply.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 
@@ -20,7 +20,7 @@ enum class Rendering : uint8_t {
   kValueAndExpiry,  // TORC.GET ... WITHEXPIRY: what GET and PEXPIRETIME answer
   kRange,           // GETRANGE: a part of the value
   kLength,          // STRLEN
-  kType,            // TYPE: string, causal or none
+  kType,            // TYPE
   kOk,              // SET: null if its condition did not hold
   kKept,            // TORC.SET: OK, or KEPT BY and the members that keep it for owners
   kExisted,         // TORC.DEL: 1 or 0
@@ -40,6 +40,8 @@ enum class Rendering : uint8_t {
   kOwners,       // TORC.OWNERS
   kHotKeys,      // TORC.HOTKEYS
   kCausal,       // TORC.GETV: the context, then the values
+  kReply,        // the Node, or a step, has written it in RESP
+  kCall,         // a command that only reads: see render_call()
   kTransaction,  // EXEC: see render_transaction()
   kQuestion,     // TIME or the like in a transaction: the reply becomes a part of EXEC's
   // One key of several: Gather takes the reply.
@@ -75,9 +77,13 @@ struct QueuedAnswer {
   std::string text{};
 };
 
-// May take the value out of `reply`. REQUIRES: neither kText, kTransaction nor kQuestion, nor a
-// part, nor an end.
+// May take the value out of `reply`. REQUIRES: neither kText, kCall, kTransaction nor kQuestion,
+// nor a part, nor an end.
 void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRange range = {});
+// Runs the step on what a read has found, and writes its reply.
+void render_call(pb::AtomicStep call, node::Reply& reply, ReplyWriter writer);
+// A message for a subscriber.
+void render_message(const node::MessageReply& message, ReplyWriter writer);
 // The answers of all commands; null if the watched key has changed. REQUIRES: none is a question.
 void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& reply,
                         ReplyWriter writer);

@@ -9,10 +9,7 @@
 namespace torc::resp {
 namespace {
 
-template <typename... Kinds>
-bool is_one_of(const node::Request& request) {
-  return (std::holds_alternative<Kinds>(request) || ...);
-}
+using node::is_one_of;
 
 size_t bytes_of_all(const std::vector<std::string>& texts) {
   size_t bytes = texts.size() * sizeof(std::string);
@@ -32,13 +29,13 @@ const std::string* key_of(const node::Request& request) {
 
 bool runs_when_next(const node::Request& request) {
   return is_one_of<node::RingRequest, node::StatusRequest, node::InfoRequest, node::ScanRequest,
-                   node::KeysRequest, node::BackupRequest>(request);
+                   node::KeysRequest, node::BackupRequest, node::PublishRequest>(request);
 }
 
 bool returns_value(const node::Request& request) {
-  const auto* atomic = std::get_if<node::AtomicRequest>(&request);
-  if (atomic == nullptr) return std::holds_alternative<node::GetRequest>(request);
-  return std::ranges::any_of(atomic->command.steps(), [](const pb::AtomicStep& step) {
+  const pb::AtomicCommand* const command = node::command_of(request);
+  if (command == nullptr) return std::holds_alternative<node::GetRequest>(request);
+  return std::ranges::any_of(command->steps(), [](const pb::AtomicStep& step) {
     return step.wants_value() || step.kind() == pb::AtomicStep::GET;
   });
 }
@@ -51,7 +48,7 @@ Need need_of(const node::Request& request, Budget& budget) {
   if (is_one_of<node::PlanRequest>(request)) return {&budget.reports, budget.reports.limit()};
   if (is_one_of<node::RingRequest>(request)) return {&budget.reports, kRingBytes};
   const auto* const migration = std::get_if<node::MigrationRequest>(&request);
-  if (is_one_of<node::StatusRequest, node::HotKeysRequest>(request) ||
+  if (is_one_of<node::StatusRequest, node::HotKeysRequest, node::TopicsRequest>(request) ||
       (migration != nullptr && migration->is_question())) {
     return {&budget.reports, kListBytes};
   }
@@ -77,6 +74,8 @@ bool may_share(const node::Request& first, const node::Request& next) {
 size_t bytes_of(const node::Reply& reply) {
   if (const auto* get = std::get_if<node::GetReply>(&reply)) return get->record.size();
   if (const auto* text = std::get_if<node::TextReply>(&reply)) return text->text.size();
+  if (const auto* subscribed = std::get_if<node::SubscribeReply>(&reply))
+    return subscribed->text.size();
   if (const auto* scan = std::get_if<node::ScanReply>(&reply)) return bytes_of_all(scan->keys);
   if (const auto* causal = std::get_if<node::CausalReply>(&reply))
     return causal->context.size() + bytes_of_all(causal->values);

@@ -12,7 +12,8 @@ namespace torc::resp {
 
 // Null if it has none.
 const std::string* key_of(const node::Request& request);
-// It reads all keys, or describes the cluster, and so waits for all commands before it.
+// It reads all keys, describes the cluster, or may tell others of a write, and so waits for all
+// commands before it.
 bool runs_when_next(const node::Request& request);
 // Its answer holds a value, which may turn out to be large.
 bool returns_value(const node::Request& request);

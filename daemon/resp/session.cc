@@ -92,13 +92,27 @@ class Session::Impl {
 
   void on_reply(node::RequestId id, node::Reply&& reply) {
     if (has_given_up_ || pipeline_.overflowed()) return;
-    // A WATCH is the newest command: nothing is read meanwhile.
-    if (watching_ && !stopped() && pipeline_.is_newest(id) &&
-        !std::holds_alternative<node::LargeReply>(reply)) {
-      watching_ = false;
-      connection_.transaction.on_watched(reply);
+    if (const auto* const message = std::get_if<node::MessageReply>(&reply))
+      return on_message(*message);
+    if (const auto* const subscribed = std::get_if<node::SubscribeReply>(&reply))
+      connection_.subscriptions = subscribed->subscriptions;
+    if (watching_ && watching_->id == id && !std::holds_alternative<node::LargeReply>(reply)) {
+      connection_.transaction.on_watched(watching_->key, reply);
+      // Its remaining keys are not read.
+      if (in_parts_ && std::holds_alternative<node::ErrorReply>(reply))
+        connection_.transaction.on_watch_refused(watching_->key, action_.keys.size());
+      watching_.reset();
     }
     pipeline_.on_reply(id, std::move(reply));
+  }
+
+  // The rights are those of now: they can change while it listens.
+  void on_message(const node::MessageReply& message) {
+    const User* const user = connection_.user.get();
+    if (stopping_ || connection_.subscriptions == 0) return;
+    if (user != nullptr && !(user->may_read && user->may_use(message.publication->channel())))
+      return;
+    pipeline_.add_message(message, connection_.protocol);
   }
 
   void on_login(LoginResult result) {
@@ -265,6 +279,7 @@ class Session::Impl {
           return used;
         }
         begin_command(parser_.arguments(rest));
+        if (std::exchange(action_.is_barrier, false)) pipeline_.make_barrier();
       }
       if (in_parts_ && !add_parts(parser_.arguments(rest))) return used;
       pass_permit_on();
@@ -297,6 +312,9 @@ class Session::Impl {
         action_.answer.clear();
         return release_if_large(action_.answer);
       case Action::Kind::kRequest:
+        if (action_.rendering == Rendering::kCall)
+          return pipeline_.add_call(std::move(action_.call), connection_.protocol,
+                                    std::move(action_.request), bytes);
         return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request),
                              bytes, action_.range);
       case Action::Kind::kReadThenWrite:
@@ -308,10 +326,6 @@ class Session::Impl {
         return;
       case Action::Kind::kTransaction:
         return pipeline_.add_transaction(std::move(action_.exec), connection_.protocol, bytes);
-      case Action::Kind::kWatch:
-        watching_ = true;
-        return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request),
-                             bytes);
       case Action::Kind::kLogIn:
         logging_in_ = true;
         if (auto result = env_.log_in(action_.login.user, action_.login.password)) {
@@ -333,6 +347,8 @@ class Session::Impl {
       pipeline_.add(action_.rendering, connection_.protocol,
                     part_request(action_, arguments, next_part_, connection_),
                     arguments[key].size() + value_bytes);
+      if (action_.part == Action::Part::kWatch)
+        watching_ = {pipeline_.newest(), std::string(arguments[key])};
       ++next_part_;
     }
     pipeline_.add_end(action_.end, connection_.protocol);
@@ -359,8 +375,13 @@ class Session::Impl {
   node::Permit permit_;    // for a large command while it arrives, and for a large transaction
   bool in_parts_ = false;  // action_ has keys left, and its bytes are kept
   size_t next_part_ = 0;
-  bool logging_in_ = false;    // action_ is a login, whose result is to come
-  bool watching_ = false;      // action_ is a WATCH, whose key is being read
+  bool logging_in_ = false;  // action_ is a login, whose result is to come
+  // The key of a WATCH that is being read; nothing else is meanwhile.
+  struct Watching {
+    node::RequestId id;
+    std::string key;
+  };
+  std::optional<Watching> watching_;
   bool changes_user_ = false;  // the next command may, and waits for those before it
   bool stopping_ = false;      // nothing is read any more
   bool is_behind_ = false;     // commands are left for the next turn

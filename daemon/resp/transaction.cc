@@ -1,12 +1,15 @@
 #include "daemon/resp/transaction.h"
 
+#include <algorithm>
 #include <climits>
 #include <utility>
 
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 namespace {
+
+constexpr size_t kShortKeyBytes = 256;  // kStepsMax of them fit into a frame beside the values
 
 // By which levels are compared: 0 for those that need a majority at most.
 unsigned owners_of(node::Level level) {
@@ -16,28 +19,79 @@ unsigned owners_of(node::Level level) {
 
 }  // namespace
 
-bool Transaction::takes_key(std::string_view name) {
-  constexpr size_t kQuotedKeyBytesMax = 64;
-  if (!key) key = name;
-  if (*key == name) return true;
-  refuse(": torc's transactions are on one key, and this one is on '" +
-         escaped(*key, kQuotedKeyBytesMax) + "' and '" + escaped(name, kQuotedKeyBytesMax) + "'");
-  return false;
+bool Transaction::watches(std::string_view key) const {
+  const auto found = keys.find(key);
+  return found != keys.end() && found->second.watch.is_watched();
 }
 
-void Transaction::add(node::AtomicRequest request, Rendering rendering, ByteRange range) {
-  pb::AtomicStep& step = *request.command.mutable_steps(0);
-  if (!refusal.empty() || !takes_key(request.key)) return;
-  if (!takes_command(step.value().size() + step.expected().size())) return;
-  if (owners_of(request.level) > owners_of(level)) level = request.level;
+bool Transaction::watches_any() const {
+  return std::ranges::any_of(keys, [](const auto& key) { return key.second.watch.is_watched(); });
+}
+
+Transaction::Key* Transaction::add_key(std::string_view name) {
+  if (const auto found = keys.find(name); found != keys.end()) return &found->second;
+  if (keys.size() == node::TransactionRequest::kKeysMax) {
+    refuse(": it has more than " + std::to_string(keys.size()) + " keys");
+  } else if (key_bytes + name.size() > kKeyBytesMax) {
+    refuse(": its keys have more than " + std::to_string(kKeyBytesMax >> 20) + " MiB");
+  }
+  if (!refusal.empty()) return nullptr;
+  key_bytes += name.size();
+  return &keys[std::string(name)];
+}
+
+void Transaction::use_key(std::string_view name, bool needs_value) {
+  Key* const key = add_key(name);
+  if (key != nullptr && !key->needs_value) key->needs_value = needs_value;
+}
+
+void Transaction::add(node::Request request, Rendering rendering, ByteRange range) {
+  pb::AtomicStep& step = *node::command_of(request)->mutable_steps(0);
   if (rendering == Rendering::kValue || rendering == Rendering::kOneValue ||
       rendering == Rendering::kValueAndExpiry || rendering == Rendering::kRange) {
     step.set_wants_value(true);
   } else {
     step.set_omits_value(true);
   }
+  node::Level asked;
+  if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request)) {
+    const bool replaces =
+        step.kind() == pb::AtomicStep::SET || step.kind() == pb::AtomicStep::DELETE;
+    use_key(atomic->key,
+            !replaces || step.wants_value() || step.condition() != pb::AtomicStep::ALWAYS);
+    step.set_key(atomic->key);
+    asked = atomic->level;
+  } else {
+    const auto& several = std::get<node::TransactionRequest>(request);
+    for (const node::TransactionRequest::Key& key : several.keys)
+      use_key(key.name, key.needs_value);
+    asked = several.level;
+  }
+  // Each step names its key again.
+  const size_t named = step.key().size() > kShortKeyBytes ? step.key().size() : 0;
+  if (!takes_command(step.value().size() + step.expected().size() + step.script().size() + named))
+    return;
+  if (owners_of(asked) > owners_of(level)) level = asked;
+  is_barrier |= step.publishes();
   *command.add_steps() = std::move(step);
   answers.push_back({.rendering = rendering, .range = range});
+}
+
+std::optional<node::Request> Transaction::take_request() {
+  if (keys.empty() && command.steps().empty()) return std::nullopt;
+  if (keys.size() == 1) {
+    node::AtomicRequest request{keys.begin()->first, std::move(keys.begin()->second.watch), level};
+    request.command.mutable_steps()->Swap(command.mutable_steps());
+    for (pb::AtomicStep& step : *request.command.mutable_steps()) step.clear_key();
+    // Whether the watched key has changed is to be told in any case.
+    if (request.command.steps().empty()) request.command.add_steps();
+    return request;
+  }
+  is_barrier = true;
+  node::TransactionRequest request{.keys = {}, .command = std::move(command), .level = level};
+  for (auto& [name, key] : keys)
+    request.keys.push_back({name, key.needs_value.value_or(false), std::move(key.watch)});
+  return request;
 }
 
 void Transaction::add_text(std::string text) {
@@ -77,21 +131,26 @@ void Transaction::refuse(std::string reason) {
   bytes = 0;
 }
 
-void Transaction::on_watched(const node::Reply& reply) {
+void Transaction::on_watched(std::string_view key, const node::Reply& reply) {
   const auto* read = std::get_if<node::GetReply>(&reply);
-  if (read == nullptr) return refuse(kUnreadWords);
-  command.set_is_watched(true);
-  command.set_watched_hlc(read->version.hlc);
-  command.set_watched_node(read->version.node.value);
-  command.set_watched_at(read->read_at);
-  command.set_had_value(read->found);
-  if (read->found) command.set_watched_expiry(static_cast<uint64_t>(read->expires_at_ms));
+  if (read == nullptr) return on_watch_refused(key, 1);
+  Key* const watched = add_key(key);
+  if (watched == nullptr || watched->watch.is_watched()) return;
+  pb::AtomicCommand& watch = watched->watch;
+  watch.set_is_watched(true);
+  watch.set_watched_hlc(read->version.hlc);
+  watch.set_watched_node(read->version.node.value);
+  watch.set_watched_at(read->read_at);
+  watch.set_had_value(read->found);
+  if (read->found) watch.set_watched_expiry(static_cast<uint64_t>(read->expires_at_ms));
 }
 
-void Transaction::on_watch_refused(std::string_view first_key, size_t keys) {
+void Transaction::on_watch_refused(std::string_view first_key, size_t count) {
   // Only a WATCH of the same key is a new try, and none may forget what an earlier one has read.
-  if (!key) key = first_key.substr(0, node::kKeyBytesMax + 1);
-  refuse(command.is_watched() || keys > 1 ? kPreviousErrorsWords : kUnreadWords);
+  if (refusal.empty()) unread = first_key.substr(0, node::kKeyBytesMax + 1);
+  if (refusal == kUnreadWords && (count > 1 || unread != first_key)) refusal.clear();
+  refuse(watches(first_key) || count > 1 || unread != first_key ? kPreviousErrorsWords
+                                                                : kUnreadWords);
 }
 
 }  // namespace torc::resp

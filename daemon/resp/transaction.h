@@ -1,9 +1,10 @@
-// Transaction: the key that a connection watches, and what it has queued since MULTI, as one atomic
-// command on one key, and the answers of commands without a key. What does not fit into it becomes
-// the reason for which EXEC refuses all of it. A plain value, owned by a Connection.
+// Transaction: the keys that a connection watches, and what it has queued since MULTI, as one
+// atomic command, and the answers of commands without a step. What does not fit into it becomes the
+// reason for which EXEC refuses all of it. A plain value, owned by a Connection.
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,43 +17,57 @@
 namespace torc::resp {
 
 struct Transaction {
-  static constexpr size_t kStepsMax = 1024;
+  static constexpr size_t kStepsMax = 4096;
   static constexpr size_t kQuestionsMax = 16;
   static constexpr size_t kBytesMax = node::kValueBytesMax;  // of all values together
+  static constexpr size_t kKeyBytesMax = 1 << 20;            // of all keys, wherever they stand
   static constexpr const char* kUnreadWords = ": the key that it watches could not be read";
   static constexpr const char* kPreviousErrorsWords = " because of previous errors.";
 
-  bool is_open = false;                    // between MULTI and EXEC
-  std::optional<std::string> key{};        // of everything below
-  pb::AtomicCommand command{};             // with the watched version, and the steps
+  struct Key {
+    pb::AtomicCommand watch{};          // the version that WATCH has found
+    std::optional<bool> needs_value{};  // as the first step on it has; none: it is only watched
+  };
+
+  bool is_open = false;  // between MULTI and EXEC
+  std::map<std::string, Key, std::less<>> keys{};
+  pb::AtomicCommand command{};             // the steps
   node::Level level{};                     // the highest of their writes
   std::vector<QueuedAnswer> answers{};     // one for each queued command
   std::vector<node::Request> questions{};  // of those that ask the Node, and have no key
   std::optional<ClientNames> names{};      // of the connection after EXEC, if they change
   size_t bytes = 0;                        // of the values in the steps, and of the texts
-  std::string refusal{};  // if not empty: what EXEC says behind "Transaction discarded"
+  size_t key_bytes = 0;
+  bool is_barrier = false;  // as in Action
+  std::string refusal{};    // if not empty: what EXEC says behind "Transaction discarded"
+  std::string unread{};     // the key whose WATCH has failed, if that is the refusal
 
   // Memory, about.
   size_t held_bytes() const {
-    return (key ? key->size() : 0) + answers.size() * node::AtomicRequest::kStepBytes + bytes;
+    return key_bytes + (answers.size() + keys.size() / 2) * node::AtomicRequest::kStepBytes + bytes;
   }
-  // Whether this can be a key of the transaction. If not, EXEC will say why.
-  bool takes_key(std::string_view name);
+  bool watches(std::string_view key) const;
+  bool watches_any() const;
+  // Null if there are too many; then EXEC will say so.
+  Key* add_key(std::string_view name);
   // Adds a queued command. REQUIRES: `request` has one step.
-  void add(node::AtomicRequest request, Rendering rendering, ByteRange range);
+  void add(node::Request request, Rendering rendering, ByteRange range);
   // Adds a command whose answer is known already.
   void add_text(std::string text);
   void add_question(node::Request question, Rendering rendering);
   // EXEC will refuse everything. The first reason counts.
   void refuse(std::string reason);
-  // WATCH has read its key.
-  void on_watched(const node::Reply& reply);
+  // WATCH has read this key.
+  void on_watched(std::string_view key, const node::Reply& reply);
   // A WATCH of so many keys was refused. EXEC will be, too: a pipeline has sent it already.
-  void on_watch_refused(std::string_view first_key, size_t keys);
+  void on_watch_refused(std::string_view first_key, size_t count);
+  // What EXEC asks the Node for: on one key an atomic request. None: it has no step and no key.
+  std::optional<node::Request> take_request();
 
  private:
   // Counts one more command with so many bytes. False: EXEC will refuse everything.
   bool takes_command(size_t more_bytes);
+  void use_key(std::string_view name, bool needs_value);
 };
 
 }  // namespace torc::resp

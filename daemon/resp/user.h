@@ -20,6 +20,11 @@ struct User {
   std::vector<node::Glob> keys;  // a key must match one of them
 
   bool may_use_all() const { return std::ranges::count(keys, node::Glob("*")) > 0; }
+  // Channels go by the patterns of the keys.
+  bool may_use(std::string_view channel) const {
+    uint64_t steps = 0;
+    return node::any_matches(keys, channel, steps);
+  }
   // Patterns are compared as they are written.
   bool has_rights_of(const User& other) const {
     const auto is_kept = [&](const node::Glob& glob) { return std::ranges::count(keys, glob) > 0; };

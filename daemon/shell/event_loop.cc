@@ -10,6 +10,7 @@
 
 #include "daemon/node/base/disk_space.h"
 #include "daemon/node/base/key_hash.h"
+#include "daemon/resp/commands.h"
 #include "daemon/shell/stop_signals.h"
 #include "storage/rocks/data_dir.h"
 
@@ -200,6 +201,14 @@ void EventLoop::describe_clients(node::InfoRequest& info) const {
   info.commands = stats.commands;
   info.read_latencies = stats.reads.to_string();
   info.write_latencies = stats.writes.to_string();
+  for (size_t number = 1; number <= resp::commands().size(); ++number) {
+    const resp::CommandCount& count = stats.by_command.at(number);
+    info.hits += count.hits;
+    info.misses += count.misses;
+    if (count.requests == 0) continue;
+    info.by_command.push_back({resp::lower_case(resp::commands()[number - 1].name), count.requests,
+                               count.errors, stats.latencies.at(number).sum_us()});
+  }
   size_t resident = 0;
   if (uv_resident_set_memory(&resident) == 0) info.memory_bytes = resident;
 }

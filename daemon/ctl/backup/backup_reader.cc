@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "daemon/ctl/backup/backup_parts.h"
+#include "daemon/ctl/backup/stored_keys.h"
 #include "daemon/node/base/peer.pb.h"
-#include "storage/causal.h"
 #include "storage/key_codec.h"
 #include "storage/recovery/loose_tables.h"
 #include "storage/rocks/checkpoint_reader.h"
@@ -33,21 +33,6 @@ uint64_t stored_ms(storage::Engine& store, std::string_view name) {
   uint64_t ms = 0;
   if (bytes.size() == sizeof ms) std::memcpy(&ms, bytes.data(), sizeof ms);
   return le64toh(ms);
-}
-
-std::expected<BackupKey, std::string> key_of(std::string_view key,
-                                             const storage::RecordView& record, uint64_t lead_ms) {
-  BackupKey found{.key = key, .is_causal = record.has_siblings()};
-  if (!found.is_causal) {
-    found.values.emplace_back(record.value);
-    if (const uint64_t at = record.expires_at())
-      found.expires_at_ms = at - std::min(at - 1, lead_ms);
-    return found;
-  }
-  auto causal = storage::CausalValue::parse(record.causal);
-  if (!causal) return std::unexpected(causal.error().message());
-  for (auto& sibling : causal->siblings) found.values.push_back(std::move(sibling.value));
-  return found;
 }
 
 }  // namespace
@@ -137,14 +122,13 @@ uint64_t BackupReader::lead_ms() const {
 std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
                                                      const Visitor& visitor) const {
   std::expected<void, std::string> outcome;
+  StoredKeys keys(lead_ms, visitor);
   const uint32_t partitions = parts_.front().ring.saved.table.partitions();
   for (uint32_t partition = 0; partition < partitions; ++partition) {
     const std::vector<storage::Engine*> stores = owners_of(partition);
     const Status read = storage::visit_joined(
         stores, partition, kept_, [&](std::string_view key, const storage::RecordView& record) {
-          if (!record.is_live(0)) return true;
-          const auto found = key_of(key, record, lead_ms);
-          outcome = found ? visitor(*found) : std::unexpected(found.error());
+          outcome = keys.add(key, record);
           return outcome.has_value();
         });
     if (!read.ok()) {
@@ -155,7 +139,7 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
     }
     if (!outcome) return outcome;
   }
-  return {};
+  return keys.finish();
 }
 
 std::expected<std::unique_ptr<storage::Engine>, std::string> open_to_salvage(
@@ -203,14 +187,14 @@ std::expected<size_t, std::string> visit_store(storage::Engine& store, const std
   const Status first = store.scan({}, {}, [&](auto, auto) { return is_empty = false; });
   const bool are_loose = first.ok() && is_empty;  // after a failed repair the manifest lists none
   std::expected<void, std::string> outcome;
+  StoredKeys keys(lead_ms, visitor);
   const auto visit = [&](auto stored_key, auto encoded) {
     const auto key = storage::decode_data_key(stored_key);
     const auto record = storage::RecordView::parse(encoded);
     if (!key || !record) {
       outcome = std::unexpected("a stored record is malformed");
-    } else if (record->is_live(0)) {
-      const auto found = key_of(key->key, *record, lead_ms);
-      outcome = found ? visitor(*found) : std::unexpected(found.error());
+    } else {
+      outcome = keys.add(key->key, *record);
     }
     return outcome.has_value();
   };
@@ -220,6 +204,7 @@ std::expected<size_t, std::string> visit_store(storage::Engine& store, const std
   } else if (const Status read = storage::scan_loose_tables(dir, visit); !read.ok()) {
     return std::unexpected(read.message());
   }
+  if (outcome) outcome = keys.finish();
   if (!outcome) return std::unexpected(outcome.error());
   return gaps;
 }

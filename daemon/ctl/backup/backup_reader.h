@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "daemon/ctl/ring_check.h"
+#include "storage/collection.h"
 #include "storage/engine.h"
 #include "storage/joined_copies.h"
 
@@ -22,6 +23,11 @@ struct BackupKey {
   bool is_causal = false;
   std::vector<std::string> values{};  // one, unless it is causal
   uint64_t expires_at_ms = 0;         // since the Unix epoch; 0: never
+  storage::ValueType type = storage::ValueType::kString;
+
+  // Of a collection: as the command TYPE names it, and what HSET or the like take to make it.
+  std::string_view type_name() const { return storage::name_of(type); }
+  std::vector<std::string> elements() const { return storage::arguments_for(type, values.front()); }
 };
 
 class BackupReader {

@@ -14,6 +14,7 @@
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
+#include "storage/collection.h"
 
 namespace torc::ctl {
 namespace {
@@ -69,7 +70,8 @@ class Restorer {
   Outcome add(const BackupKey& key) {
     for (const std::string& value : key.values) bytes_ += value.size();
     bytes_ += key.key.size();
-    group_.push_back({std::string(key.key), key.is_causal, key.values, key.expires_at_ms});
+    group_.push_back(
+        {std::string(key.key), key.is_causal, key.values, key.expires_at_ms, key.type});
     const bool is_full = group_.size() >= kWrittenAtOnce || bytes_ >= kWrittenBytesAtOnce;
     return is_full ? flush() : Outcome();
   }
@@ -142,6 +144,7 @@ class Restorer {
     bool is_causal;
     std::vector<std::string> values;
     uint64_t expires_at_ms;
+    storage::ValueType type;
   };
 
   std::expected<std::vector<std::string>, std::string> types_of(
@@ -188,6 +191,8 @@ class Restorer {
       }
       return command;
     }
+    if (key.type != storage::ValueType::kString)
+      command.insert(command.end(), {"TYPE", std::string(storage::name_of(key.type))});
     command.insert(command.end(), {"AT", std::to_string(now_ms - kHeadStartMs)});
     if (expires_at_ms != 0) command.insert(command.end(), {"PXAT", std::to_string(expires_at_ms)});
     return command;

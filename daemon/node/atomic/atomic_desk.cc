@@ -20,6 +20,7 @@ constexpr Duration kSoon = std::chrono::milliseconds(20);
 
 // Whether it can have come of the command.
 bool is_outcome_of(const pb::AtomicOutcome& outcome, const pb::AtomicCommand& command) {
+  if (!outcome.lock().empty() && !only_reads(command)) return true;
   if (outcome.refused_bytes() > 0) return command.returned_bytes_max() > 0;
   return outcome.is_changed() ? command.is_watched() : outcome.steps_size() == command.steps_size();
 }
@@ -63,6 +64,15 @@ void AtomicDesk::on_request(AtomicTurn turn) {
   } else if (deadline < queue.wakes_at) {
     wake_at(at->second, deadline);
   }
+}
+
+void AtomicDesk::finish(const AtomicTurn& turn, Reply reply) {
+  Command command{.as = turn.as,
+                  .request = turn.request,
+                  .deadline = turn.deadline,
+                  .may_be_done = turn.command.command.sent_as_size() > 0};
+  ++running_;
+  answer(command, std::move(reply));
 }
 
 void AtomicDesk::go_on(Queues::Id id) {
@@ -255,7 +265,16 @@ void AtomicDesk::take_outcomes(Queue& queue, pb::AtomicReply& reply) {
   for (int i = 0; i < commands.size(); ++i) {
     Command& command = queue.sent[static_cast<size_t>(i)];
     if (command.is_answered) continue;
-    if (i < count) {
+    if (i < count && !outcomes[i].lock().empty()) {
+      release(command);
+      Locked& locked = locked_.emplace_back();
+      locked.lock = outcomes[i].lock();
+      if (only_reads(commands[i])) locked.unless_committed = reply_of(command, now_ms, outcomes[i]);
+      locked.turn = {command.as,
+                     command.request,
+                     {queue.key, std::move(commands[i]), command.level},
+                     command.deadline};
+    } else if (i < count) {
       answer_done(queue, command, reply_of(command, now_ms, outcomes[i]), decided);
     } else {
       command.command = std::move(commands[i]);
@@ -395,6 +414,7 @@ Reply AtomicDesk::reply_of(const Command& command, int64_t now_ms,
       GetReply reply;
       reply.found = step.existed();
       reply.is_atomic = true;
+      reply.type = static_cast<ValueType>(step.type());
       reply.record = std::move(*step.mutable_value());
       reply.expires_at_ms = step.expires_at_ms();
       reply.now_ms = now_ms;

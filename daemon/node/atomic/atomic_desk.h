@@ -5,8 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/atomic/atomic_leader.h"
@@ -41,6 +43,15 @@ class AtomicDesk final : public Part {
 
   // REQUIRES: the view is set.
   void on_request(AtomicTurn turn);
+  // A command that has met the lock of a transaction. It comes back by on_request(), or finish().
+  struct Locked {
+    AtomicTurn turn;
+    std::string lock;
+    std::optional<Reply> unless_committed;  // of a read
+  };
+  bool has_locked() const { return !locked_.empty(); }
+  std::vector<Locked> take_locked() { return std::exchange(locked_, {}); }
+  void finish(const AtomicTurn& turn, Reply reply);
   // From a daemon that sends commands here, or the answer of one that leads.
   void on_bundle(pb::Envelope& message, Permit permit = {});
   void on_reply(pb::Envelope& message) {
@@ -137,6 +148,7 @@ class AtomicDesk final : public Part {
   AtomicLeader leader_;
   Queues queues_{};
   std::unordered_map<std::string, Queues::Id, KeyHash> by_key_;
+  std::vector<Locked> locked_;
   size_t running_ = 0;
   RoundTrips round_trips_;  // of bundles
 };

@@ -8,6 +8,7 @@
 #include "daemon/node/data/causal_context.h"
 #include "daemon/node/data/join_replies.h"
 #include "daemon/node/time/clock_alarms.h"
+#include "daemon/node/values/decision.h"
 #include "storage/reconcile.h"
 
 namespace torc::node {
@@ -18,17 +19,6 @@ namespace {
 constexpr size_t kOutcomeBytesTarget = 256 * 1024;
 // A write after a WATCH can have a version this much before it: a daemon that restarts skips 4 s.
 constexpr int64_t kClockLagMs = 10'000;
-
-// Whether it has written to the key, be it the value that was there.
-bool has_written(const pb::AtomicCommand& command, const pb::AtomicOutcome& outcome) {
-  for (int i = 0; i < outcome.steps_size(); ++i) {
-    const pb::AtomicStep::Kind kind = command.steps(i).kind();
-    const pb::StepOutcome& step = outcome.steps(i);
-    if (kind == pb::AtomicStep::GET || !step.is_done()) continue;
-    if (kind != pb::AtomicStep::DELETE || step.existed()) return true;
-  }
-  return false;
-}
 
 // The records from `first` to `newest` all hold the last write. Without `first`, that is unknown:
 // it may have been purged, at or below `purged` (HLC).
@@ -68,13 +58,9 @@ size_t padding_of(const KeyWork& work) {
 }
 
 bool begins_lifetime(const KeyWork& work) {
-  for (const Bundle& bundle : work.bundles) {
-    for (const pb::AtomicCommand& command : bundle.commands.commands()) {
-      const auto begins = [](const pb::AtomicStep& step) { return step.expires_in_ms() > 0; };
-      if (std::ranges::any_of(command.steps(), begins)) return true;
-    }
-  }
-  return false;
+  return std::ranges::any_of(work.bundles, [](const Bundle& bundle) {
+    return std::ranges::any_of(bundle.commands.commands(), may_begin_lifetime);
+  });
 }
 
 }  // namespace
@@ -189,25 +175,37 @@ bool AtomicRound::decide() {
     return false;
   }
   AtomicLog log(*base, work_.lead->purged, has_removed(*base, work_.lead->plain));
-  AtomicState state;
+  Draft draft;
+  draft.lock = base->lock;
+  draft.now_ms = *now_ms;
+  const AtomicState& state = draft.key.state;
   alive_until_ = 0;
   if (base->is_live(*now_ms)) {
-    state = {std::string(base->value), base->expires_at()};
     alive_until_ = base->expires_at();
+    const uint64_t expires_at = draft.lock.empty() ? alive_until_ : base->expiry.expires_at;
+    draft.key.state.value.emplace(base->value);
+    draft.key.state.expires_at_ms = expires_at;
+    draft.key.state.type = base->type;
+    if (!runtime().keeps(Rule::kLockHoldsExpiry)) draft.expire();
   }
   // That a value has expired is written down, so no other daemon's clock finds it alive again.
   const bool has_expired = !base->tombstone && base->version && !state.value;
-  AtomicLog::LastWrite last;
+  AtomicLog::LastWrite& last = draft.last;
   if (base->version != storage::kNeverWritten) last = log.last_write(base->version);
   bool is_changed = false;
   for (Bundle& bundle : work_.bundles) {
-    if (!run(bundle, log, state, last, *now_ms)) continue;
+    if (!run(bundle, log, draft)) continue;
     // A tag of the ballot: under each, a bundle is written once.
     bundle.attempt = work_.lead->ballot.hlc ^ cluster().self.value;
     log.add(bundle.from, bundle.commands.id(), bundle.reply.outcomes(), bundle.attempt);
     is_changed = true;
   }
   is_changed |= has_expired;
+  // How large a script makes the value is known only now.
+  if (state.value && state.value->size() > base->value.size() + record_bytes_max() &&
+      !has_room_for(state.value->size())) {
+    return false;
+  }
   if (!is_changed && !is_prepared_) {
     prepare();  // others may have written to the key since
     return true;
@@ -242,7 +240,9 @@ bool AtomicRound::decide() {
                     .value = state.value ? std::string_view(*state.value) : std::string_view(),
                     .causal = base->causal,
                     .ballot = work_.lead->ballot,
-                    .log = log_bytes};
+                    .log = log_bytes,
+                    .type = state.type,
+                    .lock = draft.lock};
   if (state.value && state.expires_at_ms != 0) {
     record.expiry = {version, version, state.expires_at_ms};
   }
@@ -598,8 +598,7 @@ bool AtomicRound::counts(uint32_t index) const {
 
 using storage::RecordView;
 
-bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
-                      AtomicLog::LastWrite& last, uint64_t now_ms) {
+bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, Draft& draft) {
   pb::AtomicReply& reply = bundle.reply;
   const auto& commands = bundle.commands.commands();
   const bool is_read = std::ranges::all_of(commands, only_reads);
@@ -608,7 +607,7 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
   bundle.attempt = 0;
   reply.Clear();
   reply.set_is_final(true);
-  reply.set_now_ms(now_ms);
+  reply.set_now_ms(draft.now_ms);
   switch (!is_read && runtime().keeps(Rule::kFindInLog)
               ? log.find(bundle.from, bundle.commands.id(), *reply.mutable_outcomes())
               : AtomicLog::Found::kNothing) {
@@ -621,42 +620,80 @@ bool AtomicRound::run(Bundle& bundle, const AtomicLog& log, AtomicState& state,
     case AtomicLog::Found::kNothing:
       break;
   }
-  bool is_written = false;
-  const storage::Version version = RecordView::parse(work_.lead->record)->version;
-  const uint64_t margin_ms = services().expiry.begin_ms().value_or(now_ms) - now_ms;
+  draft.is_changed = false;
   size_t bytes = 0;
   for (const pb::AtomicCommand& command : commands) {
-    if (bytes > kOutcomeBytesTarget) break;
+    if (bytes > kOutcomeBytesTarget || (draft.work > kWorkMax && reply.outcomes_size() > 0)) break;
     pb::AtomicOutcome& outcome = *reply.add_outcomes();
-    const storage::Version kept{command.kept_hlc(), NodeId{command.kept_node()}};
-    const bool is_late = kept && last.made >= kept;
-    if (command.is_watched() &&
-        !is_as_watched(command, state, last.stored, version, work_.lead->purged)) {
-      outcome.set_is_changed(true);
-    } else if (is_late || log.has_plain(bundle.from, command)) {
-      outcome.add_steps()->set_is_done(true);
-      const bool has_removed = !is_late && command.expiry_of() == 0 && log.has_plain_removed();
-      outcome.mutable_steps(0)->set_existed(has_removed);
-    } else {
-      outcome = apply(command, state, now_ms, margin_ms);
-      if (only_reads(command) && last.stored != kThisRound && version != storage::kNeverWritten) {
-        outcome.set_hlc(version.hlc);
-        outcome.set_node(version.node.value);
-      }
-      if (kept || has_written(command, outcome)) {
-        is_written = true;
-        last = {kThisRound, kept ? kept : kThisRound};
-      }
+    if (command.has_unlock()) unlock(command.unlock(), draft);
+    const bool is_locked = !draft.lock.empty() && !command.steps().empty();
+    const bool reads = is_locked && only_reads(command);
+    if (is_locked && !reads && runtime().keeps(Rule::kLockBlocksWrites)) {
+      outcome.set_lock(draft.lock);
+      continue;
     }
+    outcome = run(command, bundle.from, log, draft);
+    if (reads && (command.met_lock().empty() || command.met_lock() == draft.lock))
+      outcome.set_lock(draft.lock);
     bytes += outcome.ByteSizeLong();
   }
-  if (is_written) return true;
+  if (draft.is_changed) return true;
   if (is_read) return false;
   // That nothing has changed must be written down if another sending, or an earlier attempt of this
   // round, could yet change something.
   const bool is_noted = may_be_done_ || bundle.commands.is_repeated() || bundle.has_rewrite();
   reply.set_is_final(is_noted);
   return is_noted;
+}
+
+pb::AtomicOutcome AtomicRound::run(const pb::AtomicCommand& command, NodeId from,
+                                   const AtomicLog& log, Draft& draft) {
+  pb::AtomicOutcome outcome;
+  const storage::Version version = RecordView::parse(work_.lead->record)->version;
+  if (command.is_watched() &&
+      !is_as_watched(command, draft.key.state, draft.last.stored, version, work_.lead->purged)) {
+    outcome.set_is_changed(true);
+    return outcome;
+  }
+  const storage::Version kept{command.kept_hlc(), NodeId{command.kept_node()}};
+  const bool is_late = kept && draft.last.made >= kept;
+  if (is_late || log.has_plain(from, command)) {
+    outcome.add_steps()->set_is_done(true);
+    const bool has_removed = !is_late && command.expiry_of() == 0 && log.has_plain_removed();
+    outcome.mutable_steps(0)->set_existed(has_removed);
+    return outcome;
+  }
+  Keyspace keyspace{
+      .keys = {&draft.key, 1},
+      .now_ms = draft.now_ms,
+      .margin_ms = services().expiry.begin_ms().value_or(draft.now_ms) - draft.now_ms};
+  outcome = apply(command, keyspace);
+  draft.work += keyspace.work;
+  if (only_reads(command) && draft.last.stored != kThisRound && version != storage::kNeverWritten) {
+    outcome.set_hlc(version.hlc);
+    outcome.set_node(version.node.value);
+  }
+  if (std::exchange(draft.key.is_written, false) || kept) {
+    draft.is_changed = true;
+    draft.last = {kThisRound, kept ? kept : kThisRound};
+  }
+  // A lock is no write: it ends no WATCH.
+  if (outcome.steps_size() == 1 && command.steps(0).kind() == pb::AtomicStep::LOCK) {
+    draft.lock = command.steps(0).value();
+    draft.is_changed = true;
+  }
+  return outcome;
+}
+
+void AtomicRound::unlock(const pb::Unlock& unlock, Draft& draft) {
+  if (draft.lock != unlock.lock() && runtime().keeps(Rule::kOwnLockOnly)) return;
+  draft.lock.clear();
+  draft.is_changed = true;
+  if (unlock.has_written()) {
+    draft.key.state = state_of(unlock.written());
+    draft.last = {kThisRound, kThisRound};
+  }
+  draft.expire();
 }
 
 }  // namespace torc::node

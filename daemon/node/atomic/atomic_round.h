@@ -49,10 +49,11 @@ struct Bundle {
   Permit permit{};       // under which a large one has come
   uint64_t attempt = 0;  // that has made the reply, and put it into a log; 0: none
 
-  // A command without steps has the record written again.
+  // A command without steps has the record written again, unless it only unlocks.
   bool has_rewrite() const {
-    return std::ranges::any_of(commands.commands(),
-                               [](const auto& one) { return one.steps().empty(); });
+    return std::ranges::any_of(commands.commands(), [](const auto& one) {
+      return one.steps().empty() && (!one.has_unlock() || one.unlock().is_fence());
+    });
   }
 };
 
@@ -84,6 +85,20 @@ class AtomicRound final : public Operation {
   // Stands for the version of this round's record until that is minted. Above all others.
   static constexpr storage::Version kThisRound{UINT64_MAX, {}};
 
+  // The next record, as the commands of this attempt have made it so far.
+  struct Draft {
+    Key key{};
+    std::string lock{};
+    AtomicLog::LastWrite last{};
+    uint64_t now_ms = 0;
+    uint64_t work = 0;
+    bool is_changed = false;  // by the present bundle
+
+    void expire() {
+      if (key.state.expires_at_ms != 0 && key.state.expires_at_ms <= now_ms) key.state = {};
+    }
+  };
+
   void advance() override;
   void restart() override;
   void resend() override;
@@ -110,8 +125,10 @@ class AtomicRound final : public Operation {
   // Runs the commands. False while it cannot, or when it has ended.
   bool decide();
   // Fills in the bundle's reply; true: the record has to be written for it.
-  bool run(Bundle& bundle, const AtomicLog& log, AtomicState& state, AtomicLog::LastWrite& last,
-           uint64_t now_ms);
+  bool run(Bundle& bundle, const AtomicLog& log, Draft& draft);
+  pb::AtomicOutcome run(const pb::AtomicCommand& command, NodeId from, const AtomicLog& log,
+                        Draft& draft);
+  void unlock(const pb::Unlock& unlock, Draft& draft);
   // Whether a quorum of all owners holds the base as it is, so that it can be answered from.
   bool is_confirmed() const;
   // A plain key becomes atomic in two steps: first a quorum of the owners notes on disk that no

@@ -44,6 +44,7 @@ class Env {
   virtual bool send(const Address& to, Channel channel, const pb::Envelope& message) = 0;
   // Answered by Node::on_storage_done with the same tag.
   virtual void submit(storage::StorageRequest request) = 0;
+  // Once for each request, and for each message to a subscriber (MessageReply).
   virtual void answer(RequestId request, Reply reply) = 0;
   virtual uint64_t random() = 0;
 

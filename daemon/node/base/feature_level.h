@@ -10,11 +10,13 @@ namespace torc::node {
 // A change that adds a message, a kind of record or a kind of step adds a level, and names it in
 // needed_level.cc.
 enum class FeatureLevel : uint32_t {
-  kFirst = 0,        // the programs before there were levels
-  kSetRange = 1,     // the atomic step SET_RANGE
-  kSelfHealing = 2,  // members that are out, records that are shed, and purges in bulk
-  kBatches = 3,      // small requests in batches, large messages as parcels
+  kFirst = 0,         // the programs before there were levels
+  kSetRange = 1,      // the atomic step SET_RANGE
+  kSelfHealing = 2,   // members that are out, records that are shed, and purges in bulk
+  kBatches = 3,       // small requests in batches, large messages as parcels
+  kCollections = 4,   // and scripts, bits, FLUSHDB, publish and subscribe
+  kTransactions = 5,  // over several keys: locks and decisions
 };
-constexpr FeatureLevel kFeatureLevelMax = FeatureLevel::kBatches;
+constexpr FeatureLevel kFeatureLevelMax = FeatureLevel::kTransactions;
 
 }  // namespace torc::node

@@ -7,10 +7,11 @@
 namespace torc::node {
 namespace {
 
-FeatureLevel level_of_step(pb::AtomicStep::Kind kind) {
-  switch (kind) {
-    case pb::AtomicStep::GET:
+FeatureLevel level_of_step(const pb::AtomicStep& step) {
+  switch (step.kind()) {
     case pb::AtomicStep::SET:
+      return step.type() == 0 ? FeatureLevel::kFirst : FeatureLevel::kCollections;
+    case pb::AtomicStep::GET:
     case pb::AtomicStep::DELETE:
     case pb::AtomicStep::ADD:
     case pb::AtomicStep::ADD_FLOAT:
@@ -19,6 +20,13 @@ FeatureLevel level_of_step(pb::AtomicStep::Kind kind) {
       return FeatureLevel::kFirst;
     case pb::AtomicStep::SET_RANGE:
       return FeatureLevel::kSetRange;
+    case pb::AtomicStep::CALL:
+    case pb::AtomicStep::SCRIPT:
+    case pb::AtomicStep::KEEP_SCRIPT:
+      return FeatureLevel::kCollections;
+    case pb::AtomicStep::LOCK:
+    case pb::AtomicStep::DECIDE:
+      return FeatureLevel::kTransactions;
     case pb::AtomicStep_Kind_AtomicStep_Kind_INT_MIN_SENTINEL_DO_NOT_USE_:
     case pb::AtomicStep_Kind_AtomicStep_Kind_INT_MAX_SENTINEL_DO_NOT_USE_:
       break;
@@ -27,9 +35,8 @@ FeatureLevel level_of_step(pb::AtomicStep::Kind kind) {
 }
 
 FeatureLevel level_of_command(const pb::AtomicCommand& command) {
-  FeatureLevel level = FeatureLevel::kFirst;
-  for (const pb::AtomicStep& step : command.steps())
-    level = std::max(level, level_of_step(step.kind()));
+  FeatureLevel level = command.has_unlock() ? FeatureLevel::kTransactions : FeatureLevel::kFirst;
+  for (const pb::AtomicStep& step : command.steps()) level = std::max(level, level_of_step(step));
   return level;
 }
 
@@ -38,6 +45,10 @@ FeatureLevel level_of_command(const pb::AtomicCommand& command) {
 FeatureLevel needed_level(const Request& request) {
   const auto* const autopilot = std::get_if<AutopilotRequest>(&request);
   if (autopilot != nullptr && !autopilot->is_question()) return FeatureLevel::kSelfHealing;
+  if (const auto* const transaction = std::get_if<TransactionRequest>(&request))
+    return transaction->keys.empty() ? FeatureLevel::kCollections : FeatureLevel::kTransactions;
+  if (is_one_of<ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest>(request))
+    return FeatureLevel::kCollections;
   const auto* const atomic = std::get_if<AtomicRequest>(&request);
   return atomic != nullptr ? level_of_command(atomic->command) : FeatureLevel::kFirst;
 }
@@ -53,7 +64,12 @@ FeatureLevel needed_level(const pb::Envelope& message) {
     case pb::Envelope::kWriteBatch:
     case pb::Envelope::kParcelOffer:
       return FeatureLevel::kBatches;
+    case pb::Envelope::kInterests:
+    case pb::Envelope::kPublications:
+      return FeatureLevel::kCollections;
     // Who answers these may not have heard of the level yet, but the asker has it.
+    case pb::Envelope::kInterestsAck:
+    case pb::Envelope::kPublicationsAck:
     case pb::Envelope::kReadBatchReply:
     case pb::Envelope::kWriteBatchReply:
     case pb::Envelope::kParcelPull:

@@ -46,6 +46,7 @@ struct NodeMetrics {
   uint64_t closed_hlc = 0;             // of the PurgeFence
   uint64_t compared_bytes = 0;         // read to compare copies
   uint64_t purged_records = 0;         // deleted or expired ones that were dropped
+  uint64_t expired_records = 0;        // of these, the expired ones
   uint64_t healed_records = 0;         // sent to owners that lacked them, without a read
   uint64_t replica_merges = 0;
   uint64_t replica_reads = 0;

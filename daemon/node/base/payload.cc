@@ -34,6 +34,10 @@ Payload payload_of(const pb::Envelope& message) {
       return {message.ByteSizeLong(), message.atomic_bundle().id()};
     case pb::Envelope::kAtomicReply:
       return {message.ByteSizeLong(), message.atomic_reply().id()};
+    case pb::Envelope::kInterests:
+      return {message.ByteSizeLong(), message.interests().version()};
+    case pb::Envelope::kPublications:
+      return {message.ByteSizeLong(), message.publications().sequence()};
     case pb::Envelope::kCopyReply:
       return payload_of_block(message.copy_reply());
     case pb::Envelope::kCatchUpReply:

@@ -1,6 +1,5 @@
 // Request and Reply: what a client can ask of a Node, and the answers, independent of any wire
-// format. Each request names one key; resp/session.h splits commands over several keys. Plain
-// values.
+// format. resp/session.h splits MGET and the like into one request for each key. Plain values.
 #pragma once
 
 #include <chrono>
@@ -17,6 +16,7 @@
 #include "daemon/node/base/change_steps.h"
 #include "daemon/node/base/glob.h"
 #include "storage/backup.h"
+#include "storage/record.h"
 #include "storage/version.h"
 
 namespace torc::node {
@@ -30,6 +30,11 @@ constexpr uint32_t connection_of(RequestId id) {
 constexpr RequestId first_request_of(uint32_t connection) {
   return RequestId{connection} << 32;
 }
+// No client has it: these requests are the Node's own (inner_requests.h).
+constexpr uint32_t kInnerConnection = UINT32_MAX;
+
+enum class Protocol : uint8_t { kResp2 = 2, kResp3 = 3 };
+using storage::ValueType;
 
 constexpr size_t kKeyBytesMax = 64 * 1024;
 constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
@@ -112,6 +117,31 @@ struct AtomicRequest {
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
 };
 
+// The same on several keys, or on none (transactions/README.md). Answered by an AtomicReply.
+struct TransactionRequest {
+  static constexpr size_t kKeysMax = 1024;
+
+  struct Key {
+    std::string name;
+    bool needs_value = true;    // else no step looks at it before one has replaced it
+    pb::AtomicCommand watch{};  // without steps
+  };
+  std::vector<Key> keys;  // by name
+  pb::AtomicCommand command;
+  Level level{};
+};
+
+// Answered by a TextReply in RESP.
+struct ScriptRequest {
+  enum class Verb : uint8_t { kLoad, kExists, kFlush } verb;
+  std::vector<std::string> words{};  // the script, or digests
+};
+
+// FLUSHDB. It takes as long as it needs.
+struct FlushRequest {
+  Level level{};
+};
+
 // The patterns of the keys that a client may see; null: all.
 using VisibleKeys = std::shared_ptr<const std::vector<Glob>>;
 
@@ -126,6 +156,7 @@ struct ScanRequest {
   // TORC.SCAN: the reply may end among keys of one hash. SCAN leaves out what no page has room for.
   bool is_exhaustive = false;
   std::optional<std::string> after{};  // as the last reply says
+  std::optional<ValueType> type{};     // of plain values; none: any
 };
 // KEYS: all keys of this pattern, or an error when there are too many to look at.
 struct KeysRequest {
@@ -137,6 +168,40 @@ struct KeysRequest {
 // TORC.HOTKEYS: the keys that this daemon was asked for most in the last second.
 struct HotKeysRequest {
   VisibleKeys visible{};
+};
+
+// What a client can subscribe to.
+enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel };
+
+// Answered with the number of receivers.
+struct PublishRequest {
+  std::shared_ptr<const pb::Publication> publication;
+};
+// For the connection that the request's id names. While it has subscriptions it gets
+// MessageReplies.
+struct SubscribeRequest {
+  enum class Verb : uint8_t {
+    kAdd,
+    kRemove,  // without names: all of this kind
+    kReset,   // removes all of any kind
+    kClose,   // the same, and is not answered
+  } verb;
+  TopicKind kind = TopicKind::kChannel;
+  Protocol protocol = Protocol::kResp2;
+  std::vector<std::string> names{};
+};
+// PUBSUB, about the whole cluster. Answered by a TextReply in RESP.
+struct TopicsRequest {
+  enum class Verb : uint8_t { kList, kCountSubscribers, kCountPatterns } verb;
+  TopicKind kind = TopicKind::kChannel;
+  std::vector<std::string> words{};  // one pattern, or names
+  VisibleKeys visible{};
+};
+
+// CLUSTER. Answered by a TextReply in RESP.
+struct SlotsRequest {
+  enum class Verb : uint8_t { kSlots, kShards, kNodes, kInfo, kMyId } verb;
+  Protocol protocol = Protocol::kResp2;
 };
 
 struct OwnersRequest {
@@ -155,6 +220,15 @@ struct InfoRequest {                    // INFO
   uint64_t memory_bytes = 0;
   std::string read_latencies{};  // Latency::to_string()
   std::string write_latencies{};
+  struct CommandStats {
+    std::string name;
+    uint64_t calls = 0;
+    uint64_t failed_calls = 0;
+    uint64_t microseconds = 0;
+  };
+  std::vector<CommandStats> by_command{};
+  uint64_t hits = 0;
+  uint64_t misses = 0;
 };
 
 struct PlanRequest {
@@ -202,7 +276,24 @@ using Request =
     std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, ScanRequest, KeysRequest,
                  OwnersRequest, RingRequest, SizeRequest, StatusRequest, InfoRequest, TimeRequest,
                  PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
-                 AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest>;
+                 AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest,
+                 TransactionRequest, ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest,
+                 TopicsRequest, SlotsRequest>;
+
+template <typename... Kinds>
+bool is_one_of(const Request& request) {
+  return (std::holds_alternative<Kinds>(request) || ...);
+}
+
+// Null if the request has no steps.
+template <typename MaybeConstRequest>
+auto* command_of(MaybeConstRequest& request) {
+  auto* const atomic = std::get_if<AtomicRequest>(&request);
+  auto* const transaction = std::get_if<TransactionRequest>(&request);
+  return atomic != nullptr        ? &atomic->command
+         : transaction != nullptr ? &transaction->command
+                                  : nullptr;
+}
 
 struct GetReply {
   bool found = false;
@@ -213,7 +304,8 @@ struct GetReply {
   storage::Version version{};  // zero: not known, since the leader of an atomic key has answered
   bool causal = false;         // the value is not in the reply
   bool is_atomic = false;      // a leader has written the key, or has answered
-  uint64_t read_at = 0;        // of a key without a version: this daemon's clock (HLC)
+  ValueType type = ValueType::kString;
+  uint64_t read_at = 0;  // of a key without a version: this daemon's clock (HLC)
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
 };
@@ -245,6 +337,8 @@ struct ScanReply {
   uint64_t cursor = 0;  // 0 without `after`: that was all
   std::vector<std::string> keys;
   std::optional<std::string> after{};  // a key at the cursor: the scan goes on behind it
+  // Of a page, for the Scanner: a transaction holds them, so only a read tells whether they exist.
+  std::vector<std::string> locked{};
 };
 
 struct OwnersReply {
@@ -261,6 +355,16 @@ struct OwnersReply {
 
 struct HotKeysReply {
   std::vector<std::pair<std::string, uint64_t>> keys;  // with requests a second, the hottest first
+};
+
+struct SubscribeReply {
+  std::string text;          // in RESP
+  size_t subscriptions = 0;  // that the connection has now
+};
+// Answers no request: its id only names the connection.
+struct MessageReply {
+  std::shared_ptr<const pb::Publication> publication;
+  std::optional<std::string> pattern{};  // that it has matched
 };
 
 struct IntegerReply {
@@ -294,7 +398,8 @@ inline ErrorReply no_time_error() {
           "a value has a lifetime, and this daemon has heard too few clocks to tell the time"};
 }
 
-using Reply = std::variant<GetReply, CausalReply, PutReply, AtomicReply, ScanReply, OwnersReply,
-                           IntegerReply, TextReply, ErrorReply, LargeReply, HotKeysReply>;
+using Reply =
+    std::variant<GetReply, CausalReply, PutReply, AtomicReply, ScanReply, OwnersReply, IntegerReply,
+                 TextReply, ErrorReply, LargeReply, HotKeysReply, SubscribeReply, MessageReply>;
 
 }  // namespace torc::node

@@ -33,8 +33,15 @@ enum class Rule : uint8_t {
   // Of garbage (storage/garbage.h):
   kPreferBytes,   // of one value, a reader takes the copy that has not shed its bytes
   kPurgeToClaim,  // an atomic key becomes plain only in a second purge
+  // Of transactions (transactions/README.md):
+  kLockBlocksWrites,  // a write does not pass a lock
+  kReadAsksDecision,  // a read under a lock holds only if that transaction has not committed
+  kAbortFirst,        // a lock is taken from a transaction only once it cannot commit any more
+  kOwnLockOnly,       // a value is applied, and a lock removed, only where that very lock stands
+  kKeepDecision,      // a decision stays until all its locks are gone
+  kLockHoldsExpiry,   // a locked key does not expire
 };
-constexpr uint8_t kRules = 23;
+constexpr uint8_t kRules = 29;
 
 class RuleSet {
  public:

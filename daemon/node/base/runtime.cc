@@ -75,7 +75,7 @@ void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict
     const bool is_out_of_time = error->code == ErrorReply::kTimeout && now.at + kNear >= deadline;
     outcomes.has_timeout |= is_out_of_time;
     outcomes.has_quorum_timeout |= is_out_of_time && !is_strict;
-    count_error(reply);
+    if (connection_of(id) != kInnerConnection) count_error(reply);
   }
   if (const auto others = sharers_.empty() ? sharers_.end() : sharers_.find(id);
       others != sharers_.end()) {
@@ -83,11 +83,11 @@ void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict
       Reply shared = reply;
       if (auto* const put = std::get_if<PutReply>(&shared)) put->is_collapsed = true;
       count_error(shared);
-      env.answer(other, std::move(shared));
+      this->reply(other, std::move(shared));
     }
     sharers_.erase(others);
   }
-  env.answer(id, std::move(reply));
+  this->reply(id, std::move(reply));
 }
 
 void Runtime::share_answer(RequestId id, RequestId other) {

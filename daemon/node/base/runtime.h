@@ -13,6 +13,7 @@
 #include "daemon/node/base/conditions.h"
 #include "daemon/node/base/deadlines.h"
 #include "daemon/node/base/env.h"
+#include "daemon/node/base/inner_requests.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/base/node_metrics.h"
 #include "daemon/node/base/parcels.h"
@@ -99,6 +100,12 @@ class Runtime {
   // ---- Clients
 
   Outcomes outcomes{};  // since FlapWatch last took them
+  InnerRequests inner{deadlines};
+  // Hands a reply to whoever has asked: a client, or a part of this Node.
+  void reply(RequestId id, Reply&& reply) {
+    connection_of(id) == kInnerConnection ? inner.on_reply(id, std::move(reply))
+                                          : env.answer(id, std::move(reply));
+  }
   // Answers a client's request for a key, and counts the outcome. A TIMEOUT counts in `outcomes`
   // only near the request's `deadline`: a race of clients can give one at once. `is_strict`: the
   // request needs more than a majority of the owners.

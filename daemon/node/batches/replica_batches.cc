@@ -151,7 +151,7 @@ Found ReplicaBatches::judge(std::string_view engine_key, std::string_view encode
                             uint64_t closed) {
   if (storage::is_bare_value(encoded)) return Found::kCurrent;
   const auto record = storage::RecordView::parse(encoded);
-  if (!record || !record->causal.empty()) return Found::kUnusual;
+  if (!record || !record->causal.empty() || !record->lock.empty()) return Found::kUnusual;
   const uint64_t expires_at = record->expires_at();
   if (expires_at == 0) return Found::kCurrent;
   if (expires_at <= expiry_.floor()) {

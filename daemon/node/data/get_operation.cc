@@ -265,6 +265,7 @@ void GetOperation::choose() {
     fence_ = closed_highest_;
     return restart();
   }
+  if (!RecordView::parse(read_)->lock.empty()) return ask_leader();
   stage_ = Stage::kPlacing;
   for (uint32_t i = 0; i < owner_count(); ++i) {
     if (replies_.failed(i)) placed_.fail(i);
@@ -318,6 +319,7 @@ GetReply reply_to_read(const RecordView& record, const Runtime& runtime,
   reply.found = record.is_live(0);
   reply.causal = record.has_siblings();
   reply.is_atomic = bool{record.ballot};
+  reply.type = record.type;
   reply.expires_at_ms = static_cast<int64_t>(record.expires_at());
   if (reply.expires_at_ms != 0) reply.now_ms = static_cast<int64_t>(expiry.begin_ms().value_or(0));
   return reply;

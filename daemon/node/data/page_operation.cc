@@ -195,6 +195,12 @@ ScanReply PageOperation::join_pages() const {
   const uint64_t now = services().expiry.past_ms();
   for (const auto& [key, known] : records) {
     if (!takes(query_.wanted, known.record.has_siblings())) continue;
+    if (storage::is_reserved(key)) continue;
+    if (!known.record.lock.empty()) {
+      reply.locked.emplace_back(key);
+      continue;
+    }
+    if (query_.type && known.record.type != query_.type) continue;
     if (known.record.is_live(std::max(now, past_ms_))) reply.keys.emplace_back(key);
   }
   return reply;

@@ -24,6 +24,7 @@ struct PageQuery {
   ValueKind wanted = ValueKind::kAny;
   std::vector<NodeId> left_out{};      // owners that are not asked
   std::optional<std::string> after{};  // as in storage::ReadPage
+  std::optional<ValueType> type{};
 };
 
 class PageOperation final : public Operation {

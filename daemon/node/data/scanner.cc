@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "daemon/node/data/locked_keys.h"
 #include "daemon/node/data/request_rules.h"
 #include "storage/key_codec.h"
 
@@ -47,6 +48,7 @@ void Scanner::on_scan(RequestId id, ScanRequest request) {
        .pattern = std::move(request.pattern),
        .level = request.level,
        .wanted = request.wanted,
+       .type = request.type,
        .visible = std::move(request.visible),
        .is_exhaustive = request.is_exhaustive,
        .begin = request.cursor,
@@ -128,7 +130,8 @@ void Scanner::read_on(uint32_t number, Call& call) {
                             .keys_max = call.count - call.looked_at,
                             .level = call.level,
                             .wanted = call.wanted,
-                            .after = i == 0 ? call.after : std::nullopt});
+                            .after = i == 0 ? call.after : std::nullopt,
+                            .type = call.type});
   }
 }
 
@@ -195,7 +198,8 @@ Scanner::Next Scanner::take_pages(Call& call) {
       if (call.wants_all || call.cursor == call.begin) return finish(call, *reply);
       return finish(call, ScanReply{call.cursor, std::move(call.keys)});
     }
-    const std::optional<uint64_t> page_steps = take_keys(call, page->keys);
+    std::optional<uint64_t> page_steps = take_keys(call, page->keys, call.keys);
+    if (page_steps && !take_keys(call, page->locked, call.locked)) page_steps.reset();
     const uint64_t taken = page_steps.value_or(kUserStepsMax);
     steps += taken;
     if (call.steps >= kStepsOfTurn) steps_.take(taken, kStepsPerSecond, runtime_.now.at);
@@ -224,7 +228,8 @@ Scanner::Next Scanner::take_pages(Call& call) {
   return end_batch(call);
 }
 
-std::optional<uint64_t> Scanner::take_keys(Call& call, std::vector<std::string>& keys) {
+std::optional<uint64_t> Scanner::take_keys(Call& call, std::vector<std::string>& keys,
+                                           std::vector<std::string>& kept) {
   uint64_t steps = 0;
   uint64_t user_steps = 0;
   for (std::string& key : keys) {
@@ -235,7 +240,7 @@ std::optional<uint64_t> Scanner::take_keys(Call& call, std::vector<std::string>&
     if (!is_visible || !call.glob->matches(key, steps)) continue;
     call.found_bytes += key.size() + sizeof(std::string);
     found_bytes_ += key.size() + sizeof(std::string);
-    call.keys.push_back(std::move(key));
+    kept.push_back(std::move(key));
   }
   return steps + user_steps;
 }
@@ -276,7 +281,12 @@ Scanner::Next Scanner::finish(Call& call, Reply reply) {
   runtime_.deadlines.cancel(std::exchange(call.timer, 0));
   found_bytes_ -= call.found_bytes;
   runtime_.count_error(reply);
-  runtime_.env.answer(call.client, std::move(reply));
+  if (auto* const found = std::get_if<ScanReply>(&reply);
+      found != nullptr && !call.locked.empty()) {
+    answer_with_locked(runtime_, call.client, std::move(*found), call.locked, call.type);
+  } else {
+    runtime_.reply(call.client, std::move(reply));
+  }
   return Next::kNothing;
 }
 

@@ -65,6 +65,7 @@ class Scanner final : public Part {
     std::optional<Glob> glob{};  // the pattern, once the call has begun
     Level level{};
     ValueKind wanted = ValueKind::kAny;
+    std::optional<ValueType> type{};
     VisibleKeys visible{};
     bool is_exhaustive = false;
     // Its level is above a majority, so it can wait for a silent owner. Such calls leave half of
@@ -79,7 +80,8 @@ class Scanner final : public Part {
     std::optional<std::string> after{};  // a key at `begin`, until the page behind it has come
     uint32_t looked_at = 0;
     std::vector<std::string> keys{};
-    size_t found_bytes = 0;  // of the keys
+    std::vector<std::string> locked{};  // as in ScanReply
+    size_t found_bytes = 0;             // of the keys
 
     uint32_t batch = 1;                         // partitions to read at once
     uint32_t batch_max = 1;                     // see kBatchGrowth
@@ -99,7 +101,8 @@ class Scanner final : public Part {
   // Takes in pages of the batch, for one turn.
   Next take_pages(Call& call);
   // Keeps those that are wanted, and returns the steps; nullopt: they are too many.
-  std::optional<uint64_t> take_keys(Call& call, std::vector<std::string>& keys);
+  std::optional<uint64_t> take_keys(Call& call, std::vector<std::string>& keys,
+                                    std::vector<std::string>& kept);
   // The page has ended behind this key, and more of its position may follow.
   Next finish_behind(Call& call, std::string key);
   Next end_batch(Call& call);

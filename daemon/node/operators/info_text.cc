@@ -14,13 +14,14 @@ class InfoWriter {
  public:
   explicit InfoWriter(const std::vector<std::string>& wanted) : wanted_(wanted) {}
 
-  void section(std::string_view name) {
+  void section(std::string_view name, bool is_default = true) {
     std::string small(name);
     for (char& c : small) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
     const auto is_wanted = [&](const std::string& one) {
-      return one == small || one == "all" || one == "everything" || one == "default";
+      return one == small || one == "all" || one == "everything" ||
+             (one == "default" && is_default);
     };
-    shown_ = wanted_.empty() || std::ranges::any_of(wanted_, is_wanted);
+    shown_ = (wanted_.empty() && is_default) || std::ranges::any_of(wanted_, is_wanted);
     if (!shown_) return;
     text_ += text_.empty() ? "# " : "\r\n# ";
     text_ += name;
@@ -83,6 +84,10 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.section("Stats");
   out.field("total_connections_received", request.clients_accepted);
   out.field("total_commands_processed", request.commands);
+  out.field("keyspace_hits", request.hits);
+  out.field("keyspace_misses", request.misses);
+  out.field("expired_keys", metrics.expired_records);
+  out.field("evicted_keys", 0);
   out.field("torc_gets", metrics.gets);
   out.field("torc_puts", metrics.puts);
   out.field("torc_unavailable", metrics.unavailable);
@@ -102,8 +107,17 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.field("role", "master");
   out.field("connected_slaves", 0);
 
+  out.section("Commandstats", false);
+  for (const InfoRequest::CommandStats& command : request.by_command) {
+    out.field("cmdstat_" + command.name,
+              "calls=" + std::to_string(command.calls) +
+                  ",usec=" + std::to_string(command.microseconds) +
+                  ",usec_per_call=" + std::to_string(command.microseconds / command.calls) +
+                  ".00,rejected_calls=0,failed_calls=" + std::to_string(command.failed_calls));
+  }
+
   out.section("Cluster");
-  out.field("cluster_enabled", 0);
+  out.field("cluster_enabled", 1);  // some clients of a Redis Cluster look for it
   out.field("torc_expiry_lead_ms", time.expiry_lead_ms());
   out.field("torc_name", runtime.config.name);
   out.field("torc_id", cluster.self.to_string());

@@ -139,6 +139,7 @@ void DigestDesk::purge(Task& task, storage::PurgeRecords found) {
   if (!owns(task.epoch, task.partition)) return finish(task, pb::DigestReply::REFUSED);
   task.purged_to = found.next;
   task.purged_records = found.records;
+  task.expired_records = found.expired;
   found.is_disk_low = disk_.is_disk_low;
   found.leaves_claims = found.in_bulk && runtime_.keeps(Rule::kPurgeToClaim);
   fence_.note_purge(task.partition);
@@ -147,6 +148,7 @@ void DigestDesk::purge(Task& task, storage::PurgeRecords found) {
 
 void DigestDesk::on_purged(const Task& task) {
   runtime_.metrics.purged_records += task.purged_records;
+  runtime_.metrics.expired_records += task.expired_records;
   remembered_[task.partition].is_valid = false;
   if (task.purged_to < storage::kPositionsEnd) return read_on(task, task.purged_to);
   finish(task, pb::DigestReply::PURGED);

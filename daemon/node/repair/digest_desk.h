@@ -57,9 +57,10 @@ class DigestDesk final : public Part {
     uint32_t writes = 0;  // of the partition, when it began
     storage::PartitionDigest digest{};
     storage::PurgeMark swept{};
-    bool has_old = true;          // the digest was read under this mark
-    uint64_t purged_to = 0;       // the position behind the piece that is being purged
-    uint64_t purged_records = 0;  // in that piece
+    bool has_old = true;           // the digest was read under this mark
+    uint64_t purged_to = 0;        // the position behind the piece that is being purged
+    uint64_t purged_records = 0;   // in that piece
+    uint64_t expired_records = 0;  // of these
   };
   // Of one leaf.
   struct Remembered {

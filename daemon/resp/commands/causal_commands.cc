@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "daemon/resp/commands/handlers.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 namespace {

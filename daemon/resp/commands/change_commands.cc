@@ -6,7 +6,7 @@
 
 #include "daemon/input/quantity.h"
 #include "daemon/resp/commands/handlers.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp::handlers {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "daemon/resp/commands/handlers.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 namespace {
@@ -43,8 +43,8 @@ void request_login(std::string_view user, std::string_view password, const Conne
                   .name = std::nullopt};
 }
 
-// The fields of Redis 7.0 in their order, and the two of CLIENT SETINFO. Those about subscriptions
-// and tracking, which torc does not have, say that there are none.
+// The fields of Redis 7.0 in their order, and the two of CLIENT SETINFO. `sub` counts subscriptions
+// of all kinds.
 std::string description(const Arguments& arguments, const Connection& connection) {
   const Usage usage = connection.usage();
   const Transaction& transaction = connection.transaction;
@@ -61,7 +61,7 @@ std::string description(const Arguments& arguments, const Connection& connection
       {"idle", "0"},
       {"flags", transaction.is_open ? "x" : "N"},
       {"db", "0"},
-      {"sub", "0"},
+      {"sub", to_string(connection.subscriptions)},
       {"psub", "0"},
       {"ssub", "0"},
       {"multi", transaction.is_open ? to_string(transaction.answers.size() + 1) : "-1"},
@@ -112,6 +112,11 @@ void ping(const Arguments& arguments, Connection& connection, Action& action) {
   if (arguments.size() > 2) {
     return writer.error("ERR wrong number of arguments for 'ping' command");
   }
+  if (connection.is_listening()) {
+    writer.array(2);
+    writer.bulk("pong");
+    return writer.bulk(arguments.size() == 2 ? arguments[1] : "");
+  }
   if (arguments.size() == 2) return writer.bulk(arguments[1]);
   writer.simple("PONG");
 }
@@ -126,6 +131,7 @@ void quit(const Arguments&, Connection& connection, Action& action) {
 }
 
 void reset(const Arguments&, Connection& connection, Action& action) {
+  const bool has_subscriptions = connection.subscriptions > 0;
   connection = Connection{.info = std::move(connection.info),
                           .usage = std::move(connection.usage),
                           .protocol = Protocol::kResp2,
@@ -134,7 +140,9 @@ void reset(const Arguments&, Connection& connection, Action& action) {
                           .write_level = {},
                           .transaction = {},
                           .user = nullptr};
-  ReplyWriter(action.answer, connection.protocol).simple("RESET");
+  if (!has_subscriptions) return ReplyWriter(action.answer, connection.protocol).simple("RESET");
+  request(node::SubscribeRequest{node::SubscribeRequest::Verb::kReset}, Rendering::kReply, action);
+  action.is_barrier = true;
 }
 
 void select(const Arguments& arguments, Connection& connection, Action& action) {

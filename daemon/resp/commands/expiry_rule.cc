@@ -8,7 +8,7 @@ bool ExpiryRule::allows(const node::GetReply& read, const node::PutRequest& put)
   if (if_some && !expires) return false;
   if (!if_later && !if_earlier) return true;
   if (!expires) return if_earlier;
-  // The sum cannot overflow: see kExpiryMsMax.
+  // The sum cannot overflow: see node::kExpiryMsMax.
   const int64_t at_ms = put.expires_at_ms ? *put.expires_at_ms : read.now_ms + *put.expires_in_ms;
   return if_later ? at_ms > read.expires_at_ms : at_ms < read.expires_at_ms;
 }

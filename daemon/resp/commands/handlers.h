@@ -3,6 +3,7 @@
 // interpret() only.
 #pragma once
 
+#include "daemon/node/values/step_options.h"
 #include "daemon/resp/action.h"
 #include "daemon/resp/connection.h"
 #include "daemon/resp/parser.h"
@@ -26,7 +27,6 @@ TORC_HANDLER(get);
 TORC_HANDLER(getrange);
 TORC_HANDLER(set);
 TORC_HANDLER(setex);
-TORC_HANDLER(psetex);
 TORC_HANDLER(strlen);
 TORC_HANDLER(type);
 TORC_HANDLER(del);
@@ -34,10 +34,7 @@ TORC_HANDLER(exists);
 TORC_HANDLER(mget);
 TORC_HANDLER(mset);
 // atomic_commands.cc
-TORC_HANDLER(incr);
-TORC_HANDLER(decr);
-TORC_HANDLER(incrby);
-TORC_HANDLER(decrby);
+TORC_HANDLER(add);
 TORC_HANDLER(incrbyfloat);
 TORC_HANDLER(append);
 TORC_HANDLER(setrange);
@@ -45,6 +42,17 @@ TORC_HANDLER(setnx);
 TORC_HANDLER(getset);
 TORC_HANDLER(getdel);
 TORC_HANDLER(delifeq);
+// value_commands.cc
+TORC_HANDLER(call);
+TORC_HANDLER(eval);
+TORC_HANDLER(script);
+// pubsub_commands.cc
+TORC_HANDLER(publish);
+TORC_HANDLER(subscribe);
+TORC_HANDLER(pubsub);
+// cluster_commands.cc
+TORC_HANDLER(cluster);
+TORC_HANDLER(accept);
 // transaction_commands.cc
 TORC_HANDLER(multi);
 TORC_HANDLER(exec);
@@ -53,12 +61,8 @@ TORC_HANDLER(watch);
 TORC_HANDLER(unwatch);
 // expiry_commands.cc
 TORC_HANDLER(expire);
-TORC_HANDLER(expireat);
 TORC_HANDLER(expiretime);
 TORC_HANDLER(getex);
-TORC_HANDLER(persist);
-TORC_HANDLER(pexpire);
-TORC_HANDLER(pexpireat);
 TORC_HANDLER(pexpiretime);
 TORC_HANDLER(pttl);
 TORC_HANDLER(ttl);
@@ -67,6 +71,7 @@ TORC_HANDLER(keys);
 TORC_HANDLER(scan);
 TORC_HANDLER(scan_all);
 TORC_HANDLER(hot_keys);
+TORC_HANDLER(flush);
 // connection_commands.cc
 TORC_HANDLER(ping);
 TORC_HANDLER(echo);
@@ -117,7 +122,17 @@ void request_get(std::string_view key, node::Level level, Rendering rendering, A
                  node::ValueKind wanted = node::ValueKind::kPlain);
 void request_put(node::PutRequest put, Rendering rendering, Action& action);
 void request_read_then_write(Pipeline::ReadThenWrite command, Rendering rendering, Action& action);
-void request_step(std::string_view key, pb::AtomicStep step, Rendering rendering,
+void request_step(std::string_view key, node::ParsedStep step, Rendering rendering,
                   const Connection& connection, Action& action);
+// The command of node/values/command_table.h as one step, however many keys it has.
+void request_call(const Arguments& arguments, Connection& connection, Action& action);
+void request(node::Request asked, Rendering rendering, Action& action);
+
+// The plain write that does what the step does, if that has no condition.
+node::PutRequest put_of(std::string_view key, pb::AtomicStep step, const Connection& connection);
+// An integer, or the action holds the error.
+std::optional<int64_t> parse_number(std::string_view text, Action& action);
+// The patterns of the keys, and channels, that the user may see.
+node::VisibleKeys keys_of(const UserPtr& user);
 
 }  // namespace torc::resp

@@ -8,54 +8,15 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/values/numbers.h"
 #include "daemon/resp/atomic_form.h"
 #include "daemon/resp/commands.h"
-#include "daemon/resp/commands/expiry_option.h"
 #include "daemon/resp/commands/handlers.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
+#include "storage/key_codec.h"
 
 namespace torc::resp {
 namespace {
-
-// The options of SET.
-struct SetOptions {
-  ExpiryOption expiry;
-  bool get = false;
-  pb::AtomicStep::Condition condition = pb::AtomicStep::ALWAYS;
-  std::string_view expected{};  // of IFEQ
-};
-
-// NX, XX or IFEQ and a value. Takes argument number `i` and moves `i` to its last part; false when
-// it is none of these, or does not go with the one before.
-bool take_condition(const Arguments& arguments, size_t& i, SetOptions& options) {
-  const std::string_view word = arguments[i];
-  const auto condition = equals_word(word, "NX")     ? pb::AtomicStep::ABSENT
-                         : equals_word(word, "XX")   ? pb::AtomicStep::PRESENT
-                         : equals_word(word, "IFEQ") ? pb::AtomicStep::EQUAL
-                                                     : pb::AtomicStep::ALWAYS;
-  if (condition == pb::AtomicStep::ALWAYS) return false;
-  if (options.condition != pb::AtomicStep::ALWAYS && options.condition != condition) return false;
-  options.condition = condition;
-  if (condition != pb::AtomicStep::EQUAL) return true;
-  if (i + 1 == arguments.size()) return false;
-  options.expected = arguments[++i];
-  return true;
-}
-
-// Returns nothing if the action holds an error.
-std::optional<SetOptions> parse_set_options(const Arguments& arguments, Action& action) {
-  SetOptions options;
-  for (size_t i = 3; i < arguments.size(); ++i) {
-    if (equals_word(arguments[i], "GET")) {
-      options.get = true;
-    } else if (!take_condition(arguments, i, options) &&
-               (!options.expiry.take(arguments, i) || options.expiry.word == "PERSIST")) {
-      answer_error("ERR syntax error", action);
-      return std::nullopt;
-    }
-  }
-  return options;
-}
 
 void request_each_key(Rendering part, Rendering end, Action::Part request, Action& action) {
   action.kind = Action::Kind::kEachKey;
@@ -97,19 +58,6 @@ bool check_keys(const Arguments& arguments, size_t stride, Action& action) {
   return true;
 }
 
-void request_set_expiring(const Arguments& arguments, int64_t unit_ms, std::string_view name,
-                          const Connection& connection, Action& action) {
-  if (!check_key(arguments[1], action) || !check_value(arguments[3], action)) return;
-  const std::optional<int64_t> ms = parse_expiry(arguments[2], unit_ms, name, action);
-  if (!ms) return;
-  request_put({.key = std::string(arguments[1]),
-               .value = std::string(arguments[3]),
-               .expires_in_ms = ms,
-               .expires_at_ms = std::nullopt,
-               .level = connection.write_level},
-              Rendering::kOk, action);
-}
-
 // Of a read that decides what is written. One owner with a wrong time must not make a majority
 // store a key that has expired.
 node::Level read_level_before(node::Level write, node::Level read) {
@@ -123,6 +71,10 @@ node::Level read_level_before(node::Level write, node::Level read) {
 }  // namespace
 
 bool check_key(std::string_view key, Action& action) {
+  if (storage::is_reserved(key)) {
+    answer_refusal("ERR keys that begin so are reserved for torc itself", action);
+    return false;
+  }
   if (key.size() <= node::kKeyBytesMax) return true;
   answer_refusal("TOOBIG key of " + std::to_string(key.size()) + " bytes, at most " +
                      std::to_string(node::kKeyBytesMax),
@@ -138,6 +90,28 @@ bool check_value(std::string_view value, Action& action, size_t other_bytes) {
                      std::to_string(node::kValueBytesMax),
                  action);
   return false;
+}
+
+std::optional<int64_t> parse_number(std::string_view text, Action& action) {
+  const std::optional<int64_t> number = parse_integer(text);
+  if (!number) answer_error(node::kNotAnInteger, action);
+  return number;
+}
+
+node::PutRequest put_of(std::string_view key, pb::AtomicStep step, const Connection& connection) {
+  node::PutRequest put;
+  put.key = key;
+  put.value = std::move(*step.mutable_value());
+  put.level = connection.write_level;
+  if (step.has_expires_in_ms()) put.expires_in_ms = step.expires_in_ms();
+  if (step.has_expires_at_ms()) put.expires_at_ms = step.expires_at_ms();
+  return put;
+}
+
+void request(node::Request asked, Rendering rendering, Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = rendering;
+  action.request = std::move(asked);
 }
 
 void request_get(std::string_view key, node::Level level, Rendering rendering, Action& action,
@@ -181,6 +155,8 @@ bool name_next_keys(const Arguments& arguments, Action& action) {
 node::Request part_request(const Action& action, const Arguments& arguments, size_t part,
                            const Connection& connection) {
   const size_t i = action.keys[part];
+  if (action.part == Action::Part::kWatch)
+    return node::GetRequest{std::string(arguments[i]), {}, node::ValueKind::kAny};
   if (action.part == Action::Part::kGet) {
     const bool counts_only = action.rendering == Rendering::kPartFound;
     return as_its_level_wants(
@@ -222,34 +198,29 @@ void type(const Arguments& arguments, Connection& connection, Action& action) {
 
 void set(const Arguments& arguments, Connection& connection, Action& action) {
   if (!check_key(arguments[1], action) || !check_value(arguments[2], action)) return;
-  const std::optional<SetOptions> options = parse_set_options(arguments, action);
-  if (!options) return;
-  node::PutRequest put;
-  if (!options->expiry.apply("set", put, action)) return;
-  put.key = arguments[1];
-  put.value = arguments[2];
-  put.level = connection.write_level;
-  const bool keeps_expiry = options->expiry.word == "KEEPTTL";
-  if (options->get || options->condition != pb::AtomicStep::ALWAYS) {
-    if (!check_value(options->expected, action, arguments[2].size())) return;
-    pb::AtomicStep step = std::move(*atomic_form(std::move(put))->command.mutable_steps(0));
-    step.set_condition(options->condition);
-    step.set_expected(std::string(options->expected));
-    step.set_wants_value(options->get);
-    if (keeps_expiry) step.set_keeps_expiry(true);
-    return request_step(arguments[1], std::move(step),
-                        options->get ? Rendering::kValue : Rendering::kOk, connection, action);
+  if (arguments.size() == 3) {
+    node::PutRequest put;
+    put.key = arguments[1];
+    put.value = arguments[2];
+    put.level = connection.write_level;
+    return request_put(std::move(put), Rendering::kOk, action);
   }
+  node::ParsedStep step = node::parse_set(arguments);
+  if (!step || step->wants_value() || step->condition() != pb::AtomicStep::ALWAYS) {
+    const Rendering rendering = step && step->wants_value() ? Rendering::kValue : Rendering::kOk;
+    return request_step(arguments[1], std::move(step), rendering, connection, action);
+  }
+  const bool keeps_expiry = step->keeps_expiry();
+  node::PutRequest put = put_of(arguments[1], *std::move(step), connection);
   if (!keeps_expiry) return request_put(std::move(put), Rendering::kOk, action);
   request_read_then_write({{}, connection.read_level, std::move(put)}, Rendering::kOk, action);
 }
 
 void setex(const Arguments& arguments, Connection& connection, Action& action) {
-  request_set_expiring(arguments, 1000, "setex", connection, action);
-}
-
-void psetex(const Arguments& arguments, Connection& connection, Action& action) {
-  request_set_expiring(arguments, 1, "psetex", connection, action);
+  if (!check_key(arguments[1], action) || !check_value(arguments[3], action)) return;
+  node::ParsedStep step = node::parse_setex(arguments);
+  if (!step) return answer_error(step.error(), action);
+  request_put(put_of(arguments[1], *std::move(step), connection), Rendering::kOk, action);
 }
 
 void del(const Arguments& arguments, Connection&, Action& action) {

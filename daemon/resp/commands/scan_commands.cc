@@ -1,4 +1,4 @@
-// The commands that list keys.
+// The commands on all keys.
 #include <algorithm>
 #include <charconv>
 #include <limits>
@@ -7,9 +7,9 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/resp/commands/expiry_option.h"
 #include "daemon/resp/commands/handlers.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
+#include "storage/collection.h"
 
 namespace torc::resp {
 namespace {
@@ -19,10 +19,6 @@ std::optional<uint64_t> parse_cursor(std::string_view text) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
   return cursor;
-}
-
-node::VisibleKeys keys_of(const UserPtr& user) {
-  return user && !user->may_use_all() ? node::VisibleKeys(user, &user->keys) : nullptr;
 }
 
 // The cursor of an exhaustive scan is a number, or a number, a colon and a key.
@@ -52,7 +48,8 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
       request.pattern = arguments[i + 1];
     } else if (has_value && equals_word(arguments[i], "TYPE")) {
       const bool is_causal = equals_word(arguments[i + 1], "CAUSAL");
-      has_type = is_causal || equals_word(arguments[i + 1], "STRING");
+      request.type = storage::type_named(lower_case(arguments[i + 1]));
+      has_type = is_causal || request.type;
       request.wanted = is_causal ? node::ValueKind::kCausal : node::ValueKind::kPlain;
     } else {
       return answer_error("ERR syntax error", action);
@@ -71,7 +68,21 @@ void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& conn
 
 }  // namespace
 
+node::VisibleKeys keys_of(const UserPtr& user) {
+  return user && !user->may_use_all() ? node::VisibleKeys(user, &user->keys) : nullptr;
+}
+
 namespace handlers {
+
+void flush(const Arguments& arguments, Connection& connection, Action& action) {
+  const bool has_mode = arguments.size() == 2 &&
+                        (equals_word(arguments[1], "SYNC") || equals_word(arguments[1], "ASYNC"));
+  if (arguments.size() > 1 && !has_mode) return answer_error("ERR syntax error", action);
+  const bool is_linear = connection.write_level.kind == node::Level::kLinear;
+  request(node::FlushRequest{is_linear ? node::Level() : connection.write_level}, Rendering::kOk,
+          action);
+  action.is_barrier = true;
+}
 
 void scan(const Arguments& arguments, Connection& connection, Action& action) {
   begin_scan(arguments, false, connection, action);

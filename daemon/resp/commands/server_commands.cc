@@ -8,7 +8,7 @@
 #include "daemon/node/base/glob.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 namespace {
@@ -48,30 +48,26 @@ void write_set(std::string_view words, ReplyWriter& writer) {
 
 // As Redis's ACL names them.
 std::string categories_of(const Command& command) {
-  const auto is_among = [name = " " + std::string(command.name) + " "](std::string_view names) {
-    return names.contains(name);
-  };
-  const bool is_keyspace = is_among(
-      " DBSIZE DEL EXISTS EXPIRE EXPIREAT EXPIRETIME KEYS PERSIST PEXPIRE PEXPIREAT PEXPIRETIME"
-      " PTTL SCAN TORC.DEL TORC.OWNERS TORC.SCAN TTL TYPE UNLINK ");
-  const bool is_transaction = is_among(" DISCARD EXEC MULTI UNWATCH WATCH ");
   const bool is_admin = command.flags.starts_with("admin");
-  std::string words = is_keyspace ? "@keyspace " : "";
-  if (command.flags.starts_with("readonly")) words += "@read ";
-  if (command.flags.starts_with("write")) words += "@write ";
-  if (command.first_key != 0 && !is_keyspace && !is_transaction) words += "@string ";
+  const std::string group = command.group.empty() ? "" : "@" + std::string(command.group) + " ";
+  std::string words = command.group == "keyspace" ? group : "";
+  if (command.reads()) words += "@read ";
+  if (command.writes()) words += "@write ";
+  const bool is_last = command.group == "connection" || command.group == "transaction" ||
+                       command.group == "scripting";
+  if (command.group != "keyspace" && !is_last) words += group;
   if (is_admin) words += "@admin ";
   words += command.flags.contains("fast") ? "@fast" : "@slow";
-  if (is_admin || is_among(" INFO KEYS ")) words += " @dangerous";
-  if (is_among(" AUTH CLIENT COMMAND ECHO HELLO PING QUIT RESET SELECT TORC.CONSISTENCY "))
-    words += " @connection";
-  if (is_transaction) words += " @transaction";
+  if (is_admin || command.name == "INFO" || command.name == "KEYS" ||
+      command.handler == handlers::flush)
+    words += " @dangerous";
+  if (is_last) words += " @" + std::string(command.group);
   return words;
 }
 
 // The positions of the keys once more, in the form of Redis 7.
 void write_key_specs(const Command& command, ReplyWriter& writer) {
-  if (command.first_key == 0) return writer.set(0);
+  const node::KeyPlaces& keys = command.keys;
   const auto begin_part = [&](std::string_view name, std::string_view type, size_t fields) {
     writer.bulk(name);
     writer.map(2);
@@ -84,26 +80,52 @@ void write_key_specs(const Command& command, ReplyWriter& writer) {
     writer.bulk(name);
     writer.integer(value);
   };
-  writer.set(1);
-  writer.map(3);
-  writer.bulk("flags");
-  write_set(command.flags.starts_with("write") ? "RW" : "RO", writer);
-  begin_part("begin_search", "index", 1);
-  field("index", command.first_key);
-  begin_part("find_keys", "range", 3);
-  field("lastkey", command.last_key < 0 ? command.last_key : command.last_key - command.first_key);
-  field("keystep", command.key_step);
-  field("limit", 0);
+  const auto begin_spec = [&](int index, std::string_view type) {
+    writer.map(3);
+    writer.bulk("flags");
+    write_set(command.reads() ? "RO" : "RW", writer);
+    begin_part("begin_search", "index", 1);
+    field("index", index);
+    begin_part("find_keys", type, 3);
+  };
+  writer.set((keys.first != 0 ? 1 : 0) + (keys.count_at != 0 ? 1 : 0));
+  if (keys.first != 0) {
+    begin_spec(keys.first, "range");
+    field("lastkey", keys.last < 0 ? keys.last : keys.last - keys.first);
+    field("keystep", keys.step);
+    field("limit", 0);
+  }
+  if (keys.count_at != 0) {
+    begin_spec(keys.count_at, "keynum");
+    field("keynumidx", 0);
+    field("firstkey", 1);
+    field("keystep", 1);
+  }
+}
+
+// COMMAND GETKEYS, by which cluster clients route a command whose keys are counted.
+void answer_keys(const Arguments& arguments, ReplyWriter& writer, Action& action) {
+  if (arguments.size() < 3) return answer_wrong_arity("command|getkeys", action);
+  const Command* const command = find_command(arguments[2]);
+  if (command == nullptr) return answer_error("ERR Invalid command specified", action);
+  if (!command->has_keys()) return answer_error("ERR The command has no key arguments", action);
+  const Arguments words = arguments.from(2);
+  if (!command->takes(words.size()))
+    return answer_error("ERR Invalid number of arguments specified for command", action);
+  const std::vector<size_t> places = command->keys_in(words);
+  writer.array(places.size());
+  for (const size_t place : places) writer.bulk(words[place]);
 }
 
 void write_command(const Command& command, ReplyWriter& writer) {
   writer.array(10);
   write_lower(command.name, writer);
   writer.integer(command.arity);
-  write_set(command.flags, writer);
-  writer.integer(command.first_key);
-  writer.integer(command.last_key);
-  writer.integer(command.key_step);
+  write_set(std::string(command.flags) + (command.keys.count_at != 0 ? " movablekeys" : ""),
+            writer);
+  writer.integer(command.keys.first);
+  writer.integer(command.keys.last);
+  writer.integer(command.keys.step);
   write_set(categories_of(command), writer);
   writer.set(0);  // tips for the clients of a Redis Cluster
   write_key_specs(command, writer);
@@ -150,6 +172,7 @@ void command(const Arguments& arguments, Connection& connection, Action& action)
     if (arguments.size() > 2) return answer_wrong_arity("command|count", action);
     return writer.integer(static_cast<int64_t>(commands().size()));
   }
+  if (equals_word(what, "GETKEYS")) return answer_keys(arguments, writer, action);
   if (equals_word(what, "DOCS")) return answer_docs(arguments, writer);
   if (equals_word(what, "LIST") && arguments.size() == 2) {
     writer.array(commands().size());
@@ -158,7 +181,7 @@ void command(const Arguments& arguments, Connection& connection, Action& action)
   }
   if (!equals_word(what, "INFO")) {
     return answer_refusal("ERR unknown subcommand '" + escaped(what, 64) +
-                              "': torc knows COMMAND COUNT DOCS INFO LIST",
+                              "': torc knows COMMAND COUNT DOCS GETKEYS INFO LIST",
                           action);
   }
   if (arguments.size() == 2) return write_commands(writer);

@@ -3,8 +3,11 @@
 #include <string>
 #include <utility>
 
+#include "daemon/resp/atomic_form.h"
 #include "daemon/resp/commands/handlers.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
+#include "storage/collection.h"
+#include "storage/hlc.h"
 
 namespace torc::resp {
 namespace {
@@ -118,11 +121,19 @@ void get_at(const Arguments& arguments, Connection& connection, Action& action) 
               action);
 }
 
-// [LEVEL l] [PXAT ms] [AT ms]
+// [LEVEL l] [PXAT ms] [AT ms] [TYPE t]
 void set_at(const Arguments& arguments, Connection& connection, Action& action) {
+  node::ValueType type = node::ValueType::kString;
   node::PutRequest put;
   put.level = connection.write_level;
   for (size_t i = 3; i < arguments.size(); i += 2) {
+    if (i + 1 < arguments.size() && equals_word(arguments[i], "TYPE")) {
+      const auto named = storage::type_named(lower_case(arguments[i + 1]));
+      if (!named || !storage::is_well_formed(*named, arguments[2]))
+        return answer_error("ERR the value is not one of this type, as a backup holds it", action);
+      type = *named;
+      continue;
+    }
     const bool is_expiry = equals_word(arguments[i], "PXAT");
     if (i + 1 == arguments.size() ||
         (!is_expiry && !equals_word(arguments[i], "AT") && !equals_word(arguments[i], "LEVEL"))) {
@@ -148,7 +159,13 @@ void set_at(const Arguments& arguments, Connection& connection, Action& action) 
     return answer_error("ERR a write at the level 'linear' is made now, not AT another time",
                         action);
   }
-  request_put(std::move(put), Rendering::kKept, action);
+  if (type == node::ValueType::kString)
+    return request_put(std::move(put), Rendering::kKept, action);
+  const int64_t written_at_ms = std::exchange(put.written_at_ms, {}).value_or(0);
+  node::AtomicRequest atomic = *atomic_form(std::move(put));
+  atomic.command.mutable_steps(0)->set_type(std::to_underlying(type));
+  atomic.command.set_kept_hlc(storage::Hlc::from_ms(written_at_ms));
+  request(std::move(atomic), Rendering::kKept, action);
 }
 
 void del_at(const Arguments& arguments, Connection& connection, Action& action) {

@@ -6,23 +6,24 @@
 #include "daemon/resp/atomic_form.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp {
 namespace {
 
-// What a handler has asked for, if that is one step on one key. The step's outcome is rendered as
-// the action then says.
-std::optional<node::AtomicRequest> step_of(const Arguments& arguments, const Connection& connection,
-                                           Action& action) {
+// What a handler has asked for, if that is one step. The step's outcome is rendered as the action
+// then says.
+std::optional<node::Request> step_of(const Arguments& arguments, const Connection& connection,
+                                     Action& action) {
   switch (action.kind) {
     case Action::Kind::kRequest:
+      if (std::holds_alternative<node::TransactionRequest>(action.request))
+        return std::move(action.request);
       return atomic_form(std::move(action.request));
     case Action::Kind::kReadThenWrite:
       return atomic_form(std::move(action.read_then_write), action.rendering);
     case Action::Kind::kEachKey:
       name_next_keys(arguments, action);
-      if (action.keys.size() > 1 || action.next_key < arguments.size()) return std::nullopt;
       action.rendering = action.end == Rendering::kEndCount    ? Rendering::kExisted
                          : action.end == Rendering::kEndValues ? Rendering::kOneValue
                                                                : Rendering::kOk;
@@ -30,6 +31,20 @@ std::optional<node::AtomicRequest> step_of(const Arguments& arguments, const Con
     default:
       return std::nullopt;
   }
+}
+
+// Whether MGET, DEL or the like stands for more than one simple step.
+bool has_several_parts(const Arguments& arguments, Action& action) {
+  const bool are_several = name_next_keys(arguments, action) &&
+                           (action.keys.size() > 1 || action.next_key < arguments.size());
+  action.next_key = 1;
+  return are_several;
+}
+
+bool is_backdated(const node::Request& request) {
+  const auto* const put = std::get_if<node::PutRequest>(&request);
+  const pb::AtomicCommand* const command = node::command_of(request);
+  return (put != nullptr && put->written_at_ms) || (command != nullptr && command->kept_hlc() != 0);
 }
 
 // It only describes the daemon or the cluster, so it need not be a part of the atomic step.
@@ -47,7 +62,12 @@ void prepare_queued(const Command& command, const Arguments& arguments, Connecti
   if (command.handler == handlers::hello || command.handler == handlers::consistency) return;
   // EXEC looks at the watched key before it runs anything.
   if (command.handler == handlers::unwatch) return answer_ok(connection, action);
-  if (command.handler != handlers::client) return command.handler(arguments, connection, action);
+  if (command.handler != handlers::client) {
+    command.handler(arguments, connection, action);
+    if (action.kind == Action::Kind::kEachKey && has_several_parts(arguments, action))
+      request_call(arguments, connection, action);
+    return;
+  }
 
   Transaction& transaction = connection.transaction;
   ClientNames before = connection.names;
@@ -55,27 +75,25 @@ void prepare_queued(const Command& command, const Arguments& arguments, Connecti
   command.handler(arguments, connection, action);
   transaction.names = std::exchange(connection.names, std::move(before));
   // The names change when EXEC arrives, before it is known whether the watched key has changed.
-  if (transaction.command.is_watched() && *transaction.names != connection.names)
+  if (transaction.watches_any() && *transaction.names != connection.names)
     transaction.refuse(": after WATCH, it cannot change the names of the connection");
 }
 
 void queue(const Command& command, const Arguments& arguments, Connection& connection,
            Action& action) {
   Transaction& transaction = connection.transaction;
-  const auto* const put = action.kind == Action::Kind::kRequest
-                              ? std::get_if<node::PutRequest>(&action.request)
-                              : nullptr;
+  transaction.is_barrier |= std::exchange(action.is_barrier, false);
   if (action.kind == Action::Kind::kAnswer && !action.answer.empty()) {
     transaction.add_text(std::move(action.answer));
   } else if (is_question(command)) {
     transaction.add_question(std::move(action.request), action.rendering);
-  } else if (put != nullptr && put->written_at_ms) {
+  } else if (action.kind == Action::Kind::kRequest && is_backdated(action.request)) {
     transaction.refuse(": its commands happen now, and none can have AT");
   } else if (auto step = step_of(arguments, connection, action)) {
     transaction.add(*std::move(step), action.rendering, action.range);
   } else {
     transaction.refuse(": '" + lower_case(command.name) +
-                       "' is no change or read of one key, and cannot be in a transaction");
+                       "' is no change or read of given keys, and cannot be in a transaction");
   }
   action.kind = Action::Kind::kAnswer;
   action.answer.clear();
@@ -106,13 +124,9 @@ void exec(const Arguments&, Connection& connection, Action& action) {
   }
   if (transaction.names) connection.names = *std::move(transaction.names);
   action.kind = Action::Kind::kTransaction;
-  action.exec = {std::move(transaction.answers), std::move(transaction.questions), std::nullopt};
-  if (!transaction.key) return;
-  // Whether the watched key has changed is to be told in any case.
-  if (transaction.command.steps().empty()) transaction.command.add_steps();
-  action.exec.request = node::AtomicRequest{.key = *std::move(transaction.key),
-                                            .command = std::move(transaction.command),
-                                            .level = transaction.level};
+  action.exec = {std::move(transaction.answers), std::move(transaction.questions),
+                 transaction.take_request()};
+  action.is_barrier = transaction.is_barrier;
 }
 
 void watch(const Arguments& arguments, Connection& connection, Action& action) {
@@ -121,15 +135,21 @@ void watch(const Arguments& arguments, Connection& connection, Action& action) {
   for (size_t i = 1; i < arguments.size(); ++i) {
     if (!check_key(arguments[i], action)) return;
   }
-  if (transaction.refusal == Transaction::kUnreadWords) transaction.refusal.clear();  // a new try
+  for (size_t i = 1; i < arguments.size() && transaction.refusal == Transaction::kUnreadWords;
+       ++i) {
+    if (arguments[i] == transaction.unread) transaction.refusal.clear();  // a new try
+  }
+  action.keys.clear();
   for (size_t i = 1; i < arguments.size(); ++i) {
-    if (!transaction.takes_key(arguments[i])) break;
+    if (transaction.add_key(arguments[i]) != nullptr && !transaction.watches(arguments[i]))
+      action.keys.push_back(i);
   }
-  if (transaction.command.is_watched() || !transaction.refusal.empty()) {
-    return answer_ok(connection, action);
-  }
-  request_get(arguments[1], {}, Rendering::kOk, action, node::ValueKind::kAny);
-  action.kind = Action::Kind::kWatch;
+  if (action.keys.empty() || !transaction.refusal.empty()) return answer_ok(connection, action);
+  action.kind = Action::Kind::kEachKey;
+  action.part = Action::Part::kWatch;
+  action.rendering = Rendering::kPartOk;
+  action.end = Rendering::kEndOk;
+  action.next_key = arguments.size();
 }
 
 void unwatch(const Arguments&, Connection& connection, Action& action) {

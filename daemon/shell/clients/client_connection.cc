@@ -90,6 +90,7 @@ void ClientConnection::break_off(int error) {
 
 void ClientConnection::submit(node::RequestId id, node::Request&& request) {
   ++running_;
+  has_subscribed_ |= std::holds_alternative<node::SubscribeRequest>(request);
   owner_.on_client_command(id, std::move(request));
 }
 
@@ -100,8 +101,10 @@ resp::SocketFacts ClientConnection::socket_facts() const {
 }
 
 void ClientConnection::on_reply(node::RequestId id, node::Reply&& reply) {
-  assert(running_ > 0);
-  --running_;
+  if (!std::holds_alternative<node::MessageReply>(reply)) {
+    assert(running_ > 0);
+    --running_;
+  }
   session_.on_reply(id, std::move(reply));
   mark_dirty();
 }

@@ -85,6 +85,7 @@ class ClientConnection : private resp::SessionEnv {
   resp::Leftovers take_leftovers() { return session_.take_leftovers(); }
   // Requests that the Node has yet to answer.
   size_t running() const { return running_; }
+  bool has_subscribed() const { return has_subscribed_; }  // at any time
   // As its owner last counted them: all that it holds, and what no permit covers.
   size_t counted_bytes = 0;
   size_t counted_buffer_bytes = 0;
@@ -160,6 +161,7 @@ class ClientConnection : private resp::SessionEnv {
   bool paused_ = false;    // the session did not want bytes, or others had to have their turn
   bool has_one_command_ = false;  // a long one, that was kept for lack of time
   bool is_logging_in_ = false;
+  bool has_subscribed_ = false;
   uint32_t running_ = 0;
   size_t thrown_away_ = 0;  // bytes, while draining
   uint64_t accepted_ms_ = 0;

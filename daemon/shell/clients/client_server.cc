@@ -85,7 +85,8 @@ void ClientServer::add(UvHandle<uv_tcp_t> socket) {
 
   do {
     last_id_ = next_id(last_id_, servers_);
-  } while (last_id_ == kNoClient || connections_.contains(last_id_) || closed_.contains(last_id_));
+  } while (last_id_ == kNoClient || last_id_ == node::kInnerConnection ||
+           connections_.contains(last_id_) || closed_.contains(last_id_));
   std::unique_ptr<TlsChannel> tls;
   if (access_.tls) {
     tls = std::make_unique<TlsChannel>(access_.tls->context(), TlsChannel::Side::kServer);
@@ -117,26 +118,30 @@ void ClientServer::on_client_command(node::RequestId id, node::Request&& request
   const auto* const get = std::get_if<node::GetRequest>(&request);
   const auto* const put = std::get_if<node::PutRequest>(&request);
   stats_.commands += get != nullptr ? get->commands : put != nullptr ? put->commands : 1;
-  if ((get != nullptr || put != nullptr) && is_one_in(kTimedEvery, id)) {
+  if (is_one_in(kTimedEvery, id) &&
+      (get != nullptr || put != nullptr || node::command_of(request) != nullptr)) {
     const auto& connection = *connections_.at(node::connection_of(id));
-    timed_.emplace(id, Timed{get != nullptr ? &stats_.reads : &stats_.writes,
+    timed_.emplace(id, Timed{get != nullptr   ? &stats_.reads
+                             : put != nullptr ? &stats_.writes
+                                              : nullptr,
                              connection.command_of(id), uv_hrtime()});
   }
   sink_.on_command(id, std::move(request));
 }
 
 void ClientServer::on_reply(node::RequestId id, node::Reply&& reply) {
-  if (is_one_in(kTimedEvery, id)) {
+  const bool is_message = std::holds_alternative<node::MessageReply>(reply);
+  if (is_one_in(kTimedEvery, id) && !is_message) {
     const auto timed = timed_.extract(id);
     if (!timed.empty() && !std::holds_alternative<node::LargeReply>(reply)) {
       const uint64_t us = (uv_hrtime() - timed.mapped().since_ns) / 1000;
-      timed.mapped().latency->add(us, kTimedEvery);
+      if (timed.mapped().latency != nullptr) timed.mapped().latency->add(us, kTimedEvery);
       stats_.latencies.at(timed.mapped().command).add(us, kTimedEvery);
     }
   }
   const auto at = connections_.find(node::connection_of(id));
-  if (at == connections_.end()) return on_reply_to_closed(node::connection_of(id));
-  at->second->on_reply(id, std::move(reply));
+  if (at != connections_.end()) return at->second->on_reply(id, std::move(reply));
+  if (!is_message) on_reply_to_closed(node::connection_of(id));
 }
 
 void ClientServer::on_reply_to_closed(uint32_t id) {
@@ -210,6 +215,10 @@ void ClientServer::count_held(ClientConnection& connection, bool is_open) {
 ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) {
   if (const size_t requests = at->second->running(); requests > 0)
     closed_.emplace(at->first, Closed{requests, at->second->take_leftovers()});
+  if (at->second->has_subscribed()) {
+    sink_.on_command(node::first_request_of(at->first),
+                     node::SubscribeRequest{node::SubscribeRequest::Verb::kClose});
+  }
   count_held(*at->second, false);
   count_stranger(at->first, *at->second, false);
   if (at->second->is_logging_in()) {

@@ -145,7 +145,7 @@ class ClientServer : private ClientConnection::Owner {
   // One request in so many is timed, and counts for all of them.
   static constexpr uint64_t kTimedEvery = 8;
   struct Timed {
-    node::Latency* latency;  // of all reads, or writes
+    node::Latency* latency;  // of all reads, or writes; null for an atomic command
     resp::CommandNumber command;
     uint64_t since_ns;
   };

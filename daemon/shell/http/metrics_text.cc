@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "daemon/resp/commands.h"
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 #include "daemon/shell/http/metric_families.h"
 #include "storage/hlc.h"
 

@@ -1,29 +1,31 @@
-#include "daemon/resp/reply.h"
+#include "daemon/node/values/reply.h"
 
 #include <array>
 #include <charconv>
 #include <cmath>
 
-namespace torc::resp {
+#include "storage/collection.h"
+
+namespace torc::node {
 namespace {
 
-std::string_view error_word(node::ErrorReply::Code code) {
+std::string_view error_word(ErrorReply::Code code) {
   switch (code) {
-    case node::ErrorReply::kError:
+    case ErrorReply::kError:
       return "ERR";
-    case node::ErrorReply::kUnavailable:
+    case ErrorReply::kUnavailable:
       return "UNAVAILABLE";
-    case node::ErrorReply::kTimeout:
+    case ErrorReply::kTimeout:
       return "TIMEOUT";
-    case node::ErrorReply::kDiskFull:
+    case ErrorReply::kDiskFull:
       return "DISKFULL";
-    case node::ErrorReply::kTooBig:
+    case ErrorReply::kTooBig:
       return "TOOBIG";
-    case node::ErrorReply::kWrongType:
+    case ErrorReply::kWrongType:
       return "WRONGTYPE";
-    case node::ErrorReply::kPlanChanged:
+    case ErrorReply::kPlanChanged:
       return "PLANCHANGED";
-    case node::ErrorReply::kBusy:
+    case ErrorReply::kBusy:
       return "BUSY";
   }
   return "ERR";
@@ -55,7 +57,7 @@ void ReplyWriter::error(std::string_view text) {
   line(text);
 }
 
-void ReplyWriter::error(const node::ErrorReply& error) {
+void ReplyWriter::error(const ErrorReply& error) {
   out_.push_back('-');
   out_.append(error_word(error.code));
   out_.push_back(' ');
@@ -83,6 +85,27 @@ void ReplyWriter::bulk_from(std::string& bytes, size_t offset) {
   out_.swap(bytes);
 }
 
+void ReplyWriter::real(double value) {
+  if (protocol_ == Protocol::kResp2) return bulk(storage::score_text(value));
+  out_.push_back(',');
+  line(storage::score_text(value));
+}
+
+void ReplyWriter::boolean(bool value) {
+  if (protocol_ == Protocol::kResp2) return integer(value ? 1 : 0);
+  out_.append(value ? "#t\r\n" : "#f\r\n");
+}
+
+void ReplyWriter::big_number(std::string_view digits) {
+  if (protocol_ == Protocol::kResp2) return bulk(digits);
+  out_.push_back('(');
+  line(digits);
+}
+
+void ReplyWriter::push(size_t size) {
+  header(protocol_ == Protocol::kResp3 ? '>' : '*', static_cast<int64_t>(size));
+}
+
 void ReplyWriter::null() {
   out_.append(protocol_ == Protocol::kResp3 ? "_\r\n" : "$-1\r\n");
 }
@@ -107,12 +130,12 @@ void ReplyWriter::map(size_t size) {
   }
 }
 
-void ReplyWriter::verbatim(std::string_view text) {
+void ReplyWriter::verbatim(std::string_view text, std::string_view format) {
   if (protocol_ == Protocol::kResp2) return bulk(text);
   header('=', static_cast<int64_t>(text.size() + 4));
-  out_.append("txt:");
+  out_.append(std::string(format).append(3, ' '), 0, 3).push_back(':');
   out_.append(text);
   out_.append("\r\n");
 }
 
-}  // namespace torc::resp
+}  // namespace torc::node

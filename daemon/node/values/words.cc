@@ -1,8 +1,8 @@
-#include "daemon/resp/words.h"
+#include "daemon/node/values/words.h"
 
 #include <charconv>
 
-namespace torc::resp {
+namespace torc::node {
 namespace {
 
 char upper_case(char c) {
@@ -53,4 +53,4 @@ std::string escaped(std::string_view text, size_t bytes_max) {
   return out;
 }
 
-}  // namespace torc::resp
+}  // namespace torc::node

@@ -1,0 +1,43 @@
+// Flusher: runs FLUSHDB: scans all keys and deletes them, a page at a time. So it deletes all that
+// was written before it began, and perhaps some of what is written meanwhile. One runs at a time;
+// those who ask meanwhile share the next. Driven by its inner requests.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/node/base/runtime.h"
+
+namespace torc::node {
+
+class Flusher {
+ public:
+  explicit Flusher(Runtime& runtime) : runtime_(runtime) {}
+
+  void on_request(RequestId id, FlushRequest request);
+  size_t running() const { return served_.size() + waiting_.size(); }
+
+ private:
+  struct Client {
+    RequestId id;
+    Level level;
+  };
+
+  void begin();
+  void scan();
+  void remove(const std::string& key);
+  void remove_causal(const std::string& key);
+  // A deletion has ended so.
+  void on_removed(Reply& reply);
+  void finish(const Reply& reply);
+
+  Runtime& runtime_;
+  std::vector<Client> served_;  // all with one level
+  std::vector<Client> waiting_;
+  ScanReply page_;  // says where to go on
+  size_t removing_ = 0;
+  std::optional<ErrorReply> error_;
+};
+
+}  // namespace torc::node

@@ -1,0 +1,188 @@
+#include "daemon/node/pubsub/broker.h"
+
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/values/reply.h"
+
+namespace torc::node {
+
+size_t Broker::cost_of(const std::string& topic) {
+  // A pattern has a table of its own, and is tried on every message.
+  return is_topic_of(TopicKind::kPattern, topic) ? 4096 + 32 * topic.size() : 64 + topic.size();
+}
+
+void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
+  using Verb = SubscribeRequest::Verb;
+  const uint32_t connection = connection_of(id);
+  if (request.verb == Verb::kClose && !subscribers_.contains(connection)) return;
+  const bool adds = request.verb == Verb::kAdd;
+  size_t more = 0;
+  for (const std::string& name : request.names) more += cost_of(topic_of(request.kind, name));
+  if (adds && bytes_ + more > kBytesMax) {
+    return runtime_.reply(
+        id, ErrorReply{ErrorReply::kTooBig, "this daemon has too many subscriptions"});
+  }
+
+  SubscribeReply reply;
+  for (const std::string& name : request.names) {
+    adds ? add(connection, topic_of(request.kind, name))
+         : remove(connection, topic_of(request.kind, name));
+    confirm(connection, request, &name, reply.text);
+  }
+  if (request.names.empty()) {
+    for (const std::string& topic : std::set(subscribers_[connection].topics)) {
+      if (request.verb == Verb::kRemove && !is_topic_of(request.kind, topic)) continue;
+      remove(connection, topic);
+      const std::string name = topic.substr(1);
+      confirm(connection, request, &name, reply.text);
+    }
+    if (reply.text.empty()) confirm(connection, request, nullptr, reply.text);
+  }
+  if (request.verb == Verb::kReset) reply.text = "+RESET\r\n";
+  reply.subscriptions = subscribers_[connection].topics.size();
+  if (reply.subscriptions == 0) subscribers_.erase(connection);
+  interests_.spread();
+  if (adds) {
+    subscribing_.push_back({id, interests_.version(), std::move(reply)});
+  } else if (request.verb != Verb::kClose) {
+    runtime_.reply(id, std::move(reply));
+  }
+}
+
+void Broker::add(uint32_t connection, const std::string& topic) {
+  Subscriber& subscriber = subscribers_[connection];
+  if (!subscriber.topics.insert(topic).second) return;
+  subscriber.unconfirmed.insert(topic);
+  subscriber.shard_channels += is_topic_of(TopicKind::kShardChannel, topic);
+  bytes_ += cost_of(topic);
+  listeners_[topic].insert(connection);
+  interests_.set(topic, interests_.own().count(topic) + 1);
+}
+
+void Broker::remove(uint32_t connection, const std::string& topic) {
+  Subscriber& subscriber = subscribers_[connection];
+  if (subscriber.topics.erase(topic) == 0) return;
+  subscriber.shard_channels -= is_topic_of(TopicKind::kShardChannel, topic);
+  bytes_ -= cost_of(topic);
+  const auto listeners = listeners_.find(topic);
+  listeners->second.erase(connection);
+  if (listeners->second.empty()) listeners_.erase(listeners);
+  interests_.set(topic, interests_.own().count(topic) - 1);
+}
+
+void Broker::confirm(uint32_t connection, const SubscribeRequest& request, const std::string* name,
+                     std::string& out) {
+  constexpr std::array<const char*, 3> kPrefixes = {"", "p", "s"};
+  const Subscriber& subscriber = subscribers_[connection];
+  ReplyWriter writer(out, request.protocol);
+  writer.push(3);
+  writer.bulk(std::string(kPrefixes.at(std::to_underlying(request.kind))) +
+              (request.verb == SubscribeRequest::Verb::kAdd ? "subscribe" : "unsubscribe"));
+  name != nullptr ? writer.bulk(*name) : writer.null();
+  const size_t others = subscriber.topics.size() - subscriber.shard_channels;
+  writer.integer(static_cast<int64_t>(
+      request.kind == TopicKind::kShardChannel ? subscriber.shard_channels : others));
+}
+
+void Broker::answer_waiting() {
+  for (; !subscribing_.empty() && interests_.is_spread(subscribing_.front().version);
+       subscribing_.pop_front()) {
+    Subscribing& first = subscribing_.front();
+    if (const auto found = subscribers_.find(connection_of(first.id)); found != subscribers_.end())
+      found->second.unconfirmed.clear();
+    runtime_.reply(first.id, std::move(first.reply));
+  }
+  if (publishing_.empty() || outboxes_.is_behind()) return;
+  for (const auto& [id, receivers] : std::exchange(publishing_, {}))
+    runtime_.reply(id, IntegerReply{receivers});
+}
+
+void Broker::on_publish(RequestId id, const PublishRequest& request) {
+  publishing_.emplace_back(id, publish(request.publication));
+}
+
+int64_t Broker::publish(const std::shared_ptr<const pb::Publication>& publication) {
+  int64_t receivers = deliver(publication);
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (id == cluster_.self || !cluster_.may_live(id)) continue;
+    const Interests::Copy* const copy = interests_.copy_of(id);
+    int64_t there = 0;
+    if (copy != nullptr)
+      copy->topics.match(*publication,
+                         [&](const std::string&, uint32_t subscribers) { there += subscribers; });
+    if (copy == nullptr || there > 0) outboxes_.add(id, publication);
+    receivers += there;
+  }
+  return receivers;
+}
+
+int64_t Broker::deliver(const std::shared_ptr<const pb::Publication>& publication) {
+  int64_t receivers = 0;
+  interests_.own().match(*publication, [&](const std::string& topic, uint32_t) {
+    MessageReply message{publication};
+    if (is_topic_of(TopicKind::kPattern, topic)) message.pattern = topic.substr(1);
+    for (const uint32_t connection : listeners_.at(topic)) {
+      if (subscribers_.at(connection).unconfirmed.contains(topic)) continue;
+      runtime_.env.answer(first_request_of(connection), message);
+      ++receivers;
+    }
+  });
+  return receivers;
+}
+
+void Broker::on_message(pb::Envelope& message) {
+  if (message.has_interests()) return interests_.on_interests(message);
+  if (message.has_interests_ack()) return interests_.on_ack(message);
+  if (message.has_publications_ack()) return outboxes_.on_ack(message);
+  if (!outboxes_.take(message)) return;
+  for (pb::Publication& publication : *message.mutable_publications()->mutable_publications())
+    deliver(std::make_shared<const pb::Publication>(std::move(publication)));
+}
+
+template <typename Visit>
+void Broker::visit_topics(Visit visit) const {
+  visit(interests_.own());
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    const Interests::Copy* const copy = interests_.copy_of({member.id()});
+    if (copy != nullptr && cluster_.may_live({member.id()})) visit(copy->topics);
+  }
+}
+
+void Broker::on_topics(RequestId id, const TopicsRequest& request) const {
+  TextReply reply;
+  ReplyWriter writer(reply.text, Protocol::kResp2);
+  if (request.verb == TopicsRequest::Verb::kCountSubscribers) {
+    writer.array(2 * request.words.size());
+    for (const std::string& name : request.words) {
+      int64_t count = 0;
+      visit_topics(
+          [&](const Topics& topics) { count += topics.count(topic_of(request.kind, name)); });
+      writer.bulk(name);
+      writer.integer(count);
+    }
+    return runtime_.reply(id, std::move(reply));
+  }
+  const Glob pattern(request.words.empty() ? "*" : request.words.front());
+  std::set<std::string_view> names;
+  uint64_t steps = 0;
+  visit_topics([&](const Topics& topics) {
+    for (const auto& [topic, subscribers] : topics.counts()) {
+      if (!is_topic_of(request.kind, topic)) continue;
+      const std::string_view name = std::string_view(topic).substr(1);
+      if (pattern.matches(name) && (!request.visible || any_matches(*request.visible, name, steps)))
+        names.insert(name);
+    }
+  });
+  if (request.verb == TopicsRequest::Verb::kCountPatterns) {
+    writer.integer(static_cast<int64_t>(names.size()));
+  } else {
+    writer.array(names.size());
+    for (const std::string_view name : names) writer.bulk(name);
+  }
+  runtime_.reply(id, std::move(reply));
+}
+
+}  // namespace torc::node

@@ -1,0 +1,76 @@
+// Broker: publish and subscribe. A message reaches each subscriber at most once, and in the order
+// of its publisher; one that is published after SUBSCRIBE was answered reaches it while the links
+// are up. Driven by its Node.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "daemon/node/pubsub/interests.h"
+#include "daemon/node/pubsub/outboxes.h"
+
+namespace torc::node {
+
+class Broker {
+ public:
+  // Of all subscriptions at one daemon, by cost_of(): every member holds a copy.
+  static constexpr size_t kBytesMax = 16 << 20;
+
+  Broker(Runtime& runtime, const ClusterState& cluster) : runtime_(runtime), cluster_(cluster) {}
+
+  // REQUIRES of these: the view is set, unless a connection without subscriptions closes.
+  void on_subscribe(RequestId id, const SubscribeRequest& request);
+  void on_publish(RequestId id, const PublishRequest& request);
+  void on_topics(RequestId id, const TopicsRequest& request) const;
+  // Returns the number of receivers, as far as it is known here.
+  int64_t publish(const std::shared_ptr<const pb::Publication>& publication);
+
+  void on_message(pb::Envelope& message);
+  void on_view_changed() { interests_.on_view_changed(); }
+  // Answers those who need not wait any more; to be called after every input.
+  void follow_up() {
+    if (!subscribing_.empty() || !publishing_.empty()) answer_waiting();
+  }
+  size_t running() const { return subscribing_.size() + publishing_.size(); }
+
+ private:
+  struct Subscribing {
+    RequestId id;
+    uint64_t version;  // of the Interests
+    SubscribeReply reply;
+  };
+  struct Subscriber {
+    std::set<std::string> topics{};
+    size_t shard_channels = 0;  // of these; they are counted apart
+    // What it has just asked for: it gets no such message before its answer.
+    std::set<std::string> unconfirmed{};
+  };
+
+  static size_t cost_of(const std::string& topic);
+  void add(uint32_t connection, const std::string& topic);
+  void remove(uint32_t connection, const std::string& topic);
+  // One line of the answer to SUBSCRIBE and its kin.
+  void confirm(uint32_t connection, const SubscribeRequest& request, const std::string* name,
+               std::string& out);
+  int64_t deliver(const std::shared_ptr<const pb::Publication>& publication);
+  // Calls `visit` with the Topics of each living member, as far as they are known.
+  template <typename Visit>
+  void visit_topics(Visit visit) const;
+  void answer_waiting();
+
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  Interests interests_{runtime_, cluster_};
+  Outboxes outboxes_{runtime_, cluster_, interests_};
+  std::map<uint32_t, Subscriber> subscribers_;           // by connection
+  std::map<std::string, std::set<uint32_t>> listeners_;  // by topic
+  size_t bytes_ = 0;
+  std::deque<Subscribing> subscribing_;
+  std::deque<std::pair<RequestId, int64_t>> publishing_;  // with their receivers
+};
+
+}  // namespace torc::node

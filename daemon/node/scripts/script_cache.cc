@@ -1,0 +1,79 @@
+#include "daemon/node/scripts/script_cache.h"
+
+#include <utility>
+
+#include "daemon/node/values/script_record.h"
+#include "storage/key_codec.h"
+
+namespace torc::node {
+namespace {
+
+AtomicRequest scripts_request(pb::AtomicStep::Kind kind) {
+  AtomicRequest request{.key = std::string(storage::kReservedPrefix) + "scripts", .command = {}};
+  request.command.add_steps()->set_kind(kind);
+  return request;
+}
+
+}  // namespace
+
+const std::string* ScriptCache::find(const std::string& sha) const {
+  const auto found = scripts_.find(sha);
+  return found != scripts_.end() ? &found->second : nullptr;
+}
+
+void ScriptCache::refresh(Then then) {
+  waiting_.push_back(std::move(then));
+  if (!is_reading_) read();
+}
+
+void ScriptCache::read() {
+  is_reading_ = true;
+  const auto on_read = [this, began = runtime_.now.at,
+                        served = std::exchange(waiting_, {})](Reply& reply) {
+    const auto* const error = std::get_if<ErrorReply>(&reply);
+    fresh_until_ = (error != nullptr ? runtime_.now.at : began) + kLease;
+    if (error == nullptr) take(std::get<GetReply>(reply));
+    for (const Then& then : served) then(error);
+    is_reading_ = false;
+    if (!waiting_.empty()) read();
+  };
+  runtime_.inner.ask(GetRequest{.key = scripts_request(pb::AtomicStep::GET).key, .level = {}}, {},
+                     on_read);
+}
+
+void ScriptCache::take(const GetReply& read) {
+  if (std::exchange(version_, read.version) == read.version && read.version) return;
+  scripts_.clear();
+  if (!read.found) return;
+  for (const std::string_view script : scripts_in(read.value()))
+    scripts_.emplace(sha_of(script), script);
+}
+
+void ScriptCache::add(std::string script, bool is_for_good, Instant deadline, Then then) {
+  AtomicRequest request = scripts_request(pb::AtomicStep::KEEP_SCRIPT);
+  request.command.mutable_steps(0)->set_script(script);
+  request.command.mutable_steps(0)->set_number(is_for_good ? 1 : 0);
+  const auto on_added = [this, script = std::move(script), then = std::move(then)](Reply& reply) {
+    const auto* const done = std::get_if<AtomicReply>(&reply);
+    if (done == nullptr) return then(&std::get<ErrorReply>(reply));
+    if (const std::string& refusal = done->outcome.steps(0).error(); !refusal.empty()) {
+      const ErrorReply error{ErrorReply::kTooBig, refusal};
+      return then(&error);
+    }
+    scripts_.emplace(sha_of(script), script);
+    version_ = {};
+    then(nullptr);
+  };
+  runtime_.inner.ask(std::move(request), deadline, on_added);
+}
+
+void ScriptCache::flush(Then then) {
+  runtime_.inner.ask(scripts_request(pb::AtomicStep::DELETE), {},
+                     [this, then = std::move(then)](Reply& reply) {
+                       if (const auto* const error = std::get_if<ErrorReply>(&reply))
+                         return then(error);
+                       runtime_.inner.at(runtime_.now.at + kLease, [then] { then(nullptr); });
+                     });
+}
+
+}  // namespace torc::node

@@ -1,0 +1,154 @@
+#include "daemon/node/scripts/script_desk.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "daemon/node/data/request_rules.h"
+#include "daemon/node/values/lua/script.h"
+#include "daemon/node/values/reply.h"
+#include "daemon/node/values/script_record.h"
+
+namespace torc::node {
+namespace {
+
+bool is_script(const pb::AtomicStep& step) {
+  return step.kind() == pb::AtomicStep::SCRIPT;
+}
+
+}  // namespace
+
+bool ScriptDesk::takes(const pb::AtomicCommand& command) {
+  return std::ranges::any_of(command.steps(), [](const pb::AtomicStep& step) {
+    return is_script(step) || step.publishes();
+  });
+}
+
+void ScriptDesk::on_steps(RequestId id, Request request) {
+  Waiter waiter{id, std::move(request), runtime_.now.at + request_timeout(*cluster_.view)};
+  const auto is_cached = [this](const pb::AtomicStep& step) {
+    return !is_script(step) || (cache_.is_fresh() && cache_.find(step.sha()) != nullptr);
+  };
+  if (std::ranges::all_of(command_of(waiter.request)->steps(), is_cached)) {
+    complete(*command_of(waiter.request));
+    return run(std::move(waiter));
+  }
+  const uint64_t number = ++last_number_;
+  waiter.timer =
+      runtime_.inner.at(runtime_.now.at + kCacheWaitMax, [this, number] { on_waited(number); });
+  waiting_.emplace(number, std::move(waiter));
+  cache_.refresh([this, number](const ErrorReply* error) { on_refreshed(number, error); });
+}
+
+bool ScriptDesk::complete(pb::AtomicCommand& command) const {
+  std::map<std::string_view, const std::string*> given;  // by earlier steps
+  bool is_complete = true;
+  for (pb::AtomicStep& step : *command.mutable_steps()) {
+    if (!is_script(step)) continue;
+    if (step.has_script()) {
+      given.emplace(step.sha(), &step.script());
+      continue;
+    }
+    const auto earlier = given.find(step.sha());
+    const std::string* const script =
+        earlier != given.end() ? earlier->second : cache_.find(step.sha());
+    if (script != nullptr) step.set_script(*script);
+    is_complete &= script != nullptr;
+  }
+  return is_complete;
+}
+
+void ScriptDesk::on_refreshed(uint64_t number, const ErrorReply* error) {
+  const auto found = waiting_.find(number);
+  if (found == waiting_.end()) return;
+  if (error != nullptr) return run_waiter(number, error);
+  // As in Redis, EVAL makes its script known.
+  std::map<std::string_view, const std::string*> unknown;
+  for (const pb::AtomicStep& step : command_of(found->second.request)->steps()) {
+    if (is_script(step) && step.has_script() && cache_.find(step.sha()) == nullptr)
+      unknown.emplace(step.sha(), &step.script());
+  }
+  std::erase_if(unknown, [](const auto& entry) { return !flaw_of_script(*entry.second).empty(); });
+  if (unknown.empty()) return run_waiter(number, nullptr);
+  const auto awaited = std::make_shared<size_t>(unknown.size());
+  for (const auto& [sha, script] : unknown) {
+    cache_.add(*script, false, found->second.deadline, [this, number, awaited](const ErrorReply*) {
+      if (--*awaited == 0) run_waiter(number, nullptr);
+    });
+  }
+}
+
+void ScriptDesk::on_waited(uint64_t number) {
+  Waiter& waiter = waiting_.at(number);
+  if (complete(*command_of(waiter.request))) return run_waiter(number, nullptr);
+  waiter.timer = runtime_.inner.at(waiter.deadline, [this, number] {
+    const ErrorReply error{ErrorReply::kUnavailable, "too few replicas have answered in time"};
+    run_waiter(number, &error);
+  });
+}
+
+// `error`: why the cache may lack scripts. Else a step without its text answers NOSCRIPT.
+void ScriptDesk::run_waiter(uint64_t number, const ErrorReply* error) {
+  auto taken = waiting_.extract(number);
+  if (taken.empty()) return;
+  Waiter& waiter = taken.mapped();
+  runtime_.inner.cancel(waiter.timer);
+  if (complete(*command_of(waiter.request)) || error == nullptr) return run(std::move(waiter));
+  runtime_.answer(waiter.id, ErrorReply{ErrorReply::kUnavailable,
+                                        "the scripts cannot be read: " + error->message});
+}
+
+void ScriptDesk::run(Waiter waiter) {
+  // A short digest can stand for a long text, and all steps must fit into one message.
+  if (command_of(waiter.request)->ByteSizeLong() > kValueBytesMax + 2 * kScriptBytesMax) {
+    return runtime_.answer(
+        waiter.id,
+        ErrorReply{ErrorReply::kTooBig,
+                   "the transaction has more than 16 MiB with the texts of its scripts"});
+  }
+  runtime_.inner.ask(
+      std::move(waiter.request), waiter.deadline, [this, id = waiter.id](Reply& reply) {
+        if (auto* const done = std::get_if<AtomicReply>(&reply)) {
+          for (pb::Publication& publication : *done->outcome.mutable_publications()) {
+            const auto sent = std::make_shared<const pb::Publication>(std::move(publication));
+            const int64_t receivers = broker_.publish(sent);
+            if (!sent->has_step() ||
+                std::cmp_greater_equal(sent->step(), done->outcome.steps_size()))
+              continue;
+            std::string& text =
+                *done->outcome.mutable_steps(static_cast<int>(sent->step()))->mutable_value();
+            text.clear();
+            ReplyWriter(text, Protocol::kResp2).integer(receivers);
+          }
+          done->outcome.clear_publications();
+        }
+        runtime_.count_error(reply);
+        runtime_.reply(id, std::move(reply));
+      });
+}
+
+void ScriptDesk::on_script(RequestId id, ScriptRequest request) {
+  auto answer = [this, id, request](const ErrorReply* error) {
+    if (error != nullptr) return runtime_.answer(id, *error);
+    TextReply reply;
+    ReplyWriter writer(reply.text, Protocol::kResp2);
+    if (request.verb == ScriptRequest::Verb::kExists) {
+      writer.array(request.words.size());
+      for (const std::string& sha : request.words)
+        writer.integer(cache_.find(sha) != nullptr ? 1 : 0);
+    } else {
+      request.words.empty() ? writer.simple("OK") : writer.bulk(sha_of(request.words.front()));
+    }
+    runtime_.answer(id, std::move(reply));
+  };
+  switch (request.verb) {
+    case ScriptRequest::Verb::kLoad:
+      return cache_.add(std::move(request.words.front()), true, {}, std::move(answer));
+    case ScriptRequest::Verb::kExists:
+      return cache_.refresh(std::move(answer));
+    case ScriptRequest::Verb::kFlush:
+      return cache_.flush(std::move(answer));
+  }
+}
+
+}  // namespace torc::node

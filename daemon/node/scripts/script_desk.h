@@ -1,0 +1,53 @@
+// ScriptDesk: answers SCRIPT, and runs the requests that hold scripts or PUBLISH. It puts each
+// script's text into its step, so the leader of a key needs to know none. What the steps have
+// published goes out when they have happened. Driven by its Node, and by its inner requests.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/pubsub/broker.h"
+#include "daemon/node/scripts/script_cache.h"
+
+namespace torc::node {
+
+class ScriptDesk {
+ public:
+  ScriptDesk(Runtime& runtime, const ClusterState& cluster, Broker& broker)
+      : runtime_(runtime), cluster_(cluster), broker_(broker) {}
+
+  static bool takes(const pb::AtomicCommand& command);
+  // REQUIRES of both: the view is set. Of this one: it takes the request's command.
+  void on_steps(RequestId id, Request request);
+  void on_script(RequestId id, ScriptRequest request);
+  size_t running() const { return waiting_.size(); }
+
+ private:
+  // So long a request waits for the cache, if it can run without.
+  static constexpr Duration kCacheWaitMax = std::chrono::seconds(1);
+
+  struct Waiter {
+    RequestId id;
+    Request request;
+    Instant deadline;
+    Deadlines::Handle timer = 0;
+  };
+
+  // Gives the steps their texts. False: some are not known.
+  bool complete(pb::AtomicCommand& command) const;
+  void on_refreshed(uint64_t number, const ErrorReply* error);
+  void on_waited(uint64_t number);
+  void run_waiter(uint64_t number, const ErrorReply* error);
+  void run(Waiter waiter);
+
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  Broker& broker_;
+  ScriptCache cache_{runtime_};
+  std::map<uint64_t, Waiter> waiting_;
+  uint64_t last_number_ = 0;
+};
+
+}  // namespace torc::node

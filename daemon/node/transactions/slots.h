@@ -1,0 +1,52 @@
+// Slots: the reserved keys that hold the decisions on transactions, and the requests about them. A
+// daemon uses first those that it leads itself, so that coordinators seldom meet, and no message is
+// needed to reach the leader.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
+#include "storage/decision_slots.h"
+
+namespace torc::node {
+
+using storage::kSlots;
+using storage::slot_key;
+
+// A request to the slot of this lock. Further fields are set through the second function.
+AtomicRequest decide_request(uint32_t slot, const std::string& lock, pb::Decide::Verb verb);
+inline pb::Decide& decide_of(AtomicRequest& request) {
+  return *request.command.mutable_steps(0)->mutable_decide();
+}
+// Nullopt if the request has failed.
+std::optional<pb::Decision> decision_in(const Reply& reply);
+
+AtomicRequest unlock_request(const std::string& lock, pb::Decision::Key key);
+
+class Slots {
+ public:
+  struct Slot {
+    uint32_t number = 0;
+    std::string spent{};  // the lock of its last use here, if that stands nowhere any more
+  };
+
+  Slots(Runtime& runtime, const ClusterState& cluster) : runtime_(runtime), cluster_(cluster) {}
+
+  // REQUIRES: fewer than kSlots are taken.
+  Slot take();
+  // One that is not known to be free is the last to be taken again.
+  void give_back(Slot slot, bool is_free);
+
+ private:
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  std::deque<Slot> slots_;
+  uint64_t epoch_ = 0;  // by whose ring they were put in order
+};
+
+}  // namespace torc::node

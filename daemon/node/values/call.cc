@@ -1,0 +1,111 @@
+#include "daemon/node/values/call.h"
+
+#include <utility>
+
+namespace torc::node {
+
+void Call::fail(std::string_view error) {
+  if (error_.empty()) error_ = error;
+}
+
+void Call::fail_arity() {
+  fail("ERR wrong number of arguments for '" + lower_case(arguments[0]) + "' command");
+}
+
+int64_t Call::integer(size_t i, const char* error) {
+  const std::optional<int64_t> number = parse_integer(arguments[i]);
+  if (!number) fail(error);
+  return number.value_or(0);
+}
+
+size_t Call::at_least(size_t i, int64_t least, const char* error) {
+  const int64_t number = integer(i, error);
+  if (number < least) fail(error);
+  return failed() ? 0 : static_cast<size_t>(number);
+}
+
+double Call::score(size_t i, const char* error) {
+  const std::optional<double> number = parse_score(arguments[i]);
+  if (!number) fail(error);
+  return number.value_or(0);
+}
+
+Key& Call::key(size_t i) {
+  Key* const found = failed() ? nullptr : keyspace.find(arguments[i]);
+  if (found != nullptr) return *found;
+  fail("ERR the command uses a key that it has not named");
+  unknown_ = {};
+  return unknown_;
+}
+
+std::string_view Call::value(size_t i, ValueType type) {
+  const AtomicState& state = key(i).state;
+  if (!state.value) return {};
+  if (state.type == type) return *state.value;
+  fail(kWrongType);
+  return {};
+}
+
+Elements Call::elements(size_t i, ValueType type, size_t at_most) {
+  const std::string_view bytes = value(i, type);
+  if (bytes.empty()) return {};
+  auto elements = storage::decode_collection(bytes, at_most);
+  if (!elements || (type == ValueType::kHash && elements->size() % 2 != 0)) {
+    fail("ERR the stored collection is damaged");
+    return {};
+  }
+  keyspace.work += 2 * elements->size();
+  // A command can name one large key a million times.
+  if (keyspace.work > 8 * kWorkMax) fail("TOOBIG the command goes through too many elements");
+  return *std::move(elements);
+}
+
+void Call::store(size_t i, ValueType type, CollectionWriter collection) {
+  if (collection.empty()) return put(i, {});
+  std::string bytes = collection.take();
+  if (bytes.size() > storage::kCollectionBytesMax) {
+    return fail("TOOBIG the " + std::string(storage::name_of(type)) + " would have " +
+                std::to_string(bytes.size()) + " bytes, at most " +
+                std::to_string(storage::kCollectionBytesMax));
+  }
+  put(i, {std::move(bytes), key(i).state.expires_at_ms, type});
+}
+
+void Call::store(size_t i, ValueType type, const Elements& elements) {
+  size_t bytes = 0;
+  for (const std::string_view element : elements) bytes += element.size() + 2;
+  CollectionWriter collection(bytes);
+  collection.add(elements);
+  store(i, type, std::move(collection));
+}
+
+void Call::replace(size_t i, ValueType type, CollectionWriter collection) {
+  store(i, type, std::move(collection));
+  key(i).state.expires_at_ms = 0;
+}
+
+void Call::put(size_t i, AtomicState state) {
+  Key& written = key(i);
+  if (state.value) keyspace.work += state.value->size() / kBytesPerWork;
+  written.is_written |= state.value || written.state.value;
+  written.state = std::move(state);
+}
+
+void Call::reveal() {
+  if (!caller_.may_read)
+    fail("NOPERM '" + lower_case(arguments[0]) +
+         "' needs the right 'read', which this user does not have");
+}
+
+void Call::show(std::string_view text) {
+  reveal();
+  if (out_.size() + text.size() > keyspace.room) fail(kTooMuch);
+  if (!failed()) reply.bulk(text);
+}
+
+void Call::show(double score) {
+  reveal();
+  reply.real(score);
+}
+
+}  // namespace torc::node

@@ -1,0 +1,102 @@
+// Call: what the function of a command works with: its words, the keys that they name, and its
+// reply. The first error becomes the reply. After it nothing is stored, and what is read is empty
+// or zero, so a function need not look after each line. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "daemon/node/values/arguments.h"
+#include "daemon/node/values/keyspace.h"
+#include "daemon/node/values/numbers.h"
+#include "daemon/node/values/reply.h"
+#include "daemon/node/values/words.h"
+#include "storage/collection.h"
+
+namespace torc::node {
+
+using storage::CollectionWriter;
+using storage::Elements;
+
+constexpr const char* kSyntaxError = "ERR syntax error";
+constexpr const char* kNotPositive = "ERR value is out of range, must be positive";
+constexpr const char* kNoKeys = "ERR numkeys should be greater than 0";
+
+struct Caller {
+  Protocol protocol = Protocol::kResp2;
+  bool may_read = true;
+  uint64_t random = 0;  // the state of next_random()
+
+  static Caller of(const pb::AtomicStep& step) {
+    return {step.is_resp3() ? Protocol::kResp3 : Protocol::kResp2, !step.denies_read(),
+            step.seed()};
+  }
+};
+
+class Call {
+ public:
+  // The reply is written to `out`, which is empty.
+  Call(const Arguments& words, Caller& caller, Keyspace& all_keys, std::string& out)
+      : arguments(words),
+        keyspace(all_keys),
+        reply(out, caller.protocol),
+        caller_(caller),
+        out_(out) {}
+
+  const Arguments& arguments;
+  Keyspace& keyspace;
+  ReplyWriter reply;  // for all but what comes from a value
+
+  void fail(std::string_view error);
+  void fail_arity();
+  bool failed() const { return !error_.empty(); }
+  std::string take_error() { return std::move(error_); }
+
+  // ---- Words, by their number; 0 is the command
+
+  size_t size() const { return arguments.size(); }
+  std::string_view operator[](size_t i) const { return arguments[i]; }
+  // False behind the last.
+  bool is(size_t i, std::string_view upper) const {
+    return i < size() && equals_word(arguments[i], upper);
+  }
+  // The same, if another word follows.
+  bool is_option(size_t i, std::string_view upper) const { return i + 1 < size() && is(i, upper); }
+  int64_t integer(size_t i, const char* error = kNotAnInteger);
+  size_t at_least(size_t i, int64_t least, const char* error);
+  double score(size_t i, const char* error = kNotAFloat);
+
+  // ---- Keys, by the number of the word that names them
+
+  Key& key(size_t i);
+  bool exists(size_t i) { return key(i).state.value.has_value(); }
+  // Empty if there is none. Fails if it has another type.
+  std::string_view value(size_t i, ValueType type);
+  Elements elements(size_t i, ValueType type, size_t at_most = SIZE_MAX);
+  size_t count(size_t i, ValueType type) { return storage::count_elements(value(i, type)); }
+  // An empty collection deletes the key. Views into its value end, so the reply comes first.
+  void store(size_t i, ValueType type, CollectionWriter collection);
+  void store(size_t i, ValueType type, const Elements& elements);
+  // The same for a key of any type, which loses its expiry.
+  void replace(size_t i, ValueType type, CollectionWriter collection);
+  void put(size_t i, AtomicState state);
+
+  // ---- What comes from a value
+
+  // Fails unless the caller may read.
+  void reveal();
+  void show(std::string_view text);
+  void show(double score);
+  void show_count(size_t count) { reply.integer(static_cast<int64_t>(count)); }
+
+  uint64_t random() { return next_random(caller_.random); }
+
+ private:
+  Caller& caller_;
+  std::string& out_;
+  std::string error_;
+  Key unknown_;  // stands for a key that the keyspace lacks
+};
+
+}  // namespace torc::node

@@ -1,0 +1,202 @@
+#include "daemon/node/values/command_table.h"
+
+#include <algorithm>
+#include <array>
+
+#include "daemon/node/values/types/commands.h"
+
+namespace torc::node {
+namespace {
+
+constexpr std::string_view kReads = "readonly";
+constexpr std::string_view kReadsFast = "readonly fast";
+constexpr std::string_view kWrites = "write denyoom";
+constexpr std::string_view kWritesFast = "write denyoom fast";
+constexpr std::string_view kRemoves = "write";
+constexpr std::string_view kRemovesFast = "write fast";
+
+constexpr KeyPlaces kOneKey{1, 1, 1};
+constexpr KeyPlaces kTwoKeys{1, 2, 1};
+constexpr KeyPlaces kAllKeys{1, -1, 1};
+constexpr KeyPlaces kPairs{1, -1, 2};
+constexpr KeyPlaces kCountedKeys{.count_at = 1};
+constexpr KeyPlaces kKeyAndCounted{1, 1, 1, 2};
+
+// clang-format off
+constexpr auto kRows = std::to_array<ValueCommand>({
+    {{"APPEND", 3, kWritesFast, kOneKey, "string", "Appends to a value, and answers its length"}, commands::append},
+    {{"DECR", 2, kWritesFast, kOneKey, "string", "Subtracts 1 from an integer"}, commands::add},
+    {{"DECRBY", 3, kWritesFast, kOneKey, "string", "Subtracts a number from an integer"}, commands::add},
+    {{"DELIFEQ", 3, kRemovesFast, kOneKey, "string", "Deletes a key if it has this value"}, commands::change_if},
+    {{"GET", 2, kReadsFast, kOneKey, "string", "Reads a value"}, commands::get},
+    {{"GETDEL", 2, kRemovesFast, kOneKey, "string", "Reads and deletes a value"}, commands::exchange},
+    {{"GETEX", -2, kRemovesFast, kOneKey, "string", "Reads a value, then sets when it expires"}, commands::getex},
+    {{"GETRANGE", 4, kReads, kOneKey, "string", "Reads a part of a value"}, commands::getrange},
+    {{"GETSET", 3, kWritesFast, kOneKey, "string", "Writes a value, and answers the one before"}, commands::exchange},
+    {{"INCR", 2, kWritesFast, kOneKey, "string", "Adds 1 to an integer"}, commands::add},
+    {{"INCRBY", 3, kWritesFast, kOneKey, "string", "Adds a number to an integer"}, commands::add},
+    {{"INCRBYFLOAT", 3, kWritesFast, kOneKey, "string", "Adds a decimal number to another"}, commands::incrbyfloat},
+    {{"MGET", -2, kReadsFast, kAllKeys, "string", "Reads several values"}, commands::mget},
+    {{"MSET", -3, kWrites, kPairs, "string", "Writes several values; in one step only inside MULTI or a script"}, commands::mset},
+    {{"MSETNX", -3, kWrites, kPairs, "string", "Writes several values if none of the keys has one"}, commands::mset},
+    {{"PSETEX", 4, kWrites, kOneKey, "string", "Writes a value that expires after milliseconds"}, commands::setex},
+    {{"SET", -3, kWrites, kOneKey, "string", "Writes a value"}, commands::set},
+    {{"SETEX", 4, kWrites, kOneKey, "string", "Writes a value that expires after seconds"}, commands::setex},
+    {{"SETNX", 3, kWritesFast, kOneKey, "string", "Writes a value if the key has none"}, commands::change_if},
+    {{"SETRANGE", 4, kWrites, kOneKey, "string", "Overwrites a part of a value, and answers its length"}, commands::setrange},
+    {{"STRLEN", 2, kReadsFast, kOneKey, "string", "A value's length"}, commands::strlen},
+    {{"SUBSTR", 4, kReads, kOneKey, "string", "Reads a part of a value"}, commands::getrange},
+    {{"BITCOUNT", -2, kReads, kOneKey, "bitmap", "Counts the bits that are 1"}, commands::bitcount},
+    {{"BITPOS", -3, kReads, kOneKey, "bitmap", "Finds the first bit that is 0, or 1"}, commands::bitpos},
+    {{"GETBIT", 3, kReadsFast, kOneKey, "bitmap", "Reads one bit"}, commands::getbit},
+    {{"SETBIT", 4, kWrites, kOneKey, "bitmap", "Writes one bit, and answers the one before"}, commands::setbit},
+    {{"COPY", -3, kWrites, kTwoKeys, "keyspace", "Copies a value and its expiry to another key"}, commands::copy},
+    {{"DEL", -2, kRemoves, kAllKeys, "keyspace", "Deletes keys"}, commands::del},
+    {{"EXISTS", -2, kReadsFast, kAllKeys, "keyspace", "Counts which of the keys exist"}, commands::exists},
+    {{"EXPIRE", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire after seconds"}, commands::expire},
+    {{"EXPIREAT", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire at a time in seconds"}, commands::expire},
+    {{"EXPIRETIME", 2, kReadsFast, kOneKey, "keyspace", "When a key expires, in seconds"}, commands::ttl},
+    {{"MEMORY", -2, kReads, {2, 2, 1}, "keyspace", "The bytes of a key and its value (USAGE only)"}, commands::memory},
+    {{"PERSIST", 2, kRemovesFast, kOneKey, "keyspace", "Has a key never expire"}, commands::expire},
+    {{"PEXPIRE", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire after milliseconds"}, commands::expire},
+    {{"PEXPIREAT", -3, kRemovesFast, kOneKey, "keyspace", "Has a key expire at a time in milliseconds"}, commands::expire},
+    {{"PEXPIRETIME", 2, kReadsFast, kOneKey, "keyspace", "When a key expires, in milliseconds"}, commands::ttl},
+    {{"PTTL", 2, kReadsFast, kOneKey, "keyspace", "How many milliseconds a key has left"}, commands::ttl},
+    {{"RENAME", 3, kRemoves, kTwoKeys, "keyspace", "Gives a value another key"}, commands::rename},
+    {{"RENAMENX", 3, kRemovesFast, kTwoKeys, "keyspace", "Gives a value another key, if that has none"}, commands::rename},
+    {{"SORT", -2, kWrites, kOneKey, "keyspace", "The elements of a list, set or sorted set in order"}, commands::sort, true},
+    {{"SORT_RO", -2, kReads, kOneKey, "keyspace", "SORT for those who may only read"}, commands::sort},
+    {{"TOUCH", -2, kReadsFast, kAllKeys, "keyspace", "Counts which of the keys exist"}, commands::exists},
+    {{"TTL", 2, kReadsFast, kOneKey, "keyspace", "How many seconds a key has left"}, commands::ttl},
+    {{"TYPE", 2, kReadsFast, kOneKey, "keyspace", "The type of a value"}, commands::type},
+    {{"UNLINK", -2, kRemovesFast, kAllKeys, "keyspace", "Deletes keys"}, commands::del},
+    {{"HDEL", -3, kRemovesFast, kOneKey, "hash", "Removes fields"}, commands::hdel},
+    {{"HEXISTS", 3, kReadsFast, kOneKey, "hash", "Whether a field exists"}, commands::hexists},
+    {{"HGET", 3, kReadsFast, kOneKey, "hash", "Reads a field"}, commands::hget},
+    {{"HGETALL", 2, kReads, kOneKey, "hash", "All fields with their values"}, commands::hgetall},
+    {{"HINCRBY", 4, kWritesFast, kOneKey, "hash", "Adds a number to a field"}, commands::hincrby},
+    {{"HINCRBYFLOAT", 4, kWritesFast, kOneKey, "hash", "Adds a decimal number to a field"}, commands::hincrbyfloat},
+    {{"HKEYS", 2, kReads, kOneKey, "hash", "All fields"}, commands::hgetall},
+    {{"HLEN", 2, kReadsFast, kOneKey, "hash", "Counts the fields"}, commands::hlen},
+    {{"HMGET", -3, kReadsFast, kOneKey, "hash", "Reads several fields"}, commands::hget},
+    {{"HMSET", -4, kWritesFast, kOneKey, "hash", "Writes fields"}, commands::hset},
+    {{"HRANDFIELD", -2, kReads, kOneKey, "hash", "Picks fields at random"}, commands::hrandfield},
+    {{"HSCAN", -3, kReads, kOneKey, "hash", "The fields that match a pattern, with their values"}, commands::hscan},
+    {{"HSET", -4, kWritesFast, kOneKey, "hash", "Writes fields, and counts the new ones"}, commands::hset},
+    {{"HSETNX", 4, kWritesFast, kOneKey, "hash", "Writes a field if it is new"}, commands::hset},
+    {{"HSTRLEN", 3, kReadsFast, kOneKey, "hash", "The length of a field's value"}, commands::hstrlen},
+    {{"HVALS", 2, kReads, kOneKey, "hash", "All values"}, commands::hgetall},
+    {{"LINDEX", 3, kReads, kOneKey, "list", "Reads an element"}, commands::lindex},
+    {{"LINSERT", 5, kWrites, kOneKey, "list", "Inserts an element beside another"}, commands::linsert},
+    {{"LLEN", 2, kReadsFast, kOneKey, "list", "Counts the elements"}, commands::llen},
+    {{"LMOVE", 5, kWrites, kTwoKeys, "list", "Moves an element from one end of a list to one of another"}, commands::lmove, true},
+    {{"LMPOP", -4, kRemoves, kCountedKeys, "list", "Takes elements from the first list that has some"}, commands::lmpop, true},
+    {{"LPOP", -2, kRemovesFast, kOneKey, "list", "Takes elements from the left"}, commands::pop, true},
+    {{"LPOS", -3, kReads, kOneKey, "list", "Finds an element"}, commands::lpos},
+    {{"LPUSH", -3, kWritesFast, kOneKey, "list", "Adds elements on the left"}, commands::push},
+    {{"LPUSHX", -3, kWritesFast, kOneKey, "list", "Adds elements on the left of a list that exists"}, commands::push},
+    {{"LRANGE", 4, kReads, kOneKey, "list", "Reads a range"}, commands::lrange},
+    {{"LREM", 4, kRemoves, kOneKey, "list", "Removes elements by their value"}, commands::lrem},
+    {{"LSET", 4, kWrites, kOneKey, "list", "Overwrites an element"}, commands::lset},
+    {{"LTRIM", 4, kRemoves, kOneKey, "list", "Keeps only a range"}, commands::ltrim},
+    {{"RPOP", -2, kRemovesFast, kOneKey, "list", "Takes elements from the right"}, commands::pop, true},
+    {{"RPOPLPUSH", 3, kWrites, kTwoKeys, "list", "Moves the last element of a list to the front of another"}, commands::lmove, true},
+    {{"RPUSH", -3, kWritesFast, kOneKey, "list", "Adds elements on the right"}, commands::push},
+    {{"RPUSHX", -3, kWritesFast, kOneKey, "list", "Adds elements on the right of a list that exists"}, commands::push},
+    {{"SADD", -3, kWritesFast, kOneKey, "set", "Adds members"}, commands::sadd},
+    {{"SCARD", 2, kReadsFast, kOneKey, "set", "Counts the members"}, commands::scard},
+    {{"SDIFF", -2, kReads, kAllKeys, "set", "The members of the first set that no other has"}, commands::combine_sets},
+    {{"SDIFFSTORE", -3, kWrites, kAllKeys, "set", "Stores what SDIFF answers"}, commands::combine_sets},
+    {{"SINTER", -2, kReads, kAllKeys, "set", "The members that all sets have"}, commands::combine_sets},
+    {{"SINTERCARD", -3, kReads, kCountedKeys, "set", "Counts the members that all sets have"}, commands::sintercard},
+    {{"SINTERSTORE", -3, kWrites, kAllKeys, "set", "Stores what SINTER answers"}, commands::combine_sets},
+    {{"SISMEMBER", 3, kReadsFast, kOneKey, "set", "Whether it is a member"}, commands::sismember},
+    {{"SMEMBERS", 2, kReads, kOneKey, "set", "All members"}, commands::smembers},
+    {{"SMISMEMBER", -3, kReadsFast, kOneKey, "set", "Which of them are members"}, commands::sismember},
+    {{"SMOVE", 4, kRemovesFast, kTwoKeys, "set", "Moves a member to another set"}, commands::smove},
+    {{"SPOP", -2, kRemovesFast, kOneKey, "set", "Takes members at random"}, commands::spop, true},
+    {{"SRANDMEMBER", -2, kReads, kOneKey, "set", "Picks members at random"}, commands::srandmember},
+    {{"SREM", -3, kRemovesFast, kOneKey, "set", "Removes members"}, commands::srem},
+    {{"SSCAN", -3, kReads, kOneKey, "set", "The members that match a pattern"}, commands::sscan},
+    {{"SUNION", -2, kReads, kAllKeys, "set", "The members of any of the sets"}, commands::combine_sets},
+    {{"SUNIONSTORE", -3, kWrites, kAllKeys, "set", "Stores what SUNION answers"}, commands::combine_sets},
+    {{"ZADD", -4, kWritesFast, kOneKey, "sortedset", "Adds members, or changes their scores"}, commands::zadd},
+    {{"ZCARD", 2, kReadsFast, kOneKey, "sortedset", "Counts the members"}, commands::zcard},
+    {{"ZCOUNT", 4, kReadsFast, kOneKey, "sortedset", "Counts the members in a range of scores"}, commands::zcount},
+    {{"ZDIFF", -3, kReads, kCountedKeys, "sortedset", "The members of the first set that no other has"}, commands::combine_sorted_sets},
+    {{"ZDIFFSTORE", -4, kWrites, kKeyAndCounted, "sortedset", "Stores what ZDIFF answers"}, commands::combine_sorted_sets},
+    {{"ZINCRBY", 4, kWritesFast, kOneKey, "sortedset", "Adds a number to a score"}, commands::zadd},
+    {{"ZINTER", -3, kReads, kCountedKeys, "sortedset", "The members that all sets have"}, commands::combine_sorted_sets},
+    {{"ZINTERCARD", -3, kReads, kCountedKeys, "sortedset", "Counts the members that all sets have"}, commands::combine_sorted_sets},
+    {{"ZINTERSTORE", -4, kWrites, kKeyAndCounted, "sortedset", "Stores what ZINTER answers"}, commands::combine_sorted_sets},
+    {{"ZLEXCOUNT", 4, kReadsFast, kOneKey, "sortedset", "Counts the members in a range of names"}, commands::zcount},
+    {{"ZMPOP", -4, kRemoves, kCountedKeys, "sortedset", "Takes members from the first set that has some"}, commands::zmpop, true},
+    {{"ZMSCORE", -3, kReadsFast, kOneKey, "sortedset", "The scores of several members"}, commands::zscore},
+    {{"ZPOPMAX", -2, kRemovesFast, kOneKey, "sortedset", "Takes the members with the highest scores"}, commands::zpop, true},
+    {{"ZPOPMIN", -2, kRemovesFast, kOneKey, "sortedset", "Takes the members with the lowest scores"}, commands::zpop, true},
+    {{"ZRANDMEMBER", -2, kReads, kOneKey, "sortedset", "Picks members at random"}, commands::zrandmember},
+    {{"ZRANGE", -4, kReads, kOneKey, "sortedset", "Reads a range of ranks, scores or names"}, commands::zrange},
+    {{"ZRANGEBYLEX", -4, kReads, kOneKey, "sortedset", "Reads a range of names"}, commands::zrange},
+    {{"ZRANGEBYSCORE", -4, kReads, kOneKey, "sortedset", "Reads a range of scores"}, commands::zrange},
+    {{"ZRANGESTORE", -5, kWrites, kTwoKeys, "sortedset", "Stores what ZRANGE answers"}, commands::zrange},
+    {{"ZRANK", 3, kReadsFast, kOneKey, "sortedset", "A member's rank"}, commands::zrank},
+    {{"ZREM", -3, kRemovesFast, kOneKey, "sortedset", "Removes members"}, commands::zrem},
+    {{"ZREMRANGEBYLEX", 4, kRemoves, kOneKey, "sortedset", "Removes a range of names"}, commands::zremrange},
+    {{"ZREMRANGEBYRANK", 4, kRemoves, kOneKey, "sortedset", "Removes a range of ranks"}, commands::zremrange},
+    {{"ZREMRANGEBYSCORE", 4, kRemoves, kOneKey, "sortedset", "Removes a range of scores"}, commands::zremrange},
+    {{"ZREVRANGE", -4, kReads, kOneKey, "sortedset", "Reads a range of ranks, from the highest score down"}, commands::zrange},
+    {{"ZREVRANGEBYLEX", -4, kReads, kOneKey, "sortedset", "Reads a range of names, backwards"}, commands::zrange},
+    {{"ZREVRANGEBYSCORE", -4, kReads, kOneKey, "sortedset", "Reads a range of scores, from the highest down"}, commands::zrange},
+    {{"ZREVRANK", 3, kReadsFast, kOneKey, "sortedset", "A member's rank, from the highest score down"}, commands::zrank},
+    {{"ZSCAN", -3, kReads, kOneKey, "sortedset", "The members that match a pattern, with their scores"}, commands::zscan},
+    {{"ZSCORE", 3, kReadsFast, kOneKey, "sortedset", "A member's score"}, commands::zscore},
+    {{"ZUNION", -3, kReads, kCountedKeys, "sortedset", "The members of any of the sets"}, commands::combine_sorted_sets},
+    {{"ZUNIONSTORE", -4, kWrites, kKeyAndCounted, "sortedset", "Stores what ZUNION answers"}, commands::combine_sorted_sets},
+    {{"ECHO", 2, "fast", {}, "connection", "Returns its argument"}, commands::echo},
+    {{"PING", -1, "fast", {}, "connection", "Answers PONG"}, commands::echo},
+    {{"TIME", 1, "loading stale fast", {}, "connection", "The cluster's time: seconds and microseconds"}, commands::time},
+    {{"PUBLISH", 3, "pubsub loading stale fast", {}, "pubsub", "Sends a message to the subscribers of a channel"}, commands::publish},
+    {{"SPUBLISH", 3, "pubsub loading stale fast", {}, "pubsub", "Sends a message to those who have subscribed with SSUBSCRIBE"}, commands::publish},
+});
+// clang-format on
+
+constexpr auto kRowsByName = [] {
+  auto rows = kRows;
+  std::ranges::sort(rows, {}, &ValueCommand::name);
+  return rows;
+}();
+
+constexpr uint64_t kWorkOfCall = 100;
+
+}  // namespace
+
+std::vector<size_t> CommandFacts::keys_in(const Arguments& arguments) const {
+  std::vector<size_t> places;
+  const auto size = static_cast<int64_t>(arguments.size());
+  const int64_t last = std::min<int64_t>(keys.last < 0 ? size + keys.last : keys.last, size - 1);
+  for (int64_t i = keys.first; i != 0 && i <= last; i += keys.step) places.push_back(i);
+  if (keys.count_at == 0) return places;
+  const int64_t count = parse_integer(arguments[keys.count_at]).value_or(0);
+  for (int64_t i = 1; i <= count && count < size - keys.count_at; ++i)
+    places.push_back(keys.count_at + i);
+  return places;
+}
+
+std::span<const ValueCommand> value_commands() {
+  return kRowsByName;
+}
+
+const ValueCommand* find_value_command(std::string_view name) {
+  return find_by_name(value_commands(), name);
+}
+
+std::string run_call(const ValueCommand& command, const Arguments& arguments, Caller& caller,
+                     Keyspace& keyspace, std::string& out) {
+  Call call(arguments, caller, keyspace, out);
+  command.function(call);
+  keyspace.work += kWorkOfCall + arguments.size() + out.size() / 4;
+  if (call.failed()) out.clear();
+  return call.take_error();
+}
+
+}  // namespace torc::node

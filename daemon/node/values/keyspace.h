@@ -1,0 +1,68 @@
+// Keyspace: all that the steps of one command see and change: its keys, the time, the caller's
+// rights, and how much work they have done. Plain values.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "daemon/node/base/request.h"
+
+namespace torc::node {
+
+constexpr const char* kWrongType =
+    "WRONGTYPE Operation against a key holding the wrong kind of value";
+constexpr const char* kTooMuch = "TOOBIG the answers have more than 16 MiB together";
+
+// Work is counted in instructions of Lua, and all else by about how long it takes. A script ends
+// at this much, a tenth of a second or so, and a round of a key takes no further command.
+constexpr uint64_t kWorkMax = 25'000'000;
+constexpr uint64_t kBytesPerWork = 32;  // that are copied
+
+// What the steps see of a key, and leave behind.
+struct AtomicState {
+  std::optional<std::string> value{};  // none: there is no such key
+  uint64_t expires_at_ms = 0;          // since the Unix epoch; 0: never, or there is no value
+  ValueType type = ValueType::kString;
+
+  bool operator==(const AtomicState&) const = default;
+};
+
+struct Key {
+  std::string_view name{};
+  AtomicState state{};
+  bool is_written = false;  // be it the value that was there
+};
+
+struct Keyspace {
+  // By name. A single one needs none: the steps that come to its leader name no other.
+  std::span<Key> keys{};
+  uint64_t now_ms = 0;     // since the Unix epoch; an expiry that is set to it or before deletes
+  uint64_t margin_ms = 0;  // positive durations are longer by so much
+  uint64_t work = 0;
+  size_t room = kValueBytesMax;  // for the values in the outcome
+  // A few bytes of a transaction could else fill and delete 16 MiB hundreds of times.
+  size_t zeros_left = kValueBytesMax;
+  std::vector<pb::Publication> publications{};
+
+  // Null if it is none of these keys.
+  Key* find(std::string_view name) const {
+    if (keys.size() == 1) return keys.data();
+    const auto at = std::ranges::lower_bound(keys, name, {}, &Key::name);
+    return at != keys.end() && at->name == name ? &*at : nullptr;
+  }
+};
+
+// The next of a sequence of random numbers (SplitMix64: Steele, Lea and Flood, 2014).
+inline uint64_t next_random(uint64_t& state) {
+  uint64_t mixed = state += 0x9e3779b97f4a7c15;
+  mixed = (mixed ^ mixed >> 30) * 0xbf58476d1ce4e5b9;
+  mixed = (mixed ^ mixed >> 27) * 0x94d049bb133111eb;
+  return mixed ^ mixed >> 31;
+}
+
+}  // namespace torc::node

@@ -1,0 +1,345 @@
+#include "daemon/node/values/lua/libraries.h"
+
+#include <algorithm>
+#include <cmath>
+#include <initializer_list>
+
+#include "daemon/node/values/keyspace.h"
+#include "daemon/node/values/lua/patterns.h"
+
+extern "C" {
+#include <lua-bitop.h>
+#include <lua-cjson.h>
+}
+
+namespace torc::node::lua {
+namespace {
+
+// In the table on top of the stack, `guard` takes the place of a function, which is its upvalue.
+void put_guard(lua_State* state, const char* name, lua_CFunction guard) {
+  lua_getfield(state, -1, name);
+  lua_pushcclosure(state, guard, 1);
+  lua_setfield(state, -2, name);
+}
+
+void remove_fields(lua_State* state, std::initializer_list<const char*> names) {
+  for (const char* const name : names) {
+    lua_pushnil(state);
+    lua_setfield(state, -2, name);
+  }
+}
+
+// In the guard's own frame, so that errors name the function as the script has.
+int run_guarded(lua_State* state) {
+  return lua_tocfunction(state, lua_upvalueindex(1))(state);
+}
+
+uint64_t length_of_table(lua_State* state) {
+  luaL_checktype(state, 1, LUA_TTABLE);
+  return lua_objlen(state, 1);
+}
+
+uint64_t distance(int64_t from, int64_t to) {
+  return static_cast<uint64_t>(std::max<int64_t>(to - from, 0));
+}
+
+// A string that exists already takes no allocation, which would be counted.
+int guard_results(lua_State* state) {
+  const int count = run_guarded(state);
+  const bool is_text = count > 0 && lua_type(state, -1) == LUA_TSTRING;
+  charge(state, count + (is_text ? lua_objlen(state, -1) / 2 : 0));
+  return count;
+}
+
+// ---- Base
+
+int guard_tonumber(lua_State* state) {
+  if (lua_type(state, 1) == LUA_TSTRING) charge(state, lua_objlen(state, 1));
+  return run_guarded(state);
+}
+
+// Lua's own count of the results can overflow.
+int guard_unpack(lua_State* state) {
+  const auto length = static_cast<int>(length_of_table(state));
+  const uint64_t count = distance(luaL_optint(state, 2, 1), luaL_optint(state, 3, length));
+  if (count >= LUAI_MAXCSTACK) raise_words(state, "too many results to unpack");
+  charge(state, count);
+  return run_guarded(state);
+}
+
+// Calls the function at `index` with what is above it. A limit passes through.
+bool call_protected(lua_State* state, int index, int results) {
+  const bool is_done = lua_pcall(state, lua_gettop(state) - index, results, 0) == 0;
+  charge(state, 10);
+  return is_done;
+}
+
+int protected_call(lua_State* state) {
+  luaL_checkany(state, 1);
+  lua_pushboolean(state, 1);
+  lua_insert(state, 1);
+  if (call_protected(state, 2, LUA_MULTRET)) return lua_gettop(state);
+  // As in Redis, the error of a command is caught as its text.
+  if (lua_istable(state, 2)) {
+    lua_getfield(state, 2, "err");
+    if (lua_isstring(state, 3) == 0) lua_pop(state, 1);
+  }
+  lua_pushboolean(state, 0);
+  lua_insert(state, -2);
+  return 2;
+}
+
+// Lua's own would run the handler inside the hook that has met a limit, where nothing is counted.
+int protected_call_with_handler(lua_State* state) {
+  luaL_checkany(state, 2);
+  lua_settop(state, 2);
+  lua_pushboolean(state, 1);
+  lua_pushvalue(state, 1);
+  if (call_protected(state, 4, LUA_MULTRET)) return lua_gettop(state) - 2;
+  lua_pushboolean(state, 0);
+  lua_pushvalue(state, 2);
+  lua_pushvalue(state, 4);
+  call_protected(state, 6, 1);
+  return 2;
+}
+
+// ---- string
+
+int guard_rep(lua_State* state) {
+  const size_t bytes = text_argument(state, 1).size();
+  if (bytes == 0) {
+    luaL_checkint(state, 2);
+    lua_settop(state, 1);
+    return 1;
+  }
+  charge(state, distance(0, luaL_checkint(state, 2)) * bytes / 4);
+  return run_guarded(state);
+}
+
+void open_string(lua_State* state) {
+  luaopen_string(state);
+  remove_fields(state, {"dump", "gfind"});
+  for (const char* const name : {"byte", "format", "lower", "reverse", "sub", "upper"})
+    put_guard(state, name, guard_results);
+  put_guard(state, "rep", guard_rep);
+  add_pattern_functions(state);
+}
+
+// ---- table
+
+int guard_concat(lua_State* state) {
+  charge(state, 2 * length_of_table(state));
+  return guard_results(state);
+}
+
+int guard_insert(lua_State* state) {
+  const auto length = static_cast<int64_t>(length_of_table(state));
+  if (lua_gettop(state) == 3) charge(state, 2 * distance(luaL_checkint(state, 2), length));
+  return run_guarded(state);
+}
+
+int guard_remove(lua_State* state) {
+  const auto length = static_cast<int>(length_of_table(state));
+  const int place = luaL_optint(state, 2, length);
+  if (place > 0) charge(state, 2 * distance(place, length));
+  return run_guarded(state);
+}
+
+int guard_maxn(lua_State* state) {
+  luaL_checktype(state, 1, LUA_TTABLE);
+  for (lua_pushnil(state); lua_next(state, 1) != 0; lua_pop(state, 1)) charge(state, 4);
+  return run_guarded(state);
+}
+
+// Its upvalue is the script's order, or nil.
+int compare_counted(lua_State* state) {
+  charge(state,
+         10 + (lua_type(state, 1) == LUA_TSTRING ? lua_objlen(state, 1) / kBytesPerWork : 0));
+  if (lua_isnil(state, lua_upvalueindex(1))) {
+    lua_pushboolean(state, lua_lessthan(state, 1, 2));
+  } else {
+    lua_pushvalue(state, lua_upvalueindex(1));
+    lua_insert(state, 1);
+    lua_call(state, 2, 1);
+  }
+  return 1;
+}
+
+int guard_sort(lua_State* state) {
+  lua_settop(state, 2);
+  if (lua_isnil(state, 2) || lua_iscfunction(state, 2) != 0)
+    lua_pushcclosure(state, compare_counted, 1);
+  return run_guarded(state);
+}
+
+int open_table(lua_State* state) {
+  luaopen_table(state);
+  remove_fields(state, {"foreach", "foreachi", "setn"});
+  put_guard(state, "concat", guard_concat);
+  put_guard(state, "insert", guard_insert);
+  put_guard(state, "maxn", guard_maxn);
+  put_guard(state, "remove", guard_remove);
+  put_guard(state, "sort", guard_sort);
+  return 1;
+}
+
+// ---- math
+
+int random_number(lua_State* state) {
+  const double fraction =
+      std::ldexp(static_cast<double>(next_random(Sandbox::of(state).random()) >> 11), -53);
+  const int count = lua_gettop(state);
+  if (count > 2) raise_words(state, "wrong number of arguments");
+  const double least = count == 2 ? luaL_checkint(state, 1) : 1;
+  const double most = count > 0 ? luaL_checkint(state, count) : 1;
+  luaL_argcheck(state, least <= most, count, "interval is empty");
+  lua_pushnumber(state, count == 0 ? fraction : least + std::floor(fraction * (most - least + 1)));
+  return 1;
+}
+
+int seed_random(lua_State* state) {
+  Sandbox::of(state).random() = static_cast<uint64_t>(luaL_checkinteger(state, 1));
+  return 0;
+}
+
+int open_math(lua_State* state) {
+  luaopen_math(state);
+  set_function(state, "random", random_number);
+  set_function(state, "randomseed", seed_random);
+  return 1;
+}
+
+// ---- bit
+
+// The library negates the number of digits, which overflows for the lowest.
+int guard_tohex(lua_State* state) {
+  if (!lua_isnoneornil(state, 2)) {
+    const double digits = luaL_checknumber(state, 2);
+    lua_pushnumber(state, digits < -8 ? -8 : digits < 8 ? digits : 8);
+    lua_replace(state, 2);
+  }
+  return run_guarded(state);
+}
+
+int open_bit(lua_State* state) {
+  luaopen_bit(state);
+  put_guard(state, "tohex", guard_tohex);
+  return 1;
+}
+
+// ---- cjson, which has buffers of its own
+
+// Of the value on top of the stack. A table that stands in another many times counts each time.
+void charge_json(lua_State* state, int depth) {
+  constexpr int kDepthMax = 1000;  // the library refuses more
+  constexpr uint64_t kWorkOfValue = 20;
+  charge(state, kWorkOfValue + (lua_type(state, -1) == LUA_TSTRING ? lua_objlen(state, -1) : 0));
+  if (!lua_istable(state, -1)) return;
+  if (depth > kDepthMax) raise_words(state, "Cannot serialise, excessive nesting (1001)");
+  luaL_checkstack(state, 4, nullptr);
+  for (lua_pushnil(state); lua_next(state, -2) != 0;) {
+    charge_json(state, depth + 1);
+    lua_pop(state, 1);
+    if (lua_type(state, -1) == LUA_TSTRING) charge(state, lua_objlen(state, -1));
+  }
+}
+
+int call_json(lua_State* state) {
+  lua_pushvalue(state, lua_upvalueindex(1));
+  lua_insert(state, 1);
+  const bool is_done = lua_pcall(state, lua_gettop(state) - 1, 1, 0) == 0;
+  Sandbox::of(state).end_reserve();
+  if (is_done) return 1;
+  luaL_where(state, 1);
+  lua_insert(state, -2);
+  if (lua_isstring(state, -1) != 0) lua_concat(state, 2);
+  raise_top(state);
+}
+
+int guard_encode(lua_State* state) {
+  luaL_argcheck(state, lua_gettop(state) == 1, 1, "expected 1 argument");
+  charge_json(state, 1);
+  return call_json(state);
+}
+
+int guard_decode(lua_State* state) {
+  constexpr size_t kGrowthMax = 40;  // as from "{}," to a table
+  luaL_argcheck(state, lua_gettop(state) == 1, 1, "expected 1 argument");
+  const size_t bytes = text_argument(state, 1).size();
+  charge(state, bytes);
+  Sandbox::of(state).reserve(kGrowthMax * bytes);
+  return call_json(state);
+}
+
+// Without its settings, which could lift the limits.
+int open_cjson(lua_State* state) {
+  luaopen_cjson(state);
+  lua_newtable(state);
+  for (const char* const name : {"encode", "decode", "null"}) {
+    lua_getfield(state, -2, name);
+    lua_setfield(state, -2, name);
+  }
+  put_guard(state, "encode", guard_encode);
+  put_guard(state, "decode", guard_decode);
+  return 1;
+}
+
+// ---- Globals
+
+// Most scripts need none of these libraries, so each is opened at its first use.
+int find_global(lua_State* state) {
+  const std::string_view name = text_argument(state, 2);
+  const lua_CFunction open = name == "table"   ? open_table
+                             : name == "math"  ? open_math
+                             : name == "cjson" ? open_cjson
+                             : name == "bit"   ? open_bit
+                                               : nullptr;
+  if (open == nullptr) {
+    return luaL_error(state, "Script attempted to access nonexistent global variable '%s'",
+                      lua_tostring(state, 2));
+  }
+  lua_pushcfunction(state, open);
+  lua_call(state, 0, 1);
+  lua_pushvalue(state, -1);
+  lua_setfield(state, LUA_GLOBALSINDEX, lua_tostring(state, 2));
+  return 1;
+}
+
+int refuse_global(lua_State* state) {
+  raise_words(state, "Attempt to modify a readonly table");
+}
+
+}  // namespace
+
+void open_libraries(lua_State* state) {
+  const int top = lua_gettop(state);
+  open_string(state);
+  lua_pushcfunction(state, luaopen_base);
+  lua_call(state, 0, 0);
+  lua_settop(state, top);
+
+  lua_pushvalue(state, LUA_GLOBALSINDEX);
+  remove_fields(state, {"collectgarbage", "coroutine", "dofile", "gcinfo", "getfenv", "load",
+                        "loadfile", "loadstring", "newproxy", "print", "setfenv"});
+  put_guard(state, "tonumber", guard_tonumber);
+  put_guard(state, "unpack", guard_unpack);
+  set_function(state, "pcall", protected_call);
+  set_function(state, "xpcall", protected_call_with_handler);
+  lua_newtable(state);
+  set_function(state, "__index", find_global);
+  lua_setmetatable(state, -2);
+  lua_pop(state, 1);
+
+  lua_newtable(state);
+  lua_newtable(state);
+  lua_pushvalue(state, LUA_GLOBALSINDEX);
+  lua_setfield(state, -2, "__index");
+  set_function(state, "__newindex", refuse_global);
+  lua_pushboolean(state, 0);
+  lua_setfield(state, -2, "__metatable");
+  lua_setmetatable(state, -2);
+  lua_pushvalue(state, -1);
+  lua_setglobal(state, "_G");
+}
+
+}  // namespace torc::node::lua

@@ -1,0 +1,13 @@
+// The functions that a script sees: Lua's base, string, table and math, cjson and bit. None reads
+// files or loads code, and those that can take long count their work. Pure.
+#pragma once
+
+#include "daemon/node/values/lua/sandbox.h"
+
+namespace torc::node::lua {
+
+// Fills the state's globals, and pushes the environment for a script: it reads them, and has no
+// others.
+void open_libraries(lua_State* state);
+
+}  // namespace torc::node::lua

@@ -1,0 +1,83 @@
+// Sandbox: a Lua state for one run of a script, which counts its work and its memory. Past a limit
+// an error ends the script, and no pcall catches that. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <lua.hpp>
+#include <string_view>
+
+namespace torc::node::lua {
+
+constexpr size_t kMemoryBytesMax = 64 << 20;
+
+class Sandbox {
+ public:
+  // Adds to `work`, which may grow to kWorkMax. `random` is the state of next_random().
+  Sandbox(uint64_t& work, uint64_t& random);
+  ~Sandbox();
+  Sandbox(const Sandbox&) = delete;
+  Sandbox& operator=(const Sandbox&) = delete;
+
+  static Sandbox& of(lua_State* state);
+  lua_State* state() const { return state_; }
+  uint64_t& random() { return random_; }
+
+  // Raises an error if that is too much, or if a limit was met before.
+  void charge(uint64_t work);
+  [[noreturn]] void end_at_limit(const char* error);
+  // The error for the client; null while no limit was met.
+  const char* limit_met() const { return limit_met_; }
+
+  // For a library that would lose its own memory if an allocation failed: none does until
+  // end_reserve(). Raises an error if so many bytes are too many.
+  void reserve(size_t bytes);
+  void end_reserve() { is_reserved_ = false; }
+
+ private:
+  static void* allocate(void* sandbox, void* block, size_t before, size_t after);
+
+  uint64_t& work_;
+  uint64_t& random_;
+  size_t bytes_ = 0;
+  bool is_reserved_ = true;  // also while the state is made
+  const char* limit_met_ = nullptr;
+  lua_State* state_;
+};
+
+inline void charge(lua_State* state, uint64_t work) {
+  Sandbox::of(state).charge(work);
+}
+
+// Raises the value on top of the stack.
+[[noreturn]] inline void raise_top(lua_State* state) {
+  lua_error(state);
+  __builtin_unreachable();
+}
+// Raises these words, behind the place in the script.
+[[noreturn]] inline void raise_words(lua_State* state, const char* words) {
+  luaL_error(state, "%s", words);
+  __builtin_unreachable();
+}
+
+inline void push_text(lua_State* state, std::string_view text) {
+  lua_pushlstring(state, text.empty() ? "" : text.data(), text.size());
+}
+// Of a string or a number; else empty.
+inline std::string_view text_at(lua_State* state, int index) {
+  size_t size = 0;
+  const char* const bytes = lua_tolstring(state, index, &size);
+  return bytes != nullptr ? std::string_view(bytes, size) : std::string_view();
+}
+inline std::string_view text_argument(lua_State* state, int index) {
+  size_t size = 0;
+  const char* const bytes = luaL_checklstring(state, index, &size);
+  return {bytes, size};
+}
+// Sets a field of the table on top of the stack.
+inline void set_function(lua_State* state, const char* name, lua_CFunction function) {
+  lua_pushcfunction(state, function);
+  lua_setfield(state, -2, name);
+}
+
+}  // namespace torc::node::lua

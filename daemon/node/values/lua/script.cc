@@ -1,0 +1,328 @@
+#include "daemon/node/values/lua/script.h"
+
+#include <algorithm>
+#include <expected>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/values/command_table.h"
+#include "daemon/node/values/lua/conversions.h"
+#include "daemon/node/values/lua/libraries.h"
+#include "daemon/node/values/script_record.h"
+
+namespace torc::node {
+namespace lua {
+namespace {
+
+constexpr size_t kErrorBytesMax = 4096;
+
+struct Source {
+  std::string_view code;
+  bool is_read_only = false;
+};
+
+// A first line such as "#!lua flags=no-writes".
+std::expected<Source, std::string> read_source(std::string_view script) {
+  if (!script.starts_with("#!")) return Source{script};
+  const size_t end = script.find('\n');
+  if (end == std::string_view::npos) return std::unexpected("ERR Invalid script shebang");
+  const std::string_view line = script.substr(0, end);
+  const std::string_view engine = line.substr(0, line.find(' '));
+  if (engine != "#!lua")
+    return std::unexpected("ERR Unexpected engine in script shebang: " + escaped(engine, 64));
+  return Source{script.substr(end), line.contains("no-writes")};
+}
+
+// Pushes the function; else returns the error.
+std::string compile(lua_State* state, std::string_view code) {
+  const std::string prefix = "ERR Error compiling script (new function): ";
+  if (code.starts_with(LUA_SIGNATURE[0])) return prefix + "bytecode is not taken";
+  // The parser holds strings that the collector does not know of.
+  lua_gc(state, LUA_GCSTOP, 0);
+  const int failed = luaL_loadbuffer(state, code.data(), code.size(), "@user_script");
+  lua_gc(state, LUA_GCRESTART, 0);
+  return failed != 0 ? prefix + std::string(text_at(state, -1).substr(0, kErrorBytesMax)) : "";
+}
+
+// One run of a script. The functions of the table `redis` find it in their upvalue.
+class Run {
+ public:
+  Run(const pb::AtomicStep& step, Keyspace& keyspace)
+      : step_(step),
+        keyspace_(keyspace),
+        words_(step.value()),
+        caller_{.may_read = !step.denies_read(), .random = step.seed()},
+        published_(keyspace.publications.size()),
+        sandbox_(keyspace.work, caller_.random) {}
+
+  pb::StepOutcome run(const Source& source) {
+    is_read_only_ = source.is_read_only || step_.is_read_only();
+    const Arguments words = words_.arguments();
+    const int64_t keys = words.size() > 0 ? parse_integer(words[0]).value_or(0) : 0;
+    for (size_t i = 1; i < words.size() && static_cast<int64_t>(i) <= keys; ++i)
+      declared_.push_back(words[i]);
+    std::ranges::sort(declared_);
+
+    lua_State* const state = sandbox_.state();
+    keyspace_.work += source.code.size();
+    error_ = compile(state, source.code);
+    if (error_.empty()) {
+      sandbox_.reserve(0);
+      lua_pushlightuserdata(state, this);
+      lua_pushcclosure(state, &member<&Run::main>, 1);
+      sandbox_.end_reserve();
+      lua_insert(state, 1);
+      if (lua_pcall(state, 1, 0, 0) != 0) error_ = "ERR " + std::string(text_at(state, -1));
+    }
+    if (sandbox_.limit_met() != nullptr) {
+      error_ = sandbox_.limit_met();
+      if (before_) std::ranges::move(*before_, keyspace_.keys.begin());
+      keyspace_.publications.resize(published_);
+    }
+    pb::StepOutcome outcome;
+    error_.empty() ? outcome.set_value(std::move(reply_)) : outcome.set_error(std::move(error_));
+    return outcome;
+  }
+
+ private:
+  template <int (Run::*Function)(lua_State*)>
+  static int member(lua_State* state) {
+    return (static_cast<Run*>(lua_touserdata(state, lua_upvalueindex(1)))->*Function)(state);
+  }
+  template <int (Run::*Function)(lua_State*)>
+  void push_member(lua_State* state) {
+    lua_pushlightuserdata(state, this);
+    lua_pushcclosure(state, &member<Function>, 1);
+  }
+
+  // Its argument is the compiled script.
+  int main(lua_State* state) {
+    open_libraries(state);
+    lua_setfenv(state, 1);
+    open_redis(state);
+    set_words(state, "KEYS", 1, 1 + declared_.size());
+    set_words(state, "ARGV", 1 + declared_.size(), words_.arguments().size());
+    push_member<&Run::note_error>(state);
+    lua_insert(state, 1);
+    if (lua_pcall(state, 0, 1, 1) != 0) {
+      if (error_.empty()) error_ = "ERR the script has failed while it handled an error";
+      return 0;
+    }
+    write_reply(state, {reply_, Caller::of(step_).protocol, caller_.protocol == Protocol::kResp3,
+                        keyspace_.room + kErrorBytesMax});
+    return 0;
+  }
+
+  void set_words(lua_State* state, const char* name, size_t begin, size_t end) const {
+    lua_newtable(state);
+    for (size_t i = begin; i < end; ++i) {
+      push_text(state, words_.arguments()[i]);
+      lua_rawseti(state, -2, static_cast<int>(i - begin + 1));
+    }
+    lua_setglobal(state, name);
+  }
+
+  // Runs where the error was raised, so it sees the line.
+  int note_error(lua_State* state) {
+    const bool is_table = lua_istable(state, 1);
+    if (is_table) {
+      lua_pushliteral(state, "err");
+      lua_rawget(state, 1);
+    }
+    const std::string_view words = lua_isstring(state, -1) != 0 ? text_at(state, -1)
+                                   : is_table                   ? "ERR unknown error"
+                                                                : luaL_typename(state, 1);
+    lua_Debug frame{};
+    for (int level = 1; frame.currentline <= 0 && lua_getstack(state, level, &frame) != 0; ++level)
+      lua_getinfo(state, "l", &frame);
+    error_ = (is_table ? "" : "ERR ") + std::string(words.substr(0, kErrorBytesMax)) +
+             " script: " + step_.sha() + ", on @user_script:" + std::to_string(frame.currentline) +
+             ".";
+    return 1;
+  }
+
+  void open_redis(lua_State* state) {
+    lua_createtable(state, 0, 24);
+    push_member<&Run::call>(state);
+    lua_setfield(state, -2, "call");
+    push_member<&Run::try_call>(state);
+    lua_setfield(state, -2, "pcall");
+    push_member<&Run::set_protocol>(state);
+    lua_setfield(state, -2, "setresp");
+    push_member<&Run::sha1hex>(state);
+    lua_setfield(state, -2, "sha1hex");
+    set_function(state, "error_reply", error_reply);
+    set_function(state, "status_reply", status_reply);
+    // A script writes no log, and only its effects reach the replicas.
+    set_function(state, "log", [](lua_State*) { return 0; });
+    set_function(state, "replicate_commands", [](lua_State* inner) {
+      lua_pushboolean(inner, 1);
+      return 1;
+    });
+    int level = 0;
+    for (const char* const name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {
+      lua_pushinteger(state, level++);
+      lua_setfield(state, -2, name);
+    }
+    lua_pushliteral(state, "7.0.0");
+    lua_setfield(state, -2, "REDIS_VERSION");
+    lua_pushinteger(state, 0x070000);
+    lua_setfield(state, -2, "REDIS_VERSION_NUM");
+    lua_setglobal(state, "redis");
+  }
+
+  static bool has_one_text(lua_State* state) {
+    if (lua_gettop(state) == 1 && lua_type(state, 1) == LUA_TSTRING) return true;
+    push_wrapped(state, "err", "ERR wrong number or type of arguments");
+    return false;
+  }
+  static int status_reply(lua_State* state) {
+    if (has_one_text(state)) push_wrapped(state, "ok", text_at(state, 1));
+    return 1;
+  }
+  // One word alone is no error code.
+  static int error_reply(lua_State* state) {
+    if (!has_one_text(state)) return 1;
+    const std::string_view text =
+        text_at(state, 1).substr(text_at(state, 1).starts_with('-') ? 1 : 0);
+    push_text(state, text.contains(' ') ? "" : "ERR ");
+    push_text(state, text);
+    lua_concat(state, 2);
+    push_wrapped(state, "err", text_at(state, -1));
+    return 1;
+  }
+  [[noreturn]] static void raise_error(lua_State* state, std::string_view error) {
+    push_wrapped(state, "err", error);
+    raise_top(state);
+  }
+
+  int set_protocol(lua_State* state) {
+    if (lua_gettop(state) != 1) raise_error(state, "ERR redis.setresp() requires one argument.");
+    const lua_Integer version = lua_tointeger(state, 1);
+    if (version != 2 && version != 3) raise_error(state, "ERR RESP version must be 2 or 3.");
+    caller_.protocol = static_cast<Protocol>(version);
+    return 0;
+  }
+
+  int sha1hex(lua_State* state) {
+    if (lua_gettop(state) != 1) raise_error(state, "ERR wrong number of arguments");
+    const std::string_view text = text_at(state, 1);
+    sandbox_.charge(100 + text.size() / 2);
+    answer_ = sha_of(text);
+    push_text(state, answer_);
+    return 1;
+  }
+
+  int call(lua_State* state) {
+    try_call(state);
+    if (!refusal_.empty()) raise_top(state);
+    return 1;
+  }
+
+  int try_call(lua_State* state) {
+    answer_.clear();
+    refusal_ = take_arguments(state);
+    if (refusal_.empty()) refusal_ = run_command({bytes_, spans_});
+    sandbox_.charge(bytes_.size() / kBytesPerWork);
+    std::string_view resp = answer_;
+    refusal_.empty() ? push_reply(state, resp) : push_wrapped(state, "err", refusal_);
+    return 1;
+  }
+
+  // Returns the error, if there is one. Lua raises none in here.
+  const char* take_arguments(lua_State* state) {
+    bytes_.clear();
+    spans_.clear();
+    for (int i = 1; i <= lua_gettop(state); ++i) {
+      const size_t offset = bytes_.size();
+      if (lua_type(state, i) == LUA_TNUMBER) {
+        bytes_ += storage::score_text(lua_tonumber(state, i));
+      } else if (lua_type(state, i) == LUA_TSTRING) {
+        bytes_ += text_at(state, i);
+      } else {
+        return "ERR Lua redis lib command arguments must be strings or integers";
+      }
+      if (bytes_.size() > 2 * kValueBytesMax) return "TOOBIG the arguments have more than 32 MiB";
+      spans_.push_back({offset, bytes_.size() - offset});
+    }
+    return spans_.empty() ? "ERR Please specify at least one argument for this redis lib call" : "";
+  }
+
+  std::string run_command(const Arguments& arguments) {
+    const ValueCommand* const command = find_value_command(arguments[0]);
+    if (command == nullptr) return "ERR Unknown Redis command called from script";
+    if (!command->takes(arguments.size()))
+      return "ERR Wrong number of args calling Redis command from script";
+    if (std::string objection = objection_to(*command, arguments); !objection.empty())
+      return objection;
+    if (command->writes() && !before_) {
+      before_.emplace(keyspace_.keys.begin(), keyspace_.keys.end());
+      for (const Key& key : *before_)
+        keyspace_.work += key.state.value ? key.state.value->size() / kBytesPerWork : 0;
+    }
+    return run_call(*command, arguments, caller_, keyspace_, answer_);
+  }
+
+  std::string objection_to(const ValueCommand& command, const Arguments& arguments) const {
+    const auto is_declared = [this](std::string_view key) {
+      return std::ranges::binary_search(declared_, key);
+    };
+    const bool writes = command.writes() || command.publishes();
+    if (writes && is_read_only_)
+      return "ERR Write commands are not allowed from read-only scripts.";
+    if (writes ? step_.denies_write() : command.reads() && step_.denies_read()) {
+      return "NOPERM '" + lower_case(command.name) + "' needs the right '" +
+             (writes ? "write" : "read") + "', which this user does not have";
+    }
+    if (command.publishes() && step_.denies_channels() && !is_declared(arguments[1]))
+      return "NOPERM this user's scripts may publish only to channels that stand in KEYS";
+    for (const size_t i : command.keys_in(arguments)) {
+      if (is_declared(arguments[i])) continue;
+      return "ERR the script uses the key '" + escaped(arguments[i], 64) +
+             "', which is not in KEYS: torc's scripts must declare all their keys";
+    }
+    return {};
+  }
+
+  const pb::AtomicStep& step_;
+  Keyspace& keyspace_;
+  const UnpackedWords words_;
+  Caller caller_;
+  const size_t published_;  // before the script
+  bool is_read_only_ = false;
+  std::vector<std::string_view> declared_;  // by name
+  std::optional<std::vector<Key>> before_;  // its first write
+  std::string reply_;
+  std::string error_;
+
+  // Of the command that the script has called last.
+  std::string bytes_;
+  std::vector<Arguments::Span> spans_;
+  std::string answer_;
+  std::string refusal_;
+
+  Sandbox sandbox_;
+};
+
+}  // namespace
+}  // namespace lua
+
+pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace) {
+  const auto source = lua::read_source(step.script());
+  if (step.has_script() && source) return lua::Run(step, keyspace).run(*source);
+  pb::StepOutcome outcome;
+  outcome.set_error(source ? kNoScript : source.error());
+  return outcome;
+}
+
+std::string flaw_of_script(std::string_view script) {
+  const auto source = lua::read_source(script);
+  if (!source) return source.error();
+  uint64_t work = 0;
+  uint64_t random = 0;
+  const lua::Sandbox sandbox(work, random);
+  return lua::compile(sandbox.state(), source->code);
+}
+
+}  // namespace torc::node

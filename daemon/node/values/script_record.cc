@@ -1,0 +1,79 @@
+#include "daemon/node/values/script_record.h"
+
+#include <openssl/sha.h>
+
+#include <algorithm>
+#include <array>
+
+#include "storage/collection.h"
+
+namespace torc::node {
+namespace {
+
+constexpr char kLoaded = 'L';
+constexpr char kEvaluated = 'E';
+
+storage::Elements entries_in(std::string_view value) {
+  storage::Elements entries = storage::decode_collection(value).value_or(storage::Elements());
+  std::erase(entries, "");
+  return entries;
+}
+
+}  // namespace
+
+pb::StepOutcome keep_script(const pb::AtomicStep& step, Key& key) {
+  pb::StepOutcome outcome;
+  storage::Elements entries = entries_in(key.state.value ? *key.state.value : std::string_view());
+  const std::string added = (step.number() != 0 ? kLoaded : kEvaluated) + step.script();
+  const auto known = std::ranges::find_if(
+      entries, [&](std::string_view entry) { return entry.substr(1) == step.script(); });
+  if (known != entries.end()) {
+    if (known->front() == kLoaded || *known == added) return outcome;
+    entries.erase(known);
+  }
+  entries.emplace_back(added);
+
+  size_t bytes = 0;
+  size_t evaluated = 0;
+  for (const std::string_view entry : entries) {
+    bytes += entry.size();
+    evaluated += entry.front() == kEvaluated;
+  }
+  storage::CollectionWriter kept;
+  for (const std::string_view entry : entries) {
+    const bool is_crowded = evaluated > kEvaluatedScriptsMax || bytes > kAllScriptsBytesMax;
+    if (is_crowded && entry.front() == kEvaluated) {
+      bytes -= entry.size();
+      --evaluated;
+    } else {
+      kept.add(entry);
+    }
+  }
+  if (bytes > kAllScriptsBytesMax) {
+    outcome.set_error("the loaded scripts would have more than " +
+                      std::to_string(kAllScriptsBytesMax >> 20) +
+                      " MiB: SCRIPT FLUSH removes them");
+    return outcome;
+  }
+  key.state = {.value = kept.take()};
+  key.is_written = true;
+  outcome.set_is_done(true);
+  return outcome;
+}
+
+std::vector<std::string_view> scripts_in(std::string_view value) {
+  storage::Elements scripts = entries_in(value);
+  for (std::string_view& script : scripts) script.remove_prefix(1);
+  return scripts;
+}
+
+std::string sha_of(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
+  SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
+  std::string sha;
+  for (const unsigned char byte : digest) sha.append({kDigits[byte >> 4], kDigits[byte & 15]});
+  return sha;
+}
+
+}  // namespace torc::node

@@ -1,0 +1,101 @@
+// The functions of the commands in command_table.cc, in one source file for each type. The table
+// has checked the number of words. Commands that differ only a little share a function, which tells
+// them apart by their names. Pure.
+#pragma once
+
+#include "daemon/node/values/call.h"
+
+namespace torc::node::commands {
+
+// string_commands.cc
+void append(Call& call);
+void add(Call& call);
+void change_if(Call& call);
+void expire(Call& call);
+void get(Call& call);
+void exchange(Call& call);
+void getex(Call& call);
+void getrange(Call& call);
+void incrbyfloat(Call& call);
+void mget(Call& call);
+void mset(Call& call);
+void setex(Call& call);
+void set(Call& call);
+void setrange(Call& call);
+void strlen(Call& call);
+
+// bit_commands.cc
+void bitcount(Call& call);
+void bitpos(Call& call);
+void getbit(Call& call);
+void setbit(Call& call);
+
+// key_commands.cc
+void copy(Call& call);
+void del(Call& call);
+void exists(Call& call);
+void ttl(Call& call);
+void memory(Call& call);
+void rename(Call& call);
+void sort(Call& call);
+void type(Call& call);
+void echo(Call& call);
+void time(Call& call);
+void publish(Call& call);
+
+// hash_commands.cc
+void hdel(Call& call);
+void hexists(Call& call);
+void hget(Call& call);
+void hgetall(Call& call);
+void hincrby(Call& call);
+void hincrbyfloat(Call& call);
+void hlen(Call& call);
+void hset(Call& call);
+void hrandfield(Call& call);
+void hscan(Call& call);
+void hstrlen(Call& call);
+
+// list_commands.cc
+void lindex(Call& call);
+void linsert(Call& call);
+void llen(Call& call);
+void lmove(Call& call);
+void lmpop(Call& call);
+void pop(Call& call);
+void lpos(Call& call);
+void push(Call& call);
+void lrange(Call& call);
+void lrem(Call& call);
+void lset(Call& call);
+void ltrim(Call& call);
+
+// set_commands.cc
+void sadd(Call& call);
+void scard(Call& call);
+void combine_sets(Call& call);
+void sintercard(Call& call);
+void sismember(Call& call);
+void smembers(Call& call);
+void smove(Call& call);
+void spop(Call& call);
+void srandmember(Call& call);
+void srem(Call& call);
+void sscan(Call& call);
+
+// sorted_set_commands.cc, sorted_set_ranges.cc
+void zadd(Call& call);
+void zcard(Call& call);
+void zcount(Call& call);
+void combine_sorted_sets(Call& call);
+void zmpop(Call& call);
+void zscore(Call& call);
+void zpop(Call& call);
+void zrandmember(Call& call);
+void zrange(Call& call);
+void zrank(Call& call);
+void zrem(Call& call);
+void zremrange(Call& call);
+void zscan(Call& call);
+
+}  // namespace torc::node::commands

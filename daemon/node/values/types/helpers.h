@@ -1,0 +1,80 @@
+// What the commands of several types share. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "daemon/node/base/glob.h"
+#include "daemon/node/base/key_hash.h"
+#include "daemon/node/values/call.h"
+
+namespace torc::node::commands {
+
+// Positions from `begin` up to, and without, `end`.
+struct Range {
+  size_t begin = 0;
+  size_t end = 0;
+
+  size_t size() const { return end - begin; }
+};
+// From index `first` to index `last` of so many elements. Negative ones count from the end.
+Range range_of(int64_t first, int64_t last, size_t size);
+// The same for the bytes of a string. As in Redis 7, an end before the value stands for its first
+// byte, unless the range is reversed.
+Range byte_range_of(int64_t first, int64_t last, size_t size);
+
+// Finds names among elements that grow at their end, of which one in `stride` is a name. The first
+// searches go through them; more are worth a table.
+class NameIndex {
+ public:
+  explicit NameIndex(const Elements& elements, size_t stride = 1)
+      : elements_(elements), stride_(stride) {}
+
+  std::optional<size_t> find(std::string_view name);
+
+ private:
+  const Elements& elements_;
+  const size_t stride_;
+  size_t searches_ = 0;
+  size_t indexed_ = 0;  // elements
+  std::unordered_map<std::string_view, size_t, KeyHash> places_;
+};
+
+// So many different positions of `size`, or all; with a negative count, that many which may repeat.
+std::vector<size_t> pick_at_random(Call& call, int64_t count, size_t size);
+
+// The words behind the key of HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
+struct PickOptions {
+  std::optional<int64_t> count{};
+  bool with_values = false;
+
+  // `with` is the option that asks for values, if there is one.
+  static PickOptions of(Call& call, std::string_view with = {});
+};
+// Begins a reply of so many names, each with its value if `with_values`; begin_pair() comes before
+// each.
+void begin_pairs(Call& call, size_t count, bool with_values);
+void begin_pair(Call& call, bool with_values);
+
+// HSCAN, SSCAN and ZSCAN answer all at once, as Redis does for a small collection.
+struct ScanOptions {
+  std::optional<Glob> pattern{};
+
+  static ScanOptions of(Call& call, ValueType type);
+  bool wants(Call& call, std::string_view name) const;
+};
+void answer_scan(Call& call, const Elements& found);
+
+// The words of LMPOP and ZMPOP.
+struct PopOptions {
+  size_t key = 0;  // the word that names the first key with a value; 0: none has one
+  bool is_from_end = false;
+  size_t count = 1;
+
+  static PopOptions of(Call& call, ValueType type, std::string_view begin, std::string_view end);
+};
+
+}  // namespace torc::node::commands

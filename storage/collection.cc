@@ -1,0 +1,169 @@
+#include "storage/collection.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <charconv>
+#include <cmath>
+#include <cstring>
+#include <utility>
+
+namespace torc::storage {
+namespace {
+
+static_assert(std::endian::native == std::endian::little, "counts and scores are copied as bytes");
+
+constexpr size_t kCountBytes = sizeof(uint32_t);
+constexpr std::array<std::string_view, 5> kTypeNames = {"string", "hash", "list", "set", "zset"};
+
+std::optional<std::string_view> take_element(std::string_view& bytes) {
+  size_t length = 0;
+  for (size_t i = 0; i < kCountBytes && i < bytes.size(); ++i) {
+    const auto byte = static_cast<uint8_t>(bytes[i]);
+    length |= size_t{byte & 0x7fu} << (7 * i);
+    if (byte >= 0x80) continue;
+    if (length >= bytes.size() - i) break;
+    const std::string_view element(bytes.data() + i + 1, length);
+    bytes.remove_prefix(i + 1 + length);
+    return element;
+  }
+  return std::nullopt;
+}
+
+bool are_distinct(Elements names) {
+  std::ranges::sort(names);
+  return std::ranges::adjacent_find(names) == names.end();
+}
+
+bool is_hash(const Elements& elements) {
+  Elements fields;
+  for (size_t i = 0; i < elements.size(); i += 2) fields.push_back(elements[i]);
+  return elements.size() % 2 == 0 && are_distinct(std::move(fields));
+}
+
+bool is_sorted_set(const Elements& elements) {
+  Elements names;
+  std::optional<ScoredMember> before;
+  for (const std::string_view element : elements) {
+    const auto member = ScoredMember::of(element);
+    if (!member || (before && *member < *before)) return false;
+    names.push_back(member->name);
+    before = member;
+  }
+  return are_distinct(std::move(names));
+}
+
+}  // namespace
+
+std::string_view name_of(ValueType type) {
+  return kTypeNames.at(std::to_underlying(type));
+}
+
+std::optional<ValueType> type_named(std::string_view name) {
+  const auto* const found = std::ranges::find(kTypeNames, name);
+  if (found == kTypeNames.end()) return std::nullopt;
+  return static_cast<ValueType>(found - kTypeNames.begin());
+}
+
+size_t count_elements(std::string_view bytes) {
+  uint32_t count = 0;
+  if (bytes.size() >= kCountBytes) std::memcpy(&count, bytes.data(), kCountBytes);
+  return count;
+}
+
+std::optional<Elements> decode_collection(std::string_view bytes, size_t at_most) {
+  const size_t count = count_elements(bytes);
+  if (count == 0 || count > bytes.size()) return std::nullopt;
+  bytes.remove_prefix(kCountBytes);
+  Elements elements(std::min(count, at_most));
+  for (std::string_view& element : elements) {
+    const auto taken = take_element(bytes);
+    if (!taken) return std::nullopt;
+    element = *taken;
+  }
+  if (elements.size() == count && !bytes.empty()) return std::nullopt;
+  return elements;
+}
+
+bool is_well_formed(ValueType type, std::string_view bytes) {
+  if (type == ValueType::kString) return true;
+  const auto elements = decode_collection(bytes);
+  if (!elements || bytes.size() > kCollectionBytesMax) return false;
+  if (type == ValueType::kHash) return is_hash(*elements);
+  if (type == ValueType::kSortedSet) return is_sorted_set(*elements);
+  return type == ValueType::kList ||
+         (std::ranges::is_sorted(*elements, precedes_in_set) && are_distinct(*elements));
+}
+
+std::vector<std::string> arguments_for(ValueType type, std::string_view bytes) {
+  std::vector<std::string> arguments;
+  const Elements elements = *decode_collection(bytes);
+  for (const std::string_view element : elements) {
+    if (type == ValueType::kSortedSet) {
+      const ScoredMember member = *ScoredMember::of(element);
+      arguments.push_back(score_text(member.score));
+      arguments.emplace_back(member.name);
+    } else {
+      arguments.emplace_back(element);
+    }
+  }
+  return arguments;
+}
+
+CollectionWriter::CollectionWriter(size_t bytes) {
+  bytes_.reserve(kCountBytes + bytes);
+  bytes_.resize(kCountBytes);
+}
+
+void CollectionWriter::add_length(size_t length) {
+  for (; length >= 0x80; length >>= 7) bytes_.push_back(static_cast<char>(length | 0x80));
+  bytes_.push_back(static_cast<char>(length));
+  ++count_;
+}
+
+void CollectionWriter::add(std::string_view element) {
+  add_length(element.size());
+  bytes_.append(element);
+}
+
+void CollectionWriter::add(std::span<const std::string_view> elements) {
+  for (const std::string_view element : elements) add(element);
+}
+
+void CollectionWriter::add(double score, std::string_view member) {
+  add_length(sizeof score + member.size());
+  bytes_.append(std::bit_cast<std::array<char, sizeof score>>(score).data(), sizeof score);
+  bytes_.append(member);
+}
+
+void CollectionWriter::add_rest(std::string_view bytes, std::span<const std::string_view> skipped) {
+  if (bytes.size() < kCountBytes) return;
+  const char* const begin =
+      skipped.empty() ? bytes.data() + kCountBytes : skipped.back().data() + skipped.back().size();
+  bytes_.append(begin, static_cast<size_t>(bytes.data() + bytes.size() - begin));
+  count_ += count_elements(bytes) - skipped.size();
+}
+
+std::string CollectionWriter::take() {
+  const auto count = static_cast<uint32_t>(count_);
+  std::memcpy(bytes_.data(), &count, kCountBytes);
+  return std::move(bytes_);
+}
+
+std::optional<ScoredMember> ScoredMember::of(std::string_view element) {
+  double score = 0;
+  if (element.size() < sizeof score) return std::nullopt;
+  std::memcpy(&score, element.data(), sizeof score);
+  if (std::isnan(score)) return std::nullopt;
+  return ScoredMember{score, element.substr(sizeof score)};
+}
+
+std::string score_text(double score) {
+  std::array<char, 32> text{};
+  char* const end =
+      std::to_chars(text.data(), text.data() + text.size(), score, std::chars_format::general, 17)
+          .ptr;
+  return {text.data(), end};
+}
+
+}  // namespace torc::storage
