@@ -41,10 +41,9 @@ struct AtomicStory : Story {
   // Whether another daemon's request counts as a change of "k" for a client that watches it.
   bool ends_watch(node::Request meanwhile) {
     resp::Transaction watching;
-    watching.on_watched(*get(0, "k"));
-    watching.command.add_steps();
+    watching.on_watched("k", *get(0, "k"));
     REQUIRE(call(1, std::move(meanwhile)));
-    const auto reply = call(0, node::AtomicRequest{"k", watching.command});
+    const auto reply = call(0, *watching.take_request());
     return std::get<node::AtomicReply>(*reply).outcome.is_changed();
   }
 };
@@ -354,15 +353,14 @@ TEST_CASE("atomic: WATCH of an absent key notices a value that came and was purg
   }
   SUBCASE("it was never written") {}
   resp::Transaction watching;
-  watching.on_watched(*story.get(0, "k"));
-  watching.command.add_steps();
+  watching.on_watched("k", *story.get(0, "k"));
   story.set(1, "k", "v");
   story.del(1, "k");
   REQUIRE(
       story.run_until([&] { return story.node(0).metrics().purged_records > 0; }, seconds(200)));
   story.run_for(seconds(1));
   story.call(1, AtomicStory::rewrite());
-  const auto reply = story.call(0, node::AtomicRequest{"k", watching.command});
+  const auto reply = story.call(0, *watching.take_request());
   CHECK(std::get<node::AtomicReply>(*reply).outcome.is_changed());
   story.run_for(seconds(100));
   CHECK_FALSE(story.ends_watch(get_request("k")));

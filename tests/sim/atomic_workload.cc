@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tests/sim/calls.h"
 #include "tests/sim/lifetimes.h"
 #include "tests/sim/wall_clock.h"
 
@@ -20,9 +21,28 @@ Step& add(pb::AtomicCommand& command, Step::Kind kind) {
   return step;
 }
 
+// A lock that counts its holders, as a library would write it.
+constexpr const char* kLockScript =
+    "if redis.call('TYPE', KEYS[1]).ok ~= 'hash' then redis.call('DEL', KEYS[1]) end "
+    "if redis.call('HSETNX', KEYS[1], 'owner', ARGV[1]) == 0 then "
+    "return redis.call('HDEL', KEYS[1], 'owner') - 2 end "
+    "return cjson.encode({redis.call('HINCRBY', KEYS[1], 'fence', 1)})";
+
+// They meet each other's types, too.
+Step collection_step(const std::string& key, const std::string& value, uint64_t dice) {
+  if (dice < 20) return call_step({"DEL", key});
+  if (dice < 40) return script_step(kLockScript, {key}, {value});
+  if (dice < 55) return call_step({"RPUSH", key, value});
+  if (dice < 65) return call_step({"LPOP", key});
+  if (dice < 72) return call_step({"LRANGE", key, "0", "-1"});
+  if (dice < 80) return call_step({"ZINCRBY", key, "1", "member"});
+  return dice < 90 ? call_step({"SADD", key, value}) : call_step({"SPOP", key});
+}
+
 bool may_delete(const pb::AtomicCommand& command) {
   return std::ranges::any_of(command.steps(), [](const Step& step) {
-    return step.kind() == Step::DELETE || step.has_expires_at_ms();
+    return step.kind() == Step::DELETE || step.kind() == Step::CALL ||
+           step.kind() == Step::SCRIPT || step.has_expires_at_ms();
   });
 }
 
@@ -45,7 +65,8 @@ void AtomicWorkload::start() {
 }
 
 void AtomicWorkload::replace(Kind kind) {
-  static constexpr std::array<const char*, kKinds> kNames = {"counter", "lock", "text"};
+  static constexpr std::array<const char*, kKinds> kNames = {"counter", "lock", "text",
+                                                             "collection"};
   keys_.push_back({.name = kNames[kind] + std::to_string(keys_.size()),
                    .kind = kind,
                    .takes_plain_writes = random_.coin()});
@@ -166,6 +187,9 @@ void AtomicWorkload::add_steps(const Key& key, pb::AtomicCommand& command) {
       if (dice < 90) set.set_expires_at_ms(new_expiry());
       break;
     }
+    case kCollection:
+      *command.add_steps() = collection_step(key.name, new_value(key.kind), dice);
+      break;
     case kText:
       add(command, Step::APPEND).set_value(std::string(1, static_cast<char>('a' + dice % 26)));
   }
@@ -202,6 +226,7 @@ void AtomicWorkload::hear(Key& key, LinearHistory::Id id, const Ask& ask,
     pb::StepOutcome& step = *outcome.add_steps();
     step.set_is_done(true);
     step.set_existed(got->found);
+    if (got->found) step.set_type(std::to_underlying(got->type));
     if (got->found) step.set_value(std::string(got->value()));
     if (got->found) step.set_expires_at_ms(got->expires_at_ms);
     key.value = step;

@@ -1,8 +1,8 @@
-// AtomicWorkload: clients of atomic keys, beside those of plain ones: of a counter, a lock and a
-// text at a time, each for some hundred commands before a new one takes its place. Every command
-// goes through a random daemon. Some keys get plain writes, too, which race with the first atomic
-// ones. What clients hear is kept in a LinearHistory for each key. Driven by the cluster's event
-// queue.
+// AtomicWorkload: clients of atomic keys, beside those of plain ones: of a counter, a lock, a
+// text and a collection at a time, each for some hundred commands before a new one takes its place.
+// Every command goes through a random daemon. Some keys get plain writes, too, which race with the
+// first atomic ones. What clients hear is kept in a LinearHistory for each key. Driven by the
+// cluster's event queue.
 #pragma once
 
 #include <array>
@@ -47,8 +47,8 @@ class AtomicWorkload {
   const AtomicFigures& figures() const { return figures_; }
 
  private:
-  enum Kind : uint8_t { kCounter, kLock, kText };
-  static constexpr size_t kKinds = 3;
+  enum Kind : uint8_t { kCounter, kLock, kText, kCollection };
+  static constexpr size_t kKinds = 4;
 
   struct Key {
     std::string name;

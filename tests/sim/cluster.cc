@@ -218,8 +218,9 @@ bool Cluster::everybody_joined() {
   });
 }
 
-node::RequestId Cluster::submit(size_t i, node::Request request, ReplySink sink) {
-  const node::RequestId id = ++last_request_;
+node::RequestId Cluster::submit(size_t i, node::Request request, ReplySink sink,
+                                uint32_t connection) {
+  const node::RequestId id = node::first_request_of(connection) | ++last_request_;
   // A commit may have to look for its plan first.
   const bool is_commit = std::holds_alternative<node::CommitRequest>(request);
   const Duration limit =
@@ -265,13 +266,16 @@ bool Cluster::abandon(node::RequestId id) {
   return true;
 }
 
-std::optional<node::Reply> Cluster::call(size_t i, node::Request request) {
+std::optional<node::Reply> Cluster::call(size_t i, node::Request request, uint32_t connection) {
   std::optional<node::Reply> answer;
   bool done = false;
-  const node::RequestId id = submit(i, std::move(request), [&](const node::Reply* reply) {
-    done = true;
-    if (reply) answer = *reply;
-  });
+  const node::RequestId id = submit(
+      i, std::move(request),
+      [&](const node::Reply* reply) {
+        done = true;
+        if (reply) answer = *reply;
+      },
+      connection);
   while (!done && verdict_.clean()) queue_.run_one(now() + std::chrono::milliseconds(1));
   if (pending_.erase(id) > 0) abandoned_.insert(id);
   return answer;
@@ -290,6 +294,8 @@ std::optional<node::Reply> Cluster::del(size_t i, std::string key) {
 }
 
 void Cluster::on_answer(size_t node, node::RequestId id, node::Reply reply) {
+  if (const auto* const message = std::get_if<node::MessageReply>(&reply))
+    return on_message(node, node::connection_of(id), *message);
   auto found = pending_.extract(id);
   if (found.empty()) {
     if (!abandoned_.contains(id)) {

@@ -120,11 +120,13 @@ class Cluster : private SimNodeHost {
 
   // Asks node i; `sink` is called once, not before this returns, and must not submit. A node that
   // does not run is as one that died.
-  node::RequestId submit(size_t i, node::Request request, ReplySink sink);
+  node::RequestId submit(size_t i, node::Request request, ReplySink sink, uint32_t connection = 0);
+  // Gets the messages for subscribers.
+  std::function<void(size_t node, uint32_t connection, const node::MessageReply&)> on_message;
   // The client goes away and hears nothing; false when it had its answer.
   bool abandon(node::RequestId id);
   // Asks and waits; nullopt when the node died with it.
-  std::optional<node::Reply> call(size_t i, node::Request request);
+  std::optional<node::Reply> call(size_t i, node::Request request, uint32_t connection = 0);
   std::optional<node::Reply> put(size_t i, std::string key, std::string value);
   std::optional<node::Reply> get(size_t i, std::string key);
   std::optional<node::Reply> del(size_t i, std::string key);

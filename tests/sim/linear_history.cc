@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "daemon/node/base/text.h"
 #include "tests/sim/linear_search.h"
 
 namespace torc::sim {
@@ -14,7 +15,8 @@ constexpr size_t kShown = 8;
 constexpr size_t kTextMax = 24;
 
 std::string quote(const std::string& text) {
-  return "'" + (text.size() <= kTextMax ? text : "..." + text.substr(text.size() - kTextMax)) + "'";
+  const size_t cut = text.size() - std::min(text.size(), kTextMax);
+  return (cut > 0 ? "'..." : "'") + node::printable(text.substr(cut), kTextMax) + "'";
 }
 
 std::string to_string(const node::AtomicState& state) {

@@ -14,8 +14,12 @@ bool only_reads(const LinearHistory::Operation& operation) {
   pb::AtomicOutcome outcome;
   if (operation.outcome) static_cast<void>(outcome.ParseFromString(*operation.outcome));
   for (int i = 0; i < operation.command.steps_size(); ++i) {
-    const bool is_done = i >= outcome.steps_size() || outcome.steps(i).is_done();
-    if (is_done && operation.command.steps(i).kind() != pb::AtomicStep::GET) return false;
+    const pb::AtomicStep& step = operation.command.steps(i);
+    // The outcome of these does not tell whether they have written.
+    const bool has_reply =
+        step.kind() == pb::AtomicStep::CALL || step.kind() == pb::AtomicStep::SCRIPT;
+    const bool is_done = has_reply || i >= outcome.steps_size() || outcome.steps(i).is_done();
+    if (is_done && step.kind() != pb::AtomicStep::GET && !step.is_read_only()) return false;
   }
   return true;
 }
@@ -95,7 +99,7 @@ bool LinearSearch::is_new(const Configuration& configuration) {
   const Slots unanswered = answers_[answer].unanswered;
   const Slots optional = done & unanswered;
   std::vector<Slots>& tried =
-      tried_[{answer, state.value, state.expires_at_ms, done & ~unanswered}];
+      tried_[{answer, state.value, state.expires_at_ms, state.type, done & ~unanswered}];
   if (std::ranges::any_of(tried, [&](Slots fewer) { return (fewer & ~optional) == 0; })) {
     return false;
   }
@@ -157,8 +161,8 @@ bool LinearSearch::may_be_alive(const Operation& operation, uint64_t expires_at_
 std::vector<node::AtomicState> LinearSearch::states() const {
   std::vector<node::AtomicState> states;
   for (const auto& [key, optional] : tried_) {
-    const auto& [answer, value, expires_at_ms, done] = key;
-    const node::AtomicState state{value, expires_at_ms};
+    const auto& [answer, value, expires_at_ms, type, done] = key;
+    const node::AtomicState state{value, expires_at_ms, type};
     if (answer == furthest_ && std::ranges::find(states, state) == states.end()) {
       states.push_back(state);
     }

@@ -70,7 +70,8 @@ class LinearSearch {
   std::vector<Answer> answers_;
   std::vector<Configuration> open_;
   // Of each answer, state, and commands with an answer that took effect: which ones without did.
-  std::map<std::tuple<size_t, std::optional<std::string>, uint64_t, Slots>, std::vector<Slots>>
+  std::map<std::tuple<size_t, std::optional<std::string>, uint64_t, node::ValueType, Slots>,
+           std::vector<Slots>>
       tried_;
   size_t tries_ = 0;
   size_t furthest_ = 0;

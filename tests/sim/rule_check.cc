@@ -11,12 +11,35 @@
 namespace torc::sim {
 namespace {
 
-constexpr std::array<const char*, node::kRules> kRuleNames = {
-    "stamp",          "joint-writes",      "joint-reads",     "read-old-owners", "fresh-tally",
-    "source-adopts",  "snapshot-in-order", "merge-sources",   "session-fence",   "synced-adoption",
-    "empty-receiver", "tell-purged",       "close-first",     "equal-garbage",   "fence-repairs",
-    "promise-writes", "promise-repairs",   "promise-accepts", "claim-first",     "find-in-log",
-    "end-by-leader",  "prefer-bytes",      "purge-to-claim"};
+constexpr std::array<const char*, node::kRules> kRuleNames = {"stamp",
+                                                              "joint-writes",
+                                                              "joint-reads",
+                                                              "read-old-owners",
+                                                              "fresh-tally",
+                                                              "source-adopts",
+                                                              "snapshot-in-order",
+                                                              "merge-sources",
+                                                              "session-fence",
+                                                              "synced-adoption",
+                                                              "empty-receiver",
+                                                              "tell-purged",
+                                                              "close-first",
+                                                              "equal-garbage",
+                                                              "fence-repairs",
+                                                              "promise-writes",
+                                                              "promise-repairs",
+                                                              "promise-accepts",
+                                                              "claim-first",
+                                                              "find-in-log",
+                                                              "end-by-leader",
+                                                              "prefer-bytes",
+                                                              "purge-to-claim",
+                                                              "lock-blocks-writes",
+                                                              "read-asks-decision",
+                                                              "abort-first",
+                                                              "own-lock-only",
+                                                              "keep-decision",
+                                                              "lock-holds-expiry"};
 constexpr size_t kNodes = 4;
 constexpr double kMinutes = 0.2;
 // Seeds that are run before it is looked whether one has failed.
@@ -53,7 +76,8 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
     const bool moves = !is_purge && !is_atomic;
     const uint64_t seeds = is_purge ? seeds_max * 10 : seeds_max;
     options.topology = options.restless = moves;
-    options.atomic = is_atomic;
+    options.transactions = rule >= node::Rule::kLockBlocksWrites;
+    options.atomic = is_atomic && !options.transactions;
     std::optional<SeedFailure> wrong;
     for (uint64_t first = 1; !wrong && first <= seeds; first += kStep) {
       const RangeResult result =
@@ -63,7 +87,10 @@ bool check_rules(unsigned jobs, uint64_t seeds_max) {
       if (at != result.failures.end()) wrong = *at;
     }
     if (wrong) {
-      std::printf("  %s--without %s --seed %" PRIu64 "\n      %s\n", is_atomic ? "--atomic " : "",
+      std::printf("  %s--without %s --seed %" PRIu64 "\n      %s\n",
+                  options.transactions ? "--transactions "
+                  : is_atomic          ? "--atomic "
+                                       : "",
                   kRuleNames[i], wrong->seed, wrong->message.c_str());
     } else {
       std::printf("  --without %s: NOTHING went wrong in %" PRIu64 " seeds\n", kRuleNames[i],

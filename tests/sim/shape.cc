@@ -97,6 +97,11 @@ size_t atomic_clients(uint64_t seed, const SimulationOptions& options) {
   return any && options.bug == PlantedBug::kNone ? 4 : 0;
 }
 
+size_t transaction_clients(uint64_t seed, const SimulationOptions& options) {
+  const bool any = options.transactions || Random(seed).fork("transactions").chance(200'000);
+  return any && options.bug == PlantedBug::kNone ? 5 : 0;
+}
+
 }  // namespace
 
 Shape shape_of(uint64_t seed, const SimulationOptions& options) {
@@ -105,7 +110,8 @@ Shape shape_of(uint64_t seed, const SimulationOptions& options) {
           .workload = workload_config(seed, options),
           .operators = operators_config(options, cluster.replication),
           .causal_clients = causal_clients(seed, options),
-          .atomic_clients = atomic_clients(seed, options)};
+          .atomic_clients = atomic_clients(seed, options),
+          .transaction_clients = transaction_clients(seed, options)};
 }
 
 }  // namespace torc::sim

@@ -17,6 +17,7 @@ struct Shape {
   OperatorsConfig operators;
   size_t causal_clients;
   size_t atomic_clients;
+  size_t transaction_clients = 0;
 };
 
 Shape shape_of(uint64_t seed, const SimulationOptions& options);

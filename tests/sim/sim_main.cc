@@ -42,6 +42,7 @@ struct Flags {
   bool lasting_cuts = false;
   bool causal = false;
   bool atomic = false;
+  bool transactions = false;
   bool rules = false;
   std::string without;
   bool verbose = false;
@@ -61,7 +62,7 @@ std::string command_line(const Flags& flags, uint64_t seed) {
          CLI::detail::to_string(flags.minutes) + (flags.topology ? " --topology" : "") +
          (flags.autopilot ? " --autopilot" : "") + (flags.restless ? " --restless" : "") +
          (flags.lasting_cuts ? " --lasting-cuts" : "") + (flags.causal ? " --causal" : "") +
-         (flags.atomic ? " --atomic" : "") +
+         (flags.atomic ? " --atomic" : "") + (flags.transactions ? " --transactions" : "") +
          (flags.without.empty() ? "" : " --without " + flags.without);
 }
 
@@ -153,6 +154,7 @@ int main(int argc, char** argv) {
   app.add_flag("--lasting-cuts", flags.lasting_cuts, "some links stay cut while clients work");
   app.add_flag("--causal", flags.causal, "clients of causal keys in every run, not in every fifth");
   app.add_flag("--atomic", flags.atomic, "clients of atomic keys in every run, likewise");
+  app.add_flag("--transactions", flags.transactions, "transactions over several keys, likewise");
   app.add_option("--without", flags.without, "switch off one rule of moving data");
   app.add_flag("--rules", flags.rules,
                "switch off each rule of moving data in turn, and search for a seed that notices");
@@ -183,6 +185,7 @@ int main(int argc, char** argv) {
   options.lasting_cuts = flags.lasting_cuts;
   options.causal = flags.causal;
   options.atomic = flags.atomic;
+  options.transactions = flags.transactions;
   options.verbose = flags.verbose;
   if (!flags.without.empty()) {
     const auto rule = torc::sim::parse_rule(flags.without);

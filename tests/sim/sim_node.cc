@@ -414,7 +414,7 @@ void SimNode::answer(node::RequestId id, node::Reply reply) {
     });
     return;
   }
-  --unanswered_;
+  unanswered_ -= !std::holds_alternative<node::MessageReply>(reply);
   world_.host.on_answer(index_, id, std::move(reply));
 }
 

@@ -14,6 +14,7 @@
 #include "tests/sim/history.h"
 #include "tests/sim/operators.h"
 #include "tests/sim/shape.h"
+#include "tests/sim/transaction_workload.h"
 #include "tests/sim/workload.h"
 
 namespace torc::sim {
@@ -46,6 +47,7 @@ class Run {
         workload_(cluster_, history_, shape_.workload, cluster_.random().fork("workload")),
         causal_(cluster_, shape_.causal_clients, cluster_.random().fork("causal")),
         atomic_(cluster_, shape_.atomic_clients, cluster_.random().fork("atomic")),
+        transactions_(cluster_, shape_.transaction_clients, cluster_.random().fork("transactions")),
         operators_(cluster_, shape_.operators, cluster_.random().fork("operators")) {
     if (options.autopilot) {
       attrition_.emplace(cluster_, options.nodes, shape_.cluster.out_after,
@@ -68,6 +70,7 @@ class Run {
     write_everywhere();
     read_everything();
     atomic_.check();
+    transactions_.check();
     return result();
   }
 
@@ -120,6 +123,7 @@ class Run {
     workload_.start();
     causal_.start();
     atomic_.start();
+    transactions_.start();
     // Among many other faults the autopilot has few chances.
     if (!faults_.active() && !(attrition_ && random_.coin())) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
@@ -130,6 +134,7 @@ class Run {
     workload_.stop();
     causal_.stop();
     atomic_.stop();
+    transactions_.stop();
     if (!step(kDrainMax, [this] { return requests_running() == 0; })) {
       fail_stuck("requests still run after all faults have ended");
     }
@@ -140,6 +145,7 @@ class Run {
     workload_.start();
     causal_.start();
     atomic_.start();
+    transactions_.start();
     operators_.start();
     if (!faults_.active()) faults_.start();
     if (options_.lasting_cuts) faults_.cut_until_healed();
@@ -149,6 +155,7 @@ class Run {
     workload_.stop();
     causal_.stop();
     atomic_.stop();
+    transactions_.stop();
     if (!step(2 * kDrainMax,
               [this] { return operators_.requests_running() == 0 && requests_running() == 0; })) {
       fail_stuck("requests still run after all faults have ended");
@@ -195,6 +202,7 @@ class Run {
     while (cluster_.verdict().clean() && cluster_.now() < end && !difference.empty()) {
       step(seconds(1), [] { return false; });
       difference = compare_copies(cluster_, keys, true);
+      if (difference.empty()) difference = compare_copies(cluster_, transactions_.keys(), false);
     }
     if (!difference.empty()) fail_stuck("the copies do not become equal: " + difference);
   }
@@ -225,7 +233,7 @@ class Run {
   // Every node must know every key's newest version, and must be able to say so now.
   void read_everything() {
     const WorkloadFigures before = workload_.figures();
-    const uint64_t refused = causal_.refused() + atomic_.figures().refused;
+    const uint64_t refused = refused_of_others();
     for (size_t i = 0; i < cluster_.size(); ++i) {
       if (cluster_.is_gone(i)) continue;
       for (const std::string& key : history_.keys()) {
@@ -235,16 +243,22 @@ class Run {
       }
       causal_.read_all(i);
       atomic_.read_all(i);
+      transactions_.read_all(i);
       drain("the last causal or atomic reads are not answered");
     }
     check_all_served(before, "a healed cluster refuses a read");
-    if (causal_.refused() + atomic_.figures().refused != refused) {
+    if (refused_of_others() != refused) {
       cluster_.verdict().fail(Outcome::kWrong, "a healed cluster refuses a causal or atomic read");
     }
   }
 
+  uint64_t refused_of_others() const {
+    return causal_.refused() + atomic_.figures().refused + transactions_.figures().refused;
+  }
+
   size_t requests_running() const {
-    return workload_.requests_running() + causal_.requests_running() + atomic_.requests_running();
+    return workload_.requests_running() + causal_.requests_running() + atomic_.requests_running() +
+           transactions_.requests_running();
   }
 
   void drain(const char* stuck) {
@@ -297,6 +311,7 @@ class Run {
         .causal_writes = causal_.writes(),
         .causal_reads = causal_.reads(),
         .atomic = atomic_.figures(),
+        .transactions = transactions_.figures(),
         .unavailable = work.unavailable,
         .timeouts = work.timeouts,
         .errors = work.errors,
@@ -342,6 +357,7 @@ class Run {
   Workload workload_;
   CausalWorkload causal_;
   AtomicWorkload atomic_;
+  TransactionWorkload transactions_;
   Operators operators_;
   std::optional<Attrition> attrition_;
 };

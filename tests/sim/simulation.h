@@ -31,6 +31,8 @@ struct SimulationOptions {
   bool causal = false;
   // Some use atomic keys, likewise.
   bool atomic = false;
+  // Some run transactions over several keys, likewise.
+  bool transactions = false;
   bool verbose = false;
   // Every write reads what it replaces. The run is the same to the byte.
   bool joins_all_writes = false;

@@ -26,6 +26,7 @@ void SimulationFigures::add(const SimulationFigures& other) {
   aborted += other.aborted;
   disks_lost += other.disks_lost;
   disks_old += other.disks_old;
+  transactions.add(other.transactions);
   attrition.add(other.attrition);
   crashes += other.crashes;
   stops += other.stops;
@@ -62,15 +63,16 @@ std::string SimulationFigures::to_string() const {
          n(expires) + " expiries; read: " + n(gets_found) + " values, " + n(gets_absent) +
          " absent (" + n(gets_expired) + " expired); causal: " + n(causal_writes) + " writes, " +
          n(causal_reads) + " reads\n" + atomic.to_string() +
-         "\nnot answered so: " + n(unavailable) + " unavailable, " + n(timeouts) + " timeouts, " +
-         n(errors) + " errors, " + n(unknown) + " unknown\n" + "faults: " + n(crashes) +
-         " kills, " + n(stops) + " stops, " + n(mass_crashes) + " of many at once, " +
-         n(partitions) + " partitions, " + n(clogs) + " clogs, " + n(pauses) + " pauses, " +
-         n(clock_jumps) + " clock jumps, " + n(slow_disks) + " slow disks, " + n(deaf) +
-         " deaf to epochs\n" + "messages: " + n(messages) + " sent, " + n(messages_lost) +
-         " lost, " + n(messages_doubled) + " doubled; " + n(streams_broken) + " streams broken, " +
-         n(batches_lost) + " disk batches lost\n" + n(events) + " events in " +
-         n(simulated_ms / 1000) + " simulated seconds";
+         "\ntransactions and their reads: " + n(transactions.done) + " answered, " +
+         n(transactions.refused) + " not" + "\nnot answered so: " + n(unavailable) +
+         " unavailable, " + n(timeouts) + " timeouts, " + n(errors) + " errors, " + n(unknown) +
+         " unknown\n" + "faults: " + n(crashes) + " kills, " + n(stops) + " stops, " +
+         n(mass_crashes) + " of many at once, " + n(partitions) + " partitions, " + n(clogs) +
+         " clogs, " + n(pauses) + " pauses, " + n(clock_jumps) + " clock jumps, " + n(slow_disks) +
+         " slow disks, " + n(deaf) + " deaf to epochs\n" + "messages: " + n(messages) + " sent, " +
+         n(messages_lost) + " lost, " + n(messages_doubled) + " doubled; " + n(streams_broken) +
+         " streams broken, " + n(batches_lost) + " disk batches lost\n" + n(events) +
+         " events in " + n(simulated_ms / 1000) + " simulated seconds";
 }
 
 }  // namespace torc::sim

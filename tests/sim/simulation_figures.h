@@ -7,6 +7,7 @@
 
 #include "tests/sim/atomic_workload.h"
 #include "tests/sim/attrition.h"
+#include "tests/sim/transaction_workload.h"
 
 namespace torc::sim {
 
@@ -20,6 +21,7 @@ struct SimulationFigures {
   uint64_t causal_writes = 0;
   uint64_t causal_reads = 0;
   AtomicFigures atomic{};
+  TransactionFigures transactions{};
   uint64_t unavailable = 0;
   uint64_t timeouts = 0;
   uint64_t errors = 0;

@@ -1,10 +1,10 @@
-#include "daemon/resp/reply.h"
+#include "daemon/resp/wire.h"
 
 #include <doctest/doctest.h>
 
 #include <limits>
 
-#include "daemon/resp/words.h"
+#include "daemon/resp/wire.h"
 
 namespace torc::resp::reply_test {
 namespace {

@@ -1,0 +1,75 @@
+// Steps and requests from the words of commands, as a session makes them. For tests.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/base/request.h"
+#include "daemon/node/values/command_table.h"
+#include "daemon/node/values/script_record.h"
+#include "storage/collection.h"
+
+namespace torc::sim {
+
+using Words = std::vector<std::string>;
+
+inline std::string packed(const Words& words) {
+  storage::CollectionWriter list;
+  for (const std::string& word : words) list.add(word);
+  return list.take();
+}
+
+inline pb::AtomicStep call_step(const Words& words) {
+  pb::AtomicStep step;
+  step.set_kind(pb::AtomicStep::CALL);
+  step.set_value(packed(words));
+  step.set_is_read_only(!node::find_value_command(words.front())->writes());
+  step.set_publishes(node::find_value_command(words.front())->publishes());
+  return step;
+}
+
+inline pb::AtomicStep script_step(const std::string& script, const Words& keys = {},
+                                  const Words& arguments = {}) {
+  Words words{std::to_string(keys.size())};
+  words.insert(words.end(), keys.begin(), keys.end());
+  words.insert(words.end(), arguments.begin(), arguments.end());
+  pb::AtomicStep step;
+  step.set_kind(pb::AtomicStep::SCRIPT);
+  step.set_value(packed(words));
+  step.set_script(script);
+  step.set_sha(node::sha_of(script));
+  return step;
+}
+
+// Atomic if there is one key, else a transaction.
+inline node::Request request_on(Words keys, const std::vector<pb::AtomicStep>& steps) {
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  pb::AtomicCommand command;
+  for (const pb::AtomicStep& step : steps) *command.add_steps() = step;
+  if (keys.size() == 1) return node::AtomicRequest{keys.front(), std::move(command)};
+  node::TransactionRequest request{.keys = {}, .command = std::move(command)};
+  for (std::string& key : keys) request.keys.push_back({std::move(key)});
+  return request;
+}
+
+// The bulk strings and integers of a reply in RESP2, however they are nested. Null is "nil".
+inline Words words_in(std::string_view resp) {
+  Words words;
+  while (!resp.empty()) {
+    const char mark = resp.front();
+    const std::string line(resp.substr(1, resp.find('\r') - 1));
+    resp.remove_prefix(line.size() + 3);
+    if (mark == '$' && line != "-1") {
+      words.emplace_back(resp.substr(0, std::stoul(line)));
+      resp.remove_prefix(words.back().size() + 2);
+    } else if (mark != '*') {
+      words.push_back(mark == '$' ? "nil" : line);
+    }
+  }
+  return words;
+}
+
+}  // namespace torc::sim

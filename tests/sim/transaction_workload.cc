@@ -1,0 +1,168 @@
+#include "tests/sim/transaction_workload.h"
+
+#include <utility>
+
+namespace torc::sim {
+namespace {
+
+constexpr const char* kTransferScript =
+    "if tonumber(redis.call('GET', KEYS[1]) or 0) < -50 then return 0 end "
+    "redis.call('DECRBY', KEYS[1], ARGV[1]) return redis.call('INCRBY', KEYS[2], ARGV[1])";
+
+const pb::AtomicOutcome& outcome_in(const node::Reply& reply) {
+  return std::get<node::AtomicReply>(reply).outcome;
+}
+
+std::string list_named(uint64_t number) {
+  return "list" + std::to_string(number);
+}
+
+}  // namespace
+
+void TransactionWorkload::start() {
+  for (size_t client = 0; client < clients_; ++client) think();
+}
+
+void TransactionWorkload::think() {
+  const Duration pause = random_.coin() ? Duration(random_.range(0, 2000))
+                                        : std::chrono::milliseconds(random_.range(1, 200));
+  cluster_.queue().after(pause, [this] {
+    if (is_stopped_) return;
+    const size_t i = random_.below(cluster_.size());
+    if (!cluster_.node(i).running()) return think();
+    const uint64_t dice = random_.below(100);
+    dice < 15   ? transfer(i)
+    : dice < 20 ? audit(i)
+    : dice < 55 ? append_and_read(i)
+    : dice < 75 ? read_list(i, some_list())
+                : use_lease(i);
+  });
+}
+
+void TransactionWorkload::send(size_t i, node::Request request, Then then) {
+  ++running_;
+  cluster_.submit(i, std::move(request), [this, then = std::move(then)](const node::Reply* reply) {
+    --running_;
+    const auto* const error = reply != nullptr ? std::get_if<node::ErrorReply>(reply) : nullptr;
+    const bool is_refused = error != nullptr && error->code == node::ErrorReply::kUnavailable;
+    if (error != nullptr && !is_refused && error->code != node::ErrorReply::kTimeout)
+      fail(error->message);
+    ++(reply != nullptr && error == nullptr ? figures_.done : figures_.refused);
+    then(error == nullptr ? reply : nullptr, is_refused);
+    if (!is_stopped_) think();
+  });
+}
+
+Words TransactionWorkload::accounts() {
+  Words names;
+  for (size_t i = 0; i < kAccounts; ++i) names.push_back("account" + std::to_string(i));
+  return names;
+}
+
+void TransactionWorkload::transfer(size_t i) {
+  const size_t first = random_.below(kAccounts);
+  const Words keys{accounts()[first],
+                   accounts()[(first + 1 + random_.below(kAccounts - 1)) % kAccounts]};
+  const std::string amount = std::to_string(random_.range(1, 20));
+  const std::vector<pb::AtomicStep> steps =
+      random_.coin() ? std::vector{script_step(kTransferScript, keys, {amount})}
+                     : std::vector{call_step({"DECRBY", keys[0], amount}),
+                                   call_step({"INCRBY", keys[1], amount})};
+  send(i, request_on(keys, steps), [this](const node::Reply* reply, bool) {
+    if (reply != nullptr && !outcome_in(*reply).steps(0).error().empty())
+      fail(outcome_in(*reply).steps(0).error());
+  });
+}
+
+void TransactionWorkload::audit(size_t i) {
+  Words words = accounts();
+  words.insert(words.begin(), "MGET");
+  send(i, request_on(accounts(), {call_step(words)}), [this](const node::Reply* reply, bool) {
+    if (reply == nullptr) return;
+    int64_t sum = 0;
+    for (const std::string& balance : words_in(outcome_in(*reply).steps(0).value()))
+      sum += balance == "nil" ? 0 : std::stoll(balance);
+    if (sum != 0) fail("an audit finds the sum " + std::to_string(sum));
+  });
+}
+
+std::string TransactionWorkload::some_list() {
+  return list_named(appends_ / kAppendsPerList + random_.below(kListsAtOnce));
+}
+
+void TransactionWorkload::append_and_read(size_t i) {
+  std::vector<AppendHistory::Step> asked;
+  std::vector<pb::AtomicStep> steps;
+  Words keys;
+  for (uint64_t count = 1 + random_.below(4); count > 0; --count) {
+    const std::string& key = keys.emplace_back(some_list());
+    asked.push_back({key, random_.chance(600'000) ? std::to_string(++appends_) : ""});
+    const std::string& appended = asked.back().appended;
+    steps.push_back(call_step(appended.empty() ? Words{"LRANGE", key, "0", "-1"}
+                                               : Words{"RPUSH", key, appended}));
+  }
+  const size_t id = history_.begin(asked);
+  send(i, request_on(keys, steps),
+       [this, id, asked](const node::Reply* reply, bool is_refused) mutable {
+         if (is_refused) history_.refuse(id);
+         if (reply == nullptr) return;
+         for (size_t step = 0; step < asked.size(); ++step) {
+           if (asked[step].appended.empty())
+             asked[step].read = words_in(outcome_in(*reply).steps(static_cast<int>(step)).value());
+         }
+         history_.end(id, std::move(asked));
+       });
+}
+
+void TransactionWorkload::read_list(size_t i, const std::string& key) {
+  const size_t id = history_.begin({{key}});
+  send(i, get_request(key), [this, id, key](const node::Reply* reply, bool) {
+    if (reply == nullptr) return;
+    const auto& read = std::get<node::GetReply>(*reply);
+    history_.end(
+        id, {{key, "", read.found ? storage::arguments_for(read.type, read.value()) : Words()}});
+  });
+}
+
+void TransactionWorkload::use_lease(size_t i) {
+  if (leases_.empty() || random_.chance(100'000)) {
+    Lease& lease = leases_.emplace_back("lease" + std::to_string(leases_.size()));
+    const Words set{"SET", lease.key, "v", "PX", std::to_string(random_.range(50, 600))};
+    return send(i, request_on({lease.key}, {call_step(set)}),
+                [&lease](const node::Reply* reply, bool) { lease.is_written = reply != nullptr; });
+  }
+  Lease& lease = leases_.back();
+  if (random_.chance(200'000)) {
+    const Words keys{lease.key, accounts()[random_.below(kAccounts)]};
+    return send(i, request_on(keys, {call_step({"PEXPIRE", lease.key, "400"})}),
+                [](const node::Reply*, bool) {});
+  }
+  send(i, get_request(lease.key), [this, &lease, before = lease](const node::Reply* reply, bool) {
+    if (reply == nullptr) return;
+    const bool is_found = std::get<node::GetReply>(*reply).found;
+    if (is_found && before.was_missed) fail(lease.key + " has expired, and is back");
+    lease.was_missed |= !is_found && before.is_written;
+  });
+}
+
+void TransactionWorkload::read_all(size_t i) {
+  if (clients_ == 0) return;
+  audit(i);
+  for (uint64_t number = 0; number < appends_ / kAppendsPerList + kListsAtOnce; ++number)
+    read_list(i, list_named(number));
+}
+
+void TransactionWorkload::check() {
+  if (!cluster_.verdict().clean()) return;
+  if (const std::string wrong = history_.check(); !wrong.empty()) fail(wrong);
+}
+
+Words TransactionWorkload::keys() const {
+  if (clients_ == 0) return {};
+  Words names = accounts();
+  for (uint64_t number = 0; number < appends_ / kAppendsPerList + kListsAtOnce; ++number)
+    names.push_back(list_named(number));
+  return names;
+}
+
+}  // namespace torc::sim
