@@ -20,6 +20,12 @@ class Reply(NamedTuple):
     def has_elements(self):
         return isinstance(self.value, tuple)
 
+    def is_null(self):
+        return self.value is None or self.kind == "_"
+
+    def is_error(self, *starts):
+        return self.kind == "-" and self.value.startswith(starts or b"")
+
     def leaves(self):
         return [leaf for element in self.value for leaf in element.leaves()] if self.has_elements() else [self]
 

@@ -45,13 +45,12 @@ class Generator:
             forms = self.random.choices([_DECKS[kind], grammar.FOR_ANY_TYPE, [grammar.FILLERS[kind]]], [75, 15, 10])[0]
             form = self.random.choice(forms)
             call = Call(self._expand(form))
-            is_spoiled = self.random.random() < 0.12
-            if is_spoiled:
+            if self.random.random() < 0.12:
                 self._spoil(call.words, grammar.options_of(form))
             if self.random.random() < 0.1:
                 literals = grammar.names_of(form) + grammar.options_of(form)
                 call.words = [word.lower() if word in literals else word for word in call.words]
-            if self._is_comparable(call) and (not is_spoiled or self._has_own_keys(call)):
+            if self._is_comparable(call) and self._has_own_keys(call):
                 return call
 
     def plain_call(self):

@@ -21,7 +21,10 @@ def _agree(call, wanted, got):
         one, other = int(wanted.value), int(got.value)
         # Lua's numbers are doubles, which round the latest times.
         return min(one, other) >= 0 and abs(one - other) <= _SLACK[call.name] + (one >> 52)
+    wanted = known_differences.with_torcs_scores(call, wanted)
     return (known_differences.is_too_big_for_both(wanted, got)
+            or known_differences.is_time_checked_first(call, wanted, got)
+            or known_differences.has_other_words(wanted, got)
             or known_differences.in_order(call, wanted) == known_differences.in_order(call, got))
 
 
@@ -34,7 +37,8 @@ def is_fair_pick(call, wanted, got, content):
     picked = got.texts()
     if call.has_option("WITHVALUES", "WITHSCORES"):
         picked, values = picked[::2], picked[1::2]
-        if values != [content.get(member) for member in picked]:
+        stored = [content.get(member) for member in picked]
+        if values != [b"0" if value == b"-0" and call.name == "ZRANDMEMBER" else value for value in stored]:
             return False
     may_repeat = (call.integer_at(2) or 0) < 0
     return all(member in content for member in picked) and (may_repeat or len(set(picked)) == len(picked))

@@ -5,6 +5,7 @@ from connection import Reply
 SENTENCES = []
 _VALUE_BYTES_MAX = 16 << 20
 _REDIS_VALUE_BYTES_MAX = 512 << 20
+_GIVE_SCORES = ("ZSCORE", "ZMSCORE", "ZINCRBY", "ZPOPMIN", "ZPOPMAX", "ZMPOP")
 
 
 def known(sentence):
@@ -39,12 +40,55 @@ def _is_too_big_for_torc_alone(call):
     return bool(per_byte) and _VALUE_BYTES_MAX <= (call.integer_at(2) or 0) // per_byte < _REDIS_VALUE_BYTES_MAX
 
 
+@known("A `MULTI` that is refused for its arguments still opens a transaction, whose `EXEC` fails.")
+def opens_failed_transaction(call):
+    return call.name == "MULTI" and len(call.words) > 1
+
+
+@known("A write that changes nothing, such as `DEL` of a missing key, can end a `WATCH`: `EXEC` then answers null.")
+def may_end_watch(written_keys, watched_keys):
+    return not written_keys.isdisjoint(watched_keys)
+
+
+@known("`GETEX` checks its time before it looks for the key.")
+def is_time_checked_first(call, wanted, got):
+    if call.name != "GETEX" or len(call.words) < 4 or 0 < (call.integer_at(len(call.words) - 1) or 0) < 2**53:
+        return False
+    return (wanted.is_null() or wanted.is_error(b"WRONGTYPE")) and got.is_error(b"ERR value is not an integer", b"ERR invalid expire time")
+
+
+@known("A score of -0 becomes 0, and `ZSCAN` writes scores as `ZSCORE` does.")
+def with_torcs_scores(call, wanted):
+    if call.name == "ZSCAN" and wanted.has_elements():
+        cursor, page = wanted.value
+        pairs = tuple(Reply(one.kind, b"%.17g" % (float(one.value) + 0.0)) if i % 2 else one for i, one in enumerate(page.value))
+        return Reply(wanted.kind, (cursor, Reply(page.kind, pairs)))
+    has_scores = call.name in _GIVE_SCORES or call.has_option("WITHSCORES") or (call.name == "ZADD" and call.has_option("INCR"))
+    return _without_negative_zero(wanted) if has_scores else wanted
+
+
+@known("The errors for an unknown subcommand, and for a command that scripts do not have, have other words.")
+def has_other_words(wanted, got):
+    return ((wanted.is_error(b"ERR unknown subcommand") and got.is_error(wanted.value.partition(b". Try")[0]))
+            or (wanted.is_error(b"ERR This Redis command is not allowed from script") and got.is_error(b"ERR Unknown Redis command")))
+
+
+# scripts.txt has no script that does.
+known("A script may change its own copy of the libraries, which no other script sees.")
+
+
 def is_too_big_for_both(wanted, got):
     return wanted.kind == got.kind == "-" and b"string exceeds maximum" in wanted.value and got.value.startswith(b"TOOBIG")
 
 
 def is_left_out(call):
     return _is_not_in_redis(call) or _is_too_big_for_torc_alone(call)
+
+
+def _without_negative_zero(reply):
+    if reply.has_elements():
+        return Reply(reply.kind, tuple(map(_without_negative_zero, reply.value)))
+    return Reply(reply.kind, b"0") if reply.value == b"-0" else reply
 
 
 def _sorted(reply, width):

@@ -45,6 +45,26 @@ class Pair:
         for call, wanted, got in self.exchange(session, calls):
             self._judge(call, wanted, got)
 
+    def compare_unless_null(self, session, calls):
+        """A transaction whose EXEC may answer null at torc alone. Redis then discards it."""
+        *opening, last = calls
+        is_aborted = False
+        for call, wanted, got in self.exchange(session, opening):
+            self._judge(call, wanted, got)
+            is_aborted |= wanted.is_error() and call in last.queued
+        redis, torc = self._connections(session)
+        got = torc.ask(*last.words)
+        if last.name == "EXEC" and got.is_null() and not is_aborted:
+            redis.ask("DISCARD")
+            wanted = got
+        else:
+            wanted = redis.ask(*last.words)
+        self.history.append((session, last, wanted))
+        self._judge(last, wanted, got)
+
+    def tell_redis(self, session, *words):
+        self._connections(session)[0].ask(*words)
+
     def compare_scan(self, session, call, cursor_at):
         before, after = call.words[:cursor_at], call.words[cursor_at + 1:]
         wanted, got = (connection.scan(before, after) for connection in self._connections(session))

@@ -119,6 +119,9 @@ class Seed:
         self.compare([lua_patterns.call(self.random) for _ in range(4)])
 
     def transaction(self):
+        self.compare(self.transaction_calls())
+
+    def transaction_calls(self):
         calls, queued = [Call(["MULTI"])], []
         for _ in range(self.random.randint(0, 5)):
             call, chance = self.generator.plain_call(), self.random.random()
@@ -131,19 +134,37 @@ class Seed:
                 call = scripts.wrap(self.random, call, self.keys)
             calls.append(call)
             queued.append(call)
-        self.compare([*calls, Call(["EXEC"], queued=queued) if self.random.random() < 0.9 else Call(["DISCARD"])])
+        return [*calls, Call(["EXEC"], queued=queued) if self.random.random() < 0.9 else Call(["DISCARD"])]
 
     def watch(self):
+        watched, written = set(), set()
         for _ in range(self.random.randint(1, 2)):
-            self.compare([Call(["WATCH", *self.random.sample(self.keys, self.random.randint(1, 2))])])
+            keys = self.random.sample(self.keys, self.random.randint(1, 2))
+            self.compare([Call(["WATCH", *keys])])
+            watched.update(keys)
         for _ in range(self.random.randint(0, 3)):
-            self.pair.compare(self.session + (self.random.random() < 0.8), [self.generator.plain_call()])
+            self.pair.compare(self.session + (self.random.random() < 0.8), [call := self.generator.plain_call()])
+            written |= self.keys_written_by(call)
         if self.random.random() < 0.15:
             self.compare([Call(["UNWATCH"])])
-        self.transaction()
+            watched.clear()
+        if known_differences.may_end_watch(written, watched):
+            self.pair.compare_unless_null(self.session, self.transaction_calls())
+        else:
+            self.transaction()
+
+    def keys_written_by(self, call):
+        keys = self.redis.ask("COMMAND", "GETKEYSANDFLAGS", *call.words)
+        entries = [entry.texts() for entry in keys.value] if keys.has_elements() else []
+        return {key.decode("latin-1") for key, *flags in entries if b"RO" not in flags}
 
     def misplaced(self):
-        self.compare([Call(self.random.choice([["EXEC"], ["DISCARD"], ["UNWATCH"], ["WATCH"], ["MULTI", "a"], ["UNWATCH", "a"]]))])
+        call = Call(self.random.choice([["EXEC"], ["DISCARD"], ["UNWATCH"], ["WATCH"], ["MULTI", "a"], ["UNWATCH", "a"]]))
+        self.compare([call])
+        if known_differences.opens_failed_transaction(call):
+            self.pair.tell_redis(self.session, "MULTI")
+            self.pair.tell_redis(self.session, *call.words)
+            self.compare([self.generator.plain_call(), Call(["EXEC"])])
 
     def walk(self):
         key = self.random.choice(self.keys)
