@@ -134,6 +134,20 @@ rot_tables() {
   timeout 5 "$build_dir/torc" -c "127.0.0.1:$((base_port + $1 - 1))" repair || true
 }
 
+# write_collections: two of each type, of which the second expires. collections_are_there: as they were written.
+write_collections() {
+  printf '%s\n' 'HSET hash'{1,2}' b 1 a 2' 'RPUSH list'{1,2}' b a b' 'SADD set'{1,2}' a' 'ZADD zset'{1,2}' 1.5 b 2 a' \
+    'PEXPIREAT '{hash,list,set,zset}'2 4102444800123' | cli 1 --pipe
+}
+collections_are_there() {
+  local i got expiries=('' -1 4102444800123)
+  for i in 1 2; do
+    got=$(printf '%s\n' "HGETALL hash$i" "LRANGE list$i 0 -1" "SMEMBERS set$i" "ZRANGE zset$i 0 -1 WITHSCORES" \
+      "PEXPIRETIME "{hash,list,set,zset}$i | cli 1 | paste -sd ' ')
+    [[ $got == "b 1 a 2 b a b a b 1.5 a 2 ${expiries[i]} ${expiries[i]} ${expiries[i]} ${expiries[i]}" ]] || { echo "$got"; return 1; }
+  done
+}
+
 clean_up() {
   local file pid
   if [[ $failures -gt 0 || ${finished:-no} == no ]]; then
