@@ -1,0 +1,451 @@
+"""The cases of commands_test: commands.py CASE BASE_PORT CLUSTER_DIR. Daemons are numbered from 1."""
+
+import hashlib
+import os
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from checks import expect
+from connection import Connection
+
+CASE, BASE_PORT, DIRECTORY = sys.argv[1], int(sys.argv[2]), sys.argv[3]
+DAEMONS = (1, 2, 3)
+MIB = 1 << 20
+WRITERS = {"string": ["SET", "v"], "hash": ["HSET", "f", "v"], "list": ["RPUSH", "v"], "set": ["SADD", "v"], "zset": ["ZADD", "1", "v"]}
+
+
+def plain(reply):
+    """Lists, numbers, None and strings. That of an error begins with a dash."""
+    if reply.has_elements():
+        return [plain(element) for element in reply.value]
+    if reply.is_null():
+        return None
+    if reply.kind == ":":
+        return int(reply.value)
+    return ("-" if reply.kind == "-" else "") + reply.value.decode("latin-1")
+
+
+class Client(Connection):
+    def __init__(self, daemon, protocol=2, user=None):
+        super().__init__(BASE_PORT + daemon - 1, protocol)
+        if user:
+            self.gets("OK", "AUTH", user, "secret")
+
+    def __call__(self, *words):
+        return plain(self.ask(*map(str, words)))
+
+    def next(self):
+        return plain(self.read())
+
+    def all(self, commands):
+        self.send(commands)
+        return [self.next() for _ in commands]
+
+    def gets(self, wanted, *words):
+        expect(str(words)[:200], self(*words), wanted)
+
+    def fails(self, part, *words):
+        got = str(self(*words))
+        if not got.startswith("-") or part not in got:
+            expect(str(words)[:200], got[:200], f"an error with '{part}'")
+
+    def hears(self, *wanted):
+        expect("the next message", self.next(), list(wanted))
+
+    def info(self, section):
+        return dict(line.split(":", 1) for line in self("INFO", section).splitlines() if ":" in line)
+
+    def write_each_type(self, prefix):
+        self.all([[name, prefix + kind, *rest] for kind, (name, *rest) in WRITERS.items()])
+
+
+def cluster(*words):
+    script = Path(__file__).resolve().parents[3] / "scripts" / "cluster"
+    subprocess.run([script, *map(str, words), "--dir", DIRECTORY, "--base-port", str(BASE_PORT)], check=True)
+
+
+def eventually(what, ask, wanted):
+    end = time.monotonic() + 20
+    while (got := ask()) != wanted and time.monotonic() < end:
+        time.sleep(0.05)
+    expect(what, got, wanted)
+
+
+def subscriber(daemon, name, channel, protocol=2):
+    client = Client(daemon, protocol)
+    client.gets([name.lower(), channel, 1], name, channel)
+    return client
+
+
+# --- Publish and subscribe
+
+
+def messages():
+    for protocol, kind in ((2, "*"), (3, ">")):
+        channel, publisher = f"news{protocol}", Client(1)
+        exact = [subscriber(daemon, "SUBSCRIBE", channel, protocol) for daemon in DAEMONS]
+        pattern = subscriber(2, "PSUBSCRIBE", f"n*{protocol}", protocol)
+        shard = subscriber(3, "SSUBSCRIBE", channel, protocol)
+        for daemon in DAEMONS:
+            Client(daemon).gets(4, "PUBLISH", channel, "a\0\xff")
+            for client in exact:
+                reply = client.read()
+                expect("a message", (reply.kind, plain(reply)), (kind, ["message", channel, "a\0\xff"]))
+            pattern.hears("pmessage", f"n*{protocol}", channel, "a\0\xff")
+        publisher.gets(1, "SPUBLISH", channel, "b")
+        shard.hears("smessage", channel, "b")
+        publisher.gets(0, "PUBLISH", "other", "c")
+        if protocol == 2:
+            exact[0].fails("only", "GET", "absent")
+            exact[0].gets(["pong", ""], "PING")
+        else:
+            exact[0].gets(None, "GET", "absent")
+        exact[0].gets(["unsubscribe", channel, 0], "UNSUBSCRIBE")
+        pattern.gets(["punsubscribe", f"n*{protocol}", 0], "PUNSUBSCRIBE")
+        shard.gets(["sunsubscribe", channel, 0], "SUNSUBSCRIBE", channel)
+
+
+def counts():
+    clients = [subscriber(daemon, "SUBSCRIBE", "counted") for daemon in (2, 3, 3)]
+    others = [subscriber(2, "PSUBSCRIBE", "unused*"), subscriber(3, "SSUBSCRIBE", "shard")]
+    asker = Client(1)
+    asker.gets(["counted"], "PUBSUB", "CHANNELS", "count*")
+    asker.gets(["counted", 3, "shard", 0], "PUBSUB", "NUMSUB", "counted", "shard")
+    asker.gets(1, "PUBSUB", "NUMPAT")
+    asker.gets(["shard"], "PUBSUB", "SHARDCHANNELS")
+    asker.gets(["shard", 1], "PUBSUB", "SHARDNUMSUB", "shard")
+    clients[0].gets("RESET", "RESET")
+    clients[0].gets(None, "GET", "absent")
+    eventually("after RESET", lambda: asker("PUBSUB", "NUMSUB", "counted"), ["counted", 2])
+    for client in clients + others:
+        client.close()
+    eventually("after a close", lambda: [asker("PUBLISH", "counted", "a"), asker("PUBSUB", "NUMPAT")], [0, 0])
+
+
+def order():
+    def payload(i):
+        return f"{i}:".ljust(MIB if i % 500 == 7 else (1, 100, 20_000, 10, 1000, 1, 1)[i % 7], "x")
+
+    def listen(client):
+        for i in range(5000):
+            got = client.next()[2]
+            expect("the order", (got[:10], got == payload(i)), (payload(i)[:10], True))
+
+    with ThreadPoolExecutor() as pool:
+        listeners = [pool.submit(listen, subscriber(daemon, "SUBSCRIBE", "ordered")) for daemon in DAEMONS]
+        expect("the counts", set(Client(1).all([["PUBLISH", "ordered", payload(i)] for i in range(5000)])), {3})
+        for listener in listeners:
+            listener.result()
+
+
+def atomic_messages():
+    listener, client = subscriber(2, "SUBSCRIBE", "events"), Client(1)
+    for keys in ([], ["event:1"], ["event:1", "event:2"]):
+        client.all([["MULTI"], ["PUBLISH", "events", "discarded"], ["DISCARD"]])
+        client.all([["WATCH", "event:1"], ["SET", "event:1", "changed"]])
+        commands = [["MULTI"], *(["SET", key, "v"] for key in keys), ["PUBLISH", "events", "multi"], ["EXEC"]]
+        expect("a watched key has changed", client.all(commands)[-1], None)
+        expect("EXEC", client.all(commands)[-1], ["OK"] * len(keys) + [1])
+        client.fails("instructions", "EVAL", "redis.call('PUBLISH', 'events', 'undone') while true do end", len(keys), *keys)
+        client("EVAL", "redis.call('PUBLISH', 'events', 'script')", len(keys), *keys)
+        listener.hears("message", "events", "multi")
+        listener.hears("message", "events", "script")
+
+
+def idle_subscriber():
+    idle, reader, publisher = subscriber(2, "SUBSCRIBE", "flood"), subscriber(2, "SUBSCRIBE", "flood"), Client(1)
+    for i in range(64):
+        text = str(i).ljust(MIB)
+        publisher("PUBLISH", "flood", text)
+        expect(f"message {i} is whole", reader.next() == ["message", "flood", text], True)
+    eventually("the subscribers", lambda: publisher("PUBSUB", "NUMSUB", "flood"), ["flood", 1])
+    try:
+        idle.stream.read()  # times out unless it is closed
+    except ConnectionResetError:
+        pass
+
+
+def restarts():
+    listener = subscriber(2, "SUBSCRIBE", "lasting")
+    for text in ("before", "after"):
+        if text == "after":
+            cluster("kill", 1)
+            cluster("start", 1)
+        Client(1)("PUBLISH", "lasting", text)
+        listener.hears("message", "lasting", text)
+    cluster("kill", 2)
+    cluster("start", 2)
+    listener = subscriber(2, "SUBSCRIBE", "new")
+    for daemon in DAEMONS:
+        Client(daemon).gets(1, "PUBLISH", "new", daemon)
+        listener.hears("message", "new", str(daemon))
+        Client(daemon).gets(0, "PUBLISH", "lasting", "nobody")
+
+
+# --- Scripts
+
+
+def script_limits():
+    client = Client(2)
+    for i, source in enumerate((
+        "while true do end",
+        "while true do pcall(function() while true do end end) end",
+        "pcall(function() while true do end end) return 1",
+        "xpcall(function() while true do end end, function() while true do end end) return 1",
+        "while true do redis.pcall('GET', KEYS[1]) end",
+        "return #string.rep('x', 2^30)",
+        "pcall(string.rep, 'x', 2^30) return 1",
+        "local s = 'x' while true do s = s .. s end",
+        "local t = {} for i = 1, 1e9 do t[i] = {i} end",
+        "return string.find(('a'):rep(100), ('a*'):rep(20) .. 'b')",
+        "local t = {'x'} for i = 1, 60 do t = {t, t} end return cjson.encode(t)",
+    )):
+        keys = ["limit:1", "limit:2"][:1 + i % 2]
+        writes = "for _, key in ipairs(KEYS) do redis.call('SET', key, 1) end "
+        client.fails("nothing is written", "EVAL", writes + source, len(keys), *keys)
+        expect(f"what is written by {source}", client("EXISTS", *keys), 0)
+    for source in (
+        "local function f() return 1 + f() end return f()",
+        "local function f() return string.gsub('a', 'a', f) end return f()",
+        "return cjson.decode(('['):rep(1e5))",
+        "return unpack({}, 1, 1e8)",
+        "return unpack({}, -2^31, 2^31 - 1)",
+    ):
+        client.fails("ERR", "EVAL", source, 0)
+    client.gets(1, "EVAL", "return 1", 0)
+
+
+def costly_instructions():
+    """The daemon's own time is judged, since the machine may be busy."""
+    def seconds_used():
+        stat = Path("/proc", Path(DIRECTORY, "n1", "torcd.pid").read_text().strip(), "stat")
+        return sum(map(int, stat.read_text().split()[13:15])) / os.sysconf("SC_CLK_TCK")
+
+    client = Client(1)
+    for source in (
+        "local s = ('1'):rep(1e6) for i = 1, 5000 do local n = s + 0 end",
+        "local s = ('a'):rep(4e6) local t = s .. 'b' for i = 1, 15000 do local less = s < t end",
+        "for i = 1, 4e5 do string.format('%.99f', 1e308) end",
+        "while true do tostring(1/3) end",
+        "local t = {'x'} for i = 1, 60 do t = {t, t} end return t",
+    ):
+        before = seconds_used()
+        client("EVAL", source, 0)
+        expect(f"{source} holds its daemon for less than 1 s", seconds_used() - before < 1, True)
+
+
+def script_walls():
+    client = Client(3)
+    for name in ("package", "os", "io", "debug", "require", "load", "loadstring", "loadfile", "dofile"):
+        client.fails("nonexistent global", "EVAL", f"return type({name})", 0)
+    client.fails("bytecode", "EVAL", "\x1bLuaQ\0\1\4\x08\4\x08\0", 0)
+    client.fails("bytecode", "SCRIPT", "LOAD", "\x1bLuaQ\0\1\4\x08\4\x08\0")
+    client("EVAL", "string.rep = nil redis.call = nil", 0)
+    client.gets("aa", "EVAL", "return redis.call('ECHO', ('a'):rep(2))", 0)
+    for keys in ([], ["declared"], ["declared", "declared:2"]):
+        client.fails("KEYS", "EVAL", "return redis.call('SET', 'undeclared', 1)", len(keys), *keys)
+    client.gets(0, "EXISTS", "undeclared")
+
+
+def loaded_scripts():
+    source = "return redis.call('INCR', KEYS[1])"
+    digest = hashlib.sha1(source.encode()).hexdigest()
+    Client(1).gets(digest, "SCRIPT", "LOAD", source)
+    for daemon in DAEMONS:
+        Client(daemon).gets(daemon, "EVALSHA", digest, 1, "runs")
+    cluster("down")
+    cluster("up")
+    for daemon in DAEMONS:
+        Client(daemon).gets(3 + daemon, "EVALSHA", digest, 1, "runs")
+    Client(2).gets("OK", "SCRIPT", "FLUSH")
+    for client in map(Client, DAEMONS):
+        eventually("after SCRIPT FLUSH", lambda client=client: client("SCRIPT", "EXISTS", digest), [0])
+        client.fails("NOSCRIPT", "EVALSHA", digest, 1, "runs")
+
+
+# --- Keys
+
+
+def flush():
+    client = Client(1)
+    digest = client("SCRIPT", "LOAD", "return 7")
+    for name in ("FLUSHDB", "FLUSHALL"):
+        for i in range(100):
+            client.write_each_type(f"flush:{i}:")
+        client.gets("OK", "TORC.SETV", "flush:causal", "v")
+        Client(2).gets("OK", name)
+        client.gets([], "KEYS", "*")
+        client.gets(0, "EXISTS", "flush:causal", *(f"flush:0:{kind}" for kind in WRITERS))
+        for other in map(Client, DAEMONS):
+            eventually("DBSIZE", lambda other=other: other("DBSIZE"), 0)
+    client.gets(7, "EVALSHA", digest, 0)
+    commands = [["SET", "before", "v"], ["FLUSHDB"], ["SET", "behind", "v"], ["MGET", "before", "behind"]]
+    expect("a pipeline", client.all(commands), ["OK", "OK", "OK", [None, "v"]])
+
+
+def too_big():
+    client = Client(2)
+    for name, count, before in (("HSET", "HLEN", ["field"]), ("RPUSH", "LLEN", []), ("SADD", "SCARD", []), ("ZADD", "ZCARD", ["1"])):
+        key = f"big:{name}"
+        elements = [[*(word + str(i) for word in before), str(i).ljust(MIB)] for i in range(4)]
+        client(name, key, *elements[0], *elements[1], *elements[2])
+        client.fails("TOOBIG", name, key, *before, "small", *elements[3])
+        client.fails("TOOBIG", "EVAL", "return redis.call(unpack(ARGV))", 1, key, name, key, *elements[3])
+        Client(3).gets(3, count, key)
+        client.gets(1, "DEL", key)
+
+
+def types():
+    client = Client(3)
+    client.write_each_type("typed:")
+    for kind in WRITERS:
+        expect(kind, plain(client.scan(["SCAN"], ["MATCH", "typed:*", "COUNT", "1000", "TYPE", kind]))[1], [f"typed:{kind}"])
+        expect(f"MEMORY USAGE of a small {kind}", 0 < client("MEMORY", "USAGE", f"typed:{kind}") < 1000, True)
+    client("RPUSH", "typed:list", "x" * 100_000)
+    expect("MEMORY USAGE of a long list", 100_000 < client("MEMORY", "USAGE", "typed:list", "SAMPLES", 0) < 101_000, True)
+    client.gets(None, "MEMORY", "USAGE", "absent")
+
+
+def statistics():
+    def read(client):
+        stats, calls = client.info("stats"), client.info("commandstats").get("cmdstat_get", "calls=0")
+        return [int(stats["keyspace_hits"]), int(stats["keyspace_misses"]), int(calls.split(",")[0].removeprefix("calls="))]
+
+    for client in map(Client, DAEMONS):
+        client("SET", "hit", "v")
+        hits, misses, calls = read(client)
+        client.all([["GET", "hit"]] * 3 + [["GET", "absent"]] * 2)
+        eventually("hits, misses and calls", lambda client=client: read(client), [hits + 3, misses + 2, calls + 5])
+
+
+def refusals():
+    client = Client(1)
+    client.fails("'BLPOP' waits for other clients, and torc is no job queue", "BLPOP", "queue", 0)
+    client.fails("'XADD' is for streams", "XADD", "stream", "*", "a", 1)
+    client.fails("'MODULE' is for modules", "MODULE", "LIST")
+    client.fails("database", "SELECT", 1)
+    client.gets("OK", "SELECT", 0)
+
+
+# --- Transactions
+
+
+def transaction_limits():
+    def set_all(keys, value):
+        return str(client.all([["MULTI"], *(["SET", key, value] for key in keys), ["EXEC"]])[-1])
+
+    client, other = Client(1), Client(2)
+    keys = [f"wide:{i}" for i in range(1025)]
+    expect("1,024 keys", set_all(keys[:-1], "a"), str(["OK"] * 1024))
+    expect("1,025 keys are refused", "more than 1024 keys" in set_all(keys, "b"), True)
+    client.fails("1024", "EVAL", "return 1", 1025, *keys)
+    client.fails("1024", "MSETNX", *(word for key in keys for word in (key, "b")))
+    other.gets(["a"] * 1024 + [None], "MGET", *keys)
+    other.gets(1024, "EVAL", "return #redis.call('MGET', unpack(KEYS))", 1024, *keys[:-1])
+    expect("values of 1 MiB", set_all(keys[:8], "c" * MIB), str(["OK"] * 8))
+    expect("17 MiB are refused", "more than 16 MiB" in set_all(keys[:17], "d" * MIB), True)
+    expect("they are read whole", other.all([["MULTI"], *(["GET", key] for key in keys[:8]), ["EXEC"]])[-1] == ["c" * MIB] * 8, True)
+
+
+def watch():
+    client, other = Client(1), Client(3)
+    keys = ["watched:string", "watched:hash", "watched:absent"]
+    client.write_each_type("watched:")
+    for change in (["SET", keys[0], "new"], ["HSET", keys[1], "f", "new"], ["SADD", keys[2], "v"], ["DEL", keys[2]], ["GET", keys[0]]):
+        client.gets("OK", "WATCH", *keys)
+        other(*change)
+        got = client.all([["MULTI"], ["INCR", "watched:1"], ["INCR", "watched:2"], ["EXEC"]])[-1]
+        expect(f"EXEC after {change}", got, [1, 1] if change[0] == "GET" else None)
+
+
+# --- CLUSTER
+
+
+def slot_maps(client):
+    """What SLOTS, SHARDS and NODES say, each as sorted (first, last, port)."""
+    def fields(flat):
+        return dict(zip(flat[::2], flat[1::2], strict=True))
+
+    slots = [(first, last, node[1]) for first, last, node, *_ in client("CLUSTER", "SLOTS")]
+    shards = [(*span, fields(shard["nodes"][0])["port"])
+              for shard in map(fields, client("CLUSTER", "SHARDS")) for span in fields(shard["slots"]).items()]
+    lines = [line.split() for line in client("CLUSTER", "NODES").splitlines()]
+    nodes = [(*map(int, span.split("-")), int(line[1].split("@")[0].split(":")[1])) for line in lines for span in line[8:]]
+    return sorted(slots), sorted(shards), sorted(nodes)
+
+
+def slots_are_at(daemons):
+    for client in map(Client, daemons):
+        eventually("the ports", lambda client=client: {span[2] for span in slot_maps(client)[0]}, {BASE_PORT + i - 1 for i in daemons})
+        slots, shards, nodes = slot_maps(client)
+        expect("SHARDS and NODES", (shards, nodes), (slots, slots))
+        expect("each slot once", [slot for first, last, _ in slots for slot in range(first, last + 1)] == list(range(16384)), True)
+
+
+def slots():
+    client = Client(1)
+    for key, slot in (("123456789", 0x31C3), ("somekey", 11058), ("foo{hash_tag}", 2515), ("bar{hash_tag}", 2515), ("", 0)):
+        client.gets(slot, "CLUSTER", "KEYSLOT", key)
+    client.gets(client("CLUSTER", "KEYSLOT", "{bar"), "CLUSTER", "KEYSLOT", "foo{{bar}}zap")
+    slots_are_at(DAEMONS)
+    cluster("kill", 3)
+    slots_are_at((1, 2))
+
+
+# --- Rights
+
+
+def rights_on_keys():
+    reader, writer, app, everyone = (Client(2, user=name) for name in ("reader", "writer", "app", "everyone"))
+    call = "return redis.call(unpack(ARGV))"
+    for prefix in ("app:", "other:"):
+        everyone.write_each_type(prefix)
+    reader.gets("v", "EVAL", call, 1, "app:string", "GET", "app:string")
+    reader.fails("NOPERM", "EVAL", call, 1, "app:string", "SET", "app:string", "w")
+    writer.gets("OK", "EVAL", call, 1, "app:new", "SET", "app:new", "w")
+    for words in (["GET", "app:string"], ["HGETALL", "app:hash"], ["SET", "app:string", "w", "GET"]):
+        writer.fails("NOPERM", "EVAL", call, 1, words[1], *words)
+    for words in (["LPOP", "app:list"], ["SPOP", "app:set"], ["ZPOPMIN", "app:zset"], ["RPOPLPUSH", "app:list", "app:to"]):
+        for client in (reader, writer):
+            client.fails("NOPERM", *words)
+            client.fails("NOPERM", "EVAL", call, len(words) - 1, *words[1:], *words)
+    app.fails("NOPERM", "EVAL", call, 1, "other:string", "GET", "other:string")
+    app.fails("KEYS", "EVAL", call, 1, "app:string", "GET", "other:string")
+    for words in (["LPOP", "other:list"], ["RENAME", "app:string", "other:new"], ["SUNIONSTORE", "app:to", "other:set"]):
+        app.fails("NOPERM", *words)
+    app.gets(["v"] * 3, "EVAL", "return {redis.call('GET', KEYS[1]), redis.call('LPOP', KEYS[2]), redis.call('SPOP', KEYS[3])}",
+             3, "app:string", "app:list", "app:set")
+    for words in (["FLUSHDB"], ["FLUSHALL"], ["SCRIPT", "FLUSH"]):
+        reader.fails("NOPERM", *words)
+        app.fails("NOPERM", *words)
+    everyone.gets("v", "GET", "other:string")
+    writer.gets("OK", "SCRIPT", "FLUSH")
+    writer.gets("OK", "FLUSHDB")
+    everyone.gets([], "KEYS", "*")
+
+
+def rights_on_channels():
+    reader, writer, app, listener = (Client(1, user=name) for name in ("reader", "writer", "app", "app"))
+    far, publish = Client(2, user="app"), "return redis.call('PUBLISH', ARGV[1], 'refused')"
+    for client in (listener, far):
+        client.gets(["psubscribe", "*", 1], "PSUBSCRIBE", "*")
+    for client, channel in ((reader, "app:news"), (app, "other:news")):
+        client.fails("NOPERM", "PUBLISH", channel, "refused")
+        client.fails("NOPERM", "SPUBLISH", channel, "refused")
+        client.fails("NOPERM", "EVAL", publish, 0, channel)
+    writer.fails("NOPERM", "SUBSCRIBE", "app:news")
+    writer.fails("NOPERM", "PSUBSCRIBE", "*")
+    app.fails("NOPERM", "SUBSCRIBE", "app:news", "other:news")
+    app.fails("NOPERM", "SSUBSCRIBE", "other:news")
+    reader.gets(["subscribe", "other:news", 1], "SUBSCRIBE", "other:news")
+    app.gets([], "PUBSUB", "CHANNELS")
+    writer.all([["PUBLISH", "other:news", "a"], ["PUBLISH", "app:news", "b"]])
+    reader.hears("message", "other:news", "a")
+    for client in (listener, far):
+        client.hears("pmessage", "*", "app:news", "b")
+
+
+globals()[CASE]()
