@@ -127,7 +127,20 @@ void CollectionWriter::add(std::string_view element) {
 }
 
 void CollectionWriter::add(std::span<const std::string_view> elements) {
-  for (const std::string_view element : elements) add(element);
+  // Most are short, and stand one behind the other in the former value: these are copied together.
+  const auto follows = [](std::string_view before, std::string_view next) {
+    return next.size() < 0x80 && before.data() != nullptr &&
+           next.data() == before.data() + before.size() + 1 &&
+           next.data()[-1] == static_cast<char>(next.size());
+  };
+  for (size_t first = 0, last = 0; first < elements.size(); first = ++last) {
+    while (last + 1 < elements.size() && follows(elements[last], elements[last + 1])) ++last;
+    add_length(elements[first].size());
+    bytes_.append(elements[first].data(),
+                  static_cast<size_t>(elements[last].data() - elements[first].data()) +
+                      elements[last].size());
+    count_ += last - first;
+  }
 }
 
 void CollectionWriter::add(double score, std::string_view member) {

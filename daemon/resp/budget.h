@@ -56,6 +56,7 @@ class Budget {
   size_t buffer_bytes = 0;  // of all threads: Session::held_bytes() without permits
 
   bool is_tight() const { return buffer_bytes > buffer_bytes_max_; }
+  bool is_exhausted() const { return buffer_bytes / 2 > buffer_bytes_max_; }
   bool is_crowded() const { return running >= running_max_ || is_tight(); }
 
   // As node::Semaphore::grant().

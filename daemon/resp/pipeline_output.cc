@@ -39,7 +39,9 @@ void Pipeline::add_message(const node::MessageReply& message, Protocol protocol)
   // Nothing holds a publisher back for a subscriber, so one that does not read is closed.
   constexpr size_t kUnreadBytesMax = 32 << 20;
   const size_t bytes = message.publication->payload().size();
-  if (answer_bytes() + bytes > (budget_.is_tight() ? Budget::kMediumBytesMax : kUnreadBytesMax))
+  const size_t unread = answer_bytes();
+  const bool lacks_memory = unread > 0 ? budget_.is_tight() : budget_.is_exhausted();
+  if (unread + bytes > (lacks_memory ? Budget::kMediumBytesMax : kUnreadBytesMax))
     return overflow();
   budget_.buffer_bytes += bytes;  // until it is counted anew: one message can go to thousands
   const size_t before = messages_.size();

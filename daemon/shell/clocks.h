@@ -16,6 +16,13 @@ inline Instant monotonic_now() {
   return Instant(std::chrono::seconds(at.tv_sec) + std::chrono::microseconds(at.tv_nsec / 1000));
 }
 
+// That this thread has run; a pause of the machine does not count.
+inline uint64_t thread_time_ns() {
+  timespec at{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &at);
+  return static_cast<uint64_t>(at.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(at.tv_nsec);
+}
+
 inline Now read_clocks() {
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   return {monotonic_now(), std::chrono::duration_cast<std::chrono::milliseconds>(wall).count()};

@@ -10,6 +10,7 @@
 
 #include "daemon/node/base/disk_space.h"
 #include "daemon/node/base/key_hash.h"
+#include "daemon/node/values/lua/sandbox.h"
 #include "daemon/resp/commands.h"
 #include "daemon/shell/stop_signals.h"
 #include "storage/rocks/data_dir.h"
@@ -53,6 +54,7 @@ EventLoop::EventLoop(EventLoopConfig config)
       lost_store_(config_.data_dir),
       board_([this] { wake_->notify(); }) {
   node::KeyHash::seed = random_();
+  node::lua::Sandbox::thread_time_ns = thread_time_ns;
   uv_loop_init(&loop_);
   before_sleep_ = make_handle(uv_prepare_init, &loop_, this);
   uv_prepare_start(before_sleep_.get(),

@@ -57,9 +57,9 @@ size_t padding_of(const KeyWork& work) {
   return std::min(bytes, kValueBytesMax);
 }
 
-bool begins_lifetime(const KeyWork& work) {
-  return std::ranges::any_of(work.bundles, [](const Bundle& bundle) {
-    return std::ranges::any_of(bundle.commands.commands(), may_begin_lifetime);
+bool any_command(const KeyWork& work, bool (*test)(const pb::AtomicCommand&)) {
+  return std::ranges::any_of(work.bundles, [test](const Bundle& bundle) {
+    return std::ranges::any_of(bundle.commands.commands(), test);
   });
 }
 
@@ -153,6 +153,10 @@ bool AtomicRound::decide() {
     for (Bundle& bundle : done_.back().bundles) bundle.reply.set_lacks_time(true);
   }
   if (!now_ms) return false;
+  if (!runtime().work_gate.is_open() && any_command(work_, may_take_long)) {
+    wake_after(WorkGate::kRetry);
+    return false;
+  }
   if (!has_room_for(work_.lead->record.size() + padding_of(work_))) return false;
   const auto base = RecordView::parse(work_.lead->record);
   assert(base.has_value());
@@ -170,7 +174,7 @@ bool AtomicRound::decide() {
     deliver();
     return false;
   }
-  if (time().refuses_lifetimes() && begins_lifetime(work_)) {
+  if (time().refuses_lifetimes() && any_command(work_, may_begin_lifetime)) {
     give_up();
     return false;
   }
@@ -669,6 +673,7 @@ pb::AtomicOutcome AtomicRound::run(const pb::AtomicCommand& command, NodeId from
       .margin_ms = services().expiry.begin_ms().value_or(draft.now_ms) - draft.now_ms};
   outcome = apply(command, keyspace);
   draft.work += keyspace.work;
+  runtime().work_gate.note(keyspace.work);
   if (only_reads(command) && draft.last.stored != kThisRound && version != storage::kNeverWritten) {
     outcome.set_hlc(version.hlc);
     outcome.set_node(version.node.value);

@@ -19,6 +19,7 @@
 #include "daemon/node/base/parcels.h"
 #include "daemon/node/base/part.h"
 #include "daemon/node/base/permits.h"
+#include "daemon/node/base/work_gate.h"
 #include "membership/instant.h"
 #include "storage/hlc.h"
 
@@ -62,6 +63,7 @@ class Runtime {
   NodeMetrics metrics{};
   Conditions conditions{env};
   Permits permits{config.permit_bytes};
+  WorkGate work_gate{deadlines, now};
 
   bool is_large(size_t bytes) const { return bytes > config.summary_bytes_min; }
   bool has_level(FeatureLevel level) const;

@@ -320,7 +320,9 @@ GetReply reply_to_read(const RecordView& record, const Runtime& runtime,
   reply.causal = record.has_siblings();
   reply.is_atomic = bool{record.ballot};
   reply.type = record.type;
-  reply.expires_at_ms = static_cast<int64_t>(record.expires_at());
+  // A lock only holds the expiry off.
+  reply.expires_at_ms =
+      static_cast<int64_t>(record.lock.empty() ? record.expires_at() : record.expiry.expires_at);
   if (reply.expires_at_ms != 0) reply.now_ms = static_cast<int64_t>(expiry.begin_ms().value_or(0));
   return reply;
 }

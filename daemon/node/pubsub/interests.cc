@@ -1,6 +1,7 @@
 #include "daemon/node/pubsub/interests.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace torc::node {
 
@@ -23,11 +24,15 @@ void Interests::spread() {
     const NodeId id{member.id()};
     if (id == cluster_.self) continue;
     Follower& follower = followers_[id];
+    const membership::MemberInfo* const heard = cluster_.heard_of(id);
+    if (heard != nullptr &&
+        std::exchange(follower.incarnation, heard->incarnation) != heard->incarnation)
+      follower.version = 0;
     if (follower.version >= version_ || (version_ == 1 && !follower.has_asked)) continue;
     is_any_behind = true;
     if (cluster_.may_live(id) && follower.sent.may_send(runtime_.now.at)) send(id, follower);
   }
-  if (is_any_behind && timer_ == 0)
+  if ((is_any_behind || !own_.counts().empty()) && timer_ == 0)
     timer_ = runtime_.deadlines.set(runtime_.now.at + kPubsubResend, *this, 0);
 }
 

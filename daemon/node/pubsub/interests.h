@@ -47,6 +47,7 @@ class Interests final : public Part {
   struct Follower {
     uint64_t version = 0;  // that it holds
     bool has_asked = false;
+    uint64_t incarnation = 0;  // in gossip; with another it may have started anew
     Unacknowledged sent{};
   };
 

@@ -12,67 +12,125 @@ void LockResolver::on_locked(AtomicDesk::Locked locked) {
   if (locked.unless_committed && !runtime_.keeps(Rule::kReadAsksDecision))
     return desk_.finish(locked.turn, *std::move(locked.unless_committed));
   const uint64_t number = ++last_number_;
-  Waiter& waiter = waiting_[number] = {.locked = std::move(locked), .since = runtime_.now.at};
-  std::ignore = waiter.holder.ParseFromString(waiter.locked.lock);
+  Waiter& waiter = waiting_[number] = {.locked = std::move(locked)};
   waiter.timer = runtime_.inner.at(waiter.locked.turn.deadline, [this, number] {
     finish(number, ErrorReply{ErrorReply::kUnavailable,
-                              "a transaction holds the key, and has not let it go in time"});
+                              "a transaction holds the key, and is slow, or the owners of its "
+                              "decision do not answer: see torc status"});
   });
-  ask(number);
+  wait(waiter.locked.lock, number);
 }
 
-bool LockResolver::may_abort(const Waiter& waiter) const {
+void LockResolver::wait(const std::string& lock, uint64_t number) {
+  const auto [at, is_new] = holders_.try_emplace(lock);
+  Holder& holder = at->second;
+  holder.waiters.push_back(number);
+  if (is_new) {
+    std::ignore = holder.lock.ParseFromString(lock);
+    holder.since = runtime_.now.at;
+  }
+  const Waiter& waiter = waiting_.at(number);
+  const bool is_urgent = waiter.locked.unless_committed || may_abort(waiter, holder);
+  if (!is_new && (holder.timer == 0 || !is_urgent)) return;
+  runtime_.inner.cancel(holder.timer);
+  ask(lock);
+}
+
+bool LockResolver::may_abort(const Waiter& waiter, const Holder& holder) const {
   if (waiter.locked.unless_committed) return false;
-  if (runtime_.now.at - waiter.since >= kPatience) return true;
+  if (runtime_.now.at - holder.since >= kPatience) return true;
   // Only the younger waits for the older, so no two wait for each other.
   const pb::AtomicStep& step = waiter.locked.turn.command.command.steps(0);
   pb::Lock own;
   return step.kind() == pb::AtomicStep::LOCK && own.ParseFromString(step.value()) &&
-         std::pair(own.age(), own.node()) < std::pair(waiter.holder.age(), waiter.holder.node());
+         std::pair(own.age(), own.node()) < std::pair(holder.lock.age(), holder.lock.node());
 }
 
-void LockResolver::ask(uint64_t number) {
-  const auto found = waiting_.find(number);
-  if (found == waiting_.end()) return;
-  const Waiter& waiter = found->second;
-  const bool aborts = may_abort(waiter);
-  if (aborts && !runtime_.keeps(Rule::kAbortFirst)) return on_decision(number, pb::Decision());
-  AtomicRequest request = decide_request(waiter.holder.slot(), waiter.locked.lock,
-                                         aborts ? pb::Decide::ABORT : pb::Decide::ASK);
-  decide_of(request).set_wanted_key(waiter.locked.turn.command.key);
-  runtime_.inner.ask(std::move(request), waiter.locked.turn.deadline,
-                     [this, number](Reply& reply) { on_decision(number, decision_in(reply)); });
-}
-
-void LockResolver::on_decision(uint64_t number, std::optional<pb::Decision> decision) {
-  const auto found = waiting_.find(number);
-  if (found == waiting_.end()) return;
-  AtomicDesk::Locked& locked = found->second.locked;
-  if (!decision || decision->state() == pb::Decision::PENDING) {
-    if (decision && locked.unless_committed)
-      return finish(number, *std::move(locked.unless_committed));
-    const Duration pause =
-        std::clamp<Duration>((runtime_.now.at - found->second.since) / 4,
-                             std::chrono::milliseconds(1), std::chrono::milliseconds(100));
-    runtime_.inner.at(runtime_.now.at + pause, [this, number] { ask(number); });
+// An answer counts only for those who had met the lock before the question.
+void LockResolver::ask(const std::string& lock) {
+  Holder& holder = holders_.at(lock);
+  holder.timer = 0;
+  Numbers asked = std::exchange(holder.waiters, {});
+  std::erase_if(asked, [this](uint64_t number) { return !waiting_.contains(number); });
+  if (asked.empty()) {
+    holders_.erase(lock);
     return;
   }
-  pb::Decision::Key key;
-  if (decision->state() == pb::Decision::COMMITTED && decision->keys_size() == 1)
-    key = std::move(*decision->mutable_keys(0));
-  key.set_name(locked.turn.command.key);
-  AtomicRequest unlock = unlock_request(locked.lock, std::move(key));
+  const bool aborts = std::ranges::any_of(
+      asked, [&](uint64_t number) { return may_abort(waiting_.at(number), holder); });
+  const bool only_pretends = aborts && !runtime_.keeps(Rule::kAbortFirst);
+  const auto verb = aborts && !only_pretends ? pb::Decide::ABORT : pb::Decide::ASK;
+  runtime_.inner.ask(decide_request(holder.lock.slot(), lock, verb), {},
+                     [this, lock, asked, only_pretends](Reply& reply) {
+                       const auto decision = only_pretends ? pb::Decision() : decision_in(reply);
+                       on_decision(lock, asked,
+                                   decision ? std::optional(decision->state()) : std::nullopt);
+                     });
+}
+
+void LockResolver::on_decision(const std::string& lock, const Numbers& asked,
+                               std::optional<pb::Decision::State> state) {
+  Holder& holder = holders_.at(lock);
+  const bool has_newcomers = !holder.waiters.empty();
+  for (const uint64_t number : asked) {
+    const auto found = waiting_.find(number);
+    if (found == waiting_.end()) continue;
+    std::optional<Reply>& read = found->second.locked.unless_committed;
+    if (state && state != pb::Decision::PENDING) {
+      on_ended(number, state == pb::Decision::COMMITTED);
+    } else if (state && read) {
+      finish(number, *std::move(read));
+    } else {
+      holder.waiters.push_back(number);
+    }
+  }
+  if (holder.waiters.empty() || (has_newcomers && state)) return ask(lock);
+  const Duration pause =
+      std::clamp<Duration>((runtime_.now.at - holder.since) / 4, std::chrono::milliseconds(1),
+                           std::chrono::milliseconds(100));
+  holder.timer = runtime_.inner.at(runtime_.now.at + pause, [this, lock] { ask(lock); });
+}
+
+void LockResolver::on_ended(uint64_t number, bool is_committed) {
+  AtomicDesk::Locked& locked = waiting_.at(number).locked;
   pb::AtomicCommand& command = locked.turn.command.command;
-  // In one step with a write, so that no other lock comes between; unless both are too large.
-  if (!locked.unless_committed && unlock.command.ByteSizeLong() <= kSmallBytesMax) {
-    *command.mutable_unlock() = std::move(*unlock.command.mutable_unlock());
+  if (!is_committed && !locked.unless_committed) {
+    // In one step with the write, so that no other lock comes between.
+    command.mutable_unlock()->set_lock(locked.lock);
     return go_on(number);
   }
+  // As a rule the coordinator has unlocked the key by now.
+  if (command.met_lock() == locked.lock) return help(locked.lock, locked.turn.command.key, number);
   command.set_met_lock(locked.lock);
-  runtime_.inner.ask(std::move(unlock), locked.turn.deadline, [this, number](Reply& reply) {
-    if (std::holds_alternative<AtomicReply>(reply)) return go_on(number);
-    on_decision(number, std::nullopt);
+  go_on(number);
+}
+
+void LockResolver::help(const std::string& lock, const std::string& key, uint64_t number) {
+  Numbers& waiters = helped_[{lock, key}];
+  waiters.push_back(number);
+  if (waiters.size() > 1) return;
+  AtomicRequest request = decide_request(holders_.at(lock).lock.slot(), lock, pb::Decide::ASK);
+  decide_of(request).set_wanted_key(key);
+  runtime_.inner.ask(std::move(request), {}, [this, lock, key](Reply& reply) {
+    auto decision = decision_in(reply);
+    if (!decision) return on_helped(lock, key, false);
+    pb::Decision::Key found;
+    if (decision->keys_size() == 1) found = std::move(*decision->mutable_keys(0));
+    found.set_name(key);
+    runtime_.inner.ask(unlock_request(lock, std::move(found)), {},
+                       [this, lock, key](Reply& unlocked) {
+                         on_helped(lock, key, std::holds_alternative<AtomicReply>(unlocked));
+                       });
   });
+}
+
+void LockResolver::on_helped(const std::string& lock, const std::string& key, bool is_unlocked) {
+  const Numbers waiters = std::move(helped_.extract({lock, key}).mapped());
+  const auto try_again = [this, waiters] {
+    for (const uint64_t number : waiters) go_on(number);
+  };
+  if (is_unlocked) return try_again();
+  runtime_.inner.at(runtime_.now.at + std::chrono::milliseconds(100), try_again);
 }
 
 LockResolver::Waiter LockResolver::take(uint64_t number) {

@@ -47,8 +47,15 @@ Slots::Slot Slots::take() {
       return !owners.empty() && owners.front() == cluster_.self;
     });
   }
-  Slot slot = std::move(slots_.front());
-  slots_.pop_front();
+  auto chosen = std::ranges::find_if(slots_, [&](const Slot& slot) {
+    const auto owners = view.owners(view.partition_of(slot_key(slot.number)));
+    const auto living =
+        std::ranges::count_if(owners, [this](NodeId owner) { return cluster_.is_live(owner); });
+    return static_cast<size_t>(living) >= membership::majority_of(owners.size());
+  });
+  if (chosen == slots_.end()) chosen = slots_.begin();
+  Slot slot = std::move(*chosen);
+  slots_.erase(chosen);
   return slot;
 }
 

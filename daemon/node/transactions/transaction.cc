@@ -14,6 +14,8 @@ namespace {
 constexpr size_t kAllLargeBytesMax = 4 * Transaction::kBytesMax;
 // So many requests may fail before the client hears of it. Conflicts do not count.
 constexpr uint32_t kErrorsMax = 3;
+// A commit that begins at the last moment would leave the outcome unknown.
+constexpr Duration kAttemptMin = std::chrono::milliseconds(200);
 
 ErrorReply too_large_error(const std::string& verb) {
   return {ErrorReply::kTooBig, "the transaction would " + verb + " more than " +
@@ -45,8 +47,21 @@ Transaction::Transaction(TransactionServices& services, RequestId id, Transactio
 
 void Transaction::start(std::function<void()> on_end) {
   on_end_ = std::move(on_end);
-  if (!request_.keys.empty()) return open();
-  run_steps();
+  request_.keys.empty() ? go_on() : open();
+}
+
+void Transaction::go_on() {
+  if (!has_failed_ && !runtime_.work_gate.is_open() && may_take_long(request_.command)) {
+    const Instant again = runtime_.now.at + WorkGate::kRetry;
+    if (again + kAttemptMin < deadline_) {
+      runtime_.inner.at(again, [this] { go_on(); });
+      return;
+    }
+    fail(ErrorReply{ErrorReply::kUnavailable,
+                    "nothing has happened: other scripts have kept this daemon busy"});
+  }
+  const bool has_run = !has_failed_ && run_steps();
+  if (!request_.keys.empty()) return has_run ? commit() : unlock_all();
   answer();
   std::exchange(on_end_, {})();
 }
@@ -126,8 +141,7 @@ void Transaction::on_locked(size_t index, size_t bytes_max, Reply& reply) {
                             static_cast<ValueType>(found.type())};
     }
   }
-  if (--awaited_ > 0) return;
-  !has_failed_&& run_steps() ? commit() : unlock_all();
+  if (--awaited_ == 0) go_on();
 }
 
 bool Transaction::run_steps() {
@@ -141,6 +155,7 @@ bool Transaction::run_steps() {
   const uint64_t begin_ms = services_.expiry.begin_ms().value_or(*now_ms);
   Keyspace keyspace{.keys = keys_, .now_ms = *now_ms, .margin_ms = begin_ms - *now_ms};
   pb::AtomicOutcome outcome = apply(request_.command, keyspace);
+  runtime_.work_gate.note(keyspace.work);
   if (outcome.refused_bytes() > 0) {
     fail(LargeReply{outcome.refused_bytes()});
     return false;
@@ -221,8 +236,6 @@ void Transaction::end_attempt(bool is_unlocked) {
   services_.large_bytes -= std::exchange(large_bytes_, 0);
   keys_.clear();
   const Instant again = runtime_.now.at + std::chrono::microseconds(runtime_.env.random() % 2000);
-  // A commit that begins at the last moment would leave the outcome unknown.
-  constexpr Duration kAttemptMin = std::chrono::milliseconds(200);
   if (may_retry_ && !is_answered_ && errors_ < kErrorsMax && again + kAttemptMin < deadline_) {
     runtime_.inner.at(again, [this] { open(); });
     return;

@@ -42,6 +42,8 @@ class Transaction {
   void on_opened(Reply& reply);
   void lock(size_t index, size_t bytes_max);
   void on_locked(size_t index, size_t bytes_max, Reply& reply);
+  // All keys are locked, or the attempt has failed.
+  void go_on();
   // Runs the steps. False: the attempt has failed.
   bool run_steps();
   void commit();

@@ -19,7 +19,6 @@ void TransactionDesk::on_request(RequestId id, TransactionRequest request, Insta
   lock.set_age(runtime_.tick());
   auto transaction =
       std::make_unique<Transaction>(services_, id, std::move(request), std::move(lock), deadline);
-  if (transaction->keys().empty()) return transaction->start([] {});
 
   const uint64_t number = ++last_number_;
   Entry& entry = entries_[number] = {std::move(transaction)};

@@ -56,7 +56,7 @@ Elements Call::elements(size_t i, ValueType type, size_t at_most) {
   }
   keyspace.work += 2 * elements->size();
   // A command can name one large key a million times.
-  if (keyspace.work > 8 * kWorkMax) fail("TOOBIG the command goes through too many elements");
+  if (keyspace.work - work_before_ > kAllWorkMax) fail(kTooMuchWork);
   return *std::move(elements);
 }
 

@@ -95,6 +95,7 @@ class Call {
  private:
   Caller& caller_;
   std::string& out_;
+  const uint64_t work_before_ = keyspace.work;
   std::string error_;
   Key unknown_;  // stands for a key that the keyspace lacks
 };

@@ -21,6 +21,10 @@ constexpr const char* kTooMuch = "TOOBIG the answers have more than 16 MiB toget
 // Work is counted in instructions of Lua, and all else by about how long it takes. A script ends
 // at this much, a tenth of a second or so, and a round of a key takes no further command.
 constexpr uint64_t kWorkMax = 25'000'000;
+// Of all steps of a transaction.
+constexpr uint64_t kAllWorkMax = 4 * kWorkMax;
+constexpr const char* kTooMuchWork =
+    "TOOBIG the commands go through too many elements, and nothing is written: send fewer at once";
 constexpr uint64_t kBytesPerWork = 32;  // that are copied
 
 // What the steps see of a key, and leave behind.

@@ -26,6 +26,12 @@ bool is_known(const pb::AtomicStep& step) {
          step.type() <= std::to_underlying(ValueType::kSortedSet);
 }
 
+pb::AtomicOutcome all_refused(const pb::AtomicCommand& command, const char* error) {
+  pb::AtomicOutcome outcome;
+  for (int i = 0; i < command.steps_size(); ++i) outcome.add_steps()->set_error(error);
+  return outcome;
+}
+
 bool has_reply(const pb::AtomicStep& step) {
   return step.kind() == pb::AtomicStep::CALL || step.kind() == pb::AtomicStep::SCRIPT;
 }
@@ -104,6 +110,10 @@ size_t padding_bytes_max(const pb::AtomicCommand& command) {
   return std::min(bytes, kValueBytesMax);
 }
 
+bool may_take_long(const pb::AtomicCommand& command) {
+  return std::ranges::any_of(command.steps(), has_reply);
+}
+
 bool may_begin_lifetime(const pb::AtomicCommand& command) {
   return std::ranges::any_of(command.steps(), [](const pb::AtomicStep& step) {
     return step.expires_in_ms() > 0 ||
@@ -112,30 +122,31 @@ bool may_begin_lifetime(const pb::AtomicCommand& command) {
 }
 
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
-  pb::AtomicOutcome outcome;
-  if (!std::ranges::all_of(command.steps(), is_known)) {
-    for (int i = 0; i < command.steps_size(); ++i) outcome.add_steps()->set_error(kUnknownStep);
-    return outcome;
-  }
+  if (!std::ranges::all_of(command.steps(), is_known)) return all_refused(command, kUnknownStep);
   // Where the size of the outcome cannot be told before, the steps are undone if it is too large.
+  pb::AtomicOutcome outcome;
   const size_t bytes_max = command.returned_bytes_max();
-  const bool may_be_undone = bytes_max != 0 && (keyspace.keys.size() != 1 ||
-                                                std::ranges::any_of(command.steps(), has_reply));
+  const bool is_simple = keyspace.keys.size() == 1 && !may_take_long(command);
   std::vector<Key> before;
-  if (may_be_undone) {
-    before.assign(keyspace.keys.begin(), keyspace.keys.end());
-  } else if (bytes_max != 0) {
+  if (is_simple && bytes_max != 0) {
     outcome.set_refused_bytes(refused_bytes(command, keyspace.keys.front().state));
     if (outcome.refused_bytes() > 0) return outcome;
+  } else if (!is_simple && (bytes_max != 0 || command.steps_size() > 1)) {
+    before.assign(keyspace.keys.begin(), keyspace.keys.end());
   }
   for (const pb::AtomicStep& step : command.steps()) {
+    if (keyspace.work > kAllWorkMax) {
+      std::ranges::move(before, keyspace.keys.begin());
+      return all_refused(command, kTooMuchWork);
+    }
     const size_t published = keyspace.publications.size();
     const pb::StepOutcome& done = *outcome.add_steps() = run_step(step, keyspace);
     keyspace.room -= std::min(keyspace.room, done.value().size());
     if (step.publishes() && keyspace.publications.size() > published)
       keyspace.publications.back().set_step(outcome.steps_size() - 1);
   }
-  if (const size_t bytes = kValueBytesMax - keyspace.room; may_be_undone && bytes > bytes_max) {
+  if (const size_t bytes = kValueBytesMax - keyspace.room;
+      !is_simple && bytes_max != 0 && bytes > bytes_max) {
     std::ranges::move(before, keyspace.keys.begin());
     outcome.Clear();
     outcome.set_refused_bytes(bytes);

@@ -15,12 +15,15 @@ bool returns_value(const pb::AtomicStep& step);
 // By how much more than its own bytes the command can lengthen a value, as SET_RANGE pads it with
 // zeros. Of a script that is not known.
 size_t padding_bytes_max(const pb::AtomicCommand& command);
+// Whether it has a script, or a command on a collection.
+bool may_take_long(const pb::AtomicCommand& command);
 // Whether it can give a key so long to live from now on.
 bool may_begin_lifetime(const pb::AtomicCommand& command);
 
 // Runs all steps of the command in order. A step that ends in an error changes nothing, unless it
 // is a script, and the others still count. The values in the outcome have at most kValueBytesMax
-// together. If the kind or the condition of any step is unknown, all steps end in an error.
+// together. Beyond kAllWorkMax, or if the kind or the condition of any step is unknown, all steps
+// end in an error and nothing changes.
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace);
 // The same for one key.
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms,

@@ -35,6 +35,11 @@ void cluster(const Arguments& arguments, Connection& connection, Action& action)
                                                         {"NODES", Verb::kNodes},
                                                         {"INFO", Verb::kInfo},
                                                         {"MYID", Verb::kMyId}});
+  // It asks every server, and then refuses commands whose keys differ in their slots.
+  if (connection.names.library.starts_with("SE.Redis") ||
+      connection.names.name.contains("(SE.Redis"))
+    return answer_refusal("ERR This instance has cluster support disabled for StackExchange.Redis",
+                          action);
   for (const auto& [word, verb] : kVerbs) {
     if (!equals_word(arguments[1], word)) continue;
     if (arguments.size() > 2) return answer_wrong_arity("cluster|" + lower_case(word), action);

@@ -115,7 +115,7 @@ TEST_CASE("permits: writes go on while their client has not taken a large answer
 
 TEST_CASE("permits: none stays with a transaction that has become small") {
   Talk talk;
-  talk.say("MULTI\r\nSET a 1\r\n");
+  talk.say("MULTI\r\nSET a 1\r\nNOSUCH\r\n");
   talk.say({"SET", "b", std::string(kBytes, 'v')});
   CHECK(talk.budget.commands.held() == 0);
 }

@@ -8,12 +8,9 @@ namespace torc::resp::refusals_test {
 namespace {
 
 TEST_CASE("refusals: what Redis has and torc has not is refused by name, with the reason") {
-  CHECK(refusal_of("lpush") == "ERR 'LPUSH' is for lists, and torc stores strings only");
-  CHECK(refusal_of("HSET") == "ERR 'HSET' is for hashes, and torc stores strings only");
-  CHECK(refusal_of("XTRIM") == "ERR 'XTRIM' is for streams, and torc stores strings only");
-  CHECK(refusal_of("EVAL") == "ERR 'EVAL' is a script or function, and torc runs none");
-  CHECK(refusal_of("Subscribe") ==
-        "ERR 'SUBSCRIBE' is for messages between clients, and torc passes none on");
+  CHECK(refusal_of("blpop") == "ERR 'BLPOP' waits for other clients, and torc is no job queue");
+  CHECK(refusal_of("XTRIM") == "ERR 'XTRIM' is for streams, and torc is no job queue");
+  CHECK(refusal_of("Module") == "ERR 'MODULE' is for modules, and torc loads none");
 }
 
 TEST_CASE("refusals: anything else is none") {

@@ -89,16 +89,19 @@ TEST_CASE("transaction: every command on one key can be in it, and answers as it
   CHECK(together.session.waiting_bytes() == 0);
 }
 
-TEST_CASE("transaction: on several keys it is refused whole, and says why") {
+TEST_CASE(
+    "transaction: on several keys it runs alone, and asks only for the values that it needs") {
   Talk talk;
-  talk.say({"MULTI"});
-  CHECK(talk.say({"SET", "a", "1"}) == kQueued);
-  CHECK(talk.say({"SET", "b", "1"}) == kQueued);
-  CHECK(talk.say({"EXEC"}) ==
-        discarded(": torc's transactions are on one key, and this one is on 'a' and 'b'"));
-  CHECK(talk.node.submitted == 0);
-  CHECK(talk.say({"EXEC"}) == "-ERR EXEC without MULTI\r\n");
-  CHECK(talk.say({"SET", "a", "1"}) == "+OK\r\n");
+  talk.session.on_bytes(
+      "SET x 1\r\nMULTI\r\nSET b 1\r\nGET b\r\nINCR a\r\nDEL c d\r\nEXEC\r\nGET y\r\n");
+  REQUIRE(talk.node.running.size() == 1);
+  talk.answer(0);
+  REQUIRE(talk.node.running.size() == 1);
+  CHECK_FALSE(talk.session.wants_bytes());
+  std::string keys;
+  for (const auto& key : std::get<node::TransactionRequest>(talk.node.running[0].request).keys)
+    keys += key.name + (key.needs_value ? "+" : "-");
+  CHECK(keys == "a+b-c-d-");
 }
 
 TEST_CASE("transaction: it has the highest level of its writes") {
@@ -123,9 +126,10 @@ TEST_CASE("transaction: a write that counts as made earlier is refused, and the 
   CHECK(talk.node.submitted == 0);
 }
 
-TEST_CASE("transaction: what is no step on one key is refused by EXEC, and does nothing before") {
+TEST_CASE(
+    "transaction: what is no step on given keys is refused by EXEC, and does nothing before") {
   for (const std::string& bytes :
-       {command({"MGET", "k", "j"}), command({"DEL", "k", "j"}), command({"HELLO", "3"}),
+       {command({"FLUSHDB"}), command({"SUBSCRIBE", "c"}), command({"HELLO", "3"}),
         command({"TORC.GETV", "k"}), command({"KEYS", "*"})}) {
     Talk talk;
     talk.say({"MULTI"});
@@ -133,7 +137,8 @@ TEST_CASE("transaction: what is no step on one key is refused by EXEC, and does 
     CHECK(talk.say(bytes) == kQueued);
     const std::string said = talk.say({"EXEC"});
     CHECK(said.starts_with("-EXECABORT Transaction discarded: '"));
-    CHECK(said.ends_with("' is no change or read of one key, and cannot be in a transaction\r\n"));
+    CHECK(
+        said.ends_with("' is no change or read of given keys, and cannot be in a transaction\r\n"));
     CHECK(talk.say({"CLIENT", "GETNAME"}) == "$-1\r\n");
     CHECK(talk.node.submitted == 0);
   }
@@ -141,7 +146,7 @@ TEST_CASE("transaction: what is no step on one key is refused by EXEC, and does 
 
 TEST_CASE("transaction: after an error nothing of it is carried out") {
   for (const std::string& bytes :
-       {command({"NOSUCH"}), command({"GET"}), command({"LPUSH", "k", "v"}),
+       {command({"NOSUCH"}), command({"GET"}), command({"BLPOP", "k", "1"}),
         command({"CLIENT", "NOSUCH"}), command({"CLIENT", "SETNAME"}),
         command({"GET", std::string(70'000, 'k')}), command({"MULTI", "x"}),
         command({"DISCARD", "x"}), command({"WATCH"}), command({"UNWATCH", "x"}),
@@ -320,19 +325,16 @@ TEST_CASE("transaction: nothing that follows WATCH runs before the key was read"
   CHECK(talk.take() == "+OK\r\n+OK\r\n+OK\r\n" + kQueued + "*1\r\n:2\r\n");
 }
 
-TEST_CASE("transaction: what is watched and what is changed is one key") {
-  const auto exec = [](std::string_view before, std::string_view key) {
-    Talk talk;
-    CHECK(talk.say(before).ends_with("+OK\r\n"));
-    talk.say(command({"MULTI"}) + command({"SET", key, "v"}));
-    return talk.say({"EXEC"});
-  };
-  const std::string refused =
-      discarded(": torc's transactions are on one key, and this one is on 'a' and 'b'");
-  CHECK(exec(command({"WATCH", "a"}), "b") == refused);
-  CHECK(exec(command({"WATCH", "a", "b"}), "a") == refused);
-  CHECK(exec(command({"WATCH", "a"}) + command({"WATCH", "b"}), "b") == refused);
-  CHECK(exec(command({"WATCH", "a", "a"}), "a") == "*1\r\n+OK\r\n");
+TEST_CASE("transaction: each watched key goes with its version") {
+  Talk talk;
+  talk.say("SET a 1\r\nSET b 1\r\n");
+  CHECK(talk.say("WATCH a b a\r\nSET a 2\r\nWATCH a\r\nMULTI\r\nSET c 1\r\n").ends_with(kQueued));
+  talk.session.on_bytes(command({"EXEC"}));
+  const auto& keys = std::get<node::TransactionRequest>(talk.node.running.at(0).request).keys;
+  REQUIRE(keys.size() == 3);
+  CHECK(keys[0].watch.watched_hlc() != talk.node.store["a"].version);
+  CHECK(keys[1].watch.watched_hlc() == talk.node.store["b"].version);
+  CHECK_FALSE(keys[2].watch.is_watched());
 }
 
 TEST_CASE("transaction: a WATCH that failed is not taken for one that has succeeded") {
@@ -376,7 +378,7 @@ TEST_CASE("transaction: it has at most so many commands and bytes") {
   for (size_t i = 0; i < Transaction::kStepsMax; ++i) talk.say({"INCR", "k"});
   CHECK(talk.session.waiting_bytes() >= Transaction::kStepsMax * sizeof(pb::AtomicStep));
   CHECK(talk.say({"INCR", "k"}) == kQueued);
-  CHECK(talk.say({"EXEC"}) == discarded(": it has more than 1024 commands"));
+  CHECK(talk.say({"EXEC"}) == discarded(": it has more than 4096 commands"));
 
   talk.say({"MULTI"});
   const std::string half(Transaction::kBytesMax / 2, 'v');

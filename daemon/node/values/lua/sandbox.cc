@@ -1,5 +1,6 @@
 #include "daemon/node/values/lua/sandbox.h"
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "daemon/node/values/keyspace.h"
@@ -7,23 +8,41 @@
 namespace torc::node::lua {
 namespace {
 
-constexpr int kInstructionsPerLook = 500;
+constexpr int kInstructionsPerLook = 1000;
+// With larger blocks there are fewer: each instruction could go through one.
+constexpr size_t kBytesPerLook = 16 << 20;
+constexpr uint64_t kNsPerWork = 20;
+constexpr uint64_t kWorkPerTiming = 20'000;  // of the libraries
 constexpr uint64_t kWorkOfAllocation = 8;
 
 constexpr const char* kTooLong =
-    "ERR the script takes more than 25 million instructions, and nothing is written";
+    "ERR the script takes more than 25 million instructions or 0.5 s, and nothing is written";
 constexpr const char* kTooLarge =
     "ERR the script needs more than 64 MiB of memory, and nothing is written";
-static_assert(kWorkMax == 25'000'000 && kMemoryBytesMax == 64 << 20, "as the errors say");
+static_assert(kWorkMax == 25'000'000 && kNsPerWork == 20 && kMemoryBytesMax == 64 << 20,
+              "as the errors say");
 
 }  // namespace
 
-Sandbox::Sandbox(uint64_t& work, uint64_t& random)
-    : work_(work), random_(random), state_(lua_newstate(allocate, this)) {
-  is_reserved_ = false;
+Sandbox::Sandbox(uint64_t& work, uint64_t& random) : work_(work), random_(random) {
+  state_ = lua_newstate(allocate, this);
   if (state_ == nullptr) std::abort();  // as for any allocation that fails
-  const auto look = [](lua_State* state, lua_Debug*) { lua::charge(state, kInstructionsPerLook); };
+  is_reserved_ = false;
   lua_sethook(state_, look, LUA_MASKCOUNT, kInstructionsPerLook);
+}
+
+void Sandbox::look(lua_State* state, lua_Debug* /*where*/) {
+  Sandbox& self = of(state);
+  self.work_ += static_cast<uint64_t>(lua_gethookcount(state));
+  if (!self.may_go_on()) self.end_at_limit(kTooLong);
+}
+
+bool Sandbox::may_go_on() {
+  if (thread_time_ns != nullptr)
+    work_ = std::max(work_, work_before_ + (thread_time_ns() - began_ns_) / kNsPerWork);
+  timed_at_ = work_;
+  if (work_ - work_before_ > kWorkMax && limit_met_ == nullptr) limit_met_ = kTooLong;
+  return limit_met_ == nullptr;
 }
 
 Sandbox::~Sandbox() {
@@ -42,9 +61,13 @@ void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after)
   if (after > before) {
     const bool fits = after <= kMemoryBytesMax && self.bytes_ + after - before <= kMemoryBytesMax;
     self.work_ += fits ? kWorkOfAllocation + (after - before) / kBytesPerWork : 0;
-    if (!self.is_reserved_ && (!fits || self.work_ > kWorkMax)) {
+    if (!self.is_reserved_ && (!fits || self.work_ - self.work_before_ > kWorkMax)) {
       if (self.limit_met_ == nullptr) self.limit_met_ = fits ? kTooLong : kTooLarge;
       return nullptr;
+    }
+    if (const auto count = static_cast<int>(std::max<size_t>(kBytesPerLook / after, 16));
+        self.state_ != nullptr && count < lua_gethookcount(self.state_)) {
+      lua_sethook(self.state_, look, LUA_MASKCOUNT, count);
     }
   }
   self.bytes_ += after - before;
@@ -55,7 +78,8 @@ void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after)
 
 void Sandbox::charge(uint64_t work) {
   work_ += work;
-  if (work_ > kWorkMax || limit_met_ != nullptr) end_at_limit(kTooLong);
+  if (limit_met_ != nullptr || (work_ - timed_at_ > kWorkPerTiming && !may_go_on()))
+    end_at_limit(kTooLong);
 }
 
 void Sandbox::end_at_limit(const char* error) {

@@ -13,7 +13,11 @@ constexpr size_t kMemoryBytesMax = 64 << 20;
 
 class Sandbox {
  public:
-  // Adds to `work`, which may grow to kWorkMax. `random` is the state of next_random().
+  // One instruction can go through a long string or table, so time counts as work, too. The shell
+  // sets this before there is any script; without it, as in the simulator, a run is repeatable.
+  static inline uint64_t (*thread_time_ns)() = nullptr;
+
+  // Adds to `work`, by up to kWorkMax. `random` is the state of next_random().
   Sandbox(uint64_t& work, uint64_t& random);
   ~Sandbox();
   Sandbox(const Sandbox&) = delete;
@@ -25,6 +29,8 @@ class Sandbox {
 
   // Raises an error if that is too much, or if a limit was met before.
   void charge(uint64_t work);
+  // Counts the time so far. False: a limit is met.
+  bool may_go_on();
   [[noreturn]] void end_at_limit(const char* error);
   // The error for the client; null while no limit was met.
   const char* limit_met() const { return limit_met_; }
@@ -35,14 +41,18 @@ class Sandbox {
   void end_reserve() { is_reserved_ = false; }
 
  private:
+  static void look(lua_State* state, lua_Debug* where);
   static void* allocate(void* sandbox, void* block, size_t before, size_t after);
 
   uint64_t& work_;
+  const uint64_t work_before_ = work_;
+  const uint64_t began_ns_ = thread_time_ns != nullptr ? thread_time_ns() : 0;
+  uint64_t timed_at_ = work_;  // the work when the time was counted last
   uint64_t& random_;
   size_t bytes_ = 0;
   bool is_reserved_ = true;  // also while the state is made
   const char* limit_met_ = nullptr;
-  lua_State* state_;
+  lua_State* state_ = nullptr;
 };
 
 inline void charge(lua_State* state, uint64_t work) {

@@ -40,8 +40,17 @@ std::string compile(lua_State* state, std::string_view code) {
   if (code.starts_with(LUA_SIGNATURE[0])) return prefix + "bytecode is not taken";
   // The parser holds strings that the collector does not know of.
   lua_gc(state, LUA_GCSTOP, 0);
-  const int failed = luaL_loadbuffer(state, code.data(), code.size(), "@user_script");
+  // In pieces, since some long expressions take it quadratic time.
+  const auto next_piece = [](lua_State* reading, void* unread, size_t* size) {
+    constexpr size_t kPieceBytes = 4096;
+    std::string_view& rest = *static_cast<std::string_view*>(unread);
+    *size =
+        rest.empty() || Sandbox::of(reading).may_go_on() ? std::min(rest.size(), kPieceBytes) : 0;
+    return std::exchange(rest, rest.substr(*size)).data();
+  };
+  const int failed = lua_load(state, next_piece, &code, "@user_script");
   lua_gc(state, LUA_GCRESTART, 0);
+  if (const char* const limit = Sandbox::of(state).limit_met()) return limit;
   return failed != 0 ? prefix + std::string(text_at(state, -1).substr(0, kErrorBytesMax)) : "";
 }
 
@@ -224,6 +233,8 @@ class Run {
     answer_.clear();
     refusal_ = take_arguments(state);
     if (refusal_.empty()) refusal_ = run_command({bytes_, spans_});
+    // No script is written to go on after this, since Redis takes any key.
+    if (has_undeclared_key_) sandbox_.end_at_limit(refusal_.c_str());
     sandbox_.charge(bytes_.size() / kBytesPerWork);
     std::string_view resp = answer_;
     refusal_.empty() ? push_reply(state, resp) : push_wrapped(state, "err", refusal_);
@@ -264,7 +275,7 @@ class Run {
     return run_call(*command, arguments, caller_, keyspace_, answer_);
   }
 
-  std::string objection_to(const ValueCommand& command, const Arguments& arguments) const {
+  std::string objection_to(const ValueCommand& command, const Arguments& arguments) {
     const auto is_declared = [this](std::string_view key) {
       return std::ranges::binary_search(declared_, key);
     };
@@ -279,8 +290,10 @@ class Run {
       return "NOPERM this user's scripts may publish only to channels that stand in KEYS";
     for (const size_t i : command.keys_in(arguments)) {
       if (is_declared(arguments[i])) continue;
+      has_undeclared_key_ = true;
       return "ERR the script uses the key '" + escaped(arguments[i], 64) +
-             "', which is not in KEYS: torc's scripts must declare all their keys";
+             "', which is not in KEYS: torc's scripts must declare all their keys, and nothing is "
+             "written";
     }
     return {};
   }
@@ -291,6 +304,7 @@ class Run {
   Caller caller_;
   const size_t published_;  // before the script
   bool is_read_only_ = false;
+  bool has_undeclared_key_ = false;
   std::vector<std::string_view> declared_;  // by name
   std::optional<std::vector<Key>> before_;  // its first write
   std::string reply_;

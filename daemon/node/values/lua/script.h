@@ -1,5 +1,5 @@
 // The step SCRIPT: runs a Lua script on the keys that it has declared. As in Redis, what it wrote
-// before an error stays. If it meets a limit (sandbox.h), nothing does. Pure.
+// before an error stays. If it meets a limit (sandbox.h), or uses another key, nothing does. Pure.
 #pragma once
 
 #include <string>

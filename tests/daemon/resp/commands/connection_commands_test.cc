@@ -54,14 +54,20 @@ TEST_CASE("connection: an unknown command is named with its first arguments, bou
 
 TEST_CASE("connection: commands that torc cannot have are refused with the reason") {
   Talk talk;
-  CHECK(talk.say({"msetnx", "a", "1"}) ==
-        "-ERR 'MSETNX' changes several keys in one step, and torc changes one\r\n");
-  CHECK(talk.say({"FLUSHALL"}).starts_with("-ERR 'FLUSHALL' is refused: "));
-  CHECK(talk.say({"FLUSHDB", "ASYNC"}).starts_with("-ERR 'FLUSHDB' is refused: "));
-  for (const std::string name : {"BITCOUNT", "GETBIT"}) {
+  CHECK(talk.say({"blpop", "a", "1"}) ==
+        "-ERR 'BLPOP' waits for other clients, and torc is no job queue\r\n");
+  for (const std::string name : {"BITFIELD", "LCS"}) {
     CHECK(talk.say({name, "x"}) ==
           "-ERR '" + name + "' is not available in this version of torc\r\n");
   }
+}
+
+TEST_CASE("connection: StackExchange.Redis is not told of slots, since it would go by them") {
+  Talk talk;
+  CHECK(talk.say({"CLUSTER", "KEYSLOT", "{foo}bar"}) == ":12182\r\n");
+  talk.say({"CLIENT", "SETNAME", "web1(SE.Redis-v2.6.122)"});
+  CHECK(talk.say({"CLUSTER", "NODES"})
+            .starts_with("-ERR This instance has cluster support disabled"));
 }
 
 TEST_CASE("connection: TIME is seconds and the microseconds beyond them") {
@@ -73,7 +79,7 @@ TEST_CASE("connection: TIME is seconds and the microseconds beyond them") {
 TEST_CASE("connection: only database 0 exists") {
   Talk talk;
   CHECK(talk.say({"SELECT", "0"}) == "+OK\r\n");
-  CHECK(talk.say({"SELECT", "1"}) == "-ERR DB index is out of range\r\n");
+  CHECK(talk.say({"SELECT", "1"}) == "-ERR DB index is out of range: torc has only database 0\r\n");
   CHECK(talk.say({"SELECT", "x"}) == "-ERR value is not an integer or out of range\r\n");
 }
 

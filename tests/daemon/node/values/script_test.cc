@@ -1,0 +1,122 @@
+// The limits of scripts and collections. Their replies are compared with those of Redis by
+// tests/integration/compare_test.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "daemon/node/values/steps.h"
+#include "tests/sim/calls.h"
+
+namespace torc::node::script_test {
+namespace {
+
+using sim::call_step;
+using sim::script_step;
+
+std::string run(const pb::AtomicStep& step, AtomicState& state) {
+  pb::AtomicCommand command;
+  *command.add_steps() = step;
+  const pb::AtomicOutcome outcome = apply(command, state, 1000);
+  return outcome.steps(0).error() + outcome.steps(0).value();
+}
+
+TEST_CASE("script: a limit ends it, whatever it catches, and nothing is written") {
+  for (const char* const endless : {
+           "while true do end",
+           "while true do pcall(function() while true do end end) end",
+           "xpcall(function() while true do end end, function() while true do end end)",
+           "local s = 'x' while true do s = s .. s end",
+           "return pcall(string.rep, 'x', 2^30)",
+           "return string.find(string.rep('a', 300), '.-.-.-.-.-b')",
+           "local t = {} for i = 1, 40 do t = {t, t} end return cjson.encode(t)",
+           "local t = {} for i = 1, 40 do t = {t, t} end return t",
+           "pcall(redis.call, 'GET', 'undeclared')",
+           "table.insert({}, -2^31 + 1, 1)",
+           "while true do redis.call('SETRANGE', KEYS[1], 8e6, 'x') end",
+       }) {
+    CAPTURE(endless);
+    AtomicState state{"before"};
+    const std::string script = std::string("redis.call('SET', KEYS[1], 'after') ") + endless;
+    CHECK(run(script_step(script, {"k"}), state).ends_with("nothing is written"));
+    CHECK(state == AtomicState{"before"});
+  }
+}
+
+TEST_CASE("script: what would crash a plain Lua is an error") {
+  for (const char* const script : {
+           "return unpack({}, -2^31, 2^31 - 1)",
+           "return string.find(string.rep('a', 9999), string.rep('a?', 9999))",
+           "local function f() return f() + 1 end return f()",
+           "local function f() return string.gsub('a', '.', f) end return f()",
+           "\x1bLuaQ",
+       }) {
+    CAPTURE(script);
+    AtomicState state;
+    CHECK(run(script_step(script), state).starts_with("ERR"));
+  }
+  AtomicState state;
+  CHECK(run(script_step("return bit.tohex(255, -2^31)"), state) == "$8\r\n000000FF\r\n");
+}
+
+TEST_CASE("script: it sees no files and no code, and leaves nothing behind") {
+  AtomicState state;
+  for (const std::string name :
+       {"package", "require", "os", "io", "debug", "load", "loadstring", "dofile", "getfenv"})
+    CHECK(run(script_step("return " + name), state)
+              .contains("nonexistent global variable '" + name + "'"));
+  CHECK(run(script_step("string.len = nil rawset(_G, 'x', 1) return x"), state) == ":1\r\n");
+  CHECK(run(script_step("return ('abc'):len()"), state) == ":3\r\n");
+  CHECK(run(script_step("return x"), state).starts_with("ERR"));
+  CHECK(
+      run(script_step("return redis.call('GET', 'other')", {"k"}), state).contains("not in KEYS"));
+}
+
+TEST_CASE("script: the cluster keeps all loaded ones, and the newest of the others") {
+  AtomicState state;
+  pb::AtomicStep keep;
+  keep.set_kind(pb::AtomicStep::KEEP_SCRIPT);
+  for (size_t i = 0; i < kEvaluatedScriptsMax + 2; ++i) {
+    keep.set_script(std::to_string(i));
+    keep.set_number(i == 0 ? 1 : 0);
+    CHECK(run(keep, state).empty());
+  }
+  const auto kept = scripts_in(*state.value);
+  CHECK(kept.size() == kEvaluatedScriptsMax + 1);
+  CHECK(kept[0] == "0");
+  CHECK(kept[1] == "2");
+}
+
+TEST_CASE("collections: a write beyond the limit changes nothing") {
+  const std::string half(storage::kCollectionBytesMax / 2, 'x');
+  AtomicState state;
+  CHECK(run(call_step({"HSET", "k", "a", half}), state) == ":1\r\n");
+  const AtomicState before = state;
+  CHECK(run(call_step({"HSET", "k", "small", "v", "b", half}), state).starts_with("TOOBIG"));
+  CHECK(state == before);
+}
+
+TEST_CASE("collections: a transaction that goes through too many elements writes nothing") {
+  sim::Words words{"RPUSH", "k"};
+  words.resize(1'000'000);
+  AtomicState state;
+  run(call_step(words), state);
+  const AtomicState before = state;
+  pb::AtomicCommand command;
+  for (int i = 0; i < 100; ++i) *command.add_steps() = call_step({"RPOP", "k"});
+  CHECK(apply(command, state, 0).steps(0).error() == kTooMuchWork);
+  CHECK(state == before);
+}
+
+TEST_CASE("collections: a pop whose reply has no permit is undone") {
+  AtomicState state;
+  run(call_step({"RPUSH", "k", std::string(200, 'x')}), state);
+  const AtomicState before = state;
+  pb::AtomicCommand command;
+  *command.add_steps() = call_step({"LPOP", "k"});
+  command.set_returned_bytes_max(100);
+  CHECK(apply(command, state, 0).refused_bytes() > 200);
+  CHECK(state == before);
+}
+
+}  // namespace
+}  // namespace torc::node::script_test

@@ -1,0 +1,154 @@
+// Stories of publish and subscribe, and of the scripts that a cluster knows.
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "tests/scenarios/story.h"
+#include "tests/sim/calls.h"
+
+namespace torc::sim::pubsub_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+using Verb = node::SubscribeRequest::Verb;
+
+struct PubsubStory : Story {
+  explicit PubsubStory(uint64_t seed = 1) : Story(3, seed) {
+    form();
+    on_message = [this](size_t node, uint32_t, const node::MessageReply& message) {
+      received[node].push_back(message.publication->payload());
+    };
+  }
+
+  void subscribe(size_t i, Verb verb = Verb::kAdd, node::TopicKind kind = node::TopicKind::kChannel,
+                 const std::string& name = "news") {
+    const auto reply =
+        call(i, node::SubscribeRequest{verb, kind, node::Protocol::kResp2, {name}}, 7);
+    REQUIRE(std::holds_alternative<node::SubscribeReply>(*reply));
+  }
+  int64_t publish(size_t i, const std::string& payload) {
+    auto publication = std::make_shared<pb::Publication>();
+    publication->set_channel("news");
+    publication->set_payload(payload);
+    return std::get<node::IntegerReply>(*call(i, node::PublishRequest{std::move(publication)}))
+        .value;
+  }
+  void restart(size_t i) {
+    crash(i);
+    start(i);
+    settle();
+  }
+  std::string run_by_digest(size_t i, const std::string& script) {
+    pb::AtomicStep step = script_step(script, {"k"});
+    step.clear_script();
+    const pb::StepOutcome outcome =
+        std::get<node::AtomicReply>(*call(i, request_on({"k"}, {step}))).outcome.steps(0);
+    return outcome.error().empty() ? outcome.value() : outcome.error().substr(0, 8);
+  }
+
+  std::map<size_t, Words> received;  // by node
+};
+
+TEST_CASE("pubsub: messages of all sizes come once and in order, whatever the streams do") {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    PubsubStory story(seed);
+    story.subscribe(1);
+    story.subscribe(2, Verb::kAdd, node::TopicKind::kPattern, "n*");
+    NetworkConfig& network = story.network().config();
+    network.stream_loss = network.stream_duplicate = network.stream_reorder = 50'000;
+    network.stream_break = 10'000;
+    Words sent;
+    for (size_t i = 0; i < 200; ++i) {
+      CHECK(story.publish(0, sent.emplace_back(std::to_string(i) + std::string(i % 5 * 90, '.'))) ==
+            2);
+      story.run_for(milliseconds(i % 3));
+    }
+    story.run_for(seconds(30));
+    CHECK(story.received[1] == sent);
+    CHECK(story.received[2] == sent);
+  }
+}
+
+TEST_CASE("pubsub: a message goes only to members with a subscriber") {
+  PubsubStory story;
+  story.subscribe(1);
+  story.publish(0, "first");  // node 0 does not know yet what node 2 wants
+  story.run_for(milliseconds(50));
+  story.network().stall_streams(0, 2, milliseconds(200));
+  story.publish(0, std::string(150, 'x'));
+  CHECK(story.network().bytes_under_way(0, 1) > 150);
+  CHECK(story.network().bytes_under_way(0, 2) == 0);
+  story.subscribe(1, Verb::kRemove);
+  story.run_for(milliseconds(300));
+  CHECK(story.publish(0, "nobody") == 0);
+  CHECK(story.network().bytes_under_way(0, 1) == 0);
+}
+
+TEST_CASE("pubsub: a restart of either side loses nothing that is published after SUBSCRIBE") {
+  PubsubStory story;
+  story.subscribe(1);
+  story.restart(0);
+  story.publish(0, "from a new publisher");
+  story.run_for(milliseconds(50));
+  story.restart(1);
+  story.subscribe(1);
+  CHECK(story.publish(0, "to a new subscriber") == 1);
+  story.run_for(milliseconds(50));
+  CHECK(story.received[1] == Words{"from a new publisher", "to a new subscriber"});
+}
+
+TEST_CASE("pubsub: a daemon that has restarted counts the subscribers of others") {
+  PubsubStory story;
+  story.subscribe(1);
+  story.restart(0);
+  story.run_for(seconds(2));
+  CHECK(story.publish(0, "first") == 1);
+}
+
+TEST_CASE("scripts: endless ones take turns with other requests") {
+  PubsubStory story;
+  const auto endless = [](const std::string& key) {
+    return request_on({key}, {script_step("while true do end", {key})});
+  };
+  story.call(0, endless("k"));
+  std::vector<Instant> ended;
+  for (size_t i = 0; i < 2; ++i) {
+    const node::Request keyless = request_on({}, {script_step("while true do end")});
+    story.submit(0, keyless, [&](const node::Reply*) { ended.push_back(story.now()); });
+  }
+  story.run_for(seconds(1));
+  REQUIRE(ended.size() == 2);
+  CHECK(ended[1] - ended[0] >= milliseconds(20));
+}
+
+TEST_CASE("pubsub: a member that was cut off learns of a subscription afterwards") {
+  PubsubStory story;
+  story.publish(0, "before");
+  story.run_for(milliseconds(50));
+  story.isolate(0);
+  story.subscribe(1);
+  story.run_for(seconds(20));
+  story.heal_network();
+  story.settle();
+  story.run_for(seconds(10));
+  CHECK(story.publish(0, "after") == 1);
+  story.run_for(milliseconds(50));
+  CHECK(story.received[1] == Words{"after"});
+}
+
+TEST_CASE("scripts: all daemons know one, also after restarts, until SCRIPT FLUSH") {
+  PubsubStory story;
+  CHECK(story.run_by_digest(1, "return 1") == "NOSCRIPT");
+  story.call(0, node::ScriptRequest{node::ScriptRequest::Verb::kLoad, {"return 1"}});
+  story.call(0, request_on({"k"}, {script_step("return 2", {"k"})}));
+  CHECK(story.run_by_digest(1, "return 1") == ":1\r\n");
+  for (size_t i = 0; i < 3; ++i) story.restart(i);
+  CHECK(story.run_by_digest(2, "return 2") == ":2\r\n");
+  story.call(0, node::ScriptRequest{node::ScriptRequest::Verb::kFlush});
+  CHECK(story.run_by_digest(2, "return 2") == "NOSCRIPT");
+}
+
+}  // namespace
+}  // namespace torc::sim::pubsub_test
