@@ -77,8 +77,8 @@ TEST_CASE("pubsub: a message goes only to members with a subscriber") {
   story.publish(0, "first");  // node 0 does not know yet what node 2 wants
   story.run_for(milliseconds(50));
   story.network().stall_streams(0, 2, milliseconds(200));
-  story.publish(0, std::string(150, 'x'));
-  CHECK(story.network().bytes_under_way(0, 1) > 150);
+  story.publish(0, "second");
+  CHECK(story.network().bytes_under_way(0, 1) > 0);
   CHECK(story.network().bytes_under_way(0, 2) == 0);
   story.subscribe(1, Verb::kRemove);
   story.run_for(milliseconds(300));

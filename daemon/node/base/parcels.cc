@@ -190,8 +190,9 @@ std::optional<Parcels::Arrived> Parcels::on_piece(const pb::Envelope& message) {
   const auto found = peers_.find(from);
   if (found == peers_.end()) return std::nullopt;
   Peer& peer = found->second;
-  // Also a piece that is of no use shows that the others may be behind it.
-  if (!piece.bytes().empty()) peer.awaited_since = peer.pulled_at = runtime_.now.at;
+  // Also a piece that is of no use shows that the line moves. Else the parcels behind it would be
+  // given up, and their pieces be of no use in turn.
+  if (!piece.bytes().empty()) peer.awaited_since = peer.pulled_at = peer.moved_at = runtime_.now.at;
   const auto at = peer.in.find(piece.id());
   if (at == peer.in.end()) return std::nullopt;
   Incoming& parcel = at->second;
@@ -201,7 +202,7 @@ std::optional<Parcels::Arrived> Parcels::on_piece(const pb::Envelope& message) {
     peer.in.erase(at);
   } else if (piece.offset() == parcel.bytes.size() && end <= parcel.size &&
              parcel.permit.bytes() != 0) {
-    parcel.heard_at = peer.moved_at = piece_at_ = runtime_.now.at;
+    parcel.heard_at = piece_at_ = runtime_.now.at;
     parcel.bytes.reserve(parcel.size);
     parcel.bytes += piece.bytes();
     parcel.asked = std::max(parcel.asked, end);
