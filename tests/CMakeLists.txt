@@ -44,8 +44,9 @@ target_link_libraries(agreement_soak PRIVATE torc_flags torc_membership)
 torc_tests(placement torc_placement)
 torc_tests(storage torc_storage torc_rocks)
 torc_tests(daemon torc_shell torc_config torc_start_files torc_ctl_placement torc_stored_keys)
-# It compares the manual with the code.
-set_source_files_properties(daemon/node/base/conditions_test.cc PROPERTIES COMPILE_DEFINITIONS TORC_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+# They compare the manual with the code.
+set_source_files_properties(daemon/main/config_test.cc daemon/node/base/conditions_test.cc
+                            PROPERTIES COMPILE_DEFINITIONS TORC_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator)
 
 add_executable(torc_tests main.cc)

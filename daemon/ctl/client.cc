@@ -83,7 +83,7 @@ std::expected<Client, std::string> Client::connect(const std::vector<Endpoint>& 
     }
     failures += (failures.empty() ? "" : "; ") + client.error();
   }
-  return std::unexpected("no daemon answers: " + failures);
+  return std::unexpected("cannot connect: " + failures);
 }
 
 std::expected<Client, std::string> Client::connect_to(const MemberAddress& member) const {

@@ -106,13 +106,24 @@ std::string version_text(const Json& status) {
   return "unknown";
 }
 
-// "all compared", "12 partitions to compare, 340 missed writes to repeat"
+// "all available", "12 unavailable, 4096 more need another member"
+std::string copies_text(const Json& status, bool is_moving) {
+  const std::string missing = cell(status, "copies_missing");
+  const std::string unplaced = cell(status, "shortfall");
+  const std::string text = missing == "0" ? "all available" : missing + " unavailable";
+  if (unplaced == "0") return text;
+  return text + ", " + unplaced +
+         (is_moving ? " more have no owner yet" : " more need another member");
+}
+
+// "up to date", "comparing 12 partitions in the background, 340 missed writes to repeat"
 std::string repair_text(const Json& status) {
   const auto partitions = status.value("to_compare", uint64_t{0});
   const auto hints = status.value("hints", Json::object()).value("count", uint64_t{0});
   const Json waits = status.value("purge_waits_for", Json::array());
-  std::string text = partitions > 0  ? counted(partitions, "partition") + " to compare"
-                     : waits.empty() ? "all compared"
+  std::string text = partitions > 0
+                         ? "comparing " + counted(partitions, "partition") + " in the background"
+                     : waits.empty() ? "up to date"
                                      : "not compared with " + names_in(waits);
   if (hints > 0) text += ", " + counted(hints, "missed write") + " to repeat";
   if (!waits.empty())
@@ -160,7 +171,6 @@ Outcome status(Client& client, const Display& display) {
     return service_of(*status);
   }
   const bool is_moving = status->value("transition", Json()).is_object();
-  const char* const unplaced = is_moving ? " without a place yet; " : " without a place; ";
   const auto say = [](const std::string& line) { print(fit_to_terminal(line + "\n")); };
   say(health_text(*status));
   say("cluster    " + cell(*status, "cluster_id"));
@@ -168,8 +178,8 @@ Outcome status(Client& client, const Display& display) {
   say("placement  " + cell(*status, "policy") + ", " + cell(*status, "partitions") +
       " partitions, replication " + cell(*status, "replication"));
   say("service    " + cell(*status, "service"));
-  say("copies     " + cell(*status, "copies_missing") + " missing or unreadable now, " +
-      cell(*status, "shortfall") + unplaced + repair_text(*status));
+  say("copies     " + copies_text(*status, is_moving));
+  say("repair     " + repair_text(*status));
   say("settled    " + settled_text(*status));
   say("answered   by " + cell(*status, "me"));
   say("version    " + version_text(*status));

@@ -17,6 +17,7 @@
 #include "daemon/ctl/client.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
+#include "daemon/ctl/help.h"
 #include "daemon/ctl/offline_commands.h"
 #include "daemon/ctl/plan_words.h"
 #include "daemon/input/nearest.h"
@@ -200,7 +201,7 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
 
 void add_credentials(CLI::App& app, Credentials& credentials, std::string& password_file) {
   TlsOptions& tls = credentials.tls;
-  app.add_flag("--tls", tls.on, "speak TLS; --tls-ca does so, too")->envname("TORC_TLS");
+  app.add_flag("--tls", tls.on, "use TLS; --tls-ca implies it")->envname("TORC_TLS");
   app.add_option("--tls-ca", tls.authorities, "authorities that sign the daemons [the system's]")
       ->envname("TORC_TLS_CA");
   CLI::Option* certificate =
@@ -210,10 +211,10 @@ void add_credentials(CLI::App& app, Credentials& credentials, std::string& passw
       app.add_option("--tls-key", tls.key, "its private key")->envname("TORC_TLS_KEY");
   certificate->needs(key);
   key->needs(certificate);
-  app.add_option("--user", credentials.user, "whose password it is [default]")
+  app.add_option("--user", credentials.user, "the user to log in as [default]")
       ->envname("TORC_USER");
   app.add_option("--password-file", password_file,
-                 "holds the password; else TORC_PASSWORD in the environment does");
+                 "read the password from this file, not from TORC_PASSWORD");
 }
 
 // What the address says goes before flags and the environment, but it never turns TLS off.
@@ -386,6 +387,7 @@ int main(int argc, char** argv) {
   add_change_commands(command, given, json);
 
   OfflineCommands offline(app, json);
+  arrange_help(app);
 
   try {
     app.parse(argc, argv);

@@ -23,51 +23,58 @@ enum class Kind { kText, kPath, kNumber, kSwitch, kList };
 struct Option {
   const char* name;
   Kind kind;
+  const char* type;  // as the help shows it
   const char* help;  // empty: only for tests, and not shown
 };
 
-// Every one is a flag and a key of the file.
+// Every one is a flag, a key of the file, and a row of docs/SETTINGS.md.
 constexpr std::array kOptions = {
-    Option{"data-dir", Kind::kPath, "where the data lives"},
-    Option{"bootstrap", Kind::kSwitch, "create a new cluster, if the data directory has no store"},
-    Option{"join", Kind::kList, "HOST:PORT,... of members of the cluster"},
-    Option{"replace", Kind::kSwitch, "take over the name of a dead member"},
-    Option{"no-self-repair", Kind::kSwitch,
+    Option{"data-dir", Kind::kPath, "DIR", "the directory of the store"},
+    Option{"bootstrap", Kind::kSwitch, "",
+           "found a new cluster if the directory is empty. For the first start only: after a lost "
+           "disk it would found a second one"},
+    Option{"join", Kind::kList, "HOST:PORT,...", "peer addresses of members of the cluster"},
+    Option{"replace", Kind::kSwitch, "", "take over the name of a dead member"},
+    Option{"no-self-repair", Kind::kSwitch, "",
            "stop, if the store is damaged or old, instead of getting a copy from the others"},
-    Option{"name", Kind::kText, "placement identity [host name and peer port]"},
-    Option{"client", Kind::kText, "HOST:PORT for clients [127.0.0.1:7001]"},
-    Option{"peer", Kind::kText, "HOST:PORT for other daemons [127.0.0.1:7101]"},
-    Option{"http", Kind::kText, "HOST:PORT for status and metrics [127.0.0.1:7201]"},
-    Option{"advertise-client", Kind::kText, "HOST:PORT at which clients reach it [--client]"},
-    Option{"advertise-peer", Kind::kText, "HOST:PORT at which daemons reach it [--peer]"},
-    Option{"cluster-key", Kind::kPath,
-           "FILE with the key that all daemons of the cluster share; their network is then safe"},
-    Option{"weight", Kind::kNumber, "share of the data, 1..1000000 [1]"},
-    Option{"rack", Kind::kText, "rack name; replicas avoid sharing one"},
-    Option{"replication", Kind::kNumber, "copies of each key, 1..16, for --bootstrap [3]"},
-    Option{"partitions", Kind::kNumber, "a power of two, 1..65536, for --bootstrap [4096]"},
-    Option{"policy", Kind::kText,
-           "claim policy, for --bootstrap: balanced, rendezvous or token-ring [balanced]"},
-    Option{"durability", Kind::kText,
+    Option{"name", Kind::kText, "NAME",
+           "the member's name, which decides what it owns [host name and peer port]"},
+    Option{"client", Kind::kText, "HOST:PORT", "where it listens for clients [127.0.0.1:7001]"},
+    Option{"peer", Kind::kText, "HOST:PORT", "where it listens for other daemons [127.0.0.1:7101]"},
+    Option{"http", Kind::kText, "HOST:PORT", "where it serves status and metrics [127.0.0.1:7201]"},
+    Option{"advertise-client", Kind::kText, "HOST:PORT", "where clients reach it [--client]"},
+    Option{"advertise-peer", Kind::kText, "HOST:PORT", "where other daemons reach it [--peer]"},
+    Option{"cluster-key", Kind::kPath, "FILE",
+           "the key that all daemons share; it encrypts and authenticates their traffic"},
+    Option{"weight", Kind::kNumber, "NUMBER", "share of the data, 1..1000000 [1]"},
+    Option{"rack", Kind::kText, "NAME", "its rack; the copies of a key avoid sharing one"},
+    Option{"replication", Kind::kNumber, "NUMBER",
+           "copies of each key, 1..16, for --bootstrap [3]"},
+    Option{"partitions", Kind::kNumber, "NUMBER",
+           "a power of two, 1..65536, for --bootstrap [4096]"},
+    Option{"policy", Kind::kText, "CHOICE",
+           "placement policy, for --bootstrap: balanced, rendezvous or token-ring [balanced]"},
+    Option{"durability", Kind::kText, "CHOICE",
            "sync (each write is on disk before its answer) or interval [sync]"},
-    Option{"cleanup-grace", Kind::kNumber,
+    Option{"cleanup-grace", Kind::kNumber, "DURATION",
            "how long data that has moved away is kept: like 5m, or in seconds [60]"},
-    Option{"memory", Kind::kNumber,
+    Option{"memory", Kind::kNumber, "SIZE",
            "for the whole daemon: like 4GB, or in MiB; at least 1GiB. Without it, each part has a "
            "limit of its own"},
-    Option{"cache-mib", Kind::kNumber,
-           "of this, for what was lately read or written [320, or a quarter of --memory]"},
-    Option{"client-threads", Kind::kNumber,
+    Option{"cache-mib", Kind::kNumber, "SIZE",
+           "the cache's part of the memory, in MiB [320, or a quarter of --memory]"},
+    Option{"client-threads", Kind::kNumber, "NUMBER",
            "threads that serve clients beside the main one, 0..64; one for each 256 MiB of "
            "--memory at most [0]"},
-    Option{"users", Kind::kPath, "file of the users, who then must log in (see `torc user`)"},
-    Option{"tls-cert", Kind::kPath, "certificate file: clients must use TLS"},
-    Option{"tls-key", Kind::kPath, "its private key file"},
-    Option{"tls-ca", Kind::kPath,
-           "file of the authorities that must have signed clients' certificates"},
-    Option{"log-level", Kind::kText, "debug, info, warning or error [info]"},
-    Option{"insecure", Kind::kSwitch, "allow listeners beyond loopback: the network is trusted"},
-    Option{"crash-at", Kind::kText, ""},  // daemon/shell/crash_point.h
+    Option{"users", Kind::kPath, "FILE", "the users, who then must log in (see `torc user`)"},
+    Option{"tls-cert", Kind::kPath, "FILE", "the daemon's certificate; clients must then use TLS"},
+    Option{"tls-key", Kind::kPath, "FILE", "the private key of that certificate"},
+    Option{"tls-ca", Kind::kPath, "FILE",
+           "the authorities that must have signed clients' certificates"},
+    Option{"log-level", Kind::kText, "CHOICE", "debug, info, warning or error [info]"},
+    Option{"insecure", Kind::kSwitch, "",
+           "allow listeners beyond loopback: the network is trusted"},
+    Option{"crash-at", Kind::kText, "", ""},  // daemon/shell/crash_point.h
 };
 
 const Option* find_option(std::string_view word) {
@@ -199,19 +206,22 @@ std::string usual_spelling(std::string_view word) {
 
 std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* const* argv) {
   CLI::App app{"torcd: one daemon of a torc cluster", "torcd"};
+  app.get_formatter()->column_width(32);  // each flag on one line
   std::array<std::string, kOptions.size()> texts;
   std::array<bool, kOptions.size()> switches{};
   std::array<CLI::Option*, kOptions.size()> options{};
   std::string file;
   for (size_t i = 0; i < kOptions.size(); ++i) {
     const std::string flag = std::string("--") + kOptions[i].name;
-    options[i] = kOptions[i].kind == Kind::kSwitch
-                     ? app.add_flag(flag, switches[i], kOptions[i].help)
-                     : app.add_option(flag, texts[i], kOptions[i].help);
+    options[i] =
+        kOptions[i].kind == Kind::kSwitch
+            ? app.add_flag(flag, switches[i], kOptions[i].help)
+            : app.add_option(flag, texts[i], kOptions[i].help)->type_name(kOptions[i].type);
     if (*kOptions[i].help == '\0') options[i]->group("");
   }
   const CLI::Option* file_option =
-      app.add_option("--config", file, "TOML file with the same names; flags override it");
+      app.add_option("--config", file, "TOML file with the same names; flags override it")
+          ->type_name("FILE");
   CommandLine command_line;
   app.add_flag("--check", command_line.only_checks,
                "validate the settings, users, keys and certificates, and exit");

@@ -274,7 +274,7 @@ std::string Availability::to_string() const {
   if (needs_bad_link) return "requests at quorum can time out: " + who;
   if (needs_slow_disk) return "writes at quorum can time out, above all atomic ones: " + who;
   if (needs_damaged) return "some keys may be unreadable at quorum, though none is known: " + who;
-  const std::string next = failures_survived == 0 ? "the next failure may end that"
+  const std::string next = failures_survived == 0 ? "one more failure can make keys unavailable"
                            : failures_survived == 1
                                ? "one more member may fail"
                                : std::to_string(failures_survived) + " more members may fail";

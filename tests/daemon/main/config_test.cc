@@ -6,6 +6,8 @@
 #include <filesystem>
 #include <fstream>
 #include <future>
+#include <regex>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -456,6 +458,20 @@ TEST_CASE("config: help and version are no errors") {
     CHECK(config.error().exit_code == 0);
     CHECK(config.error().text.find("torcd") != std::string::npos);
   }
+}
+
+TEST_CASE("config: the manual has the table of the code") {
+  const std::string help = parse_flags({"--help"}).error().text;
+  const std::regex flag(R"(\n  --([a-z-]+)(?: (\S+))?  +([^\n]+))");
+  std::string table = "| setting | value | meaning [default] |\n|---|---|---|\n";
+  for (std::sregex_iterator row(help.begin(), help.end(), flag), end; row != end; ++row) {
+    if (row->str(1) == "config") break;  // no setting follows
+    table += "| `" + row->str(1) + "` | " + (row->length(2) > 0 ? row->str(2) : "switch") + " | " +
+             row->str(3) + " |\n";
+  }
+  std::ostringstream manual;
+  manual << std::ifstream(TORC_SOURCE_DIR "/docs/SETTINGS.md").rdbuf();
+  CHECK_MESSAGE(manual.str().contains("\n\n" + table + "\n"), "the table must be:\n", table);
 }
 
 }  // namespace torc::config_test

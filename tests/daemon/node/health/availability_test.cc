@@ -27,8 +27,8 @@ TEST_CASE("availability: a copy that cannot be read counts as one that is missin
   Availability found = availability_of(*view, all, refusals);
   CHECK(found.is_whole());
   CHECK(found.to_string() ==
-        "n2 cannot read all of its data, but all keys can be read and written; the next failure "
-        "may end that");
+        "n2 cannot read all of its data, but all keys can be read and written; one more failure "
+        "can make keys unavailable");
 
   found = availability_of(*view, all_but_n3, refusals);
   CHECK(found.unavailable == 2);
@@ -103,8 +103,8 @@ TEST_CASE("availability: so does one that does not answer") {
   CHECK(availability_of(
             *view, [](NodeId) { return true; }, refusals)
             .to_string() ==
-        "n2 waits for its disk, but all keys can be read and written; the next failure may end "
-        "that");
+        "n2 waits for its disk, but all keys can be read and written; one more failure can make "
+        "keys unavailable");
   const auto all_but_n3 = [](NodeId member) { return member != id_of(3); };
   CHECK(availability_of(*view, all_but_n3, refusals).to_string() ==
         "64 of 64 partitions take no new values at quorum, and reads can fail: n3 is down, and n2 "

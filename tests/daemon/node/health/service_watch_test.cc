@@ -87,8 +87,8 @@ TEST_CASE("service watch: a damaged store is no spare copy, though it still serv
   watch.on_gossip(message);
   watch.look();
   CHECK(env.context.runtime.metrics.service ==
-        "n2 has a damaged store, but all keys can be read and written; the next failure may end "
-        "that");
+        "n2 has a damaged store, but all keys can be read and written; one more failure can make "
+        "keys unavailable");
 }
 
 TEST_CASE("service watch: an alarm names a member whose gossip comes only by a stream") {

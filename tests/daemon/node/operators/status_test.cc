@@ -346,7 +346,8 @@ TEST_CASE("status: what cannot be served is said, with the reason, and how much 
   CHECK(status["partitions_unavailable"] == 0);
   CHECK(status["copies_missing"] == 64);
   const std::string words =
-      "n3 is down, but all keys can be read and written; the next failure may end that";
+      "n3 is down, but all keys can be read and written; one more failure can make keys "
+      "unavailable";
   CHECK(status["service"] == words + "; n2 did not answer, and may be down or busy");
   CHECK(status["unsettled_because"] == json({"n2 did not say in which epoch it is", "n3 is dead"}));
 
