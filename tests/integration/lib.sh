@@ -126,12 +126,20 @@ liveness_is() {
   [[ $got == "$3" ]] || { echo "$2 is $got"; return 1; }
 }
 
-# rot_tables I: daemon I, which runs, gets a bad block of keys, and meets it. A backup makes the table first.
+# rot_tables I: daemon I, which runs, gets a bad block of keys, and meets it. A backup makes the table first. If the daemon
+# has cached the block before it is damaged, it does not notice; then another table is made.
 rot_tables() {
-  local table
-  torc backup "rot$RANDOM" || return
-  for table in "$dir/n$1"/data/*.sst; do printf damage | dd of="$table" bs=1 seek=10 conv=notrunc status=none; done
-  timeout 5 "$build_dir/torc" -c "127.0.0.1:$((base_port + $1 - 1))" repair || true
+  local table try log=$dir/n$1/torcd.log lines
+  lines=$(wc -l <"$log")
+  has_met_it() { tail -n "+$((lines + 1))" "$log" | grep damaged >/dev/null; }
+  for try in 1 2 3; do
+    torc backup "rot$RANDOM" || return
+    for table in "$dir/n$1"/data/*.sst; do printf damage | dd of="$table" bs=1 seek=10 conv=notrunc,nocreat status=none || true; done
+    timeout 5 "$build_dir/torc" -c "127.0.0.1:$((base_port + $1 - 1))" repair || true
+    if eventually 15 has_met_it; then return; fi
+    cli "$1" SET "rot$try" "a key for the next table"
+  done
+  return 1
 }
 
 # write_collections: two of each type, of which the second expires. collections_are_there: as they were written.

@@ -100,6 +100,8 @@ struct FakeNode : SessionEnv {
       if (outcome.refused_bytes() > 0) return node::LargeReply{outcome.refused_bytes()};
       return node::AtomicReply{std::move(outcome), now_ms};
     }
+    if (std::holds_alternative<node::TransactionRequest>(request))
+      return node::ErrorReply{node::ErrorReply::kUnavailable, "the map has no transactions"};
     if (std::holds_alternative<node::OwnersRequest>(request)) {
       return node::OwnersReply{7, {{"n1", "a1", "127.0.0.1:7001", "alive"}}, {}};
     }
