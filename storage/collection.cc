@@ -136,9 +136,9 @@ void CollectionWriter::add(std::span<const std::string_view> elements) {
   for (size_t first = 0, last = 0; first < elements.size(); first = ++last) {
     while (last + 1 < elements.size() && follows(elements[last], elements[last + 1])) ++last;
     add_length(elements[first].size());
-    bytes_.append(elements[first].data(),
-                  static_cast<size_t>(elements[last].data() - elements[first].data()) +
-                      elements[last].size());
+    const char* const begin = elements[first].data();
+    const char* const end = elements[last].data() + elements[last].size();
+    bytes_.append(begin, static_cast<size_t>(end - begin));
     count_ += last - first;
   }
 }

@@ -80,12 +80,14 @@ void Disk::compact() {
 void Disk::submit(storage::StorageRequest request) {
   assert(executor_);
   if (auto* merge = std::get_if<storage::MergeRecord>(&request.op);
-      merge != nullptr && config_.joins_all_writes) {
+      merge != nullptr && config_.joins_all_writes && merge->origin == storage::Origin::kClient) {
     merge->origin = storage::Origin::kRepair;
   }
   if (auto* many = std::get_if<storage::MergeRecords>(&request.op);
       many != nullptr && config_.joins_all_writes) {
-    for (storage::MergeRecord& merge : many->merges) merge.origin = storage::Origin::kRepair;
+    for (storage::MergeRecord& merge : many->merges) {
+      if (merge.origin == storage::Origin::kClient) merge.origin = storage::Origin::kRepair;
+    }
   }
   if (storage::lane_of(request) == storage::Lane::kScans) {
     queue_.after(latency(config_.read_min, config_.read_max),

@@ -7,6 +7,11 @@ namespace {
 
 using std::chrono::milliseconds;
 
+size_t transaction_clients(uint64_t seed, const SimulationOptions& options) {
+  const bool any = options.transactions || Random(seed).fork("transactions").chance(200'000);
+  return any && options.bug == PlantedBug::kNone ? 5 : 0;
+}
+
 ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) {
   Random random = Random(seed).fork("shape");
   ClusterOptions cluster;
@@ -49,7 +54,10 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
   // Parcels take several pieces, or wait for each other's permits.
   Random sizes = Random(seed).fork("parcels");
   if (sizes.chance(200'000)) cluster.piece_bytes = 100;
-  if (sizes.chance(200'000)) cluster.permit_bytes = 1;
+  // One parcel at a time is too slow for a transaction over all accounts, with five copies each.
+  const bool needs_many =
+      cluster.replication == 5 && options.nodes >= 5 && transaction_clients(seed, options) > 0;
+  if (sizes.chance(200'000) && !needs_many) cluster.permit_bytes = 1;
   if (options.autopilot) {
     cluster.spares = 5;
     cluster.replication = cluster.replication == 5 && options.nodes >= 5 ? 5 : 3;
@@ -95,11 +103,6 @@ size_t causal_clients(uint64_t seed, const SimulationOptions& options) {
 size_t atomic_clients(uint64_t seed, const SimulationOptions& options) {
   const bool any = options.atomic || Random(seed).fork("atomic").chance(200'000);
   return any && options.bug == PlantedBug::kNone ? 4 : 0;
-}
-
-size_t transaction_clients(uint64_t seed, const SimulationOptions& options) {
-  const bool any = options.transactions || Random(seed).fork("transactions").chance(200'000);
-  return any && options.bug == PlantedBug::kNone ? 5 : 0;
 }
 
 }  // namespace

@@ -80,9 +80,8 @@ void begin_pair(Call& call, bool with_values) {
 ScanOptions ScanOptions::of(Call& call, ValueType type) {
   const std::string_view digits = call[2].substr(call[2].starts_with('-') ? 1 : 0);
   uint64_t cursor = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto parsed = std::from_chars(digits.data(), end, cursor);
-  if (!call[2].empty() && (parsed.ec != std::errc() || parsed.ptr != end))
+  const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), cursor);
+  if (!call[2].empty() && (parsed.ec != std::errc() || parsed.ptr != digits.data() + digits.size()))
     call.fail("ERR invalid cursor");
   ScanOptions options;
   if (call.count(1, type) == 0) return options;
