@@ -200,7 +200,7 @@ void Transaction::unlock_all() {
           : 0;
   const auto is_unlocked = std::make_shared<bool>(true);
   const auto on_unlocked = [this, timer, is_unlocked](Reply& reply) {
-    if (auto* const error = std::get_if<ErrorReply>(&reply)) {
+    if (std::holds_alternative<ErrorReply>(reply)) {
       *is_unlocked = false;
       const bool is_strict =
           request_.level.kind == Level::kAll || request_.level.kind == Level::kCount;
