@@ -85,7 +85,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   // yet.
   const bool with_errors = seed % 4 == 0;
   const std::string said = torc::resp::interleaved(bytes, seed, with_errors, cut_off);
-  if (with_errors || cut_off) return 0;
+  // CLIENT LIST tells how full the buffers are at that moment.
+  if (with_errors || cut_off || said.contains(" qbuf=")) return 0;
   const std::string expected = torc::resp::one_by_one(bytes, cut_off);
   torc::resp::require(cut_off || said == expected, "the order of replies shows in the answers");
   return 0;
