@@ -14,6 +14,7 @@
 #include "daemon/ctl/dump_reader.h"
 #include "daemon/ctl/files.h"
 #include "daemon/input/text.h"
+#include "storage/collection.h"
 
 namespace torc::ctl {
 namespace {
@@ -22,8 +23,6 @@ constexpr size_t kImportedAtOnce = 256;
 constexpr size_t kImportedBytesAtOnce = 1 << 20;
 // At a longer command a daemon closes the connection, and so gives no answer that can be skipped.
 constexpr size_t kDaemonCommandBytesMax = 64 << 20;
-// As InputCollection::stored_bytes() counts.
-constexpr size_t kDaemonCollectionBytesMax = 4 << 20;
 
 // Whether the error is about this command, and not about the state of the cluster.
 bool is_refusal(std::string_view error) {
@@ -172,9 +171,9 @@ class Importer {
     }
     // A daemon would refuse it only after the DEL.
     const size_t stored = entry.collection ? entry.collection->stored_bytes() : 0;
-    if (stored > kDaemonCollectionBytesMax && !is_surely_redis(client_)) {
+    if (stored > storage::kCollectionBytesMax && !is_surely_redis(client_)) {
       return "TOOBIG the collection has " + std::to_string(stored) + " bytes, and the limit is " +
-             std::to_string(kDaemonCollectionBytesMax);
+             std::to_string(storage::kCollectionBytesMax);
     }
     if (bytes > kDaemonCommandBytesMax && !is_redis(client_).value_or(true)) {
       return "TOOBIG the command has " + std::to_string(bytes) + " bytes";

@@ -35,6 +35,9 @@ AtomicRequest unlock_request(const std::string& lock, pb::Decision::Key key) {
 
 Slots::Slot Slots::take() {
   const ClusterView& view = *cluster_.view;
+  const auto owners_of = [&view](const Slot& slot) {
+    return view.owners(view.partition_of(slot_key(slot.number)));
+  };
   if (epoch_ == 0) {
     // Daemons that lead none begin at different ones.
     const uint64_t first = runtime_.env.random() % kSlots;
@@ -43,12 +46,12 @@ Slots::Slot Slots::take() {
   }
   if (std::exchange(epoch_, view.epoch()) != view.epoch()) {
     std::ranges::stable_partition(slots_, [&](const Slot& slot) {
-      const auto owners = view.owners(view.partition_of(slot_key(slot.number)));
+      const auto owners = owners_of(slot);
       return !owners.empty() && owners.front() == cluster_.self;
     });
   }
   auto chosen = std::ranges::find_if(slots_, [&](const Slot& slot) {
-    const auto owners = view.owners(view.partition_of(slot_key(slot.number)));
+    const auto owners = owners_of(slot);
     const auto living =
         std::ranges::count_if(owners, [this](NodeId owner) { return cluster_.is_live(owner); });
     return static_cast<size_t>(living) >= membership::majority_of(owners.size());
