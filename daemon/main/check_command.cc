@@ -51,6 +51,7 @@ bool check_files(CheckedConfig checked, const Machine& machine) {
   if (const std::string exposed = secrets.peers.warning(); !exposed.empty()) {
     warnings.push_back(exposed);
   }
+  for (const std::string& why : checked.awaited) warnings.push_back(why + "; a start waits for it");
   resolve_seeds(config, machine, std::chrono::seconds(5));
   for (const HostName& name : config.join_names) {
     if (!name.addresses) warnings.push_back("--join: " + name.addresses.error());

@@ -55,8 +55,9 @@ std::optional<Address> ip_with_port(const std::string& ip, uint16_t port) {
 // Turns settings into a Config one by one, and notes the first error of each.
 class Checker {
  public:
-  Checker(Settings settings, const Machine& machine, Findings& findings)
-      : settings_(std::move(settings)), machine_(machine), findings_(findings) {}
+  Checker(Settings settings, const Machine& machine, Findings& findings,
+          std::vector<std::string>& awaited)
+      : settings_(std::move(settings)), machine_(machine), findings_(findings), awaited_(awaited) {}
 
   Config check() {
     // First the data directory: what it holds decides about others.
@@ -90,6 +91,11 @@ class Checker {
       if (std::find(kLevels.begin(), kLevels.end(), config.log_level) == kLevels.end()) {
         fail(*s, "expected debug, info, warning or error");
       }
+    }
+    if (const Setting* s = find("log-format")) {
+      const std::string word = usual_spelling(s->text);
+      if (word != "text" && word != "json") fail(*s, "expected text or json");
+      config.logs_json = word == "json";
     }
     if (const Setting* s = find("crash-at")) config.crash_at = s->text;
     if (config.name.empty()) {
@@ -229,6 +235,7 @@ class Checker {
   }
 
   void read_addresses(Config& config) {
+    config.insecure = is_on("insecure");
     config.client = read_listener("client", kDefaultClientPort);
     config.peer = read_listener("peer", kDefaultPeerPort);
     config.http = read_listener("http", kDefaultHttpPort);
@@ -281,9 +288,8 @@ class Checker {
       if (find("cluster-key") == nullptr) {
         fail(*s, "not a loopback address, so this needs --cluster-key, or --insecure");
       }
-    } else if (std::string_view(name) == "http") {
-      fail(*s, "not a loopback address; HTTP has no TLS here, so this needs --insecure");
-    } else if (find("users") == nullptr || find("tls-cert") == nullptr) {
+    } else if (std::string_view(name) == "client" &&
+               (find("users") == nullptr || find("tls-cert") == nullptr)) {
       fail(*s, "not a loopback address, so this needs --users and --tls-cert, or --insecure");
     }
     return address;
@@ -312,7 +318,7 @@ class Checker {
     return address;
   }
 
-  // The default address after an error.
+  // The default address after an error, and while an advertised name is awaited.
   Address resolve(const char* setting_name, uint16_t default_port) {
     const Setting& setting = *find(setting_name);
     const HostName name = read_host(setting, default_port);
@@ -322,7 +328,12 @@ class Checker {
     if (!machine_.resolve) return {};
     const HostAddresses addresses = machine_.resolve(name.host, name.port);
     if (!addresses) {
-      fail(setting, addresses.error());
+      // A container's name is often published only after its start.
+      if (std::string_view(setting_name).starts_with("advertise-") && !is_numeric_host(name.host)) {
+        awaited_.push_back(quote(setting) + addresses.error());
+      } else {
+        fail(setting, addresses.error());
+      }
       return {};
     }
     // As Debian's /etc/hosts has it for the machine's own name.
@@ -376,6 +387,7 @@ class Checker {
   Settings settings_;
   const Machine& machine_;
   Findings& findings_;
+  std::vector<std::string>& awaited_;
   std::set<std::string> failed_;                   // by Setting::where
   std::map<std::string, std::string> host_names_;  // of the settings that have one
 };
@@ -446,7 +458,8 @@ Machine this_machine() {
 CheckedConfig read_config(const CommandLine& command_line, const Machine& machine) {
   CheckedConfig checked;
   if (auto settings = read_settings(command_line, checked.findings)) {
-    checked.config = Checker(*std::move(settings), machine, checked.findings).check();
+    checked.config =
+        Checker(*std::move(settings), machine, checked.findings, checked.awaited).check();
   }
   return checked;
 }

@@ -1,5 +1,6 @@
-// Config: the settings of one torcd, from its command line and TOML file, with all host names
-// resolved. A Config in which read_config() found no error is valid and needs no further checks.
+// Config: the settings of one torcd, from its command line, variables and TOML file, with all host
+// names resolved. A Config in which read_config() found no error and awaits no name is valid and
+// needs no further checks.
 #pragma once
 
 #include <chrono>
@@ -38,13 +39,14 @@ struct Config {
   Address client;
   Address peer;
   Address http;
+  bool insecure = false;
   Address advertise_client;
   std::string advertise_client_host;  // as it was given, if that was by name; else empty
   Address advertise_peer;
   std::string cluster_key;  // a file (shell/peers/cluster_key_file.h); empty = none
   uint32_t weight = 1;
   std::string rack;
-  bool is_weight_given = false;  // by a flag or the file
+  bool is_weight_given = false;  // by a flag, a variable or the file
   bool is_rack_given = false;
 
   uint32_t replication = 3;
@@ -57,6 +59,7 @@ struct Config {
   uint32_t cache_mib = 0;       // 0: as the memory allows
   uint32_t client_threads = 0;  // 0: the main thread serves them
   std::string log_level = "info";
+  bool logs_json = false;
 
   // Paths; empty = not given.
   std::string users;
@@ -80,6 +83,8 @@ Machine this_machine();
 struct CheckedConfig {
   Config config;  // after an error: as far as it could be read
   Findings findings;
+  // Why advertised names have no address yet. Their fields are unset: read it again later.
+  std::vector<std::string> awaited;
 };
 CheckedConfig read_config(const CommandLine& command_line, const Machine& machine);
 

@@ -44,6 +44,7 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.client = config.client;
   loop.peer = config.peer;
   loop.http = config.http;
+  loop.http_is_public = config.insecure;
   loop.peers.clients = config.advertise_client;
   loop.durability_sync = config.durability_sync;
   loop.clients.threads = config.client_threads;

@@ -5,11 +5,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -21,16 +23,13 @@
 #include "daemon/main/start_watch.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/epochs/durable_state.h"
-#include "daemon/shell/background_sink.h"
 #include "daemon/shell/event_loop.h"
 #include "daemon/shell/file_plan.h"
-#include "daemon/shell/limited_sink.h"
+#include "daemon/shell/log.h"
 #include "daemon/shell/lost_store.h"
 #include "daemon/shell/memory_plan.h"
 #include "daemon/shell/peers/cluster_key_file.h"
 #include "daemon/shell/peers/datagram_seal.h"
-#include "daemon/shell/recent_log.h"
-#include "daemon/shell/stderr_sink.h"
 #include "daemon/shell/stop_signals.h"
 #include "daemon/version.h"
 #include "storage/batch_executor.h"
@@ -47,17 +46,6 @@ using storage::Verdict;
 constexpr int kBadConfig = 2;
 constexpr int kFailed = static_cast<int>(node::ExitCode::kFailed);
 constexpr int kRefused = static_cast<int>(node::ExitCode::kRefused);
-
-void start_log(const std::string& level) {
-  const auto to_stderr =
-      std::make_shared<shell::BackgroundSink>(std::make_shared<shell::StderrSink>());
-  const spdlog::sinks_init_list sinks = {std::make_shared<shell::LimitedSink>(to_stderr),
-                                         shell::recent_log()};
-  auto logger = std::make_shared<spdlog::logger>("torcd", sinks);
-  logger->set_pattern("%Y-%m-%d %H:%M:%S.%e %l %v");
-  logger->set_level(spdlog::level::from_str(level));
-  spdlog::set_default_logger(std::move(logger));
-}
 
 // Raises the number of files to what the system allows, and returns it.
 rlim_t raise_file_limit() {
@@ -79,10 +67,7 @@ void open_standard_streams() {
 }
 
 int fail(int exit_code, const std::string& why) {
-  spdlog::default_logger()->flush();  // this is to be the last line
-  ::alarm(5);                         // ends the process if standard error hangs
-  std::fprintf(stderr, "torcd: %s\n", why.c_str());
-  ::alarm(0);
+  shell::say_last_words("torcd: " + why);
   return exit_code;
 }
 
@@ -341,18 +326,39 @@ int tell(const ConfigError& error) {
   if (error.exit_code == 0) {
     std::fputs(error.text.c_str(), stdout);
   } else {
-    std::fprintf(stderr, "%s\n", error.text.c_str());
+    shell::say_last_words(error.text);
   }
   return error.exit_code;
 }
 
-int start(const CommandLine& command_line) {
-  const Machine machine = this_machine();
+// Reads the settings again until each advertised name has an address. A stop signal ends the
+// process.
+void await_names(CheckedConfig& checked, const CommandLine& command_line, const Machine& machine) {
+  constexpr auto kLookupEvery = std::chrono::milliseconds(500);
+  constexpr auto kLogEvery = std::chrono::seconds(30);
+  auto log_at = std::chrono::steady_clock::now();
+  while (!checked.awaited.empty() && checked.findings.errors.empty()) {
+    if (const auto now = std::chrono::steady_clock::now(); now >= log_at) {
+      for (const std::string& why : checked.awaited) spdlog::warn("{}; waits for that name", why);
+      log_at = now + kLogEvery;
+    }
+    std::this_thread::sleep_for(kLookupEvery);
+    const Findings before = std::exchange(checked, read_config(command_line, machine)).findings;
+    for (const std::string& warning : checked.findings.warnings) {
+      if (std::ranges::count(before.warnings, warning) == 0) spdlog::warn("{}", warning);
+    }
+  }
+}
+
+int start(const CommandLine& command_line, const Machine& machine) {
   CheckedConfig checked = read_config(command_line, machine);
   if (command_line.only_checks) return check_files(std::move(checked), machine) ? 0 : kBadConfig;
-  if (!checked.findings.errors.empty()) return tell(bad_config(checked.findings.errors.front()));
-  start_log(checked.config.log_level);
+  if (checked.config.logs_json) shell::use_json_log();
+  shell::start_log(checked.config.log_level);
+  // Also before an error, which a mistyped variable may have caused.
   for (const std::string& warning : checked.findings.warnings) spdlog::warn("{}", warning);
+  await_names(checked, command_line, machine);
+  if (!checked.findings.errors.empty()) return tell(bad_config(checked.findings.errors.front()));
   return run(std::move(checked.config), StartWatch(command_line, machine));
 }
 
@@ -380,10 +386,12 @@ int main(int argc, char** argv) {
   std::signal(SIGHUP, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // a write beyond ulimit -f then fails, and says why
   torc::shell::exit_at_stop_signals();
-  const auto command_line = torc::read_command_line(argc, argv);
+  const torc::Machine machine = torc::this_machine();
+  if (torc::asks_for_json_log(argc, argv, machine.environment)) torc::shell::use_json_log();
+  const auto command_line = torc::read_command_line(argc, argv, machine.environment);
   if (!command_line) return torc::tell(command_line.error());
   if (command_line->only_checks) {  // a check that is cut short has not passed
     for (const int number : {SIGTERM, SIGINT}) std::signal(number, SIG_DFL);
   }
-  return torc::start(*command_line);
+  return torc::start(*command_line, machine);
 }

@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <charconv>
 #include <filesystem>
 #include <fstream>
@@ -27,7 +28,7 @@ struct Option {
   const char* help;  // empty: only for tests, and not shown
 };
 
-// Every one is a flag, a key of the file, and a row of docs/SETTINGS.md.
+// Every one is a flag, a variable, a key of the file, and a row of docs/SETTINGS.md.
 constexpr std::array kOptions = {
     Option{"data-dir", Kind::kPath, "DIR", "the directory of the store"},
     Option{"bootstrap", Kind::kSwitch, "",
@@ -41,7 +42,9 @@ constexpr std::array kOptions = {
            "the member's name, which decides what it owns [host name and peer port]"},
     Option{"client", Kind::kText, "HOST:PORT", "where it listens for clients [127.0.0.1:7001]"},
     Option{"peer", Kind::kText, "HOST:PORT", "where it listens for other daemons [127.0.0.1:7101]"},
-    Option{"http", Kind::kText, "HOST:PORT", "where it serves status and metrics [127.0.0.1:7201]"},
+    Option{"http", Kind::kText, "HOST:PORT",
+           "where it serves status and metrics; other machines get only /healthz and /readyz, "
+           "unless --insecure [127.0.0.1:7201]"},
     Option{"advertise-client", Kind::kText, "HOST:PORT", "where clients reach it [--client]"},
     Option{"advertise-peer", Kind::kText, "HOST:PORT", "where other daemons reach it [--peer]"},
     Option{"cluster-key", Kind::kPath, "FILE",
@@ -72,6 +75,7 @@ constexpr std::array kOptions = {
     Option{"tls-ca", Kind::kPath, "FILE",
            "the authorities that must have signed clients' certificates"},
     Option{"log-level", Kind::kText, "CHOICE", "debug, info, warning or error [info]"},
+    Option{"log-format", Kind::kText, "CHOICE", "text, or json for one object on each line [text]"},
     Option{"insecure", Kind::kSwitch, "",
            "allow listeners beyond loopback: the network is trusted"},
     Option{"crash-at", Kind::kText, "", ""},  // daemon/shell/crash_point.h
@@ -101,9 +105,8 @@ std::optional<std::string> number_text(const toml::node& node) {
   return node.value_exact<std::string>();
 }
 
-std::optional<std::string> switch_text(const toml::node& node) {
-  if (const auto on = node.value_exact<bool>()) return *on ? "true" : "false";
-  const std::string word = input::lower_case(number_text(node).value_or(""));
+std::optional<std::string> switch_text(std::string_view text) {
+  const std::string word = input::lower_case(input::trimmed(text));
   if (word == "true" || word == "yes" || word == "on" || word == "1") return "true";
   if (word == "false" || word == "no" || word == "off" || word == "0") return "false";
   return std::nullopt;
@@ -119,7 +122,8 @@ std::optional<std::string> text_of(const toml::node& node, Kind kind) {
     case Kind::kNumber:
       return number_text(node);
     case Kind::kSwitch:
-      return switch_text(node);
+      if (const auto on = node.value_exact<bool>()) return *on ? "true" : "false";
+      return switch_text(number_text(node).value_or(""));
     case Kind::kList: {
       const toml::array* array = node.as_array();
       if (array == nullptr) return node.value_exact<std::string>();
@@ -190,6 +194,53 @@ std::string unknown_argument(const std::string& word) {
          input::did_you_mean(word.substr(0, word.find('=')), flags);
 }
 
+constexpr std::string_view kVariablePrefix = "TORCD_";
+constexpr const char* kFileVariable = "TORCD_CONFIG";
+
+// "data-dir" is TORCD_DATA_DIR.
+std::string variable_of(std::string_view name) {
+  std::string variable(kVariablePrefix);
+  for (const char c : name) variable += c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  return variable;
+}
+
+// Kubernetes tells each pod of a service NAME in NAME_SERVICE_HOST, NAME_SERVICE_PORT* and
+// NAME_PORT*.
+bool is_service_link(const std::string& variable, const Environment& variables) {
+  return std::ranges::any_of(std::array{"_SERVICE_", "_PORT"}, [&](const char* part) {
+    const size_t end = variable.find(part);
+    return end != variable.npos && variables.contains(variable.substr(0, end) + "_SERVICE_HOST");
+  });
+}
+
+// Only a warning: the environment is not torcd's alone.
+std::string unknown_variable(const std::string& variable) {
+  std::vector<std::string> names = shown_names("");
+  names.emplace_back("config");
+  // Without the prefix, which would make all names look alike.
+  const auto meant = input::nearest(variable.substr(kVariablePrefix.size()), names);
+  return variable + ": unknown variable, ignored" +
+         (meant ? "; did you mean " + variable_of(*meant) + "?" : "");
+}
+
+// Adds those that `settings` lacks.
+void read_variables(const Environment& variables, Settings& settings, Findings& findings) {
+  for (const auto& [variable, value] : variables) {
+    const Option* option = find_option(variable.substr(kVariablePrefix.size()));
+    if (option == nullptr || variable != variable_of(option->name)) {
+      if (variable != kFileVariable && !is_service_link(variable, variables))
+        findings.warnings.push_back(unknown_variable(variable));
+    } else if (auto text = option->kind == Kind::kSwitch ? switch_text(value) : value) {
+      settings.try_emplace(option->name, Setting{.text = std::move(*text),
+                                                 .where = variable,
+                                                 .is_flag = true,
+                                                 .is_path = option->kind == Kind::kPath});
+    } else if (!settings.contains(option->name)) {
+      findings.errors.push_back(variable + " " + value + ": expected " + kind_name(option->kind));
+    }
+  }
+}
+
 }  // namespace
 
 ConfigError bad_config(const std::string& what) {
@@ -204,7 +255,8 @@ std::string usual_spelling(std::string_view word) {
   return name;
 }
 
-std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* const* argv) {
+std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* const* argv,
+                                                          const Environment& environment) {
   CLI::App app{"torcd: one daemon of a torc cluster", "torcd"};
   app.get_formatter()->column_width(32);  // each flag on one line
   std::array<std::string, kOptions.size()> texts;
@@ -225,6 +277,9 @@ std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* 
   CommandLine command_line;
   app.add_flag("--check", command_line.only_checks,
                "validate the settings, users, keys and certificates, and exit");
+  app.footer(
+      "Each setting is also a variable: --data-dir is TORCD_DATA_DIR, --config is TORCD_CONFIG.\n"
+      "A flag overrides a variable, and a variable the file.");
   app.allow_extras();
   app.set_version_flag("--version", "torcd " + version());
   try {
@@ -250,17 +305,39 @@ std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* 
                                             .is_flag = true,
                                             .is_path = kOptions[i].kind == Kind::kPath};
   }
-  if (file_option->count() > 0) command_line.file = SettingsFile{file, read_file(file)};
+  for (const auto& [name, value] : environment) {
+    if (name.starts_with(kVariablePrefix) && !value.empty()) command_line.variables[name] = value;
+  }
+  const auto named = command_line.variables.find(kFileVariable);
+  if (file_option->count() > 0) {
+    command_line.file = SettingsFile{file, read_file(file)};
+  } else if (named != command_line.variables.end()) {
+    command_line.file = SettingsFile{named->second, read_file(named->second), kFileVariable};
+  }
   return command_line;
+}
+
+bool asks_for_json_log(int argc, const char* const* argv, const Environment& environment) {
+  constexpr std::string_view kJoined = "--log-format=";
+  const auto variable = environment.find(variable_of("log-format"));
+  std::string format = variable == environment.end() ? "" : variable->second;
+  std::string next;
+  for (const std::string& word : arguments_of(argc, argv)) {
+    if (word == "--log-format") format = next;
+    if (word.starts_with(kJoined)) format = word.substr(kJoined.size());
+    next = word;
+  }
+  return usual_spelling(format) == "json";
 }
 
 std::optional<Settings> read_settings(const CommandLine& command_line, Findings& findings) {
   Settings settings = command_line.flags;
+  read_variables(command_line.variables, settings, findings);
   if (!command_line.file) return settings;
-  const auto& [path, content] = *command_line.file;
+  const auto& [path, content, named_by] = *command_line.file;
   const auto table = content ? parse_toml(*content) : std::unexpected(content.error());
   if (!table) {
-    findings.errors.push_back("--config " + path + ": " + table.error());
+    findings.errors.push_back(named_by + " " + path + ": " + table.error());
     return std::nullopt;
   }
   std::set<std::string_view> seen;

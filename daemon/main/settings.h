@@ -1,5 +1,5 @@
-// Settings: every value given to torcd, as text, with the flag or the line of the file it came
-// from. A flag overrides the file, and unknown names are errors; config.cc checks the values.
+// Settings: every value given to torcd, as text, with the flag, variable or line of the file
+// it came from. A flag overrides a variable, and that the file; config.cc checks the values.
 #pragma once
 
 #include <expected>
@@ -10,12 +10,14 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/main/expansion.h"
+
 namespace torc {
 
 struct Setting {
-  std::string text;   // of a switch: "true" or "false"
-  std::string where;  // "--name", or "FILE: name"
-  bool is_flag = false;
+  std::string text;      // of a switch: "true" or "false"
+  std::string where;     // "--name", "TORCD_NAME" or "FILE: name"
+  bool is_flag = false;  // or a variable: a shell may have read it before
   bool is_path = false;
 };
 using Settings = std::map<std::string, Setting, std::less<>>;
@@ -23,10 +25,12 @@ using Settings = std::map<std::string, Setting, std::less<>>;
 struct SettingsFile {
   std::string path;
   std::expected<std::string, std::string> text;  // or why it cannot be read
+  std::string where = "--config";
 };
 
 struct CommandLine {
   Settings flags;
+  Environment variables;             // those named TORCD_* that are not empty
   std::optional<SettingsFile> file;  // of --config
   bool only_checks = false;
 };
@@ -43,9 +47,14 @@ struct Findings {
   std::vector<std::string> warnings;
 };
 
-std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* const* argv);
+std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* const* argv,
+                                                          const Environment& environment = {});
 
-// The flags, and the keys of the file that are sound. Nothing if the file is no TOML at all.
+// Whether a flag or a variable asks for a log in JSON. It also reads a command line that is wrong.
+bool asks_for_json_log(int argc, const char* const* argv, const Environment& environment);
+
+// The flags, and the variables and keys of the file that are sound. Nothing if the file is no TOML
+// at all.
 std::optional<Settings> read_settings(const CommandLine& command_line, Findings& findings);
 
 // The error for bad flags or a bad file, on one line.

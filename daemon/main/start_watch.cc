@@ -45,7 +45,7 @@ const std::string& StartWatch::problem() {
 
 void StartWatch::read_files() {
   if (!settings_path_.empty()) command_line_.file->text = shell::read_text(settings_path_);
-  auto [config, findings] = read_config(command_line_, machine_);
+  auto [config, findings, awaited] = read_config(command_line_, machine_);
   std::vector<std::string> paths = {config.tls_cert, config.tls_key, config.tls_ca};
   // OpenSSL would wait for a pipe's writer.
   if (std::ranges::any_of(paths, is_pipe_or_device)) config.tls_cert.clear();

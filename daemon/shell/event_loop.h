@@ -46,6 +46,7 @@ struct EventLoopConfig {
   Address client;  // the listeners
   Address peer;
   Address http;
+  bool http_is_public = false;  // other machines get more than the probes
   std::vector<SeedName> seed_names;
   ClusterKeyFile cluster_key;
   std::function<std::string()> start_problem;  // why the next start would fail; asked once a second

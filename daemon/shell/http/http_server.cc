@@ -54,9 +54,13 @@ std::string path_of(std::string_view target) {
   return ("/" / std::filesystem::path(target)).lexically_normal().string();
 }
 
-std::string host_of(MHD_Connection* connection) {
+Address client_of(MHD_Connection* connection) {
   const auto* const info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-  const std::string text = from_sockaddr(info->client_addr).to_string();
+  return from_sockaddr(info->client_addr);
+}
+
+std::string host_of(const Address& address) {
+  const std::string text = address.to_string();
   return text.substr(0, text.rfind(':'));
 }
 
@@ -121,8 +125,10 @@ struct HttpServer::Impl {
     }
     const char* const authorization =
         MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Authorization");
-    Answer answer = static_cast<Impl*>(self)->handler(
-        {method, path_of(target), host_of(connection), authorization ? authorization : ""});
+    const Address client = client_of(connection);
+    Answer answer = static_cast<Impl*>(self)->handler({method, path_of(target), host_of(client),
+                                                       authorization ? authorization : "",
+                                                       client.is_loopback()});
     if (auto* const page = std::get_if<HttpPage>(&answer))
       return send_page(connection, std::move(*page));
     return static_cast<Impl*>(self)->work(connection, own, std::get<1>(std::move(answer)));

@@ -22,6 +22,9 @@ using namespace std::chrono_literals;
 constexpr auto kAliveWithin = 5s;
 constexpr auto kStatusWait = 2000ms;
 constexpr const char* kPlain = "text/plain; charset=utf-8";
+constexpr const char* kProbesOnlyWords =
+    "only /healthz and /readyz are answered beyond loopback, since HTTP has no TLS here; "
+    "torcd --insecure opens the other pages\n";
 
 HttpPage refusal_page(int code) {
   if (code == 401) return {code, kPlain, "needs a user and its password\n"};
@@ -98,6 +101,15 @@ std::shared_ptr<const void> HttpStatus::Quota::take(const std::string& host) {
 
 HttpServer::Answer HttpStatus::answer(const HttpRequest& request) {
   const bool is_probe = request.path == "/healthz" || request.path == "/readyz";
+  if (!is_public_ && !request.is_from_loopback) {
+    // Before any login: a password must not be asked for over a network without TLS.
+    if (!is_probe) return HttpPage{403, kPlain, kProbesOnlyWords};
+    HttpPage page = page_of(board_, request.method, request.path);
+    // The reasons name members.
+    if (request.path == "/readyz" && page.code != 405)
+      page.body = page.code == 200 ? "ready\n" : "not ready\n";
+    return page;
+  }
   if (is_probe || accounts_ == nullptr) return serve(request);
   const auto credentials = credentials_of(request.authorization);
   const size_t colon = credentials ? credentials->find(':') : std::string::npos;
@@ -146,8 +158,9 @@ void HttpStatus::note_failed_login(const std::string& host, std::string_view why
 }
 
 std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
-    const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts) {
-  std::unique_ptr<HttpStatus> http(new HttpStatus(board, std::move(accounts)));
+    const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts,
+    bool is_public) {
+  std::unique_ptr<HttpStatus> http(new HttpStatus(board, std::move(accounts), is_public));
   auto server = HttpServer::open(address, [status = http.get()](const HttpRequest& request) {
     return status->answer(request);
   });

@@ -24,9 +24,11 @@ namespace torc::shell {
 
 class HttpStatus {
  public:
-  // `board` must outlive it. Without `accounts` everybody may read.
+  // `board` must outlive it. Without `accounts` everybody may read. Unless it `is_public`, callers
+  // beyond loopback learn only whether the daemon is alive and ready.
   static std::expected<std::unique_ptr<HttpStatus>, std::string> open(
-      const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts);
+      const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts,
+      bool is_public = false);
 
   uint64_t wrong_passwords() const { return wrong_passwords_; }
 
@@ -45,8 +47,8 @@ class HttpStatus {
     std::multiset<std::string> hosts_;
   };
 
-  HttpStatus(StatusBoard& board, std::shared_ptr<Accounts> accounts)
-      : board_(board), accounts_(std::move(accounts)) {}
+  HttpStatus(StatusBoard& board, std::shared_ptr<Accounts> accounts, bool is_public)
+      : board_(board), accounts_(std::move(accounts)), is_public_(is_public) {}
 
   HttpServer::Answer answer(const HttpRequest& request);
   // For one who is known to be `user`; null: nobody.
@@ -57,6 +59,7 @@ class HttpStatus {
 
   StatusBoard& board_;
   const std::shared_ptr<Accounts> accounts_;
+  const bool is_public_;
   // Checks of passwords wait for each other, and a status for the members.
   Quota logins_{8, 2};
   Quota statuses_{40, 24};

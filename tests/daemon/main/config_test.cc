@@ -29,9 +29,11 @@ Machine test_machine() {
           {{"HOME", "/home/me"}, {"HOSTNAME", "box"}, {"EMPTY", ""}}};
 }
 
-std::expected<CheckedConfig, ConfigError> check_flags(std::vector<const char*> flags) {
+std::expected<CheckedConfig, ConfigError> check_flags(std::vector<const char*> flags,
+                                                      const Environment& variables = {}) {
   flags.insert(flags.begin(), "torcd");
-  const auto command_line = read_command_line(static_cast<int>(flags.size()), flags.data());
+  const auto command_line =
+      read_command_line(static_cast<int>(flags.size()), flags.data(), variables);
   if (!command_line) return std::unexpected(command_line.error());
   return read_config(*command_line, test_machine());
 }
@@ -39,7 +41,7 @@ std::expected<CheckedConfig, ConfigError> check_flags(std::vector<const char*> f
 std::expected<Config, ConfigError> parse_flags(const std::vector<const char*>& flags) {
   auto checked = check_flags(flags);
   if (!checked) return std::unexpected(checked.error());
-  auto& [config, findings] = *checked;
+  auto& [config, findings, awaited] = *checked;
   if (!findings.errors.empty()) return std::unexpected(bad_config(findings.errors.front()));
   resolve_seeds(config, test_machine(), std::chrono::minutes(1));
   return config;
@@ -67,7 +69,7 @@ CheckedConfig check_file(const std::string& text) {
 }
 
 Config config_of(const std::string& text) {
-  const auto [config, findings] = check_file(text);
+  const auto [config, findings, awaited] = check_file(text);
   for (const std::string& error : findings.errors) FAIL_CHECK(error);
   return config;
 }
@@ -190,6 +192,7 @@ TEST_CASE("config: a bad value is told with its flag, in one line, and exits wit
        "--cache-mib 1025: expected at most half of --memory"},
       {{"--data-dir", "d", "--log-level", "loud"}, "--log-level loud: expected debug, info"},
       {{"--data-dir", "d", "--name", "a b"}, "--name a b"},
+      {{"--data-dir", "d", "--log-format", "xml"}, "--log-format xml: expected text or json"},
       {{"--data-dir", "d", "--name", ""}, "--name ''"},
       {{"--data-dir", "d", "--client", "7001"}, "--client 7001: expected HOST:PORT"},
       {{"--data-dir", "d", "--client", ":7001"}, "--client :7001: expected HOST:PORT"},
@@ -223,7 +226,7 @@ TEST_CASE("config: a bad value is told with its flag, in one line, and exits wit
 TEST_CASE(
     "config: a listener beyond loopback needs --insecure, and one on every address says where it "
     "is") {
-  for (const char* listener : {"--client", "--peer", "--http"}) {
+  for (const char* listener : {"--client", "--peer"}) {
     CAPTURE(listener);
     const auto refused = parse_flags({"--data-dir", "d", listener, "10.0.0.1:9"});
     REQUIRE_FALSE(refused);
@@ -239,7 +242,9 @@ TEST_CASE(
   };
   CHECK(guarded("--client"));
   CHECK_FALSE(guarded("--peer"));
-  CHECK_FALSE(guarded("--http"));
+  // HTTP may listen anywhere; it guards its pages itself.
+  CHECK_FALSE(parse_flags({"--data-dir", "d", "--http", "0.0.0.0:9"}).value().insecure);
+  CHECK(parse_flags({"--data-dir", "d", "--http", "0.0.0.0:9", "--insecure"}).value().insecure);
   CHECK_FALSE(parse_flags({"--data-dir", "d", "--client", "10.0.0.1:9", "--users", "u"}));
   // A cluster key makes the network between daemons safe, and no other.
   const auto keyed = parse_flags({"--data-dir", "d", "--peer", "10.0.0.1:9", "--cluster-key", "k"});
@@ -380,7 +385,7 @@ TEST_CASE("config: an address without a port has that of its kind, or of its lis
         at("10.0.0.7:9"));
 
   // It could be an address without a port, too.
-  const auto [both, findings] = check_file("data-dir = 'd'\npeer = '::1:9'");
+  const auto [both, findings, awaited] = check_file("data-dir = 'd'\npeer = '::1:9'");
   CHECK(both.peer == at("[::1]:9"));
   REQUIRE(findings.warnings.size() == 1);
   CHECK(findings.warnings[0].contains("read as [::1]:9"));
@@ -449,6 +454,77 @@ TEST_CASE("config: a store under a literal path stays in use, and starts with an
 TEST_CASE("config: every wrong setting is found, each once") {
   const auto checked = check_file("data-dir = 'd'\ncolour = 1\nweight = 0\nmemory = '${NONE}'");
   CHECK(checked.findings.errors.size() == 3);
+}
+
+TEST_CASE("config: a flag wins over a variable, and that over the file, unless it is empty") {
+  const TomlFile file("name = 'file'\nrack = 'file'\nweight = 5\ninsecure = true");
+  const Environment variables = {
+      {"TORCD_CONFIG", file.path()}, {"TORCD_DATA_DIR", "~/d"},
+      {"TORCD_NAME", "variable"},    {"TORCD_RACK", "${HOSTNAME}$x"},
+      {"TORCD_WEIGHT", ""},          {"TORCD_INSECURE", "No"},
+      {"TORCD_LOG_FORMAT", "json"},  {"TORCD_JOIN", "10.0.0.1,10.0.0.2"}};
+  const auto [config, findings, awaited] = check_flags({"--name", "flag"}, variables).value();
+  CHECK(findings.errors.empty());
+  CHECK(findings.warnings.empty());
+  CHECK(config.data_dir == "/home/me/d");
+  CHECK(config.name == "flag");
+  CHECK(config.rack == "box$x");
+  CHECK(config.weight == 5);
+  CHECK_FALSE(config.insecure);
+  CHECK(config.logs_json);
+  CHECK(config.join.size() == 2);
+  CHECK(check_flags({"--config", "/dev/null"}, variables).value().config.weight == 1);
+}
+
+TEST_CASE("config: an error names its variable") {
+  const auto errors_of = [](const char* name, const char* value) {
+    return check_flags({"--data-dir", "d"}, {{name, value}}).value().findings.errors;
+  };
+  CHECK(errors_of("TORCD_POLICY", "x").at(0).starts_with("TORCD_POLICY x: expected"));
+  CHECK(errors_of("TORCD_REPLACE", "x").at(0) == "TORCD_REPLACE x: expected true or false");
+  CHECK(errors_of("TORCD_CONFIG", "/").at(0) == "TORCD_CONFIG /: a directory, not a file");
+}
+
+TEST_CASE("config: an unknown variable is a warning, unless Kubernetes made it for a service") {
+  const auto warnings_of = [](const Environment& variables) {
+    const Findings findings = check_flags({"--data-dir", "d"}, variables).value().findings;
+    CHECK(findings.errors.empty());
+    return findings.warnings;
+  };
+  CHECK(warnings_of({{"TORCD_DATADIR", "e"}}).at(0) ==
+        "TORCD_DATADIR: unknown variable, ignored; did you mean TORCD_DATA_DIR?");
+  CHECK(warnings_of({{"TORCD_name", "n"}}).at(0).ends_with("did you mean TORCD_NAME?"));
+  CHECK(warnings_of({{"TORCD_PORT", "7001"}, {"TORCD_", "x"}, {"TORC_USER", "me"}}).size() == 2);
+  CHECK(warnings_of({{"TORCD_SERVICE_HOST", "10.0.0.1"},
+                     {"TORCD_SERVICE_PORT", "7001"},
+                     {"TORCD_SERVICE_PORT_CLIENT", "7001"},
+                     {"TORCD_PORT", "tcp://10.0.0.1:7001"},
+                     {"TORCD_PORT_7001_TCP_ADDR", "10.0.0.1"},
+                     {"TORCD_CLIENT_SERVICE_HOST", "10.0.0.2"},
+                     {"TORCD_CLIENT_PORT", "tcp://10.0.0.2:7001"}})
+            .empty());
+}
+
+TEST_CASE("config: the format of the log is known although the command line is wrong") {
+  const auto is_json = [](std::vector<const char*> flags, const char* variable) {
+    flags.insert(flags.begin(), "torcd");
+    return asks_for_json_log(static_cast<int>(flags.size()), flags.data(),
+                             {{"TORCD_LOG_FORMAT", variable}});
+  };
+  CHECK(is_json({"--nonsense", "--log_format", "JSON"}, ""));
+  CHECK(is_json({"--log-format=json", "--name"}, "text"));
+  CHECK(is_json({"--nonsense"}, "json"));
+  CHECK_FALSE(is_json({"--log-format", "text"}, "json"));
+  CHECK_FALSE(is_json({"--name", "json", "--log-format"}, ""));
+}
+
+TEST_CASE("config: an advertised name without an address is awaited, and no error") {
+  const auto checked =
+      check_file("data-dir = 'd'\nadvertise-peer = 'late'\nadvertise-client = 'far'");
+  CHECK(checked.findings.errors.empty());
+  REQUIRE(checked.awaited.size() == 1);
+  CHECK(checked.awaited[0].ends_with("advertise-peer late: cannot resolve 'late'"));
+  CHECK(check_file("data-dir = 'd'\nadvertise-peer = '10.0.0.256:1'").findings.errors.size() == 1);
 }
 
 TEST_CASE("config: help and version are no errors") {
