@@ -74,6 +74,15 @@ void Gossip::Impl::forget(NodeId id) {
   moves_.erase(id);
 }
 
+void Gossip::Impl::set_tags(Tags tags, Instant now) {
+  if (left_ || tags == self_.member.tags) return;
+  self_.member.tags = std::move(tags);
+  ++self_.member.incarnation;
+  spread(self_, now);
+  announce();
+  env_.on_member_changed(self_.member);
+}
+
 void Gossip::Impl::leave(Instant now) {
   if (left_ || !started_) return;
   self_.member.liveness = Liveness::kLeft;
@@ -163,6 +172,7 @@ void Gossip::Impl::dial(NodeId id) {
   packet.mutable_ping()->set_is_unheard(accusation.member.incarnation == 0);
   encode(self_, packet.add_rumors());
   if (accusation.member.incarnation > 0) encode(accusation, packet.add_rumors());
+  drop_tags_to_fit(packet);
   env_.send_packet(accusation.member.peer, packet);
 }
 
@@ -238,12 +248,20 @@ uint64_t Gossip::Impl::state_digest() const {
     const uint64_t parts[] = {member.id.value, member.incarnation,
                               static_cast<uint64_t>(member.liveness), member.start};
     sum += XXH3_64bits(parts, sizeof parts);
+    if (const std::string tags = encode_tags(member.tags); !tags.empty())
+      sum += XXH3_64bits_withSeed(tags.data(), tags.size(), member.id.value);
   };
   add(self_.member);
   for (const MemberInfo& member : table_.list()) {
     if (member.incarnation > 0) add(member);
   }
   return std::max<uint64_t>(sum, 1);
+}
+
+void Gossip::Impl::drop_tags_to_fit(pb::GossipPacket& packet) const {
+  for (int i = packet.rumors_size() - 1; i >= 0; --i) {
+    if (packet.ByteSizeLong() > config_.packet_bytes_max) packet.mutable_rumors(i)->clear_tags();
+  }
 }
 
 void Gossip::Impl::pack(pb::GossipPacket& packet) {
@@ -327,6 +345,9 @@ void Gossip::dial(NodeId id) {
 }
 void Gossip::outbid(Instant now) {
   impl_->outbid(now);
+}
+void Gossip::set_tags(Tags tags, Instant now) {
+  impl_->set_tags(std::move(tags), now);
 }
 void Gossip::greet(const Address& peer) {
   impl_->env_.send_push_pull(peer, impl_->whole_state(false));

@@ -30,6 +30,7 @@ class Gossip::Impl : public ProbeHost {
   void dial(NodeId id);
   // Forgets the member; it may be learnt again.
   void forget(NodeId id);
+  void set_tags(Tags tags, Instant now);
   void leave(Instant now);
   void on_time(Instant now);
   Instant next_deadline() const;
@@ -115,6 +116,8 @@ class Gossip::Impl : public ProbeHost {
   // Pings carry it, so two members that know different processes under one id find that out also
   // when the rumors of both are spent, and without streams.
   uint32_t starts_digest() const { return table_.starts_digest() + start_hash(self_.member); }
+  // Two rumors with all their tags can exceed a datagram. Exchanges of the state bring the tags.
+  void drop_tags_to_fit(pb::GossipPacket& packet) const;
   // Fills the rest of the packet with queued rumors.
   void pack(pb::GossipPacket& packet);
   // Fills the rest of the packet with this daemon and random members that are alive.

@@ -56,6 +56,7 @@ void Gossip::Impl::on_packet(NodeId from, const Address& sender, const pb::Gossi
   }
   const bool is_asked = handle_probe(packet, from, is_proven ? sender : Address{}, now, answer);
   if (!is_asked && answer.rumors().empty()) return;
+  drop_tags_to_fit(answer);
   if (is_proven && is_asked && packet.ping().by_stream()) {
     env_.send_packet_by_stream(sender, answer);
     return;

@@ -1,13 +1,14 @@
 #include "membership/rumor.h"
 
 #include <tuple>
+#include <utility>
 
 namespace torc::membership {
 namespace {
 
 auto precedence(const MemberInfo& member) {
   return std::tie(member.incarnation, member.liveness, member.peer, member.client, member.name,
-                  member.version, member.start, member.client_host);
+                  member.version, member.start, member.client_host, member.tags);
 }
 
 std::optional<Liveness> decode_liveness(pb::Liveness liveness) {
@@ -76,6 +77,7 @@ void encode(const Rumor& rumor, pb::MemberState* state) {
   state->set_version(member.version);
   state->set_start(member.start);
   state->set_client_host(member.client_host);
+  state->set_tags(encode_tags(member.tags));
 }
 
 std::optional<Rumor> decode(const pb::MemberState& state) {
@@ -90,6 +92,10 @@ std::optional<Rumor> decode(const pb::MemberState& state) {
       state.incarnation() == 0 || state.incarnation() > kIncarnationMax) {
     return std::nullopt;
   }
+  if (state.tags().size() > kTagsBytesMax) return std::nullopt;
+  auto tags = change_tags({}, state.tags());
+  if (!tags) return std::nullopt;
+  rumor.member.tags = *std::move(tags);
   rumor.member.id = NodeId{state.id()};
   rumor.member.name = state.name();
   rumor.member.incarnation = state.incarnation();

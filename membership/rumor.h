@@ -30,7 +30,7 @@ bool supersedes(const MemberInfo& rumor, const MemberInfo& known);
 
 void encode(const Rumor& rumor, pb::MemberState* state);
 // Nullopt if the id is zero, the name or version is too long, the address is unusable, the liveness
-// is unknown, or the incarnation is out of range (it starts at 1).
+// is unknown, the tags are invalid, or the incarnation is out of range (it starts at 1).
 std::optional<Rumor> decode(const pb::MemberState& state);
 
 }  // namespace torc::membership

@@ -178,8 +178,16 @@ bool is_out(const pb::TopologyMember& member) {
   return member.out() && member.role() != pb::JOINING;
 }
 
+bool is_dataless(const pb::TopologyMember& member) {
+  return member.role() == pb::DATALESS;
+}
+
+bool takes_data(const pb::TopologyMember& member) {
+  return member.role() != pb::LEAVING && !is_out(member) && !is_dataless(member);
+}
+
 uint32_t share_of(const pb::TopologyMember& member) {
-  return is_out(member) || member.role() == pb::LEAVING ? 0 : member.weight();
+  return takes_data(member) ? member.weight() : 0;
 }
 
 std::vector<NodeId> voters(const Topology& topology) {

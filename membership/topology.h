@@ -63,6 +63,9 @@ class Topology {
 bool is_voter(const pb::TopologyMember& member);
 // It is out, and not on its way back.
 bool is_out(const pb::TopologyMember& member);
+bool is_dataless(const pb::TopologyMember& member);
+// It can be given data: it neither leaves, nor is out, nor is a member without data.
+bool takes_data(const pb::TopologyMember& member);
 // The weight by which it gets partitions: none while it is out or leaves.
 uint32_t share_of(const pb::TopologyMember& member);
 // The smallest majority of `count`.

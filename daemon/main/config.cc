@@ -157,7 +157,14 @@ class Checker {
     }
     read_label("name", 1, config.name);
     read_label("rack", 0, config.rack);
-    read_number("weight", 1, 1'000'000, config.weight);
+    read_number("weight", 0, 1'000'000, config.weight);
+    if (config.weight == 0 && is_on("bootstrap"))
+      fail(*find("weight"), "a member without data cannot found a cluster; use --join");
+    if (const Setting* s = find("tag")) {
+      auto tags = membership::change_tags({}, s->text);
+      if (!tags) fail(*s, tags.error());
+      config.tags = std::move(tags).value_or(membership::Tags());
+    }
     config.is_rack_given = find("rack") != nullptr;
     config.is_weight_given = find("weight") != nullptr;
   }
@@ -262,6 +269,9 @@ class Checker {
       if (config.bootstrap)
         fail(*s, "a daemon creates a cluster (bootstrap) or joins one, not both");
     }
+    read_number("bootstrap-expect", 1, 64, config.bootstrap_expect);
+    if (config.bootstrap_expect != 0 && find("join") == nullptr)
+      fail(*find("bootstrap-expect"), "needs --join, with the peer addresses of all machines");
     config.self_repair = !is_on("no-self-repair");
     config.replace = is_on("replace");
     if (config.replace && find("join") == nullptr) {

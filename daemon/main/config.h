@@ -14,6 +14,7 @@
 #include "daemon/main/expansion.h"
 #include "daemon/main/settings.h"
 #include "membership/address.h"
+#include "membership/tags.h"
 
 namespace torc {
 
@@ -29,6 +30,7 @@ struct HostName {
 struct Config {
   std::string data_dir;
   bool bootstrap = false;
+  uint32_t bootstrap_expect = 0;
   std::vector<Address> join;         // as far as they are resolved
   std::vector<HostName> join_names;  // a member starts without their addresses, too
   std::vector<Address> left;         // no option: what main has taken out of `join` (pb::Place)
@@ -46,6 +48,7 @@ struct Config {
   std::string cluster_key;  // a file (shell/peers/cluster_key_file.h); empty = none
   uint32_t weight = 1;
   std::string rack;
+  membership::Tags tags;
   bool is_weight_given = false;  // by a flag, a variable or the file
   bool is_rack_given = false;
 

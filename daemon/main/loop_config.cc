@@ -25,7 +25,9 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.node.rack = config.rack;
   loop.node.is_weight_given = config.is_weight_given;
   loop.node.is_rack_given = config.is_rack_given;
+  loop.node.tags = config.tags;
   loop.node.bootstrap = config.bootstrap;
+  loop.node.bootstrap_expect = config.bootstrap_expect;
   loop.node.join = config.join;
   for (const HostName& name : config.join_names) {
     loop.node.join_names.push_back(name.host + ":" + std::to_string(name.port));

@@ -183,6 +183,7 @@ Config as_heir(Config config, pb::Place place) {
   }
   config.name = place.name();
   config.bootstrap = false;
+  config.bootstrap_expect = 0;
   config.replace = true;
   return with_others(std::move(config), place);
 }
@@ -190,6 +191,7 @@ Config as_heir(Config config, pb::Place place) {
 // The same settings for a daemon that does not know whose name it takes: only its store can tell.
 Config as_member(Config config) {
   config.bootstrap = false;
+  config.bootstrap_expect = 0;
   config.join.clear();
   config.join_names.clear();
   return config;

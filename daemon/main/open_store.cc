@@ -58,7 +58,7 @@ Status check_owner(const std::optional<std::string>& stored, const Config& confi
 // What the stored topology tells.
 struct StoredCluster {
   bool is_there = false;
-  bool is_alone = false;          // it names one member
+  bool is_alone = false;          // it names one member, but for those without data
   bool has_other_owners = false;  // others have its data
 };
 
@@ -70,9 +70,11 @@ StoredCluster stored_cluster(const std::optional<std::string>& stored) {
   if (!topology) return {.is_there = true};
   const pb::TopologyBody& body = (*topology)->body();
   const auto active = std::ranges::count(body.members(), pb::ACTIVE, &pb::TopologyMember::role);
-  return {.is_there = true,
-          .is_alone = body.members_size() == 1,
-          .has_other_owners = active > 1 && body.parameters().replication() > 1};
+  return {
+      .is_there = true,
+      .is_alone =
+          body.members_size() - std::ranges::count_if(body.members(), membership::is_dataless) == 1,
+      .has_other_owners = active > 1 && body.parameters().replication() > 1};
 }
 
 Status note_loss(storage::Engine& engine) {

@@ -19,7 +19,14 @@
 namespace torc {
 namespace {
 
-enum class Kind { kText, kPath, kNumber, kSwitch, kList };
+enum class Kind {
+  kText,
+  kPath,
+  kNumber,
+  kSwitch,
+  kList,
+  kPairs
+};  // kPairs: one KEY=VALUE on each line
 
 struct Option {
   const char* name;
@@ -34,6 +41,9 @@ constexpr std::array kOptions = {
     Option{"bootstrap", Kind::kSwitch, "",
            "found a new cluster if the directory is empty. For the first start only: after a lost "
            "disk it would found a second one"},
+    Option{"bootstrap-expect", Kind::kNumber, "NUMBER",
+           "with --join, the same on all machines: an empty daemon joins the cluster, or replaces "
+           "its dead namesake. If there is none, so many found one"},
     Option{"join", Kind::kList, "HOST:PORT,...", "peer addresses of members of the cluster"},
     Option{"replace", Kind::kSwitch, "", "take over the name of a dead member"},
     Option{"no-self-repair", Kind::kSwitch, "",
@@ -49,14 +59,16 @@ constexpr std::array kOptions = {
     Option{"advertise-peer", Kind::kText, "HOST:PORT", "where other daemons reach it [--peer]"},
     Option{"cluster-key", Kind::kPath, "FILE",
            "the key that all daemons share; it encrypts and authenticates their traffic"},
-    Option{"weight", Kind::kNumber, "NUMBER", "share of the data, 1..1000000 [1]"},
+    Option{"weight", Kind::kNumber, "NUMBER",
+           "share of the data, up to 1000000; 0 joins without data and without a vote [1]"},
+    Option{"tag", Kind::kPairs, "KEY=VALUE", "a tag that all members see; repeat it for more"},
     Option{"rack", Kind::kText, "NAME", "its rack; the copies of a key avoid sharing one"},
     Option{"replication", Kind::kNumber, "NUMBER",
-           "copies of each key, 1..16, for --bootstrap [3]"},
+           "copies of each key, 1..16, for a new cluster [3]"},
     Option{"partitions", Kind::kNumber, "NUMBER",
-           "a power of two, 1..65536, for --bootstrap [4096]"},
+           "a power of two, 1..65536, for a new cluster [4096]"},
     Option{"policy", Kind::kText, "CHOICE",
-           "placement policy, for --bootstrap: balanced, rendezvous or token-ring [balanced]"},
+           "placement policy, for a new cluster: balanced, rendezvous or token-ring [balanced]"},
     Option{"durability", Kind::kText, "CHOICE",
            "sync (each write is on disk before its answer) or interval [sync]"},
     Option{"cleanup-grace", Kind::kNumber, "DURATION",
@@ -112,6 +124,16 @@ std::optional<std::string> switch_text(std::string_view text) {
   return std::nullopt;
 }
 
+std::optional<std::string> pairs_text(const toml::table& table) {
+  std::string all;
+  for (const auto& [key, node] : table) {
+    const auto value = number_text(node);
+    if (!value) return std::nullopt;
+    all += (all.empty() ? "" : "\n") + std::string(key.str()) + "=" + *value;
+  }
+  return all;
+}
+
 // The value of one key of the file in the words of the command line; nullopt when it is of another
 // kind.
 std::optional<std::string> text_of(const toml::node& node, Kind kind) {
@@ -124,6 +146,9 @@ std::optional<std::string> text_of(const toml::node& node, Kind kind) {
     case Kind::kSwitch:
       if (const auto on = node.value_exact<bool>()) return *on ? "true" : "false";
       return switch_text(number_text(node).value_or(""));
+    case Kind::kPairs:
+      if (const toml::table* table = node.as_table()) return pairs_text(*table);
+      [[fallthrough]];
     case Kind::kList: {
       const toml::array* array = node.as_array();
       if (array == nullptr) return node.value_exact<std::string>();
@@ -131,7 +156,7 @@ std::optional<std::string> text_of(const toml::node& node, Kind kind) {
       for (const toml::node& item : *array) {
         const auto text = item.value_exact<std::string>();
         if (!text) return std::nullopt;
-        all += (all.empty() ? "" : ",") + *text;
+        all += (all.empty() ? "" : kind == Kind::kList ? "," : "\n") + *text;
       }
       return all;
     }
@@ -150,6 +175,8 @@ const char* kind_name(Kind kind) {
       return "true or false";
     case Kind::kList:
       return "a string or a list of strings";
+    case Kind::kPairs:
+      return "a table of strings, or a list of KEY=VALUE";
   }
   return "";
 }
@@ -231,6 +258,7 @@ void read_variables(const Environment& variables, Settings& settings, Findings& 
       if (variable != kFileVariable && !is_service_link(variable, variables))
         findings.warnings.push_back(unknown_variable(variable));
     } else if (auto text = option->kind == Kind::kSwitch ? switch_text(value) : value) {
+      if (option->kind == Kind::kPairs) std::ranges::replace(*text, ',', '\n');
       settings.try_emplace(option->name, Setting{.text = std::move(*text),
                                                  .where = variable,
                                                  .is_flag = true,
@@ -269,6 +297,8 @@ std::expected<CommandLine, ConfigError> read_command_line(int argc, const char* 
         kOptions[i].kind == Kind::kSwitch
             ? app.add_flag(flag, switches[i], kOptions[i].help)
             : app.add_option(flag, texts[i], kOptions[i].help)->type_name(kOptions[i].type);
+    if (kOptions[i].kind == Kind::kPairs)
+      options[i]->multi_option_policy(CLI::MultiOptionPolicy::Join);
     if (*kOptions[i].help == '\0') options[i]->group("");
   }
   const CLI::Option* file_option =

@@ -55,6 +55,7 @@ void Node::Impl::answer(pb::Envelope& message, Judgment::Outsider outsider) {
       if (is_member()) seeds_.on_search(message);
       return;
     case Judgment::Outsider::kHasOwnId:
+      if (message.join().has_founding()) return founder_.on_message(message);  // it is its own seed
       // A copy from before the admission asks to join, and its original refuses it.
       if (is_member())
         return message.has_join() ? proposer_.on_join(message) : twin_.on_message(message);
@@ -79,6 +80,7 @@ void Node::Impl::take_as_newcomer(pb::Envelope& message) {
     keeper_.on_record(message);
   }
   if (message.has_join_refused()) on_join_refused(message);
+  if (message.join().has_founding()) founder_.on_message(message);
   if (message.has_gossip() || message.has_push_pull()) joiner_.on_gossip(message);
 }
 
@@ -162,6 +164,10 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
     case Message::kPublications:
     case Message::kPublicationsAck:
       return broker_.on_message(message);
+    case Message::kTagOrder:
+      return tags_.on_order(message);
+    case Message::kTagReply:
+      return tags_.on_reply(message.tag_reply());
     case Message::kStatus:
       return status_.on_question(message);
     case Message::kStatusReply:
@@ -308,8 +314,10 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
     runtime_.env.answer(id, hot_keys_.reply_to(*hot, runtime_.now.at));
   } else if (auto* owners = std::get_if<OwnersRequest>(&request)) {
     runtime_.env.answer(id, owners_reply(cluster_, owners->key));
-  } else if (std::holds_alternative<RingRequest>(request)) {
-    runtime_.env.answer(id, TextReply{ring_.text()});
+  } else if (const auto* ring = std::get_if<RingRequest>(&request)) {
+    runtime_.env.answer(id, TextReply{ring_.text(ring->shows_seed)});
+  } else if (const auto* tag = std::get_if<TagRequest>(&request)) {
+    tags_.on_request(id, *tag);
   } else if (const auto* plan = std::get_if<PlanRequest>(&request)) {
     changes_.on_plan(id, *plan);
   } else if (const auto* commit = std::get_if<CommitRequest>(&request)) {
@@ -376,6 +384,7 @@ void Node::Impl::follow_up() {
     repairer_.on_doubt_changed();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
+  if (gossip_.take_members_changed()) events_.look();
   if (gossip_.take_liveness_changed()) {
     streams_.on_liveness_changed();
     coordinator_.on_liveness_changed();
@@ -447,6 +456,7 @@ void Node::Impl::on_state_ready() {
     bootstrap(runtime_, cluster_, keeper_);
   } else {
     joiner_.start(state_.addresses());
+    founder_.start();
   }
 }
 
@@ -487,6 +497,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   if (before != nullptr) keeper_.tell_removed(*before);
   gossip_.on_view_changed(before, state_.restarts());
   if (before == nullptr) {
+    tags_.start(state_.tags());
     interval_clock_.start();
     clock_.keep_moving();
     clock_alarms_.start();
@@ -516,6 +527,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   cleanup_.on_view_changed();
   repairer_.on_view_changed();
   broker_.on_view_changed();
+  events_.look();
 }
 
 void Node::Impl::on_seed_moved(const Address& former, const Address& present) {
@@ -593,6 +605,9 @@ void Node::on_peer_lost(const Address& peer, Now now) {
 }
 void Node::on_seed_moved(const Address& former, const Address& present, Now now) {
   impl_->input(now, [&] { impl_->on_seed_moved(former, present); });
+}
+void Node::on_seed_names(std::vector<std::vector<Address>> addresses, Now now) {
+  impl_->input(now, [&] { impl_->on_seed_names(std::move(addresses)); });
 }
 void Node::on_foreign_peer(Now now, const Address& peer) {
   impl_->input(now, [&] { impl_->on_foreign_peer(peer); });

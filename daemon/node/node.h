@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "daemon/node/base/condition_table.h"
 #include "daemon/node/base/disk_space.h"
@@ -41,6 +42,8 @@ class Node {
   void on_peer_lost(const Address& peer, Now now);
   // A host name in --join has another address now; `former` is none if it had no address.
   void on_seed_moved(const Address& former, const Address& present, Now now);
+  // The addresses that each of NodeConfig::join_names has now. Told now and then.
+  void on_seed_names(std::vector<std::vector<Address>> addresses, Now now);
   // A daemon of another cluster has called this one.
   void on_foreign_call(Now now, const Address& caller);
   // A daemon that this one has called belongs to another cluster.

@@ -26,6 +26,7 @@
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/epoch_proposer.h"
 #include "daemon/node/epochs/feature_gate.h"
+#include "daemon/node/epochs/founder.h"
 #include "daemon/node/epochs/gossip_link.h"
 #include "daemon/node/epochs/joiner.h"
 #include "daemon/node/epochs/seed_caller.h"
@@ -54,9 +55,11 @@
 #include "daemon/node/operators/drain.h"
 #include "daemon/node/operators/hot_keys.h"
 #include "daemon/node/operators/info_text.h"
+#include "daemon/node/operators/member_events.h"
 #include "daemon/node/operators/owners_reply.h"
 #include "daemon/node/operators/ring_json.h"
 #include "daemon/node/operators/status_desk.h"
+#include "daemon/node/operators/tag_desk.h"
 #include "daemon/node/pubsub/broker.h"
 #include "daemon/node/repair/repairer.h"
 #include "daemon/node/scripts/script_desk.h"
@@ -103,6 +106,9 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     repairer_.on_peer_lost(peer);
   }
   void on_seed_moved(const Address& former, const Address& present);
+  void on_seed_names(std::vector<std::vector<Address>> addresses) {
+    if (!is_member()) founder_.on_seed_names(std::move(addresses));
+  }
   void on_foreign_peer(const Address& peer) {
     if (is_member()) service_.on_foreign_peer(peer);
   }
@@ -173,7 +179,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     return reads_.running() + writes_.running() + coordinator_.running() + atomic_.running() +
            scanner_.running() + status_.running() + changes_.running() + backups_.running() +
            time_desk_.running() + resolver_.running() + transactions_.running() +
-           flusher_.running() + broker_.running() + scripts_.running();
+           flusher_.running() + broker_.running() + scripts_.running() + tags_.running();
   }
 
   void on_heard(const pb::Envelope& message, bool tells_health);
@@ -216,6 +222,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   AgreementLink agreement_{runtime_, cluster_, disk_, keeper_};
   EpochProposer proposer_{runtime_, cluster_, health_, disk_, keeper_, agreement_};
   Joiner joiner_{runtime_, cluster_};
+  Founder founder_{runtime_, cluster_, keeper_, joiner_};
   GossipLink gossip_{runtime_, cluster_, time_, disk_, keeper_, twin_};
   AddressBook addresses_{runtime_, cluster_, disk_, twin_, config_};
   SeedCaller seeds_{runtime_, cluster_, disk_marks_, disk_doubt_};
@@ -262,7 +269,11 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
                        repairer_.describe(reply);
                      }};
   ChangeDesk changes_{runtime_, cluster_, time_, status_, propose_};
-  RingJson ring_{cluster_};
+  TagDesk tags_{runtime_, cluster_};
+  MemberEvents events_{runtime_, cluster_, [this](std::string event) {
+                         broker_.announce(kMembersChannel, std::move(event));
+                       }};
+  RingJson ring_{runtime_, cluster_};
   BackupDesk backups_{runtime_, cluster_, time_, disk_, ring_};
   TimeDesk time_desk_{runtime_, time_};
   ServiceWatch service_{runtime_, cluster_, time_, health_, disk_};

@@ -69,6 +69,7 @@ constexpr auto kOwnCommands = std::to_array<Command>({
     {{"TORC.SET", -3, "write denyoom", {1, 1, 1}, "string", "Writes a value at a level"}, handlers::set_at},
     {{"TORC.SETV", -3, "write denyoom", {1, 1, 1}, "string", "Replaces the values of a causal key that a read has seen"}, handlers::set_causal},
     {{"TORC.STATUS", 1, "readonly", {}, "", "The cluster as this daemon sees it, as JSON"}, handlers::status},
+    {{"TORC.TAG", -3, "admin", {}, "", "Sets tags of a member, as key=value; key= removes one"}, handlers::tag},
     {{"UNSUBSCRIBE", -1, "pubsub noscript loading stale", {}, "pubsub", "Ends SUBSCRIBE"}, handlers::subscribe},
     {{"UNWATCH", 1, "noscript loading stale fast", {}, "transaction", "Watches no key any more"}, handlers::unwatch},
     {{"WATCH", -2, "readonly noscript loading stale fast", {1, -1, 1}, "transaction", "Has EXEC do nothing if one of the keys changes before it"}, handlers::watch},

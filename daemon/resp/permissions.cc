@@ -82,6 +82,7 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
       answer_error("TOOBIG " + node::long_key_error().message, action);
       return false;
     }
+    if (command.group == "pubsub" && arguments[i] == node::kMembersChannel) continue;
     if (node::any_matches(user.keys, arguments[i], steps)) continue;
     answer_error("NOPERM user '" + user.name + "' may not use the " +
                      (command.group == "pubsub" ? "channel '" : "key '") +

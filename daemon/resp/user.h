@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "daemon/node/base/glob.h"
+#include "daemon/node/base/request.h"
 
 namespace torc::resp {
 
@@ -20,10 +21,10 @@ struct User {
   std::vector<node::Glob> keys;  // a key must match one of them
 
   bool may_use_all() const { return std::ranges::count(keys, node::Glob("*")) > 0; }
-  // Channels go by the patterns of the keys.
+  // Channels go by the patterns of the keys. That of the members tells no more than TORC.STATUS.
   bool may_use(std::string_view channel) const {
     uint64_t steps = 0;
-    return node::any_matches(keys, channel, steps);
+    return channel == node::kMembersChannel || node::any_matches(keys, channel, steps);
   }
   // Patterns are compared as they are written.
   bool has_rights_of(const User& other) const {

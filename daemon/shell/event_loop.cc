@@ -432,6 +432,7 @@ void EventLoop::on_tick() {
   for (const auto& [former, present] : seed_names_.take_changes()) {
     if (running_) node_->on_seed_moved(former, present, now());
   }
+  if (running_ && node_->epoch() == 0) node_->on_seed_names(seed_names_.present(), now());
   publish();
 }
 

@@ -23,8 +23,12 @@ node::NodeConfig node_config(const ClusterOptions& options, size_t i) {
   config.name = "n" + std::to_string(i + 1);
   config.peer = address(i, 7101);
   config.client = address(i, 7001);
-  config.bootstrap = i == 0;
-  for (size_t other = 0; other < i; ++other) config.join.push_back(address(other, 7101));
+  const bool expects = options.bootstrap_expect != 0 && i < options.nodes;
+  config.bootstrap = i == 0 && !expects;
+  config.bootstrap_expect = expects ? options.bootstrap_expect : 0;
+  for (size_t other = 0; other < (expects ? options.nodes : i); ++other)
+    config.join.push_back(address(other, 7101));
+  if (i < options.nodes && i + options.dataless >= options.nodes) config.weight = 0;
   config.replication = options.replication;
   config.partitions = options.partitions;
   config.gossip = options.gossip;
@@ -128,6 +132,12 @@ void Cluster::set_up_anew(size_t i, bool replace, std::string repairs) {
   spoken_[i] = 0;
   gone_.erase(i);
   may_be_removed(i);
+}
+
+void Cluster::wipe(size_t i) {
+  note(i, "loses its disk");
+  nodes_[i]->wipe();
+  spoken_[i] = 0;
 }
 
 Address Cluster::new_address(size_t i) {

@@ -29,7 +29,10 @@ namespace torc::sim {
 struct ClusterOptions {
   uint64_t seed = 1;
   size_t nodes = 3;
-  size_t spares = 0;  // machines behind them that are no members and stand still
+  size_t spares = 0;    // machines behind them that are no members and stand still
+  size_t dataless = 0;  // the last so many of the nodes have weight 0
+  // Not 0: all nodes have this --bootstrap-expect, and all of them in --join.
+  uint32_t bootstrap_expect = 0;
   uint32_t partitions = 16;
   uint32_t replication = 3;
   size_t copy_block_bytes = 1 << 20;
@@ -55,7 +58,8 @@ class Cluster : private SimNodeHost {
   // Null if the process died before it answered: the outcome is unknown.
   using ReplySink = std::function<void(const node::Reply*)>;
 
-  // Node 0 creates the cluster, the others join through all nodes before them. No node runs yet.
+  // Without `bootstrap_expect` node 0 creates the cluster, and the others join through all nodes
+  // before them. No node runs yet.
   explicit Cluster(ClusterOptions options);
 
   size_t size() const { return nodes_.size(); }
@@ -78,6 +82,8 @@ class Cluster : private SimNodeHost {
   void switch_on(size_t i);
   // The machine gets an empty disk and is to join through all others. REQUIRES: it does not run.
   void set_up_anew(size_t i, bool replace, std::string repairs = {});
+  // The machine gets an empty disk, and keeps its command line. REQUIRES: it does not run.
+  void wipe(size_t i);
   // The machine gets another address, and joins through `join`. REQUIRES: it does not run.
   void move(size_t i, std::vector<Address> join);
   static Address new_address(size_t i);

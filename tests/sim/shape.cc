@@ -58,6 +58,15 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
   const bool needs_many =
       cluster.replication == 5 && options.nodes >= 5 && transaction_clients(seed, options) > 0;
   if (sizes.chance(200'000) && !needs_many) cluster.permit_bytes = 1;
+  Random founding = Random(seed).fork("founding");
+  if (founding.chance(200'000))
+    cluster.bootstrap_expect = static_cast<uint32_t>(founding.range(1, options.nodes));
+  // Operators and attrition count on each machine to hold data.
+  if (founding.chance(200'000) && !options.topology && !options.autopilot &&
+      options.bug == PlantedBug::kNone) {
+    cluster.dataless = 1;
+    ++cluster.nodes;
+  }
   if (options.autopilot) {
     cluster.spares = 5;
     cluster.replication = cluster.replication == 5 && options.nodes >= 5 ? 5 : 3;

@@ -25,9 +25,9 @@ DiskConfig with_bug(DiskConfig config, PlantedBug bug) {
 }
 
 void forget_ceiling(storage::StorageResult& result) {
-  // The identity asks for ten values, of which the fourth and the sixth are of clocks.
+  // Of the values that the identity asks for, the fourth and the sixth are of clocks.
   auto* read = std::get_if<storage::ReadMetaResult>(&result.value);
-  if (read == nullptr || read->values.size() != 10) return;
+  if (read == nullptr || read->values.size() != node::DurableState::names().size()) return;
   read->values[3].reset();
   read->values[5].reset();
 }
@@ -103,15 +103,20 @@ void SimNode::crash() {
   if (running()) end_life(EventKind::kCrash, {});
 }
 
-void SimNode::set_up_anew(std::vector<Address> join, bool replace, std::string repairs) {
+void SimNode::wipe() {
   assert(!running());
   disk_.replace();
-  config_.former_id = {repairs.empty() ? 0 : place_.node_id()};
-  config_.former_cluster = repairs.empty() ? 0 : place_.cluster_id();
   self_ = 0;
   expiry_floor_ = 0;
   clock_floor_ = 0;  // another node id
+}
+
+void SimNode::set_up_anew(std::vector<Address> join, bool replace, std::string repairs) {
+  wipe();
+  config_.former_id = {repairs.empty() ? 0 : place_.node_id()};
+  config_.former_cluster = repairs.empty() ? 0 : place_.cluster_id();
   config_.bootstrap = false;
+  config_.bootstrap_expect = 0;
   config_.join = std::move(join);
   config_.replace = replace;
   config_.repairs = std::move(repairs);
@@ -240,6 +245,11 @@ void SimNode::fire_timer() {
 
 void SimNode::tell_disk_space(node::DiskSpace space) {
   node_->on_disk_space(space, now());
+  after_input();
+}
+
+void SimNode::tell_seed_names(std::vector<std::vector<Address>> addresses) {
+  node_->on_seed_names(std::move(addresses), now());
   after_input();
 }
 

@@ -66,6 +66,8 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void start();
   // kill -9, or the power cut of one machine. Harmless when it is not running.
   void crash();
+  // An empty disk. REQUIRES: !running().
+  void wipe();
   // An empty disk, and a command line that joins through these; `repairs` is why its data was lost,
   // if it takes its own place. REQUIRES: !running().
   void set_up_anew(std::vector<Address> join, bool replace, std::string repairs = {});
@@ -76,6 +78,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void move(const Address& peer, std::vector<Address> join);
   void set_join(std::vector<Address> join) { config_.join = std::move(join); }
   void set_join_names(std::vector<std::string> names) { config_.join_names = std::move(names); }
+  void set_tags(membership::Tags tags) { config_.tags = std::move(tags); }
   // The next life runs another version of torc.
   void install(std::string version) { config_.version = std::move(version); }
   void install(node::FeatureLevel level) { config_.feature_level = level; }
@@ -123,6 +126,7 @@ class SimNode : public node::Env, public NetworkEndpoint {
   // REQUIRES: running().
   void tell_disk_space(node::DiskSpace space);
   void tell_seed_moved(const Address& former, const Address& present);
+  void tell_seed_names(std::vector<std::vector<Address>> addresses);
   node::NodeMetrics metrics() const { return node_->metrics(); }
   pb::Place place() const { return node_->place(); }
 

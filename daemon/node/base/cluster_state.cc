@@ -38,6 +38,12 @@ bool ClusterState::may_live(NodeId id) const {
   return heard == nullptr || heard->incarnation == 0 || membership::is_live(heard->liveness);
 }
 
+membership::Tags ClusterState::tags_of(NodeId id) const {
+  const membership::MemberInfo* heard =
+      id == self && gossip != nullptr ? &gossip->self() : heard_of(id);
+  return heard != nullptr ? heard->tags : membership::Tags();
+}
+
 std::string ClusterState::name_of(NodeId id) const {
   const pb::TopologyMember* named = named_in_topology(id);
   return named != nullptr ? named->name() : id.to_string();

@@ -42,6 +42,8 @@ class ClusterState {
   bool is_live(NodeId id) const { return membership::is_live(liveness_of(id)); }
   // False once gossip has told that the member is dead or has left.
   bool may_live(NodeId id) const;
+  // None while the member has not been heard of.
+  membership::Tags tags_of(NodeId id) const;
   // The member's name for logs and errors; its id when the topology does not contain it.
   std::string name_of(NodeId id) const;
 

@@ -20,7 +20,7 @@ std::expected<std::shared_ptr<const ClusterView>, std::string> ClusterView::buil
   if (!source) return std::unexpected(source.error());
   std::shared_ptr<ClusterView> view(new ClusterView(topology, *std::move(source)));
   if (body.transition().empty()) {
-    view->find_gone_out();
+    view->find_uncounted();
     return view;
   }
 
@@ -35,16 +35,17 @@ std::expected<std::shared_ptr<const ClusterView>, std::string> ClusterView::buil
   view->settled_ = PartitionSet(transition.settled(), view->partitions());
   transition.clear_target();
   transition.clear_settled();
-  view->find_gone_out();
+  view->find_uncounted();
   return view;
 }
 
-void ClusterView::find_gone_out() {
+void ClusterView::find_uncounted() {
   for (const pb::TopologyMember& member : topology_->body().members()) {
-    if (membership::is_out(member)) gone_out_.insert({member.id()});
+    if (membership::is_out(member) || membership::is_dataless(member))
+      uncounted_.insert({member.id()});
   }
-  for (uint32_t partition = 0; partition < partitions() && !gone_out_.empty(); ++partition) {
-    for (const NodeId owner : owners(partition)) gone_out_.erase(owner);
+  for (uint32_t partition = 0; partition < partitions() && !uncounted_.empty(); ++partition) {
+    for (const NodeId owner : owners(partition)) uncounted_.erase(owner);
   }
 }
 

@@ -36,11 +36,12 @@ class ClusterView {
   uint64_t epoch() const { return topology_->epoch(); }
   uint64_t digest() const { return topology_->digest(); }
   bool has_one_member() const { return topology_->body().members_size() == 1; }
-  // A member, and not one that is out and owns nothing any more. Nobody waits for the others.
+  // A member, but for those without data, and those that are out and own nothing any more. Nobody
+  // waits for these.
   bool counts(NodeId member) const {
-    return topology_->find(member) != nullptr && !gone_out_.contains(member);
+    return topology_->find(member) != nullptr && !uncounted_.contains(member);
   }
-  size_t counted_members() const { return topology_->body().members().size() - gone_out_.size(); }
+  size_t counted_members() const { return topology_->body().members().size() - uncounted_.size(); }
   uint32_t partitions() const { return source_.table.partitions(); }
   uint32_t partition_of(std::string_view key) const;
   // While one daemon takes the place of another, both have the name: "the former n3", "the new n3".
@@ -103,7 +104,7 @@ class ClusterView {
   static std::expected<Table, std::string> decode(const membership::Topology& topology,
                                                   std::string_view bytes, Side side);
   ClusterView(std::shared_ptr<const membership::Topology> topology, Table source);
-  void find_gone_out();
+  void find_uncounted();
   const Table& newest() const { return target_ ? *target_ : source_; }
 
   std::shared_ptr<const membership::Topology> topology_;
@@ -111,7 +112,7 @@ class ClusterView {
   std::optional<Table> target_;  // in a transition
   pb::Transition transition_;    // without its tables and bits
   PartitionSet settled_;
-  std::set<NodeId> gone_out_;
+  std::set<NodeId> uncounted_;
 };
 
 }  // namespace torc::node

@@ -16,7 +16,8 @@ enum class FeatureLevel : uint32_t {
   kBatches = 3,       // small requests in batches, large messages as parcels
   kCollections = 4,   // and scripts, bits, FLUSHDB, publish and subscribe
   kTransactions = 5,  // over several keys: locks and decisions
+  kMembers = 6,       // members without data, and orders to change tags
 };
-constexpr FeatureLevel kFeatureLevelMax = FeatureLevel::kTransactions;
+constexpr FeatureLevel kFeatureLevelMax = FeatureLevel::kMembers;
 
 }  // namespace torc::node

@@ -49,6 +49,7 @@ FeatureLevel needed_level(const Request& request) {
     return transaction->keys.empty() ? FeatureLevel::kCollections : FeatureLevel::kTransactions;
   if (is_one_of<ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest>(request))
     return FeatureLevel::kCollections;
+  if (is_one_of<TagRequest>(request)) return FeatureLevel::kMembers;
   const auto* const atomic = std::get_if<AtomicRequest>(&request);
   return atomic != nullptr ? level_of_command(atomic->command) : FeatureLevel::kFirst;
 }
@@ -67,7 +68,10 @@ FeatureLevel needed_level(const pb::Envelope& message) {
     case pb::Envelope::kInterests:
     case pb::Envelope::kPublications:
       return FeatureLevel::kCollections;
+    case pb::Envelope::kTagOrder:
+      return FeatureLevel::kMembers;
     // Who answers these may not have heard of the level yet, but the asker has it.
+    case pb::Envelope::kTagReply:
     case pb::Envelope::kInterestsAck:
     case pb::Envelope::kPublicationsAck:
     case pb::Envelope::kReadBatchReply:

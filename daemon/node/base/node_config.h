@@ -46,8 +46,9 @@ struct NodeConfig {
   Address client;           // as clients reach it
   Address listens;          // for peers, where `peer` is forwarded to; empty: the same, or unknown
   std::string client_host;  // the host name by which clients call `client`; empty: it has none
-  uint32_t weight = 1;
+  uint32_t weight = 1;      // 0: it joins as a member without data
   std::string rack;
+  membership::Tags tags;
   // The operator has set them. They count only for a newcomer; a member warns if it has others.
   bool is_weight_given = false;
   bool is_rack_given = false;
@@ -60,6 +61,10 @@ struct NodeConfig {
   bool joins() const { return !join.empty() || !join_names.empty(); }
   std::vector<Address> left;  // taken out of `join`, since the cluster has moved away from there
   bool replace = false;       // with join: takes over the name, weight and rack of a dead member
+  // With join: if the seeds know no cluster, so many empty daemons found one (epochs/founder.h).
+  uint32_t bootstrap_expect = 0;
+  // Like `replace`, but only if a member has its name. Those who start it cannot know that.
+  bool may_replace() const { return bootstrap_expect > 0 || weight == 0; }
 
   // A daemon that has lost data stops with kDataLost when others can give it a copy.
   bool self_repair = true;
@@ -69,7 +74,7 @@ struct NodeConfig {
   uint64_t former_cluster = 0;
   NodeId former_id{};
 
-  // Only for bootstrap.
+  // Only for a new cluster.
   uint32_t replication = 3;
   uint32_t partitions = 4096;
   std::string policy = "balanced";

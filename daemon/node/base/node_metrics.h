@@ -19,6 +19,7 @@ struct MemberMetrics {
   membership::Liveness liveness = membership::Liveness::kDead;
   uint64_t epoch = 0;          // as last heard; 0: nothing was heard
   uint64_t round_trip_us = 0;  // of pings, smoothed; 0: unknown
+  membership::Tags tags{};
 };
 
 // Counters since start, and gauges.

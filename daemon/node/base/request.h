@@ -173,6 +173,11 @@ struct HotKeysRequest {
 // What a client can subscribe to.
 enum class TopicKind : uint8_t { kChannel, kPattern, kShardChannel };
 
+// Each daemon tells its own clients there what it learns of the members. No client can publish
+// there.
+constexpr std::string_view kMembersChannel = "__torc__:members";
+constexpr std::string_view kMembersChannelError = "ERR only torc itself publishes on this channel";
+
 // Answered with the number of receivers.
 struct PublishRequest {
   std::shared_ptr<const pb::Publication> publication;
@@ -207,7 +212,9 @@ struct SlotsRequest {
 struct OwnersRequest {
   std::string key;
 };
-struct RingRequest {};                  // TORC.RING
+struct RingRequest {        // TORC.RING
+  bool shows_seed = false;  // with it one can choose keys that all fall into one partition
+};
 struct SizeRequest {};                  // DBSIZE
 struct StatusRequest {};                // TORC.STATUS
 struct TimeRequest {};                  // TIME: answered with milliseconds since the Unix epoch
@@ -238,6 +245,11 @@ struct CommitRequest {
   std::string plan;  // its id
 };
 struct AbortRequest {};
+// TORC.TAG
+struct TagRequest {
+  std::string member;   // its name
+  std::string changes;  // as membership::change_tags() takes them
+};
 struct AcceptLossRequest {
   std::string member;  // its name
 };
@@ -278,7 +290,7 @@ using Request =
                  PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
                  AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest,
                  TransactionRequest, ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest,
-                 TopicsRequest, SlotsRequest>;
+                 TopicsRequest, SlotsRequest, TagRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {

@@ -132,8 +132,7 @@ void Operation::address_stand_ins(ReplicaSet away) {
     const NodeId id{members[static_cast<int>(at)].id()};
     const pb::TopologyMember& member = members[static_cast<int>(at)];
     // No purge waits for the writes that a member keeps while it is out.
-    const bool leaves = member.role() == pb::LEAVING || membership::is_out(member);
-    if (leaves || index_of(id) || !cluster().is_live(id)) continue;
+    if (!membership::takes_data(member) || index_of(id) || !cluster().is_live(id)) continue;
     stand_ins_ |= 1u << owner_count_;
     wanted += away >> owner_count_ & 1;
     owners_[owner_count_++] = id;

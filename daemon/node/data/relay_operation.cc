@@ -14,8 +14,7 @@ RelayOperation::RelayOperation(OperationServices& services, RequestId request_id
       (cluster().dismissal != nullptr ? *cluster().dismissal : view().topology()).body();
   for (const pb::TopologyMember& member : newest.members()) {
     const NodeId id{member.id()};
-    const bool stays = member.role() != pb::LEAVING && !membership::is_out(member);
-    if (id != cluster().self && stays) members_.push_back(id);
+    if (id != cluster().self && membership::takes_data(member)) members_.push_back(id);
   }
   if (members_.empty()) return;
   // From a member on that depends on the partition, so that all get their share; the living first.

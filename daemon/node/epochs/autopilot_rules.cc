@@ -53,12 +53,15 @@ class Rules {
   std::vector<Step> candidates() const {
     const Duration out_after = std::chrono::milliseconds(body_.parameters().out_after_ms());
     std::vector<NodeId> newcomers;
+    std::vector<NodeId> dataless;
     std::vector<Step> ins;
     std::vector<Step> outs;
     for (const pb::TopologyMember& member : body_.members()) {
       const NodeId id{member.id()};
       if (member.role() == pb::LEAVING) continue;  // its data moves away as it is
-      if (membership::is_out(member)) {
+      if (membership::is_dataless(member)) {
+        if (is_down(id)) dataless.push_back(id);
+      } else if (membership::is_out(member)) {
         if (is_up(id))
           ins.push_back({.steering = {StepKind::kIn, {id}}, .due_in = left_of(kInAfter, id)});
       } else if (is_down(id) && member.role() == pb::JOINING && !owned_.contains(id)) {
@@ -75,6 +78,7 @@ class Rules {
     if (!newcomers.empty()) steps.push_back(drop_of(newcomers));
     steps.insert(steps.end(), ins.begin(), ins.end());
     steps.insert(steps.end(), outs.begin(), outs.end());
+    if (!dataless.empty()) steps.push_back(drop_of_dataless(std::move(dataless)));
     return steps;
   }
 
@@ -104,6 +108,13 @@ class Rules {
     Step step{.steering = {StepKind::kDrop, newcomers}, .due_in = wait};
     for (const NodeId id : newcomers) step.due_in = std::min(step.due_in, left_of(wait, id));
     return step;
+  }
+
+  Step drop_of_dataless(std::vector<NodeId> down) const {
+    const auto left = [this](NodeId id) { return left_of(kDropAfter, id); };
+    const Duration due_in = left(std::ranges::min(down, {}, left));
+    std::erase_if(down, [&](NodeId id) { return left(id) > due_in; });
+    return {.steering = {StepKind::kDrop, std::move(down)}, .due_in = due_in};
   }
 
   Guard guard_before(Step& step) const {

@@ -1,7 +1,8 @@
 // The rules of the autopilot: the one step that brings a cluster closer to what its topology wants,
 // or the guard that holds it back. No step uses force or gives up data. Pure.
 //
-//   drop  newcomers that have died before they owned anything, under every policy
+//   drop  newcomers that have died before they owned anything, and dead members without data, under
+//         every policy
 //   in    a member that is out has run for a while: it takes its share back
 //   out   a member has been down for `out-after`: its copies are made again on the others
 #pragma once

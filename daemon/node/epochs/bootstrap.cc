@@ -18,20 +18,25 @@ pb::TopologyMember self_as_member(const Runtime& runtime, const ClusterState& cl
   return member;
 }
 
-void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& keeper) {
+pb::TopologyBody new_cluster(Runtime& runtime, std::vector<pb::TopologyMember> founders,
+                             FeatureLevel level) {
   NewCluster founded;
   while (founded.cluster_id == 0) founded.cluster_id = runtime.env.random();
   founded.hash_seed = runtime.env.random();
-  founded.founder = self_as_member(runtime, cluster);
+  founded.founders = std::move(founders);
   founded.replication = runtime.config.replication;
   founded.partitions = runtime.config.partitions;
   founded.policy = runtime.config.policy;
-  founded.feature_level = runtime.config.feature_level;
+  founded.feature_level = level;
   founded.out_after_ms = runtime.config.out_after / std::chrono::milliseconds(1);
+  return first_body(founded);
+}
 
-  std::string wrong = check_newcomer(founded.founder);
+void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& keeper) {
+  const pb::TopologyMember self = self_as_member(runtime, cluster);
+  std::string wrong = self.weight() == 0 ? "its first member needs a weight" : check_newcomer(self);
   if (wrong.empty()) {
-    auto topology = first_epoch(founded);
+    auto topology = first_epoch(new_cluster(runtime, {self}, runtime.config.feature_level));
     if (topology) {
       runtime.env.log(LogLevel::kInfo,
                       "the data directory has no cluster: creating a new, empty one");

@@ -34,7 +34,8 @@ std::vector<std::string> DurableState::names() {
           std::string(PurgeFence::kName),
           std::string(ClearedPartitions::kName),
           std::string(ExpiryClock::kMajorityFloorName),
-          std::string(AddressBook::kName)};
+          std::string(AddressBook::kName),
+          std::string(kTagsName)};
 }
 
 void DurableState::start() {
@@ -85,7 +86,8 @@ void DurableState::on_storage_done(uint64_t cookie, storage::StorageResult& resu
 }
 
 std::string DurableState::take(const storage::ReadMetaResult& stored) {
-  if (stored.values.size() != 10) return "storage answered with the wrong number of values";
+  if (stored.values.size() != names().size())
+    return "storage answered with the wrong number of values";
   const auto& [identity, restarts, topology, ceiling, agreement, floor] =
       std::tie(stored.values[0], stored.values[1], stored.values[2], stored.values[3],
                stored.values[4], stored.values[5]);
@@ -126,6 +128,7 @@ std::string DurableState::take(const storage::ReadMetaResult& stored) {
     counter = *decoded;
   }
   addresses_ = stored.values[9].value_or("");
+  tags_ = stored.values[10].value_or("");
   agreement_ = agreement.value_or("");
   return {};
 }

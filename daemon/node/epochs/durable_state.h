@@ -22,6 +22,7 @@ class DurableState final : public Part {
   static constexpr std::string_view kRestartsName = "restarts";    // a durable_counter
   static constexpr std::string_view kTopologyName = "topology";    // TopologyRecord
   static constexpr std::string_view kAgreementName = "agreement";  // AcceptorState
+  static constexpr std::string_view kTagsName = "tags";            // StoredTags
 
   explicit DurableState(Runtime& runtime) : runtime_(runtime) {}
 
@@ -56,6 +57,8 @@ class DurableState final : public Part {
   const std::string& agreement() const { return agreement_; }
   // Likewise of the AddressBook, or of the Joiner.
   const std::string& addresses() const { return addresses_; }
+  // Likewise of the TagDesk.
+  const std::string& tags() const { return tags_; }
   // Nullopt when this daemon is not a member yet.
   const std::optional<pb::TopologyRecord>& topology() const { return topology_; }
 
@@ -79,6 +82,7 @@ class DurableState final : public Part {
   uint64_t ready_transition_ = 0;
   std::string agreement_;
   std::string addresses_;
+  std::string tags_;
   std::optional<pb::TopologyRecord> topology_;
 };
 

@@ -107,7 +107,11 @@ class Application {
   void set_weight(const ChangeSteps::Weight& step) {
     pb::TopologyMember* const found = member(step.name);
     if (found == nullptr || !touch(step.name, "weight ")) return;
-    if (step.weight > kWeightMax) {
+    if (membership::is_dataless(*found)) {
+      fail(called(step.name) +
+           " is a member without data; to give it a share, let it leave, and start it with an "
+           "empty data directory and another --weight");
+    } else if (step.weight > kWeightMax) {
       fail("the weight of " + called(step.name) + " is to be " + std::to_string(step.weight) +
            "; a weight is at most " + std::to_string(kWeightMax));
     } else if (found->weight() == step.weight) {
@@ -154,14 +158,16 @@ class Application {
       fail(called(name) + " cannot be removed and changed at once");
       return;
     }
-    const bool is_last = stays(*found) && std::ranges::count_if(body_.members(), stays) == 1;
+    const bool is_last = membership::takes_data(*found) &&
+                         std::ranges::count_if(body_.members(), membership::takes_data) == 1;
     if (is_last) {
       fail(called(name) + " is the last member");
       return;
     }
     touched_.insert(name);
     // It owns nothing yet, and must not get a vote by leaving.
-    if (found->role() == pb::JOINING) return erase_member(body_, {found->id()});
+    if (found->role() == pb::JOINING || membership::is_dataless(*found))
+      return erase_member(body_, {found->id()});
     found->set_role(pb::LEAVING);
   }
 
@@ -172,6 +178,10 @@ class Application {
     if (!touched_.insert("heir " + newcomer.name()).second) {
       fail("another daemon takes over the name " + called(newcomer.name()) + " already");
       return;
+    }
+    if (membership::is_dataless(*old)) {
+      drop(*old);
+      return join(newcomer);
     }
     pb::TopologyMember heir = newcomer;
     heir.set_weight(old->weight());
@@ -203,7 +213,7 @@ class Application {
     }
     pb::TopologyMember& added = *body_.add_members();
     added = newcomer;
-    added.set_role(pb::JOINING);
+    added.set_role(newcomer.weight() == 0 ? pb::DATALESS : pb::JOINING);
     added.clear_has_no_vote();
     added.clear_out();
   }
@@ -217,9 +227,6 @@ class Application {
            fail(called(newcomer.name()) + " is a member already");
   }
 
-  static bool stays(const pb::TopologyMember& member) {
-    return member.role() != pb::LEAVING && !membership::is_out(member);
-  }
   // As many copies as the members for which `owns` holds can keep of each partition.
   template <typename Owns>
   static uint32_t copies(const pb::TopologyBody& body, Owns owns) {
@@ -284,7 +291,7 @@ std::string leave_objection(const membership::Topology& before, const ChangeStep
     const auto goes = [&](const std::vector<std::string>& names) {
       return std::ranges::find(names, member.name()) != names.end();
     };
-    if (member.role() == pb::LEAVING || membership::is_out(member)) continue;
+    if (!membership::takes_data(member)) continue;
     if (goes(steps.leaves) || goes(steps.removes)) continue;
     ++left;
     if (!is_live(liveness_of(NodeId{member.id()}))) down.push_back(member.name());
@@ -334,8 +341,10 @@ void erase_member(pb::TopologyBody& body, NodeId id) {
   removed.set_name(at->name());
   removed.set_epoch(body.epoch());
   body.mutable_members()->erase(at);
-  const int too_many = body.removed_size() - membership::kRemovedMax;
-  if (too_many > 0) body.mutable_removed()->DeleteSubrange(0, too_many);
+  if (body.removed_size() <= membership::kRemovedMax) return;
+  // Members without data come and go in any number, and must not push out those that had data.
+  const auto dropped = std::ranges::find_if(body.removed(), &pb::RemovedMember::is_dropped);
+  body.mutable_removed()->erase(dropped != body.removed().end() ? dropped : body.removed().begin());
 }
 
 void activate(pb::TopologyMember& member) {

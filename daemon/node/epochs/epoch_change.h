@@ -47,7 +47,7 @@ struct EpochChange {
     enum class Kind : uint8_t {
       kOut,   // the members give up their shares and votes
       kIn,    // they take them back
-      kDrop,  // they were joining, and own nothing
+      kDrop,  // they were joining and own nothing, or are members without data
     };
     Kind kind = Kind::kOut;
     std::vector<NodeId> members{};

@@ -24,6 +24,8 @@ void EpochProposer::propose(Proposal proposal) {
   if (keeper_.forked()) {
     wrong = kForkedWords;
     kind = Kind::kRefused;  // the others should not change the topology, either
+  } else if (membership::is_dataless(*self)) {
+    wrong = "this daemon is a member without data, and has no vote; ask another member";
   } else if (!membership::is_voter(*self)) {
     wrong = std::string("this daemon has no vote yet; ask another member. If all are lost, ") +
             (runtime_.config.repairs.empty() ? "torc salvage reads the keys that it has got"

@@ -51,11 +51,17 @@ void FeatureGate::on_deadline(uint64_t /*cookie*/) {
   turn_away();
 }
 
+bool FeatureGate::waits_for(NodeId id) const {
+  const pb::TopologyMember* const member = cluster_.named_in_topology(id);
+  return cluster_.view->counts(id) ||
+         (member != nullptr && membership::is_dataless(*member) && cluster_.is_live(id));
+}
+
 std::vector<std::string> FeatureGate::lacking(FeatureLevel level) const {
   std::vector<std::string> names;
   for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (!cluster_.view->counts(id)) continue;
+    if (!waits_for(id)) continue;
     const auto heard = heard_.find(id);
     // One that is down may come back with its former program.
     const bool supports = id == cluster_.self
@@ -71,7 +77,7 @@ void FeatureGate::raise() {
   const membership::Topology& topology = cluster_.view->topology();
   EpochChange::Raise raise{.level = runtime_.config.feature_level, .supporters = {cluster_.self}};
   for (const auto& [id, heard] : heard_) {
-    if (!cluster_.view->counts(id)) continue;
+    if (!waits_for(id)) continue;
     raise.level = std::min(raise.level, heard.level);
     raise.supporters.insert(id);
   }

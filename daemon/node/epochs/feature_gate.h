@@ -41,6 +41,8 @@ class FeatureGate final : public Part {
 
   // Members that are not known to run a program of this level: older, down, or not heard yet.
   std::vector<std::string> lacking(FeatureLevel level) const;
+  // The level rises only if this member supports it.
+  bool waits_for(NodeId id) const;
   void raise();
   void turn_away();
 

@@ -146,7 +146,8 @@ void GossipLink::count_members(NodeMetrics& metrics) const {
       round_trip_us = static_cast<uint64_t>(
           std::chrono::duration_cast<std::chrono::microseconds>(trip).count());
     }
-    metrics.members.push_back({member.name(), liveness, epoch, round_trip_us});
+    metrics.members.push_back(
+        {member.name(), liveness, epoch, round_trip_us, cluster_.tags_of(id)});
     switch (liveness) {
       case Liveness::kAlive:
         ++metrics.members_alive;
@@ -190,11 +191,14 @@ void GossipLink::send_push_pull(const Address& to, const pb::PushPull& state) {
 void GossipLink::on_member_changed(const MemberInfo& member) {
   // Ignore members that the topology does not name: rumors about them can be forged in any number.
   if (!is_named(cluster_.view.get(), member.id)) return;
+  members_changed_ = true;
+  if (member.id == cluster_.self) return;  // its tags
   const Told before = std::exchange(told_[member.id], {member.liveness, member.peer});
   if (before.peer && before.peer != member.peer) moved_.push_back(member.id);
   if (before.liveness == member.liveness) return;
   liveness_changed_ = true;
-  const bool is_bad = member.liveness == Liveness::kDead;
+  const bool is_bad = member.liveness == Liveness::kDead &&
+                      !membership::is_dataless(*cluster_.named_in_topology(member.id));
   runtime_.env.log(is_bad ? LogLevel::kWarning : LogLevel::kInfo,
                    membership::to_sentence(cluster_.name_of(member.id), member.liveness));
 }

@@ -46,6 +46,8 @@ class GossipLink final : public membership::GossipEnv {
   Instant next_deadline() const;
   // Whether a member was found alive or dead since the last call.
   bool take_liveness_changed() { return std::exchange(liveness_changed_, false); }
+  // The same for any change of a member that gossip has told.
+  bool take_members_changed() { return std::exchange(members_changed_, false); }
   bool has_moved() const { return !moved_.empty(); }
   // The members that gossip has placed at another address since the last call.
   std::vector<NodeId> take_moved() { return std::exchange(moved_, {}); }
@@ -83,6 +85,7 @@ class GossipLink final : public membership::GossipEnv {
   std::map<NodeId, uint64_t> epochs_;           // of the members, as last heard
   std::vector<NodeId> moved_;
   bool liveness_changed_ = false;
+  bool members_changed_ = false;
   Instant greet_at_{};   // not before
   pb::Envelope packet_;  // reused
 };

@@ -22,9 +22,7 @@ std::string check_newcomer(const pb::TopologyMember& member) {
              address.to_string();
     }
   }
-  if (member.weight() < 1 || member.weight() > kWeightMax) {
-    return "a weight is between 1 and " + std::to_string(kWeightMax);
-  }
+  if (member.weight() > kWeightMax) return "a weight is at most " + std::to_string(kWeightMax);
   return check_rack(member.rack());
 }
 

@@ -54,11 +54,21 @@ std::string force_command(const ClusterState& cluster) {
 // as if it had come to join. One that keeps a damaged store of that member waits for an operator.
 bool is_place_vacant(const membership::Topology& topology, const pb::JoinRequest& join) {
   if (topology.find(join.member().name()) != nullptr) return false;
+  if (join.member().weight() == 0 && join.former_id() != 0) return true;
   const auto& removed = topology.body().removed();
   const auto last = std::ranges::find(removed.rbegin(), removed.rend(), join.member().name(),
                                       &pb::RemovedMember::name);
   return last != removed.rend() &&
          (last->is_dropped() || (last->by_force() && join.former_id() == 0));
+}
+
+// It was told to replace the member of its name, or does so unasked. Unasked, a daemon without data
+// takes no place with data.
+bool takes_over(const membership::Topology& topology, const pb::JoinRequest& join) {
+  const pb::TopologyMember* const holder = topology.find(join.member().name());
+  if (join.replace()) return !is_place_vacant(topology, join);
+  return join.may_replace() && holder != nullptr &&
+         (join.member().weight() > 0 || membership::is_dataless(*holder));
 }
 
 }  // namespace
@@ -124,7 +134,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
                   JoinRefused::WAIT);
   }
   // It has left or was removed; what its daemon had to repair is with others.
-  const bool replaces = message.join().replace() && !is_place_vacant(topology, message.join());
+  const bool replaces = takes_over(topology, message.join());
   if (replaces && topology.find(newcomer.name()) == nullptr) {
     const pb::TopologyMember* const renamed = find_renamed(topology.body(), newcomer.name());
     // A daemon that has lost its store asks to replace itself, without the option.
@@ -155,14 +165,19 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
 
   // A repair must not wait for that. And that member may just have moved, or died.
   if (const std::string taken = taken_client_address(cluster_, newcomer);
-      !taken.empty() && !message.join().replace())
+      !taken.empty() && !replaces && !message.join().replace())
     return refuse(to, newcomer, taken, JoinRefused::UNLESS_IT_PASSES);
 
   const pb::TopologyMember* const self = topology.find(cluster_.self);
+  if (membership::is_dataless(*self)) return refuse(to, newcomer, {}, JoinRefused::WAIT);
   if (!membership::is_voter(*self)) {
     return refuse(to, newcomer, runtime_.config.name + " has no vote yet", JoinRefused::WAIT);
   }
   if (!wait.empty()) return refuse(to, newcomer, wait, JoinRefused::WAIT);
+  if (newcomer.weight() == 0 && level_of(topology) < FeatureLevel::kMembers) {
+    return refuse(to, newcomer, "--weight 0 works once every member runs a version that has it",
+                  JoinRefused::WAIT);
+  }
   if (replaces && may_have_just_joined(newcomer.name())) {
     return refuse(to, newcomer, "it is not yet known whether '" + newcomer.name() + "' runs",
                   JoinRefused::WAIT);
@@ -320,7 +335,7 @@ void JoinDesk::add_others(pb::JoinRefused& message) const {
   for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     if (message.members_size() == kOthersMax) return;
     const NodeId id{member.id()};
-    if (id == cluster_.self || !cluster_.is_live(id)) continue;
+    if (id == cluster_.self || membership::is_dataless(member) || !cluster_.is_live(id)) continue;
     message.add_members(cluster_.address_of(id).to_bytes());
   }
 }

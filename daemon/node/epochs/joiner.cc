@@ -28,7 +28,7 @@ std::vector<std::string> given_in(const NodeConfig& config) {
 void Joiner::start(const std::string& stored) {
   std::string wrong = check_newcomer(self_as_member(runtime_, cluster_));
   std::ranges::remove_copy(runtime_.config.join, std::back_inserter(seeds_), runtime_.config.peer);
-  if (seeds_.empty() && runtime_.config.join_names.empty())
+  if (seeds_.empty() && runtime_.config.join_names.empty() && !may_found())
     wrong = "--join names only this daemon itself";
   if (!wrong.empty()) return runtime_.env.stop(ExitCode::kRefused, "cannot join: " + wrong);
   // The addresses that it knows may be those of another cluster by now.
@@ -59,7 +59,7 @@ void Joiner::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result
 void Joiner::ask() {
   if (!seeds_.empty()) {
     ask_next_seed();
-  } else if (turns_without_seeds_++ % kAsksPerLogLine == 0) {
+  } else if (!may_found() && turns_without_seeds_++ % kAsksPerLogLine == 0) {
     runtime_.env.log(LogLevel::kWarning,
                      "waits to join until a name in --join has the address of another daemon: " +
                          list_of(runtime_.config.join_names));
@@ -72,7 +72,7 @@ void Joiner::ask_next_seed() {
   const Address& seed = seeds_[asked_ % seeds_.size()];
   if (asked_ == 0) {
     runtime_.env.log(LogLevel::kInfo, "asks " + seed.to_string() + " to join its cluster");
-  } else if (asked_ % kAsksPerLogLine == 0) {
+  } else if (asked_ % kAsksPerLogLine == 0 && !may_found()) {
     const std::string unheard =
         ": no member has answered. --join must name their peer addresses, a majority of them must "
         "be up, and they must reach this daemon at " +
@@ -91,6 +91,7 @@ void Joiner::request(const Address& member) {
   pb::JoinRequest& join = *message.mutable_join();
   *join.mutable_member() = self_as_member(runtime_, cluster_);
   join.set_replace(runtime_.config.replace);
+  join.set_may_replace(runtime_.config.may_replace());
   join.set_cluster_id(cluster_id_);
   join.set_former_id(runtime_.config.former_id.value);
   if (runtime_.config.listens) join.set_listens(runtime_.config.listens.to_bytes());
@@ -117,7 +118,8 @@ void Joiner::on_refused(const pb::Envelope& message) {
   if (kind == JoinRefused::UNLESS_IT_PASSES && !refused_since_) refused_since_ = runtime_.now.at;
   // One that has lost its data has nothing better to do than to ask on. But a damaged copy of a
   // member that runs would take its place at its next restart.
-  const bool is_patient = !runtime_.config.repairs.empty() && !refusal.is_name_in_use();
+  const bool is_patient = (!runtime_.config.repairs.empty() || runtime_.config.may_replace()) &&
+                          !refusal.is_name_in_use();
   if (is_patient && refused_since_) refused_since_ = runtime_.now.at;
   const bool passes = refused_since_ && runtime_.now.at - *refused_since_ < kRefusedMax;
   if (kind != JoinRefused::WAIT && !passes) {
@@ -125,6 +127,7 @@ void Joiner::on_refused(const pb::Envelope& message) {
     runtime_.env.stop(ExitCode::kRefused, "the cluster refused this daemon: " + reason);
     return;
   }
+  if (may_found()) learn(Address::from_bytes(message.sender()));  // it may be no seed
   for (const std::string& member : refusal.members()) learn(Address::from_bytes(member));
   // Its first answer only shows that it reaches this daemon.
   if (std::exchange(cluster_id_, refusal.cluster_id()) != refusal.cluster_id()) {
@@ -148,8 +151,8 @@ void Joiner::on_gossip(const pb::Envelope& message) {
   const bool is_former = config.former_cluster != 0 && std::ranges::count(config.left, sender) == 0;
   // With an empty disk it cannot tell its cluster from a clone, except by the addresses it was
   // given.
-  const bool is_given =
-      config.former_cluster == 0 && config.replace && std::ranges::count(config.join, sender) > 0;
+  const bool is_given = config.former_cluster == 0 && (config.replace || config.may_replace()) &&
+                        std::ranges::count(config.join, sender) > 0;
   if ((is_former || is_given) && callers_.size() < kSeedsMax) callers_[sender] = runtime_.now.at;
   const bool has_moved = is_former && cluster_id_ == 0 && asked_ > seeds_.size();
   if (has_moved || message.gossip().ping().target() == cluster_.self.value) learn(sender);

@@ -1,8 +1,10 @@
 #include "daemon/node/epochs/next_epoch.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "daemon/node/epochs/table_change.h"
 #include "daemon/node/health/availability.h"
@@ -70,7 +72,29 @@ void withhold_vote(const ClusterView& view, pb::TopologyBody& body) {
   }
 }
 
+void note_addresses(const EpochChange& change, pb::TopologyBody& body) {
+  for (pb::TopologyMember& member : *body.mutable_members()) {
+    const auto moved = change.moved.find({member.id()});
+    if (moved == change.moved.end()) continue;
+    member.set_peer(moved->second.peer.to_bytes());
+    member.set_client(moved->second.client.to_bytes());
+  }
+}
+
+// Members without data are in no table, so they come and go while a transition runs on.
+std::optional<pb::TopologyBody> change_only_dataless(const ClusterView& view,
+                                                     const EpochChange& change) {
+  if (change.steps.force || change.steps.rebalance || change.steps.replication) return std::nullopt;
+  pb::TopologyBody body = view.topology().next_body();
+  if (!apply_change(view.topology(), change, body).empty() ||
+      !differ_only_in_dataless(view.topology().body(), body))
+    return std::nullopt;
+  note_addresses(change, body);
+  return body;
+}
+
 SealedTopology change_members(const ClusterView& view, const EpochChange& change) {
+  if (const auto body = change_only_dataless(view, change)) return seal(*body);
   if (view.transition_id() != 0 && !may_interrupt(change)) return std::unexpected(kBusyWords);
   if (is_force_needless(view, change.steps)) {
     return std::unexpected(
@@ -80,12 +104,7 @@ SealedTopology change_members(const ClusterView& view, const EpochChange& change
   pb::TopologyBody body = view.topology().next_body();
   body.clear_transition();
   promote_owners(view, body);
-  for (pb::TopologyMember& member : *body.mutable_members()) {
-    const auto moved = change.moved.find({member.id()});
-    if (moved == change.moved.end()) continue;
-    member.set_peer(moved->second.peer.to_bytes());
-    member.set_client(moved->second.client.to_bytes());
-  }
+  note_addresses(change, body);
   if (std::string wrong = apply_change(view.topology(), change, body); !wrong.empty()) {
     return std::unexpected(std::move(wrong));
   }
@@ -166,7 +185,7 @@ SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
   for (pb::TopologyMember& member : *body.mutable_members()) {
     const bool owns = owned.contains(NodeId{member.id()});
     if (owns) member.clear_out();
-    if (member.role() == pb::ACTIVE) continue;
+    if (member.role() == pb::ACTIVE || membership::is_dataless(member)) continue;
     const bool stays_out = member.out() && member.role() == pb::JOINING;
     if (!owns && !stays_out) gone.push_back({member.id()});
     if (member.role() == pb::JOINING) member.set_role(pb::ACTIVE);
@@ -174,7 +193,7 @@ SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
   for (const NodeId id : gone) erase_member(body, id);
   rename_doubles(body, down);  // while the roles tell who came later
   for (pb::TopologyMember& member : *body.mutable_members()) {
-    member.set_role(pb::ACTIVE);
+    if (!membership::is_dataless(member)) member.set_role(pb::ACTIVE);
     member.clear_has_no_vote();
   }
   for (const pb::Transition::Attributes& before : view.transition().before()) {
@@ -220,11 +239,26 @@ bool is_force_needless(const ClusterView& view, const ChangeSteps& steps) {
          availability_of(view, stays).unavailable == 0;
 }
 
+bool differ_only_in_dataless(const pb::TopologyBody& one, const pb::TopologyBody& other) {
+  const auto members = [](const pb::TopologyBody& body, bool is_dataless) {
+    std::vector<std::string> encoded;
+    for (pb::TopologyMember member : body.members()) {
+      member.clear_peer();
+      member.clear_client();
+      if (membership::is_dataless(member) == is_dataless)
+        encoded.push_back(member.SerializeAsString());
+    }
+    return encoded;
+  };
+  return members(one, true) != members(other, true) &&
+         members(one, false) == members(other, false) && one.ring() == other.ring();
+}
+
 bool may_interrupt(const EpochChange& change) {
   return change.steps.empty() || !change.steps.removes.empty();
 }
 
-SealedTopology first_epoch(const NewCluster& cluster) {
+pb::TopologyBody first_body(const NewCluster& cluster) {
   pb::TopologyBody body;
   body.set_cluster_id(cluster.cluster_id);
   body.set_epoch(1);
@@ -238,10 +272,18 @@ SealedTopology first_epoch(const NewCluster& cluster) {
   parameters.set_request_timeout_ms_max(kRequestTimeoutMsMax);
   if (cluster.feature_level >= FeatureLevel::kSelfHealing)
     parameters.set_out_after_ms(cluster.out_after_ms);
-  pb::TopologyMember& member = *body.add_members();
-  member = cluster.founder;
-  member.set_role(pb::ACTIVE);
+  for (const pb::TopologyMember& founder : cluster.founders) {
+    pb::TopologyMember& member = *body.add_members();
+    member = founder;
+    member.set_role(pb::ACTIVE);
+  }
+  std::ranges::sort(*body.mutable_members(), {}, &pb::TopologyMember::id);
+  return body;
+}
 
+SealedTopology first_epoch(pb::TopologyBody body) {
+  // The claim policy relies on what sealing checks.
+  if (auto sealed = membership::Topology::seal(body); !sealed) return sealed;
   const auto ring = claim(nullptr, body);
   if (!ring) return std::unexpected(ring.error());
   body.set_ring(ring->encode());
@@ -274,6 +316,7 @@ uint64_t plan_digest(const ClusterView& view) {
   parameters.clear_hold_until_ms();
   std::string bytes = parameters.SerializeAsString();
   for (const pb::TopologyMember& member : body.members()) {
+    if (membership::is_dataless(member)) continue;
     const std::string encoded = member.SerializeAsString();
     bytes += std::to_string(encoded.size()) + ":" + encoded;
   }
@@ -290,7 +333,7 @@ std::expected<placement::RingSnapshot, std::string> claim(const placement::RingS
                                                           const pb::TopologyBody& body) {
   std::vector<placement::RingMember> members;
   for (const pb::TopologyMember& member : body.members()) {
-    if (member.role() == pb::LEAVING) continue;
+    if (member.role() == pb::LEAVING || membership::is_dataless(member)) continue;
     members.push_back({member.name(), membership::share_of(member), member.rack()});
   }
   placement::ClaimParameters parameters;

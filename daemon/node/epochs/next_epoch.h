@@ -10,6 +10,7 @@
 #include <expected>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "daemon/node/base/cluster_view.h"
 #include "daemon/node/epochs/epoch_change.h"
@@ -23,7 +24,7 @@ constexpr uint32_t kRequestTimeoutMsMax = 5000;  // of a new cluster
 struct NewCluster {
   uint64_t cluster_id = 0;
   uint64_t hash_seed = 0;
-  pb::TopologyMember founder;
+  std::vector<pb::TopologyMember> founders;
   uint32_t replication = 3;
   uint32_t partitions = 4096;
   std::string policy;
@@ -36,8 +37,13 @@ using SealedTopology = std::expected<std::shared_ptr<const membership::Topology>
 inline constexpr const char* kBusyWords =
     "data is being moved to its new owners (torc migration shows it, torc abort ends it)";
 
-// Epoch 1: the founder is the only member and owns everything.
-SealedTopology first_epoch(const NewCluster& cluster);
+// Epoch 1 without its ring; the founders are its members and voters.
+pb::TopologyBody first_body(const NewCluster& cluster);
+// The same with its ring.
+SealedTopology first_epoch(pb::TopologyBody body);
+
+// Members without data have come or gone; the ring and the others are the same, but for addresses.
+bool differ_only_in_dataless(const pb::TopologyBody& one, const pb::TopologyBody& other);
 
 // Whether the change is made while data moves; the move is then planned anew. Joins, replacements,
 // removals and the autopilot do not wait, since the move may be waiting for them.

@@ -63,7 +63,8 @@ void SeedCaller::on_join(const pb::JoinRequest& join) {
   // Its directory may be a copy from before an earlier repair.
   const bool is_heir =
       former ? topology.find(former) != nullptr || topology.find_removed(former) != nullptr
-             : join.replace() && topology.find(join.member().name()) != nullptr;
+             : (join.replace() || join.may_replace()) &&
+                   topology.find(join.member().name()) != nullptr;
   // Callers that are not missed here may be clones.
   if (!is_heir || is_whole()) return;
   // It would give up before the next call.

@@ -22,7 +22,8 @@ RingSnapshot table_of(const pb::TopologyBody& body, uint32_t partitions, uint32_
                       const std::function<Row(uint32_t)>& row_of) {
   std::map<std::string, NodeId> members;
   for (const pb::TopologyMember& member : body.members()) {
-    if (member.role() != pb::JOINING) members.emplace(member.name(), NodeId{member.id()});
+    if (member.role() != pb::JOINING && !membership::is_dataless(member))
+      members.emplace(member.name(), NodeId{member.id()});
   }
   std::vector<std::string> names;
   std::map<NodeId, MemberIndex> indexes;

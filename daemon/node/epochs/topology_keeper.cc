@@ -76,7 +76,11 @@ void TopologyKeeper::warn_of_ignored_settings() const {
                                              ". To apply it: torc " + command + " " +
                                              shell_word(self.name()) + " " + given);
   };
-  if (config.is_weight_given)
+  if (config.is_weight_given && membership::is_dataless(self) && config.weight != 0) {
+    runtime_.env.log(LogLevel::kWarning,
+                     "the setting weight counts only when a daemon joins, and " + self.name() +
+                         " has joined without data");
+  } else if (config.is_weight_given)
     warn("weight", "reweight", std::to_string(config.weight), std::to_string(self.weight()));
   if (config.is_rack_given) warn("rack", "rack", shell_word(config.rack), shell_word(self.rack()));
 }
@@ -104,7 +108,9 @@ bool TopologyKeeper::is_old_copy(const Topology& topology) const {
 
 void TopologyKeeper::dismiss(const Topology& topology) {
   const pb::RemovedMember* const removed = topology.find_removed(cluster_.self);
-  if (runtime_.config.self_repair && removed != nullptr && removed->is_dropped()) {
+  // The topology forgets those first that were dropped.
+  const bool is_dropped = removed != nullptr ? removed->is_dropped() : runtime_.config.weight == 0;
+  if (runtime_.config.self_repair && is_dropped) {
     return runtime_.env.stop(ExitCode::kReplaced,
                              "this daemon was dropped, since it was down before it had any data");
   }
@@ -214,8 +220,9 @@ void TopologyKeeper::store_next() {
     // The record is authoritative; a claim policy that disagrees with itself must not go unseen.
     // Later epochs of a transition and its end have the table it began with.
     const auto ring = claim(&before->ring(), topology->body());
-    const bool is_claimed =
-        before->transition_id() == 0 && !changes_only_settings(*before, *topology);
+    const bool is_claimed = before->transition_id() == 0 &&
+                            !changes_only_settings(*before, *topology) &&
+                            !differ_only_in_dataless(before->topology().body(), topology->body());
     if (is_claimed && (!ring || ring->placement_digest() != (*view)->ring().placement_digest())) {
       // Never cleared: an operator must look at it.
       runtime_.conditions.raise(Symptom::kRingDiffers,

@@ -43,6 +43,7 @@ void FlapWatch::show_members() {
   health_.flapping.clear();
   std::vector<std::string> names;
   for (const pb::TopologyMember& named : cluster_.view->topology().body().members()) {
+    if (membership::is_dataless(named)) continue;
     const NodeId id{named.id()};
     bool flaps = id == cluster_.self && keeps_restarting_;
     const membership::MemberInfo* const heard = cluster_.heard_of(id);

@@ -16,7 +16,8 @@ void StreamWatch::on_gossip(const pb::Envelope& message) {
 }
 
 size_t StreamWatch::limit_of(NodeId member) const {
-  if (member == cluster_.self || cluster_.named_in_topology(member) == nullptr) return 0;
+  const pb::TopologyMember* const named = cluster_.named_in_topology(member);
+  if (member == cluster_.self || named == nullptr || membership::is_dataless(*named)) return 0;
   if (!cluster_.is_live(member)) return 0;
   const auto said = answers_probes_.find(member);
   if (said != answers_probes_.end()) return said->second ? kUnansweredMax : 0;

@@ -84,7 +84,9 @@ void DiskDoubt::on_view_changed() {
 
 bool DiskDoubt::has_its_data() const {
   const pb::TopologyMember* const self = cluster_.named_in_topology(cluster_.self);
-  if (self == nullptr || self->role() != pb::ACTIVE || self->out() || !is_sound()) return false;
+  if (self == nullptr || !is_sound()) return false;
+  if (membership::is_dataless(*self)) return true;
+  if (self->role() != pb::ACTIVE || self->out()) return false;
   const ClusterView& view = *cluster_.view;
   for (uint32_t p = 0; p < view.partitions() && view.transition_id() != 0; ++p) {
     if (view.is_new_owner(p, cluster_.self)) return false;

@@ -65,7 +65,8 @@ pb::Place place_of_self(const Runtime& runtime, const ClusterState& cluster,
   const bool has_others = has_spare_copies(*cluster.view, cluster.self);
   for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (id == cluster.self || place.others_size() == kOthersMax) continue;
+    if (id == cluster.self || membership::is_dataless(member) || place.others_size() == kOthersMax)
+      continue;
     if (has_others) place.add_others(cluster.address_of(id).to_bytes());
     const membership::MemberInfo* const heard = cluster.heard_of(id);
     if (heard != nullptr && heard->incarnation > 0) {

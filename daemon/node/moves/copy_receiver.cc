@@ -406,7 +406,7 @@ size_t CopyReceiver::quorum_of(const Move& move) const {
   if (!runtime_.keeps(Rule::kMergeSources)) return 1;
   const auto staying = std::ranges::count_if(move.from, [this](NodeId owner) {
     const pb::TopologyMember& member = *cluster_.named_in_topology(owner);
-    return (member.role() != pb::LEAVING && !membership::is_out(member)) || may_live(owner);
+    return membership::takes_data(member) || may_live(owner);
   });
   // The replication may have been lowered since force was used, and a shrink drops copies for good.
   const bool shrinks = move.to.size() < move.from.size();

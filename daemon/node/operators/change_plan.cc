@@ -26,15 +26,11 @@ using placement::RingSnapshot;
 std::vector<RingMember> ring_members(const pb::TopologyBody& body) {
   std::vector<RingMember> members;
   for (const pb::TopologyMember& member : body.members()) {
-    if (member.role() == pb::LEAVING) continue;
+    if (member.role() == pb::LEAVING || membership::is_dataless(member)) continue;
     members.push_back({member.name(), membership::share_of(member), member.rack()});
   }
   std::ranges::sort(members, {}, &RingMember::name);
   return members;
-}
-
-bool takes_part(const pb::TopologyMember& member) {
-  return member.role() != pb::LEAVING && !membership::is_out(member);
 }
 
 // REQUIRES: the ring's members are the body's.
@@ -44,7 +40,7 @@ ChangePlan::Shape shape_of(const pb::TopologyBody& body, const RingSnapshot& rin
   ChangePlan::Shape shape;
   shape.replication = ring.replication();
   shape.shortfall = ring.shortfall();
-  size_t fewest = std::ranges::count_if(body.members(), takes_part);
+  size_t fewest = std::ranges::count_if(body.members(), membership::takes_data);
   for (uint32_t partition = 0; partition < ring.partitions(); ++partition)
     fewest = std::min(fewest, ring.owners(partition).size());
   shape.failures_survived = static_cast<uint32_t>((std::max<size_t>(fewest, 1) - 1) / 2);
@@ -261,8 +257,9 @@ std::expected<ChangePlan, std::string> plan_change(const ClusterView& view,
   if (change.steps.force) {
     plan.warning = force_warning(view, change.steps);
   } else if (plan.after.shortfall > plan.before.shortfall) {
-    const auto members = std::ranges::count_if((*topology)->body().members(), takes_part);
-    plan.warning = std::to_string(plan.after.shortfall) + " copies have no place: there are " +
+    const auto members =
+        std::ranges::count_if((*topology)->body().members(), membership::takes_data);
+    plan.warning = std::to_string(plan.after.shortfall) + " copies would be missing: there are " +
                    std::to_string(members) + " members for " +
                    std::to_string(plan.after.replication) + " copies of each partition";
   }

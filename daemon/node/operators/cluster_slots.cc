@@ -27,6 +27,7 @@ std::string shard_id(NodeId member) {
 std::vector<Shard> shards_of(const Runtime& runtime, const ClusterState& cluster) {
   std::vector<Shard> shards;
   for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
+    if (membership::is_dataless(member)) continue;  // clients would plan anew at each one that goes
     const NodeId id{member.id()};
     const Address client = cluster.client_address_of(id);
     // A broken stream tells of a death seconds before gossip does.

@@ -20,6 +20,21 @@ OwnersReply owners_reply(const ClusterState& cluster, std::string_view key) {
   return reply;
 }
 
+const char* state_of(const pb::TopologyMember& member) {
+  switch (member.role()) {
+    case pb::JOINING:
+      return "joining";
+    case pb::ACTIVE:
+      return member.out() ? "out" : "active";
+    case pb::LEAVING:
+      return "leaving";
+    case pb::DATALESS:
+      return "dataless";
+    default:
+      return "removed";
+  }
+}
+
 std::string client_text(const ClusterState& cluster, NodeId id) {
   const Address client = cluster.client_address_of(id);
   return client ? client.to_string() : "";

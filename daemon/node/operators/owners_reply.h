@@ -13,6 +13,8 @@ namespace torc::node {
 // REQUIRES: the view is set.
 OwnersReply owners_reply(const ClusterState& cluster, std::string_view key);
 
+// "joining", "active", "out", "leaving" or "dataless".
+const char* state_of(const pb::TopologyMember& member);
 // Where clients reach the member, as HOST:PORT; empty while that is unknown after a move.
 std::string client_text(const ClusterState& cluster, NodeId id);
 // The host name that the member advertises to clients; empty if it has none.

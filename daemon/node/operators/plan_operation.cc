@@ -77,7 +77,8 @@ std::string clock_objection(const ClusterState& cluster, const TimeState& time,
            "synchronize all of them first";
   }
   for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
-    if (membership::is_out(member) || std::ranges::count(steps.leaves, member.name()) > 0) continue;
+    if (membership::is_out(member) || membership::is_dataless(member)) continue;
+    if (std::ranges::count(steps.leaves, member.name()) > 0) continue;
     if (std::ranges::count(steps.removes, member.name()) > 0) continue;
     ++staying;
     const auto reply = replies.find({member.id()});

@@ -34,8 +34,7 @@ std::string recovery_advice(const ClusterView& view, const std::set<NodeId>& dow
   for (const NodeId id : down) {
     const pb::TopologyMember& member = *view.topology().find(id);
     names.push_back(member.name());
-    if (member.role() != pb::LEAVING && !membership::is_out(member))
-      staying.push_back(member.name());
+    if (membership::takes_data(member)) staying.push_back(member.name());
     has_newcomer |= member.role() == pb::JOINING;
   }
   for (std::vector<std::string>* const list : {&names, &staying}) {

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/node/base/text.h"
+#include "daemon/node/operators/owners_reply.h"
 
 namespace torc::node {
 namespace {
@@ -29,7 +30,7 @@ std::string owners_json(const RingSnapshot& ring) {
 
 }  // namespace
 
-std::string RingJson::text() {
+std::string RingJson::text(bool shows_seed) {
   const ClusterView& view = *cluster_.view;
   const pb::TopologyBody& body = view.topology().body();
   const RingSnapshot& ring = view.ring();
@@ -50,9 +51,12 @@ std::string RingJson::text() {
         {"liveness", membership::to_string(cluster_.liveness_of(id))},
         {"weight", membership::is_out(*member) ? 0 : member->weight()},
         {"rack", member->rack()},
+        {"client", client_text(cluster_, id)},
+        {"client_host", client_host_of(runtime_, cluster_, id)},
+        {"peer", cluster_.address_of(id).to_string()},
     });
   }
-  const ordered_json head = {
+  ordered_json head = {
       {"cluster_id", hex(body.cluster_id())}, {"epoch", view.epoch()},
       {"digest", hex(view.digest())},         {"me", cluster_.name_of(cluster_.self)},
       {"policy", body.parameters().policy()}, {"partitions", ring.partitions()},
@@ -60,6 +64,8 @@ std::string RingJson::text() {
       {"moving", view.unsettled_count()},  // partitions that have yet to get these owners
       {"table_digest", table_digest_},        {"members", std::move(members)},
   };
+  head["hash"] = "xxh3-64";
+  if (shows_seed) head["hash_seed"] = hex(body.parameters().hash_seed());
   std::string text = head.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
   text.pop_back();
   text.reserve(text.size() + owners_.size() + 16);

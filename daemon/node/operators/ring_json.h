@@ -9,18 +9,21 @@
 #include <string>
 
 #include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/runtime.h"
 
 namespace torc::node {
 
 class RingJson {
  public:
-  explicit RingJson(const ClusterState& cluster) : cluster_(cluster) {}
+  RingJson(const Runtime& runtime, const ClusterState& cluster)
+      : runtime_(runtime), cluster_(cluster) {}
 
   // About 12 bytes per partition with three owners: 0.8 MB for 65536 partitions. REQUIRES: the view
   // is set.
-  std::string text();
+  std::string text(bool shows_seed = false);
 
  private:
+  const Runtime& runtime_;
   const ClusterState& cluster_;
   std::optional<uint64_t> made_for_{};  // the digest of the topology that the rest is of
   std::string table_digest_;

@@ -26,19 +26,6 @@ constexpr const char* kStrayService =
     "this daemon lacks the keys of another cluster that it has met, and may have taken writes of "
     "its own";
 
-const char* state_of(const pb::TopologyMember& member) {
-  switch (member.role()) {
-    case pb::JOINING:
-      return "joining";
-    case pb::ACTIVE:
-      return member.out() ? "out" : "active";
-    case pb::LEAVING:
-      return "leaving";
-    default:
-      return "removed";
-  }
-}
-
 int64_t seconds_since(const Runtime& runtime, Instant then) {
   return std::chrono::duration_cast<std::chrono::seconds>(runtime.now.at - then).count();
 }
@@ -184,6 +171,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
         {"peer", cluster.address_of(id).to_string()},
         {"weight", member.weight()},
         {"rack", member.rack()},
+        {"tags", cluster.tags_of(id)},
         {"partitions", owned.contains(id) ? owned.at(id) : 0},
         {"keys", answered ? ordered_json(reply->second.keys()) : ordered_json()},
         {"bytes", answered ? ordered_json(reply->second.bytes()) : ordered_json()},
@@ -200,7 +188,8 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
     // A leaver that is down holds up no epoch, but may be why its data does not move.
     const bool is_down = liveness != membership::Liveness::kAlive;
     if (!view.counts(id)) {
-      if (!is_down) unsettled_because.push_back(member.name() + " is yet to take its share back");
+      if (!is_down && membership::is_out(member))
+        unsettled_because.push_back(member.name() + " is yet to take its share back");
     } else if (member.role() != pb::LEAVING || (is_down && view.transition_id() != 0)) {
       const std::string why = unsettled(cluster, member, answered ? &reply->second : nullptr);
       if (!why.empty()) unsettled_because.push_back(why);
@@ -222,7 +211,9 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
   const bool has_doubts =
       (cluster.gossip != nullptr && cluster.gossip->local_health() > 0) ||
       std::ranges::any_of(body.members(), [&](const auto& one) { return is_suspect({one.id()}); });
-  const bool are_few = 2 * replies.size() <= view.counted_members() && has_doubts;
+  const auto answers =
+      std::ranges::count_if(replies, [&](const auto& reply) { return view.counts(reply.first); });
+  const bool are_few = std::cmp_less_equal(2 * answers, view.counted_members()) && has_doubts;
   const auto runs = [&](NodeId id) {
     if (health.without_streams.contains(id)) return replies.contains(id);
     return id != cluster.self && (is_suspect(id) || are_few) ? replies.contains(id)
@@ -253,7 +244,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
   for (const pb::TopologyMember& member : body.members()) {
     // Who has not answered may have something to compare.
     const NodeId id{member.id()};
-    to_compare += !replies.contains(id) && cluster.is_live(id);
+    to_compare += !replies.contains(id) && cluster.is_live(id) && !membership::is_dataless(member);
   }
   for (const auto& [id, reply] : replies) {
     hints += reply.hints();

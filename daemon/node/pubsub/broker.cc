@@ -119,6 +119,13 @@ int64_t Broker::publish(const std::shared_ptr<const pb::Publication>& publicatio
   return receivers;
 }
 
+void Broker::announce(std::string_view channel, std::string payload) {
+  const auto publication = std::make_shared<pb::Publication>();
+  publication->set_channel(std::string(channel));
+  publication->set_payload(std::move(payload));
+  deliver(publication);
+}
+
 int64_t Broker::deliver(const std::shared_ptr<const pb::Publication>& publication) {
   int64_t receivers = 0;
   interests_.own().match(*publication, [&](const std::string& topic, uint32_t) {

@@ -28,6 +28,8 @@ class Broker {
   void on_topics(RequestId id, const TopicsRequest& request) const;
   // Returns the number of receivers, as far as it is known here.
   int64_t publish(const std::shared_ptr<const pb::Publication>& publication);
+  // To the subscribers at this daemon alone.
+  void announce(std::string_view channel, std::string payload);
 
   void on_message(pb::Envelope& message);
   void on_view_changed() { interests_.on_view_changed(); }

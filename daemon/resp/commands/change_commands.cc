@@ -7,6 +7,7 @@
 #include "daemon/input/quantity.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
+#include "membership/tags.h"
 
 namespace torc::resp::handlers {
 namespace {
@@ -37,6 +38,21 @@ void abort_change(const Arguments&, Connection&, Action& action) {
 
 void accept_loss(const Arguments& arguments, Connection&, Action& action) {
   request_document(node::AcceptLossRequest{std::string(arguments[1])}, action);
+}
+
+void tag(const Arguments& arguments, Connection&, Action& action) {
+  node::TagRequest request{.member = std::string(arguments[1]), .changes = {}};
+  for (size_t i = 2; i < arguments.size(); ++i) {
+    if (arguments[i].contains('\n')) return answer_error("ERR a tag has no line breaks", action);
+    // Room to remove all tags, and to set new ones.
+    if (request.changes.size() + arguments[i].size() > 2 * membership::kTagsBytesMax) {
+      return answer_error("ERR the tags of a member have at most " +
+                              std::to_string(membership::kTagsBytesMax) + " bytes together",
+                          action);
+    }
+    request.changes.append(arguments[i]).push_back('\n');
+  }
+  resp::request(std::move(request), Rendering::kOk, action);
 }
 
 // [RATE bytes/s] [PAUSE | RESUME]

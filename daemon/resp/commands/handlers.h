@@ -105,6 +105,7 @@ TORC_HANDLER(plan_change);
 TORC_HANDLER(commit_plan);
 TORC_HANDLER(abort_change);
 TORC_HANDLER(accept_loss);
+TORC_HANDLER(tag);
 TORC_HANDLER(migration);
 TORC_HANDLER(autopilot);
 TORC_HANDLER(repair);

@@ -99,10 +99,10 @@ void owners(const Arguments& arguments, Connection&, Action& action) {
   action.request = node::OwnersRequest{std::string(arguments[1])};
 }
 
-void ring(const Arguments&, Connection&, Action& action) {
+void ring(const Arguments&, Connection& connection, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = Rendering::kDocument;
-  action.request = node::RingRequest{};
+  action.request = node::RingRequest{connection.user == nullptr || connection.user->is_admin};
 }
 
 void status(const Arguments&, Connection&, Action& action) {

@@ -29,6 +29,10 @@ void MetricFamilies::add(const node::Latency& latency, const char* label, std::s
   }
 }
 
+void MetricFamilies::label(const char* label, std::string_view text) {
+  families_.back().metric.back().label.push_back({label, std::string(text)});
+}
+
 std::vector<prometheus::MetricFamily> MetricFamilies::take() {
   std::erase_if(families_, [](const auto& family) { return family.metric.empty(); });
   return std::exchange(families_, {});

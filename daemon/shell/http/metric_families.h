@@ -38,6 +38,8 @@ class MetricFamilies {
     families_.push_back({name, help, type, {}});
   }
   void add(double value, const char* label = nullptr, std::string_view text = {});
+  // Gives the sample that was added last one more label.
+  void label(const char* label, std::string_view text);
   void add(const node::Latency& latency, const char* label = nullptr, std::string_view text = {});
 
   std::vector<prometheus::MetricFamily> take();

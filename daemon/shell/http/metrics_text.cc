@@ -123,6 +123,14 @@ void add_members(const MetricsSnapshot& snapshot, MetricFamilies& families) {
     if (member.round_trip_us == 0) continue;
     families.add(static_cast<double>(member.round_trip_us) / 1e6, "member", member.name);
   }
+  families.begin(Type::Gauge, "torc_member_tag", "1 for each tag of the member.");
+  for (const auto& member : members) {
+    for (const auto& [key, value] : member.tags) {
+      families.add(1, "member", member.name);
+      families.label("key", key);
+      families.label("value", value);
+    }
+  }
 }
 
 void add_peers(const MetricsSnapshot& snapshot, MetricFamilies& families) {

@@ -27,6 +27,7 @@ std::vector<SeedNames::Change> SeedNames::take_changes() {
     auto& lookup = lookups_[i];
     if (!lookup.valid() || lookup.wait_for(Duration(0)) != std::future_status::ready) continue;
     const std::vector<Address> found = lookup.get();
+    if (!found.empty()) present_[i] = found;
     std::vector<Address>& known = names_[i].addresses;
     const auto is_lost = [&](const Address& one) { return std::ranges::count(found, one) == 0; };
     for (const Address& present : found) {

@@ -29,16 +29,21 @@ class SeedNames {
   };
 
   explicit SeedNames(std::vector<SeedName> names)
-      : names_(std::move(names)), lookups_(names_.size()) {}
+      : names_(std::move(names)), lookups_(names_.size()) {
+    for (const SeedName& name : names_) present_.push_back(name.addresses);
+  }
 
   // Once in kInterval, begins to look up all names whose last lookup has ended.
   void look_up(Instant now);
   // What the lookups that have ended have found. A name that fails keeps its addresses.
   std::vector<Change> take_changes();
+  // By name: what the last lookup that found anything has found.
+  const std::vector<std::vector<Address>>& present() const { return present_; }
 
  private:
   std::vector<SeedName> names_;
   std::vector<std::future<std::vector<Address>>> lookups_;  // by name; not valid: none runs
+  std::vector<std::vector<Address>> present_;
   Instant next_at_{};
 };
 

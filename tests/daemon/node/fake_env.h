@@ -90,11 +90,11 @@ inline std::shared_ptr<const ClusterView> founded(uint64_t cluster_id = 77,
   NewCluster cluster;
   cluster.cluster_id = cluster_id;
   cluster.hash_seed = 5;
-  cluster.founder = member(1);
+  cluster.founders = {member(1)};
   cluster.replication = replication;
   cluster.partitions = partitions;
   cluster.policy = "token-ring";
-  return view_of(first_epoch(cluster));
+  return view_of(first_epoch(first_body(cluster)));
 }
 
 inline PartitionSet all_partitions(const ClusterView& view) {

@@ -23,10 +23,10 @@ TEST_CASE("next epoch: parameters that make no cluster are refused in words") {
   const auto refused = [](auto spoil) {
     NewCluster cluster;
     cluster.cluster_id = 77;
-    cluster.founder = member(1);
+    cluster.founders = {member(1)};
     cluster.policy = "token-ring";
     spoil(cluster);
-    const auto topology = first_epoch(cluster);
+    const auto topology = first_epoch(first_body(cluster));
     return !topology && !topology.error().empty();
   };
   CHECK(!refused([](NewCluster&) {}));

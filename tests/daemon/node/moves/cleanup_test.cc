@@ -15,11 +15,11 @@ struct CleanupBench : MovesBench {
   static std::shared_ptr<const ClusterView> halved() {
     NewCluster cluster;
     cluster.cluster_id = 77;
-    cluster.founder = member(1);
+    cluster.founders = {member(1)};
     cluster.replication = 1;
     cluster.partitions = 512;
     cluster.policy = "token-ring";
-    return joined(*view_of(first_epoch(cluster)), {2});
+    return joined(*view_of(first_epoch(first_body(cluster))), {2});
   }
   void adopt(std::shared_ptr<const ClusterView> view) {
     context.cluster.view = std::move(view);
