@@ -33,7 +33,7 @@ struct Experiment {
   Figures (*run)(const ExperimentOptions& options);
 };
 
-// In the order of the table in docs/MEMBERSHIP.md.
+// In the order in which they are printed.
 std::span<const Experiment> experiments();
 // Null when there is none of this name.
 const Experiment* find_experiment(std::string_view name);

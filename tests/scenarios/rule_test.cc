@@ -1,5 +1,5 @@
-// Stories of what goes wrong without one of the rules of moving data (docs/TRANSITIONS.md), and
-// does not with it.
+// Stories of what goes wrong without one of the rules of moving data (daemon/node/moves/README.md),
+// and does not with it.
 #include <doctest/doctest.h>
 
 #include <string>

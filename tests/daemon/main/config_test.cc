@@ -165,7 +165,10 @@ TEST_CASE("config: a bad value is told with its flag, in one line, and exits wit
       {{"--data-dir", "d", "--nonsense"}, "--nonsense"},
       {{"--data-dir", "d", "stray"}, "stray"},
       {{"--data-dir"}, "--data-dir"},
-      {{"--data-dir", "d", "--weight", "0"}, "--weight 0: expected a number 1..1000000"},
+      {{"--data-dir", "d", "--weight", "0", "--bootstrap"}, "--weight 0: a member without data"},
+      {{"--data-dir", "d", "--bootstrap-expect", "3"}, "--bootstrap-expect 3: needs --join"},
+      {{"--data-dir", "d", "--bootstrap-expect", "0"}, "--bootstrap-expect 0: expected a number"},
+      {{"--data-dir", "d", "--tag", "role"}, "--tag role: a tag is KEY=VALUE"},
       {{"--data-dir", "d", "--weight", "-1"}, "--weight"},
       {{"--data-dir", "d", "--weight", "1000001"}, "--weight 1000001"},
       {{"--data-dir", "d", "--weight", "1x"}, "--weight 1x"},
@@ -332,7 +335,7 @@ TEST_CASE("config: a mistake in the file names the file and the key") {
                         {"name = 5", "name: expected a string"},
                         {"bootstrap = 'maybe'", "bootstrap: expected true or false"},
                         {"join = [1]", "join: expected a string or a list"},
-                        {"weight = 0", "weight 0: expected a number"},
+                        {"weight = -1", "weight -1: expected a number"},
                         {"[client]\nport = 1", "client: expected a string"},
                         {"weight = ", "line 1"}}) {
     const TomlFile file(row.text);
@@ -452,7 +455,7 @@ TEST_CASE("config: a store under a literal path stays in use, and starts with an
 }
 
 TEST_CASE("config: every wrong setting is found, each once") {
-  const auto checked = check_file("data-dir = 'd'\ncolour = 1\nweight = 0\nmemory = '${NONE}'");
+  const auto checked = check_file("data-dir = 'd'\ncolour = 1\nweight = -1\nmemory = '${NONE}'");
   CHECK(checked.findings.errors.size() == 3);
 }
 
@@ -474,6 +477,15 @@ TEST_CASE("config: a flag wins over a variable, and that over the file, unless i
   CHECK(config.logs_json);
   CHECK(config.join.size() == 2);
   CHECK(check_flags({"--config", "/dev/null"}, variables).value().config.weight == 1);
+}
+
+TEST_CASE("config: tags come from repeated flags, a variable, a list or a table") {
+  const membership::Tags tags = {{"role", "web"}, {"zone", "1"}};
+  CHECK(parse_flags({"--data-dir", "d", "--tag", "role=web", "--tag=zone=1"})->tags == tags);
+  CHECK(parse_flags({"--data-dir", "d", "--tag", "ports=80,443"})->tags.at("ports") == "80,443");
+  CHECK(check_flags({"--data-dir", "d"}, {{"TORCD_TAG", "role=web,zone=1"}})->config.tags == tags);
+  CHECK(config_of("data-dir = 'd'\ntag = ['role=web', 'zone=1']").tags == tags);
+  CHECK(config_of("data-dir = 'd'\n[tag]\nrole = 'web'\nzone = 1").tags == tags);
 }
 
 TEST_CASE("config: an error names its variable") {

@@ -13,7 +13,7 @@ TEST_CASE("backup desk: a daemon that cannot read all of its data says so") {
     bench.context.cluster.view = founded();
     if (is_damaged)
       bench.context.disk.note_read(3, {StatusCode::kCorruption, "a bad block"}, false);
-    RingJson ring(bench.context.cluster);
+    RingJson ring(bench.context.runtime, bench.context.cluster);
     BackupDesk desk(bench.context.runtime, bench.context.cluster, bench.context.time,
                     bench.context.disk, ring);
     desk.on_request(1, {});
@@ -26,7 +26,7 @@ TEST_CASE("backup desk: a daemon that cannot read all of its data says so") {
 TEST_CASE("backup desk: a write follows a backup, so that the new log has what a start needs") {
   Bench bench;
   bench.context.cluster.view = founded();
-  RingJson ring(bench.context.cluster);
+  RingJson ring(bench.context.runtime, bench.context.cluster);
   BackupDesk desk(bench.context.runtime, bench.context.cluster, bench.context.time,
                   bench.context.disk, ring);
   desk.on_request(1, {.step = {.kind = storage::BackupStep::kCreate, .name = "now"}});

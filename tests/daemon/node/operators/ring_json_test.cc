@@ -29,7 +29,7 @@ std::chrono::nanoseconds least_time(Work work) {
 
 TEST_CASE("ring: the text is that of the epoch, and of the members as they are now") {
   DataEnv env;
-  RingJson ring(env.context.cluster);
+  RingJson ring(env.context.runtime, env.context.cluster);
   const json first = json::parse(ring.text());
   CHECK(first["epoch"] == 1);
   CHECK(first["owners"].size() == 16);
@@ -42,14 +42,15 @@ TEST_CASE("ring: the text is that of the epoch, and of the members as they are n
   CHECK(second["epoch"] == 2);
   CHECK(second["owners"] != first["owners"]);
   CHECK(second["table_digest"] != first["table_digest"]);
-  CHECK(ring.text() == RingJson(env.context.cluster).text());
+  CHECK(ring.text() == RingJson(env.context.runtime, env.context.cluster).text());
 }
 
 TEST_CASE("ring: a large table is written once for an epoch, not for each client") {
   DataEnv env(3, 1, 65536);
-  RingJson known(env.context.cluster);
+  RingJson known(env.context.runtime, env.context.cluster);
   static_cast<void>(known.text());
-  const auto anew = least_time([&] { static_cast<void>(RingJson(env.context.cluster).text()); });
+  const auto anew = least_time(
+      [&] { static_cast<void>(RingJson(env.context.runtime, env.context.cluster).text()); });
   const auto again = least_time([&] { static_cast<void>(known.text()); });
   CHECK(again < anew / 3);
 }
