@@ -1,14 +1,17 @@
-# Compiler flags, packages and the functions that the folders use.
+# Compiler flags, the packages of the public libraries, and the functions that the folders use.
 
-find_program(CCACHE ccache)
-if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
-endif()
-find_program(MOLD mold)
-if(MOLD)
-  add_link_options(-fuse-ld=mold)
+if(PROJECT_IS_TOP_LEVEL)
+  find_program(CCACHE ccache)
+  if(CCACHE)
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+  endif()
+  find_program(MOLD mold)
+  if(MOLD)
+    add_link_options(-fuse-ld=mold)
+  endif()
 endif()
 
+# torcConfig.cmake finds the same ones for an installed torc.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 # From version 22 on Protobuf needs Abseil, which only its own CMake files know. Debian 12 has none.
@@ -18,38 +21,7 @@ if(NOT Protobuf_FOUND)
 endif()
 find_package(OpenSSL REQUIRED)
 find_package(ZLIB REQUIRED)
-find_package(RocksDB REQUIRED)
-find_package(nlohmann_json REQUIRED)
-find_package(CLI11 REQUIRED)
-find_package(spdlog REQUIRED)
-find_package(tomlplusplus REQUIRED)
-find_package(prometheus-cpp REQUIRED)
-find_package(doctest REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
-pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
-pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET libuv)
-pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
-pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
-pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.1 lua5.1-cjson lua5.1-bitop)
-find_library(RAPIDCHECK rapidcheck REQUIRED)
-
-# RocksDB counts each comparison of keys in a thread-local variable, which a shared library has to look up: a fifth of the
-# instructions of a SET. So the system's static library is taken if it links with the usual compression libraries.
-include(CheckCXXSourceCompiles)
-find_library(ROCKSDB_STATIC librocksdb.a)
-set(rocksdb_static_libraries ${ROCKSDB_STATIC} snappy lz4 zstd bz2 ZLIB::ZLIB Threads::Threads)
-if(ROCKSDB_STATIC MATCHES "^/usr/")
-  set(CMAKE_REQUIRED_LIBRARIES ${rocksdb_static_libraries})
-  check_cxx_source_compiles("#include <rocksdb/db.h>
-    int main() { return rocksdb::DestroyDB({}, {}).ok(); }" ROCKSDB_STATIC_LINKS)
-  unset(CMAKE_REQUIRED_LIBRARIES)
-endif()
-add_library(torc_rocksdb INTERFACE)
-if(ROCKSDB_STATIC_LINKS)
-  target_link_libraries(torc_rocksdb INTERFACE ${rocksdb_static_libraries})
-else()
-  target_link_libraries(torc_rocksdb INTERFACE RocksDB::rocksdb-shared)
-endif()
 
 # Flags of our own code only; generated and third-party code is exempt.
 add_library(torc_flags INTERFACE)
@@ -102,7 +74,16 @@ function(torc_library name)
   endif()
   add_library(${name} STATIC ${ARG_SOURCES})
   torc_unit_per_folder(${name})
-  target_link_libraries(${name} PRIVATE torc_flags PUBLIC ${ARG_LINK})
+  target_link_libraries(${name} PRIVATE $<BUILD_INTERFACE:torc_flags> PUBLIC ${ARG_LINK})
+endfunction()
+
+# torc_public(FOLDER): other projects link torc_FOLDER as torc::FOLDER, and include "FOLDER/x.h".
+function(torc_public folder)
+  add_library(torc::${folder} ALIAS torc_${folder})
+  set_target_properties(torc_${folder} PROPERTIES EXPORT_NAME ${folder})
+  set_target_properties(torc_${folder}_proto PROPERTIES EXPORT_NAME ${folder}_proto)
+  target_include_directories(torc_${folder} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
+  target_compile_features(torc_${folder} INTERFACE cxx_std_23)
 endfunction()
 
 # torc_protobuf(NAME PROTOS ... LINK ...): a library of generated messages; include "folder/x.pb.h".
@@ -124,6 +105,6 @@ function(torc_protobuf name)
   endforeach()
   add_library(${name} STATIC ${generated})
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)  # protoc repeats its file-local names
-  target_include_directories(${name} SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/gen)
+  target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/gen>)
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf ${ARG_LINK})
 endfunction()

@@ -52,6 +52,10 @@ torc_tests(scenarios torc_resp torc_simulator torc_gossip_simulator)
 add_executable(torc_tests main.cc)
 target_link_libraries(torc_tests PRIVATE torc_flags ${test_libraries})
 
+# For scripts/lint and editors; install_test builds it as another project would.
+add_executable(failover EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/examples/failover.cc)
+target_link_libraries(failover PRIVATE torc_flags torc::membership torc::placement)
+
 # Preloaded, they move the wall clock of one daemon (scripts/cluster skew), or slow its disk down (scripts/chaos).
 foreach(name skew slow_disk)
   add_library(torc_${name} MODULE preload/${name}.cc)

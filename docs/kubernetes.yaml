@@ -1,0 +1,131 @@
+# Three daemons as a StatefulSet. KUBERNETES.md says how to make the image and the Secret.
+apiVersion: v1
+kind: Service
+metadata:
+  name: torc
+spec:
+  clusterIP: None
+  # Pods become ready only after they have found each other by this name.
+  publishNotReadyAddresses: true
+  selector: {app: torc}
+  ports:
+    - {name: client, port: 7001}
+    - {name: peer, port: 7101}
+    - {name: gossip, port: 7101, protocol: UDP}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: torc
+spec:
+  # Each key needs two of its three owners.
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: torc}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: torc
+spec:
+  serviceName: torc
+  replicas: 3
+  # One after the other, the first pod would wait for the others for ever.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app: torc}
+  template:
+    metadata:
+      labels: {app: torc}
+    spec:
+      # The daemon answers what it has begun for up to 5 s, hands over, and closes its store.
+      terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: torc}
+      containers:
+        - name: torcd
+          image: registry.example/torc:0.2.0
+          args:
+            - --name=$(POD_NAME)
+            - --bootstrap-expect=3
+            - --join=$(SERVICE):7101
+            - --client=0.0.0.0:7001
+            - --peer=0.0.0.0:7101
+            - --http=0.0.0.0:7201
+            - --advertise-client=$(POD_NAME).$(SERVICE)
+            - --advertise-peer=$(POD_NAME).$(SERVICE)
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            - {name: SERVICE, value: torc.$(POD_NAMESPACE).svc.cluster.local}
+            - {name: TORCD_LOG_FORMAT, value: json}
+            - {name: TORCD_MEMORY, value: 1536MiB}
+            - {name: TORCD_CLUSTER_KEY, value: /etc/torc/cluster.key}
+            - {name: TORCD_USERS, value: /etc/torc/users.toml}
+            - {name: TORCD_TLS_CERT, value: /etc/torc/$(POD_NAME).$(SERVICE).crt}
+            - {name: TORCD_TLS_KEY, value: /etc/torc/$(POD_NAME).$(SERVICE).key}
+            # For `kubectl exec POD -- torc ...`.
+            - {name: TORC_ADDR, value: $(POD_NAME).$(SERVICE)}
+            - {name: TORC_TLS_CA, value: /etc/torc/ca.crt}
+          ports:
+            - {name: client, containerPort: 7001}
+            - {name: peer, containerPort: 7101}
+            - {name: gossip, containerPort: 7101, protocol: UDP}
+            - {name: http, containerPort: 7201}
+          # Nothing listens while the daemon waits for its own name or opens its store: that may take a day.
+          startupProbe:
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 43200
+          # A daemon that waits for the others, or for a copy of its data, is alive.
+          livenessProbe:
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 12
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources:
+            requests: {cpu: 500m, memory: 2Gi}
+            limits: {memory: 2Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/torc}
+            - {name: secret, mountPath: /etc/torc, readOnly: true}
+      volumes:
+        - name: secret
+          secret:
+            secretName: torc
+            defaultMode: 288 # 0440
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}
