@@ -15,6 +15,7 @@
 
 #include "daemon/ctl/change_commands.h"
 #include "daemon/ctl/client.h"
+#include "daemon/ctl/client_config.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/help.h"
@@ -31,6 +32,7 @@ using namespace torc::ctl;
 
 constexpr int kRefused = 1;
 constexpr int kUsage = 2;
+constexpr const char* kDefaultAddress = "127.0.0.1:7001";
 
 int fail(const std::string& why, int code) {
   std::fprintf(stderr, "torc: %s\n", why.c_str());
@@ -272,20 +274,24 @@ int main(int argc, char** argv) {
   app.fallthrough();
   app.set_version_flag("--version", torc::version());
 
-  std::string addresses = "127.0.0.1:7001";
+  ConnectionFlags connection;
+  Credentials& credentials = connection.credentials;
+  std::string config_file;
   bool json = false;
   bool verbose = false;
-  app.add_option("-c,--connect", addresses,
+  const CLI::Option* const connect = app.add_option("-c,--connect", connection.addresses,
                  "daemons to try in turn, HOST[:PORT],..., or "
-                 "redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE]")
-      ->envname("TORC_ADDR")
-      ->capture_default_str();
+                 "redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE] [" + std::string(kDefaultAddress) + "]")
+      ->envname("TORC_ADDR");
+  app.add_option("--config", config_file,
+                 "a TOML file with defaults for --connect, --user, --password-file and --tls* "
+                 "[without --connect: " + std::string(kMachineConfigFile) + ", if it exists]")
+      ->type_name("FILE")
+      ->envname("TORC_CONFIG");
   app.add_flag("--json", json, "print JSON");
   app.add_flag("-v,--verbose", verbose, "tables with digests, ids and all addresses");
 
-  Credentials credentials;
-  std::string password_file;
-  add_credentials(app, credentials, password_file);
+  add_credentials(app, credentials, connection.password_file);
 
   std::string key;
   std::string value;
@@ -405,9 +411,18 @@ int main(int argc, char** argv) {
     if (const int code = succeed(); code != 0 || result) return code;
     return fail(result.error().words, result.error().is_usage ? kUsage : kRefused);
   }
-  const auto target = parse_addresses(addresses);
+  // The machine's login is for the machine's daemon, not for one that the user has named.
+  const bool is_named = connect->count() > 0;
+  if (config_file.empty() && !is_named && has_machine_config()) config_file = kMachineConfigFile;
+  if (!config_file.empty()) {
+    if (const Outcome filled = fill_from_config(config_file, connection); !filled)
+      return fail(filled.error(), kUsage);
+  }
+  if (!is_named && connection.addresses.empty()) connection.addresses = kDefaultAddress;
+  const auto target = parse_addresses(connection.addresses);
   if (!target) return fail(target.error(), kUsage);
 
+  const std::string& password_file = connection.password_file;
   const auto password = find_password(password_file);
   if (!password) return fail(password.error(), kUsage);
   credentials.password = password_file.empty() ? *password : torc::input::plain_text(*password);
@@ -428,7 +443,10 @@ int main(int argc, char** argv) {
     credentials.password = *password;  // earlier releases have hashed the mark, too
     client = Client::connect(target->endpoints, credentials);
   }
-  if (!client) return fail(client.error(), kRefused);
+  if (!client) {
+    const std::string source = config_file.empty() ? "" : " (settings from " + config_file + ")";
+    return fail(client.error() + source, kRefused);
+  }
   try {
     if (const Outcome outcome = run(*client); !outcome) return fail(outcome.error(), kRefused);
   } catch (const std::exception& error) {
