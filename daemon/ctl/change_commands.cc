@@ -61,8 +61,8 @@ std::string plan_text(const OrderedJson& plan) {
                {"WEIGHT"},
                {"RACK"},
                {"PARTITIONS"},
-               {"IN", kRight},
-               {"OUT", kRight},
+               {"COPIES IN", kRight},
+               {"COPIES OUT", kRight},
                {"~BYTES IN", kRight},
                {"~BYTES OUT", kRight}});
   for (const OrderedJson& member : plan.value("members", OrderedJson::array())) {
@@ -78,13 +78,19 @@ std::string plan_text(const OrderedJson& plan) {
   out += "change       " + text(plan.value("change", OrderedJson())) + "\n";
   out += "from epoch   " + text(plan.value("epoch", OrderedJson())) + "\n";
   out += "replication  " + turn(plan, "replication", "") + "\n";
-  out += "moved        " + text(plan.value("moved", OrderedJson())) + " copies of partitions\n";
+  out += "to move      " + text(plan.value("moved", OrderedJson())) + " copies of partitions\n";
   out +=
       "time         " + seconds_text(plan.value("eta_s", OrderedJson())) + " at the present rate\n";
-  out += "fullest      " + turn(plan, "max_over_share", " times its share") + "\n";
-  out +=
-      "racks        " + turn(plan, "rack_violations", " partitions against the rack rule") + "\n";
-  out += "copies       " + turn(plan, "shortfall", " without a place") + "\n";
+  out += "balance      the fullest member has " + turn(plan, "max_over_share", " times its share") +
+         "\n";
+  if (turn(plan, "rack_violations", "") != "0") {
+    out +=
+        "racks        " +
+        turn(plan, "rack_violations", " violations: partitions with too many copies in one rack") +
+        "\n";
+  }
+  if (turn(plan, "shortfall", "") != "0")
+    out += "copies       " + turn(plan, "shortfall", " need another member") + "\n";
   const OrderedJson warning = plan.value("warning", OrderedJson());
   if (!warning.is_null()) out += "WARNING      " + text(warning) + "\n";
   out += "\n";

@@ -38,12 +38,10 @@ std::expected<ConnectionFlags, std::string> read_config(const std::string& file)
     std::string* value;
     bool is_path;
   };
-  const std::vector<Setting> settings = {{"connect", &config.addresses, false},
-                                         {"user", &config.credentials.user, false},
-                                         {"password-file", &config.password_file, true},
-                                         {"tls-ca", &tls.authorities, true},
-                                         {"tls-cert", &tls.certificate, true},
-                                         {"tls-key", &tls.key, true}};
+  const std::vector<Setting> settings = {
+      {"connect", &config.addresses, false},          {"user", &config.credentials.user, false},
+      {"password-file", &config.password_file, true}, {"tls-ca", &tls.authorities, true},
+      {"tls-cert", &tls.certificate, true},           {"tls-key", &tls.key, true}};
   for (const auto& [key, node] : *table) {
     const std::string name(key.str());
     if (name == "tls") {
@@ -90,7 +88,8 @@ std::expected<void, std::string> fill_from_config(const std::string& file, Conne
 
   const char* const password = std::getenv("TORC_PASSWORD");
   const bool has_password = !flags.password_file.empty() || (password != nullptr && *password != 0);
-  if (!flags.credentials.user.empty() || (has_password && !config->password_file.empty())) return {};
+  if (!flags.credentials.user.empty() || (has_password && !config->password_file.empty()))
+    return {};
   if (is_forbidden(config->password_file)) {
     return std::unexpected("you may not read " + config->password_file +
                            ": use sudo, or log in with --user and TORC_PASSWORD");

@@ -22,9 +22,9 @@ struct ConnectionFlags {
 // Whether there is a kMachineConfigFile, also one that this user may not read.
 bool has_machine_config();
 
-// Takes from `file`, a TOML file with the names of the flags, what `flags` leave open. A user and its
-// password file are taken together or not at all, and so are a certificate and its key. Relative paths
-// start at the file's directory.
+// Takes from `file`, a TOML file with the names of the flags, what `flags` leave open. A user and
+// its password file are taken together or not at all, and so are a certificate and its key.
+// Relative paths start at the file's directory.
 std::expected<void, std::string> fill_from_config(const std::string& file, ConnectionFlags& flags);
 
 }  // namespace torc::ctl

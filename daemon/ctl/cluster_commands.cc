@@ -10,6 +10,7 @@
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/table.h"
 #include "daemon/ctl/terminal.h"
+#include "daemon/ctl/wording.h"
 
 namespace torc::ctl {
 namespace {
@@ -30,13 +31,12 @@ std::string cell(const Json& object, const char* field) {
 
 // A field of a member's row.
 std::string member_cell(const Json& member, const std::string& field) {
-  const std::string text = cell(member, field.c_str());
-  // A member that did not answer is in no epoch that is known here.
-  if (field == "epoch") return text == "0" ? "-" : text;
-  const std::string liveness = cell(member, "liveness");
-  if (field != "state" || liveness == "alive" || text == "out") return text;
-  const std::string since = cell(member, "since_s");
-  return since == "-" ? liveness : liveness + " " + since + " s";
+  if (field == "state") return state_text(member);
+  if (field == "epoch") return epoch_text(member);
+  if (field == "bytes") return stored_bytes_text(member);
+  const Json value = member.value(field, Json());
+  return field == "since_s" && value.is_number() ? seconds_text(value)
+                                                 : cell(member, field.c_str());
 }
 
 struct Field {
@@ -75,10 +75,10 @@ const std::vector<Field> kHoldings = {{"name", "NAME"},
 // Who is alive and how well, which program each runs, and which epoch it holds.
 const std::vector<Field> kHealth = {{"name", "NAME"},
                                     {"state", "STATE"},
-                                    {"since_s", "SINCE S", kRight},
+                                    {"since_s", "SINCE", kRight},
                                     {"incarnation", "INCARNATION", kRight, true},
                                     {"rtt_ms", "RTT MS", kRight},
-                                    {"local_health", "LOCAL HEALTH", kRight},
+                                    {"local_health", "LOCAL HEALTH", kRight, true},
                                     {"version", "VERSION"},
                                     {"epoch", "EPOCH", kRight},
                                     {"digest", "DIGEST", kLeft, true},
@@ -146,15 +146,14 @@ std::vector<std::string> condition_lines(const Json& status) {
   std::vector<std::string> lines;
   if (!status.contains("conditions")) {
     for (const Json& alarm : status.value("alarms", Json::array()))
-      lines.push_back("ALARM      " +
-                      (alarm.is_string() ? alarm.get<std::string>() : alarm.dump()));
+      lines.push_back("ALARM      " + alarm_text(alarm));
     return lines;
   }
   for (const Json& condition : status["conditions"]) {
     const std::string subject = cell(condition, "subject");
     const std::string text = cell(condition, "text");
     const bool is_named = subject == "-" || text.starts_with(subject + " ");
-    lines.push_back("ALARM      " + (is_named ? "" : subject + ": ") + text + " [" +
+    lines.push_back("ALARM      " + alarm_text(text, is_named ? "" : subject) + " [" +
                     cell(condition, "id") + "]");
     lines.push_back("  next     " + cell(condition, "advice"));
   }

@@ -7,9 +7,11 @@
 #include <optional>
 #include <string>
 
+#include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/table.h"
+#include "daemon/ctl/wording.h"
 
 namespace torc::ctl {
 namespace {
@@ -95,12 +97,20 @@ std::optional<Json> read_owners(const redisReply& list) {
   return rows;
 }
 
-std::string owner_table(const Json& rows, bool has_ids) {
-  std::vector<Table::Column> columns{{"NAME"}, {"LIVENESS"}, {"CLIENT"}};
+// TORC.OWNERS tells only the liveness; that has to do where the status lacks the owner.
+std::string owner_state(const Json& owner, const Json& members) {
+  for (const Json& member : members) {
+    if (text_field(member, "id") == text_field(owner, "id")) return state_text(member);
+  }
+  return text_field(owner, "liveness");
+}
+
+std::string owner_table(const Json& rows, const Json& members, bool has_ids) {
+  std::vector<Table::Column> columns{{"NAME"}, {"STATE"}, {"CLIENT"}};
   if (has_ids) columns.push_back({"ID"});
   Table table(std::move(columns));
   for (const Json& row : rows) {
-    std::vector<std::string> cells{row["name"], row["liveness"], row["client"]};
+    std::vector<std::string> cells{row["name"], owner_state(row, members), row["client"]};
     if (has_ids) cells.push_back(row["id"]);
     table.add(std::move(cells));
   }
@@ -123,13 +133,17 @@ Outcome owners(Client& client, const std::string& key, const Display& display) {
   const auto rows = read_owners(*list);
   if (!rows) return strange("TORC.OWNERS");
   Json out = {{"partition", partition->integer}, {"owners", *rows}};
+  Json members = Json::array();
+  if (!display.json) {
+    if (const auto status = fetch_status(client)) members = (*status)["members"];
+  }
   std::string text = "partition " + std::to_string(partition->integer) + "\n" +
-                     owner_table(*rows, display.verbose);
+                     owner_table(*rows, members, display.verbose);
   if (const redisReply* next = field_of(**reply, "moves_to")) {
     const auto next_rows = read_owners(*next);
     if (!next_rows) return strange("TORC.OWNERS");
     out["moves_to"] = *next_rows;
-    text += "\nits data moves to\n" + owner_table(*next_rows, display.verbose);
+    text += "\nits data moves to\n" + owner_table(*next_rows, members, display.verbose);
   }
   display.json ? print_json(out) : print(text);
   return {};

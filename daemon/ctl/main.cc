@@ -35,6 +35,7 @@ constexpr int kUsage = 2;
 constexpr const char* kDefaultAddress = "127.0.0.1:7001";
 
 int fail(const std::string& why, int code) {
+  std::fflush(stdout);  // where both go to one file, the error comes last
   std::fprintf(stderr, "torc: %s\n", why.c_str());
   return code;
 }
@@ -85,12 +86,13 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
   };
 
   CLI::App* planning =
-      command("plan", "show what a change of the topology would do, and store it for `commit`",
+      command("plan", "show what a change would move, and store the plan for `commit`",
               [&given, &json](Client& client) { return plan(client, given.words, json); });
   planning
       ->add_option("CHANGE", given.typed,
                    "one or more of: leave NAME, remove NAME, reweight NAME=W, rack NAME=R, "
                    "replication N, rebalance")
+      ->type_name("WORD")
       ->required();
   planning->parse_complete_callback([&given] {
     auto words = plan_words(given.typed);
@@ -100,38 +102,43 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
 
   command("commit", "commit a planned change",
           [&given, &json](Client& client) { return commit(client, given.name, json); })
-      ->add_option("PLAN", given.name)
+      ->add_option("PLAN", given.name, "as `torc plan` has printed it")
+      ->type_name("ID")
       ->required();
-  command("abort", "end the moving of data: what has not moved stays where it is",
+  command("abort", "stop moving data; what has not moved stays where it is",
           [&json](Client& client) { return abort_change(client, json); })
-      ->add_flag("-y,--yes", given.flags.yes, "as for other changes; abort never asks");
+      ->add_flag("-y,--yes", given.flags.yes, "has no effect: abort never asks");
 
   command("accept-loss", "give up what a member's disk has lost or cannot read",
           [&given, &json](Client& client) { return accept_loss(client, given.name, json); })
-      ->add_option("NAME", given.name)
+      ->add_option("NAME", given.name, "the member with the damaged disk")
+      ->type_name("MEMBER")
       ->required();
 
   CLI::App* moving =
-      command("migration", "how far the moving of data is, and how fast it may be",
+      command("migration", "show, throttle or pause the moving of data",
               [&given, &json](Client& client) { return migration(client, given.migration, json); });
   moving->add_flag("-w,--watch", given.migration.watch, "show it until nothing moves any more");
-  moving->add_option_function<std::string>(
-      "--rate",
-      [&given](const std::string& text) {
-        const auto rate = torc::input::parse_rate(text, torc::input::kByte);
-        if (!rate) throw CLI::ValidationError("--rate", rate.error());
-        if (*rate == 0) {
-          throw CLI::ValidationError("--rate",
-                                     "a rate is above 0; --pause stops the moving of data");
-        }
-        given.migration.rate = *rate;
-      },
-      "of each stream at most, like 50MB/s; for the whole cluster");
-  CLI::Option* pause = moving->add_flag("--pause", given.migration.pause, "until --resume");
-  moving->add_flag("--resume", given.migration.resume)->excludes(pause);
+  moving
+      ->add_option_function<std::string>(
+          "--rate",
+          [&given](const std::string& text) {
+            const auto rate = torc::input::parse_rate(text, torc::input::kByte);
+            if (!rate) throw CLI::ValidationError("--rate", rate.error());
+            if (*rate == 0) {
+              throw CLI::ValidationError("--rate",
+                                         "a rate is above 0; --pause stops the moving of data");
+            }
+            given.migration.rate = *rate;
+          },
+          "limit each stream in the cluster to this rate, like 50MB/s")
+      ->type_name("RATE");
+  CLI::Option* pause =
+      moving->add_flag("--pause", given.migration.pause, "stop moving data until --resume");
+  moving->add_flag("--resume", given.migration.resume, "end a pause")->excludes(pause);
 
   CLI::App* piloting =
-      command("autopilot", "what the cluster does about dead members by itself, and when",
+      command("autopilot", "show or set when the copies of a dead member are rebuilt on the others",
               [&given, &json](Client& client) { return autopilot(client, given.autopilot, json); });
   const auto is_duration = [](const std::string& text) {
     const auto time = torc::input::parse_duration(text, std::chrono::seconds(1));
@@ -139,26 +146,29 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
   };
   piloting
       ->add_option("--out-after", given.autopilot.out_after,
-                   "a member that is down for so long goes out, like 15m; or never")
+                   "mark a member out, and rebuild its copies, after this long down, like 15m")
+      ->type_name("DURATION|never")
       ->check([is_duration](const std::string& text) {
         return strcasecmp(text.c_str(), "never") == 0 ? "" : is_duration(text);
       });
   CLI::Option* hold = piloting
                           ->add_option("--hold", given.autopilot.hold,
-                                       "no member goes out or comes back for so long, like 2h")
+                                       "mark no member out or in for this long, like 2h")
+                          ->type_name("DURATION")
                           ->check(is_duration);
   piloting->add_flag("--resume", given.autopilot.resume, "end a hold")->excludes(hold);
 
   command("repair", "compare all copies now, and wait until they are equal",
           [&given, &json](Client& client) { return repair(client, given.partition, json); })
       ->add_option("--partition", given.partition,
-                   "only this one; it also waits for other comparisons that are due")
+                   "only this partition; it also waits for other comparisons that are due")
+      ->type_name("N")
       ->check(at_least(0));
 
   CLI::App* leave = command(
-      "leave", "take a live member out of the cluster",
+      "leave", "move a live member's data to the others, then remove it",
       [&given, change_to](Client& client) { return change_to(client, {"LEAVE", given.name}); });
-  leave->add_option("NAME", given.name)->required();
+  leave->add_option("NAME", given.name, "the member that leaves")->type_name("MEMBER")->required();
   add_yes(leave);
 
   CLI::App* removing = command("remove", "remove dead members from the cluster",
@@ -169,9 +179,9 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
                                  if (given.force) words.push_back("FORCE");
                                  return change_to(client, words);
                                });
-  removing->add_option("NAME", given.names)->required();
+  removing->add_option("NAME", given.names, "the dead members")->type_name("MEMBER")->required();
   removing->add_flag("--force", given.force,
-                     "the named members are a majority and lost for good; all others decide");
+                     "go on without a majority: the named members are lost for good");
   add_yes(removing);
 
   CLI::App* reweight =
@@ -179,22 +189,28 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
               [&given, change_to](Client& client) {
                 return change_to(client, {"REWEIGHT", given.name, given.value});
               });
-  reweight->add_option("NAME", given.name)->required();
-  reweight->add_option("WEIGHT", given.value, "0: stays a member and owns nothing")->required();
+  reweight->add_option("NAME", given.name, "the member to change")->type_name("MEMBER")->required();
+  reweight
+      ->add_option("WEIGHT", given.value,
+                   "its new weight; with 0 it stays a member and owns nothing")
+      ->type_name("N")
+      ->required();
   add_yes(reweight);
 
   CLI::App* rack = command("rack", "change a member's rack", [&given, change_to](Client& client) {
     return change_to(client, {"RACK", given.name, given.value});
   });
-  rack->add_option("NAME", given.name)->required();
-  rack->add_option("RACK", given.value)->required();
+  rack->add_option("NAME", given.name, "the member to change")->type_name("MEMBER")->required();
+  rack->add_option("RACK", given.value, "its new rack")->required();
   add_yes(rack);
 
   CLI::App* replication = command("replication", "change the number of copies of each key",
                                   [&given, change_to](Client& client) {
                                     return change_to(client, {"REPLICATION", given.value});
                                   });
-  replication->add_option("N", given.value)->required();
+  replication->add_option("COPIES", given.value, "the new number of copies")
+      ->type_name("N")
+      ->required();
   add_yes(replication);
 
   add_yes(command("rebalance", "give every member its share again, as after an abort",
@@ -204,13 +220,14 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
 void add_credentials(CLI::App& app, Credentials& credentials, std::string& password_file) {
   TlsOptions& tls = credentials.tls;
   app.add_flag("--tls", tls.on, "use TLS; --tls-ca implies it")->envname("TORC_TLS");
-  app.add_option("--tls-ca", tls.authorities, "authorities that sign the daemons [the system's]")
+  app.add_option("--tls-ca", tls.authorities,
+                 "CA certificates to verify the daemons with [the system's]")
       ->envname("TORC_TLS_CA");
-  CLI::Option* certificate =
-      app.add_option("--tls-cert", tls.certificate, "certificate, if the daemons ask for one")
-          ->envname("TORC_TLS_CERT");
+  CLI::Option* certificate = app.add_option("--tls-cert", tls.certificate,
+                                            "client certificate, if the daemons ask for one")
+                                 ->envname("TORC_TLS_CERT");
   CLI::Option* key =
-      app.add_option("--tls-key", tls.key, "its private key")->envname("TORC_TLS_KEY");
+      app.add_option("--tls-key", tls.key, "private key of --tls-cert")->envname("TORC_TLS_KEY");
   certificate->needs(key);
   key->needs(certificate);
   app.add_option("--user", credentials.user, "the user to log in as [default]")
@@ -279,17 +296,20 @@ int main(int argc, char** argv) {
   std::string config_file;
   bool json = false;
   bool verbose = false;
-  const CLI::Option* const connect = app.add_option("-c,--connect", connection.addresses,
-                 "daemons to try in turn, HOST[:PORT],..., or "
-                 "redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE] [" + std::string(kDefaultAddress) + "]")
-      ->envname("TORC_ADDR");
+  const CLI::Option* const connect =
+      app.add_option("-c,--connect", connection.addresses,
+                     "daemons to try in turn, HOST[:PORT],..., or "
+                     "redis[s]://[USER:PASSWORD@]HOST[:PORT][/DATABASE] [" +
+                         std::string(kDefaultAddress) + "]")
+          ->envname("TORC_ADDR");
   app.add_option("--config", config_file,
                  "a TOML file with defaults for --connect, --user, --password-file and --tls* "
-                 "[without --connect: " + std::string(kMachineConfigFile) + ", if it exists]")
+                 "[without --connect: " +
+                     std::string(kMachineConfigFile) + ", if it exists]")
       ->type_name("FILE")
       ->envname("TORC_CONFIG");
   app.add_flag("--json", json, "print JSON");
-  app.add_flag("-v,--verbose", verbose, "tables with digests, ids and all addresses");
+  app.add_flag("-v,--verbose", verbose, "show more columns, such as ids and digests");
 
   add_credentials(app, credentials, connection.password_file);
 
@@ -303,53 +323,55 @@ int main(int argc, char** argv) {
     sub->callback([&run, action] { run = action; });
     return sub;
   };
-  command("status", "the cluster as one daemon sees it",
+  command("status", "show the cluster's health, its alarms, and what to do about them",
           [&](Client& client) { return status(client, {json, verbose}); });
   std::optional<uint32_t> looks;
-  command("top", "traffic, members and alarms, renewed each second",
+  command("top", "show traffic, members and alarms, refreshed each second",
           [&](Client& client) { return top(client, looks); })
-      ->add_option("--count", looks, "how many times [until it is interrupted]")
+      ->add_option("--count", looks, "stop after this many refreshes [never]")
+      ->type_name("N")
       ->check(at_least(1));
   command("members", "the members, their liveness and epochs",
           [&](Client& client) { return members(client, {json, verbose}); });
-  command("ring", "each member's share of the partitions; with --json the owners of each",
+  command("ring", "show each member's share of the partitions; with --json, all owners",
           [&](Client& client) { return ring(client, svg_file, json); })
-      ->add_option("--svg", svg_file, "draw the circle to this file");
+      ->add_option("--svg", svg_file, "draw the ring to this file")
+      ->type_name("FILE");
   command("check", "check that all daemons agree on one correct ring",
           [&](Client& client) { return torc::ctl::check(client, json); });
-  command("owners", "the daemons that store a key",
+  command("owners", "show the members that store a key",
           [&](Client& client) { return owners(client, key, {json, verbose}); })
-      ->add_option("KEY", key)
+      ->add_option("KEY", key, "the key; it need not exist")
       ->required();
   command("get", "print a key's value", [&](Client& client) { return get(client, key, json); })
-      ->add_option("KEY", key)
+      ->add_option("KEY", key, "the key of a string")
       ->required();
   CLI::App* put_command = command("put", "set a key's value",
                                   [&](Client& client) { return put(client, key, value, json); });
-  put_command->add_option("KEY", key)->required();
-  put_command->add_option("VALUE", value, "- reads standard input")->required();
+  put_command->add_option("KEY", key, "the key to set")->required();
+  put_command->add_option("VALUE", value, "its value; - reads standard input")->required();
   command("del", "delete a key", [&](Client& client) { return del(client, key, json); })
-      ->add_option("KEY", key)
+      ->add_option("KEY", key, "the key to delete")
       ->required();
 
   bool strings_only = false;
-  CLI::App* export_command =
-      command("export",
-              "print strings and collections, also of a Redis, as commands for `import` and "
-              "`redis-cli --pipe`",
-              [&](Client& client) { return export_keys(client, strings_only); });
+  CLI::App* export_command = command(
+      "export", "print all keys, also of a Redis, as commands for `import` or `redis-cli --pipe`",
+      [&](Client& client) { return export_keys(client, strings_only); });
   export_command
       ->add_option("--db", credentials.database,
-                   "of a Redis: only this database [0, and it fails if others hold keys]")
+                   "export only this database of a Redis [0; fails if others hold keys]")
+      ->type_name("N")
       ->check(at_least(0));
   export_command->add_flag("--strings-only", strings_only,
-                           "only strings; it is no failure that keys of other types are left out");
+                           "export only strings, and skip other types without failing");
 
   ImportOptions imported;
   CLI::App* import_command = command(
-      "import", "store strings and collections, as `export` prints them or as redis-cli takes them",
+      "import", "store keys from the output of `export`, or from commands as redis-cli takes them",
       [&](Client& client) { return import_keys(client, imported); });
-  import_command->add_option("FILE", imported.file, "[standard input]");
+  import_command->add_option("FILE", imported.file, "the commands [standard input]")
+      ->type_name("PATH");
   import_command->add_flag("--skip-refused", imported.skips_refused,
                            "name each command that is refused, and go on");
 
@@ -357,18 +379,18 @@ int main(int argc, char** argv) {
   std::optional<size_t> keep;
   bool lists = false;
   bool deletes = false;
-  CLI::App* backup_command =
-      command("backup", "copy all data, on the disk of each member, while the cluster runs",
-              [&](Client& client) {
-                if (lists) return list_backups(client, json);
-                if (deletes) return delete_backup(client, backup_name, json);
-                return backup(client, backup_name, keep, json);
-              });
-  CLI::Option* const name_option = backup_command->add_option("NAME", backup_name, "[the time]");
+  CLI::App* backup_command = command(
+      "backup", "make a backup on each member's disk, while the cluster runs", [&](Client& client) {
+        if (lists) return list_backups(client, json);
+        if (deletes) return delete_backup(client, backup_name, json);
+        return backup(client, backup_name, keep, json);
+      });
+  CLI::Option* const name_option =
+      backup_command->add_option("NAME", backup_name, "the backup's name [the current time]");
   CLI::Option* const keep_option = backup_command->add_option(
       "--keep", keep, "then delete all but the newest N that are named after the time");
-  keep_option->check(at_least(1))->excludes(name_option);
-  CLI::Option* const list_option = backup_command->add_flag("--list", lists, "show what there is");
+  keep_option->type_name("N")->check(at_least(1))->excludes(name_option);
+  CLI::Option* const list_option = backup_command->add_flag("--list", lists, "list the backups");
   list_option->excludes(name_option)->excludes(keep_option);
   backup_command->add_flag("--delete", deletes, "delete the backup NAME")
       ->needs(name_option)
@@ -380,14 +402,16 @@ int main(int argc, char** argv) {
               [&](Client& client) { return restore(client, restored); });
   restore_command
       ->add_option("DIRECTORY", restored.dirs, "the parts of the backup; not all are needed")
+      ->type_name("PATH")
       ->required();
   restore_command->add_flag("--merge", restored.merges,
                             "into a cluster with data: restore the keys that it does not have, "
                             "also those deleted since the backup; resumes an interrupted restore");
-  restore_command->add_flag("--partial", restored.is_partial, "though parts are missing");
+  restore_command->add_flag("--partial", restored.is_partial,
+                            "restore what there is, even if needed parts are missing");
   restore_command->add_flag(
       "--ignore-lead", restored.ignores_lead,
-      "keep the expiries as they are stored: the clocks were behind at the backup");
+      "keep expiry times as stored; use it if the clocks were behind at the backup");
 
   ChangeArguments given;
   add_change_commands(command, given, json);

@@ -6,27 +6,27 @@ namespace torc::ctl {
 namespace {
 
 void add_compare_options(CLI::App& compare, PlacementFlags& flags, ComparisonOutput& output) {
-  const auto option = [&](const char* name, std::string& text, const char* help) {
-    compare.add_option(name, text, help);
+  const auto option = [&](const char* name, const char* type, std::string& text, const char* help) {
+    compare.add_option(name, text, help)->type_name(type);
   };
-  option("--policies", flags.policies,
-         "all, or some of modulo,jump,maglev,token-ring,rendezvous,balanced,bounded-token-ring,"
-         "bounded-rendezvous");
-  option("--nodes", flags.nodes, "number of members, named n1, n2, ... (10)");
-  option("--names", flags.names, "names of the members: a,b,c");
-  option("--weights", flags.weights, "weights of the members in order, added ones last: 1,2,...");
-  option("--racks", flags.racks, "racks in the same order: r1,r1,r2,...; a short list is repeated");
-  option("--replication", flags.replication, "copies (3; with --keys 1)");
-  option("--partitions", flags.partitions, "a power of two (4096)");
-  option("--vnodes", flags.vnodes, "tokens per unit of weight (128)");
-  option("--hash", flags.hash, "hash of keys and tokens: xxh3, md5, fnv1a32, crc32");
-  option("--keys", flags.keys, "place this many keys, key0, key1, ..., instead of partitions");
-  option("--add", flags.add, "names, or a number of members");
-  option("--remove", flags.remove, "names, or a number of members, the last ones first");
-  option("--reweight", flags.reweight, "NAME=WEIGHT");
-  option("--replace", flags.replace, "OLD=NEW");
-  option("--svg", output.svg_file, "draw the circles to this file");
-  option("--save", output.table_file, "save the table after the change, of one policy");
+  option("--policies", "POLICY,...", flags.policies,
+         "some of modulo, jump, maglev, token-ring, rendezvous, balanced, bounded-token-ring, "
+         "bounded-rendezvous [all]");
+  option("--nodes", "N", flags.nodes, "number of members, named n1, n2, ... [10]");
+  option("--names", "NAME,...", flags.names, "names of the members");
+  option("--weights", "N,...", flags.weights, "weights of the members in order, added ones last");
+  option("--racks", "RACK,...", flags.racks, "racks in the same order; a short list is repeated");
+  option("--replication", "N", flags.replication, "copies of each key [3; with --keys 1]");
+  option("--partitions", "N", flags.partitions, "number of partitions, a power of two [4096]");
+  option("--vnodes", "N", flags.vnodes, "tokens per unit of weight [128]");
+  option("--hash", "HASH", flags.hash, "hash of keys and tokens: xxh3, md5, fnv1a32 or crc32");
+  option("--keys", "N", flags.keys, "place this many keys, key0, key1, ..., instead of partitions");
+  option("--add", "N|NAME,...", flags.add, "add these members, or so many");
+  option("--remove", "N|NAME,...", flags.remove, "remove these members, or the last N");
+  option("--reweight", "NAME=N", flags.reweight, "change a member's weight");
+  option("--replace", "OLD=NEW", flags.replace, "replace a member");
+  option("--svg", "FILE", output.svg_file, "draw the rings to this file");
+  option("--save", "FILE", output.table_file, "save the table after the change; needs one policy");
 }
 
 PlacementResult result_of(const Outcome& outcome) {
@@ -43,7 +43,8 @@ OfflineCommands::OfflineCommands(CLI::App& app, const bool& json) {
 }
 
 void OfflineCommands::add_placement(CLI::App& app, const bool& json) {
-  CLI::App* placement = app.add_subcommand("placement", "placement without a cluster");
+  CLI::App* placement =
+      app.add_subcommand("placement", "compare placement policies, or check a saved table");
   placement->require_subcommand(1);
   CLI::App* compare =
       placement->add_subcommand("compare", "compare policies on a set of members and a change");
@@ -53,7 +54,9 @@ void OfflineCommands::add_placement(CLI::App& app, const bool& json) {
     run_ = [this] { return compare_placement(flags_, output_); };
   });
   CLI::App* check = placement->add_subcommand("check", "check a saved table");
-  check->add_option("--file", path_, "the table as JSON; - reads standard input")->required();
+  check->add_option("--file", path_, "the table as JSON; - reads standard input")
+      ->type_name("FILE")
+      ->required();
   check->callback([this, &json] { run_ = [this, json] { return check_placement(path_, json); }; });
 }
 
@@ -61,24 +64,27 @@ void OfflineCommands::add_user(CLI::App& app) {
   CLI::App* user = app.add_subcommand(
       "user",
       "print a line for the file of `torcd --users`; the password is read from standard input");
-  user->add_option("NAME", user_.name)->required();
-  user->add_option("--rights", user_.rights, "some of read,write,admin")
+  user->add_option("NAME", user_.name, "the user's name")->required();
+  user->add_option("--rights", user_.rights, "some of read, write and admin [read,write]")
+      ->type_name("RIGHT")
       ->delimiter(',')
       ->allow_extra_args(false)
-      ->check(CLI::IsMember({"read", "write", "admin"}))
-      ->capture_default_str();
-  user->add_option("--keys", user_.keys, "patterns of the keys, like app:*")
-      ->allow_extra_args(false)
-      ->capture_default_str();
+      ->check(CLI::IsMember({"read", "write", "admin"}).description(""));
+  user->add_option("--keys", user_.keys, "the keys that the user may use, like app:* [*]")
+      ->type_name("PATTERN")
+      ->allow_extra_args(false);
   user->callback([this] { run_ = [this] { return result_of(make_user(user_)); }; });
 }
 
 void OfflineCommands::add_salvage(CLI::App& app) {
   CLI::App* salvage =
       app.add_subcommand("salvage", "like `export`, from a store on which no daemon starts");
-  salvage->add_option("DIRECTORY", path_, "a copy of the store")->required();
-  salvage->add_flag("--ignore-lead", ignores_lead_,
-                    "keep the expiries as they are stored: the clocks were behind at the end");
+  salvage->add_option("DIRECTORY", path_, "a copy of the data directory")
+      ->type_name("PATH")
+      ->required();
+  salvage->add_flag(
+      "--ignore-lead", ignores_lead_,
+      "keep expiry times as stored; use it if the clocks were behind when the daemon stopped");
   salvage->callback(
       [this] { run_ = [this] { return result_of(salvage_keys(path_, ignores_lead_)); }; });
 }

@@ -10,6 +10,7 @@
 
 #include "daemon/ctl/cluster_status.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/placement/placement_table.h"
 #include "daemon/ctl/terminal.h"
@@ -28,7 +29,7 @@ constexpr int kStalledPolls = 20;  // without a change
 std::string wait_words(uint64_t left, const Json& down, bool was_idle) {
   if (was_idle && !down.empty())
     return "waits for the copies of members that are down: " + names_in(down);
-  return left > 0 ? std::to_string(left) + " partitions to compare" : "";
+  return left > 0 ? "comparing " + counted(left, "partition") : "";
 }
 
 // Those of the `members` that own the partition.

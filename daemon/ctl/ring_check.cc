@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "daemon/ctl/counted.h"
+#include "daemon/ctl/wording.h"
 
 namespace torc::ctl {
 namespace {
@@ -36,11 +37,10 @@ std::string to_text(const Finding& finding, size_t tables) {
 std::string summary_of(const LiveRing& ring, size_t daemons) {
   const placement::RingSnapshot& table = ring.saved.table;
   return counted(daemons, "daemon") + " in epoch " + std::to_string(ring.epoch) + " (digest " +
-         ring.digest + "), " + ring.saved.expected.policy + ", " +
-         std::to_string(table.partitions()) + " partitions x " +
-         std::to_string(table.replication()) + ", " + std::to_string(table.shortfall()) +
-         " copies without a place" +
-         (ring.moving > 0 ? ", the data of " + std::to_string(ring.moving) + " partitions is moving"
+         ring.digest + "), " +
+         placement_text(ring.saved.expected.policy, table.partitions(), table.replication()) +
+         shortfall_text(table.shortfall()) +
+         (ring.moving > 0 ? "; the data of " + std::to_string(ring.moving) + " partitions is moving"
                           : "");
 }
 

@@ -14,6 +14,7 @@
 #include "daemon/ctl/ring_check.h"
 #include "daemon/ctl/table.h"
 #include "daemon/ctl/terminal.h"
+#include "daemon/ctl/wording.h"
 
 namespace torc::ctl {
 namespace {
@@ -58,7 +59,8 @@ std::string shares_text(const LiveRing& ring) {
   const auto counts = table.owned_counts();
   uint64_t total = 0;
   for (const uint32_t count : counts) total += count;
-  Table shares({{"NAME"}, {"WEIGHT", kRight}, {"RACK"}, {"REPLICAS", kRight}, {"SHARE %", kRight}});
+  Table shares(
+      {{"NAME"}, {"WEIGHT", kRight}, {"RACK"}, {"PARTITIONS", kRight}, {"SHARE %", kRight}});
   for (const placement::CheckedMember& member : ring.saved.members) {
     const auto& [name, weight, rack] = member.member;
     const auto at = std::ranges::lower_bound(table.members(), name);
@@ -66,15 +68,9 @@ std::string shares_text(const LiveRing& ring) {
     shares.add({name, std::to_string(weight), rack.empty() ? "-" : rack, std::to_string(replicas),
                 percent(replicas, total)});
   }
-  return "epoch " + std::to_string(ring.epoch) + ": " + ring.saved.expected.policy + ", " +
-         std::to_string(table.partitions()) + " partitions, replication " +
-         std::to_string(table.replication()) + ", " + std::to_string(table.shortfall()) +
-         " copies without a place\n\n" + shares.to_string();
-}
-
-std::string field(const Json& member, const char* name) {
-  const auto found = member.find(name);
-  return found != member.end() && found->is_string() ? found->get<std::string>() : std::string();
+  return "epoch " + std::to_string(ring.epoch) + ": " +
+         placement_text(ring.saved.expected.policy, table.partitions(), table.replication()) +
+         shortfall_text(table.shortfall()) + "\n\n" + shares.to_string();
 }
 
 std::expected<std::string, std::string> ask_ring(const Client& asker, const Json& member) {
@@ -87,15 +83,17 @@ std::expected<std::string, std::string> ask_ring(const Client& asker, const Json
 std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
   std::vector<AskedDaemon> daemons;
   for (const Json& member : status["members"]) {
-    const bool is_leaving = field(member, "state") == "leaving" || field(member, "state") == "out";
-    const std::string liveness = field(member, "liveness");
+    const bool is_leaving =
+        text_field(member, "state") == "leaving" || text_field(member, "state") == "out";
+    const std::string liveness = text_field(member, "liveness");
     const bool is_down = liveness == "dead" || liveness == "left";
     if (is_leaving && is_down) continue;
-    AskedDaemon& daemon = daemons.emplace_back(field(member, "name"), field(member, "client"));
+    AskedDaemon& daemon =
+        daemons.emplace_back(text_field(member, "name"), text_field(member, "client"));
     daemon.ring = ask_ring(asker, member);
     if (!is_down || !daemon.ring) continue;
     const auto ring = read_live_ring(*daemon.ring);
-    if (ring && ring->cluster_id != field(status, "cluster_id")) {
+    if (ring && ring->cluster_id != text_field(status, "cluster_id")) {
       daemon.ring = std::unexpected("a daemon of another cluster runs at " + daemon.address);
     } else if (ring && ring->me != daemon.name) {
       daemon.ring = std::unexpected("it is down, and " + ring->me + " has an address that it had");
@@ -113,11 +111,12 @@ Outcome all_copies_serve(const Json& status) {
   // Those of a member that is being removed or replaced, or that no stream reaches.
   if (const Json missing = status.value("copies_missing", Json());
       missing.is_number_unsigned() && missing != 0) {
-    return std::unexpected(missing.dump() + " copies are missing: " + field(status, "service"));
+    return std::unexpected(missing.dump() +
+                           " copies are missing: " + text_field(status, "service"));
   }
   // The copies on a disk that hangs serve nobody either.
   if (!status.value("waiting_for_disks", Json::array()).empty()) {
-    return std::unexpected(field(status, "service"));
+    return std::unexpected(text_field(status, "service"));
   }
   return {};
 }
@@ -126,8 +125,8 @@ Outcome all_copies_serve(const Json& status) {
 std::vector<std::string> violations_seen_by_others(const Client& asker, const Json& status) {
   std::vector<std::string> violations;
   for (const Json& member : status["members"]) {
-    const std::string name = field(member, "name");
-    if (name == field(status, "me") || field(member, "state") != "active") continue;
+    const std::string name = text_field(member, "name");
+    if (name == text_field(status, "me") || text_field(member, "state") != "active") continue;
     auto client = asker.connect_to(address_of(member));
     const auto seen = client ? fetch_status(*client) : std::unexpected(client.error());
     const Outcome served = seen ? all_copies_serve(*seen) : std::unexpected(seen.error());
@@ -161,7 +160,8 @@ Outcome ring(Client& client, const std::string& svg_file, bool json) {
 Outcome check(Client& client, bool json) {
   RingCheck found;
   std::string service_words;
-  std::vector<std::string> alarms;
+  std::vector<std::string> alarms;       // as programs get them
+  std::vector<std::string> alarm_lines;  // for people
   const auto began = std::chrono::steady_clock::now();
   for (int tries = 0; tries < kCheckTries; ++tries) {
     const auto status = fetch_status(client);
@@ -171,15 +171,21 @@ Outcome check(Client& client, bool json) {
     const Outcome served =
         found.violations.empty() ? all_copies_serve(*status) : service_of(*status);
     if (!served) found.violations.push_back(served.error());
-    service_words = field(*status, "service");
+    service_words = text_field(*status, "service");
     alarms.clear();
+    alarm_lines.clear();
     for (const Json& alarm : status->value("alarms", Json::array())) {
-      if (alarm.is_string()) alarms.push_back(alarm);
+      if (!alarm.is_string()) continue;
+      alarms.push_back(alarm);
+      alarm_lines.push_back(alarm_text(alarm));
     }
     for (const Json& member : (*status)["members"]) {
-      if (field(member, "liveness") == "alive" && member.value("keys", Json()).is_null())
-        alarms.push_back(field(member, "name") +
-                         ": its alarms are unknown, since it has not answered");
+      const bool is_silent =
+          text_field(member, "liveness") == "alive" && member.value("keys", Json()).is_null();
+      if (!is_silent || is_dataless(member)) continue;
+      const std::string name = text_field(member, "name");
+      alarms.push_back(name + ": its alarms are unknown, since it has not answered");
+      alarm_lines.push_back(name + " has not answered, so its alarms are unknown");
     }
     // A member that misses copies raises an alarm. It may be about to hear of a restart.
     const bool asks_others = found.violations.empty() && !alarms.empty();
@@ -201,7 +207,7 @@ Outcome check(Client& client, bool json) {
   } else {
     std::string text = is_ok ? "OK: " + found.summary + "\n" + service_words + "\n" : "";
     for (const std::string& violation : found.violations) text += violation + "\n";
-    for (const std::string& alarm : alarms) text += "ALARM " + alarm + "\n";
+    for (const std::string& line : alarm_lines) text += "ALARM  " + line + "\n";
     print(fit_to_terminal(text));
   }
   if (is_ok) return {};

@@ -12,6 +12,7 @@
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/table.h"
+#include "daemon/ctl/wording.h"
 
 namespace torc::ctl {
 namespace {
@@ -105,13 +106,6 @@ std::vector<std::pair<std::string, std::string>> hottest(const Traffic& all, siz
   return shown;
 }
 
-std::string state_of(const Json& member) {
-  const std::string liveness = text_in(member, "liveness");
-  return liveness == "alive" || text_in(member, "state") == "out"
-             ? text_in(member, "state")
-             : liveness + " " + seconds_text(member.value("since_s", Json()));
-}
-
 }  // namespace
 
 std::string_view info_field(std::string_view info, std::string_view name) {
@@ -183,7 +177,7 @@ std::string top_line(const Json& status, const TrafficByMember& traffic, double 
 std::string top_picture(const Json& status, const TrafficByMember& traffic, double seconds) {
   std::string text = text_in(status, "service") + "\n" + rates_text(sum(traffic), seconds) + "\n";
   for (const Json& alarm : status.value("alarms", Json::array())) {
-    text += "ALARM  " + (alarm.is_string() ? alarm.get<std::string>() : alarm.dump()) + "\n";
+    text += "ALARM  " + alarm_text(alarm) + "\n";
   }
   if (status.value("transition", Json()).is_object())
     text += "moving " + migration_line(status) + "\n";
@@ -194,17 +188,17 @@ std::string top_picture(const Json& status, const TrafficByMember& traffic, doub
                  {"WRITES/S", kRight},
                  {"P99 MS", kRight},
                  {"~KEYS", kRight},
-                 {"DATA", kRight},
+                 {"~BYTES", kRight},
                  {"EPOCH", kRight}});
   for (const Json& member : status.value("members", Json::array())) {
     const std::string name = text_in(member, "name");
     const auto at = traffic.find(name);
     const bool is_known = at != traffic.end();
-    members.add({name, state_of(member), is_known ? rate(at->second.reads, seconds) : "-",
+    members.add({name, state_text(member), is_known ? rate(at->second.reads, seconds) : "-",
                  is_known ? ms(at->second.read_latencies, 0.99) : "-",
                  is_known ? rate(at->second.writes, seconds) : "-",
                  is_known ? ms(at->second.write_latencies, 0.99) : "-", text_in(member, "keys"),
-                 bytes_text(member.value("bytes", Json())), text_in(member, "epoch")});
+                 stored_bytes_text(member), epoch_text(member)});
   }
   text += "\n" + members.to_string();
   const auto keys = hottest(sum(traffic), 5);

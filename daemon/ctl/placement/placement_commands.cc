@@ -11,6 +11,7 @@
 #include "daemon/ctl/placement/placement_report.h"
 #include "daemon/ctl/placement/placement_svg.h"
 #include "daemon/ctl/placement/placement_table.h"
+#include "daemon/ctl/wording.h"
 #include "placement/claim.h"
 #include "placement/ring_checker.h"
 
@@ -80,10 +81,11 @@ PlacementResult check_placement(const std::string& file, bool json) {
     const nlohmann::ordered_json answer = {{"ok", violations.empty()}, {"violations", violations}};
     print(answer.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
   } else if (violations.empty()) {
-    print("OK: " + saved->expected.policy + ", " + std::to_string(saved->table.partitions()) +
-          " partitions x " + std::to_string(saved->table.replication()) + ", " +
-          std::to_string(saved->members.size()) + " members, " +
-          std::to_string(saved->table.shortfall()) + " copies without a place\n");
+    print("OK: " +
+          placement_text(saved->expected.policy, saved->table.partitions(),
+                         saved->table.replication()) +
+          ", " + counted(saved->members.size(), "member") +
+          shortfall_text(saved->table.shortfall()) + "\n");
   } else {
     for (const std::string& violation : violations) print(violation + "\n");
   }

@@ -4,7 +4,6 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "daemon/ctl/counted.h"
 #include "daemon/ctl/table.h"
 
 namespace torc::ctl {
@@ -28,7 +27,7 @@ std::string heading(const PlacementScenario& scenario) {
   text += scenario.keys ? std::to_string(*scenario.keys) + " keys by " +
                               std::string(placement::name_of(scenario.hash))
                         : std::to_string(scenario.partitions) + " partitions";
-  text += " x " + counted(scenario.replication, "copy", "copies");
+  text += ", replication " + std::to_string(scenario.replication);
   if (!scenario.change.empty()) {
     text += "; what must move: " + decimals(minimum_moved_pct(scenario), 2) + " %";
   }
@@ -59,8 +58,8 @@ std::string comparison_text(const PlacementScenario& scenario,
                {"x MINIMUM", kRight},
                {"MAX/MEAN", kRight},
                {"SD %", kRight},
-               {"RACK BREACHES", kRight},
-               {"SHORTFALL", kRight},
+               {"RACK VIOLATIONS", kRight},
+               {"NEED A MEMBER", kRight},
                {"LOOKUP ns", kRight},
                {"REBUILD ms", kRight}});
   const bool changes = !scenario.change.empty();

@@ -44,7 +44,7 @@ TEST_CASE("torc check: daemons that agree on a sound ring have no violations") {
   const RingCheck check = check_with([](const std::string&, Json&) {});
   CHECK(check.violations == Words{});
   CHECK(check.summary ==
-        "4 daemons in epoch 7 (digest aa), balanced, 16 partitions x 3, 0 copies without a place");
+        "4 daemons in epoch 7 (digest aa), balanced, 16 partitions, replication 3");
   CHECK(check.daemons[2]["name"] == "c");
   CHECK(check.daemons[2]["answers"] == true);
   CHECK(check.daemons[2]["epoch"] == 7);

@@ -48,7 +48,8 @@ TEST_CASE("top: the screen and the line tell of the service, the traffic, member
         "10 reads/s (p50 0.05 ms, p99 1.5 ms), 2 writes/s (p50 - ms, p99 - ms), 0 errors/s; "
         "all keys can be read; 1 alarm\n");
   const std::string picture = top_picture(status, traffic, 2);
-  for (const char* words : {"ALARM  n2: its disk is nearly full\n", "\nn1", "active", "dead 5 s"}) {
+  for (const char* words :
+       {"ALARM  its disk is nearly full (reported by n2)\n", "\nn1", "active", "dead 5 s"}) {
     CAPTURE(words);
     CHECK(picture.find(words) != std::string::npos);
   }

@@ -102,7 +102,7 @@ TEST_CASE("placement compare: policies that know racks break no rule, and the ot
   CHECK(breaches("maglev") > 1000);
 }
 
-TEST_CASE("placement compare: copies without a place are a shortfall") {
+TEST_CASE("placement compare: copies that need another member are a shortfall") {
   CHECK(run({.policies = "balanced", .nodes = "2", .partitions = "64"}).shortfall == 64);
   CHECK(run({.policies = "maglev", .nodes = "1", .replication = "2", .keys = "10"}).shortfall ==
         10);
