@@ -1,6 +1,9 @@
 #include "daemon/ctl/client.h"
 
+#include <fcntl.h>
 #include <netdb.h>
+#include <poll.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
@@ -116,6 +119,24 @@ std::expected<Client, std::string> Client::connect_to(const MemberAddress& membe
   return std::unexpected(failures);
 }
 
+std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint) const {
+  auto client = connect_to(endpoint, endpoint.host, credentials_);
+  if (client) client->given_ = given_;
+  return client;
+}
+
+std::expected<Client, std::string> Client::connect_again() const {
+  sockaddr_storage peer{};
+  auto* const address = reinterpret_cast<sockaddr*>(&peer);
+  socklen_t size = sizeof peer;
+  std::array<char, NI_MAXHOST> host{};
+  if (::getpeername(context_->fd, address, &size) != 0 ||
+      ::getnameinfo(address, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST) != 0) {
+    return std::unexpected(endpoint_.to_string() + ": the connection was closed");
+  }
+  return connect_to({host.data(), endpoint_.port}, certified_, credentials_);
+}
+
 std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
                                                       const std::string& certified,
                                                       const Credentials& credentials) {
@@ -126,7 +147,10 @@ std::expected<Client, std::string> Client::connect_to(const Endpoint& endpoint,
       redisConnectWithTimeout(endpoint.host.c_str(), endpoint.port, {kConnectTimeoutS, 0}));
   if (!context || context->err) return failed(context ? context->errstr : "out of memory");
   redisSetTimeout(context.get(), {kConnectTimeoutS, 0});
+  // A command that the tool runs must not inherit a connection that has logged in.
+  ::fcntl(context->fd, F_SETFD, FD_CLOEXEC);
   Client client(std::move(context), endpoint, credentials);
+  client.certified_ = certified;
   if (credentials.tls.on) {
     auto tls = TlsStream::open(client.context_->fd, certified, credentials.tls);
     if (!tls) return failed(tls.error());
@@ -193,11 +217,32 @@ Reply Client::exchange(const std::vector<std::string_view>& arguments) {
   return next_reply();
 }
 
-Reply Client::next_reply() {
+bool Client::flush() {
   errno = 0;
   for (int all_sent = tls_ ? 1 : 0; all_sent == 0;) {
-    if (redisBufferWrite(context_.get(), &all_sent) != REDIS_OK) return nullptr;
+    if (redisBufferWrite(context_.get(), &all_sent) != REDIS_OK) return false;
   }
+  return true;
+}
+
+std::expected<Reply, std::string> Client::receive(std::chrono::milliseconds wait) {
+  void* buffered = nullptr;
+  if (!flush() || redisGetReplyFromReader(context_.get(), &buffered) != REDIS_OK)
+    return std::unexpected(failure_of(*context_, tls_));
+  Reply reply(static_cast<redisReply*>(buffered));
+  if (!reply) {
+    // TLS holds nothing back: read_more() takes a whole record.
+    pollfd socket{.fd = context_->fd, .events = POLLIN, .revents = 0};
+    if (::poll(&socket, 1, static_cast<int>(wait.count())) <= 0) return nullptr;
+    reply = next_reply();
+  }
+  if (!reply) return std::unexpected(failure_of(*context_, tls_));
+  if (reply->type == REDIS_REPLY_ERROR) return std::unexpected(std::string(text_of(*reply)));
+  return reply;
+}
+
+Reply Client::next_reply() {
+  if (!flush()) return nullptr;
   using Clock = std::chrono::steady_clock;
   Clock::time_point ends_at = Clock::time_point::max();
   void* reply = nullptr;

@@ -48,6 +48,13 @@ class Client {
   // none, its numeric address is dialled, and verified as a name that the user gave for that
   // address, or else as it is.
   std::expected<Client, std::string> connect_to(const MemberAddress& member) const;
+  // The same for one of given().
+  std::expected<Client, std::string> connect_to(const Endpoint& endpoint) const;
+  // A second connection to this very daemon, also where its name stands for several.
+  std::expected<Client, std::string> connect_again() const;
+
+  const Endpoint& endpoint() const { return endpoint_; }
+  const std::vector<Endpoint>& given() const { return given_; }
 
   // From now on no command goes on to another address.
   void stay() { endpoints_.clear(); }
@@ -71,6 +78,11 @@ class Client {
   std::expected<std::vector<Reply>, std::string> run_all(
       const std::vector<std::vector<std::string_view>>& commands);
 
+  // For a subscriber. The command goes out with the next receive(), which returns the next message
+  // or answer, or null if none has begun within `wait`. An error of the cluster is a failure.
+  void send(const std::vector<std::string_view>& arguments) { append(arguments); }
+  std::expected<Reply, std::string> receive(std::chrono::milliseconds wait);
+
  private:
   struct Close {
     void operator()(redisContext* context) const { redisFree(context); }
@@ -90,12 +102,14 @@ class Client {
   void append_bytes(const std::string& command);
   Reply exchange(const std::vector<std::string_view>& arguments);
   void append(const std::vector<std::string_view>& arguments);
+  bool flush();
   Reply next_reply();
   // Waits for bytes of the next answer. False: none came.
   bool read_more();
 
   Context context_;
   Endpoint endpoint_;
+  std::string certified_;
   std::vector<Endpoint> endpoints_;  // to connect to next, in this order; the last one is in use
   std::vector<Endpoint> given_;      // by the user
   Credentials credentials_;

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
@@ -34,6 +35,7 @@ std::string member_cell(const Json& member, const std::string& field) {
   if (field == "state") return state_text(member);
   if (field == "epoch") return epoch_text(member);
   if (field == "bytes") return stored_bytes_text(member);
+  if (field == "tags") return tags_text(member).empty() ? "-" : tags_text(member);
   const Json value = member.value(field, Json());
   return field == "since_s" && value.is_number() ? seconds_text(value)
                                                  : cell(member, field.c_str());
@@ -84,7 +86,21 @@ const std::vector<Field> kHealth = {{"name", "NAME"},
                                     {"digest", "DIGEST", kLeft, true},
                                     {"client", "CLIENT"},
                                     {"peer", "PEER"},
-                                    {"id", "ID", kLeft, true}};
+                                    {"id", "ID", kLeft, true},
+                                    {"tags", "TAGS"}};
+
+bool passes(const Json& member, const MemberFilter& filter) {
+  const Json tags = member.value("tags", Json());
+  const auto has_tag = [&](const std::string& wanted) {
+    const size_t equals = wanted.find('=');
+    return text_field(tags, wanted.substr(0, equals).c_str()) == wanted.substr(equals + 1);
+  };
+  const auto has_status = [&](const std::string& word) {
+    return word == text_field(member, "liveness") || word == text_field(member, "state");
+  };
+  return std::ranges::all_of(filter.tags, has_tag) &&
+         (filter.statuses.empty() || std::ranges::any_of(filter.statuses, has_status));
+}
 
 // "no: n2 is dead; n3 is in epoch 4"
 std::string settled_text(const Json& status) {
@@ -166,7 +182,7 @@ Outcome status(Client& client, const Display& display) {
   const auto status = fetch_status(client);
   if (!status) return std::unexpected(status.error());
   if (display.json) {
-    print_json(*status);
+    print_json(*status, /*as_ascii=*/true);
     return service_of(*status);
   }
   const bool is_moving = status->value("transition", Json()).is_object();
@@ -191,11 +207,22 @@ Outcome status(Client& client, const Display& display) {
   return service_of(*status);
 }
 
-Outcome members(Client& client, const Display& display) {
-  const auto status = fetch_status(client);
+Outcome members(Client& client, const MemberFilter& filter, const Display& display) {
+  auto status = fetch_status(client);
   if (!status) return std::unexpected(status.error());
-  display.json ? print_json((*status)["members"])
+  std::erase_if((*status)["members"].get_ref<Json::array_t&>(),
+                [&](const Json& member) { return !passes(member, filter); });
+  display.json ? print_json((*status)["members"], /*as_ascii=*/true)
                : print(member_table(*status, kHealth, display.verbose));
+  return {};
+}
+
+Outcome tag(Client& client, const std::string& name, const std::vector<std::string>& changes,
+            bool json) {
+  std::vector<std::string_view> command = {"TORC.TAG", name};
+  command.insert(command.end(), changes.begin(), changes.end());
+  if (const auto done = client.run(command); !done) return std::unexpected(printable(done.error()));
+  json ? print_json({{"ok", true}}) : print("OK\n");
   return {};
 }
 

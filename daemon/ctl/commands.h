@@ -23,7 +23,22 @@ struct Display {
 
 // cluster_commands.cc: over TORC.STATUS. status() fails when a part of the keys is unavailable.
 Outcome status(Client& client, const Display& display);
-Outcome members(Client& client, const Display& display);
+struct MemberFilter {
+  std::vector<std::string> tags;      // KEY=VALUE, all of them; KEY= for members without that tag
+  std::vector<std::string> statuses;  // livenesses or states, any of them
+};
+Outcome members(Client& client, const MemberFilter& filter, const Display& display);
+// `changes` are KEY=VALUE; KEY= removes a tag.
+Outcome tag(Client& client, const std::string& name, const std::vector<std::string>& changes,
+            bool json);
+
+// watch_command.cc: prints the members, and then each change, through whichever daemon answers.
+// Ends with a signal, or when its output has no reader.
+struct WatchOptions {
+  bool json = false;
+  std::string command;  // for the shell; it gets each line as JSON on standard input
+};
+Outcome watch_members(Client& client, const WatchOptions& options);
 
 // top_command.cc: traffic, members, alarms and moves of the whole cluster, each second, until it is
 // interrupted or has shown `looks` of them. Lines where standard output is no terminal.

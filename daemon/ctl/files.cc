@@ -70,8 +70,8 @@ void print(std::string_view text, std::FILE* to) {
 }
 
 // Names are bytes; what is no UTF-8 is replaced.
-void print_json(const nlohmann::json& json) {
-  print(json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
+void print_json(const nlohmann::json& json, bool as_ascii) {
+  print(json.dump(2, ' ', as_ascii, nlohmann::json::error_handler_t::replace) + "\n");
 }
 
 }  // namespace torc::ctl

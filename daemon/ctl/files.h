@@ -31,6 +31,7 @@ void reserve_closed_streams();
 // An error if anything that was printed to standard output could not be written.
 std::expected<void, std::string> flush_output();
 void print(std::string_view text, std::FILE* to = stdout);
-void print_json(const nlohmann::json& json);
+// `as_ascii` escapes all other characters, of which a terminal obeys some.
+void print_json(const nlohmann::json& json, bool as_ascii = false);
 
 }  // namespace torc::ctl

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <charconv>
 #include <csignal>
 #include <cstdio>
@@ -21,6 +22,7 @@
 #include "daemon/ctl/help.h"
 #include "daemon/ctl/offline_commands.h"
 #include "daemon/ctl/plan_words.h"
+#include "daemon/ctl/terminal.h"
 #include "daemon/input/nearest.h"
 #include "daemon/input/quantity.h"
 #include "daemon/input/text.h"
@@ -217,6 +219,66 @@ void add_change_commands(const AddCommand& command, ChangeArguments& given, cons
                   [change_to](Client& client) { return change_to(client, {"REBALANCE"}); }));
 }
 
+struct MemberArguments {
+  MemberFilter filter;
+  std::string handler;
+  std::string name;
+  std::vector<std::string> tags;
+};
+
+std::string check_tag(const std::string& text) {
+  const bool is_pair = text.contains('=') && !text.starts_with('=');
+  return is_pair ? "" : "'" + printable(text) + "' is not KEY=VALUE";
+}
+
+std::string check_status(const std::string& word) {
+  const std::vector<std::string> known = {"alive",  "suspect", "dead", "left",    "joining",
+                                          "active", "leaving", "out",  "dataless"};
+  if (std::ranges::count(known, word) > 0) return "";
+  return "'" + printable(word) +
+         "' is neither a liveness (alive, suspect, dead, left) nor a state (joining, active, "
+         "leaving, out, dataless)" +
+         torc::input::did_you_mean(word, known);
+}
+
+void add_member_commands(const AddCommand& command, MemberArguments& given, const bool& json,
+                         const bool& verbose) {
+  CLI::App* listing = command("members", "list the members with their states, versions and tags",
+                              [&given, &json, &verbose](Client& client) {
+                                return members(client, given.filter, {json, verbose});
+                              });
+  listing
+      ->add_option("--tag", given.filter.tags,
+                   "only members with this tag, or with KEY= those without; all must match")
+      ->type_name("KEY=VALUE")
+      ->allow_extra_args(false)
+      ->check(check_tag);
+  listing
+      ->add_option("--status", given.filter.statuses,
+                   "only members that are alive, suspect, dead, left, joining, active, leaving, "
+                   "out or dataless; one must match")
+      ->type_name("WORD")
+      ->allow_extra_args(false)
+      ->check(check_status);
+
+  command("watch", "print the members, and then each change as it happens",
+          [&given, &json](Client& client) { return watch_members(client, {json, given.handler}); })
+      ->add_option("--exec", given.handler,
+                   "run this shell command for each line, one at a time, with the line as JSON on "
+                   "standard input")
+      ->type_name("COMMAND")
+      ->check([](const std::string& text) { return text.empty() ? "the command is empty" : ""; });
+
+  CLI::App* tagging = command(
+      "tag", "set or remove tags of a member",
+      [&given, &json](Client& client) { return tag(client, given.name, given.tags, json); });
+  tagging->add_option("NAME", given.name, "the member to change")->type_name("MEMBER")->required();
+  tagging->add_option("TAG", given.tags, "the tags to set; KEY= removes one")
+      ->type_name("KEY=VALUE")
+      ->check(check_tag)
+      ->required();
+}
+
 void add_credentials(CLI::App& app, Credentials& credentials, std::string& password_file) {
   TlsOptions& tls = credentials.tls;
   app.add_flag("--tls", tls.on, "use TLS; --tls-ca implies it")->envname("TORC_TLS");
@@ -331,8 +393,8 @@ int main(int argc, char** argv) {
       ->add_option("--count", looks, "stop after this many refreshes [never]")
       ->type_name("N")
       ->check(at_least(1));
-  command("members", "the members, their liveness and epochs",
-          [&](Client& client) { return members(client, {json, verbose}); });
+  MemberArguments about_members;
+  add_member_commands(command, about_members, json, verbose);
   command("ring", "show each member's share of the partitions; with --json, all owners",
           [&](Client& client) { return ring(client, svg_file, json); })
       ->add_option("--svg", svg_file, "draw the ring to this file")

@@ -79,7 +79,8 @@ std::expected<std::string, std::string> ask_ring(const Client& asker, const Json
   return fetch_document(*client, "TORC.RING");
 }
 
-// Those that are to agree: a dead member that is being removed, or is out, is not one of them.
+// Those that are to agree: a dead member that is being removed, is out, or has no data, is not one
+// of them.
 std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
   std::vector<AskedDaemon> daemons;
   for (const Json& member : status["members"]) {
@@ -87,10 +88,15 @@ std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
         text_field(member, "state") == "leaving" || text_field(member, "state") == "out";
     const std::string liveness = text_field(member, "liveness");
     const bool is_down = liveness == "dead" || liveness == "left";
-    if (is_leaving && is_down) continue;
+    if (is_down && (is_leaving || is_dataless(member))) continue;
     AskedDaemon& daemon =
         daemons.emplace_back(text_field(member, "name"), text_field(member, "client"));
     daemon.ring = ask_ring(asker, member);
+    // It may go at any time.
+    if (!daemon.ring && is_dataless(member)) {
+      daemons.pop_back();
+      continue;
+    }
     if (!is_down || !daemon.ring) continue;
     const auto ring = read_live_ring(*daemon.ring);
     if (ring && ring->cluster_id != text_field(status, "cluster_id")) {

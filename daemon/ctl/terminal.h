@@ -1,5 +1,5 @@
-// Fits text to the width of a terminal. Pipes and files get each sentence in one line, for grep.
-// Plain functions.
+// Makes text fit for a terminal, and its width. Pipes and files get each sentence in one line, for
+// grep. Plain functions.
 #pragma once
 
 #include <cstddef>
@@ -7,6 +7,10 @@
 #include <string_view>
 
 namespace torc::ctl {
+
+// With \xNN for each byte of what a terminal would obey, hide or reorder, or that is no UTF-8, and
+// with two backslashes for one.
+std::string printable(std::string_view text);
 
 // Breaks each line of more than `columns` bytes at blanks; a longer word stays whole. If a line
 // begins with a label, which ends in two blanks, its rest is indented behind that.

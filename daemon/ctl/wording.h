@@ -9,6 +9,7 @@
 
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/migration_text.h"
+#include "daemon/ctl/terminal.h"
 
 namespace torc::ctl {
 
@@ -31,6 +32,22 @@ inline std::string state_text(const nlohmann::json& member) {
   const nlohmann::json since = member.value("since_s", nlohmann::json());
   if (since.is_number()) text += " " + seconds_text(since);
   return is_dataless(member) ? text + " (dataless)" : text;
+}
+
+// Of a member or an event: role=web note="two words"
+inline std::string tags_text(const nlohmann::json& member) {
+  const auto word = [](const std::string& raw) {
+    std::string text;
+    for (const char c : printable(raw)) text += c == '"' ? "\\\"" : std::string(1, c);
+    return text.contains(' ') ? '"' + text + '"' : text;
+  };
+  std::string text;
+  const nlohmann::json tags = member.value("tags", nlohmann::json());
+  for (const auto& tag : tags.items()) {
+    if (!tag.value().is_string()) continue;
+    text += (text.empty() ? "" : " ") + word(tag.key()) + "=" + word(tag.value());
+  }
+  return text;
 }
 
 // The columns ~BYTES and EPOCH. A member that has not answered has neither.

@@ -5,6 +5,14 @@
 namespace torc::ctl::terminal_test {
 namespace {
 
+TEST_CASE("terminal: what it would obey or hide is escaped, and other text stays") {
+  CHECK(printable("Zürich 東京 🙂") == "Zürich 東京 🙂");
+  CHECK(printable("a\r\n\x7f\\") == R"(a\x0d\x0a\x7f\\)");
+  CHECK(printable("\xc2\x9b") == R"(\xc2\x9b)");          // begins a control sequence
+  CHECK(printable("\xe2\x80\x8f") == R"(\xe2\x80\x8f)");  // right to left
+  CHECK(printable("\xc1\x81\xff\xe2\x80") == R"(\xc1\x81\xff\xe2\x80)");  // no UTF-8
+}
+
 TEST_CASE("terminal: a long sentence goes on behind its label") {
   CHECK(wrap_lines("ALARM  n2: its disk is nearly full\nok\n", 19) ==
         "ALARM  n2: its disk\n"

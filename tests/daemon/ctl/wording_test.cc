@@ -26,6 +26,12 @@ TEST_CASE("wording: a member's state gives way to its liveness when it is down")
   CHECK(state_text(Json::object()) == "-");
 }
 
+TEST_CASE("wording: tags stay text, and a value cannot pose as another tag") {
+  CHECK(tags_text({{"tags", {{"role", "web"}, {"note", "a\" admin=yes"}, {"x", "\x1b[2J"}}}}) ==
+        R"(note="a\" admin=yes" role=web x=\x1b[2J)");
+  CHECK(tags_text(Json::object()).empty());
+}
+
 TEST_CASE("wording: copies that need another member are named only if there are some") {
   CHECK(shortfall_text(0).empty());
   CHECK(shortfall_text(1) == "; 1 copy needs another member");

@@ -1,0 +1,117 @@
+#include "daemon/ctl/roster.h"
+
+#include <doctest/doctest.h>
+
+namespace torc::ctl::roster_test {
+namespace {
+
+using Json = nlohmann::json;
+
+Json member(const std::string& name, const Json& changes = Json::object()) {
+  Json member = {{"name", name},          {"id", "id-" + name}, {"state", "active"},
+                 {"liveness", "alive"},   {"peer", "p"},        {"client", "c"},
+                 {"tags", Json::object()}};
+  member.update(changes);
+  return member;
+}
+
+Json status(uint64_t epoch, const std::vector<Json>& members, bool is_moving = false) {
+  return {{"cluster_id", "ours"},
+          {"epoch", epoch},
+          {"members", members},
+          {"transition", is_moving ? Json::object() : Json()}};
+}
+
+Json event(const char* name, uint64_t epoch, Json about = Json::object()) {
+  about.update({{"event", name}, {"epoch", epoch}});
+  return about;
+}
+
+std::string words(const std::vector<Roster::Event>& events) {
+  std::string text;
+  for (const Roster::Event& one : events) {
+    text += text_field(one, "event") + (one.contains("name") ? " " : "") + text_field(one, "name") +
+            ";";
+  }
+  return text;
+}
+
+const Json kDead = {{"liveness", "dead"}};
+const Json kWeb = {{"tags", {{"role", "web"}}}};
+
+TEST_CASE("roster: the first status gives the members, in the shape of events") {
+  Roster roster;
+  const auto events =
+      roster.take_status(status(3, {member("n1", kWeb), member("n2", kDead)}, true));
+  CHECK(words(events) == "member n1;member n2;");
+  CHECK(events.at(0).dump() ==
+        R"({"event":"member","epoch":3,"name":"n1","id":"id-n1","state":"active",)"
+        R"("liveness":"alive","peer":"p","client":"c","tags":{"role":"web"}})");
+}
+
+TEST_CASE("roster: a later status gives what has changed, and nothing if nothing has") {
+  Roster roster;
+  roster.take_status(status(3, {member("n1"), member("n2"), member("n3")}));
+  const Json later =
+      status(5,
+             {member("n1", kWeb), member("n2", {{"liveness", "dead"}, {"state", "out"}}),
+              member("n4"), member("n5", kDead)},
+             true);
+  CHECK(words(roster.take_status(later)) ==
+        "epoch;removed n3;tags n1;dead n2;out n2;joined n4;joined n5;dead n5;move_begun;");
+  CHECK(words(roster.take_status(later)).empty());
+  CHECK(words(roster.take_status(status(6, {member("n2")}))) ==
+        "epoch;removed n1;removed n4;removed n5;alive n2;in n2;move_ended;");
+}
+
+TEST_CASE("roster: a member that takes over a name is another member") {
+  Roster roster;
+  roster.take_status(status(3, {member("n1", kDead)}));
+  CHECK(words(roster.take_status(status(4, {member("n1", {{"id", "heir"}})}))) ==
+        "epoch;removed n1;joined n1;");
+}
+
+TEST_CASE("roster: an event that the status has shown is not told again") {
+  Roster roster;
+  roster.take_status(status(3, {member("n1", kWeb), member("n2", kDead)}, true));
+  CHECK_FALSE(roster.take_event(event("epoch", 3)));
+  CHECK_FALSE(roster.take_event(event("move_begun", 3)));
+  CHECK_FALSE(roster.take_event(event("joined", 3, member("n1"))));
+  CHECK_FALSE(roster.take_event(event("tags", 3, member("n1", kWeb))));
+  CHECK_FALSE(roster.take_event(event("dead", 3, member("n2", kDead))));
+  CHECK_FALSE(roster.take_event(event("removed", 3, member("n0"))));
+}
+
+TEST_CASE("roster: events that come together are all news, and the next status repeats none") {
+  Roster roster;
+  roster.take_status(
+      status(3, {member("n1", {{"liveness", "dead"}, {"state", "out"}}), member("n2")}));
+  for (const char* name : {"alive", "in", "tags"})
+    CHECK(roster.take_event(event(name, 4, member("n1", kWeb))));
+  CHECK(roster.take_event(event("epoch", 4)));
+  CHECK(roster.take_event(event("move_begun", 4)));
+  CHECK(roster.take_event(event("removed", 4, member("n2"))));
+  CHECK(roster.take_event(event("joined", 4, member("n3"))));
+  CHECK(words(roster.take_status(status(4, {member("n1", kWeb), member("n3")}, true))).empty());
+}
+
+TEST_CASE("roster: a daemon that is behind, or of another cluster, is not followed") {
+  Roster roster;
+  roster.take_status(status(3, {member("n1")}));
+  CHECK(roster.objection_to(status(3, {})).empty());
+  roster.take_event(event("epoch", 4));
+  CHECK(roster.objection_to(status(3, {})) == "it has yet to reach epoch 4");
+  CHECK(roster.objection_to({{"cluster_id", "theirs"}, {"epoch", 9U}}) ==
+        "it belongs to another cluster");
+}
+
+TEST_CASE("roster: events of a later release pass, and nonsense does not") {
+  Roster roster;
+  roster.take_status(status(3, {member("n1")}));
+  CHECK(roster.take_event(event("renamed", 3, member("n1"))));
+  CHECK(roster.take_event(event("upgraded", 3)));
+  CHECK_FALSE(roster.take_event({{"event", 1}, {"epoch", "x"}}));
+}
+
+}  // namespace
+}  // namespace torc::ctl::roster_test
