@@ -4,11 +4,11 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "daemon/ctl/wording.h"
@@ -40,19 +40,18 @@ class Roster {
       events.push_back(event_of(name, epoch, member));
     };
     if (has_begun_ && epoch > epoch_) tell("epoch", {});
-    for (const Json& member : members_) {
-      if (std::ranges::count(present, id_of(member), id_of) == 0) tell("removed", member);
+    for (Json& member : members_) {
+      if (std::ranges::count(present, id_of(member), id_of) > 0) continue;
+      member["state"] = "removed";
+      tell("removed", member);
     }
     for (const Json& member : present) {
       const auto known = std::ranges::find(members_, id_of(member), id_of);
-      if (known == members_.end()) tell(has_begun_ ? "joined" : "member", member);
-      if (!has_begun_) continue;
-      // A listener takes a newcomer for alive.
-      Json before = known != members_.end() ? *known : member;
-      if (known == members_.end()) before["liveness"] = "alive";
-      if (differ(before, member, "liveness")) tell(text_field(member, "liveness"), member);
-      if (is_out(before) != is_out(member)) tell(is_out(member) ? "out" : "in", member);
-      if (differ(before, member, "tags")) tell("tags", member);
+      if (known == members_.end()) {
+        tell(has_begun_ ? "joined" : "member", member);
+      } else {
+        for (const std::string& change : changes(*known, member)) tell(change, member);
+      }
     }
     if (has_begun_ && is_moving != is_moving_) tell(is_moving ? "move_begun" : "move_ended", {});
     members_.assign(present.begin(), present.end());
@@ -63,47 +62,60 @@ class Roster {
     return events;
   }
 
-  // Whether it is news. Events that come between subscribing and the status are in both.
-  bool take_event(const Json& event) {
+  // What is news in it. Changes that come between subscribing and the status are in both.
+  std::vector<Event> take_event(const Event& told) {
+    const Json event = told;
     const std::string name = text_field(event, "event");
+    if (name.empty()) return {};
     epoch_ = std::max(epoch_, epoch_of(event));
     if (name == "epoch" || name == "move_begun" || name == "move_ended") {
-      if (epoch_of(event) <= status_epoch_) return false;
+      if (epoch_of(event) <= status_epoch_) return {};
       if (name != "epoch") is_moving_ = name == "move_begun";
-      return true;
+      return {told};
     }
-    if (id_of(event).empty()) return !name.empty();  // of a later release
     const auto known = std::ranges::find(members_, id_of(event), id_of);
-    if (known == members_.end()) {
-      if (name != "removed") members_.push_back(event);
-      return name != "removed";
-    }
     if (name == "removed") {
+      if (known == members_.end()) return {};
       members_.erase(known);
-      return true;
+      return {told};
     }
-    // Only what the event is about: another one may follow for the rest of what it shows.
-    const auto take = [&](const char* field) {
-      const Json now = event.value(field, Json());
-      return std::exchange((*known)[field], now) != now;
-    };
-    take("client");
-    take("peer");
-    if (name == text_field(event, "liveness")) return take("liveness");
-    if (name == "out" || name == "in") return is_out(*known) != is_out(event) && take("state");
-    if (name == "tags") return take("tags");
-    return name != "joined";
+    if (std::ranges::count(kMemberEvents, name) == 0) return {told};  // of a later release
+    if (known == members_.end()) {
+      members_.push_back(event);
+      return {told};
+    }
+    // The status may have shown a newcomer before gossip had heard from it; then its "joined"
+    // means that it is alive, and has tags.
+    std::vector<Event> events;
+    for (const std::string& change : changes(*known, event))
+      events.emplace_back(told)["event"] = change;
+    known->update(event);
+    return events;
   }
 
   // As in a status, or in an event.
   const std::vector<Json>& members() const { return members_; }
 
  private:
-  static std::string id_of(const Json& member) { return text_field(member, "id"); }
-  static bool is_out(const Json& member) { return text_field(member, "state") == "out"; }
-  static bool differ(const Json& one, const Json& other, const char* field) {
-    return one.value(field, Json()) != other.value(field, Json());
+  // Each of them shows the whole member.
+  static constexpr std::array<std::string_view, 8> kMemberEvents = {
+      "joined", "alive", "suspect", "dead", "left", "out", "in", "tags"};
+
+  // The events that a daemon sends for this difference, in its order.
+  static std::vector<std::string> changes(const Json& before, const Json& now) {
+    const auto differs = [&](const char* field) {
+      return before.value(field, Json()) != now.value(field, Json());
+    };
+    const std::string state = text_field(now, "state");
+    std::vector<std::string> names;
+    if ((text_field(before, "state") == "out") != (state == "out") && state != "leaving")
+      names.emplace_back(state == "out" ? "out" : "in");
+    if (differs("liveness") || differs("peer") || differs("client"))
+      names.push_back(text_field(now, "liveness"));
+    if (differs("tags")) names.emplace_back("tags");
+    return names;
   }
+  static std::string id_of(const Json& member) { return text_field(member, "id"); }
   static uint64_t epoch_of(const Json& object) {
     const auto epoch = object.find("epoch");
     return epoch != object.end() && epoch->is_number_unsigned() ? epoch->get<uint64_t>() : 0;

@@ -122,7 +122,8 @@ class Watch {
   void take(const redisReply& reply) {
     if (reply.elements != 3 || text_of(*reply.element[0]) != "message") return;
     const auto event = Roster::Event::parse(text_of(*reply.element[2]), nullptr, false);
-    if (event.is_object() && roster_.take_event(event)) tell(event);
+    if (!event.is_object()) return;
+    for (const Roster::Event& news : roster_.take_event(event)) tell(news);
   }
 
   void tell(const Roster::Event& event) {

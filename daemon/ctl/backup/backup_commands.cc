@@ -18,6 +18,7 @@
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/ring_check.h"
 #include "daemon/ctl/table.h"
+#include "daemon/ctl/wording.h"
 
 namespace torc::ctl {
 namespace {
@@ -95,6 +96,7 @@ std::vector<Holder> members_of(const Json& status) {
   const Json stuck = status.value("waiting_for_disks", Json::array());
   std::vector<Holder> holders;
   for (const Json& member : status["members"]) {
+    if (is_dataless(member)) continue;
     if (member.value("state", Json()) == "out" && member.value("liveness", Json()) != "alive")
       continue;
     Holder holder{member["name"].get<std::string>(), address_of(member),

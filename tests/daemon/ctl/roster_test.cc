@@ -58,10 +58,10 @@ TEST_CASE("roster: a later status gives what has changed, and nothing if nothing
               member("n4"), member("n5", kDead)},
              true);
   CHECK(words(roster.take_status(later)) ==
-        "epoch;removed n3;tags n1;dead n2;out n2;joined n4;joined n5;dead n5;move_begun;");
+        "epoch;removed n3;tags n1;out n2;dead n2;joined n4;joined n5;move_begun;");
   CHECK(words(roster.take_status(later)).empty());
   CHECK(words(roster.take_status(status(6, {member("n2")}))) ==
-        "epoch;removed n1;removed n4;removed n5;alive n2;in n2;move_ended;");
+        "epoch;removed n1;removed n4;removed n5;in n2;alive n2;move_ended;");
 }
 
 TEST_CASE("roster: a member that takes over a name is another member") {
@@ -74,25 +74,37 @@ TEST_CASE("roster: a member that takes over a name is another member") {
 TEST_CASE("roster: an event that the status has shown is not told again") {
   Roster roster;
   roster.take_status(status(3, {member("n1", kWeb), member("n2", kDead)}, true));
-  CHECK_FALSE(roster.take_event(event("epoch", 3)));
-  CHECK_FALSE(roster.take_event(event("move_begun", 3)));
-  CHECK_FALSE(roster.take_event(event("joined", 3, member("n1"))));
-  CHECK_FALSE(roster.take_event(event("tags", 3, member("n1", kWeb))));
-  CHECK_FALSE(roster.take_event(event("dead", 3, member("n2", kDead))));
-  CHECK_FALSE(roster.take_event(event("removed", 3, member("n0"))));
+  CHECK(roster.take_event(event("epoch", 3)).empty());
+  CHECK(roster.take_event(event("move_begun", 3)).empty());
+  CHECK(roster.take_event(event("joined", 3, member("n1", kWeb))).empty());
+  CHECK(roster.take_event(event("tags", 3, member("n1", kWeb))).empty());
+  CHECK(roster.take_event(event("dead", 3, member("n2", kDead))).empty());
+  CHECK(roster.take_event(event("removed", 3, member("n0"))).empty());
 }
 
 TEST_CASE("roster: events that come together are all news, and the next status repeats none") {
   Roster roster;
   roster.take_status(
       status(3, {member("n1", {{"liveness", "dead"}, {"state", "out"}}), member("n2")}));
-  for (const char* name : {"alive", "in", "tags"})
-    CHECK(roster.take_event(event(name, 4, member("n1", kWeb))));
-  CHECK(roster.take_event(event("epoch", 4)));
-  CHECK(roster.take_event(event("move_begun", 4)));
-  CHECK(roster.take_event(event("removed", 4, member("n2"))));
-  CHECK(roster.take_event(event("joined", 4, member("n3"))));
+  std::string told;
+  for (const Json& one :
+       {event("epoch", 4), event("removed", 4, member("n2")), event("in", 4, member("n1", kWeb)),
+        event("alive", 4, member("n1", kWeb)), event("tags", 4, member("n1", kWeb)),
+        event("joined", 4, member("n3")), event("move_begun", 4)}) {
+    told += words(roster.take_event(one));
+  }
+  CHECK(told == "epoch;removed n2;in n1;alive n1;tags n1;joined n3;move_begun;");
   CHECK(words(roster.take_status(status(4, {member("n1", kWeb), member("n3")}, true))).empty());
+}
+
+TEST_CASE("roster: a newcomer that the status showed as dead comes alive, also at a new address") {
+  Roster roster;
+  roster.take_status(status(3, {member("n1", kDead)}));
+  CHECK(words(roster.take_event(event("joined", 3, member("n1", kWeb)))) == "alive n1;tags n1;");
+  Json moved = member("n1", kWeb);
+  moved["client"] = "elsewhere";
+  CHECK(words(roster.take_event(event("alive", 3, moved))) == "alive n1;");
+  CHECK(roster.members().at(0)["client"] == "elsewhere");
 }
 
 TEST_CASE("roster: a daemon that is behind, or of another cluster, is not followed") {
@@ -108,9 +120,9 @@ TEST_CASE("roster: a daemon that is behind, or of another cluster, is not follow
 TEST_CASE("roster: events of a later release pass, and nonsense does not") {
   Roster roster;
   roster.take_status(status(3, {member("n1")}));
-  CHECK(roster.take_event(event("renamed", 3, member("n1"))));
-  CHECK(roster.take_event(event("upgraded", 3)));
-  CHECK_FALSE(roster.take_event({{"event", 1}, {"epoch", "x"}}));
+  CHECK(words(roster.take_event(event("renamed", 3, member("n1")))) == "renamed n1;");
+  CHECK(words(roster.take_event(event("upgraded", 3))) == "upgraded;");
+  CHECK(roster.take_event({{"event", 1}, {"epoch", "x"}}).empty());
 }
 
 }  // namespace
