@@ -52,6 +52,7 @@ std::expected<ConnectionFlags, std::string> read_config(const std::string& file)
     const auto setting = std::ranges::find(settings, name, &Setting::name);
     if (setting == settings.end()) {
       std::vector<std::string> names;
+      names.reserve(settings.size());
       for (const Setting& known : settings) names.push_back(known.name);
       return wrong("unknown setting '" + name + "'" + input::did_you_mean(name, names));
     }

@@ -37,7 +37,6 @@ constexpr int kUsage = 2;
 constexpr const char* kDefaultAddress = "127.0.0.1:7001";
 
 int fail(const std::string& why, int code) {
-  std::fflush(stdout);  // where both go to one file, the error comes last
   std::fprintf(stderr, "torc: %s\n", why.c_str());
   return code;
 }

@@ -102,6 +102,12 @@ class Watch {
     return {};
   }
 
+  Outcome subscribe_at(std::expected<Client, std::string> connected) {
+    if (!connected) return std::unexpected(connected.error());
+    client_ = *std::move(connected);
+    return subscribe();
+  }
+
   // Tells events until the watch is over, or the daemon fails.
   Outcome follow() {
     for (int unanswered = 0; !is_over();) {
@@ -165,9 +171,7 @@ class Watch {
     std::ranges::stable_partition(candidates, std::logical_not(), &Candidate::is_doubtful);
     std::string failures;
     for (const Candidate& candidate : candidates) {
-      auto next = candidate.connect();
-      if (next) client_ = *std::move(next);
-      const Outcome begun = next ? subscribe() : std::unexpected(next.error());
+      const Outcome begun = subscribe_at(candidate.connect());
       if (begun) return {};
       failures += (failures.empty() ? "" : "; ") + begun.error();
     }
