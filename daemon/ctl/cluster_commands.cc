@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/table.h"
 #include "daemon/ctl/terminal.h"
+#include "daemon/ctl/wording.h"
 
 namespace torc::ctl {
 namespace {
@@ -30,13 +32,13 @@ std::string cell(const Json& object, const char* field) {
 
 // A field of a member's row.
 std::string member_cell(const Json& member, const std::string& field) {
-  const std::string text = cell(member, field.c_str());
-  // A member that did not answer is in no epoch that is known here.
-  if (field == "epoch") return text == "0" ? "-" : text;
-  const std::string liveness = cell(member, "liveness");
-  if (field != "state" || liveness == "alive" || text == "out") return text;
-  const std::string since = cell(member, "since_s");
-  return since == "-" ? liveness : liveness + " " + since + " s";
+  if (field == "state") return state_text(member);
+  if (field == "epoch") return epoch_text(member);
+  if (field == "bytes") return stored_bytes_text(member);
+  if (field == "tags") return tags_text(member).empty() ? "-" : tags_text(member);
+  const Json value = member.value(field, Json());
+  return field == "since_s" && value.is_number() ? seconds_text(value)
+                                                 : cell(member, field.c_str());
 }
 
 struct Field {
@@ -75,16 +77,30 @@ const std::vector<Field> kHoldings = {{"name", "NAME"},
 // Who is alive and how well, which program each runs, and which epoch it holds.
 const std::vector<Field> kHealth = {{"name", "NAME"},
                                     {"state", "STATE"},
-                                    {"since_s", "SINCE S", kRight},
+                                    {"since_s", "SINCE", kRight},
                                     {"incarnation", "INCARNATION", kRight, true},
                                     {"rtt_ms", "RTT MS", kRight},
-                                    {"local_health", "LOCAL HEALTH", kRight},
+                                    {"local_health", "LOCAL HEALTH", kRight, true},
                                     {"version", "VERSION"},
                                     {"epoch", "EPOCH", kRight},
                                     {"digest", "DIGEST", kLeft, true},
                                     {"client", "CLIENT"},
                                     {"peer", "PEER"},
-                                    {"id", "ID", kLeft, true}};
+                                    {"id", "ID", kLeft, true},
+                                    {"tags", "TAGS"}};
+
+bool passes(const Json& member, const MemberFilter& filter) {
+  const Json tags = member.value("tags", Json());
+  const auto has_tag = [&](const std::string& wanted) {
+    const size_t equals = wanted.find('=');
+    return text_field(tags, wanted.substr(0, equals).c_str()) == wanted.substr(equals + 1);
+  };
+  const auto has_status = [&](const std::string& word) {
+    return word == text_field(member, "liveness") || word == text_field(member, "state");
+  };
+  return std::ranges::all_of(filter.tags, has_tag) &&
+         (filter.statuses.empty() || std::ranges::any_of(filter.statuses, has_status));
+}
 
 // "no: n2 is dead; n3 is in epoch 4"
 std::string settled_text(const Json& status) {
@@ -146,15 +162,14 @@ std::vector<std::string> condition_lines(const Json& status) {
   std::vector<std::string> lines;
   if (!status.contains("conditions")) {
     for (const Json& alarm : status.value("alarms", Json::array()))
-      lines.push_back("ALARM      " +
-                      (alarm.is_string() ? alarm.get<std::string>() : alarm.dump()));
+      lines.push_back("ALARM      " + alarm_text(alarm));
     return lines;
   }
   for (const Json& condition : status["conditions"]) {
     const std::string subject = cell(condition, "subject");
     const std::string text = cell(condition, "text");
     const bool is_named = subject == "-" || text.starts_with(subject + " ");
-    lines.push_back("ALARM      " + (is_named ? "" : subject + ": ") + text + " [" +
+    lines.push_back("ALARM      " + alarm_text(text, is_named ? "" : subject) + " [" +
                     cell(condition, "id") + "]");
     lines.push_back("  next     " + cell(condition, "advice"));
   }
@@ -167,7 +182,7 @@ Outcome status(Client& client, const Display& display) {
   const auto status = fetch_status(client);
   if (!status) return std::unexpected(status.error());
   if (display.json) {
-    print_json(*status);
+    print_json(*status, /*as_ascii=*/true);
     return service_of(*status);
   }
   const bool is_moving = status->value("transition", Json()).is_object();
@@ -192,11 +207,22 @@ Outcome status(Client& client, const Display& display) {
   return service_of(*status);
 }
 
-Outcome members(Client& client, const Display& display) {
-  const auto status = fetch_status(client);
+Outcome members(Client& client, const MemberFilter& filter, const Display& display) {
+  auto status = fetch_status(client);
   if (!status) return std::unexpected(status.error());
-  display.json ? print_json((*status)["members"])
+  std::erase_if((*status)["members"].get_ref<Json::array_t&>(),
+                [&](const Json& member) { return !passes(member, filter); });
+  display.json ? print_json((*status)["members"], /*as_ascii=*/true)
                : print(member_table(*status, kHealth, display.verbose));
+  return {};
+}
+
+Outcome tag(Client& client, const std::string& name, const std::vector<std::string>& changes,
+            bool json) {
+  std::vector<std::string_view> command = {"TORC.TAG", name};
+  command.insert(command.end(), changes.begin(), changes.end());
+  if (const auto done = client.run(command); !done) return std::unexpected(printable(done.error()));
+  json ? print_json({{"ok", true}}) : print("OK\n");
   return {};
 }
 
