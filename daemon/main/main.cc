@@ -34,6 +34,7 @@
 #include "daemon/version.h"
 #include "storage/batch_executor.h"
 #include "storage/remedy.h"
+#include "storage/rocks/background_jobs.h"
 #include "storage/rocks/checkpoint_reader.h"
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/rocks_engine.h"
@@ -357,6 +358,7 @@ int start(const CommandLine& command_line, const Machine& machine) {
   if (command_line.only_checks) return check_files(std::move(checked), machine) ? 0 : kBadConfig;
   if (checked.config.logs_json) shell::use_json_log();
   shell::start_log(checked.config.log_level);
+  storage::set_last_words(shell::say_last_words);
   // Also before an error, which a mistyped variable may have caused.
   for (const std::string& warning : checked.findings.warnings) spdlog::warn("{}", warning);
   await_names(checked, command_line, machine);

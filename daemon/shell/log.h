@@ -12,7 +12,8 @@ void use_json_log();
 // Makes it spdlog's default logger. `level`: debug, info, warning or error.
 void start_log(const std::string& level);
 
-// Why the process ends, after all other lines and whatever the level; also before start_log().
+// Why the process ends, after all other lines and whatever the level; also before start_log(),
+// and from any thread.
 void say_last_words(const std::string& words);
 
 }  // namespace torc::shell

@@ -58,10 +58,20 @@ void BackgroundJobs::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
   if (error->severity() >= Severity::kFatalError) end_process(*error);
 }
 
+namespace {
+void (*last_words)(const std::string&) = [](const std::string& words) {
+  std::fprintf(stderr, "%s\n", words.c_str());
+};
+}  // namespace
+
+void set_last_words(void (*say)(const std::string&)) {
+  last_words = say;
+}
+
 void end_process(const rocksdb::Status& error) {
   ::alarm(5);  // ends the process if standard error hangs
-  std::fprintf(stderr, "torcd: ends, since its store takes no more writes; start it again: %s\n",
-               error.ToString().c_str());
+  last_words("torcd: ends, since its store takes no more writes; start it again: " +
+             error.ToString());
   std::_Exit(EXIT_FAILURE);
 }
 

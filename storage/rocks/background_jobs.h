@@ -34,5 +34,8 @@ class BackgroundJobs : public rocksdb::EventListener {
 // writes until it is opened again. The daemon would live, vote and own data, and store nothing, so
 // it ends, as by kill -9: its logs hold what was acknowledged, and it can be started again.
 [[noreturn]] void end_process(const rocksdb::Status& error);
+// How end_process() says why, from any thread; by default as a line on standard error. REQUIRES: no
+// store is open.
+void set_last_words(void (*say)(const std::string&));
 
 }  // namespace torc::storage

@@ -284,6 +284,7 @@ TEST_CASE("slow link: a member gets the values that it has missed, however long 
   story.start(2);
   story.run_for(seconds(60));
   CHECK(compare_copies(story, keys, false) == "");
+  story.run_for(seconds(10));  // a second owner may just have begun to send the last one, too
   for (const size_t i : {0, 1}) CHECK(story.lag(i, 2) < milliseconds(200));
 }
 
