@@ -163,6 +163,11 @@ bool Gossip::Impl::hear(Rumor rumor, Source source, Instant now) {
 
   const MemberInfo* known = table_.find(id);
   const Liveness before = known ? known->liveness : Liveness::kDead;
+  // Tags change only with the incarnation. Older versions, and full packets, leave them out.
+  if (known && rumor.member.tags.empty() && rumor.member.incarnation == known->incarnation &&
+      rumor.member.start == known->start) {
+    rumor.member.tags = known->tags;
+  }
   if (rumor.member.liveness == Liveness::kDead && is_live(before) && is_hasty(id, source, now)) {
     rumor.member.liveness = Liveness::kSuspect;
   }

@@ -92,9 +92,10 @@ std::vector<AskedDaemon> ask_members(const Client& asker, const Json& status) {
     AskedDaemon& daemon =
         daemons.emplace_back(text_field(member, "name"), text_field(member, "client"));
     daemon.ring = ask_ring(asker, member);
-    // It may go at any time.
-    if (!daemon.ring && is_dataless(member)) {
-      daemons.pop_back();
+    // It may go at any time, or take clients only at 127.0.0.1, where another daemon runs here.
+    if (is_dataless(member)) {
+      const auto ring = read_live_ring(daemon.ring.value_or(""));
+      if (!ring || ring->me != daemon.name) daemons.pop_back();
       continue;
     }
     if (!is_down || !daemon.ring) continue;

@@ -13,6 +13,7 @@
 #include "daemon/ctl/files.h"
 #include "daemon/ctl/terminal.h"
 #include "daemon/ctl/top_text.h"
+#include "daemon/ctl/wording.h"
 
 namespace torc::ctl {
 namespace {
@@ -52,8 +53,12 @@ class Members {
         continue;
       }
       if (Client* client = connect(name, address_of(member))) {
-        const auto info = client->run({"INFO", "stats", "latency"});
-        if (info && (*info)->type == REDIS_REPLY_STRING) {
+        const auto info = client->run({"INFO", "stats", "latency", "cluster"});
+        const bool is_text = info && (*info)->type == REDIS_REPLY_STRING;
+        // It may take clients only at 127.0.0.1, where another daemon runs here.
+        if (is_text && is_dataless(member) && !text_of(**info).contains("torc_name:" + name + "\r"))
+          continue;
+        if (is_text) {
           (traffic[name] = Traffic::parse(text_of(**info))).hot_keys = hot_keys_at(*client);
           continue;
         }

@@ -312,12 +312,16 @@ int run(Config config, StartWatch watch) {
     }
     // This daemon does now what the advice says.
     const std::string facts = facts_of(ending.error);
-    spdlog::error("{}: {}", facts,
-                  lost.has_copy()
-                      ? "the unfinished copy is deleted, and this daemon asks for another one"
-                      : "the store is set aside, and this daemon waits until the others give it "
-                        "a copy of its data. If too many of them are lost, docs/OPERATIONS.md "
-                        "says how to repair the store");
+    if (ending.is_replaced && config.weight == 0) {
+      spdlog::info("{}: it joins again", facts);
+    } else {
+      spdlog::error("{}: {}", facts,
+                    lost.has_copy()
+                        ? "the unfinished copy is deleted, and this daemon asks for another one"
+                        : "the store is set aside, and this daemon waits until the others give it "
+                          "a copy of its data. If too many of them are lost, docs/OPERATIONS.md "
+                          "says how to repair the store");
+    }
     if (Status aside = lost.set_aside(facts); !aside.ok()) {
       return fail(exit_code_of(aside),
                   "data directory " + config.data_dir + ": " + aside.message());

@@ -43,7 +43,7 @@ constexpr std::array kOptions = {
            "disk it would found a second one"},
     Option{"bootstrap-expect", Kind::kNumber, "NUMBER",
            "with --join, the same on all machines: an empty daemon joins the cluster, or replaces "
-           "its dead namesake. If there is none, so many found one"},
+           "its dead namesake. If no cluster exists, NUMBER empty daemons create one"},
     Option{"join", Kind::kList, "HOST:PORT,...", "peer addresses of members of the cluster"},
     Option{"replace", Kind::kSwitch, "", "take over the name of a dead member"},
     Option{"no-self-repair", Kind::kSwitch, "",
@@ -70,7 +70,8 @@ constexpr std::array kOptions = {
     Option{"policy", Kind::kText, "CHOICE",
            "placement policy, for a new cluster: balanced, rendezvous or token-ring [balanced]"},
     Option{"durability", Kind::kText, "CHOICE",
-           "sync (each write is on disk before its answer) or interval [sync]"},
+           "sync (each write is on disk before its answer), or interval (once a second, so a power "
+           "cut loses acknowledged writes) [sync]"},
     Option{"cleanup-grace", Kind::kNumber, "DURATION",
            "how long data that has moved away is kept: like 5m, or in seconds [60]"},
     Option{"memory", Kind::kNumber, "SIZE",

@@ -172,8 +172,10 @@ void EventLoop::log(node::LogLevel level, std::string_view text) {
 
 void EventLoop::stop(node::ExitCode code, std::string_view reason) {
   if (!running_) return;
-  spdlog::log(code == node::ExitCode::kStopped ? spdlog::level::info : spdlog::level::err,
-              "stopping: {}", reason);
+  // Members without data are dropped as a matter of course, and join again.
+  const bool is_usual = code == node::ExitCode::kStopped ||
+                        (code == node::ExitCode::kReplaced && config_.node.weight == 0);
+  spdlog::log(is_usual ? spdlog::level::info : spdlog::level::err, "stopping: {}", reason);
   running_ = false;
   exit_code_ = code;
   stop_reason_ = reason;

@@ -43,6 +43,21 @@ TEST_CASE("tags: a rumor with invalid ones is malformed") {
   CHECK(!decode(state).has_value());
 }
 
+TEST_CASE("tags: an accusation that an older version has passed on without them keeps them") {
+  GossipNetwork network(1);
+  network.start_all(3);
+  network[1].set_tags({{"role", "db"}}, network.now());
+  network.run(seconds(1));
+  Rumor accusation{network[1].self(), GossipNetwork::id(2)};
+  accusation.member.liveness = Liveness::kSuspect;
+  accusation.member.tags.clear();
+  pb::GossipPacket packet;
+  encode(accusation, packet.add_rumors());
+  network[0].on_packet(GossipNetwork::id(2), network[2].self().peer, packet, network.now());
+  CHECK(network[0].find(GossipNetwork::id(1))->liveness == Liveness::kSuspect);
+  CHECK(network[0].find(GossipNetwork::id(1))->tags == Tags{{"role", "db"}});
+}
+
 TEST_CASE("tags: the longest spread among many, and no packet grows too large") {
   constexpr size_t kNodes = 20;
   const Tags longest = {{"k", std::string(kTagsBytesMax - 2, 'v')}};

@@ -164,6 +164,8 @@ TEST_CASE("dataless: they serve clients, own nothing, and are no part of any maj
   CHECK(story.set(3, "new", "value") == "OK");
   story.check_all(4);
   story.check_healthy(5);
+  const auto nodes = story.call(3, node::SlotsRequest{node::SlotsRequest::Verb::kNodes});
+  CHECK(std::get<node::TextReply>(*nodes).text.contains("10.0.0.4:7001@7101 myself,master"));
 
   for (size_t i = 3; i < 7; ++i) story.switch_off(i);
   for (int i = 0; i < 45; ++i) {
@@ -178,7 +180,11 @@ TEST_CASE("dataless: they serve clients, own nothing, and are no part of any maj
   // With the directory of a member that was dropped.
   story.start(2);
   story.switch_on(3);
-  story.run_for(seconds(60));
+  const auto awaits_copy = [&] {
+    return story.node(3).running() && story.node(3).metrics().conditions.test(
+                                          std::to_underlying(node::Condition::kAwaitingCopy));
+  };
+  CHECK(!story.run_until(awaits_copy, seconds(60)));
   story.settle();
   CHECK(story.members(0) == "n1 n2 n3 n4:dataless");
   story.check_healthy(0);

@@ -195,8 +195,9 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
     {.condition = Condition::kTimeUnknown,
      .id = "time_unknown",
      .severity = Severity::kWarning,
-     .rises = "the daemon hears too few clocks that agree, or keys expire with a lead",
-     .clears = "it hears enough of them, and the lead is gone",
+     .rises = "the daemon hears too few clocks that agree, or the expiry clock is ahead because "
+              "clocks were set back",
+     .clears = "it hears enough of them, and the clocks have caught up",
      .impairs = "lifetimes and atomic commands through this daemon; without any time, not ready",
      .advice = "start the other members, open UDP on the peer port of {member}, both ways, and "
                "compare the clocks with `timedatectl`"},

@@ -32,7 +32,9 @@ enum class ExitCode {
 };
 // The error when an empty data directory comes without instructions.
 constexpr std::string_view kNoClusterWords =
-    "an empty data directory needs --bootstrap to create a new cluster, or --join to join one";
+    "an empty data directory needs --bootstrap to create a new cluster, or --join to join one. "
+    "With "
+    "--bootstrap-expect and --join it does whichever is needed";
 
 class Env {
  public:

@@ -78,7 +78,7 @@ void Founder::on_deadline(uint64_t /*cookie*/) {
   const std::string why = obstacle();
   if (why.empty()) return begin_attempt();
   if (turns_++ % Joiner::kAsksPerLogLine == 2)
-    runtime_.env.log(LogLevel::kWarning, "waits to join a cluster, or to found one: " + why);
+    runtime_.env.log(LogLevel::kWarning, "waits to join a cluster, or to create one: " + why);
 }
 
 std::vector<pb::TopologyMember> Founder::candidates() const {
@@ -184,7 +184,7 @@ void Founder::on_quorum() {
   if (!topology)
     return runtime_.env.stop(ExitCode::kRefused, "cannot found a cluster: " + topology.error());
   if ((*topology)->find(cluster_.self) == nullptr) return;
-  runtime_.env.log(LogLevel::kInfo, "the expected daemons have met, and found a new cluster");
+  runtime_.env.log(LogLevel::kInfo, "the expected daemons have met, and create a new cluster");
   keeper_.offer(*std::move(topology));
 }
 

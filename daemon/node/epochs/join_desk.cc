@@ -175,8 +175,7 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   }
   if (!wait.empty()) return refuse(to, newcomer, wait, JoinRefused::WAIT);
   if (newcomer.weight() == 0 && level_of(topology) < FeatureLevel::kMembers) {
-    return refuse(to, newcomer, "--weight 0 works once every member runs a version that has it",
-                  JoinRefused::WAIT);
+    return refuse(to, newcomer, kDatalessWords, JoinRefused::WAIT);
   }
   if (replaces && may_have_just_joined(newcomer.name())) {
     return refuse(to, newcomer, "it is not yet known whether '" + newcomer.name() + "' runs",

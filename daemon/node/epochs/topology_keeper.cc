@@ -111,8 +111,11 @@ void TopologyKeeper::dismiss(const Topology& topology) {
   // The topology forgets those first that were dropped.
   const bool is_dropped = removed != nullptr ? removed->is_dropped() : runtime_.config.weight == 0;
   if (runtime_.config.self_repair && is_dropped) {
-    return runtime_.env.stop(ExitCode::kReplaced,
-                             "this daemon was dropped, since it was down before it had any data");
+    return runtime_.env.stop(
+        ExitCode::kReplaced,
+        runtime_.config.weight == 0
+            ? "this daemon was dropped while it was down"
+            : "this daemon was dropped, since it was down before it had any data");
   }
   const pb::TopologyMember* const heir = heir_in(topology);
   if (heir == nullptr)

@@ -45,7 +45,8 @@ std::string DiskDoubt::note_loss(const std::string& stored) {
 void DiskDoubt::start() {
   disk_.is_doubtful = true;
   const std::string& repairs = runtime_.config.repairs;
-  runtime_.conditions.set(Symptom::kStoreSetAside, !repairs.empty(), {.detail = repairs});
+  const bool awaits_copy = !repairs.empty() && runtime_.config.weight != 0;
+  runtime_.conditions.set(Symptom::kStoreSetAside, awaits_copy, {.detail = repairs});
   runtime_.submit(*this, kRead,
                   storage::ReadMeta{{std::string(kName), std::string(DiskMarks::kName)}});
 }

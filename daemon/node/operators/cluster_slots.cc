@@ -1,5 +1,6 @@
 #include "daemon/node/operators/cluster_slots.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "daemon/node/operators/owners_reply.h"
@@ -94,6 +95,12 @@ std::string nodes_text(const std::vector<Shard>& shards, const ClusterState& clu
             (shard.member == cluster.self ? " myself,master" : " master") + " - 0 0 " +
             std::to_string(cluster.view->epoch()) + " connected " + std::to_string(shard.first) +
             "-" + std::to_string(shard.last) + "\n";
+  }
+  // A member without data has no slots, but clients count on one line about the daemon itself.
+  if (std::ranges::count(shards, cluster.self, &Shard::member) == 0) {
+    text += shard_id(cluster.self) + " " + client_text(cluster, cluster.self) + "@" +
+            std::to_string(cluster.address_of(cluster.self).port) + " myself,master - 0 0 " +
+            std::to_string(cluster.view->epoch()) + " connected\n";
   }
   return text;
 }
