@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <random>
+#include <set>
 #include <string>
 
 #include "daemon/node/epochs/next_epoch.h"
@@ -88,6 +89,41 @@ TEST_CASE("random changes: an abort leaves members with weight for all copies") 
     }
   }
   CHECK(aborts > 1000);
+}
+
+TEST_CASE("random changes: members without data get neither a vote nor a place in a table") {
+  size_t seen = 0;
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    CAPTURE(seed);
+    Operator someone(seed);
+    auto view = joined(*founded(77, 1), {2, 3});
+    std::set<uint64_t> dataless;
+    for (uint32_t step = 0; step < 100; ++step) {
+      EpochChange change = someone.next(*view);
+      if (step % 20 == 0) change = {};
+      if (step % 20 == 0 || !change.joins.empty()) {
+        change.joins.push_back(member(100 + step));
+        change.joins.back().set_weight(0);
+        dataless.insert(change.joins.back().id());
+      }
+      if (!change.steps.empty()) {
+        if (const auto plan = plan_change(*view, change, {})) plan_json(*plan, "n1-1");
+      }
+      const SealedTopology next = next_epoch(*view, change);
+      if (!next) continue;
+      const auto before = std::exchange(view, view_of(next));
+      if (step % 20 == 0) CHECK(view->transition_id() == before->transition_id());
+      for (const pb::TopologyMember& one : view->topology().body().members()) {
+        if (!dataless.contains(one.id())) continue;
+        ++seen;
+        REQUIRE(membership::is_dataless(one));
+        REQUIRE(one.weight() == 0);
+        REQUIRE(std::ranges::count(view->ring().members(), one.name()) == 0);
+        REQUIRE(std::ranges::count(view->source_ring().members(), one.name()) == 0);
+      }
+    }
+  }
+  CHECK(seen > 1000);
 }
 
 TEST_CASE("random changes: a plan mends a topology in which every member has weight 0") {
