@@ -16,9 +16,9 @@
 
 namespace torc::membership {
 
-// The most removed members that a topology lists; the oldest are dropped.
+// The most removed members that a topology lists; the oldest go, first those that never had data.
 constexpr int kRemovedMax = 1024;
-// The most earlier epochs whose digests a topology lists; likewise.
+// The most earlier epochs whose digests a topology lists; the oldest go.
 constexpr int kAncestorsMax = 256;
 
 class Topology {

@@ -39,8 +39,7 @@ bool ClusterState::may_live(NodeId id) const {
 }
 
 membership::Tags ClusterState::tags_of(NodeId id) const {
-  const membership::MemberInfo* heard =
-      id == self && gossip != nullptr ? &gossip->self() : heard_of(id);
+  const membership::MemberInfo* heard = gossiped_about(id);
   return heard != nullptr ? heard->tags : membership::Tags();
 }
 
@@ -56,6 +55,10 @@ bool ClusterState::is_elsewhere(NodeId id, const Address& address) const {
 
 const membership::MemberInfo* ClusterState::heard_of(NodeId id) const {
   return gossip != nullptr ? gossip->find(id) : nullptr;
+}
+
+const membership::MemberInfo* ClusterState::gossiped_about(NodeId id) const {
+  return id == self && gossip != nullptr ? &gossip->self() : heard_of(id);
 }
 
 const pb::TopologyMember* ClusterState::named_in_topology(NodeId id) const {

@@ -54,6 +54,8 @@ class ClusterState {
 
   // What gossip and the topology know about a member; null when nothing.
   const membership::MemberInfo* heard_of(NodeId id) const;
+  // Like heard_of(), but also of this daemon itself.
+  const membership::MemberInfo* gossiped_about(NodeId id) const;
   const pb::TopologyMember* named_in_topology(NodeId id) const;
 
  private:

@@ -116,4 +116,10 @@ uint64_t ClusterView::shortfall() const {
   return missing;
 }
 
+Duration request_timeout(const ClusterView& view) {
+  constexpr uint32_t kDefaultMs = 5000;
+  const uint32_t ms = view.topology().body().parameters().request_timeout_ms_max();
+  return std::chrono::milliseconds(ms == 0 ? kDefaultMs : ms);
+}
+
 }  // namespace torc::node

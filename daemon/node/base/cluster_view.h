@@ -17,6 +17,7 @@
 #include "daemon/node/base/owners.h"
 #include "daemon/node/base/partition_set.h"
 #include "daemon/node/base/transition.pb.h"
+#include "membership/instant.h"
 #include "membership/topology.h"
 #include "placement/ring_snapshot.h"
 
@@ -114,5 +115,8 @@ class ClusterView {
   PartitionSet settled_;
   std::set<NodeId> uncounted_;
 };
+
+// How long a request may take.
+Duration request_timeout(const ClusterView& view);
 
 }  // namespace torc::node

@@ -1,4 +1,4 @@
-// Rule: what keeps data safe while it moves (docs/TRANSITIONS.md), and deletions done when their
+// Rule: what keeps data safe while it moves (moves/README.md), and deletions done when their
 // records are purged (purge_fence.h). A daemon keeps every rule; the simulator can switch one off,
 // to see that something goes wrong without it and that it would notice. Plain values.
 #pragma once

@@ -5,12 +5,6 @@
 
 namespace torc::node {
 
-Duration request_timeout(const ClusterView& view) {
-  constexpr uint32_t kDefaultMs = 5000;
-  const uint32_t ms = view.topology().body().parameters().request_timeout_ms_max();
-  return std::chrono::milliseconds(ms == 0 ? kDefaultMs : ms);
-}
-
 std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners) {
   switch (level.kind) {
     case Level::kOne:

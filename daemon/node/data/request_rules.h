@@ -15,9 +15,6 @@ namespace torc::node {
 // before it reports the member as missing.
 constexpr Duration kFirstWordMax = std::chrono::seconds(2);
 
-// How long a request may take.
-Duration request_timeout(const ClusterView& view);
-
 // How many of so many owners a level needs; the error says why it cannot be.
 std::expected<uint32_t, std::string> replicas_needed(Level level, uint32_t owners);
 // UNAVAILABLE. `missing`: the names of those that are down.

@@ -12,9 +12,7 @@ Situation situation_of(const Runtime& runtime, const ClusterState& cluster, cons
   for (const pb::TopologyMember& member : cluster.view->topology().body().members()) {
     const NodeId id{member.id()};
     MemberFacts& facts = situation.members[id];
-    const membership::MemberInfo* const heard = id == cluster.self && cluster.gossip != nullptr
-                                                    ? &cluster.gossip->self()
-                                                    : cluster.heard_of(id);
+    const membership::MemberInfo* const heard = cluster.gossiped_about(id);
     if (heard != nullptr) facts.lasted = runtime.now.at - heard->since;
     if (!cluster.is_live(id)) {
       const bool is_unheard = cluster.may_live(id) && facts.lasted < JoinDesk::kUnheardMax;

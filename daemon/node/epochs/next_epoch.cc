@@ -329,20 +329,24 @@ uint64_t plan_pin(const ClusterView& before, const ClusterView& after) {
   return placement::hash_bytes("transition " + std::to_string(before.transition_id()));
 }
 
-std::expected<placement::RingSnapshot, std::string> claim(const placement::RingSnapshot* previous,
-                                                          const pb::TopologyBody& body) {
+std::vector<placement::RingMember> claimants_of(const pb::TopologyBody& body) {
   std::vector<placement::RingMember> members;
   for (const pb::TopologyMember& member : body.members()) {
     if (member.role() == pb::LEAVING || membership::is_dataless(member)) continue;
     members.push_back({member.name(), membership::share_of(member), member.rack()});
   }
+  return members;
+}
+
+std::expected<placement::RingSnapshot, std::string> claim(const placement::RingSnapshot* previous,
+                                                          const pb::TopologyBody& body) {
   placement::ClaimParameters parameters;
   parameters.policy = body.parameters().policy();
   parameters.partitions = body.parameters().partitions();
   parameters.replication = body.parameters().replication();
   parameters.epoch = body.epoch();
   parameters.version = body.parameters().policy_version();
-  return placement::next_table(previous, members, parameters);
+  return placement::next_table(previous, claimants_of(body), parameters);
 }
 
 }  // namespace torc::node

@@ -15,6 +15,7 @@
 #include "daemon/node/base/cluster_view.h"
 #include "daemon/node/epochs/epoch_change.h"
 #include "membership/topology.h"
+#include "placement/claim.h"
 #include "placement/ring_snapshot.h"
 
 namespace torc::node {
@@ -60,7 +61,9 @@ uint64_t plan_digest(const ClusterView& view);
 // cutover changes that, so it is the transition, which every other change of the members ends.
 uint64_t plan_pin(const ClusterView& before, const ClusterView& after);
 
-// The table the claim policy gives the members of `body` that do not leave, who owned `previous`
+// The members that a new table names: those that neither leave nor are without data.
+std::vector<placement::RingMember> claimants_of(const pb::TopologyBody& body);
+// The table the claim policy gives them, who owned `previous`
 // (null: nobody owned anything).
 std::expected<placement::RingSnapshot, std::string> claim(const placement::RingSnapshot* previous,
                                                           const pb::TopologyBody& body);

@@ -222,11 +222,14 @@ void TopologyKeeper::store_next() {
   if (before != nullptr && topology->epoch() == before->epoch() + 1) {
     // The record is authoritative; a claim policy that disagrees with itself must not go unseen.
     // Later epochs of a transition and its end have the table it began with.
-    const auto ring = claim(&before->ring(), topology->body());
+    const auto is_reproduced = [&] {
+      const auto ring = claim(&before->ring(), topology->body());
+      return ring && ring->placement_digest() == (*view)->ring().placement_digest();
+    };
     const bool is_claimed = before->transition_id() == 0 &&
                             !changes_only_settings(*before, *topology) &&
                             !differ_only_in_dataless(before->topology().body(), topology->body());
-    if (is_claimed && (!ring || ring->placement_digest() != (*view)->ring().placement_digest())) {
+    if (is_claimed && !is_reproduced()) {
       // Never cleared: an operator must look at it.
       runtime_.conditions.raise(Symptom::kRingDiffers,
                                 {.detail = std::to_string(topology->epoch())});

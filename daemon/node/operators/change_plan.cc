@@ -24,11 +24,7 @@ using placement::RingSnapshot;
 
 // Sorted by name.
 std::vector<RingMember> ring_members(const pb::TopologyBody& body) {
-  std::vector<RingMember> members;
-  for (const pb::TopologyMember& member : body.members()) {
-    if (member.role() == pb::LEAVING || membership::is_dataless(member)) continue;
-    members.push_back({member.name(), membership::share_of(member), member.rack()});
-  }
+  std::vector<RingMember> members = claimants_of(body);
   std::ranges::sort(members, {}, &RingMember::name);
   return members;
 }

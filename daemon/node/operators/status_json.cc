@@ -158,9 +158,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
     const auto reply = replies.find(id);
     const bool answered = reply != replies.end();
     const membership::Liveness liveness = cluster.liveness_of(id);
-    const membership::MemberInfo* heard = id == cluster.self && cluster.gossip != nullptr
-                                              ? &cluster.gossip->self()
-                                              : cluster.heard_of(id);
+    const membership::MemberInfo* heard = cluster.gossiped_about(id);
     members.push_back({
         {"id", id.to_string()},
         {"name", member.name()},

@@ -38,8 +38,7 @@ void TagDesk::on_request(RequestId id, const TagRequest& request) {
   // Random, so that a reply to an earlier process of this daemon answers nothing.
   const uint64_t operation = runtime_.env.random();
   waiting_.emplace(operation, id);
-  const auto timeout = cluster_.view->topology().body().parameters().request_timeout_ms_max();
-  runtime_.deadlines.set(runtime_.now.at + std::chrono::milliseconds(timeout), *this, operation);
+  runtime_.deadlines.set(runtime_.now.at + request_timeout(*cluster_.view), *this, operation);
   if (tagged == cluster_.self) {
     return change(request.changes,
                   [this, operation](const std::string& error) { finish(operation, error); });
