@@ -3,8 +3,10 @@
 if(PROJECT_IS_TOP_LEVEL)
   find_program(CCACHE ccache)
   if(CCACHE)
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE})
   endif()
+  # No object names the checkout, so all checkouts and worktrees share one cache.
+  add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}=..)
   find_program(MOLD mold)
   if(MOLD)
     add_link_options(-fuse-ld=mold)
