@@ -32,7 +32,8 @@ spec:
   replicas: 3
   # One after the other, the first pod would wait for the others for ever.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  # With Parallel, a RollingUpdate can stop a pod while another is unready. An eviction keeps to the budget: see KUBERNETES.md.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app: torc}
   template:
