@@ -163,7 +163,7 @@ bool Gossip::Impl::hear(Rumor rumor, Source source, Instant now) {
 
   const MemberInfo* known = table_.find(id);
   const Liveness before = known ? known->liveness : Liveness::kDead;
-  // Tags change only with the incarnation. Older versions, and full packets, leave them out.
+  // Tags change only with the incarnation. Full packets leave them out.
   if (known && rumor.member.tags.empty() && rumor.member.incarnation == known->incarnation &&
       rumor.member.start == known->start) {
     rumor.member.tags = known->tags;

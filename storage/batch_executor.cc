@@ -288,7 +288,7 @@ Status BatchExecutor::purge(const PurgeRecords& request) {
   if (!found) return found.error();
   const auto purged = purged_with(request.partition, request.mark.hlc);
   if (!purged) return purged.error();
-  const bool marks = request.in_bulk && request.next >= kPositionsEnd &&
+  const bool marks = request.next >= kPositionsEnd &&
                      request.partition < PurgeMarks::kPartitionsMax &&
                      request.mark.covers(engine_.marks().of(request.partition));
   std::vector<Mutation> marking;

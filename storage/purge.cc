@@ -9,10 +9,8 @@ namespace torc::storage {
 
 Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request,
                                   uint32_t count_level) {
-  PurgeRecords found{.partition = request.partition,
-                     .mark = request.mark,
-                     .in_bulk = request.in_bulk,
-                     .count_level = count_level};
+  PurgeRecords found{
+      .partition = request.partition, .mark = request.mark, .count_level = count_level};
   size_t read_bytes = 0;
   const auto next = visit_records(
       engine, request.partition, request.from, kPositionsEnd,
@@ -26,8 +24,7 @@ Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request,
         const bool is_counted =
             is_key(stored.record) &&
             KeyCount::follows(count_level, KeyCount::hash_of(stored.engine_key));
-        if (is_counted || stored.record.ballot || !request.in_bulk)
-          found.keys.emplace_back(stored.engine_key);
+        if (is_counted || stored.record.ballot) found.keys.emplace_back(stored.engine_key);
         return true;
       });
   if (!next) return std::unexpected(next.error());

@@ -264,20 +264,18 @@ struct FindGarbage {
   uint32_t partition = 0;
   uint64_t from = 0;
   PurgeMark mark{};
-  bool in_bulk = true;  // else each record is deleted, as older versions expect of a store
   size_t bytes_max = 4 << 20;
 };
-// Purges what FindGarbage has found, and is its result. In bulk the last piece stores the mark, by
+// Purges what FindGarbage has found, and is its result. The last piece stores the mark, by
 // which all garbage of the partition is gone (swept_engine.h). kBusy: it has to be found again.
 struct PurgeRecords {
   uint32_t partition = 0;
   PurgeMark mark{};
-  bool in_bulk = true;
   uint64_t next = 0;  // the position to go on at; kPositionsEnd when the partition ends here
   uint64_t records = 0;
   uint64_t expired = 0;  // of these; the others were deleted
   uint64_t bytes = 0;
-  // The engine keys to delete. In bulk only atomic ones, and those that the count of keys follows
+  // The engine keys to delete: only atomic ones, and those that the count of keys follows
   // at this level.
   std::vector<std::string> keys{};
   uint32_t count_level = 0;

@@ -161,9 +161,8 @@ Outcome abort_change(Client& client, bool json) {
   }
   print("aborted in epoch " + text(done->value("epoch", OrderedJson())) + "\n");
   const OrderedJson back = done->value("back", OrderedJson());
-  // Older daemons do not tell, and only the plan shows it.
   const std::string advice =
-      !done->value("has_majority", !text(back).ends_with(" --force"))
+      !done->value("has_majority", true)
           ? "no majority of the members runs now. Start one, or if they are lost for good: torc "
           : "this gives every member its share again: torc plan ";
   print(back.is_null() ? "no partition had moved\n"

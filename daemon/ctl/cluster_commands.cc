@@ -148,15 +148,6 @@ std::string repair_text(const Json& status) {
   return text;
 }
 
-// Older daemons tell neither their health nor conditions.
-std::string health_text(const Json& status) {
-  if (status.contains("health")) return cell(status, "health");
-  if (!service_of(status)) return "unavailable";
-  const bool is_whole = status.value("alarms", Json::array()).empty() &&
-                        status.value("copies_missing", Json(0)) == Json(0);
-  return is_whole ? "healthy" : "degraded";
-}
-
 // Two lines for each: what is wrong, and what to do.
 std::vector<std::string> condition_lines(const Json& status) {
   std::vector<std::string> lines;
@@ -187,7 +178,7 @@ Outcome status(Client& client, const Display& display) {
   }
   const bool is_moving = status->value("transition", Json()).is_object();
   const auto say = [](const std::string& line) { print(fit_to_terminal(line + "\n")); };
-  say(health_text(*status));
+  say(cell(*status, "health"));
   say("cluster    " + cell(*status, "cluster_id"));
   say("epoch      " + cell(*status, "epoch") + " (digest " + cell(*status, "digest") + ")");
   say("placement  " + cell(*status, "policy") + ", " + cell(*status, "partitions") +

@@ -52,10 +52,6 @@ std::expected<bool, std::string> is_redis(Client& client) {
 }
 
 std::expected<void, std::string> service_of(const Json& status) {
-  const auto is_some = [&](const char* name) {
-    const Json partitions = status.value(name, Json());
-    return partitions.is_number_unsigned() && partitions != 0;
-  };
   if (status.value("forked", Json()) == true) {
     return std::unexpected("other daemons follow another topology: see the alarms of torc status");
   }
@@ -67,10 +63,7 @@ std::expected<void, std::string> service_of(const Json& status) {
     return std::unexpected(
         "this daemon is no longer a member, and its status is out of date: ask another one");
   }
-  // Older daemons tell only these.
-  const auto failures = {"partitions_unavailable", "partitions_full", "partitions_without_time"};
-  if (std::ranges::none_of(failures, is_some) && status.value("serves_all", Json()) != false)
-    return {};
+  if (status.value("serves_all", Json()) != false) return {};
   const Json words = status.value("service", Json());
   return std::unexpected(words.is_string() ? words.get<std::string>() : "keys are unavailable");
 }

@@ -17,12 +17,10 @@ using ReadResult = std::expected<KeyContent, std::string>;
 
 // The answers for the content and the expiry of a key. Either can be an error.
 struct Read {
-  Reply first;
-  Reply second{};  // null: the first has both, or is an error
+  Reply both;  // or one error
 
   const redisReply& part(size_t i) const {
-    if (first->type == REDIS_REPLY_ARRAY && first->elements == 2) return *first->element[i];
-    return i == 1 && second ? *second : *first;
+    return both->type == REDIS_REPLY_ARRAY && both->elements == 2 ? *both->element[i] : *both;
   }
 };
 
@@ -49,26 +47,20 @@ std::expected<std::vector<Read>, std::string> ask_for_strings(
   for (const std::string_view key : keys) {
     if (server == Server::kTorc) {
       commands.push_back({"TORC.GET", key, "WITHEXPIRY"});
-    } else if (server == Server::kRedis) {
-      commands.insert(commands.end(), {{"MULTI"}, {"GET", key}, {"PEXPIRETIME", key}, {"EXEC"}});
     } else {
-      commands.insert(commands.end(), {{"GET", key}, {"PEXPIRETIME", key}});
+      commands.insert(commands.end(), {{"MULTI"}, {"GET", key}, {"PEXPIRETIME", key}, {"EXEC"}});
     }
   }
   auto replies = ask_with_retries(client, commands);
   if (!replies) return std::unexpected(replies.error());
   if (server == Server::kRedis) return reads_of_transactions(*std::move(replies));
-  if (server == Server::kTorc && replies->front()->type == REDIS_REPLY_ERROR) {
-    const std::string_view error = text_of(*replies->front());
-    if (error.starts_with("ERR unknown command")) server = Server::kRedis;
-    if (error.starts_with("ERR syntax")) server = Server::kOlderTorc;
-    if (server != Server::kTorc) return ask_for_strings(client, keys, server);
+  if (replies->front()->type == REDIS_REPLY_ERROR &&
+      text_of(*replies->front()).starts_with("ERR unknown command")) {
+    server = Server::kRedis;
+    return ask_for_strings(client, keys, server);
   }
   std::vector<Read> reads;
-  for (auto reply = replies->begin(); reply != replies->end();) {
-    reads.push_back({std::move(*reply++)});
-    if (server == Server::kOlderTorc) reads.back().second = std::move(*reply++);
-  }
+  for (Reply& reply : *replies) reads.push_back({std::move(reply)});
   return reads;
 }
 
@@ -176,7 +168,7 @@ std::expected<std::vector<KeyContent>, std::string> read_keys(
     contents[i] = *std::move(content);
     if (contents[i].state == KeyState::kOtherType) open.push_back({keys[i], &contents[i]});
   }
-  if (strings_only || server == Server::kOlderTorc) return contents;
+  if (strings_only) return contents;
   for (int tries = 0; !open.empty(); ++tries) {
     if (tries == kTypeTriesMax) {
       return std::unexpected("key " + quoted_word(open.front().key) + " keeps changing its type");

@@ -13,9 +13,7 @@
 
 namespace torc::ctl {
 
-// An older torc has no read of one moment but a transaction, which writes to its disks. So its
-// values and expiries are read one after the other.
-enum class Server { kTorc, kOlderTorc, kRedis };
+enum class Server { kTorc, kRedis };
 
 struct KeyContent {
   enum class State {

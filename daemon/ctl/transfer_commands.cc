@@ -67,7 +67,7 @@ Outcome export_group(Client& client, const std::vector<std::string_view>& keys, 
 // The keys that a scan at this server finds.
 Outcome export_scanned(Client& client, Exported& done) {
   std::string cursor = "0";
-  // Redis, older versions and users with patterns of keys have only SCAN.
+  // Redis and users with patterns of keys have only SCAN.
   std::string_view scan = done.server == Server::kRedis ? "SCAN" : "TORC.SCAN";
   const auto next_page = [&] {
     return only(ask_with_retries(client, {{scan, cursor, "COUNT", kScanCount}}));

@@ -132,16 +132,13 @@ Status migrate_store(const fs::path& dir) {
   return storage::migrate_format(dir, [&](const storage::MigrationProgress& progress) {
     const Clock::time_point now = Clock::now();
     if (!logged_at) {
-      spdlog::warn(
-          "migrates {} from format 1 to 2. No member may still run a program of format 1: it "
-          "would misread this one's expiry times",
-          dir.string());
+      spdlog::warn("migrates {} from format 1", dir.string());
       logged_at = now;
     } else if (progress.step == storage::MigrationStep::kDone) {
-      spdlog::info("the migration to format 2 is done");
+      spdlog::info("the migration is done");
     } else if (progress.step == storage::MigrationStep::kCopy &&
                (now - *logged_at >= kLineInterval || progress.percent == 100)) {
-      spdlog::info("migration to format 2: {}%, {} entries", progress.percent, progress.entries);
+      spdlog::info("migration: {}%, {} entries", progress.percent, progress.entries);
       logged_at = now;
     }
   });

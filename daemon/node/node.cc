@@ -42,7 +42,6 @@ void Node::Impl::on_peer_message(pb::Envelope& message, Permit permit) {
 
 void Node::Impl::on_heard(const pb::Envelope& message, bool tells_health) {
   const NodeId from{message.from()};
-  features_.on_heard(message);
   if (tells_health) stalls_.on_heard(message);
   if (tells_health && service_.on_doubt(from, is_in_doubt(message))) repairer_.on_doubt_changed();
   // A message from a member that counts as dead: contact it, so that gossip marks it alive.
@@ -69,8 +68,6 @@ void Node::Impl::answer(pb::Envelope& message, Judgment::Outsider outsider) {
       if (message.has_handoff()) return repairer_.on_message(message);
       gossip_.answer_removed(message);
       return;
-    case Judgment::Outsider::kTooOld:
-      return features_.on_heard(message);
   }
 }
 
@@ -123,7 +120,6 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
       return coordinator_.on_page_reply(message);
     case Message::kGossip:
       if (tells_health) service_.on_gossip(message);
-      streams_.on_gossip(message);
       repairer_.on_gossip(message);
       interval_clock_.on_gossip(message);
       if (message.expiry_floor() != 0) expiry_clock_.on_peer_floor(from, message.expiry_floor());
@@ -221,12 +217,11 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
 }
 
 bool Node::Impl::run(RequestId id, Request& request, Instant deadline) {
-  const bool has_batches = runtime_.has_level(FeatureLevel::kBatches);
-  if (auto* get = std::get_if<GetRequest>(&request); get && has_batches && reads_.takes(*get)) {
+  if (auto* get = std::get_if<GetRequest>(&request); get && reads_.takes(*get)) {
     reads_.add(id, std::move(*get));
     return false;
   }
-  if (auto* put = std::get_if<PutRequest>(&request); put && has_batches && writes_.takes(*put)) {
+  if (auto* put = std::get_if<PutRequest>(&request); put && writes_.takes(*put)) {
     writes_.add(id, std::move(*put));
     return false;
   }
@@ -283,10 +278,6 @@ bool Node::Impl::refuses(RequestId id, const Request& request) {
       !std::holds_alternative<StatusRequest>(request) &&
       !std::holds_alternative<RingRequest>(request)) {
     return refuse(std::string("this daemon is ") + kStrayWords);
-  }
-  if (auto refusal = features_.refusal(request)) {
-    runtime_.env.answer(id, *std::move(refusal));
-    return true;
   }
   if (operations_running() >= config_.operations_max) {
     return refuse("this daemon already runs " + std::to_string(config_.operations_max) +
@@ -465,11 +456,6 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   replica_.on_view_changed();  // first: others may write to it at once
   runtime_.metrics.epoch = view.epoch();
   runtime_.metrics.digest = view.digest();
-  const uint64_t level = view.topology().body().feature_level();
-  if (std::exchange(runtime_.metrics.feature_level, level) != level && before != nullptr) {
-    runtime_.env.log(LogLevel::kInfo, "every member supports feature level " +
-                                          std::to_string(level) + "; older versions are refused");
-  }
   runtime_.env.log(LogLevel::kInfo,
                    "epoch " + std::to_string(view.epoch()) +
                        ", members: " + std::to_string(view.topology().body().members_size()) +
@@ -489,7 +475,6 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
     status_.start();
     changes_.start();
     version_watch_.start();
-    features_.start();
     copy_receiver_.start(state_.restarts());
     repairer_.start();
   }

@@ -25,7 +25,6 @@
 #include "daemon/node/epochs/bootstrap.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/epoch_proposer.h"
-#include "daemon/node/epochs/feature_gate.h"
 #include "daemon/node/epochs/founder.h"
 #include "daemon/node/epochs/gossip_link.h"
 #include "daemon/node/epochs/joiner.h"
@@ -252,7 +251,6 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Broker broker_{runtime_, cluster_};
   ScriptDesk scripts_{runtime_, cluster_, broker_};
   const Propose propose_ = [this](Proposal proposal) { proposer_.propose(std::move(proposal)); };
-  FeatureGate features_{runtime_, cluster_, keeper_, propose_};
   Autopilot autopilot_{runtime_, cluster_, time_, health_, propose_};
   Cutover cutover_{runtime_, cluster_, propose_};
   Throttle throttle_{runtime_, cluster_, disk_};

@@ -280,7 +280,6 @@ void EventLoop::flush() {
     const node::NodeMetrics metrics = node_->metrics();
     // Before anybody is told: until then a damaged store is deleted as an unfinished copy.
     if (metrics.has_its_data) lost_store_.retire();
-    raise_format(metrics.feature_level);
   }
   if (running_ && stop_signal_ != nullptr) stop_when_drained();
   peers_->flush();
@@ -417,13 +416,6 @@ void EventLoop::tell_disk_space(MetricsSnapshot& snapshot) {
   if (running_ && node_->epoch() != 0) lost_store_.make_room(free, total);
 }
 
-// After a failure, as on a full disk, the next tick tries again. The other members turn an older
-// program away meanwhile.
-void EventLoop::raise_format(uint64_t feature_level) {
-  if (feature_level > 0 && !is_format_raised_)
-    is_format_raised_ = storage::raise_format(config_.data_dir).ok();
-}
-
 void EventLoop::on_tick() {
   if (config_.cluster_key.refresh()) use_cluster_key();
   if (running_ && config_.start_problem)
@@ -458,7 +450,6 @@ void EventLoop::publish() {
   tell(node::Symptom::kStoreNeedsRestart, snapshot.storage.engine.needs_restart);
   snapshot.node = node_->metrics();
   was_ready_ |= snapshot.node.ready;
-  if (running_) raise_format(snapshot.node.feature_level);
   if (running_)
     tell_finding(node::Symptom::kPlaceNotWritten, lost_store_.keep_place(node_->place()));
   if (running_ && snapshot.node.has_its_data) lost_store_.retire();

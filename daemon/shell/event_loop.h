@@ -118,7 +118,6 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   // After a signal it does not, whatever else has stopped this loop.
   void stay_stopped();
   void tell_disk_space(MetricsSnapshot& snapshot);
-  void raise_format(uint64_t feature_level);
   void use_cluster_key();
   void stop_when_drained();
   void end_when_sent();
@@ -149,8 +148,7 @@ class EventLoop : private node::Env, private PeerEvents, private CommandSink {
   std::unordered_map<node::RequestId, StatusBoard::Question> questions_;
   uint32_t last_question_ = 0;
   uint64_t placed_epoch_ = 0;  // of the file PLACE
-  bool is_format_raised_ = false;
-  bool was_ready_ = false;  // since the start
+  bool was_ready_ = false;     // since the start
   DiskWatch disk_watch_;
   SeedNames seed_names_{config_.seed_names};
 

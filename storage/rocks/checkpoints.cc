@@ -137,13 +137,8 @@ Status Checkpoints::create(const BackupStep& step) {
   if (Status status = write_file(draft() / kAboutFile, step.about); !status.ok()) return status;
   const std::string sum = CheckpointReader::checksum_of(step.about);
   if (Status status = write_file(draft() / kAboutSumFile, sum); !status.ok()) return status;
-  // It has the format of the store, or the latest if that cannot be read.
-  const bool is_older = read_format(db_.GetName()).value_or(std::nullopt) == kFormatOfNewStore;
   // It syncs the directory, too.
-  if (Status status = write_format(draft(), is_older ? kFormatOfNewStore : kFormatWithLevels);
-      !status.ok()) {
-    return status;
-  }
+  if (Status status = write_format(draft(), kFormat); !status.ok()) return status;
   fs::rename(draft(), path, error);
   if (error) return io_error("cannot create " + path.string(), error);
   return sync_path(path_);

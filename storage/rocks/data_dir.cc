@@ -104,16 +104,9 @@ Status write_format(const fs::path& dir, uint32_t format) {
 }
 
 Status check_format(const std::string& called, uint32_t format) {
-  if (format == kFormatOfNewStore || format == kFormatWithLevels) return {};
+  if (format >= kFormatReadableMin && format <= kFormat) return {};
   return {StatusCode::kUnsupported, called + " has format " + std::to_string(format) +
-                                        ", this program knows " +
-                                        std::to_string(kFormatWithLevels)};
-}
-
-Status raise_format(const fs::path& dir) {
-  const auto format = read_format(dir);
-  if (!format) return format.error();
-  return *format == kFormatOfNewStore ? write_format(dir, kFormatWithLevels) : Status();
+                                        ", this program knows " + std::to_string(kFormat)};
 }
 
 bool is_store_file(std::string_view name) {

@@ -23,16 +23,14 @@ constexpr std::string_view kAcceptLossFile = "ACCEPT-LOSS";
 // RocksDB begins a store with it, and a repair, and goes on with another one at once.
 constexpr std::string_view kFirstManifest = "MANIFEST-000001";
 
-// The formats that this program opens. Format 1 is migrated first (format_migration.h).
-constexpr uint32_t kFormatOfNewStore = 2;
-// The layout of format 2, in a cluster that has a feature level. The programs of format 2 know no
-// levels, and refuse to start on it.
-constexpr uint32_t kFormatWithLevels = 3;
+// The format that this program writes. A store is given it when it is opened, which keeps earlier
+// releases out.
+constexpr uint32_t kFormat = 3;
+// From this one on a store is read as it is. Format 1 is migrated first (format_migration.h).
+constexpr uint32_t kFormatReadableMin = 2;
 
 // kUnsupported for another format. `called` names the store in the error.
 Status check_format(const std::string& called, uint32_t format);
-// From kFormatOfNewStore to kFormatWithLevels; leaves any other file FORMAT as it is.
-Status raise_format(const std::filesystem::path& dir);
 
 // The directory and its missing parents, each durably entered in its own.
 Status create_dir_durably(const std::filesystem::path& dir);

@@ -221,11 +221,11 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& dir, S
       status =
           Status(StatusCode::kCorruption, "data directory " + dir + " has lost its file FORMAT");
     }
-    if (status.ok()) {
-      engine->impl_->mark_synced();  // from now on a store without a mark has lost it
-      status = write_format(dir, kFormatOfNewStore);
-    }
     if (!status.ok()) return std::unexpected(status);
+    engine->impl_->mark_synced();  // from now on a store without a mark has lost it
+  }
+  if (*format != kFormat) {
+    if (Status status = write_format(dir, kFormat); !status.ok()) return std::unexpected(status);
   }
   return engine;
 }

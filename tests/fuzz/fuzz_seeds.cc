@@ -30,7 +30,6 @@ void save(const std::filesystem::path& directory, const std::string& name,
 pb::Envelope from_member(uint64_t id) {
   pb::Envelope message;
   message.set_from(id);
-  message.set_feature_level(std::to_underlying(node::kFeatureLevelMax));
   message.set_sender(cast_member(id).peer.to_bytes());
   message.set_hlc(uint64_t{1'700'000'000'000} << 16);
   return message;

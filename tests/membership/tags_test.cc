@@ -43,7 +43,7 @@ TEST_CASE("tags: a rumor with invalid ones is malformed") {
   CHECK(!decode(state).has_value());
 }
 
-TEST_CASE("tags: an accusation that an older version has passed on without them keeps them") {
+TEST_CASE("tags: an accusation that a full packet has passed on without them keeps them") {
   GossipNetwork network(1);
   network.start_all(3);
   network[1].set_tags({{"role", "db"}}, network.now());

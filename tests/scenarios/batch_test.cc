@@ -16,7 +16,7 @@ using std::chrono::seconds;
 struct BatchStory : Story {
   BatchStory() {
     form();
-    run_for(seconds(5));  // the feature level is raised, and the clocks are compared
+    run_for(seconds(5));  // the clocks are compared
     REQUIRE(set(0, "k", "v") == "OK");
     run_for(milliseconds(100));
   }

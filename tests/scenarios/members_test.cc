@@ -250,18 +250,5 @@ TEST_CASE("dataless: they come and go while a move runs on, and stay through its
   story.check_healthy(0);
 }
 
-TEST_CASE("dataless: one waits until all members know such members") {
-  MembersStory story(ClusterOptions{.nodes = 4, .dataless = 1});
-  story.node(0).install(node::FeatureLevel::kTransactions);
-  story.begin(3);
-  story.start(3);
-  story.run_for(seconds(30));
-  CHECK(story.members(0) == "n1 n2 n3");
-  CHECK(story.tag(1, "n2", "a=1").contains("upgrade or start n1"));
-  story.node(0).install(node::kFeatureLevelMax);
-  story.restart(0);
-  CHECK(story.members(0) == "n1 n2 n3 n4:dataless");
-}
-
 }  // namespace
 }  // namespace torc::sim::members_test

@@ -10,10 +10,8 @@ namespace {
 using std::chrono::seconds;
 
 struct ReturnStory : MoveStory {
-  explicit ReturnStory(size_t nodes, uint64_t seed = 1,
-                       node::FeatureLevel level = node::kFeatureLevelMax)
+  explicit ReturnStory(size_t nodes, uint64_t seed = 1)
       : MoveStory(ClusterOptions{.seed = seed, .nodes = nodes, .partitions = 64}) {
-    for (size_t i = 0; i < nodes; ++i) node(i).install(level);
     begin(nodes);
     run_for(seconds(3));
   }
@@ -144,23 +142,6 @@ TEST_CASE("former member: unfinished copies get no votes") {
   ReturnStory story(3);
   story.begin_replacement();
   story.lose_unfinished_copies();
-  story.steer(0, {.rate = 16 << 20});
-  CHECK(story.run_until([&] { return story.is_at_rest(0, 3); }, seconds(300)));
-  story.check_all(1);
-}
-
-TEST_CASE("former member: where unfinished copies cost the majority, an alarm names the way out") {
-  ReturnStory story(3, 1, node::FeatureLevel::kSetRange);
-  story.begin_replacement();
-  story.lose_unfinished_copies();
-  const std::string alarms = story.alarms();
-  const std::string advice = "If they are lost: torc remove ";
-  REQUIRE_MESSAGE(alarms.contains(advice), alarms);
-  node::ChangeSteps steps{.force = true};
-  std::istringstream words(alarms.substr(alarms.find(advice) + advice.size()));
-  for (std::string name; words >> name && !name.starts_with("--force");)
-    steps.removes.push_back(name);
-  story.change(0, steps);
   story.steer(0, {.rate = 16 << 20});
   CHECK(story.run_until([&] { return story.is_at_rest(0, 3); }, seconds(300)));
   story.check_all(1);

@@ -252,27 +252,6 @@ TEST_CASE("self-healing: a hold keeps a member in, and ends by itself or by an o
   story.wait_until_healed(seconds(15));
 }
 
-TEST_CASE("self-healing: an upgraded cluster puts no member out until it is told to") {
-  MoveStory story(4);
-  for (size_t i = 0; i < 4; ++i) story.node(i).install(node::FeatureLevel::kFirst);
-  story.begin(4);
-  const node::AutopilotRequest minute{.out_after = minutes(1)};
-  for (size_t i = 0; i < 4; ++i) {
-    story.node(i).stop();
-    story.node(i).install(node::kFeatureLevelMax);
-    story.start(i);
-    story.settle();
-    if (i == 0) CHECK(heard(story.call(0, minute)).contains("upgrade or start n2, n3, n4"));
-  }
-  story.run_for(seconds(20));
-  story.switch_off(3);
-  story.run_for(minutes(20));
-  CHECK(story.status(0)["autopilot"]["next"]["held_by"] == "never");
-  REQUIRE(std::holds_alternative<node::TextReply>(*story.call(0, minute)));
-  story.run_for(seconds(20));
-  CHECK(story.members(0) == "n1 n2 n3 n4:out");
-}
-
 TEST_CASE("self-healing: no data moves to a disk that has no room for it") {
   HealingStory story(4, 0, seconds(20));
   constexpr uint64_t kTotal = uint64_t{1} << 30;

@@ -124,18 +124,6 @@ TEST_CASE("shedding: it goes on while all partitions move") {
   CHECK(story.held(0, "k") == "marker");
 }
 
-TEST_CASE("shedding: not while a member may run a version that does not know markers") {
-  Story story;
-  for (size_t i = 0; i < 3; ++i) story.node(i).install(node::FeatureLevel::kSetRange);
-  story.form();
-  REQUIRE(heard(story.call(0, put_request("k", "v", 1000))) == "OK");
-  story.crash(2);
-  story.run_for(minutes(2));
-  story.node(0).disk().sweep();
-  const auto owners = std::get<node::OwnersReply>(*story.call(0, node::OwnersRequest{"k"}));
-  CHECK(story.node(0).disk().read(storage::data_key(owners.partition, "k"))->ends_with("v"));
-}
-
 TEST_CASE("rules: prefer-bytes: a value that was renewed without one owner lives on") {
   for (const bool keeps : {true, false}) {
     const node::RuleSet rules =

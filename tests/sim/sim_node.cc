@@ -8,7 +8,6 @@
 
 #include "daemon/node/base/durable_counter.h"
 #include "daemon/node/base/frame.h"
-#include "daemon/node/base/needed_level.h"
 #include "daemon/node/batches/flat_entries.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "storage/record.h"
@@ -304,8 +303,6 @@ void SimNode::deliver(pb::Envelope& message) {
   if (deaf_ && message.has_topology()) return;
   if (message.has_relayed_identity() && !world_.network.config().relays_twins) return;
   if (bug_ != PlantedBug::kNone && forge(message)) return;
-  if (node::needed_level(message) > config_.feature_level)
-    world_.host.on_violation(index_, "got a message that is too new for its program");
   if (message.has_parcel_piece() || message.parcel_pull().has_moved())
     carried_at_ = world_.queue.now();
   node_->on_peer_message(message, now());
@@ -337,7 +334,6 @@ bool SimNode::forge(const pb::Envelope& message) {
   reply.set_hlc(message.hlc());
   reply.set_sender(config_.peer.to_bytes());
   reply.set_from(self_);
-  reply.set_feature_level(std::to_underlying(config_.feature_level));
   send(Address::from_bytes(message.sender()), node::Channel::kStream, reply);
   return true;
 }

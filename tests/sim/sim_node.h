@@ -81,7 +81,6 @@ class SimNode : public node::Env, public NetworkEndpoint {
   void set_tags(membership::Tags tags) { config_.tags = std::move(tags); }
   // The next life runs another version of torc.
   void install(std::string version) { config_.version = std::move(version); }
-  void install(node::FeatureLevel level) { config_.feature_level = level; }
   // With an empty disk it joins under this name.
   void rename(std::string name) { config_.name = std::move(name); }
   // The store that it has lost was a copy of the other's.

@@ -53,9 +53,8 @@ struct Holder {
 
   uint64_t epoch() const { return told ? told->value("epoch", uint64_t{0}) : 0; }
   bool has(const std::string& backup) const { return find(backup) != nullptr; }
-  // Older daemons do not look.
   bool has_whole(const std::string& backup) const {
-    return has(backup) && find(backup)->value("is_whole", true);
+    return has(backup) && find(backup)->value("is_whole", false);
   }
   const Json* find(const std::string& backup) const {
     if (!told) return nullptr;
@@ -82,8 +81,7 @@ std::expected<Json, std::string> ask(const Client& client, const Holder& holder,
       !told.value("path", Json()).is_string()) {
     return std::unexpected("the answer to TORC.BACKUP is not understood");
   }
-  // Older daemons do not tell it.
-  if (told.value("cluster_id", holder.cluster_id) != holder.cluster_id) {
+  if (told.value("cluster_id", Json()) != holder.cluster_id) {
     return std::unexpected("a daemon of another cluster runs at " + holder.address.numeric);
   }
   if (const Json me = told.value("me", Json()); me != holder.name) {
@@ -256,7 +254,7 @@ std::vector<std::string> names_of(const std::vector<Holder>& holders) {
   return {names.begin(), names.end()};
 }
 
-// Who owned the keys when a backup was made. Older daemons do not tell.
+// Who owned the keys when a backup was made.
 std::optional<LiveRing> ring_of(const Client& client, const std::vector<Holder>& holders,
                                 const std::string& name) {
   for (const Holder& holder : holders) {

@@ -114,7 +114,6 @@ enum class Symptom : uint8_t {
   kDirectoryOfRemoved,
   kHandoffStuck,
   kOtherVersions,
-  kVersionTooOld,
   kEpochUnusable,
   kRingDiffers,
   kClockAhead,

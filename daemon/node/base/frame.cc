@@ -9,8 +9,7 @@ namespace torc::node {
 namespace {
 
 constexpr std::string_view kMagic = "TORC";
-constexpr size_t kMajorAt = 4;
-constexpr size_t kMinorAt = 6;
+constexpr size_t kVersionAt = 4;
 constexpr size_t kLengthAt = 8;
 constexpr size_t kClusterAt = 12;
 constexpr size_t kChecksumAt = 20;
@@ -47,7 +46,7 @@ struct Header {
 FrameError inspect(std::string_view bytes, uint64_t own_cluster, Header& header, size_t& needed) {
   const size_t magic_bytes = std::min(bytes.size(), kMagic.size());
   if (bytes.substr(0, magic_bytes) != kMagic.substr(0, magic_bytes)) return FrameError::kNotTorc;
-  if (bytes.size() >= kMinorAt && load<uint16_t>(bytes.data() + kMajorAt) != kProtocolMajor) {
+  if (bytes.size() >= kLengthAt && load<uint32_t>(bytes.data() + kVersionAt) != kProtocolVersion) {
     return FrameError::kVersion;
   }
   needed = kFrameHeaderBytes;
@@ -113,7 +112,7 @@ FrameError read_single_frame(std::string_view bytes, uint64_t cluster_id,
 }  // namespace
 
 bool is_twin_search(const pb::DuplicateIdentity& word) {
-  return (word.is_search() || word.lone_epoch() != 0) && word.to() == 0;
+  return word.is_search() && word.to() == 0;
 }
 
 bool may_be_datagram(const pb::Envelope& message) {
@@ -129,7 +128,7 @@ const char* to_string(FrameError error) {
     case FrameError::kNotTorc:
       return "not the torc protocol";
     case FrameError::kVersion:
-      return "another major protocol version";
+      return "another protocol version";
     case FrameError::kCluster:
       return "another cluster";
     case FrameError::kTooLong:
@@ -175,8 +174,7 @@ void FrameWriter::finish() {
   const char* payload = header + kFrameHeaderBytes;
   const size_t payload_bytes = out_.size() - frame_begin_ - kFrameHeaderBytes;
   std::copy(kMagic.begin(), kMagic.end(), header);
-  store(header + kMajorAt, kProtocolMajor);
-  store(header + kMinorAt, kProtocolMinor);
+  store(header + kVersionAt, kProtocolVersion);
   store(header + kLengthAt, static_cast<uint32_t>(payload_bytes));
   store(header + kClusterAt, cluster_id_);
   store(header + kChecksumAt, uint64_t{XXH3_64bits(payload, payload_bytes)});

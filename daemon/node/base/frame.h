@@ -1,5 +1,5 @@
 // The frame around peer messages, for streams and datagrams alike:
-//   magic "TORC" | u16 major | u16 minor | u32 payload length | u64 cluster id | u64
+//   magic "TORC" | u32 protocol version | u32 payload length | u64 cluster id | u64
 //   XXH3_64(payload) | payload
 // (little-endian), the payload being one or more Envelopes, each preceded by its varint length.
 // Whatever is wrong is found before an Envelope is decoded. Pure; one reader per connection.
@@ -14,8 +14,10 @@
 
 namespace torc::node {
 
-constexpr uint16_t kProtocolMajor = 1;
-constexpr uint16_t kProtocolMinor = 0;
+// Daemons talk only to those of the same number. It rises with every change that a daemon of the
+// last release would misread: a new message, kind of record or step. Releases up to 9ff24ce6
+// send 1.
+constexpr uint32_t kProtocolVersion = 7;
 constexpr size_t kFrameHeaderBytes = 28;
 // Enough for one record with the largest key and value.
 constexpr size_t kFrameBytesMax = 21 * 1024 * 1024;
@@ -29,7 +31,7 @@ constexpr size_t kFrameBytesTarget = 256 * 1024;
 enum class FrameError {
   kNone,
   kNotTorc,  // no magic
-  kVersion,  // another major version
+  kVersion,  // another kProtocolVersion
   kCluster,  // another cluster
   kTooLong,  // longer than its cap
   kChecksum,

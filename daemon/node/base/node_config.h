@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "daemon/node/base/feature_level.h"
 #include "daemon/node/base/rules.h"
 #include "membership/address.h"
 #include "membership/gossip.h"
@@ -39,8 +38,7 @@ inline bool is_for_own_machine(const Address& client, const Address& peer) {
 }
 
 struct NodeConfig {
-  std::string version = "unknown";                // of torc; shown to peers and operators
-  FeatureLevel feature_level = kFeatureLevelMax;  // lower only where a test plays an older program
+  std::string version = "unknown";  // of torc; shown to peers and operators
   std::string name;
   Address peer;             // as others reach it
   Address client;           // as clients reach it

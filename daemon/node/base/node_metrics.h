@@ -29,7 +29,6 @@ struct NodeMetrics {
   bool has_its_data = false;  // a full member, with a sound disk, and no data moves to it
   uint64_t epoch = 0;
   uint64_t digest = 0;
-  uint64_t feature_level = 0;      // of the cluster
   uint64_t partitions_moving = 0;  // whose data has yet to reach its new owners
   uint64_t copied_bytes = 0;       // stored here as the data of partitions that moved
   uint64_t served_bytes = 0;       // sent to members that copied from here

@@ -13,7 +13,7 @@ struct Refusals {
   bool values = false;               // all new ones: its disk is nearly full
   DiskPace pace = DiskPace::kSound;  // kStuck: all writes, and perhaps reads
   // By which keys expire here. A read of a key with a lifetime needs a majority of one kind.
-  enum class Time : uint8_t { kRight, kAhead, kUnknown, kUntold };
+  enum class Time : uint8_t { kRight, kAhead, kUnknown };
   Time time = Time::kRight;
   // Its store. It may still serve everything, but not after its next start.
   bool is_damaged = false;

@@ -6,7 +6,6 @@
 
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
-#include "daemon/node/base/needed_level.h"
 #include "daemon/node/base/payload.h"
 #include "daemon/node/base/time_state.h"
 #include "storage/engine.h"
@@ -31,25 +30,18 @@ bool Runtime::observe(uint64_t seen) {
   return true;
 }
 
-bool Runtime::has_level(FeatureLevel level) const {
-  return level == FeatureLevel::kFirst ||
-         (cluster_.view != nullptr && level_of(cluster_.view->topology()) >= level);
-}
-
 bool Runtime::send(const Address& to, Channel channel, pb::Envelope& message, Permit permit) {
-  if (!has_level(kFeatureLevelMax) && !has_level(needed_level(message))) return false;
   // No two datagrams have the same clock, so that one which is sent again can be told.
   if (channel == Channel::kDatagram) tick();
   message.set_from(cluster_.self.value);
   message.set_sender(config.peer.to_bytes());
   message.set_hlc(clock());
-  message.set_feature_level(std::to_underlying(config.feature_level));
   message.set_majority_floor(time_.majority_floor.at(monotonic_ms()));
   message.set_disk_mark(disk_.is_doubtful ? 0 : disk_mark.stored);
   message.set_disk_start(disk_mark.start);
   message.set_is_stalling(is_stalling);
   const size_t bytes = payload_of(message).bytes;
-  if (is_large(bytes) && has_level(FeatureLevel::kBatches)) {
+  if (is_large(bytes)) {
     parcels.offer(to, message, std::move(permit));
     return true;
   }

@@ -66,7 +66,6 @@ class Runtime {
   WorkGate work_gate{deadlines, now};
 
   bool is_large(size_t bytes) const { return bytes > config.summary_bytes_min; }
-  bool has_level(FeatureLevel level) const;
   bool keeps(Rule rule) const { return config.rules.keeps(rule); }
   int64_t monotonic_ms() const { return ms_of(now.at); }
 
@@ -89,7 +88,7 @@ class Runtime {
 
   // Fills in `from`, `sender` and `hlc`, and sends; false as in Env::send. For kStream it takes
   // the stream that fits the message's payload. A large one becomes a parcel, and keeps `permit`
-  // until it is pulled; an older cluster gets it in one piece.
+  // until it is pulled.
   bool send(const Address& to, Channel channel, pb::Envelope& message, Permit permit = {});
   Channel stream_for(size_t payload_bytes) const;
   Parcels parcels{*this};

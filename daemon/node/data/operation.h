@@ -274,7 +274,6 @@ class Operation {
     constexpr std::chrono::milliseconds kMs(1);
     const bool was_asked = (expected() >> index & 1) != 0;
     question.set_waited_ms(was_asked ? static_cast<uint32_t>(silence_of(index) / kMs) : 0);
-    question.set_age_ms(static_cast<uint32_t>(age() / kMs));
   }
 
   // "n2 n3 answered, n1 failed, n4 did not". Only those of `wanted` count as silent.

@@ -6,7 +6,6 @@
 #include <tuple>
 #include <utility>
 
-#include "daemon/node/base/needed_level.h"
 #include "daemon/node/base/owners.h"
 #include "daemon/node/epochs/next_epoch.h"
 #include "daemon/node/health/availability.h"
@@ -255,9 +254,7 @@ std::optional<Step> next_step(const ClusterView& view, const Situation& situatio
         const State state = situation.members.at({member.id()}).state;
         return state != (membership::is_out(member) ? State::kUp : State::kDown);
       });
-  // An older program knows no member that is out, and would not join anew after a drop.
-  const bool is_mixed = level_of(view.topology()) < FeatureLevel::kSelfHealing;
-  return is_as_wanted || is_mixed ? std::nullopt : Rules(view, situation).next();
+  return is_as_wanted ? std::nullopt : Rules(view, situation).next();
 }
 
 std::optional<Duration> hold_left(const ClusterView& view, std::optional<int64_t> now_ms) {

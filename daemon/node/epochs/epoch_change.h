@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "daemon/node/base/change_steps.h"
-#include "daemon/node/base/feature_level.h"
 #include "daemon/node/base/partition_set.h"
 #include "membership/gossip.h"
 #include "membership/topology.h"
@@ -72,14 +71,6 @@ struct EpochChange {
     std::optional<int64_t> hold_until_ms{};
   };
   std::optional<Policy> policy{};
-
-  // A higher feature level; refused if there is a member beside its supporters. REQUIRES: nothing
-  // else.
-  struct Raise {
-    FeatureLevel level = FeatureLevel::kFirst;
-    std::set<NodeId> supporters{};
-  };
-  std::optional<Raise> raise{};
 };
 
 // Makes the members and parameters of `body`, which is before.next_body(), those after the joins,

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/needed_level.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/bootstrap.h"
 #include "daemon/node/epochs/join_check.h"
@@ -123,15 +122,13 @@ std::string Founder::obstacle() const {
 
 void Founder::begin_attempt() {
   attempt_ = Attempt{.request = {}, .quorum = {}, .until = runtime_.now.at + kPatience};
-  FeatureLevel level = runtime_.config.feature_level;
   for (const auto& [address, answerer] : answerers_) {
     attempt_->quorum[address] = {answerer.member.id()};
-    level = std::min(level, answerer.level);
   }
   std::vector<pb::TopologyMember> founders = candidates();
   founders.resize(std::min(founders.size(), kFoundersMax));
   attempt_->request.mutable_record()->set_body(
-      new_cluster(runtime_, std::move(founders), level).SerializeAsString());
+      new_cluster(runtime_, std::move(founders)).SerializeAsString());
   membership::Ballot{++round_, cluster_.self}.to(*attempt_->request.mutable_ballot());
   ask_quorum(pb::Agreement::PREPARE);
 }
@@ -149,8 +146,7 @@ void Founder::on_answer(const pb::Envelope& message) {
   const Address asked = Address::from_bytes(answer.asked());
   if (asked != runtime_.config.peer && !callers_.contains(asked) && !seeds().contains(asked))
     return;
-  answerers_[asked] = {message.join().member(), answer.expect(), level_of(message),
-                       runtime_.now.at};
+  answerers_[asked] = {message.join().member(), answer.expect(), runtime_.now.at};
   if (!attempt_ || !attempt_->awaited.contains(asked)) return;
   // Another one has the address by now, and has promised nothing.
   if (attempt_->quorum.at(asked).value != message.from()) return attempt_.reset();
@@ -245,7 +241,6 @@ void Founder::send(const Address& to, pb::Founding founding) {
     return;
   }
   message.set_from(cluster_.self.value);
-  message.set_feature_level(std::to_underlying(runtime_.config.feature_level));
   on_message(message);
 }
 

@@ -49,7 +49,6 @@ class Founder final : public Part {
   struct Answerer {
     pb::TopologyMember member;
     uint32_t expect = 0;
-    FeatureLevel level = FeatureLevel::kFirst;
     Instant at;
   };
   struct Attempt {

@@ -166,7 +166,6 @@ void GossipLink::count_members(NodeMetrics& metrics) const {
 void GossipLink::wrap(const pb::GossipPacket& packet, pb::Envelope& message) const {
   *message.mutable_gossip() = packet;
   tell_refusals(time_, disk_, message);
-  message.set_answers_stream_probes(true);
   message.set_kept_hlc(disk_.kept_hlc);
 }
 

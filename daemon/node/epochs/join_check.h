@@ -13,9 +13,6 @@ constexpr size_t kNameBytesMax = 255;
 constexpr size_t kRackBytesMax = 255;
 constexpr uint32_t kWeightMax = 1'000'000;
 
-inline constexpr const char* kDatalessWords =
-    "--weight 0 works once every member runs a version that has it";
-
 // What is wrong with the member; empty when it is valid.
 std::string check_newcomer(const pb::TopologyMember& member);
 

@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "daemon/node/base/needed_level.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/join_check.h"
 #include "daemon/node/epochs/next_epoch.h"
@@ -81,12 +80,6 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
   const Address to = address_of(newcomer);
   const NodeId id{newcomer.id()};
   const membership::Topology& topology = cluster_.view->topology();
-  if (level_of(message) < level_of(topology)) {
-    return refuse(Address::from_bytes(message.sender()), newcomer,
-                  "this version of torc is too old for the cluster; " + runtime_.config.name +
-                      " runs " + runtime_.config.version,
-                  JoinRefused::FOR_GOOD);
-  }
   // Its directory is a member's: from before that was let in, or with a lost store. Only that
   // member can tell at once whether it still runs.
   const NodeId former{message.join().former_id()};
@@ -174,9 +167,6 @@ void JoinDesk::on_join(const pb::Envelope& message, const std::string& wait) {
     return refuse(to, newcomer, runtime_.config.name + " has no vote yet", JoinRefused::WAIT);
   }
   if (!wait.empty()) return refuse(to, newcomer, wait, JoinRefused::WAIT);
-  if (newcomer.weight() == 0 && level_of(topology) < FeatureLevel::kMembers) {
-    return refuse(to, newcomer, kDatalessWords, JoinRefused::WAIT);
-  }
   if (replaces && may_have_just_joined(newcomer.name())) {
     return refuse(to, newcomer, "it is not yet known whether '" + newcomer.name() + "' runs",
                   JoinRefused::WAIT);
@@ -287,8 +277,6 @@ void JoinDesk::drop_all(const std::string& reason) {
 
 void JoinDesk::on_view_changed() {
   const ClusterView& view = *cluster_.view;
-  const FeatureLevel level = level_of(view.topology());
-  if (std::exchange(level_, level) != level) drop_all("the feature level of the cluster has risen");
   for (auto* const waiting : {&joins_, &heirs_}) {
     std::erase_if(*waiting, [&](const pb::TopologyMember& join) {
       return view.topology().find(NodeId{join.id()}) != nullptr;

@@ -86,7 +86,6 @@ class JoinDesk {
   std::map<NodeId, Instant> asked_at_;     // last, by each of them
   Deadlines::Handle window_timer_ = 0;
   Instant hears_all_at_;
-  FeatureLevel level_ = FeatureLevel::kFirst;  // against which they were checked
 };
 
 }  // namespace torc::node

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "daemon/node/base/needed_level.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/bootstrap.h"
 #include "daemon/node/epochs/join_check.h"
@@ -115,12 +114,6 @@ void Joiner::on_refused(const pb::Envelope& message) {
   if (timer_ == 0 || NodeId{refusal.newcomer()} != cluster_.self) return;
   const std::string reason = printable(refusal.reason(), kRefusalBytesMax);
   const JoinRefused::Kind kind = refusal.kind();
-  // An older member takes the weight for a mistake.
-  if (runtime_.config.weight == 0 && level_of(message) < FeatureLevel::kMembers) {
-    if (logged_reasons_.insert(kDatalessWords).second)
-      runtime_.env.log(LogLevel::kWarning, std::string("must wait: ") + kDatalessWords);
-    return;
-  }
   if (kind != JoinRefused::UNLESS_IT_PASSES) refused_since_.reset();
   if (kind == JoinRefused::UNLESS_IT_PASSES && !refused_since_) refused_since_ = runtime_.now.at;
   // One that has lost its data has nothing better to do than to ask on. But a damaged copy of a

@@ -57,16 +57,13 @@ void promote_owners(const ClusterView& view, pb::TopologyBody& body) {
 // A joining member that is replaced or removed is dead, and so is a member whose heir has become
 // active. With its vote the live voters may be no majority.
 void withhold_vote(const ClusterView& view, pb::TopologyBody& body) {
-  const bool may_have_older = body.feature_level() < std::to_underlying(FeatureLevel::kSelfHealing);
   for (pb::TopologyMember& member : *body.mutable_members()) {
-    if (may_have_older && std::ranges::any_of(body.members(), &pb::TopologyMember::has_no_vote))
-      return;
     if (member.role() != pb::LEAVING) continue;
     const auto succeeds = [&member](const pb::TopologyMember& other) {
       return other.role() == pb::ACTIVE && are_doubles(member, other);
     };
     if (view.topology().find(NodeId{member.id()})->role() == pb::JOINING ||
-        (!may_have_older && std::ranges::any_of(body.members(), succeeds))) {
+        std::ranges::any_of(body.members(), succeeds)) {
       member.set_has_no_vote(true);
     }
   }
@@ -210,18 +207,6 @@ SealedTopology abort(const ClusterView& view, const std::set<NodeId>& down) {
   return seal(body);
 }
 
-SealedTopology raise_level(const ClusterView& view, const EpochChange::Raise& raise) {
-  pb::TopologyBody body = view.topology().next_body();
-  if (std::to_underlying(raise.level) <= body.feature_level())
-    return std::unexpected("the cluster has this feature level already");
-  for (const pb::TopologyMember& member : body.members()) {
-    if (view.counts({member.id()}) && !raise.supporters.contains({member.id()}))
-      return std::unexpected(member.name() + " is not known to support this feature level");
-  }
-  body.set_feature_level(std::to_underlying(raise.level));
-  return seal(body);
-}
-
 SealedTopology set_policy(const ClusterView& view, const EpochChange::Policy& policy) {
   pb::TopologyBody body = view.topology().next_body();
   if (policy.out_after_ms) body.mutable_parameters()->set_out_after_ms(*policy.out_after_ms);
@@ -262,7 +247,6 @@ pb::TopologyBody first_body(const NewCluster& cluster) {
   pb::TopologyBody body;
   body.set_cluster_id(cluster.cluster_id);
   body.set_epoch(1);
-  body.set_feature_level(std::to_underlying(cluster.feature_level));
   pb::TopologyParameters& parameters = *body.mutable_parameters();
   parameters.set_replication(cluster.replication);
   parameters.set_partitions(cluster.partitions);
@@ -270,8 +254,7 @@ pb::TopologyBody first_body(const NewCluster& cluster) {
   parameters.set_policy(cluster.policy);
   parameters.set_policy_version(placement::kPlacementVersion);
   parameters.set_request_timeout_ms_max(kRequestTimeoutMsMax);
-  if (cluster.feature_level >= FeatureLevel::kSelfHealing)
-    parameters.set_out_after_ms(cluster.out_after_ms);
+  parameters.set_out_after_ms(cluster.out_after_ms);
   for (const pb::TopologyMember& founder : cluster.founders) {
     pb::TopologyMember& member = *body.add_members();
     member = founder;
@@ -291,7 +274,6 @@ SealedTopology first_epoch(pb::TopologyBody body) {
 }
 
 SealedTopology next_epoch(const ClusterView& view, const EpochChange& change) {
-  if (change.raise) return raise_level(view, *change.raise);
   if (change.policy) return set_policy(view, *change.policy);
   if (change.migration) {
     pb::TopologyBody body = view.topology().next_body();

@@ -29,7 +29,6 @@ struct NewCluster {
   uint32_t replication = 3;
   uint32_t partitions = 4096;
   std::string policy;
-  FeatureLevel feature_level = FeatureLevel::kFirst;
   uint64_t out_after_ms = 0;
 };
 

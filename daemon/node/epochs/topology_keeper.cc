@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "daemon/node/base/needed_level.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "daemon/node/epochs/next_epoch.h"
@@ -27,10 +26,9 @@ bool changes_only_settings(const ClusterView& before, const Topology& next) {
   const auto same = next_epoch(before, change);
   if (!same) return false;
   pb::TopologyBody body = (*same)->body();
-  // An older version does not extend these.
+  // An epoch that an early release has stored does not extend these.
   *body.mutable_ancestors() = next.body().ancestors();
   body.set_last_ancestor(next.body().last_ancestor());
-  body.set_feature_level(next.body().feature_level());
   body.mutable_parameters()->set_out_after_ms(parameters.out_after_ms());
   body.mutable_parameters()->set_hold_until_ms(parameters.hold_until_ms());
   return body.SerializeAsString() == next.record().body();
@@ -43,7 +41,6 @@ void TopologyKeeper::resume(const pb::TopologyRecord& record) {
   if (!topology) {
     return runtime_.stop_damaged("the stored topology is damaged: " + topology.error());
   }
-  if (stops_for_level(**topology)) return;
   if (!names_self(**topology)) {
     return dismiss(**topology);
   }
@@ -52,16 +49,6 @@ void TopologyKeeper::resume(const pb::TopologyRecord& record) {
     return runtime_.stop_damaged("the stored topology is damaged: " + view.error());
   }
   publish(*std::move(view));
-}
-
-bool TopologyKeeper::stops_for_level(const Topology& topology) {
-  if (level_of(topology) <= runtime_.config.feature_level) return false;
-  runtime_.env.stop(ExitCode::kRefused,
-                    "torc " + runtime_.config.version +
-                        " is too old for this cluster, which has feature level " +
-                        std::to_string(topology.body().feature_level()) +
-                        ": install the version that the other members run");
-  return true;
 }
 
 void TopologyKeeper::warn_of_ignored_settings() const {
@@ -187,7 +174,6 @@ void TopologyKeeper::offer(std::shared_ptr<const Topology> topology) {
   }
   if (notice_fork(*topology) || topology->epoch() <= newest_epoch()) return;
   if (cluster_.dismissal != nullptr && names_self(*topology)) return;
-  if (stops_for_level(*topology)) return;
 
   runtime_.deadlines.cancel(std::exchange(pull_timer_, 0));
   if (newest != nullptr && !names_self(*topology)) {

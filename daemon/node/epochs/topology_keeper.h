@@ -83,10 +83,8 @@ class TopologyKeeper final : public Part {
   bool has_address_of(const pb::TopologyMember& heir) const;
   bool is_old_copy(const membership::Topology& topology) const;
   void publish(std::shared_ptr<const ClusterView> view);
-  // Raises an alarm while the view is an epoch that was forced.
-  // True: this program is too old for the topology, and stops.
-  bool stops_for_level(const membership::Topology& topology);
   void warn_of_ignored_settings() const;
+  // Raises an alarm while the view is an epoch that was forced.
   void show_force();
   // Whether the topology has another history than this daemon; says so if it has.
   bool notice_fork(const membership::Topology& topology);

@@ -162,8 +162,8 @@ Availability availability_of(const ClusterView& view, const std::function<bool(N
         const Time time = member->second->time;
         has_odd_time |= time == Time::kAhead || time == Time::kUnknown;
         if (!reads || is_stuck) continue;  // to decide, an owner reads the key and stores its floor
-        on_time += time == Time::kRight || time == Time::kUntold;
-        ahead += time == Time::kAhead || time == Time::kUntold;
+        on_time += time == Time::kRight;
+        ahead += time == Time::kAhead;
       }
       const size_t quorum = owners.size() / 2 + 1;
       has_majority = has_majority && up >= quorum;

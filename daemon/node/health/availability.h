@@ -59,10 +59,9 @@ void take_refusals(const Message& message, Refusals& refusals) {
   refusals.pace = message.is_disk_stuck()  ? DiskPace::kStuck
                   : message.is_disk_slow() ? DiskPace::kSlow
                                            : DiskPace::kSound;
-  refusals.time = message.has_no_time()          ? Refusals::Time::kUnknown
-                  : !message.has_is_time_ahead() ? Refusals::Time::kUntold
-                  : message.is_time_ahead()      ? Refusals::Time::kAhead
-                                                 : Refusals::Time::kRight;
+  refusals.time = message.has_no_time()     ? Refusals::Time::kUnknown
+                  : message.is_time_ahead() ? Refusals::Time::kAhead
+                                            : Refusals::Time::kRight;
 }
 
 struct Availability {

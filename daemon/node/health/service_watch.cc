@@ -12,7 +12,7 @@ void ServiceWatch::on_gossip(const pb::Envelope& message) {
   const NodeId member{message.from()};
   if (cluster_.named_in_topology(member) == nullptr) return;
   const bool is_datagram = message.wall_ms() != 0;
-  if (is_datagram || message.has_is_time_ahead()) take_refusals(message, refusals_[member]);
+  take_refusals(message, refusals_[member]);
   if (is_datagram) {
     detours_.erase(member);
   } else if (Detours& detours = detours_[member]; runtime_.now.at - detours.last_at >= kInterval) {

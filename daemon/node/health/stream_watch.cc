@@ -8,23 +8,10 @@
 
 namespace torc::node {
 
-void StreamWatch::on_gossip(const pb::Envelope& message) {
-  const NodeId member{message.from()};
-  if (cluster_.named_in_topology(member) == nullptr) return;
-  answers_probes_[member] = message.answers_stream_probes();
-  has_met_older_ |= !message.answers_stream_probes();
-}
-
-size_t StreamWatch::limit_of(NodeId member) const {
+bool StreamWatch::is_probed(NodeId member) const {
   const pb::TopologyMember* const named = cluster_.named_in_topology(member);
-  if (member == cluster_.self || named == nullptr || membership::is_dataless(*named)) return 0;
-  if (!cluster_.is_live(member)) return 0;
-  const auto said = answers_probes_.find(member);
-  if (said != answers_probes_.end()) return said->second ? kUnansweredMax : 0;
-  if (!has_met_older_) return kUnansweredMax;
-  // It may be of that version, too. Gossip pings each member within two rounds: one that is silent
-  // for longer is heard only through others.
-  return kUnansweredMax + 2 * cluster_.view->topology().body().members().size();
+  return member != cluster_.self && named != nullptr && !membership::is_dataless(*named) &&
+         cluster_.is_live(member);
 }
 
 void StreamWatch::tell_findings(pb::StreamProbe& probe) const {
@@ -38,7 +25,7 @@ void StreamWatch::tell_findings(pb::StreamProbe& probe) const {
 void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
   const auto take = [&](const auto& ids, std::map<NodeId, std::set<NodeId>>& told) {
     told.erase(member);
-    if (limit_of(member) == 0) return;
+    if (!is_probed(member)) return;
     for (const uint64_t id : ids) {
       if (cluster_.named_in_topology({id}) != nullptr) told[member].insert({id});
     }
@@ -46,7 +33,7 @@ void StreamWatch::take_findings(NodeId member, const pb::StreamProbe& probe) {
   take(probe.without_streams(), health_.others_without_streams);
   take(probe.flapping(), health_.others_flapping);
   take(probe.with_bad_links(), health_.others_with_bad_links);
-  if (probe.has_room_for_moves() && limit_of(member) != 0)
+  if (probe.has_room_for_moves() && is_probed(member))
     health_.disks[member] = {probe.stored_bytes(), probe.room_for_moves()};
 }
 
@@ -57,7 +44,7 @@ void StreamWatch::on_probe(const pb::Envelope& message) {
     pb::Envelope answer;
     answer.mutable_stream_probe()->set_is_answer(true);
     answer.mutable_stream_probe()->set_stream(probe.stream());
-    if (probe.has_sent_ms()) answer.mutable_stream_probe()->set_sent_ms(probe.sent_ms());
+    answer.mutable_stream_probe()->set_sent_ms(probe.sent_ms());
     tell_findings(*answer.mutable_stream_probe());
     runtime_.send(Address::from_bytes(message.sender()), Channel::kStream, answer);
     return;
@@ -68,9 +55,7 @@ void StreamWatch::on_probe(const pb::Envelope& message) {
   const auto took_at_most = [&](Duration limit) {
     return probe.sent_ms() >= runtime_.monotonic_ms() - limit / std::chrono::milliseconds(1);
   };
-  if (!probe.has_sent_ms()) {
-    unanswered = {.stalls = unanswered.stalls};
-  } else if (took_at_most(kAnswerMax)) {
+  if (took_at_most(kAnswerMax)) {
     if (probe.stream() == 0) unanswered.in_time = 0;
     if (took_at_most(kInterval)) unanswered.promptly[probe.stream()] = 0;
   }
@@ -86,18 +71,18 @@ void StreamWatch::on_liveness_changed() {
       before_death_[member] = {start_of(member),
                                {.in_time = unanswered.in_time, .stalls = unanswered.stalls}};
   }
-  std::erase_if(unanswered_, [this](const auto& of) { return limit_of(of.first) == 0; });
+  std::erase_if(unanswered_, [this](const auto& of) { return !is_probed(of.first); });
   std::erase_if(before_death_, [&](const auto& of) {
     return cluster_.named_in_topology(of.first) == nullptr || of.second.start != start_of(of.first);
   });
   for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
     const NodeId id{member.id()};
-    if (limit_of(id) == 0) continue;
+    if (!is_probed(id)) continue;
     Unanswered& unanswered = unanswered_[id];
     const auto before = before_death_.extract(id);
     if (!before) continue;
     unanswered = before.mapped().unanswered;
-    if (unanswered.in_time < limit_of(id)) continue;
+    if (unanswered.in_time < kUnansweredMax) continue;
     health_.without_streams.insert(id);
     send(id, 0);
   }
@@ -105,10 +90,7 @@ void StreamWatch::on_liveness_changed() {
 
 void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   runtime_.deadlines.set(runtime_.now.at + kInterval, *this, 0);
-  std::erase_if(answers_probes_, [this](const auto& of) {
-    return cluster_.named_in_topology(of.first) == nullptr || !cluster_.is_live(of.first);
-  });
-  const auto is_unprobed = [this](const auto& of) { return limit_of(of.first) == 0; };
+  const auto is_unprobed = [this](const auto& of) { return !is_probed(of.first); };
   std::erase_if(health_.others_without_streams, is_unprobed);
   std::erase_if(health_.others_flapping, is_unprobed);
   std::erase_if(health_.disks, is_unprobed);
@@ -125,7 +107,7 @@ void StreamWatch::on_deadline(uint64_t /*cookie*/) {
   std::vector<std::string> names;
   std::vector<std::string> slow;
   for (const auto& [member, unanswered] : unanswered_) {
-    if (unanswered.in_time >= limit_of(member)) {
+    if (unanswered.in_time >= kUnansweredMax) {
       health_.without_streams.insert(member);
       if (!dead.contains(member)) names.push_back(cluster_.name_of(member));
     } else if (std::ranges::max(unanswered.promptly) >= kUnansweredMax ||

@@ -35,7 +35,6 @@ class StreamWatch final : public Part {
 
   // REQUIRES, as the others: the view is set.
   void start() { on_deadline(0); }
-  void on_gossip(const pb::Envelope& message);
   void on_probe(const pb::Envelope& message);
   // Only an answer or a restart ends a cut; not that gossip calls the member dead, and alive again.
   void on_liveness_changed();
@@ -58,8 +57,7 @@ class StreamWatch final : public Part {
     Unanswered unanswered{};
   };
 
-  // How many probes in a row this member may leave unanswered; 0 when it is not to be probed.
-  size_t limit_of(NodeId member) const;
+  bool is_probed(NodeId member) const;
   void probe(NodeId member, Unanswered& unanswered);
   void send(NodeId member, uint32_t stream);
   // Each probe and each answer says whom its sender does not reach well, and who keeps failing.
@@ -70,12 +68,10 @@ class StreamWatch final : public Part {
   const ClusterState& cluster_;
   HealthState& health_;
   const Twin& twin_;
-  std::map<NodeId, bool> answers_probes_;    // as its last gossip said; older versions do not
   std::map<NodeId, Unanswered> unanswered_;  // of the members that are probed
   std::map<NodeId, BeforeDeath> before_death_;
   NodeId last_;  // whose turn it was
   uint32_t round_ = 0;
-  bool has_met_older_ = false;  // a version that answers no probes
 };
 
 }  // namespace torc::node

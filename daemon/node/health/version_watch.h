@@ -1,6 +1,6 @@
 // VersionWatch: compares this daemon's version of torc with the versions of its peers, which their
 // gossip carries. While live members run another version, as in a rolling upgrade, an alarm names
-// them. It has no other effect: within a major protocol version, versions can be mixed. Driven by
+// them. It has no other effect: within a protocol version, versions can be mixed. Driven by
 // its Node.
 #pragma once
 

@@ -150,27 +150,18 @@ void DiskDoubt::on_answer(const pb::Envelope& message) {
   marks_.learn(answer.others());
   if (answer.is_sound()) end_sparing(member);
   const auto before = answers_.find(member);
-  DiskMark seen{answer.seen(), answer.start()};
-  // An older version does not tell starts apart, so only its first answer is about earlier ones.
-  if (seen.start == 0 && before != answers_.end()) seen = before->second.seen;
   // Otherwise it hears of the verdict when the doubt ends.
   const bool wants_verdict =
       (answer.is_unasked() || before == answers_.end()) && !disk_.is_doubtful;
-  answers_[member] = {.seen = seen,
+  answers_[member] = {.seen = {answer.seen(), answer.start()},
                       .is_sound = answer.is_sound(),
                       .skips_damage = answer.skips_damage(),
                       .at = runtime_.now.at,
-                      .epoch = answer.epoch(),
-                      .serves_catch_up = answer.serves_catch_up()};
+                      .epoch = answer.epoch()};
   for (const uint64_t id : answer.unreached()) {
     if (cluster_.named_in_topology({id}) != nullptr) answers_[member].unreached.insert({id});
   }
-  if (!answer.serves_catch_up()) {
-    silent_.insert(member);
-    if (sources_.contains(member)) on_caught_up(member, false);
-  } else if (!answer.is_unasked() && silent_.erase(member) > 0) {
-    catch_up_with(member);
-  }
+  if (!answer.is_unasked() && silent_.erase(member) > 0) catch_up_with(member);
   if (answer.accepts_loss()) return accept();
   judge();
   if (wants_verdict && !disk_.is_doubtful) ask(member);
@@ -455,7 +446,6 @@ void DiskDoubt::tell(const pb::Envelope& message, uint64_t asker, bool is_unaske
   answer.set_is_sound(is_sound() && !has_met_damage && !disk_.awaits_damage_report &&
                       std::ranges::count(history_.spared(), member.value) == 0);
   answer.set_skips_damage(disk_.skips_damage && !disk_.is_doubtful);
-  answer.set_serves_catch_up(true);
   answer.set_epoch(cluster_.view->epoch());
   answer.set_accepts_loss(!is_unasked && known != askers_.end() &&
                           runtime_.now.at < known->second.forgiven_until);
@@ -612,10 +602,7 @@ NodeId DiskDoubt::catches_up_with() const {
 NodeId DiskDoubt::awaited_source() const {
   if (!sources_.empty() || !wants_all() || cluster_.is_forked) return catches_up_with();
   for (const uint64_t id : history_.to_catch_up()) {
-    const auto answer = answers_.find({id});
-    const bool is_older = answer != answers_.end() && !answer->second.serves_catch_up;
-    if (!is_older && cluster_.named_in_topology({id}) != nullptr && health_.reaches({id}))
-      return {id};
+    if (cluster_.named_in_topology({id}) != nullptr && health_.reaches({id})) return {id};
   }
   return {};
 }

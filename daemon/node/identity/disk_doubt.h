@@ -122,7 +122,6 @@ class DiskDoubt final : public Part {
     bool skips_damage = false;
     Instant at{};
     uint64_t epoch = 0;
-    bool serves_catch_up = false;
     std::set<NodeId> unreached{};
   };
   // A member in doubt, or else with damage.

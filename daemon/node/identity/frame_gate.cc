@@ -1,7 +1,5 @@
 #include "daemon/node/identity/frame_gate.h"
 
-#include "daemon/node/base/needed_level.h"
-
 namespace torc::node {
 namespace {
 
@@ -55,11 +53,8 @@ Judgment FrameGate::judge(pb::Envelope& message) {
     return {};
   }
   if (cluster_.view == nullptr) return {.verdict = Judgment::Verdict::kTake};
-  if (!message.has_join()) {
-    const membership::Topology& topology = cluster_.view->topology();
-    if (topology.find_removed(from) != nullptr) return answer_as(kRemoved);
-    if (level_of(message) < level_of(topology)) return answer_as(kTooOld);
-  }
+  if (!message.has_join() && cluster_.view->topology().find_removed(from) != nullptr)
+    return answer_as(kRemoved);
   return judge_process(message);
 }
 

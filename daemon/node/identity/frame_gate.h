@@ -23,7 +23,6 @@ struct Judgment {
     kHasOwnId,     // another process with this daemon's node id
     kAbsurdClock,  // following it could use up the range of the hybrid clock
     kRemoved,      // it was a member once
-    kTooOld,       // for the feature level of the cluster
   };
 
   Verdict verdict = Verdict::kDrop;

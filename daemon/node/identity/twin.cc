@@ -119,7 +119,7 @@ void Twin::heard_of(const membership::MemberInfo& other) {
     ++contradictions_;
     if (gives_way_to(other)) return stop(other.peer);
     // The members must hear another that insists: they tell it whether its disk is old. One that
-    // has served all along first waits for a weaker one to stop by itself; older versions do not.
+    // has served all along first waits for a weaker one to stop by itself.
     const int objections = has_served ? patience_of(kAboveUnproven) : !disk_.is_doubtful;
     const bool objects = contradictions_ <= objections;
     const Duration wait = objects ? kObjectionDelay : kSilence;

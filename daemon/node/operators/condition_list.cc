@@ -27,20 +27,7 @@ void ConditionList::add_reply(const std::string& member, const pb::StatusReply& 
            .names = report.names()},
           member);
   }
-  for (const std::string& alarm : reply.alarms()) {
-    // Older daemons tell of damage twice, the second time with advice.
-    const auto says_more = [&](const std::string& other) {
-      return other.starts_with(alarm + "; ");
-    };
-    if (std::ranges::any_of(reply.alarms(), says_more)) continue;
-    merge(alarms_, {.id = {}, .text = alarm}, member);
-    if (!reply.conditions().empty()) continue;
-    // They know no conditions, and each of them raises this one during an upgrade.
-    const Condition condition = alarm.starts_with("other versions of torc")
-                                    ? Condition::kVersionsDiffer
-                                    : Condition::kOther;
-    merge(conditions_, {.id = std::string(row_of(condition).id), .text = alarm}, member);
-  }
+  for (const std::string& alarm : reply.alarms()) merge(alarms_, {.id = {}, .text = alarm}, member);
 }
 
 void ConditionList::merge(std::vector<Entry>& entries, Entry entry, const std::string& member) {

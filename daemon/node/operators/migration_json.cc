@@ -52,7 +52,7 @@ double mean_bytes(const ClusterView& view, const StatusOperation::Replies& repli
   for (const auto& [id, owned] : view.owned_counts()) {
     const auto reply = replies.find(id);
     if (reply == replies.end()) continue;
-    bytes += static_cast<double>(bytes_to_send(reply->second));
+    bytes += static_cast<double>(reply->second.uncompressed_bytes());
     partitions += owned;
   }
   return partitions > 0 ? bytes / partitions : 0;

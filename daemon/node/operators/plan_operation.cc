@@ -109,7 +109,7 @@ std::string clock_objection(const ClusterState& cluster, const TimeState& time,
 
 bool PlanOperation::start(const StatusOperation::Replies& replies, uint64_t cookie) {
   BytesHeld held;
-  for (const auto& [id, reply] : replies) held.emplace(id, bytes_to_send(reply));
+  for (const auto& [id, reply] : replies) held.emplace(id, reply.uncompressed_bytes());
   EpochChange change;
   change.steps = steps_;
   const ClusterView& view = *cluster_.view;

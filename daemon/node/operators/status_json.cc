@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/frame.h"
 #include "daemon/node/base/text.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
@@ -257,7 +258,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"cluster_id", hex(body.cluster_id())},
       {"epoch", view.epoch()},
       {"digest", hex(view.digest())},
-      {"feature_level", body.feature_level()},
+      {"feature_level", kProtocolVersion},
       {"policy", body.parameters().policy()},
       {"partitions", body.parameters().partitions()},
       {"replication", body.parameters().replication()},

@@ -51,9 +51,4 @@ class StatusOperation {
 std::optional<uint64_t> cluster_keys(const ClusterView& view,
                                      const StatusOperation::Replies& replies);
 
-// What it takes to send all that a member stores. Older versions tell only its size on their disks.
-inline uint64_t bytes_to_send(const pb::StatusReply& reply) {
-  return reply.uncompressed_bytes() != 0 ? reply.uncompressed_bytes() : reply.bytes();
-}
-
 }  // namespace torc::node

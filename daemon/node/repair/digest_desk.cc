@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "daemon/node/base/needed_level.h"
 #include "daemon/node/base/owners.h"
 #include "storage/key_codec.h"
 
@@ -92,11 +91,9 @@ void DigestDesk::begin(Task task, uint32_t leaves) {
 
 void DigestDesk::read_on(const Task& task, uint64_t from) {
   if (task.purges) {
-    const bool in_bulk = level_of(cluster_.view->topology()) >= FeatureLevel::kSelfHealing;
     return runtime_.submit(
         *this, task.cookie,
-        storage::FindGarbage{
-            .partition = task.partition, .from = from, .mark = task.mark, .in_bulk = in_bulk});
+        storage::FindGarbage{.partition = task.partition, .from = from, .mark = task.mark});
   }
   runtime_.submit(*this, task.cookie,
                   storage::ReadDigest{.partition = task.partition,
@@ -141,7 +138,7 @@ void DigestDesk::purge(Task& task, storage::PurgeRecords found) {
   task.purged_records = found.records;
   task.expired_records = found.expired;
   found.is_disk_low = disk_.is_disk_low;
-  found.leaves_claims = found.in_bulk && runtime_.keeps(Rule::kPurgeToClaim);
+  found.leaves_claims = runtime_.keeps(Rule::kPurgeToClaim);
   fence_.note_purge(task.partition);
   runtime_.submit(*this, task.cookie, std::move(found));
 }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "daemon/node/base/needed_level.h"
-
 namespace torc::node {
 
 void Shedder::start() {
@@ -20,7 +18,6 @@ void Shedder::note(uint32_t partition, uint64_t expired_bytes) {
 }
 
 void Shedder::shed_soon() {
-  if (level_of(cluster_.view->topology()) < FeatureLevel::kSelfHealing) return;
   if (std::exchange(is_waiting_, true)) return;
   expiry_.judge(expiry_.past_ms());
   runtime_.deadlines.set(runtime_.now.at + kDelay, *this, kShed);

@@ -47,9 +47,7 @@ std::optional<TimeInterval> median_of(std::span<const TimeInterval> known, size_
 void tell_time(const TimeState& time, const Now& now, pb::Envelope& datagram) {
   datagram.set_wall_ms(now.wall_ms);
   const TimeInterval told = time.is_sure() ? *time.interval() : TimeInterval{};
-  const bool is_narrow = told.width_ms() <= kClocksAgreeMs;
-  datagram.set_cluster_ms(is_narrow ? told.earliest_ms : 0);
-  datagram.set_earliest_ms(is_narrow ? 0 : told.earliest_ms);
+  datagram.set_earliest_ms(told.earliest_ms);
   datagram.set_cluster_width_ms(static_cast<uint32_t>(told.width_ms()));
   datagram.set_expiry_floor(std::max(time.floor_ms, time.majority_floor.at(ms_of(now.at))));
 }
@@ -125,7 +123,7 @@ void IntervalClock::on_gossip(const pb::Envelope& message) {
   }
   // A voter that has kept the time knows more than the clocks that are left can tell.
   std::optional<TimeInterval>& own = time_.cluster_ahead;
-  const int64_t told_ms = std::max(message.cluster_ms(), message.earliest_ms());
+  const int64_t told_ms = message.earliest_ms();
   if (is_time(told_ms) && (!own || own->width_ms() > kClocksAgreeMs)) {
     const TimeInterval told = ahead_of(told_ms, message.cluster_width_ms());
     own = own.value_or(told).clamp(told);

@@ -16,7 +16,7 @@ void SlotSweeper::start() {
 void SlotSweeper::on_deadline(uint64_t /*cookie*/) {
   constexpr size_t kTombstoneBytesMax = 4096;  // a longer record is looked at in any case
   start();
-  if (!reading_.empty() || !runtime_.has_level(FeatureLevel::kTransactions)) return;
+  if (!reading_.empty()) return;
   storage::ReadRecords reads{.record_bytes_max = kTombstoneBytesMax};
   for (uint32_t slot = 0; slot < kSlots; ++slot) {
     const std::string key = slot_key(slot);

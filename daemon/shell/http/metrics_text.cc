@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/node/base/frame.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/wire.h"
 #include "daemon/shell/http/metric_families.h"
@@ -22,8 +23,8 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
                  "1 when this daemon can coordinate requests for most partitions, as in /readyz.",
                  node.is_useful());
   families.gauge("torc_epoch", "Epoch of the topology this daemon acts on.", node.epoch);
-  families.gauge("torc_feature_level", "Feature level that all members have agreed on.",
-                 node.feature_level);
+  families.gauge("torc_feature_level", "Version of the peer protocol that this daemon speaks.",
+                 node::kProtocolVersion);
   families.gauge("torc_members_alive", "Members that answer, as this daemon sees it.",
                  node.members_alive);
   families.gauge("torc_members_suspect", "Members under suspicion.", node.members_suspect);

@@ -21,6 +21,16 @@ bool is_bulk(const OutgoingLink& link) {
   return link.channel() == node::Channel::kBulk;
 }
 
+// Every release refuses another version in these words.
+constexpr std::string_view kVersionRefusalEnd = " of the protocol between daemons, and no other";
+
+void warn_of_version(const Address& other) {
+  spdlog::warn(
+      "the daemon at {} is ignored: it does not speak version {} of the peer protocol. Stop all "
+      "daemons, install the same release on each, and start them",
+      other.to_string(), node::kProtocolVersion);
+}
+
 }  // namespace
 
 PeerTransport::PeerTransport(uv_loop_t* loop, ReadBuffer& buffer, const PeerLimits& limits,
@@ -150,6 +160,7 @@ void PeerTransport::on_link_refused(OutgoingLink& link, std::string_view words) 
   const std::string_view line = words.substr(0, words.find_first_of("\r\n"));
   if (line.ends_with(refusal(node::FrameError::kCluster))) events_.on_foreign_peer(link.to());
   if (!may_warn()) return;
+  if (line.ends_with(kVersionRefusalEnd)) return warn_of_version(link.to());
   if (line.starts_with("-ERR unknown command") || line.starts_with("-ERR Protocol error") ||
       line.starts_with("-NOAUTH")) {
     return spdlog::warn("{} is a port for clients: daemons need the peer address",
@@ -186,8 +197,8 @@ std::string PeerTransport::refusal(node::FrameError error) const {
       return "this port is for other torc daemons; clients connect to " +
              limits_.clients.to_string();
     case node::FrameError::kVersion:
-      return "this daemon speaks version " + std::to_string(node::kProtocolMajor) +
-             " of the protocol between daemons, and no other";
+      return "this daemon speaks version " + std::to_string(node::kProtocolVersion) +
+             std::string(kVersionRefusalEnd);
     case node::FrameError::kCluster:
       return "this daemon belongs to another cluster";
     default:
@@ -201,7 +212,9 @@ void PeerTransport::on_link_end(uint64_t id, node::FrameError error) {
     ++stats_.frame_errors[static_cast<size_t>(error)];
     if (error == node::FrameError::kCluster) events_.on_foreign_call(at->second->remote());
     if (!at->second->has_spoken()) at->second->say("-ERR " + refusal(error) + "\r\n");
-    if (may_warn()) {
+    if (error == node::FrameError::kVersion) {
+      if (may_warn()) warn_of_version(at->second->remote());
+    } else if (may_warn()) {
       spdlog::warn("closed a peer stream from {}: {}", at->second->remote().to_string(),
                    node::to_string(error));
     }

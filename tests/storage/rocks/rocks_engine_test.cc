@@ -334,15 +334,9 @@ TEST_CASE("rocks engine: the directory says its format, and another one is refus
   const fs::path format = fs::path(temp.data()) / "FORMAT";
   std::string line;
   std::getline(std::ifstream(format), line);
-  CHECK(line == "torc data format 2");
+  CHECK(line == "torc data format " + std::to_string(kFormat));
 
-  REQUIRE(raise_format(temp.data()).ok());
-  std::getline(std::ifstream(format), line);
-  CHECK(line == "torc data format 3");
-  CHECK(open_code(temp.data()) == StatusCode::kOk);
-
-  std::ofstream(format) << "torc data format 4\n";
-  REQUIRE(raise_format(temp.data()).ok());
+  REQUIRE(write_format(temp.data(), kFormat + 1).ok());
   CHECK(open_code(temp.data()) == StatusCode::kUnsupported);
   for (const char* damaged :
        {"", "torc data format ", "torc data format 1x\n", "1\n", "torc data format 0\n"}) {
@@ -351,6 +345,7 @@ TEST_CASE("rocks engine: the directory says its format, and another one is refus
   }
   std::ofstream(format, std::ios::trunc) << "torc data format 2\n";
   CHECK(open_code(temp.data()) == StatusCode::kOk);
+  CHECK(read_format(temp.data()).value() == kFormat);
 }
 
 TEST_CASE("rocks engine: a store that lost a part of itself is not taken for a new one") {

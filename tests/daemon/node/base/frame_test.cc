@@ -155,15 +155,15 @@ TEST_CASE("frame: no flipped bit lets another message through") {
 TEST_CASE("frame: a stranger is refused with the first bytes that give him away") {
   CHECK(Reading().feed("G") == FrameError::kNotTorc);
   CHECK(Reading().feed("TORX") == FrameError::kNotTorc);
-  std::string version = framed({merge("a")}).substr(0, 6);
-  version[4] = 2;
+  std::string version = framed({merge("a")}).substr(0, 8);
+  version[4] = 1;  // as the releases up to 9ff24ce6
   CHECK(Reading().feed(version) == FrameError::kVersion);
   CHECK(Reading().feed(framed({merge("a")}, kCluster + 1)) == FrameError::kCluster);
 }
 
 TEST_CASE("frame: junk behind the magic is not taken for another cluster") {
   std::string bytes = framed({merge("a")}, kCluster + 1);
-  CHECK(Reading().feed(bytes.substr(0, 6) + std::string(22, 'A')) == FrameError::kTooLong);
+  CHECK(Reading().feed(bytes.substr(0, 8) + std::string(20, 'A')) == FrameError::kTooLong);
   CHECK(FrameReader::read_datagram(bytes.substr(0, kFrameHeaderBytes), kCluster, {}) ==
         FrameError::kMalformed);
   bytes.back() ^= 1;
@@ -172,7 +172,7 @@ TEST_CASE("frame: junk behind the magic is not taken for another cluster") {
 
 TEST_CASE("frame: a header alone does not count as another cluster") {
   const std::string junk(16, 'x');
-  std::string header = std::string("TORC\1\0\0\0\20\0\0\0", 12) + junk;
+  std::string header = framed({merge("a")}).substr(0, 8) + std::string("\20\0\0\0", 4) + junk;
   Reading reading;
   CHECK(reading.feed(header) == FrameError::kNone);
   CHECK(reading.feed(junk) == FrameError::kChecksum);
@@ -186,14 +186,6 @@ TEST_CASE("frame: an idle reader does not keep a large message") {
   REQUIRE(reader.feed(framed({merge(std::string(1 << 20, 'v'))}), kCluster,
                       [&](pb::Envelope& message) { last = &message; }) == FrameError::kNone);
   CHECK(last->SpaceUsedLong() < FrameReader::kKeptBytesMax);
-}
-
-TEST_CASE("frame: a minor version may differ") {
-  std::string bytes = framed({merge("a")});
-  bytes[6] = 9;
-  Reading reading;
-  CHECK(reading.feed(bytes) == FrameError::kNone);
-  CHECK(reading.messages.size() == 1);
 }
 
 TEST_CASE("frame: a length beyond the cap is refused before anything is kept") {
@@ -295,7 +287,7 @@ TEST_CASE("frame: the largest gossip packet fits a datagram, with all that its e
 
 TEST_CASE("frame: the search for a twin is a datagram, and no error in another cluster") {
   pb::Envelope search;
-  search.mutable_duplicate_identity()->set_lone_epoch(1);
+  search.mutable_duplicate_identity()->set_is_search(true);
   size_t messages = 0;
   const auto read_in = [&](uint64_t cluster) {
     return FrameReader::read_datagram(framed({search}), cluster,

@@ -120,7 +120,6 @@ TEST_CASE("get: silent replicas are asked again, and at the deadline the reply s
   pb::ReadRequest again = env.take_read(2);
   CHECK(again.waited_ms() == 250);
   again.clear_waited_ms();
-  CHECK(again.age_ms() == 250);
   again.clear_age_ms();
   CHECK(again.SerializeAsString() == first.SerializeAsString());
   CHECK(env.submitted.empty());

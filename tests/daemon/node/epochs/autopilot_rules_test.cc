@@ -24,7 +24,6 @@ constexpr int64_t kNowMs = 1'000'000'000;
 // A cluster with an out-after of 15 minutes, and what is known of its members.
 struct World {
   explicit World(uint32_t members, uint32_t replication = 3) : view(founded(77, replication)) {
-    change({.raise = EpochChange::Raise{FeatureLevel::kSelfHealing, {id_of(1)}}});
     for (uint32_t n = 2; n <= members; ++n) view = joined(*view, {n});
     change({.policy = EpochChange::Policy{.out_after_ms = 15 * 60'000}});
   }
@@ -214,14 +213,6 @@ TEST_CASE("plan: that of a removal during a move outlasts cutovers, but no other
   CHECK(plan_pin(*world.view, *removal()) == pin);
   world.change({.joins = {member(7)}});
   CHECK(plan_pin(*world.view, *removal()) != pin);
-}
-
-TEST_CASE("autopilot: nothing is dropped while older programs may run") {
-  World world(1);
-  world.view = joined(*founded(), {2});
-  world.change({.joins = {member(3)}});
-  world.down(3);
-  CHECK(world.next() == "nothing");
 }
 
 }  // namespace

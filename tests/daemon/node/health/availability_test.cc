@@ -200,12 +200,7 @@ TEST_CASE("availability: keys with a lifetime need a majority that agrees on the
   CHECK(status()["service"] ==
         "64 of 64 partitions cannot decide which keys have expired: n3 does not know the time, and "
         "n2 expires keys ahead of the clocks");
-  SUBCASE("another one is ahead") {
-    replies[id_of(1)].set_is_time_ahead(true);
-  }
-  SUBCASE("an older version may be") {
-    replies[id_of(1)].clear_is_time_ahead();
-  }
+  replies[id_of(1)].set_is_time_ahead(true);
   CHECK(status()["partitions_without_time"] == 0);
 }
 

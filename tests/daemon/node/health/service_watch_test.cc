@@ -13,7 +13,6 @@ namespace {
 pb::Envelope gossip_of(uint32_t member) {
   pb::Envelope message;
   message.set_from(id_of(member).value);
-  message.set_is_time_ahead(false);
   return message;
 }
 
@@ -43,9 +42,6 @@ TEST_CASE("service watch: members that do not know the time count, as their goss
     message.set_has_no_time(true);
     watch.on_gossip(message);
   }
-  pb::Envelope silent = gossip_of(2);  // of an older version, by a stream
-  silent.clear_is_time_ahead();
-  watch.on_gossip(silent);
   watch.look();
   CHECK(env.context.runtime.metrics.partitions_without_time ==
         env.context.runtime.metrics.partitions);

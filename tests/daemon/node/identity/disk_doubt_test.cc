@@ -66,15 +66,13 @@ TEST_CASE("disk doubt: what was written since an earlier start does not hide a l
     bench.answer(3, 0);
     CHECK(bench.context.disk.is_doubtful);
   }
-  SUBCASE("and members of an older version do not tell starts apart") {
+  SUBCASE("and marks that an early release has stored name no start") {
     DoubtBench bench(5000, history);
     bench.answer(2, 5000, true, 0);
     bench.answer(3, 4999, true, 0);
     CHECK(!bench.context.disk.is_doubtful);
-    bench.answer(3, 5001, true, 0);  // what was written since
-    CHECK(!bench.context.disk.is_doubtful);
   }
-  SUBCASE("and a member of an older version saw more") {
+  SUBCASE("and such a mark is higher") {
     DoubtBench bench(5000, history);
     bench.answer(2, 5001, true, 0);
     bench.answer(3, 0);
@@ -141,6 +139,8 @@ TEST_CASE("disk doubt: a store that opened without its end waits for a copy, or 
         std::string::npos);
   SUBCASE("an operator accepts the loss") {
     bench.doubt.accept_loss(1, bench.config.name);
+    while (const NodeId source = bench.doubt.catches_up_with())
+      bench.doubt.on_caught_up(source, true);
     CHECK(!bench.context.disk.is_doubtful);
   }
   SUBCASE("the others are sound again") {
@@ -208,8 +208,9 @@ TEST_CASE("disk doubt: damage does not hide that the disk is an old one") {
 
 TEST_CASE("disk doubt: a member that speaks but does not answer holds up an accepted disk once") {
   DoubtBench bench;
-  bench.answer(2, 101);  // as an older version does
+  bench.answer(2, 101);
   bench.doubt.accept_loss(1, bench.config.name);
+  bench.doubt.on_caught_up(id_of(2), false);
   CHECK(!bench.context.disk.is_doubtful);
   CHECK(bench.context.runtime.conditions.alarms().back().contains("deleted keys can come back"));
   bench.doubt.note_mark(Bench::message(3));

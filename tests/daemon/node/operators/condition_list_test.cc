@@ -49,18 +49,13 @@ TEST_CASE("condition list: a condition of the cluster stands for the members' al
   CHECK(list.conditions()[0]["advice"] == "start it");
 }
 
-TEST_CASE("condition list: alarms of older and of newer versions are warnings") {
+TEST_CASE("condition list: a condition that only a later release knows is a warning") {
   ConditionList list("");
-  pb::StatusReply older;
-  older.add_alarms("smoke");
-  list.add_reply("n1", older);
   list.add_reply("n2", reply_with("flood", "water"));
   const Json conditions = list.conditions();
-  REQUIRE(conditions.size() == 2);
-  CHECK(conditions[0]["id"] == "other");
-  CHECK(conditions[0]["text"] == "smoke");
-  CHECK(conditions[1]["id"] == "flood");
-  CHECK(conditions[1]["severity"] == "warning");
+  REQUIRE(conditions.size() == 1);
+  CHECK(conditions[0]["id"] == "flood");
+  CHECK(conditions[0]["severity"] == "warning");
 }
 
 }  // namespace

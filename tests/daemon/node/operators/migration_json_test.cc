@@ -17,7 +17,7 @@ struct Moving : Bench {
   Moving() {
     context.cluster.view = joining(*joined(*founded(), {2, 3}), {4});
     for (const auto& [id, owned] : context.cluster.view->owned_counts()) {
-      replies[id].set_bytes(uint64_t{1000} * owned);
+      replies[id].set_uncompressed_bytes(uint64_t{1000} * owned);
     }
   }
   pb::StatusReply& newcomer() { return replies[id_of(4)]; }

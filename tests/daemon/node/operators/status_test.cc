@@ -373,7 +373,7 @@ TEST_CASE("status: the same alarm of several members is told once") {
   const uint64_t operation = bench.env.take_sent().at(0).message.status().operation();
   pb::Envelope message = Bench::message(2);
   message.mutable_status_reply()->set_operation(operation);
-  for (const char* alarm : {"smoke", "fire", "fire; run"})
+  for (const char* alarm : {"smoke", "fire; run"})
     message.mutable_status_reply()->add_alarms(alarm);
   bench.desk.on_reply(message);
   bench.answer_disk({});

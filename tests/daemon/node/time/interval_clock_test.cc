@@ -170,17 +170,6 @@ TEST_CASE("interval clock: a daemon that starts takes the time from a voter that
   CHECK(env.error() == TimeInterval{0, 0});  // by the two clocks alone, up to an hour
 }
 
-TEST_CASE("interval clock: older versions are told the wall clock, and the time only if exact") {
-  for (const int64_t ahead_ms : {kClocksAgreeMs, kClocksAgreeMs + 1}) {
-    ClockEnv env;
-    env.ack(2, ahead_ms);
-    pb::Envelope datagram;
-    tell_time(env.context.time, env.context.runtime.now, datagram);
-    CHECK(datagram.wall_ms() == env.true_ms());
-    CHECK(datagram.cluster_ms() == (ahead_ms == kClocksAgreeMs ? env.true_ms() : 0));
-  }
-}
-
 TEST_CASE("interval clock: without a majority writes soon go on, and later an alarm tells") {
   ClockEnv env;
   env.run(3, {});

@@ -129,7 +129,7 @@ TEST_CASE("peer transport: whoever does not speak the protocol is told so, close
   damaged.back() = static_cast<char>(damaged.back() ^ 1);
 
   std::string newer = frame_of(message(1), kCluster);
-  newer[4] = static_cast<char>(node::kProtocolMajor + 1);
+  newer[4] = static_cast<char>(node::kProtocolVersion + 1);
 
   struct Row {
     std::string bytes;
@@ -141,7 +141,7 @@ TEST_CASE("peer transport: whoever does not speak the protocol is told so, close
             "clients connect to"},
         Row{std::move(lies), node::FrameError::kTooLong, "longer than its cap"},
         Row{std::move(damaged), node::FrameError::kChecksum, "checksum"},
-        Row{std::move(newer), node::FrameError::kVersion, "speaks version 1 of the protocol"},
+        Row{std::move(newer), node::FrameError::kVersion, "speaks version 7 of the protocol"},
         Row{frame_of(message(1), kCluster + 1), node::FrameError::kCluster, "another cluster"}}) {
     CAPTURE(node::to_string(row.error));
     Stranger stranger(loop, to, row.bytes);
