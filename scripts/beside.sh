@@ -1,17 +1,20 @@
 # shellcheck shell=bash
-# A cluster of three daemons and one Redis beside it, for the benchmarks; or, where $beside names another checkout of
-# torc, a cluster of its build. Sourced after common.sh; the caller has set base_port.
+# A cluster of three daemons and one Redis beside it, for the benchmarks; or, where $beside is the path of another
+# torcd, a cluster of that. Sourced after common.sh; the caller has set base_port.
 # shellcheck disable=SC2154  # root, base_port
 
-scratch='' redis_port='' redis_pids=() beside=${beside:-}
+scratch='' redis_port='' primary_port='' redis_pids=() beside=${beside:-}
 redis_server=redis-server
 torcd_flags=()  # for every daemon
 
 cluster() { "$root/scripts/cluster" "$1" --dir "$scratch/torc" --base-port "$base_port" "${@:2}"; }
 
 other_cluster() {
-  TORC_BUILT=1 "$beside/scripts/cluster" "$1" --dir "$scratch/other" --base-port "$redis_port" "${@:2}"
+  TORC_BUILT=1 TORC_DAEMON=$beside "$root/scripts/cluster" "$1" --dir "$scratch/other" --base-port "$redis_port" "${@:2}"
 }
+
+# three_from PORT: the ports of a cluster, with commas.
+three_from() { echo "$1,$(($1 + 1)),$(($1 + 2))"; }
 
 clean_up() {
   cluster down || true
@@ -23,18 +26,21 @@ clean_up() {
   rm -rf "$scratch"
 }
 
-# torc listens on base_port, Redis (appendfsync always) on redis_port. Both end with the script.
-start_both() {
-  if [[ -z $beside ]] && ! command -v "$redis_server" >/dev/null; then "$root/scripts/deps" --bench; fi
+# torc listens on base_port, and the cluster of $beside, if any, on redis_port. They end with the script.
+start_clusters() {
   build torcd torc
   scratch=$(mktemp -d)
   redis_port=$((base_port + 50))
   trap clean_up EXIT
   cluster up -- "${torcd_flags[@]}" >"$scratch/up" || die "no cluster"
-  if [[ -n $beside ]]; then
-    other_cluster up -- "${torcd_flags[@]}" >"$scratch/up" || die "no cluster of $beside"
-    return
-  fi
+  if [[ -n $beside ]]; then other_cluster up -- "${torcd_flags[@]}" >"$scratch/up" || die "no cluster of $beside"; fi
+}
+
+# The same; without $beside, Redis listens on redis_port.
+start_both() {
+  start_clusters
+  if [[ -n $beside ]]; then return; fi
+  command -v "$redis_server" >/dev/null || "$root/scripts/deps" --bench
   start_redis "$redis_port"
 }
 
@@ -52,14 +58,15 @@ start_redis() {
   die "$redis_server did not start: $(tail -n 3 "$dir/log")"
 }
 
-# A primary on redis_port + 1, with two replicas that have caught up.
+# A primary on primary_port, with two replicas that have caught up.
 start_replicated_redis() {
-  local primary=$((redis_port + 1)) try
-  start_redis "$primary" --repl-diskless-sync-delay 0
-  start_redis $((primary + 1)) --replicaof 127.0.0.1 "$primary"
-  start_redis $((primary + 2)) --replicaof 127.0.0.1 "$primary"
+  local try
+  primary_port=$((base_port + 60))
+  start_redis "$primary_port" --repl-diskless-sync-delay 0
+  start_redis $((primary_port + 1)) --replicaof 127.0.0.1 "$primary_port"
+  start_redis $((primary_port + 2)) --replicaof 127.0.0.1 "$primary_port"
   for ((try = 0; try < 300; try++)); do
-    if [[ $(redis-cli -p "$primary" INFO replication | grep -c state=online) == 2 ]]; then return; fi
+    if [[ $(redis-cli -p "$primary_port" INFO replication | grep -c state=online) == 2 ]]; then return; fi
     sleep 0.1
   done
   die "the replicas of Redis did not follow"
@@ -107,6 +114,13 @@ await_commands() {
   done
 }
 
+# fill_keys PORTS KEYS WORDS...: the command, once for each of the keys.
+fill_keys() {
+  local figures
+  figures=$("$scratch/command_load" "$1" 200 0 "${@:2}") || die "$3 cannot fill the keys"
+  [[ $figures == *" 0" ]] || die "$3 has failed for ${figures##* } keys"
+}
+
 # timed_load NAME ARGUMENTS...: runs command_load, and appends NAME and its figures to $scratch/timed.
 timed_load() {
   local figures
@@ -118,5 +132,6 @@ timed_load() {
 timed_medians() {
   jq -Rn 'def median: sort | (.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2 * 100 | round / 100;
     reduce (inputs | split("|")) as $run ({}; .[$run[0]] += [$run[1:] | map(tonumber)])
-    | map_values({per_s: (map(.[0]) | median), p50_ms: (map(.[1]) | median), failed: (map(.[2]) | add)})' "$scratch/timed"
+    | map_values({per_s: (map(.[0]) | median), p50_ms: (map(.[1]) | median), p99_ms: (map(.[2]) | median),
+                  failed: (map(.[3]) | add)})' "$scratch/timed"
 }

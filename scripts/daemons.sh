@@ -53,7 +53,7 @@ launch() {
   [[ ! -f $home/flags ]] || mapfile -t flags <"$home/flags"
   [[ ! -f $home/skew ]] || clock=(env "LD_PRELOAD=$build_dir/libtorc_skew.so" "TORC_SKEW_FILE=$home/skew")
   # Its own session, so that an interrupt typed at this script does not reach the daemon; fd 9 is our lock.
-  setsid "${clock[@]}" "$build_dir/torcd" --data-dir "$home/data" --name "n$i" --client "$(client_of "$i")" \
+  setsid "${clock[@]}" "${TORC_DAEMON:-$build_dir/torcd}" --data-dir "$home/data" --name "n$i" --client "$(client_of "$i")" \
     --peer "$(peer_of "$i")" --http "$(http_of "$i")" "${flags[@]}" "$@" \
     >>"$home/torcd.log" 2>&1 </dev/null 9>&- &
   echo $! >"$home/torcd.pid"

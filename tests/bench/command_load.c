@@ -1,7 +1,8 @@
 // command_load PORTS CONNECTIONS SECONDS KEYS WORD...: sends a batch of commands again and again to
 // servers of the Redis protocol on loopback. The connections take the PORTS (with commas) in turn,
-// and each waits for the replies to one batch before it sends the next. The word ";" separates the
-// commands of a batch. A word may end in:
+// and each waits for the replies to one batch before it sends the next. The word ";" separates
+// commands that are sent together. Behind ";;" a new step begins, which waits for the replies to
+// the last. A word may end in:
 //
 //   @k   a random number below KEYS, another one for each @k of a batch (14 digits)
 //   @s   the same number as the last @k
@@ -9,9 +10,9 @@
 //   @d   a random digit
 //
 // With 0 SECONDS there are KEYS batches, in which @k counts up from 0. A batch has succeeded if no
-// reply is or contains an error, and the last one is not null, as that of an aborted EXEC is.
-// Prints the successful batches per second, their median time in milliseconds, and the number of
-// the others. The first error goes to standard error. scripts/beside.sh compiles this file.
+// reply is null or contains an error. Prints the successful batches per second, the median and the
+// 99th percentile of the time of all batches in milliseconds, and the number that failed. The first
+// error goes to standard error. Fails if no batch has succeeded. scripts/beside.sh compiles this.
 #include <errno.h>
 #include <hiredis/hiredis.h>
 #include <poll.h>
@@ -22,7 +23,8 @@
 #include <sys/socket.h>
 #include <time.h>
 
-enum { kDigits = 14, kSlotsMax = 64, kPortsMax = 16, kConnectionsMax = 1000, kWaitMs = 30000 };
+enum { kDigits = 14, kSlotsMax = 64, kStepsMax = 8 };
+enum { kPortsMax = 16, kConnectionsMax = 1000, kWaitMs = 30000 };
 
 // Where a number stands in the text of a batch.
 struct Slot {
@@ -30,10 +32,17 @@ struct Slot {
   size_t offset;
 };
 
+// The part of the text that is sent at once.
+struct Step {
+  size_t begin, end;
+  int commands;
+};
+
 struct Batch {
   char* text;
   size_t size;
-  int commands;
+  struct Step steps[kStepsMax];
+  int step_count;
   struct Slot slots[kSlotsMax];
   int slot_count;
   long keys;
@@ -43,6 +52,8 @@ struct Batch {
 
 struct Client {
   redisContext* context;
+  char* text;  // of the batch, with this client's numbers
+  int next_step;
   int replies_left;
   bool has_failed;
   double sent_at;
@@ -80,12 +91,18 @@ static void encode_word(struct Batch* batch, FILE* out, const char* word) {
 static void encode(struct Batch* batch, char** words, int count) {
   FILE* out = open_memstream(&batch->text, &batch->size);
   if (out == NULL) fail(strerror(errno));
+  struct Step step = {0};
   for (int first = 0, end = 0; first < count; first = ++end) {
-    while (end < count && strcmp(words[end], ";") != 0) ++end;
+    while (end < count && strcmp(words[end], ";") != 0 && strcmp(words[end], ";;") != 0) ++end;
     if (end == first) fail("an empty command");
     fprintf(out, "*%d\r\n", end - first);
     for (int i = first; i < end; ++i) encode_word(batch, out, words[i]);
-    ++batch->commands;
+    ++step.commands;
+    if (end + 1 < count && strcmp(words[end], ";") == 0) continue;
+    if (batch->step_count == kStepsMax) fail("too many steps in a batch");
+    step.end = (size_t)ftell(out);
+    batch->steps[batch->step_count++] = step;
+    step = (struct Step){.begin = step.end};
   }
   fclose(out);
   long keys = 0;
@@ -93,12 +110,27 @@ static void encode(struct Batch* batch, char** words, int count) {
   if (keys > batch->keys) fail("a batch has more @k than there are KEYS");
 }
 
+// The 31 bits of random() would repeat a "new" key within seconds.
+static long draw(void) {
+  return random() << 31 | random();
+}
+
 static long draw_key(long keys, const long* taken, int count) {
   for (;;) {
-    const long key = random() % keys;
+    const long key = draw() % keys;
     int i = 0;
     while (i < count && taken[i] != key) ++i;
     if (i == count) return key;
+  }
+}
+
+static void send_step(const struct Batch* batch, struct Client* client) {
+  const struct Step step = batch->steps[client->next_step++];
+  client->replies_left = step.commands;
+  for (size_t at = step.begin; at < step.end;) {
+    const ssize_t bytes = send(client->context->fd, client->text + at, step.end - at, MSG_NOSIGNAL);
+    if (bytes < 0) fail(strerror(errno));
+    at += (size_t)bytes;
   }
 }
 
@@ -111,18 +143,13 @@ static void send_batch(struct Batch* batch, struct Client* client) {
       key = batch->counts_up ? batch->sent : draw_key(batch->keys, taken, count);
       taken[count++] = key;
     }
-    long number = slot.kind == 'k' || slot.kind == 's' ? key : random();
+    long number = slot.kind == 'k' || slot.kind == 's' ? key : draw();
     for (int digit = digits_of(slot.kind); digit-- > 0; number /= 10)
-      batch->text[slot.offset + (size_t)digit] = (char)('0' + number % 10);
+      client->text[slot.offset + (size_t)digit] = (char)('0' + number % 10);
   }
   ++batch->sent;
-  *client = (struct Client){client->context, batch->commands, false, now()};
-  for (size_t written = 0; written < batch->size;) {
-    const ssize_t bytes =
-        send(client->context->fd, batch->text + written, batch->size - written, MSG_NOSIGNAL);
-    if (bytes < 0) fail(strerror(errno));
-    written += (size_t)bytes;
-  }
+  *client = (struct Client){.context = client->context, .text = client->text, .sent_at = now()};
+  send_step(batch, client);
 }
 
 static bool has_error(const redisReply* reply) {
@@ -137,7 +164,7 @@ static bool has_error(const redisReply* reply) {
   return false;
 }
 
-// What has arrived. True: the whole batch is answered.
+// What has arrived. True: the whole step is answered.
 static bool take_replies(struct Client* client) {
   if (redisBufferRead(client->context) != REDIS_OK) fail(client->context->errstr);
   while (client->replies_left > 0) {
@@ -145,8 +172,8 @@ static bool take_replies(struct Client* client) {
     if (redisGetReplyFromReader(client->context, &taken) != REDIS_OK) fail(client->context->errstr);
     if (taken == NULL) return false;
     const redisReply* reply = taken;
-    const bool is_last = --client->replies_left == 0;
-    if (has_error(reply) || (is_last && reply->type == REDIS_REPLY_NIL)) client->has_failed = true;
+    --client->replies_left;
+    if (has_error(reply) || reply->type == REDIS_REPLY_NIL) client->has_failed = true;
     freeReplyObject(taken);
   }
   return true;
@@ -157,10 +184,11 @@ static int compare(const void* left, const void* right) {
   return (a > b) - (a < b);
 }
 
-static void run(struct Batch* batch, struct Client* clients, int connections, double seconds) {
+// False: no batch has succeeded.
+static bool run(struct Batch* batch, struct Client* clients, int connections, double seconds) {
   static struct pollfd polled[kConnectionsMax];
   double* times = NULL;
-  size_t succeeded = 0, room = 0, failed = 0;
+  size_t answered = 0, room = 0, failed = 0;
   const double start = now();
   for (int i = 0; i < connections; ++i) {
     polled[i] = (struct pollfd){clients[i].context->fd, POLLIN, 0};
@@ -170,17 +198,18 @@ static void run(struct Batch* batch, struct Client* clients, int connections, do
     if (poll(polled, (nfds_t)connections, kWaitMs) <= 0) fail("no answer within 30 s");
     for (int i = 0; i < connections; ++i) {
       if (polled[i].revents == 0 || !take_replies(&clients[i])) continue;
-      if (succeeded == room) {
+      if (clients[i].next_step < batch->step_count) {
+        send_step(batch, &clients[i]);
+        continue;
+      }
+      if (answered == room) {
         room = 2 * room + 4096;
         times = realloc(times, room * sizeof *times);
         if (times == NULL) fail("out of memory");
       }
       const double end = now();
-      if (clients[i].has_failed) {
-        ++failed;
-      } else {
-        times[succeeded++] = end - clients[i].sent_at;
-      }
+      failed += clients[i].has_failed;
+      times[answered++] = end - clients[i].sent_at;
       if (batch->counts_up ? batch->sent < batch->keys : end < start + seconds) {
         send_batch(batch, &clients[i]);
       } else {
@@ -190,10 +219,11 @@ static void run(struct Batch* batch, struct Client* clients, int connections, do
     }
   }
   const double elapsed = now() - start;
-  if (succeeded == 0) fail("no batch has succeeded");
-  qsort(times, succeeded, sizeof *times, compare);
-  printf("%.1f %.3f %zu\n", (double)succeeded / elapsed, times[succeeded / 2] * 1000, failed);
+  qsort(times, answered, sizeof *times, compare);
+  printf("%.1f %.3f %.3f %zu\n", (double)(answered - failed) / elapsed, times[answered / 2] * 1000,
+         times[answered * 99 / 100] * 1000, failed);
   free(times);
+  return failed < answered;
 }
 
 static int usage(void) {
@@ -220,7 +250,8 @@ int main(int argc, char** argv) {
   for (int i = 0; i < connections; ++i) {
     clients[i].context = redisConnect("127.0.0.1", ports[i % port_count]);
     if (clients[i].context == NULL || clients[i].context->err != 0) fail("cannot connect");
+    clients[i].text = strdup(batch.text);
+    if (clients[i].text == NULL) fail("out of memory");
   }
-  run(&batch, clients, connections, seconds);
-  return 0;
+  return run(&batch, clients, connections, seconds) ? 0 : 1;
 }
