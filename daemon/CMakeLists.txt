@@ -24,7 +24,7 @@ add_custom_target(torc_version_source
 torc_library(torc_version SOURCES ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 
 # Hashes of passwords, for the daemon and the tool.
-torc_library(torc_password SOURCES password.cc LINK OpenSSL::Crypto)
+torc_library(torc_password SOURCES password.cc LINK OpenSSL::Crypto absl::strings)
 
 # The files of settings and of users.
 torc_library(torc_toml SOURCES input/toml_text.cc LINK torc_input tomlplusplus::tomlplusplus)

@@ -1,13 +1,15 @@
 #include "daemon/password.h"
 
+#include <absl/strings/escaping.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <new>
 #include <optional>
+
+#include "daemon/input/number.h"
 
 namespace torc {
 namespace {
@@ -27,44 +29,23 @@ struct Parts {
 
 // Without the padding, as the format has it.
 std::string to_base64(std::string_view bytes) {
-  std::string text(4 * ((bytes.size() + 2) / 3) + 1, '\0');
-  const int size = EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                                   reinterpret_cast<const unsigned char*>(bytes.data()),
-                                   static_cast<int>(bytes.size()));
-  text.resize(static_cast<size_t>(size));
+  std::string text = absl::Base64Escape({bytes.data(), bytes.size()});
   text.erase(text.find_last_not_of('=') + 1);
   return text;
 }
 
 std::optional<std::string> from_base64(std::string_view text) {
   constexpr size_t kCharactersMax = 128;
-  if (text.empty() || text.size() > kCharactersMax || text.size() % 4 == 1) return std::nullopt;
-  const size_t padding = (4 - text.size() % 4) % 4;
-  const std::string padded = std::string(text) + std::string(padding, '=');
-  std::string bytes(padded.size() / 4 * 3, '\0');
-  const int size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
-                                   reinterpret_cast<const unsigned char*>(padded.data()),
-                                   static_cast<int>(padded.size()));
-  if (size < 0) return std::nullopt;
-  bytes.resize(bytes.size() - padding);
-  return bytes;
-}
-
-// Takes "PREFIXnumber" off the beginning of `text`.
-std::optional<unsigned> take_number(std::string_view& text, std::string_view prefix) {
-  if (!text.starts_with(prefix)) return std::nullopt;
-  text.remove_prefix(prefix.size());
-  unsigned number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc()) return std::nullopt;
-  text.remove_prefix(static_cast<size_t>(end - text.data()));
-  return number;
+  std::string bytes;
+  const bool is_read =
+      text.size() <= kCharactersMax && absl::Base64Unescape({text.data(), text.size()}, &bytes);
+  return is_read && !bytes.empty() ? std::optional(bytes) : std::nullopt;
 }
 
 std::optional<Parts> parse(std::string_view text) {
-  const auto log_cost = take_number(text, "$scrypt$ln=");
-  const auto block = take_number(text, ",r=");
-  const auto rounds = take_number(text, ",p=");
+  const auto log_cost = input::take_number<unsigned>(text, "$scrypt$ln=");
+  const auto block = input::take_number<unsigned>(text, ",r=");
+  const auto rounds = input::take_number<unsigned>(text, ",p=");
   if (!log_cost || *log_cost < 10 || *log_cost > 17) return std::nullopt;
   if (block != kBlock || !rounds || *rounds < 1 || *rounds > 10) return std::nullopt;
   const size_t end = text.find('$', 1);

@@ -1,14 +1,13 @@
 #include "membership/node_id.h"
 
+#include <absl/strings/str_cat.h>
+
 #include <charconv>
-#include <cstdio>
 
 namespace torc {
 
 std::string NodeId::to_string() const {
-  char text[17];
-  std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(value));
-  return text;
+  return absl::StrCat(absl::Hex(value, absl::kZeroPad16));
 }
 
 std::optional<NodeId> NodeId::parse(std::string_view text) {

@@ -1,9 +1,8 @@
 #include "membership/tags.h"
 
+#include <utf8.h>
+
 #include <algorithm>
-#include <array>
-#include <bit>
-#include <cstdint>
 
 namespace torc::membership {
 namespace {
@@ -16,23 +15,10 @@ bool is_tag_key(std::string_view key) {
 
 // Prometheus refuses a whole page for one label that is not UTF-8.
 bool is_tag_value(std::string_view text) {
-  // By the length of a sequence. Below these are overlong forms, and the control characters.
-  constexpr std::array<uint32_t, 5> kLeast = {0x20, UINT32_MAX, 0xa0, 0x800, 0x10000};
-  while (!text.empty()) {
-    const auto first = static_cast<uint8_t>(text.front());
-    const auto ones = static_cast<size_t>(std::countl_one(first));
-    const size_t length = std::max<size_t>(ones, 1);
-    if (ones >= kLeast.size() || length > text.size()) return false;
-    uint32_t code = first & 0x7fU >> ones;
-    for (const char c : text.substr(1, length - 1)) {
-      if ((c & 0xc0) != 0x80) return false;
-      code = code << 6 | (c & 0x3f);
-    }
-    const bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
-    if (code < kLeast.at(ones) || code == 0x7f || is_surrogate || code > 0x10ffff) return false;
-    text.remove_prefix(length);
-  }
-  return true;
+  const auto is_control = [](char32_t code) {
+    return code < 0x20 || (code >= 0x7f && code < 0xa0);
+  };
+  return utf8::is_valid(text) && std::ranges::none_of(utf8::utf8to32(text), is_control);
 }
 
 }  // namespace

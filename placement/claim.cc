@@ -1,5 +1,7 @@
 #include "placement/claim.h"
 
+#include <absl/strings/str_cat.h>
+
 #include <algorithm>
 #include <bit>
 #include <vector>
@@ -44,14 +46,12 @@ bool is_printable(std::string_view name) {
 
 // Names appear in messages unchanged, so control characters are not allowed.
 std::string escaped(std::string_view name) {
-  constexpr char kDigits[] = "0123456789abcdef";
   std::string text;
   for (const char c : name) {
     if (is_printable({&c, 1})) {
       text += c;
     } else {
-      const auto byte = static_cast<uint8_t>(c);
-      text += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
+      absl::StrAppend(&text, "\\x", absl::Hex(c, absl::kZeroPad2));
     }
   }
   return text;

@@ -1,8 +1,8 @@
 #include "placement/ring_checker.h"
 
+#include <absl/strings/str_cat.h>
+
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <map>
 #include <utility>
 
@@ -12,15 +12,6 @@
 
 namespace torc::placement {
 namespace {
-
-std::string hex(uint64_t value) {
-  std::array<char, 16> digits;
-  digits.fill('0');
-  char scratch[16];
-  const char* end = std::to_chars(scratch, scratch + sizeof scratch, value, 16).ptr;
-  std::copy_backward(scratch, const_cast<char*>(end), digits.end());
-  return {digits.data(), digits.size()};
-}
 
 // The fraction with one decimal, rounded down.
 std::string decimal(const Share& share) {
@@ -89,8 +80,9 @@ class TableCheck {
 
   void check() {
     if (expected_.digest && *expected_.digest != table_.placement_digest()) {
-      say("the table's digest is " + hex(table_.placement_digest()) + ", not " +
-          hex(*expected_.digest));
+      say(absl::StrCat("the table's digest is ",
+                       absl::Hex(table_.placement_digest(), absl::kZeroPad16), ", not ",
+                       absl::Hex(*expected_.digest, absl::kZeroPad16)));
     }
     for (const std::string& name : table_.members()) {
       const auto found = std::lower_bound(members_.begin(), members_.end(), name,

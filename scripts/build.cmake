@@ -21,9 +21,12 @@ find_package(Protobuf CONFIG QUIET)
 if(NOT Protobuf_FOUND)
   find_package(Protobuf REQUIRED)
 endif()
+find_package(absl REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(ZLIB REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
+# Only headers, which no header of ours includes. The name of its CMake target differs between versions.
+find_path(UTF8CPP_INCLUDE_DIR utf8.h REQUIRED)
 
 # Flags of our own code only; generated and third-party code is exempt.
 add_library(torc_flags INTERFACE)
@@ -39,7 +42,7 @@ endif()
 # Clang reports that std::stable_partition of libstdc++ 12 calls a deprecated function.
 target_compile_options(torc_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wno-error=deprecated-declarations>)
 target_include_directories(torc_flags INTERFACE ${PROJECT_SOURCE_DIR})
-target_include_directories(torc_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/gen)
+target_include_directories(torc_flags SYSTEM INTERFACE ${PROJECT_BINARY_DIR}/gen ${UTF8CPP_INCLUDE_DIR})
 
 if(TORC_ASAN)
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=undefined

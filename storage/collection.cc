@@ -8,6 +8,8 @@
 #include <cstring>
 #include <utility>
 
+#include "storage/varint.h"
+
 namespace torc::storage {
 namespace {
 
@@ -15,20 +17,6 @@ static_assert(std::endian::native == std::endian::little, "counts and scores are
 
 constexpr size_t kCountBytes = sizeof(uint32_t);
 constexpr std::array<std::string_view, 5> kTypeNames = {"string", "hash", "list", "set", "zset"};
-
-std::optional<std::string_view> take_element(std::string_view& bytes) {
-  size_t length = 0;
-  for (size_t i = 0; i < kCountBytes && i < bytes.size(); ++i) {
-    const auto byte = static_cast<uint8_t>(bytes[i]);
-    length |= size_t{byte & 0x7fu} << (7 * i);
-    if (byte >= 0x80) continue;
-    if (length >= bytes.size() - i) break;
-    const std::string_view element(bytes.data() + i + 1, length);
-    bytes.remove_prefix(i + 1 + length);
-    return element;
-  }
-  return std::nullopt;
-}
 
 bool are_distinct(Elements names) {
   std::ranges::sort(names);
@@ -77,7 +65,7 @@ std::optional<Elements> decode_collection(std::string_view bytes, size_t at_most
   bytes.remove_prefix(kCountBytes);
   Elements elements(std::min(count, at_most));
   for (std::string_view& element : elements) {
-    const auto taken = take_element(bytes);
+    const auto taken = take_piece(bytes);
     if (!taken) return std::nullopt;
     element = *taken;
   }
@@ -116,8 +104,7 @@ CollectionWriter::CollectionWriter(size_t bytes) {
 }
 
 void CollectionWriter::add_length(size_t length) {
-  for (; length >= 0x80; length >>= 7) bytes_.push_back(static_cast<char>(length | 0x80));
-  bytes_.push_back(static_cast<char>(length));
+  append_varint(bytes_, length);
   ++count_;
 }
 

@@ -47,8 +47,6 @@ class RecordBlockReader {
   const BlockSummary& summary() const { return summary_; }
 
  private:
-  bool take_piece(std::string_view& piece);
-
   std::string_view rest_;
   bool ok_ = true;
   BlockSummary summary_;

@@ -93,7 +93,7 @@ find_program(TORC_CLANG clang++-19)
 if(TORC_CLANG)
   file(GLOB placement_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/placement/*.cc)
   set(golden_objects)
-  set(golden_libraries protobuf::libprotobuf PkgConfig::XXHASH OpenSSL::Crypto ZLIB::ZLIB)
+  set(golden_libraries protobuf::libprotobuf PkgConfig::XXHASH absl::strings OpenSSL::Crypto ZLIB::ZLIB)
   # Where the build has found them; the compiler's own folders must keep their order.
   set(golden_includes "$<FILTER:$<TARGET_PROPERTY:torc_placement,INTERFACE_INCLUDE_DIRECTORIES>,EXCLUDE,^/usr/include$>")
   # The generated messages too: the library of them may hold another compiler's sanitizers.

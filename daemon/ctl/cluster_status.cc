@@ -4,6 +4,7 @@
 #include <climits>
 
 #include "daemon/ctl/top_text.h"
+#include "daemon/input/number.h"
 
 namespace torc::ctl {
 
@@ -95,18 +96,19 @@ std::expected<long long, std::string> ExpiryLead::lead_ms() {
   if (const auto time = fetch_time_ms(client_); !time) return fail(time.error());
   const auto info = client_.ask({"INFO", "cluster"});
   if (!info) return fail(info.error());
-  const std::string lead(info_field(text_of(**info), "torc_expiry_lead_ms"));  // Redis has none
-  return lead_ms_.emplace(std::max(std::strtoll(lead.c_str(), nullptr, 10), 0LL));
+  const auto lead = input::to_number<long long>(info_field(text_of(**info), "torc_expiry_lead_ms"));
+  return lead_ms_.emplace(std::max(lead.value_or(0), 0LL));  // Redis has none
 }
 
 std::expected<long long, std::string> fetch_time_ms(Client& client) {
   const auto time = client.ask({"TIME"});
   if (!time) return std::unexpected(time.error());
-  if ((*time)->type != REDIS_REPLY_ARRAY || (*time)->elements != 2) {
-    return std::unexpected("the answer to TIME is not understood");
+  if ((*time)->type == REDIS_REPLY_ARRAY && (*time)->elements == 2) {
+    const auto seconds = input::to_number<long long>(text_of(*(*time)->element[0]));
+    const auto micros = input::to_number<long long>(text_of(*(*time)->element[1]));
+    if (seconds && micros) return *seconds * 1000 + *micros / 1000;
   }
-  return std::stoll(std::string(text_of(*(*time)->element[0]))) * 1000 +
-         std::stoll(std::string(text_of(*(*time)->element[1]))) / 1000;
+  return std::unexpected("the answer to TIME is not understood");
 }
 
 std::string names_in(const nlohmann::json& list) {

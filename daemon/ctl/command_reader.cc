@@ -1,13 +1,14 @@
 #include "daemon/ctl/command_reader.h"
 
+#include <absl/strings/str_cat.h>
+
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
-#include <memory>
 #include <utility>
 
+#include "daemon/input/number.h"
+#include "daemon/input/quoting.h"
 #include "daemon/input/text.h"
 
 namespace torc::ctl {
@@ -20,7 +21,6 @@ constexpr size_t kLengthLineBytesMax = 32;
 constexpr size_t kMarkBytes = 3;  // of a byte order mark
 constexpr size_t kQuotedBytesMax = 100;
 constexpr std::string_view kCrLf = "\r\n";
-constexpr std::string_view kWordGaps = " \t\r\n";
 constexpr std::string_view kEscapeLetters = "nrtba";
 constexpr std::string_view kEscapedBytes = "\n\r\t\b\a";
 
@@ -40,57 +40,17 @@ std::string advice_for_file(std::string_view start) {
 
 // The number in "*3\r\n" or "$5\r\n".
 std::optional<size_t> declared_length(std::string_view line, char mark) {
-  if (!line.starts_with(mark)) return std::nullopt;
-  size_t length = 0;
-  const auto [end, error] = std::from_chars(line.begin() + 1, line.end(), length);
-  if (error != std::errc() || std::string_view(end, line.end()) != kCrLf) return std::nullopt;
-  return length;
-}
-
-// Takes what follows a backslash between double quotes. REQUIRES: `rest` is not empty.
-char take_escaped(std::string_view& rest) {
-  const char letter = rest.front();
-  rest.remove_prefix(1);
-  if (letter == 'x' && rest.size() >= 2) {
-    uint8_t byte = 0;
-    const char* const begin = std::to_address(rest.begin());
-    const char* const end = begin + 2;
-    if (std::from_chars(begin, end, byte, 16).ptr == end) {
-      rest.remove_prefix(2);
-      return static_cast<char>(byte);
-    }
-  }
-  const size_t known = kEscapeLetters.find(letter);
-  return known == std::string_view::npos ? letter : kEscapedBytes[known];
-}
-
-// Quotes may open anywhere in a word, and end it.
-std::expected<std::string, std::string> take_word(std::string_view& rest) {
-  std::string word(rest.substr(0, rest.find_first_of(" \t\r\n\"'")));
-  rest.remove_prefix(word.size());
-  if (rest.empty() || kWordGaps.contains(rest.front())) return word;
-  const char quote = rest.front();
-  rest.remove_prefix(1);
-  while (!rest.empty() && rest.front() != quote) {
-    const char byte = rest.front();
-    rest.remove_prefix(1);
-    const bool escapes = byte == '\\' && !rest.empty() && (quote == '"' || rest.front() == quote);
-    word += escapes ? take_escaped(rest) : byte;
-  }
-  if (rest.empty()) return std::unexpected("a quote is not closed");
-  rest.remove_prefix(1);
-  if (rest.empty() || kWordGaps.contains(rest.front())) return word;
-  return std::unexpected("a blank must follow a closing quote");
+  const auto length = input::take_number<size_t>(line, {&mark, 1});
+  return line == kCrLf ? length : std::nullopt;
 }
 
 void split_inline(std::string_view text, InputCommand& command) {
-  for (text = input::trimmed(text); !text.empty(); text = input::trimmed(text)) {
-    auto word = take_word(text);
-    if (!word) {
-      command.flaw = word.error();
-      return;
-    }
-    command.words.push_back(*std::move(word));
+  while (true) {
+    std::string word;
+    const auto is_taken = input::take_word(text, word);
+    if (!is_taken) command.flaw = is_taken.error();
+    if (!is_taken.value_or(false)) return;
+    command.words.push_back(std::move(word));
   }
 }
 
@@ -183,9 +143,7 @@ std::string quoted_word(std::string_view word) {
     } else if (byte >= ' ' && byte <= '~') {
       text += byte;
     } else {
-      std::array<char, 5> code{};
-      std::snprintf(code.data(), code.size(), "\\x%02x", static_cast<uint8_t>(byte));
-      text += code.data();
+      absl::StrAppend(&text, "\\x", absl::Hex(byte, absl::kZeroPad2));
     }
   }
   return text + (word.size() > kQuotedBytesMax ? "\"..." : "\"");

@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
-#include <charconv>
 #include <cmath>
 #include <cstdlib>
 #include <unordered_map>
 #include <utility>
 
+#include "daemon/input/number.h"
 #include "daemon/input/text.h"
+#include "storage/varint.h"
 
 namespace torc::ctl {
 namespace {
@@ -21,9 +22,7 @@ constexpr size_t kScoreBytes = 8;
 
 // With its length before it, in LEB128.
 size_t element_bytes(size_t length) {
-  size_t bytes = length + 1;
-  for (; length >= 0x80; length >>= 7) ++bytes;
-  return bytes;
+  return storage::varint_bytes(length) + length;
 }
 
 // Null if it adds to no collection.
@@ -62,10 +61,7 @@ std::string flaw_of_add(const InputCommand& command, const CollectionType& type)
 std::expected<long long, std::string> time_of_pexpireat(const InputCommand& command) {
   if (!command.flaw.empty()) return std::unexpected(command.flaw);
   if (command.words.size() == 3) {
-    const std::string& word = command.words[2];
-    long long at_ms = 0;
-    const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), at_ms);
-    if (error == std::errc() && end == word.data() + word.size()) return at_ms;
+    if (const auto at_ms = input::to_number<long long>(command.words[2])) return *at_ms;
   }
   return std::unexpected("PEXPIREAT is taken with a key and a whole number only");
 }

@@ -1,9 +1,9 @@
 #include "daemon/ctl/endpoint.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "daemon/input/number.h"
 #include "daemon/input/text.h"
 
 namespace torc::ctl {
@@ -13,21 +13,13 @@ constexpr int kRedisPort = 6379;
 constexpr std::string_view kSchemeEnd = "://";
 constexpr const char* kUrlForm = "redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE]";
 
-template <typename Number>
-std::optional<Number> whole_number(std::string_view digits, int base = 10) {
-  Number number = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number, base);
-  if (error != std::errc() || end != digits.end()) return std::nullopt;
-  return number;
-}
-
 // A '%' that no two hexadecimal digits follow stands for itself.
 std::string percent_decoded(std::string_view text) {
   std::string bytes;
   for (size_t at = 0; at < text.size(); ++at) {
     const bool may_be_code = text[at] == '%' && at + 2 < text.size();
     const auto code =
-        may_be_code ? whole_number<uint8_t>(text.substr(at + 1, 2), 16) : std::nullopt;
+        may_be_code ? input::to_number<uint8_t>(text.substr(at + 1, 2), 16) : std::nullopt;
     bytes += code ? static_cast<char>(*code) : text[at];
     if (code) at += 2;
   }
@@ -70,7 +62,7 @@ std::expected<Endpoint, std::string> take_url(std::string_view& list, UrlLogin& 
   }
   const size_t slash = std::min(place.find('/'), place.size());
   if (slash + 1 < place.size()) {
-    login.database = whole_number<uint32_t>(place.substr(slash + 1));
+    login.database = input::to_number<uint32_t>(place.substr(slash + 1));
     if (!login.database) {
       return std::unexpected("bad address '" + std::string(place) +
                              "': the database must be a number");
@@ -100,7 +92,7 @@ std::expected<Endpoint, std::string> parse_endpoint(std::string_view text, int d
   }
   if (host.empty()) return wrong("the host is missing");
   if (!has_port) return Endpoint{std::string(host), default_port};
-  const uint16_t port = whole_number<uint16_t>(text.substr(colon + 1)).value_or(0);
+  const uint16_t port = input::to_number<uint16_t>(text.substr(colon + 1)).value_or(0);
   if (port == 0) return wrong("the port must be 1..65535");
   return Endpoint{std::string(host), port};
 }

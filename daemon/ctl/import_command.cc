@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <charconv>
 #include <cstdio>
 #include <deque>
 #include <span>
@@ -13,6 +12,7 @@
 #include "daemon/ctl/counted.h"
 #include "daemon/ctl/dump_reader.h"
 #include "daemon/ctl/files.h"
+#include "daemon/input/number.h"
 #include "daemon/input/text.h"
 #include "storage/collection.h"
 
@@ -43,9 +43,8 @@ std::string place_of(const InputCommand& command) {
 Outcome add_lead(std::vector<std::string>& words, ExpiryLead& lead) {
   for (size_t i = 4; i < words.size(); ++i) {
     if (input::lower_case(words[i - 1]) != "pxat") continue;
-    long long given_ms = 0;
-    const char* const end = words[i].data() + words[i].size();
-    if (std::from_chars(words[i].data(), end, given_ms).ptr != end || given_ms <= 0) continue;
+    const long long given_ms = input::to_number<long long>(words[i]).value_or(0);
+    if (given_ms <= 0) continue;
     const auto at_ms = lead.added_to(given_ms);
     if (!at_ms) return std::unexpected(at_ms.error());
     words[i] = std::to_string(*at_ms);

@@ -1,4 +1,6 @@
+#include <absl/strings/escaping.h>
 #include <unistd.h>
+#include <utf8.h>
 
 #include <array>
 #include <cstdint>
@@ -21,31 +23,12 @@ using Json = nlohmann::json;
 // One byte more than the cluster accepts, so that the cluster refuses a longer value.
 constexpr size_t kInputBytesMax = 16 * 1024 * 1024 + 1;
 
-std::string base64(std::string_view bytes) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string out;
-  for (size_t i = 0; i < bytes.size(); i += 3) {
-    const std::string_view group = bytes.substr(i, 3);
-    uint32_t bits = 0;
-    for (size_t j = 0; j < 3; ++j) {
-      bits = bits << 8 | (j < group.size() ? static_cast<uint8_t>(group[j]) : 0);
-    }
-    for (size_t j = 0; j < 4; ++j) {
-      out += j <= group.size() ? kDigits[bits >> (18 - 6 * j) & 63] : '=';
-    }
-  }
-  return out;
-}
-
 // JSON holds UTF-8 only; other bytes go into FIELD_base64.
 void set_bytes(Json& object, const std::string& field, std::string_view bytes) {
-  Json text = std::string(bytes);
-  try {
-    text.dump();
-    object[field] = std::move(text);
-  } catch (const Json::type_error&) {
-    object[field + "_base64"] = base64(bytes);
+  if (utf8::is_valid(bytes)) {
+    object[field] = bytes;
+  } else {
+    object[field + "_base64"] = absl::Base64Escape({bytes.data(), bytes.size()});
   }
 }
 

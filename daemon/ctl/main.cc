@@ -4,7 +4,6 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <charconv>
 #include <csignal>
 #include <cstdio>
 #include <exception>
@@ -24,6 +23,7 @@
 #include "daemon/ctl/plan_words.h"
 #include "daemon/ctl/terminal.h"
 #include "daemon/input/nearest.h"
+#include "daemon/input/number.h"
 #include "daemon/input/quantity.h"
 #include "daemon/input/text.h"
 #include "daemon/version.h"
@@ -51,9 +51,7 @@ int succeed() {
 // double.
 auto at_least(uint32_t least) {
   return [least](const std::string& text) {
-    uint32_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    const bool fits = error == std::errc() && end == text.data() + text.size() && number >= least;
+    const bool fits = torc::input::to_number<uint32_t>(text) >= least;
     return fits ? ""
                 : "a number " + (least == 0 ? "" : "above " + std::to_string(least - 1) + " and ") +
                       "below 2^32 is needed";

@@ -1,10 +1,10 @@
 #include "daemon/ctl/redis_layout.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 
+#include "daemon/input/number.h"
 #include "daemon/input/text.h"
 
 namespace torc::ctl {
@@ -26,16 +26,6 @@ std::vector<std::string_view> pieces_of(std::string_view text, char between) {
   return pieces;
 }
 
-// Takes `prefix` and the number behind it off the front of `text`.
-std::optional<uint64_t> take_number(std::string_view& text, std::string_view prefix = {}) {
-  if (!text.starts_with(prefix)) return std::nullopt;
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin() + prefix.size(), text.end(), number);
-  if (error != std::errc()) return std::nullopt;
-  text = {end, text.end()};
-  return number;
-}
-
 // "IP:PORT@BUS_PORT,HOST,...", where an IPv6 address has no brackets.
 MemberAddress node_address(std::string_view text) {
   const std::vector<std::string_view> parts = pieces_of(text, ',');
@@ -50,8 +40,8 @@ bool add_slots(std::string_view text, RedisMaster& master) {
     master.moves_slots = true;
     return true;
   }
-  const auto first = take_number(text);
-  const auto last = text.empty() ? first : take_number(text, "-");
+  const auto first = input::take_number<uint64_t>(text);
+  const auto last = text.empty() ? first : input::take_number<uint64_t>(text, "-");
   if (!first || !last || !text.empty() || *last >= master.slots.size()) return false;
   for (uint64_t slot = *first; slot <= *last; ++slot) master.slots.set(slot);
   return true;
@@ -62,8 +52,8 @@ bool add_slots(std::string_view text, RedisMaster& master) {
 KeysByDatabase read_keyspace(std::string_view info) {
   KeysByDatabase databases;
   for (std::string_view line : pieces_of(info, '\n')) {
-    const auto database = take_number(line, "db");
-    const uint64_t keys = take_number(line, ":keys=").value_or(0);
+    const auto database = input::take_number<uint64_t>(line, "db");
+    const uint64_t keys = input::take_number<uint64_t>(line, ":keys=").value_or(0);
     if (database && keys > 0) databases[static_cast<uint32_t>(*database)] = keys;
   }
   return databases;

@@ -1,11 +1,12 @@
 #include "daemon/ctl/terminal.h"
 
+#include <absl/strings/str_cat.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include <utf8.h>
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <cstdint>
 #include <utility>
 
@@ -29,45 +30,37 @@ std::string wrap_line(std::string_view line, size_t columns) {
   return out.append(line);
 }
 
-// Control characters; invisible ones, line separators and marks of direction; what is not Unicode.
-constexpr std::array<std::pair<char32_t, char32_t>, 10> kUnprintable = {{{0x00, 0x1f},
-                                                                         {0x7f, 0x9f},
-                                                                         {0x61c, 0x61c},
-                                                                         {0x200b, 0x200f},
-                                                                         {0x2028, 0x202e},
-                                                                         {0x2060, 0x206f},
-                                                                         {0xd800, 0xdfff},
-                                                                         {0xfeff, 0xfeff},
-                                                                         {0xe0000, 0xe007f},
-                                                                         {0x110000, 0x1fffff}}};
+// Control characters; invisible ones, line separators and marks of direction.
+constexpr std::array<std::pair<char32_t, char32_t>, 8> kUnprintable = {{{0x00, 0x1f},
+                                                                        {0x7f, 0x9f},
+                                                                        {0x61c, 0x61c},
+                                                                        {0x200b, 0x200f},
+                                                                        {0x2028, 0x202e},
+                                                                        {0x2060, 0x206f},
+                                                                        {0xfeff, 0xfeff},
+                                                                        {0xe0000, 0xe007f}}};
 
 // The bytes of the first character of `text`; 0 if it is not printable.
 size_t printable_bytes(std::string_view text) {
-  constexpr std::array<char32_t, 5> kLeastOfSize = {0, 0, 0x80, 0x800, 0x10000};
-  const auto first = static_cast<uint8_t>(text.front());
-  const auto ones = static_cast<size_t>(std::countl_one(first));
-  const size_t size = std::max<size_t>(ones, 1);
-  if (ones == 1 || size > 4 || size > text.size()) return 0;
-  char32_t code = first & (0x7fU >> ones);
-  for (const char byte : text.substr(1, size - 1)) {
-    if ((byte & 0xc0) != 0x80) return 0;
-    code = code << 6 | (byte & 0x3f);
-  }
+  constexpr size_t kCharacterBytesMax = 4;
+  const std::string_view start = text.substr(0, kCharacterBytesMax);
+  if (utf8::find_invalid(start) == 0) return 0;
+  auto end = start.begin();
+  const char32_t code = utf8::next(end, start.end());
   const auto holds = [code](const auto& range) {
     return range.first <= code && code <= range.second;
   };
-  return code < kLeastOfSize[size] || std::ranges::any_of(kUnprintable, holds) ? 0 : size;
+  return std::ranges::any_of(kUnprintable, holds) ? 0 : end - start.begin();
 }
 
 }  // namespace
 
 std::string printable(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string out;
   while (!text.empty()) {
     const size_t size = printable_bytes(text);
     const auto first = static_cast<uint8_t>(text.front());
-    if (size == 0) out += {'\\', 'x', kDigits[first >> 4], kDigits[first & 15]};
+    if (size == 0) absl::StrAppend(&out, "\\x", absl::Hex(first, absl::kZeroPad2));
     if (first == '\\') out += '\\';
     out += text.substr(0, size);
     text.remove_prefix(std::max<size_t>(size, 1));

@@ -1,7 +1,6 @@
 #include "daemon/ctl/top_text.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <functional>
 #include <limits>
@@ -13,6 +12,7 @@
 #include "daemon/ctl/migration_text.h"
 #include "daemon/ctl/table.h"
 #include "daemon/ctl/wording.h"
+#include "daemon/input/number.h"
 
 namespace torc::ctl {
 namespace {
@@ -21,9 +21,7 @@ using Json = nlohmann::json;
 using enum Table::Align;
 
 uint64_t parse_number(std::string_view text) {
-  uint64_t number = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  return parsed.ec == std::errc() ? number : 0;
+  return input::to_number<uint64_t>(text).value_or(0);
 }
 
 // "50=3,100=1,inf=2"

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
+#include <utf8.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -80,10 +81,7 @@ std::vector<std::string> patterns_of(const std::vector<std::string>& lists) {
 }
 
 bool is_pattern(const std::string& text) {
-  using enum nlohmann::json::error_handler_t;
-  const nlohmann::json json = text;
-  const bool is_utf8 = json.dump(-1, ' ', false, replace) == json.dump(-1, ' ', false, ignore);
-  return is_utf8 && text.size() <= kUserPatternBytesMax;
+  return utf8::is_valid(text) && text.size() <= kUserPatternBytesMax;
 }
 
 }  // namespace

@@ -4,9 +4,9 @@
 #include <array>
 #include <charconv>
 #include <cmath>
-#include <memory>
 #include <optional>
 
+#include "daemon/input/number.h"
 #include "daemon/input/text.h"
 
 namespace torc::input {
@@ -37,13 +37,9 @@ std::optional<Term> take_term(std::string_view& text) {
 
 // Exact for a whole number, which a double is not above 2^53.
 std::optional<uint64_t> amount_of(const Term& term, uint64_t factor) {
-  uint64_t whole = 0;
-  const char* const begin = std::to_address(term.digits.begin());
-  const char* const end = begin + term.digits.size();
-  if (const auto read = std::from_chars(begin, end, whole);
-      read.ec == std::errc() && read.ptr == end) {
-    if (whole > (kAmountEnd - 1) / factor) return std::nullopt;
-    return whole * factor;
+  if (const auto whole = to_number<uint64_t>(term.digits)) {
+    if (*whole > (kAmountEnd - 1) / factor) return std::nullopt;
+    return *whole * factor;
   }
   const double amount = std::round(term.number * static_cast<double>(factor));
   if (amount >= static_cast<double>(kAmountEnd)) return std::nullopt;

@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <charconv>
 #include <cstring>
 #include <filesystem>
 #include <future>
@@ -18,6 +17,7 @@
 #include <thread>
 #include <utility>
 
+#include "daemon/input/number.h"
 #include "daemon/input/quantity.h"
 #include "daemon/input/text.h"
 
@@ -205,15 +205,12 @@ class Checker {
   void read_number(const char* name, uint32_t min, uint32_t max, uint32_t& out) {
     const Setting* s = find(name);
     if (s == nullptr) return;
-    const std::string_view digits = input::trimmed(s->text);
-    const char* end = digits.data() + digits.size();
-    uint32_t number = 0;
-    const auto [stop, error] = std::from_chars(digits.data(), end, number);
-    if (error != std::errc() || stop != end || number < min || number > max) {
+    const auto number = input::to_number<uint32_t>(input::trimmed(s->text));
+    if (!number || *number < min || *number > max) {
       fail(*s, "expected a number " + std::to_string(min) + ".." + std::to_string(max));
       return;
     }
-    out = number;
+    out = *number;
   }
 
   // Rounds down: it is a limit.
@@ -358,12 +355,9 @@ class Checker {
     const std::string text(input::trimmed(setting.text));
     const size_t colon = text.rfind(':');
     const std::string host = text.substr(0, colon);
-    uint16_t port = 0;
-    if (colon != text.npos && colon > 0) {
-      const char* end = text.data() + text.size();
-      const auto [stop, error] = std::from_chars(text.data() + colon + 1, end, port);
-      if (error != std::errc() || stop != end) port = 0;
-    }
+    const bool has_port = colon != text.npos && colon > 0;
+    const uint16_t port =
+        has_port ? input::to_number<uint16_t>(text.substr(colon + 1)).value_or(0) : 0;
     const bool is_ip = ip_with_port(text, default_port).has_value();
     if (port != 0 && ip_with_port(host, port)) {
       if (is_ip) warn(setting, "read as [" + host + "]:" + std::to_string(port));

@@ -1,8 +1,9 @@
 #include "daemon/resp/parser.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "daemon/input/number.h"
+#include "daemon/input/quoting.h"
 #include "daemon/resp/wire.h"
 
 namespace torc::resp {
@@ -13,71 +14,6 @@ constexpr size_t kNumberLineBytesMax = 32;
 // The memory for arguments is released after a request with more than this.
 constexpr size_t kSpansKept = 256;
 constexpr size_t kUnquotedBytesKept = 4096;
-
-bool is_space(char c) {
-  return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
-// Inside a line, where Redis takes vertical tabs and form feeds for parts of an argument.
-bool ends_argument(char c) {
-  return c == ' ' || c == '\t' || c == '\n' || c == '\r';
-}
-
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
-char unescaped(char c) {
-  switch (c) {
-    case 'n':
-      return '\n';
-    case 'r':
-      return '\r';
-    case 't':
-      return '\t';
-    case 'b':
-      return '\b';
-    case 'a':
-      return '\a';
-    default:
-      return c;
-  }
-}
-
-// Appends what stands between double quotes, from line[i] on; returns the index behind the closing
-// quote.
-std::optional<size_t> take_double_quoted(std::string_view line, size_t i, std::string& out) {
-  while (i < line.size()) {
-    const char c = line[i];
-    if (c == '"') return i + 1;
-    if (c == '\\' && i + 3 < line.size() && line[i + 1] == 'x' && hex_digit(line[i + 2]) >= 0 &&
-        hex_digit(line[i + 3]) >= 0) {
-      out.push_back(static_cast<char>(hex_digit(line[i + 2]) * 16 + hex_digit(line[i + 3])));
-      i += 4;
-    } else if (c == '\\' && i + 1 < line.size()) {
-      out.push_back(unescaped(line[i + 1]));
-      i += 2;
-    } else {
-      out.push_back(c);
-      ++i;
-    }
-  }
-  return std::nullopt;
-}
-
-// The same for single quotes, in which only \' is special.
-std::optional<size_t> take_single_quoted(std::string_view line, size_t i, std::string& out) {
-  while (i < line.size()) {
-    if (line[i] == '\'') return i + 1;
-    if (line[i] == '\\' && i + 1 < line.size() && line[i + 1] == '\'') ++i;
-    out.push_back(line[i]);
-    ++i;
-  }
-  return std::nullopt;
-}
 
 }  // namespace
 
@@ -145,14 +81,11 @@ Parser::Outcome Parser::parse_number(std::string_view bytes, std::string_view no
     return fail("too big " + std::string(noun) + " count string");
   }
   // Between the mark and CR LF nothing but the number.
-  const char* first = window.data() + 1;
-  const char* last = window.data() + end - 1;
-  const bool framed = end >= 3 && *last == '\r';
-  if (!framed) return fail("invalid " + std::string(noun) + " length");
-  const auto [stop, error] = std::from_chars(first, last, number);
-  if (error != std::errc() || stop != last) {
-    return fail("invalid " + std::string(noun) + " length");
-  }
+  const bool framed = end >= 3 && window[end - 1] == '\r';
+  const auto parsed =
+      framed ? input::to_number<long long>({window.data() + 1, end - 2}) : std::nullopt;
+  if (!parsed) return fail("invalid " + std::string(noun) + " length");
+  number = *parsed;
   position_ += end + 1;
   return Outcome::kCommand;
 }
@@ -179,24 +112,10 @@ Parser::Outcome Parser::parse_inline(std::string_view bytes) {
 }
 
 bool Parser::split_line(std::string_view line) {
-  size_t i = 0;
   while (true) {
-    while (i < line.size() && is_space(line[i])) ++i;
-    if (i == line.size()) return true;
     const size_t begin = unquoted_.size();
-    while (i < line.size() && !ends_argument(line[i])) {
-      if (line[i] != '"' && line[i] != '\'') {
-        unquoted_.push_back(line[i++]);
-        continue;
-      }
-      const std::optional<size_t> behind = line[i] == '"'
-                                               ? take_double_quoted(line, i + 1, unquoted_)
-                                               : take_single_quoted(line, i + 1, unquoted_);
-      if (!behind) return false;
-      i = *behind;
-      if (i < line.size() && !is_space(line[i])) return false;
-      break;  // a closing quote ends the argument
-    }
+    const auto is_taken = input::take_word(line, unquoted_);
+    if (!is_taken.value_or(false)) return is_taken.has_value();
     spans_.push_back({begin, unquoted_.size() - begin});
   }
 }

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
+#include "daemon/input/number.h"
 #include "daemon/node/epochs/durable_state.h"
 
 namespace torc::shell {
@@ -30,14 +30,10 @@ std::expected<CrashPoint, std::string> CrashPoint::parse(std::string_view text) 
   const size_t colon = std::min(text.find(':'), text.size());
   CrashPoint point;
   point.step_ = text.substr(0, colon);
-  point.left_ = 1;
-  const char* const end = text.data() + text.size();
-  const char* stop = end;
-  if (colon < text.size()) {
-    point.left_ = 0;
-    stop = std::from_chars(text.data() + colon + 1, end, point.left_).ptr;
-  }
-  if (std::ranges::find(kSteps, point.step_) != kSteps.end() && stop == end && point.left_ > 0) {
+  point.left_ = colon < text.size()
+                    ? input::to_number<decltype(left_)>(text.substr(colon + 1)).value_or(0)
+                    : 1;
+  if (std::ranges::find(kSteps, point.step_) != kSteps.end() && point.left_ > 0) {
     return point;
   }
   std::string words = "expected STEP or STEP:N, where STEP is one of";

@@ -1,6 +1,24 @@
-"""The Redis protocol (RESP2): commands to bytes, bytes to replies."""
+"""The Redis protocol for all scripts: redis-py writes commands, and hiredis reads replies.
 
+redis-py's own client would hide what the scripts look for: it connects anew, and rewords errors. Both are Debian's
+packages, so a script that imports this runs in /usr/bin/python3.
+"""
+
+import os
+import pathlib
 import socket
+import subprocess
+import sys
+
+# As in common.sh: TORC_BUILT=1 when the caller has seen to the packages.
+if os.environ.get("TORC_BUILT") != "1":
+    if subprocess.call([pathlib.Path(__file__).resolve().parent.parent / "deps"], stdin=subprocess.DEVNULL) != 0:
+        sys.exit(1)
+
+import hiredis
+import redis
+
+_PACKER = redis.Connection()  # never connected
 
 
 class ReplyError(Exception):
@@ -12,57 +30,22 @@ class ReplyError(Exception):
 
 
 def encode(*arguments):
-    out = [b"*%d\r\n" % len(arguments)]
-    for argument in arguments:
-        if isinstance(argument, str):
-            argument = argument.encode()
-        out.append(b"$%d\r\n%s\r\n" % (len(argument), argument))
-    return b"".join(out)
+    return b"".join(_PACKER.pack_command(*arguments))
 
 
 class Parser:
     """Takes bytes as they arrive, and gives whole replies. Errors are returned as ReplyError, not raised."""
 
     def __init__(self):
-        self._bytes = b""
+        self._reader = hiredis.Reader(protocolError=ConnectionError, replyError=ReplyError)
 
     def feed(self, data):
         """The replies that are complete now."""
-        self._bytes += data
-        replies, at = [], 0
-        while (parsed := self._parse(at)) is not None:
-            reply, at = parsed
+        self._reader.feed(data)
+        replies = []
+        while (reply := self._reader.gets()) is not False:
             replies.append(reply)
-        self._bytes = self._bytes[at:]
         return replies
-
-    def _parse(self, at):
-        """(reply, where the next one begins), or None if it is not complete."""
-        end = self._bytes.find(b"\r\n", at)
-        if end < 0:
-            return None
-        kind, text, at = self._bytes[at:at + 1], self._bytes[at + 1:end], end + 2
-        if kind == b"+":
-            return text, at
-        if kind == b"-":
-            return ReplyError(text.decode(errors="replace")), at
-        if kind == b":":
-            return int(text), at
-        size = int(text)
-        if size < 0:
-            return None, at
-        if kind == b"$":
-            if len(self._bytes) < at + size + 2:
-                return None
-            return self._bytes[at:at + size], at + size + 2
-        items = []
-        for _ in range(size):
-            parsed = self._parse(at)
-            if parsed is None:
-                return None
-            item, at = parsed
-            items.append(item)
-        return items, at
 
 
 PIPELINE = 200  # commands sent at once
@@ -79,7 +62,20 @@ class Connection:
         return self
 
     def __exit__(self, *_):
+        self.close()
+
+    def close(self):
         self._socket.close()
+
+    def send(self, data):
+        self._socket.sendall(data)
+
+    def receive(self):
+        """Waits for bytes, and gives the replies that they complete."""
+        data = self._socket.recv(1 << 16)
+        if not data:
+            raise ConnectionResetError("the daemon closed the connection")
+        return self._parser.feed(data)
 
     def command(self, *arguments):
         return self.pipeline([arguments])[0]
@@ -89,10 +85,7 @@ class Connection:
         replies = []
         for first in range(0, len(commands), PIPELINE):
             batch = commands[first:first + PIPELINE]
-            self._socket.sendall(b"".join(encode(*each) for each in batch))
+            self.send(b"".join(encode(*each) for each in batch))
             while len(replies) < first + len(batch):
-                data = self._socket.recv(1 << 16)
-                if not data:
-                    raise ConnectionResetError("the daemon closed the connection")
-                replies += self._parser.feed(data)
+                replies += self.receive()
         return replies

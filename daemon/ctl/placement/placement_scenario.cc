@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <charconv>
 #include <string_view>
 #include <utility>
 
 #include "daemon/input/nearest.h"
+#include "daemon/input/number.h"
 #include "placement/claim.h"
 #include "placement/key_placer.h"
 
@@ -53,13 +53,12 @@ bool is_number(std::string_view text) {
 
 std::expected<uint32_t, std::string> read_number(std::string_view flag, std::string_view text,
                                                  uint32_t least, uint32_t most) {
-  uint32_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size() || value < least || value > most) {
+  const auto value = input::to_number<uint32_t>(text);
+  if (!value || *value < least || *value > most) {
     return refuse(flag, in_quotes(text) + " is not a number from " + std::to_string(least) +
                             " to " + std::to_string(most));
   }
-  return value;
+  return *value;
 }
 
 Members::iterator find(Members& members, std::string_view name) {

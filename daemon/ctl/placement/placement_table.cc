@@ -1,14 +1,15 @@
 #include "daemon/ctl/placement/placement_table.h"
 
+#include <absl/strings/str_cat.h>
+
 #include <algorithm>
 #include <bit>
-#include <charconv>
-#include <cstdio>
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
+#include "daemon/input/number.h"
 #include "placement/claim.h"
 
 namespace torc::ctl {
@@ -18,12 +19,6 @@ using OrderedJson = nlohmann::ordered_json;
 using placement::CheckedMember;
 using placement::MemberIndex;
 using placement::RingSnapshot;
-
-std::string hex(uint64_t value) {
-  char text[17];
-  std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(value));
-  return text;
-}
 
 std::optional<uint64_t> number_of(const OrderedJson& object, const char* field, uint64_t missing) {
   const auto found = object.find(field);
@@ -79,11 +74,8 @@ class TableReader {
     const auto digest = text_of(json_, "table_digest");
     if (!digest) return "'table_digest' is not text";
     if (digest->empty()) return {};
-    uint64_t value = 0;
-    const char* end = digest->data() + digest->size();
-    const auto [stop, error] = std::from_chars(digest->data(), end, value, 16);
-    if (error != std::errc() || stop != end) return "'table_digest' is not a hexadecimal number";
-    expected_.digest = value;
+    expected_.digest = input::to_number<uint64_t>(*digest, 16);
+    if (!expected_.digest) return "'table_digest' is not a hexadecimal number";
     return {};
   }
 
@@ -193,12 +185,13 @@ std::string table_json(const RingSnapshot& table, std::span<const placement::Rin
     for (const MemberIndex owner : table.owners(p)) row.push_back(table.members()[owner]);
     owners.push_back(std::move(row));
   }
-  const OrderedJson json = {{"policy", policy},
-                            {"partitions", table.partitions()},
-                            {"replication", table.replication()},
-                            {"table_digest", hex(table.placement_digest())},
-                            {"members", std::move(list)},
-                            {"owners", std::move(owners)}};
+  const OrderedJson json = {
+      {"policy", policy},
+      {"partitions", table.partitions()},
+      {"replication", table.replication()},
+      {"table_digest", absl::StrCat(absl::Hex(table.placement_digest(), absl::kZeroPad16))},
+      {"members", std::move(list)},
+      {"owners", std::move(owners)}};
   return json.dump() + "\n";
 }
 

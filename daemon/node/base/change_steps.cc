@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <utility>
 
+#include "daemon/input/number.h"
 #include "daemon/node/base/plan.pb.h"
 #include "daemon/node/base/text.h"
 
@@ -19,13 +19,6 @@ bool is_word(std::string_view text, std::string_view upper) {
   return std::ranges::equal(text, upper, {}, [](char c) {
     return static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
   });
-}
-
-std::optional<uint32_t> number(std::string_view text) {
-  uint32_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
 }
 
 std::string in_quotes(std::string_view word) {
@@ -133,7 +126,7 @@ std::expected<ChangeSteps, std::string> ChangeSteps::parse(
       steps.racks.push_back({*first, *second});
     } else {
       const bool is_weight = is_word(verb, "REWEIGHT");
-      const auto value = number(is_weight ? *second : *first);
+      const auto value = input::to_number<uint32_t>(is_weight ? *second : *first);
       if (!value) {
         return std::unexpected(in_quotes(is_weight ? *second : *first) + " is not a " +
                                (is_weight ? "weight" : "number of replicas"));

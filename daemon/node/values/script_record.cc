@@ -1,5 +1,6 @@
 #include "daemon/node/values/script_record.h"
 
+#include <absl/strings/escaping.h>
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -68,12 +69,9 @@ std::vector<std::string_view> scripts_in(std::string_view value) {
 }
 
 std::string sha_of(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
   SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  std::string sha;
-  for (const unsigned char byte : digest) sha.append({kDigits[byte >> 4], kDigits[byte & 15]});
-  return sha;
+  return absl::BytesToHexString({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 }  // namespace torc::node

@@ -1,6 +1,8 @@
 #include "daemon/node/values/words.h"
 
-#include <charconv>
+#include <absl/strings/str_cat.h>
+
+#include "daemon/input/number.h"
 
 namespace torc::node {
 namespace {
@@ -29,14 +31,10 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   // As Redis reads them: one number has one spelling.
   const std::string_view digits = text.substr(text.starts_with('-') ? 1 : 0);
   if (digits.starts_with('0') && text != "0") return std::nullopt;
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return input::to_number<int64_t>(text);
 }
 
 std::string escaped(std::string_view text, size_t bytes_max) {
-  constexpr char kHex[] = "0123456789abcdef";
   std::string out;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
@@ -45,9 +43,7 @@ std::string escaped(std::string_view text, size_t bytes_max) {
     if (plain) {
       out.push_back(c);
     } else {
-      out.append("\\x");
-      out.push_back(kHex[byte >> 4]);
-      out.push_back(kHex[byte & 15]);
+      absl::StrAppend(&out, "\\x", absl::Hex(byte, absl::kZeroPad2));
     }
   }
   return out;

@@ -1,12 +1,12 @@
 // The commands on all keys.
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "daemon/input/number.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
 #include "storage/collection.h"
@@ -14,18 +14,11 @@
 namespace torc::resp {
 namespace {
 
-std::optional<uint64_t> parse_cursor(std::string_view text) {
-  uint64_t cursor = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return cursor;
-}
-
 // The cursor of an exhaustive scan is a number, or a number, a colon and a key.
 void begin_scan(const Arguments& arguments, bool is_exhaustive, Connection& connection,
                 Action& action) {
   const size_t colon = is_exhaustive ? arguments[1].find(':') : std::string_view::npos;
-  const std::optional<uint64_t> cursor = parse_cursor(arguments[1].substr(0, colon));
+  const auto cursor = input::to_number<uint64_t>(arguments[1].substr(0, colon));
   if (!cursor) return answer_error("ERR invalid cursor", action);
   node::ScanRequest request{.cursor = *cursor,
                             .level = connection.read_level,

@@ -1,7 +1,9 @@
 #include "daemon/shell/peers/cluster_keys.h"
 
+#include <absl/strings/escaping.h>
 #include <openssl/core_names.h>
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/kdf.h>
 #include <openssl/params.h>
 
@@ -30,33 +32,21 @@ void derive(ClusterKey::Secret& secret, std::string_view label, unsigned char* o
   }
 }
 
-std::string hex(const unsigned char* bytes, size_t count) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (size_t i = 0; i < count; ++i) {
-    text += kDigits[bytes[i] >> 4];
-    text += kDigits[bytes[i] & 15];
-  }
-  return text;
-}
-
 std::optional<ClusterKey::Secret> unhex(std::string_view text) {
   ClusterKey::Secret secret;
-  if (text.size() != 2 * secret.size()) return std::nullopt;
-  for (size_t i = 0; i < secret.size(); ++i) {
-    const int high = OPENSSL_hexchar2int(static_cast<unsigned char>(text[2 * i]));
-    const int low = OPENSSL_hexchar2int(static_cast<unsigned char>(text[2 * i + 1]));
-    if (high < 0 || low < 0) return std::nullopt;
-    secret[i] = static_cast<unsigned char>(high << 4 | low);
-  }
-  return secret;
+  size_t size = 0;
+  const int is_read =
+      OPENSSL_hexstr2buf_ex(secret.data(), secret.size(), &size, std::string(text).c_str(), '\0');
+  if (is_read == 1 && size == secret.size() && text.size() == 2 * size) return secret;
+  ERR_clear_error();  // TLS would take it for its own
+  return std::nullopt;
 }
 
 ClusterKey key_from(ClusterKey::Secret secret) {
   ClusterKey key;
   std::array<unsigned char, ClusterKey::kIdBytes / 2> id{};
   derive(secret, "torc key id", id.data(), id.size());
-  key.id = hex(id.data(), id.size());
+  key.id = absl::BytesToHexString({reinterpret_cast<const char*>(id.data()), id.size()});
   derive(secret, "torc streams", key.streams.data(), key.streams.size());
   derive(secret, "torc datagrams", key.datagrams.data(), key.datagrams.size());
   OPENSSL_cleanse(secret.data(), secret.size());

@@ -1,9 +1,10 @@
 #include "daemon/node/values/types/helpers.h"
 
 #include <algorithm>
-#include <charconv>
 #include <numeric>
 #include <utility>
+
+#include "daemon/input/number.h"
 
 namespace torc::node::commands {
 
@@ -79,10 +80,7 @@ void begin_pair(Call& call, bool with_values) {
 
 ScanOptions ScanOptions::of(Call& call, ValueType type) {
   const std::string_view digits = call[2].substr(call[2].starts_with('-') ? 1 : 0);
-  uint64_t cursor = 0;
-  const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), cursor);
-  if (!call[2].empty() && (parsed.ec != std::errc() || parsed.ptr != digits.data() + digits.size()))
-    call.fail("ERR invalid cursor");
+  if (!call[2].empty() && !input::to_number<uint64_t>(digits)) call.fail("ERR invalid cursor");
   ScanOptions options;
   if (call.count(1, type) == 0) return options;
   for (size_t i = 3; i < call.size() && !call.failed(); i += 2) {
