@@ -5,7 +5,7 @@ torc_protobuf(torc_node_proto PROTOS node/base/atomic.proto node/base/copies.pro
                       node/base/transition.proto node/identity/identity.proto node/moves/copy_state.proto node/repair/hints.proto
                LINK torc_membership_proto)
 torc_library(torc_node SOURCES ${node_sources}
-             LINK torc_membership torc_placement torc_storage torc_node_proto
+             LINK torc_input torc_membership torc_placement torc_storage torc_node_proto
                   nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::LUA)
 
 # Readers for what people type and save, for the daemon and the tool.

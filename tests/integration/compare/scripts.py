@@ -16,6 +16,11 @@ _FRAMES = [
     ["EVAL_RO", "return redis.call('SET', KEYS[1], 1)", "1", FIXED_KEYS[0]],
     ["EVAL_RO", "return redis.pcall('DEL', KEYS[1])", "1", FIXED_KEYS[0]],
     ["EVAL", "local a = 1\nlocal b = 2\nreturn a + nil", "0"], ["EVAL", "\n\nreturn redis.call('GET')", "0"],
+    *(["EVAL", f"{line}\nreturn redis.pcall('DEL', KEYS[1])", "1", FIXED_KEYS[0]] for line in (
+        "#!lua", "#!lua\r", "#!lua flags=no-writes\r", "#!lua flags=no-write", "#!lua flags=", "#!lua flags=no-writes,",
+        "#!lua flags=allow-oom,allow-stale,no-cluster,allow-cross-slot-keys", "#!lua\tflags=allow-oom 'flags=no-writes'",
+        "#!lua name=no-writes", '#!lua "', "#!luax", "#! lua")),
+    ["SCRIPT", "LOAD", "#!lua flags=no-write\nreturn 1"],
     ["EVALSHA"], ["EVALSHA", UNKNOWN_DIGEST, "0"], ["EVALSHA_RO", UNKNOWN_DIGEST, "0"], ["EVALSHA", "short", "0"],
     ["EVALSHA", UNKNOWN_DIGEST, "-1"], ["SCRIPT"], ["SCRIPT", "NOSUCH"], ["SCRIPT", "LOAD"], ["SCRIPT", "LOAD", "a", "b"],
     ["SCRIPT", "LOAD", "return ("], ["script", "load", "return 1"], ["SCRIPT", "EXISTS"], ["SCRIPT", "EXISTS", "short", ""],

@@ -67,6 +67,19 @@ int guard_unpack(lua_State* state) {
   return run_guarded(state);
 }
 
+int guard_collectgarbage(lua_State* state) {
+  constexpr size_t kBytesPerVisit = 8;
+  const std::string_view option = luaL_optstring(state, 1, "collect");
+  // Its pace stays, since a full collection at each allocation would be counted nowhere.
+  if (option == "setpause" || option == "setstepmul") {
+    lua_pushinteger(state, option == "setpause" ? LUAI_GCPAUSE : LUAI_GCMUL);
+    return 1;
+  }
+  if (option == "collect" || option == "step")
+    charge(state, Sandbox::of(state).bytes() / kBytesPerVisit);
+  return run_guarded(state);
+}
+
 // Calls the function at `index` with what is above it. A limit passes through.
 bool call_protected(lua_State* state, int index, int results) {
   const bool is_done = lua_pcall(state, lua_gettop(state) - index, results, 0) == 0;
@@ -116,13 +129,14 @@ int guard_rep(lua_State* state) {
   return run_guarded(state);
 }
 
-void open_string(lua_State* state) {
+int open_string(lua_State* state) {
   luaopen_string(state);
-  remove_fields(state, {"dump", "gfind"});
+  remove_fields(state, {"dump"});
   for (const char* const name : {"byte", "format", "lower", "reverse", "sub", "upper"})
     put_guard(state, name, guard_results);
   put_guard(state, "rep", guard_rep);
   add_pattern_functions(state);
+  return 1;
 }
 
 // ---- table
@@ -145,9 +159,14 @@ int guard_remove(lua_State* state) {
   return run_guarded(state);
 }
 
-int guard_maxn(lua_State* state) {
+int guard_all_pairs(lua_State* state) {
   luaL_checktype(state, 1, LUA_TTABLE);
   for (lua_pushnil(state); lua_next(state, 1) != 0; lua_pop(state, 1)) charge(state, 4);
+  return run_guarded(state);
+}
+
+int guard_foreachi(lua_State* state) {
+  charge(state, 4 * length_of_table(state));
   return run_guarded(state);
 }
 
@@ -174,10 +193,12 @@ int guard_sort(lua_State* state) {
 
 int open_table(lua_State* state) {
   luaopen_table(state);
-  remove_fields(state, {"foreach", "foreachi", "setn"});
+  remove_fields(state, {"setn"});
   put_guard(state, "concat", guard_concat);
+  put_guard(state, "foreach", guard_all_pairs);
+  put_guard(state, "foreachi", guard_foreachi);
   put_guard(state, "insert", guard_insert);
-  put_guard(state, "maxn", guard_maxn);
+  put_guard(state, "maxn", guard_all_pairs);
   put_guard(state, "remove", guard_remove);
   put_guard(state, "sort", guard_sort);
   return 1;
@@ -229,26 +250,35 @@ int open_bit(lua_State* state) {
 
 // ---- cjson, which has buffers of its own
 
+// A unit of work writes at most two bytes, and a control character takes six, as in \u0001.
+uint64_t work_of_json_text(lua_State* state) {
+  if (lua_type(state, -1) != LUA_TSTRING) return 0;
+  const std::string_view text = text_at(state, -1);
+  const auto is_control = [](uint8_t byte) { return byte < 0x20 || byte == 0x7f; };
+  return text.size() + 2 * std::ranges::count_if(text, is_control);
+}
+
 // Of the value on top of the stack. A table that stands in another many times counts each time.
 void charge_json(lua_State* state, int depth) {
   constexpr int kDepthMax = 1000;  // the library refuses more
   constexpr uint64_t kWorkOfValue = 20;
-  charge(state, kWorkOfValue + (lua_type(state, -1) == LUA_TSTRING ? lua_objlen(state, -1) : 0));
+  charge(state, kWorkOfValue + work_of_json_text(state));
   if (!lua_istable(state, -1)) return;
   if (depth > kDepthMax) raise_words(state, "Cannot serialise, excessive nesting (1001)");
   luaL_checkstack(state, 4, nullptr);
   for (lua_pushnil(state); lua_next(state, -2) != 0;) {
     charge_json(state, depth + 1);
     lua_pop(state, 1);
-    if (lua_type(state, -1) == LUA_TSTRING) charge(state, lua_objlen(state, -1));
+    charge(state, work_of_json_text(state));
   }
 }
 
-int call_json(lua_State* state) {
+int call_json(lua_State* state, std::span<char> input) {
   lua_pushvalue(state, lua_upvalueindex(1));
   lua_insert(state, 1);
+  Sandbox::of(state).begin_shield(input);
   const bool is_done = lua_pcall(state, lua_gettop(state) - 1, 1, 0) == 0;
-  Sandbox::of(state).end_reserve();
+  Sandbox::of(state).end_shield();
   if (is_done) return 1;
   luaL_where(state, 1);
   lua_insert(state, -2);
@@ -259,21 +289,24 @@ int call_json(lua_State* state) {
 int guard_encode(lua_State* state) {
   luaL_argcheck(state, lua_gettop(state) == 1, 1, "expected 1 argument");
   charge_json(state, 1);
-  return call_json(state);
+  return call_json(state, {});
 }
 
 int guard_decode(lua_State* state) {
-  constexpr size_t kGrowthMax = 40;  // as from "{}," to a table
   luaL_argcheck(state, lua_gettop(state) == 1, 1, "expected 1 argument");
-  const size_t bytes = text_argument(state, 1).size();
-  charge(state, bytes);
-  Sandbox::of(state).reserve(kGrowthMax * bytes);
-  return call_json(state);
+  const std::string_view text = text_argument(state, 1);
+  charge(state, text.size());
+  // The string changes only at a limit, after which the script does not go on.
+  return call_json(state, {const_cast<char*>(text.data()), text.size()});
 }
 
 // Without its settings, which could lift the limits.
 int open_cjson(lua_State* state) {
   luaopen_cjson(state);
+  // A buffer that it kept would lie outside the snapshot.
+  lua_getfield(state, -1, "encode_keep_buffer");
+  lua_pushboolean(state, 0);
+  lua_call(state, 1, 0);
   lua_newtable(state);
   for (const char* const name : {"encode", "decode", "null"}) {
     lua_getfield(state, -2, name);
@@ -286,23 +319,15 @@ int open_cjson(lua_State* state) {
 
 // ---- Globals
 
-// Most scripts need none of these libraries, so each is opened at its first use.
-int find_global(lua_State* state) {
-  const std::string_view name = text_argument(state, 2);
-  const lua_CFunction open = name == "table"   ? open_table
-                             : name == "math"  ? open_math
-                             : name == "cjson" ? open_cjson
-                             : name == "bit"   ? open_bit
-                                               : nullptr;
-  if (open == nullptr) {
-    return luaL_error(state, "Script attempted to access nonexistent global variable '%s'",
-                      lua_tostring(state, 2));
-  }
+void open_global(lua_State* state, const char* name, lua_CFunction open) {
   lua_pushcfunction(state, open);
   lua_call(state, 0, 1);
-  lua_pushvalue(state, -1);
-  lua_setfield(state, LUA_GLOBALSINDEX, lua_tostring(state, 2));
-  return 1;
+  lua_setglobal(state, name);
+}
+
+int miss_global(lua_State* state) {
+  return luaL_error(state, "Script attempted to access nonexistent global variable '%s'",
+                    luaL_checkstring(state, 2));
 }
 
 int refuse_global(lua_State* state) {
@@ -312,21 +337,24 @@ int refuse_global(lua_State* state) {
 }  // namespace
 
 void open_libraries(lua_State* state) {
-  const int top = lua_gettop(state);
-  open_string(state);
   lua_pushcfunction(state, luaopen_base);
   lua_call(state, 0, 0);
-  lua_settop(state, top);
+  open_global(state, "string", open_string);
+  open_global(state, "table", open_table);
+  open_global(state, "math", open_math);
+  open_global(state, "bit", open_bit);
+  open_global(state, "cjson", open_cjson);
 
   lua_pushvalue(state, LUA_GLOBALSINDEX);
-  remove_fields(state, {"collectgarbage", "coroutine", "dofile", "gcinfo", "getfenv", "load",
-                        "loadfile", "loadstring", "newproxy", "print", "setfenv"});
+  remove_fields(state, {"coroutine", "dofile", "getfenv", "load", "loadfile", "loadstring",
+                        "newproxy", "print", "setfenv"});
+  put_guard(state, "collectgarbage", guard_collectgarbage);
   put_guard(state, "tonumber", guard_tonumber);
   put_guard(state, "unpack", guard_unpack);
   set_function(state, "pcall", protected_call);
   set_function(state, "xpcall", protected_call_with_handler);
   lua_newtable(state);
-  set_function(state, "__index", find_global);
+  set_function(state, "__index", miss_global);
   lua_setmetatable(state, -2);
   lua_pop(state, 1);
 

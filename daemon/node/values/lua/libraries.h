@@ -7,7 +7,7 @@
 namespace torc::node::lua {
 
 // Fills the state's globals, and pushes the environment for a script: it reads them, and has no
-// others.
+// others. Needs no Sandbox yet.
 void open_libraries(lua_State* state);
 
 }  // namespace torc::node::lua

@@ -368,6 +368,7 @@ int string_gsub(lua_State* state) {
 
 void add_pattern_functions(lua_State* state) {
   set_function(state, "find", string_find);
+  set_function(state, "gfind", string_gmatch);
   set_function(state, "gmatch", string_gmatch);
   set_function(state, "gsub", string_gsub);
   set_function(state, "match", string_match);

@@ -1,7 +1,7 @@
 #include "daemon/node/values/lua/sandbox.h"
 
 #include <algorithm>
-#include <cstdlib>
+#include <utility>
 
 #include "daemon/node/values/keyspace.h"
 
@@ -24,10 +24,9 @@ static_assert(kWorkMax == 25'000'000 && kNsPerWork == 20 && kMemoryBytesMax == 6
 
 }  // namespace
 
-Sandbox::Sandbox(uint64_t& work, uint64_t& random) : work_(work), random_(random) {
-  state_ = lua_newstate(allocate, this);
-  if (state_ == nullptr) std::abort();  // as for any allocation that fails
-  is_reserved_ = false;
+Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t* random, void* owner)
+    : snapshot_(snapshot), work_(work), random_(random), owner_(owner) {
+  work_ += kInstructionsPerLook;  // those behind the last look
   lua_sethook(state_, look, LUA_MASKCOUNT, kInstructionsPerLook);
 }
 
@@ -38,16 +37,18 @@ void Sandbox::look(lua_State* state, lua_Debug* /*where*/) {
 }
 
 bool Sandbox::may_go_on() {
-  if (thread_time_ns != nullptr)
-    work_ = std::max(work_, work_before_ + (thread_time_ns() - began_ns_) / kNsPerWork);
+  if (thread_time_ns != nullptr) {
+    const uint64_t now_ns = thread_time_ns();
+    if (!first_timing_) first_timing_ = Timing{now_ns, work_};
+    work_ = std::max(work_, first_timing_->work + (now_ns - first_timing_->ns) / kNsPerWork);
+  }
   timed_at_ = work_;
   if (work_ - work_before_ > kWorkMax && limit_met_ == nullptr) limit_met_ = kTooLong;
   return limit_met_ == nullptr;
 }
 
 Sandbox::~Sandbox() {
-  is_reserved_ = true;
-  lua_close(state_);
+  snapshot_.close();
 }
 
 Sandbox& Sandbox::of(lua_State* state) {
@@ -61,19 +62,18 @@ void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after)
   if (after > before) {
     const bool fits = after <= kMemoryBytesMax && self.bytes_ + after - before <= kMemoryBytesMax;
     self.work_ += fits ? kWorkOfAllocation + (after - before) / kBytesPerWork : 0;
-    if (!self.is_reserved_ && (!fits || self.work_ - self.work_before_ > kWorkMax)) {
+    if (!fits || self.work_ - self.work_before_ > kWorkMax) {
       if (self.limit_met_ == nullptr) self.limit_met_ = fits ? kTooLong : kTooLarge;
-      return nullptr;
+      if (!self.shielded_input_) return nullptr;
+      std::ranges::fill(std::exchange(*self.shielded_input_, {}), '\0');
     }
     if (const auto count = static_cast<int>(std::max<size_t>(kBytesPerLook / after, 16));
-        self.state_ != nullptr && count < lua_gethookcount(self.state_)) {
+        count < lua_gethookcount(self.state_)) {
       lua_sethook(self.state_, look, LUA_MASKCOUNT, count);
     }
   }
   self.bytes_ += after - before;
-  if (after > 0) return std::realloc(block, after);
-  std::free(block);
-  return nullptr;
+  return self.snapshot_.reallocate(block, before, after);
 }
 
 void Sandbox::charge(uint64_t work) {
@@ -88,9 +88,9 @@ void Sandbox::end_at_limit(const char* error) {
   raise_top(state_);
 }
 
-void Sandbox::reserve(size_t bytes) {
-  if (bytes_ + bytes > 2 * kMemoryBytesMax) end_at_limit(kTooLarge);
-  is_reserved_ = true;
+void Sandbox::end_shield() {
+  shielded_input_.reset();
+  charge(0);
 }
 
 }  // namespace torc::node::lua

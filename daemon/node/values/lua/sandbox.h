@@ -1,15 +1,21 @@
-// Sandbox: a Lua state for one run of a script, which counts its work and its memory. Past a limit
-// an error ends the script, and no pcall catches that. Pure.
+// Sandbox: one run of a script in a snapshot's state, which counts its work and its memory. Past a
+// limit an error ends the script, and no pcall catches that. Pure.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <lua.hpp>
+#include <optional>
+#include <span>
 #include <string_view>
+
+#include "daemon/node/values/lua/snapshot.h"
 
 namespace torc::node::lua {
 
 constexpr size_t kMemoryBytesMax = 64 << 20;
+constexpr size_t kErrorBytesMax = 4096;
+constexpr const char* kChunkName = "@user_script";
 
 class Sandbox {
  public:
@@ -17,15 +23,18 @@ class Sandbox {
   // sets this before there is any script; without it, as in the simulator, a run is repeatable.
   static inline uint64_t (*thread_time_ns)() = nullptr;
 
-  // Adds to `work`, by up to kWorkMax. `random` is the state of next_random().
-  Sandbox(uint64_t& work, uint64_t& random);
+  // Adds to `work`, by up to kWorkMax. `random` is the state of next_random(). It and `owner` are
+  // for the functions that a script calls.
+  Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t* random = nullptr, void* owner = nullptr);
   ~Sandbox();
   Sandbox(const Sandbox&) = delete;
   Sandbox& operator=(const Sandbox&) = delete;
 
   static Sandbox& of(lua_State* state);
   lua_State* state() const { return state_; }
-  uint64_t& random() { return random_; }
+  uint64_t& random() { return *random_; }
+  void* owner() const { return owner_; }
+  size_t bytes() const { return bytes_; }
 
   // Raises an error if that is too much, or if a limit was met before.
   void charge(uint64_t work);
@@ -36,23 +45,31 @@ class Sandbox {
   const char* limit_met() const { return limit_met_; }
 
   // For a library that would lose its own memory if an allocation failed: none does until
-  // end_reserve(). Raises an error if so many bytes are too many.
-  void reserve(size_t bytes);
-  void end_reserve() { is_reserved_ = false; }
+  // end_shield(), which raises an error if a limit was met. At a limit `input` is filled with
+  // zeros, so that the library gives up by itself.
+  void begin_shield(std::span<char> input) { shielded_input_ = input; }
+  void end_shield();
 
  private:
   static void look(lua_State* state, lua_Debug* where);
   static void* allocate(void* sandbox, void* block, size_t before, size_t after);
 
+  struct Timing {
+    uint64_t ns = 0;
+    uint64_t work = 0;
+  };
+
+  Snapshot& snapshot_;
   uint64_t& work_;
   const uint64_t work_before_ = work_;
-  const uint64_t began_ns_ = thread_time_ns != nullptr ? thread_time_ns() : 0;
-  uint64_t timed_at_ = work_;  // the work when the time was counted last
-  uint64_t& random_;
-  size_t bytes_ = 0;
-  bool is_reserved_ = true;  // also while the state is made
+  std::optional<Timing> first_timing_;  // a short script ends without this system call
+  uint64_t timed_at_ = work_;           // the work when the time was counted last
+  uint64_t* const random_;
+  void* const owner_;
+  size_t bytes_ = snapshot_.bytes();
+  std::optional<std::span<char>> shielded_input_;
   const char* limit_met_ = nullptr;
-  lua_State* state_ = nullptr;
+  lua_State* const state_ = snapshot_.open(allocate, this);
 };
 
 inline void charge(lua_State* state, uint64_t work) {

@@ -1,12 +1,12 @@
 #include "daemon/node/values/lua/script.h"
 
 #include <algorithm>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "daemon/node/values/command_table.h"
+#include "daemon/node/values/lua/compiler.h"
 #include "daemon/node/values/lua/conversions.h"
 #include "daemon/node/values/lua/libraries.h"
 #include "daemon/node/values/script_record.h"
@@ -15,58 +15,30 @@ namespace torc::node {
 namespace lua {
 namespace {
 
-constexpr size_t kErrorBytesMax = 4096;
-
-struct Source {
-  std::string_view code;
-  bool is_read_only = false;
-};
-
-// A first line such as "#!lua flags=no-writes".
-std::expected<Source, std::string> read_source(std::string_view script) {
-  if (!script.starts_with("#!")) return Source{script};
-  const size_t end = script.find('\n');
-  if (end == std::string_view::npos) return std::unexpected("ERR Invalid script shebang");
-  const std::string_view line = script.substr(0, end);
-  const std::string_view engine = line.substr(0, line.find(' '));
-  if (engine != "#!lua")
-    return std::unexpected("ERR Unexpected engine in script shebang: " + escaped(engine, 64));
-  return Source{script.substr(end), line.contains("no-writes")};
-}
-
-// Pushes the function; else returns the error.
-std::string compile(lua_State* state, std::string_view code) {
-  const std::string prefix = "ERR Error compiling script (new function): ";
-  if (code.starts_with(LUA_SIGNATURE[0])) return prefix + "bytecode is not taken";
-  // The parser holds strings that the collector does not know of.
-  lua_gc(state, LUA_GCSTOP, 0);
-  // In pieces, since some long expressions take it quadratic time.
-  const auto next_piece = [](lua_State* reading, void* unread, size_t* size) {
-    constexpr size_t kPieceBytes = 4096;
-    std::string_view& rest = *static_cast<std::string_view*>(unread);
-    *size =
-        rest.empty() || Sandbox::of(reading).may_go_on() ? std::min(rest.size(), kPieceBytes) : 0;
-    return std::exchange(rest, rest.substr(*size)).data();
-  };
-  const int failed = lua_load(state, next_piece, &code, "@user_script");
-  lua_gc(state, LUA_GCRESTART, 0);
-  if (const char* const limit = Sandbox::of(state).limit_met()) return limit;
-  return failed != 0 ? prefix + std::string(text_at(state, -1).substr(0, kErrorBytesMax)) : "";
-}
-
-// One run of a script. The functions of the table `redis` find it in their upvalue.
+// One run of a script. The functions of the table `redis` find it as the owner of the sandbox.
 class Run {
  public:
-  Run(const pb::AtomicStep& step, Keyspace& keyspace)
+  // For the snapshot. Leaves main() and its first argument on the stack.
+  static void prepare(lua_State* state) {
+    lua_pushcfunction(state, member<&Run::main>);
+    open_libraries(state);
+    open_redis(state);
+    for (const char* const name : {"KEYS", "ARGV"}) {
+      lua_pushboolean(state, 0);  // so that no run has to make room for them
+      lua_setglobal(state, name);
+    }
+  }
+
+  Run(Snapshot& snapshot, const pb::AtomicStep& step, Keyspace& keyspace)
       : step_(step),
         keyspace_(keyspace),
         words_(step.value()),
         caller_{.may_read = !step.denies_read(), .random = step.seed()},
         published_(keyspace.publications.size()),
-        sandbox_(keyspace.work, caller_.random) {}
+        sandbox_(snapshot, keyspace.work, &caller_.random, this) {}
 
-  pb::StepOutcome run(const Source& source) {
-    is_read_only_ = source.is_read_only || step_.is_read_only();
+  pb::StepOutcome run(const Compiled& script) {
+    is_read_only_ = script.is_read_only || step_.is_read_only();
     const Arguments words = words_.arguments();
     const int64_t keys = words.size() > 0 ? parse_integer(words[0]).value_or(0) : 0;
     for (size_t i = 1; i < words.size() && static_cast<int64_t>(i) <= keys; ++i)
@@ -74,15 +46,9 @@ class Run {
     std::ranges::sort(declared_);
 
     lua_State* const state = sandbox_.state();
-    keyspace_.work += source.code.size();
-    error_ = compile(state, source.code);
-    if (error_.empty()) {
-      sandbox_.reserve(0);
-      lua_pushlightuserdata(state, this);
-      lua_pushcclosure(state, &member<&Run::main>, 1);
-      sandbox_.end_reserve();
-      lua_insert(state, 1);
-      if (lua_pcall(state, 1, 0, 0) != 0) error_ = "ERR " + std::string(text_at(state, -1));
+    if (luaL_loadbuffer(state, script.bytecode.data(), script.bytecode.size(), kChunkName) != 0 ||
+        lua_pcall(state, 2, 0, 0) != 0) {
+      error_ = "ERR " + std::string(text_at(state, -1));
     }
     if (sandbox_.limit_met() != nullptr) {
       error_ = sandbox_.limit_met();
@@ -97,22 +63,16 @@ class Run {
  private:
   template <int (Run::*Function)(lua_State*)>
   static int member(lua_State* state) {
-    return (static_cast<Run*>(lua_touserdata(state, lua_upvalueindex(1)))->*Function)(state);
-  }
-  template <int (Run::*Function)(lua_State*)>
-  void push_member(lua_State* state) {
-    lua_pushlightuserdata(state, this);
-    lua_pushcclosure(state, &member<Function>, 1);
+    return (static_cast<Run*>(Sandbox::of(state).owner())->*Function)(state);
   }
 
-  // Its argument is the compiled script.
+  // Its arguments are the environment and the compiled script.
   int main(lua_State* state) {
-    open_libraries(state);
+    lua_insert(state, 1);
     lua_setfenv(state, 1);
-    open_redis(state);
     set_words(state, "KEYS", 1, 1 + declared_.size());
     set_words(state, "ARGV", 1 + declared_.size(), words_.arguments().size());
-    push_member<&Run::note_error>(state);
+    lua_pushcfunction(state, member<&Run::note_error>);
     lua_insert(state, 1);
     if (lua_pcall(state, 0, 1, 1) != 0) {
       if (error_.empty()) error_ = "ERR the script has failed while it handled an error";
@@ -124,7 +84,7 @@ class Run {
   }
 
   void set_words(lua_State* state, const char* name, size_t begin, size_t end) const {
-    lua_newtable(state);
+    lua_createtable(state, static_cast<int>(end - std::min(begin, end)), 0);
     for (size_t i = begin; i < end; ++i) {
       push_text(state, words_.arguments()[i]);
       lua_rawseti(state, -2, static_cast<int>(i - begin + 1));
@@ -151,16 +111,12 @@ class Run {
     return 1;
   }
 
-  void open_redis(lua_State* state) {
+  static void open_redis(lua_State* state) {
     lua_createtable(state, 0, 24);
-    push_member<&Run::call>(state);
-    lua_setfield(state, -2, "call");
-    push_member<&Run::try_call>(state);
-    lua_setfield(state, -2, "pcall");
-    push_member<&Run::set_protocol>(state);
-    lua_setfield(state, -2, "setresp");
-    push_member<&Run::sha1hex>(state);
-    lua_setfield(state, -2, "sha1hex");
+    set_function(state, "call", member<&Run::call>);
+    set_function(state, "pcall", member<&Run::try_call>);
+    set_function(state, "setresp", member<&Run::set_protocol>);
+    set_function(state, "sha1hex", member<&Run::sha1hex>);
     set_function(state, "error_reply", error_reply);
     set_function(state, "status_reply", status_reply);
     // A script writes no log, and only its effects reach the replicas.
@@ -319,24 +275,36 @@ class Run {
   Sandbox sandbox_;
 };
 
+// Nothing in here shows in the outcome or the work of a run.
+struct OfThread {
+  Snapshot snapshot{Run::prepare};
+  Compiler compiler{snapshot};
+};
+
+OfThread& of_thread() {
+  thread_local OfThread kept;
+  return kept;
+}
+
 }  // namespace
 }  // namespace lua
 
 pb::StepOutcome run_script(const pb::AtomicStep& step, Keyspace& keyspace) {
-  const auto source = lua::read_source(step.script());
-  if (step.has_script() && source) return lua::Run(step, keyspace).run(*source);
-  pb::StepOutcome outcome;
-  outcome.set_error(source ? kNoScript : source.error());
-  return outcome;
+  pb::StepOutcome refusal;
+  if (!step.has_script()) {
+    refusal.set_error(kNoScript);
+    return refusal;
+  }
+  auto& [snapshot, compiler] = lua::of_thread();
+  const lua::Compiled& script = compiler.compile(step.script());
+  keyspace.work += script.work;
+  if (script.error.empty()) return lua::Run(snapshot, step, keyspace).run(script);
+  refusal.set_error(script.error);
+  return refusal;
 }
 
 std::string flaw_of_script(std::string_view script) {
-  const auto source = lua::read_source(script);
-  if (!source) return source.error();
-  uint64_t work = 0;
-  uint64_t random = 0;
-  const lua::Sandbox sandbox(work, random);
-  return lua::compile(sandbox.state(), source->code);
+  return lua::of_thread().compiler.compile(script).error;
 }
 
 }  // namespace torc::node

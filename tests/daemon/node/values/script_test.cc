@@ -3,7 +3,11 @@
 #include <doctest/doctest.h>
 
 #include <string>
+#include <thread>
+#include <utility>
 
+#include "daemon/node/values/lua/compiler.h"
+#include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/steps.h"
 #include "tests/sim/calls.h"
 
@@ -31,6 +35,11 @@ TEST_CASE("script: a limit ends it, whatever it catches, and nothing is written"
            "local t = {} for i = 1, 40 do t = {t, t} end return cjson.encode(t)",
            "local t = {} for i = 1, 40 do t = {t, t} end return t",
            "pcall(redis.call, 'GET', 'undeclared')",
+           "return pcall(cjson.decode, '[' .. (('{},'):rep(1e3)):rep(2e3) .. '0]')",
+           "return cjson.encode((('\\1'):rep(1e3)):rep(1e4))",
+           "local s = ('x'):rep(1e6) while true do collectgarbage() end",
+           "local t = {} for i = 1, 1e5 do t[i] = i end while true do table.foreach(t, redis.log) "
+           "end",
            "table.insert({}, -2^31 + 1, 1)",
            "while true do redis.call('SETRANGE', KEYS[1], 8e6, 'x') end",
        }) {
@@ -69,6 +78,73 @@ TEST_CASE("script: it sees no files and no code, and leaves nothing behind") {
   CHECK(run(script_step("return x"), state).starts_with("ERR"));
   CHECK(
       run(script_step("return redis.call('GET', 'other')", {"k"}), state).contains("not in KEYS"));
+}
+
+TEST_CASE("script: neither its outcome nor its work depends on what ran before") {
+  const auto probe = [] {
+    Key key;
+    Keyspace keyspace{.keys = {&key, 1}};
+    const pb::StepOutcome outcome = run_script(script_step(R"(
+      local t = {}
+      for i = 1, 5000 do t[i % 100] = 'text' .. i end
+      return {('a'):upper(), cjson.encode({1}), math.random(1e9), collectgarbage('count') * 1024,
+              type(rawget(_G, 'x')), redis.call('GET', KEYS[1]) == false})",
+                                                           {"k"}),
+                                               keyspace);
+    CHECK(outcome.error() == "");
+    return std::pair(outcome.value(), keyspace.work);
+  };
+  std::pair<std::string, uint64_t> first;
+  std::thread([&] { first = probe(); }).join();
+  for (const char* const before : {
+           "getmetatable('').__index = {}",
+           "string.upper = string.lower cjson.encode = nil redis.call = nil collectgarbage()",
+           "rawset(_G, 'x', 1)",
+           "math.randomseed(7) redis.setresp(3)",
+           "collectgarbage('stop') local t = {} for i = 1, 5000 do t[i] = 'text' .. i end",
+           "local function f() return f() + 1 end return f()",
+           "local s = 'x' while true do s = s .. s end",
+           "return (",
+       }) {
+    CAPTURE(before);
+    AtomicState state;
+    run(script_step(before), state);
+    CHECK(probe() == first);
+  }
+}
+
+TEST_CASE("script: it is compiled once, and compiled ones take bounded memory") {
+  lua::Snapshot snapshot([](lua_State*) {});
+  lua::Compiler compiler(snapshot);
+  compiler.compile("return 1");
+  const size_t bytes = compiler.bytes();
+  CHECK(compiler.compile("return 1").error == "");
+  CHECK(compiler.bytes() == bytes);
+  for (int i = 0; i < 100; ++i) {
+    compiler.compile("return '" + std::string(50'000, 'x') + std::to_string(i) + "'");
+    CHECK(compiler.bytes() <= lua::kCompiledBytesMax);
+  }
+}
+
+TEST_CASE("script: a mistyped flag is refused, and the first line may end in CRLF") {
+  const std::string write = "\nreturn redis.call('INCR', KEYS[1])";
+  AtomicState state;
+  CHECK(run(script_step("#!lua flags=no-write" + write, {"k"}), state) ==
+        "ERR Unexpected flag in script shebang: no-write");
+  CHECK(run(script_step("#!lua flags=no-writes\r" + write, {"k"}), state).contains("read-only"));
+  CHECK(run(script_step("#!lua\r" + write, {"k"}), state) == ":1\r\n");
+}
+
+TEST_CASE("script: cjson decodes whatever fits into its memory") {
+  const std::string json = "[\"" + std::string(15 << 20, 'x') + "\"]";
+  AtomicState state;
+  CHECK(run(script_step("return #cjson.decode(ARGV[1])[1]", {}, {json}), state) == ":15728640\r\n");
+}
+
+TEST_CASE("script: it cannot set the pace of the collector") {
+  AtomicState state;
+  const char* const script = "collectgarbage('setpause', 0) return collectgarbage('setpause', 0)";
+  CHECK(run(script_step(script), state) == ":200\r\n");
 }
 
 TEST_CASE("script: the cluster keeps all loaded ones, and the newest of the others") {

@@ -1,0 +1,106 @@
+#include "daemon/node/values/lua/compiler.h"
+
+#include <algorithm>
+#include <array>
+#include <expected>
+#include <ranges>
+#include <utility>
+
+#include "daemon/input/quoting.h"
+#include "daemon/node/values/lua/sandbox.h"
+#include "daemon/node/values/words.h"
+
+namespace torc::node::lua {
+namespace {
+
+constexpr size_t kEntryBytes = 256;  // besides the text and the bytecode
+
+// Whether a first line such as "#!lua flags=no-writes" forbids writes.
+std::expected<bool, std::string> read_shebang(std::string_view line) {
+  // The others are about states that a daemon is never in.
+  constexpr std::array<std::string_view, 5> kFlags = {"no-writes", "allow-oom", "allow-stale",
+                                                      "no-cluster", "allow-cross-slot-keys"};
+  constexpr std::string_view kOption = "flags=";
+  const auto refuse = [](const std::string& why, std::string_view word) {
+    return std::unexpected("ERR " + why + ": " + escaped(word, 64));
+  };
+  bool is_read_only = false;
+  for (bool is_first = true;; is_first = false) {
+    std::string word;
+    const auto is_taken = input::take_word(line, word);
+    if (!is_taken) return std::unexpected("ERR Invalid engine in script shebang");
+    if (!*is_taken) return is_read_only;
+    if (is_first) {
+      if (word != "#!lua") return refuse("Unexpected engine in script shebang", word);
+      continue;
+    }
+    if (!word.starts_with(kOption)) return refuse("Unknown lua shebang option", word);
+    for (const auto part : std::views::split(std::string_view(word).substr(kOption.size()), ',')) {
+      const std::string_view flag(part.begin(), part.end());
+      if (std::ranges::find(kFlags, flag) == kFlags.end())
+        return refuse("Unexpected flag in script shebang", flag);
+      is_read_only |= flag == "no-writes";
+    }
+  }
+}
+
+// Pushes the function; else returns the error.
+std::string parse_code(lua_State* state, std::string_view code) {
+  const std::string prefix = "ERR Error compiling script (new function): ";
+  if (code.starts_with(LUA_SIGNATURE[0])) return prefix + "bytecode is not taken";
+  // The parser holds strings that the collector does not know of.
+  lua_gc(state, LUA_GCSTOP, 0);
+  // In pieces, since some long expressions take it quadratic time.
+  const auto next_piece = [](lua_State* reading, void* unread, size_t* size) {
+    constexpr size_t kPieceBytes = 4096;
+    std::string_view& rest = *static_cast<std::string_view*>(unread);
+    *size =
+        rest.empty() || Sandbox::of(reading).may_go_on() ? std::min(rest.size(), kPieceBytes) : 0;
+    return std::exchange(rest, rest.substr(*size)).data();
+  };
+  const int failed = lua_load(state, next_piece, &code, kChunkName);
+  if (const char* const limit = Sandbox::of(state).limit_met()) return limit;
+  return failed != 0 ? prefix + std::string(text_at(state, -1).substr(0, kErrorBytesMax)) : "";
+}
+
+Compiled compile_anew(Snapshot& snapshot, std::string_view script) {
+  Compiled compiled;
+  if (script.starts_with("#!")) {
+    const size_t end = script.find('\n');
+    if (end == std::string_view::npos) return {.error = "ERR Invalid script shebang"};
+    const auto is_read_only = read_shebang(script.substr(0, end));
+    if (!is_read_only) return {.error = is_read_only.error()};
+    compiled.is_read_only = *is_read_only;
+    script.remove_prefix(end);  // the lines keep their numbers
+  }
+  uint64_t work = script.size();
+  const Sandbox sandbox(snapshot, work);
+  compiled.error = parse_code(sandbox.state(), script);
+  compiled.work = work;
+  if (!compiled.error.empty()) return compiled;
+  const auto append = [](lua_State*, const void* bytes, size_t size, void* bytecode) {
+    static_cast<std::string*>(bytecode)->append(static_cast<const char*>(bytes), size);
+    return 0;
+  };
+  lua_dump(sandbox.state(), append, &compiled.bytecode);
+  compiled.bytecode.shrink_to_fit();
+  return compiled;
+}
+
+}  // namespace
+
+const Compiled& Compiler::compile(std::string_view script) {
+  if (const auto found = known_.find(script); found != known_.end()) return found->second;
+  Compiled compiled = compile_anew(snapshot_, script);
+  if (!compiled.error.empty()) return refused_ = std::move(compiled);
+  const size_t bytes = kEntryBytes + script.size() + compiled.bytecode.size();
+  // The scripts that are still in use come back at the price of one compilation each.
+  if (bytes_ + bytes > kCompiledBytesMax) {
+    known_.clear();
+    bytes_ = 0;
+  }
+  bytes_ += bytes;
+  return known_.emplace(script, std::move(compiled)).first->second;
+}
+
+}  // namespace torc::node::lua

@@ -1,0 +1,42 @@
+// Compiler: turns the text of a script into bytecode, and remembers what it has compiled. Its
+// answer, with the work, is the same whether it remembers or not. For one thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "daemon/node/values/lua/snapshot.h"
+
+namespace torc::node::lua {
+
+// Of texts and their bytecode. One script can exceed it.
+constexpr size_t kCompiledBytesMax = 4 << 20;
+
+struct Compiled {
+  std::string error{};  // for the client; empty if it compiles
+  std::string bytecode{};
+  bool is_read_only = false;
+  uint64_t work = 0;  // that compiling it takes
+};
+
+class Compiler {
+ public:
+  explicit Compiler(Snapshot& snapshot) : snapshot_(snapshot) {}
+
+  // Valid until the next call. REQUIRES: the snapshot is not open.
+  const Compiled& compile(std::string_view script);
+
+  size_t bytes() const { return bytes_; }
+
+ private:
+  Snapshot& snapshot_;
+  std::map<std::string, Compiled, std::less<>> known_;  // by text
+  size_t bytes_ = 0;
+  Compiled refused_;  // the last one; time that ran out once may be enough another time
+};
+
+}  // namespace torc::node::lua

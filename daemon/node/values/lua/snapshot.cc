@@ -1,0 +1,68 @@
+#include "daemon/node/values/lua/snapshot.h"
+
+#include <algorithm>
+#include <cassert>
+#include <cstdlib>
+#include <cstring>
+#include <functional>
+
+namespace torc::node::lua {
+namespace {
+
+constexpr size_t kArenaBytes = 128 << 10;
+constexpr size_t kAlignment = alignof(std::max_align_t);
+
+}  // namespace
+
+Snapshot::Snapshot(void (*prepare)(lua_State*)) : arena_(kArenaBytes) {
+  const auto allocate = [](void* self, void* block, size_t before, size_t after) {
+    return static_cast<Snapshot*>(self)->reallocate(block, before, after);
+  };
+  state_ = lua_newstate(allocate, this);
+  prepare(state_);
+  // The next collection is then so far off that a short script meets none.
+  lua_gc(state_, LUA_GCCOLLECT, 0);
+  if (has_overflowed_) std::abort();  // the libraries have outgrown the arena
+  image_.assign(arena_.data(), arena_.data() + used_);
+}
+
+lua_State* Snapshot::open(lua_Alloc allocate, void* owner) {
+  assert(!is_open_);
+  is_open_ = true;
+  std::ranges::copy(image_, arena_.begin());
+  used_ = image_.size();
+  lua_setallocf(state_, allocate, owner);
+  return state_;
+}
+
+void Snapshot::close() {
+  // Only Lua knows which blocks it has.
+  if (has_overflowed_) lua_close(state_);
+  has_overflowed_ = is_open_ = false;
+}
+
+void* Snapshot::reallocate(void* block, size_t before, size_t after) {
+  if (block != nullptr && !is_in_arena(block)) {
+    if (after > 0) return std::realloc(block, after);
+    std::free(block);
+    return nullptr;
+  }
+  if (after <= before) return after > 0 ? block : nullptr;
+  void* larger = nullptr;
+  if (after <= kArenaBytes - used_) {
+    larger = &arena_[used_];
+    used_ += (after + kAlignment - 1) / kAlignment * kAlignment;
+  } else {
+    larger = std::malloc(after);
+    has_overflowed_ = true;
+  }
+  if (larger != nullptr && block != nullptr) std::memcpy(larger, block, before);
+  return larger;
+}
+
+bool Snapshot::is_in_arena(const void* block) const {
+  const std::less<const void*> is_below;
+  return !is_below(block, arena_.data()) && is_below(block, arena_.data() + kArenaBytes);
+}
+
+}  // namespace torc::node::lua
