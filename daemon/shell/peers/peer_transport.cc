@@ -16,6 +16,7 @@ constexpr size_t kControlBytesMax = 256;  // of a message without a value
 constexpr uint64_t kPeerSweepMs = 1000;
 constexpr int kPeerBacklog = 512;
 constexpr uint64_t kWarningEveryMs = 1000;
+constexpr uint64_t kVersionWarningEveryMs = 60'000;  // such a daemon calls each second
 
 bool is_bulk(const OutgoingLink& link) {
   return link.channel() == node::Channel::kBulk;
@@ -23,13 +24,6 @@ bool is_bulk(const OutgoingLink& link) {
 
 // Every release refuses another version in these words.
 constexpr std::string_view kVersionRefusalEnd = " of the protocol between daemons, and no other";
-
-void warn_of_version(const Address& other) {
-  spdlog::warn(
-      "the daemon at {} is ignored: it does not speak version {} of the peer protocol. Stop all "
-      "daemons, install the same release on each, and start them",
-      other.to_string(), node::kProtocolVersion);
-}
 
 }  // namespace
 
@@ -159,8 +153,8 @@ void PeerTransport::on_link_lost(OutgoingLink& link, const char* reason) {
 void PeerTransport::on_link_refused(OutgoingLink& link, std::string_view words) {
   const std::string_view line = words.substr(0, words.find_first_of("\r\n"));
   if (line.ends_with(refusal(node::FrameError::kCluster))) events_.on_foreign_peer(link.to());
-  if (!may_warn()) return;
   if (line.ends_with(kVersionRefusalEnd)) return warn_of_version(link.to());
+  if (!may_warn()) return;
   if (line.starts_with("-ERR unknown command") || line.starts_with("-ERR Protocol error") ||
       line.starts_with("-NOAUTH")) {
     return spdlog::warn("{} is a port for clients: daemons need the peer address",
@@ -213,7 +207,7 @@ void PeerTransport::on_link_end(uint64_t id, node::FrameError error) {
     if (error == node::FrameError::kCluster) events_.on_foreign_call(at->second->remote());
     if (!at->second->has_spoken()) at->second->say("-ERR " + refusal(error) + "\r\n");
     if (error == node::FrameError::kVersion) {
-      if (may_warn()) warn_of_version(at->second->remote());
+      warn_of_version(at->second->remote());
     } else if (may_warn()) {
       spdlog::warn("closed a peer stream from {}: {}", at->second->remote().to_string(),
                    node::to_string(error));
@@ -239,6 +233,15 @@ void PeerTransport::on_link_mismatch(uint64_t id, KeyMismatch mismatch) {
     spdlog::warn("closed a peer stream from {}: {}", at->second->remote().to_string(), reason);
   }
   close(at);
+}
+
+void PeerTransport::warn_of_version(const Address& other) {
+  if (uv_now(loop_) < version_warning_at_ms_) return;
+  version_warning_at_ms_ = uv_now(loop_) + kVersionWarningEveryMs;
+  spdlog::warn(
+      "the daemon at {} is ignored: it does not speak version {} of the peer protocol. Stop all "
+      "daemons, install the same release on each, and start them",
+      other.to_string(), node::kProtocolVersion);
 }
 
 bool PeerTransport::may_warn() {

@@ -116,6 +116,7 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   // What a stranger is told before its stream is closed.
   std::string refusal(node::FrameError error) const;
   bool may_warn();  // so that strangers do not fill the log
+  void warn_of_version(const Address& other);
   void on_link_read(uint64_t id) override;
 
   using Incoming = std::map<uint64_t, std::unique_ptr<IncomingLink>>;  // the oldest first
@@ -154,6 +155,7 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   size_t stranger_bytes_ = 0;    // of those that have not spoken
   uint64_t next_incoming_ = 1;
   uint64_t warned_at_ms_ = 0;
+  uint64_t version_warning_at_ms_ = 0;  // not before
   std::unique_ptr<Listener> listener_;
   UvHandle<uv_timer_t> sweeper_;
 };
