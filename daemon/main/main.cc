@@ -2,12 +2,14 @@
 #include <fcntl.h>
 #include <spdlog/spdlog.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
@@ -65,6 +67,21 @@ void open_standard_streams() {
     file = ::open("/dev/null", O_RDWR);
   } while (file >= 0 && file <= STDERR_FILENO);
   if (file >= 0) ::close(file);
+}
+
+// What the daemon creates is private by its umask. This hides what was there before.
+void make_private(const std::filesystem::path& dir) {
+  using std::filesystem::perms;
+  constexpr perms kOfOthers = perms::group_all | perms::others_all;
+  std::error_code error;
+  const perms mode = std::filesystem::status(dir, error).permissions();
+  if (!std::filesystem::is_directory(dir, error) || (mode & kOfOthers) == perms::none) return;
+  // Other users depend on a directory like /tmp.
+  if ((mode & perms::sticky_bit) != perms::none)
+    return spdlog::warn("{} is shared with other users: give --data-dir its own", dir.string());
+  std::filesystem::permissions(dir, mode & ~kOfOthers, error);
+  if (error) return spdlog::warn("{} stays open to other users: {}", dir.string(), error.message());
+  spdlog::info("{} is now closed to other users", dir.string());
 }
 
 int fail(int exit_code, const std::string& why) {
@@ -259,6 +276,7 @@ int run(Config config, StartWatch watch) {
                               " is a part of a backup, and no data directory: "
                               "start a new cluster, and give it the parts with torc restore");
   }
+  make_private(config.data_dir);
   shell::LostStore lost(config.data_dir);
   if (const Status files = lost.check_no_pipes(); !files.ok())
     return fail(kFailed, files.message());
@@ -389,6 +407,7 @@ int main(int argc, char** argv) {
   if (mallctl != nullptr)
     mallctl("arena.0.oversize_threshold", nullptr, nullptr, &never, sizeof never);
   torc::open_standard_streams();
+  ::umask(S_IRWXG | S_IRWXO);
   // A closed pipe or terminal must not end the daemon.
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGHUP, SIG_IGN);
