@@ -17,6 +17,9 @@ namespace torc::membership {
 
 constexpr Duration kEagerDialInterval = std::chrono::seconds(1);
 constexpr Duration kEagerDialPeriod = std::chrono::seconds(10);
+// So many live members, those with the lowest ids, contact dead ones every second in a cluster of
+// any size. An empty daemon at a member's address relies on that before it founds a cluster.
+constexpr size_t kEagerDialers = 2;
 // A daemon that joins a thousand members learns of most from the first answers. A thousand answers
 // at once would overflow its socket.
 constexpr size_t kDialsAtOnceMax = 16;

@@ -121,7 +121,7 @@ void Gossip::Impl::on_time(Instant now) {
   ask_suspects(now);
   declare_overdue_dead(now);
   believe_moves(now);
-  dials_.set_members(table_.size() + 1);
+  dials_.set_members(table_.has_live_below(self_.member.id, kEagerDialers) ? table_.size() + 1 : 1);
   for (const NodeId id : dials_.on_time(now)) dial(id);
   exchange_states(now);
   if (gossip_at_ <= now) gossip_round(now);

@@ -113,6 +113,12 @@ const MemberInfo* MemberTable::find(NodeId id) const {
   return rumor ? &rumor->member : nullptr;
 }
 
+bool MemberTable::has_live_below(NodeId id, size_t count) const {
+  for (auto at = entries_.begin(); count > 0 && at != entries_.end() && at->first < id; ++at)
+    count -= membership::is_live(at->second.rumor.member.liveness);
+  return count == 0;
+}
+
 bool MemberTable::is_live(NodeId id) const {
   const MemberInfo* member = find(id);
   return member && membership::is_live(member->liveness);

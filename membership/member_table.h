@@ -54,6 +54,8 @@ class MemberTable {
   bool is_live(NodeId id) const;  // alive or suspect
   size_t size() const { return ids_.size(); }
   size_t live_count() const { return live_; }
+  // Whether at least `count` live members have a lower id.
+  bool has_live_below(NodeId id, size_t count) const;
   uint32_t starts_digest() const { return starts_digest_; }  // the sum of their start_hash()
   std::vector<MemberInfo> list() const;                      // ordered by id
   // Up to `count` members for which `wanted(MemberInfo)` holds, each as likely as any other;

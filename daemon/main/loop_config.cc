@@ -1,5 +1,6 @@
 #include "daemon/main/loop_config.h"
 
+#include "daemon/node/epochs/bootstrap.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/version.h"
 
@@ -27,6 +28,7 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.node.is_rack_given = config.is_rack_given;
   loop.node.tags = config.tags;
   loop.node.bootstrap = config.bootstrap;
+  loop.node.bootstrap_wait = node::Bootstrap::kWait;
   loop.node.bootstrap_expect = config.bootstrap_expect;
   loop.node.join = config.join;
   for (const HostName& name : config.join_names) {

@@ -39,8 +39,8 @@ struct Option {
 constexpr std::array kOptions = {
     Option{"data-dir", Kind::kPath, "DIR", "the directory of the store"},
     Option{"bootstrap", Kind::kSwitch, "",
-           "found a new cluster if the directory is empty. For the first start only: after a lost "
-           "disk it would found a second one"},
+           "found a new cluster if the directory is empty, unless a member of another calls this "
+           "address within 3 s"},
     Option{"bootstrap-expect", Kind::kNumber, "NUMBER",
            "with --join, the same on all machines: an empty daemon joins the cluster, or replaces "
            "its dead namesake. If no cluster exists, NUMBER empty daemons create one"},

@@ -72,6 +72,7 @@ void Node::Impl::answer(pb::Envelope& message, Judgment::Outsider outsider) {
 }
 
 void Node::Impl::take_as_newcomer(pb::Envelope& message) {
+  if (bootstrap_.is_listening()) return bootstrap_.on_message(message);
   if (message.has_topology()) {
     clock_.keep_ahead();  // by the clock of the cluster, and on disk before the topology
     keeper_.on_record(message);
@@ -444,7 +445,7 @@ void Node::Impl::on_state_ready() {
                       "the data directory has lost its store, and belongs to a member of a "
                       "cluster: start it with --replace and --join instead of --bootstrap");
   } else if (config_.bootstrap) {
-    bootstrap(runtime_, cluster_, keeper_);
+    bootstrap_.start();
   } else {
     joiner_.start(state_.addresses());
     founder_.start();

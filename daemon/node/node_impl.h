@@ -220,6 +220,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   TopologyKeeper keeper_{runtime_, cluster_};
   AgreementLink agreement_{runtime_, cluster_, disk_, keeper_};
   EpochProposer proposer_{runtime_, cluster_, health_, disk_, keeper_, agreement_};
+  Bootstrap bootstrap_{runtime_, cluster_, keeper_};
   Joiner joiner_{runtime_, cluster_};
   Founder founder_{runtime_, cluster_, keeper_, joiner_};
   GossipLink gossip_{runtime_, cluster_, time_, disk_, keeper_, twin_};

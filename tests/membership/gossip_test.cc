@@ -1,6 +1,7 @@
 // One Gossip alone, packet by packet: what it answers, to whom, and what it passes on.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "membership/member_table.h"
@@ -67,6 +68,17 @@ TEST_CASE("gossip: a new member of the topology is dialled, and told who calls")
   REQUIRE(lone.push_pulls.size() == 1);
   CHECK(lone.push_pulls[0].first == info(2).peer);
   CHECK_FALSE(lone.push_pulls[0].second.reply());
+}
+
+TEST_CASE("gossip: in a large cluster, too, the lowest member calls a dead one every second") {
+  LoneGossip lone;
+  for (uint64_t id = 2; id <= 100; ++id) lone.gossip.add_member(info(id), lone.now);
+  for (int tenth = 0; tenth < 600; ++tenth) {
+    if (tenth == 570) lone.forget_sent();
+    lone.advance(milliseconds(100));
+  }
+  CHECK(std::ranges::count_if(
+            lone.packets, [](const auto& sent) { return sent.second.ping().target() == 50; }) == 3);
 }
 
 TEST_CASE("gossip: self and nobody cannot be added") {
@@ -272,12 +284,13 @@ TEST_CASE("gossip: who leaves says so to everybody and then keeps silent") {
 }
 
 TEST_CASE("gossip: a dead member that somebody needs is called at once, once a second at most") {
-  LoneGossip lone;
-  // In a small cluster it would be called every second anyway.
+  LoneGossip lone(99);
+  // In a small cluster, or by its lowest members, it would be called every second anyway.
   for (uint64_t id = 100; id < 140; ++id) lone.gossip.add_member(info(id), lone.now);
   lone.advance(seconds(15));
   lone.befriend(2);
   lone.bury(2);
+  for (const uint64_t id : {4U, 5U}) lone.befriend(id);
   lone.advance(seconds(2));
   lone.forget_sent();
   const auto pings = [&lone] {

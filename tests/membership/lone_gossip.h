@@ -29,7 +29,7 @@ inline MemberInfo info(uint64_t id, uint64_t incarnation = 0,
 inline const Address kNowhere = Address::parse("10.9.9.9:9").value();
 
 struct LoneGossip final : GossipEnv {
-  LoneGossip() {
+  explicit LoneGossip(uint64_t id = 1) : self(id) {
     gossip.set_topology(4, 0xd1);
     gossip.start(now);
   }
@@ -101,7 +101,8 @@ struct LoneGossip final : GossipEnv {
   std::vector<std::pair<Address, pb::PushPull>> push_pulls;
   std::vector<MemberInfo> changes;
   std::vector<Address> twins;
-  Gossip gossip{GossipConfig{}, info(1, 10), *this};
+  uint64_t self;
+  Gossip gossip{GossipConfig{}, info(self, 10), *this};
 };
 
 inline pb::GossipPacket ping(uint64_t target, uint32_t sequence = 77) {

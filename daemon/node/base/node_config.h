@@ -53,6 +53,7 @@ struct NodeConfig {
 
   // An empty data directory needs exactly one of these two; a used one ignores both.
   bool bootstrap = false;
+  Duration bootstrap_wait{};  // for calls of a cluster that knows this address (epochs/bootstrap.h)
   std::vector<Address> join;
   // The host names in --join, as HOST:PORT. `join` holds the addresses that they have had so far.
   std::vector<std::string> join_names;

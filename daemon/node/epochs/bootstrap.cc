@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "daemon/node/base/frame.h"
 #include "daemon/node/epochs/join_check.h"
 #include "daemon/node/epochs/next_epoch.h"
 
@@ -43,6 +44,30 @@ void bootstrap(Runtime& runtime, const ClusterState& cluster, TopologyKeeper& ke
     wrong = topology.error();
   }
   runtime.env.stop(ExitCode::kRefused, "cannot create a cluster: " + wrong);
+}
+
+void Bootstrap::start() {
+  if (runtime_.config.bootstrap_wait == Duration::zero()) return on_deadline(0);
+  runtime_.env.log(LogLevel::kInfo, "listens first whether a cluster knows this address");
+  timer_ = runtime_.deadlines.set(runtime_.now.at + runtime_.config.bootstrap_wait, *this, 0);
+}
+
+void Bootstrap::on_message(const pb::Envelope& message) {
+  // A newcomer has no cluster yet, and a search goes to an address that its sender has left.
+  if (message.has_join() || is_twin_search(message.duplicate_identity())) return;
+  runtime_.deadlines.cancel(std::exchange(timer_, 0));
+  const std::string caller = Address::from_bytes(message.sender()).to_string();
+  runtime_.env.stop(
+      ExitCode::kRefused,
+      "creates no cluster: the data directory has none, but the daemon at " + caller +
+          " belongs to one that knows this address. Is the disk mounted, and --data-dir right? If "
+          "the data is lost, start with --replace --join " +
+          caller + " instead of --bootstrap. A new cluster needs another --peer");
+}
+
+void Bootstrap::on_deadline(uint64_t /*cookie*/) {
+  timer_ = 0;
+  bootstrap(runtime_, cluster_, keeper_);
 }
 
 }  // namespace torc::node
