@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <future>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <system_error>
 #include <thread>
@@ -101,6 +102,7 @@ class Checker {
     if (config.name.empty()) {
       config.name = machine_.host_name + "-" + std::to_string(config.peer.port);
     }
+    read_http_hosts(config);
     return config;
   }
 
@@ -274,6 +276,21 @@ class Checker {
     if (config.replace && find("join") == nullptr) {
       fail(*find("replace"),
            "needs --join: the daemon takes over the name of a dead member of that cluster");
+    }
+  }
+
+  void read_http_hosts(Config& config) {
+    config.http_hosts = {machine_.host_name, config.name};
+    for (const auto& [setting, host] : host_names_) config.http_hosts.push_back(host);
+    const Setting* s = find("http-hosts");
+    if (s == nullptr) return;
+    for (const auto part : std::views::split(s->text, ',')) {
+      const std::string name = input::lower_case(input::trimmed(std::string_view(part)));
+      if (name.empty() ||
+          name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_") != std::string::npos) {
+        fail(*s, "expected host names like torc.example, without scheme, port or wildcard");
+      }
+      config.http_hosts.push_back(name);
     }
   }
 

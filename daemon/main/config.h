@@ -41,6 +41,7 @@ struct Config {
   Address client;
   Address peer;
   Address http;
+  std::vector<std::string> http_hosts;  // all names to which HTTP answers, with the daemon's own
   bool insecure = false;
   Address advertise_client;
   std::string advertise_client_host;  // as it was given, if that was by name; else empty

@@ -49,6 +49,7 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.peer = config.peer;
   loop.http = config.http;
   loop.http_is_public = config.insecure;
+  loop.http_hosts = config.http_hosts;
   loop.peers.clients = config.advertise_client;
   loop.durability_sync = config.durability_sync;
   loop.clients.threads = config.client_threads;

@@ -55,6 +55,8 @@ constexpr std::array kOptions = {
     Option{"http", Kind::kText, "HOST:PORT",
            "where it serves status and metrics; other machines get only /healthz and /readyz, "
            "unless --insecure [127.0.0.1:7201]"},
+    Option{"http-hosts", Kind::kList, "NAME,...",
+           "more host names to which HTTP answers, such as that of a proxy"},
     Option{"advertise-client", Kind::kText, "HOST:PORT", "where clients reach it [--client]"},
     Option{"advertise-peer", Kind::kText, "HOST:PORT", "where other daemons reach it [--peer]"},
     Option{"cluster-key", Kind::kPath, "FILE",

@@ -117,8 +117,8 @@ std::expected<void, std::string> EventLoop::listen(storage::BatchExecutor& execu
                        clients_->listen(config_.client)}) {
     if (!bound) return std::unexpected(bound.error());
   }
-  auto http =
-      HttpStatus::open(config_.http, board_, config_.access.accounts, config_.http_is_public);
+  auto http = HttpStatus::open(config_.http, board_, config_.access.accounts,
+                               config_.http_is_public, config_.http_hosts);
   if (!http) return std::unexpected(std::move(http.error()));
   http_ = *std::move(http);
   storage_ = std::make_unique<StorageQueue>(

@@ -47,6 +47,7 @@ struct EventLoopConfig {
   Address peer;
   Address http;
   bool http_is_public = false;  // other machines get more than the probes
+  std::vector<std::string> http_hosts;
   std::vector<SeedName> seed_names;
   ClusterKeyFile cluster_key;
   std::function<std::string()> start_problem;  // why the next start would fail; asked once a second

@@ -64,6 +64,11 @@ std::string host_of(const Address& address) {
   return text.substr(0, text.rfind(':'));
 }
 
+std::string header_of(MHD_Connection* connection, const char* name) {
+  const char* const value = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
+  return value != nullptr ? value : "";
+}
+
 MHD_Result send_page(MHD_Connection* connection, HttpPage page) {
   MHD_Response* const response =
       MHD_create_response_from_buffer(page.body.size(), page.body.data(), MHD_RESPMEM_MUST_COPY);
@@ -123,12 +128,10 @@ struct HttpServer::Impl {
       own.worker.join();
       return send_page(connection, std::move(own.page));
     }
-    const char* const authorization =
-        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Authorization");
     const Address client = client_of(connection);
-    Answer answer = static_cast<Impl*>(self)->handler({method, path_of(target), host_of(client),
-                                                       authorization ? authorization : "",
-                                                       client.is_loopback()});
+    Answer answer = static_cast<Impl*>(self)->handler(
+        {method, path_of(target), host_of(client), header_of(connection, "Authorization"),
+         header_of(connection, "Host"), client.is_loopback()});
     if (auto* const page = std::get_if<HttpPage>(&answer))
       return send_page(connection, std::move(*page));
     return static_cast<Impl*>(self)->work(connection, own, std::get<1>(std::move(answer)));

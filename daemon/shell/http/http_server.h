@@ -19,6 +19,7 @@ struct HttpRequest {
   std::string path;
   std::string host;           // of the client: its address
   std::string authorization;  // the header; empty if there is none
+  std::string host_header;    // likewise
   bool is_from_loopback = false;
 };
 

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string_view>
 
+#include "daemon/shell/http/host_header.h"
 #include "daemon/shell/http/metrics_text.h"
 #include "daemon/shell/http/page.h"
 #include "daemon/shell/recent_log.h"
@@ -21,6 +22,7 @@ using namespace std::chrono_literals;
 // A loop that has not finished a turn for this long is stuck.
 constexpr auto kAliveWithin = 5s;
 constexpr auto kStatusWait = 2000ms;
+constexpr size_t kQuotedBytesMax = 260;  // a name of the DNS, and a port
 constexpr const char* kPlain = "text/plain; charset=utf-8";
 constexpr const char* kProbesOnlyWords =
     "only /healthz and /readyz are answered beyond loopback, since HTTP has no TLS here; "
@@ -101,9 +103,18 @@ std::shared_ptr<const void> HttpStatus::Quota::take(const std::string& host) {
 
 HttpServer::Answer HttpStatus::answer(const HttpRequest& request) {
   const bool is_probe = request.path == "/healthz" || request.path == "/readyz";
-  if (!is_public_ && !request.is_from_loopback) {
-    // Before any login: a password must not be asked for over a network without TLS.
-    if (!is_probe) return HttpPage{403, kPlain, kProbesOnlyWords};
+  const bool is_remote = !is_public_ && !request.is_from_loopback;
+  if (is_remote || !is_own_host(request.host_header, names_)) {
+    // Before any login: a password must not be asked for over a network without TLS, nor for a
+    // stranger's web page.
+    if (!is_probe && is_remote) return HttpPage{403, kPlain, kProbesOnlyWords};
+    if (!is_probe) {
+      const std::string why =
+          fmt::format("{:?} is no name of this daemon; use its address, or torcd --http-hosts NAME",
+                      request.host_header.substr(0, kQuotedBytesMax));
+      log_refusal(request.host, why);
+      return HttpPage{403, kPlain, why + "\n"};
+    }
     HttpPage page = page_of(board_, request.method, request.path);
     // The reasons name members.
     if (request.path == "/readyz" && page.code != 405)
@@ -151,6 +162,10 @@ HttpServer::Answer HttpStatus::serve(const HttpRequest& request) {
 
 void HttpStatus::note_failed_login(const std::string& host, std::string_view why) {
   ++wrong_passwords_;
+  log_refusal(host, why);
+}
+
+void HttpStatus::log_refusal(const std::string& host, std::string_view why) {
   const auto now = std::chrono::steady_clock::now();
   auto before = warned_at_.load();
   if (now - before < 1s || !warned_at_.compare_exchange_strong(before, now)) return;
@@ -158,9 +173,10 @@ void HttpStatus::note_failed_login(const std::string& host, std::string_view why
 }
 
 std::expected<std::unique_ptr<HttpStatus>, std::string> HttpStatus::open(
-    const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts,
-    bool is_public) {
-  std::unique_ptr<HttpStatus> http(new HttpStatus(board, std::move(accounts), is_public));
+    const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts, bool is_public,
+    std::vector<std::string> names) {
+  std::unique_ptr<HttpStatus> http(
+      new HttpStatus(board, std::move(accounts), is_public, std::move(names)));
   auto server = HttpServer::open(address, [status = http.get()](const HttpRequest& request) {
     return status->answer(request);
   });

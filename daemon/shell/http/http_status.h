@@ -14,6 +14,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "daemon/shell/clients/accounts.h"
 #include "daemon/shell/http/http_server.h"
@@ -25,10 +26,11 @@ namespace torc::shell {
 class HttpStatus {
  public:
   // `board` must outlive it. Without `accounts` everybody may read. Unless it `is_public`, callers
-  // beyond loopback learn only whether the daemon is alive and ready.
+  // beyond loopback learn only whether the daemon is alive and ready. The same goes for a
+  // request to another name than `names` (host_header.h).
   static std::expected<std::unique_ptr<HttpStatus>, std::string> open(
       const Address& address, StatusBoard& board, std::shared_ptr<Accounts> accounts,
-      bool is_public = false);
+      bool is_public = false, std::vector<std::string> names = {});
 
   uint64_t wrong_passwords() const { return wrong_passwords_; }
 
@@ -47,19 +49,25 @@ class HttpStatus {
     std::multiset<std::string> hosts_;
   };
 
-  HttpStatus(StatusBoard& board, std::shared_ptr<Accounts> accounts, bool is_public)
-      : board_(board), accounts_(std::move(accounts)), is_public_(is_public) {}
+  HttpStatus(StatusBoard& board, std::shared_ptr<Accounts> accounts, bool is_public,
+             std::vector<std::string> names)
+      : board_(board),
+        accounts_(std::move(accounts)),
+        is_public_(is_public),
+        names_(std::move(names)) {}
 
   HttpServer::Answer answer(const HttpRequest& request);
   // For one who is known to be `user`; null: nobody.
   HttpServer::Answer answer_user(const HttpRequest& request, const resp::UserPtr& user);
   HttpServer::Answer serve(const HttpRequest& request);
-  // Counts it, and logs one a second.
   void note_failed_login(const std::string& host, std::string_view why);
+  // One a second.
+  void log_refusal(const std::string& host, std::string_view why);
 
   StatusBoard& board_;
   const std::shared_ptr<Accounts> accounts_;
   const bool is_public_;
+  const std::vector<std::string> names_;
   // Checks of passwords wait for each other, and a status for the members.
   Quota logins_{8, 2};
   Quota statuses_{40, 24};

@@ -154,6 +154,16 @@ TEST_CASE("config: every flag reaches its field, and host names are resolved") {
   CHECK(config->log_level == "debug");
 }
 
+TEST_CASE("config: HTTP answers to the daemon's own names, and to those of the flag") {
+  const auto config = parse_flags({"--data-dir=d", "--name=n1", "--advertise-peer=far",
+                                   "--join=pods", "--http-hosts=Proxy.example, torc_1"});
+  REQUIRE(config);
+  CHECK(config->http_hosts ==
+        std::vector<std::string>{"box", "n1", "far", "proxy.example", "torc_1"});
+  for (const char* const bad : {"a:443", "https://a", "*.example", "a,,b"})
+    CHECK_FALSE(parse_flags({"--data-dir=d", "--http-hosts", bad}));
+}
+
 TEST_CASE("config: a bad value is told with its flag, in one line, and exits with 2") {
   struct Row {
     std::vector<const char*> flags;
