@@ -91,7 +91,7 @@ void Pipeline::write(Entry& front) {
   count_key(front.command, reply);
   if (is_part(front.rendering)) return write_part(front, reply);
   if (front.rendering == Rendering::kQuestion) return write_question(front, reply);
-  count(front.command, std::holds_alternative<node::ErrorReply>(reply));
+  const size_t begin = output_.size();
   if (front.rendering == Rendering::kTransaction) {
     render_transaction(transactions_.front(), reply, ReplyWriter(output_, front.protocol));
     for (const QueuedAnswer& answer : transactions_.front()) waiting_bytes_ -= answer.text.size();
@@ -103,6 +103,8 @@ void Pipeline::write(Entry& front) {
   } else {
     render(front.rendering, reply, ReplyWriter(output_, front.protocol), front.range);
   }
+  // Errors such as WRONGTYPE arise only here, from a reply that is none.
+  count(front.command, std::string_view(output_).substr(begin).starts_with('-'));
 }
 
 void Pipeline::write_question(const Entry& front, node::Reply& reply) {

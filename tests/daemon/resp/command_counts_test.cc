@@ -60,6 +60,15 @@ TEST_CASE("command counts: answers, errors, hits and misses, each under its comm
   CHECK(talk.of("NONSENSE").errors == 1);
 }
 
+TEST_CASE("command counts: an error that comes from the value counts too") {
+  CountedTalk talk;
+  talk.say({"SET", "a", "text"});
+  talk.say({"INCR", "a"});
+  talk.say({"HGET", "a", "field"});
+  CHECK(talk.of("INCR").errors == 1);
+  CHECK(talk.of("HGET").errors == 1);
+}
+
 TEST_CASE("command counts: a key whose request fails makes its command fail, once") {
   CountedTalk talk;
   talk.node.broken["bad"] = {node::ErrorReply::kTimeout, "outcome unknown"};
