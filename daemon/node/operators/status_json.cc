@@ -251,6 +251,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
     to_compare += reply.to_compare();
   }
 
+  const std::optional<uint64_t> keys = cluster_keys(view, replies);
   const ordered_json status = {
       {"health", !serves_all             ? "unavailable"
                  : conditions.degrades() ? "degraded"
@@ -262,6 +263,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"policy", body.parameters().policy()},
       {"partitions", body.parameters().partitions()},
       {"replication", body.parameters().replication()},
+      {"keys", keys ? ordered_json(*keys) : ordered_json()},  // as DBSIZE
       {"me", cluster.name_of(cluster.self)},
       {"members", std::move(members)},
       {"removed", std::move(removed)},

@@ -114,29 +114,39 @@ void ClientServer::on_client_refused(const std::string& remote, std::string_view
   if (++refusals_ <= kRefusalsLogged) spdlog::warn("refused {}: {}", client_at(remote), why);
 }
 
+uint64_t ClientServer::timing_weight(node::RequestId id) {
+  const uint64_t second = uv_now(loop_) / 1000;
+  if (std::exchange(timed_second_, second) != second) timed_in_second_ = 0;
+  if (++timed_in_second_ <= kTimedFirst) return 1;
+  return is_one_in(kTimedEvery, id) ? kTimedEvery : 0;
+}
+
 void ClientServer::on_client_command(node::RequestId id, node::Request&& request) {
   const auto* const get = std::get_if<node::GetRequest>(&request);
   const auto* const put = std::get_if<node::PutRequest>(&request);
   stats_.commands += get != nullptr ? get->commands : put != nullptr ? put->commands : 1;
-  if (is_one_in(kTimedEvery, id) &&
-      (get != nullptr || put != nullptr || node::command_of(request) != nullptr)) {
+  const bool is_of_keys = get != nullptr || put != nullptr || node::command_of(request) != nullptr;
+  if (const uint64_t weight = is_of_keys ? timing_weight(id) : 0; weight != 0) {
+    first_running_ += weight == 1 ? 1 : 0;
     const auto& connection = *connections_.at(node::connection_of(id));
     timed_.emplace(id, Timed{get != nullptr   ? &stats_.reads
                              : put != nullptr ? &stats_.writes
                                               : nullptr,
-                             connection.command_of(id), uv_hrtime()});
+                             connection.command_of(id), uv_hrtime(), weight});
   }
   sink_.on_command(id, std::move(request));
 }
 
 void ClientServer::on_reply(node::RequestId id, node::Reply&& reply) {
   const bool is_message = std::holds_alternative<node::MessageReply>(reply);
-  if (is_one_in(kTimedEvery, id) && !is_message) {
+  if ((first_running_ > 0 || is_one_in(kTimedEvery, id)) && !is_message) {
     const auto timed = timed_.extract(id);
+    const uint64_t weight = timed.empty() ? 0 : timed.mapped().weight;
+    first_running_ -= weight == 1 ? 1 : 0;
     if (!timed.empty() && !std::holds_alternative<node::LargeReply>(reply)) {
       const uint64_t us = (uv_hrtime() - timed.mapped().since_ns) / 1000;
-      if (timed.mapped().latency != nullptr) timed.mapped().latency->add(us, kTimedEvery);
-      stats_.latencies.at(timed.mapped().command).add(us, kTimedEvery);
+      if (timed.mapped().latency != nullptr) timed.mapped().latency->add(us, weight);
+      stats_.latencies.at(timed.mapped().command).add(us, weight);
     }
   }
   const auto at = connections_.find(node::connection_of(id));

@@ -142,13 +142,21 @@ class ClientServer : private ClientConnection::Owner {
   void on_reply_to_closed(uint32_t id);
   void end_hung_up();
 
-  // One request in so many is timed, and counts for all of them.
+  // The first requests of each second are all timed, so that a quiet daemon has figures. Of the
+  // rest, one in so many is, and counts for all of them.
+  static constexpr uint64_t kTimedFirst = 16;
   static constexpr uint64_t kTimedEvery = 8;
   struct Timed {
     node::Latency* latency;  // of all reads, or writes; null for an atomic command
     resp::CommandNumber command;
     uint64_t since_ns;
+    uint64_t weight;
   };
+  // For how many requests this one is timed; 0: it is not.
+  uint64_t timing_weight(node::RequestId id);
+  uint64_t timed_second_ = 0;  // of the loop's time
+  uint64_t timed_in_second_ = 0;
+  uint64_t first_running_ = 0;  // those in timed_ of weight 1
 
   // Clients that have hung up may take one in so many of the places for clients.
   static constexpr size_t kHungUpShare = 8;

@@ -195,7 +195,7 @@ void add_commands(const ClientStats& clients, MetricFamilies& families) {
   counter("torc_command_misses_total", "Keys that commands read and did not find.",
           &resp::CommandCount::misses, true);
   families.begin(Type::Histogram, "torc_command_duration_seconds",
-                 "How long a key of a command took; estimated from one in eight.");
+                 "How long a key of a command took; under load, of one in eight.");
   for (size_t number = 0; number < clients.latencies.size(); ++number) {
     const node::Latency& latency = clients.latencies[number];
     if (latency.count() > 0) families.add(latency, "command", name_of(number));
@@ -220,7 +220,7 @@ void add_clients(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.counter("torc_client_requests_total", "Requests of clients, one per key.",
                    clients.commands);
   families.begin(Type::Histogram, "torc_request_duration_seconds",
-                 "How long clients' requests took, one per key; estimated from one in eight.");
+                 "How long clients' requests took, one per key; under load, of one in eight.");
   families.add(clients.reads, "kind", "read");
   families.add(clients.writes, "kind", "write");
   add_commands(clients, families);

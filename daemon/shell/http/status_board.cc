@@ -2,18 +2,41 @@
 
 #include <utility>
 
+#include "daemon/resp/commands.h"
+
 namespace torc::shell {
+namespace {
+
+// By commands, as clients count: the node's own counters lack atomic keys and most errors.
+Traffic traffic_of(const ClientStats& clients) {
+  Traffic traffic;
+  traffic.errors = clients.refused;
+  for (const resp::CommandCount& count : clients.by_command) traffic.errors += count.errors;
+  size_t number = 0;
+  for (const resp::Command& command : resp::commands()) {
+    const uint64_t requests = clients.by_command.at(++number).requests;
+    const node::Latency& latency = clients.latencies.at(number);
+    if (command.name == "EXEC") {
+      traffic.write_latency.add(latency);  // its commands were counted when they were queued
+    } else if (command.has_keys() && command.reads()) {
+      traffic.reads += requests;
+      traffic.read_latency.add(latency);
+    } else if (command.has_keys()) {
+      traffic.writes += requests;
+      traffic.write_latency.add(latency);
+    }
+  }
+  return traffic;
+}
+
+}  // namespace
 
 void StatusBoard::publish(const MetricsSnapshot& snapshot) {
   auto shared = std::make_shared<const MetricsSnapshot>(snapshot);
   const std::lock_guard lock(mutex_);
   snapshot_.swap(shared);
   published_at_ = std::chrono::steady_clock::now();
-  traffic_.add(published_at_, {.reads = snapshot.node.gets,
-                               .writes = snapshot.node.puts,
-                               .errors = snapshot.node.unavailable + snapshot.node.timeouts,
-                               .read_latency = snapshot.clients.reads,
-                               .write_latency = snapshot.clients.writes});
+  traffic_.add(published_at_, traffic_of(snapshot.clients));
 }
 
 std::string StatusBoard::traffic() const {

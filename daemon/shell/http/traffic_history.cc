@@ -1,15 +1,48 @@
 #include "daemon/shell/http/traffic_history.h"
 
+#include <array>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 namespace torc::shell {
+namespace {
+
+using nlohmann::ordered_json;
+
+constexpr uint64_t kQuietRequestsMax = 10;  // in a step
+constexpr auto kQuietStepsMax = std::chrono::minutes(1) / TrafficHistory::kStep;
+
+struct TrafficKind {
+  const char* name;
+  uint64_t Traffic::* count;
+  node::Latency Traffic::* latency;
+};
+constexpr std::array kTrafficKinds = {
+    TrafficKind{"read", &Traffic::reads, &Traffic::read_latency},
+    TrafficKind{"write", &Traffic::writes, &Traffic::write_latency}};
+
+// With two decimals, which show one request in a minute.
+double rate_of(uint64_t count, double seconds) {
+  return count == 0 ? 0 : std::round(100 * static_cast<double>(count) / seconds) / 100;
+}
+
+void add_figures(ordered_json& json, const std::string& kind, uint64_t count,
+                 const node::Latency& latency, double seconds) {
+  const auto ms = [&](double share) {
+    return latency.count() == 0
+               ? ordered_json()
+               : ordered_json(static_cast<double>(latency.quantile_us(share)) / 1000);
+  };
+  json[kind + "s_per_s"] = rate_of(count, seconds);
+  json[kind + "_p50_ms"] = ms(0.5);
+  json[kind + "_p99_ms"] = ms(0.99);
+}
+
+}  // namespace
 
 void TrafficHistory::add(Time now, const Traffic& traffic) {
-  if (began_ == Time{}) {
-    began_ = now;
-    last_ = traffic;
-  }
+  if (began_ == Time{}) began_ = now;
   if (now - began_ < kStep) return;
   steps_.push_back({std::chrono::duration<double>(now - began_).count(),
                     {.reads = traffic.reads - last_.reads,
@@ -23,23 +56,35 @@ void TrafficHistory::add(Time now, const Traffic& traffic) {
 }
 
 std::string TrafficHistory::to_json() const {
-  nlohmann::ordered_json steps = nlohmann::ordered_json::array();
+  ordered_json steps = ordered_json::array();
+  uint64_t errors = 0;
   for (const auto& [seconds, traffic] : steps_) {
-    const auto rate = [&](uint64_t count) {
-      return std::round(static_cast<double>(count) / seconds);
-    };
-    const auto ms = [](const node::Latency& latency, double share) {
-      return static_cast<double>(latency.quantile_us(share)) / 1000;
-    };
-    steps.push_back({{"reads_per_s", rate(traffic.reads)},
-                     {"writes_per_s", rate(traffic.writes)},
-                     {"errors_per_s", rate(traffic.errors)},
-                     {"read_p50_ms", ms(traffic.read_latency, 0.5)},
-                     {"read_p99_ms", ms(traffic.read_latency, 0.99)},
-                     {"write_p50_ms", ms(traffic.write_latency, 0.5)},
-                     {"write_p99_ms", ms(traffic.write_latency, 0.99)}});
+    ordered_json step = {{"errors_per_s", rate_of(traffic.errors, seconds)}};
+    for (const TrafficKind& kind : kTrafficKinds)
+      add_figures(step, kind.name, traffic.*kind.count, traffic.*kind.latency, seconds);
+    steps.push_back(std::move(step));
+    errors += traffic.errors;
   }
-  return nlohmann::ordered_json{{"step_s", kStep.count()}, {"steps", std::move(steps)}}.dump();
+  ordered_json now = ordered_json::object();
+  for (const TrafficKind& kind : kTrafficKinds) {
+    uint64_t count = 0;
+    node::Latency latency;
+    double seconds = 0;
+    for (const Step& step : steps_ | std::views::reverse | std::views::take(kQuietStepsMax)) {
+      const bool is_busy = step.traffic.*kind.count > kQuietRequestsMax;
+      if (is_busy && seconds > 0) break;
+      count += step.traffic.*kind.count;
+      latency.add(step.traffic.*kind.latency);
+      seconds += step.seconds;
+      if (is_busy) break;
+    }
+    add_figures(now, kind.name, count, latency, seconds);
+  }
+  return ordered_json{{"step_s", kStep.count()},
+                      {"steps", std::move(steps)},
+                      {"now", std::move(now)},
+                      {"errors", errors}}
+      .dump();
 }
 
 }  // namespace torc::shell

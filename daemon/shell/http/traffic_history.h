@@ -16,7 +16,7 @@ namespace torc::shell {
 struct Traffic {
   uint64_t reads = 0;
   uint64_t writes = 0;
-  uint64_t errors = 0;  // UNAVAILABLE and TIMEOUT
+  uint64_t errors = 0;  // replies, to any command
   node::Latency read_latency{};
   node::Latency write_latency{};
 };
@@ -29,7 +29,10 @@ class TrafficHistory {
 
   // To be called at least once in each step.
   void add(Time now, const Traffic& traffic);
-  // {"step_s", "steps": [{"reads_per_s", ..., "read_p50_ms", ...}, ...]}, the oldest first.
+  // {"step_s", "steps": [{"reads_per_s", ..., "read_p50_ms", ...}, ...], "now", "errors"}. The
+  // oldest step is first; a duration is null where none was measured. "now" is like the last step,
+  // but a quiet one is averaged with the quiet ones before it, for up to a minute. "errors" counts
+  // those of all steps.
   std::string to_json() const;
 
  private:

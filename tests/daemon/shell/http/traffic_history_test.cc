@@ -46,4 +46,27 @@ TEST_CASE("traffic history: steps hold what came in them, and the oldest goes") 
   CHECK(steps().back()["read_p99_ms"] == 0.1);
 }
 
+TEST_CASE("traffic history: rare requests have a rate and a duration, and a load ends at once") {
+  TrafficHistory history;
+  TrafficHistory::Time now{1h};
+  Traffic traffic;
+  const auto step = [&](uint64_t reads) {
+    traffic.reads += reads;
+    traffic.read_latency.add(300, reads);
+    history.add(now += TrafficHistory::kStep, traffic);
+    return nlohmann::json::parse(history.to_json());
+  };
+  traffic.errors = 1;  // before the first step
+  CHECK(step(0)["now"]["reads_per_s"] == 0);
+  CHECK(step(1)["steps"][0]["reads_per_s"] == 0.2);
+  const nlohmann::json quiet = step(0);
+  CHECK(quiet["now"]["reads_per_s"] == 0.1);
+  CHECK(quiet["now"]["read_p50_ms"] == 0.3);
+  CHECK(quiet["now"]["write_p50_ms"].is_null());
+  CHECK(quiet["steps"][1]["read_p99_ms"].is_null());
+  CHECK(step(5000)["now"]["reads_per_s"] == 1000);
+  CHECK(step(0)["now"]["reads_per_s"] == 0);
+  CHECK(step(0)["errors"] == 1);
+}
+
 }  // namespace torc::shell::traffic_history_test
