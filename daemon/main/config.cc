@@ -28,6 +28,7 @@ namespace {
 constexpr uint16_t kDefaultClientPort = 7001;
 constexpr uint16_t kDefaultPeerPort = 7101;
 constexpr uint16_t kDefaultHttpPort = 7201;
+constexpr uint16_t kDefaultRedisClusterPort = 7301;
 constexpr size_t kNameBytesMax = 128;
 constexpr size_t kAddressesMax = 32;  // of one host name
 
@@ -248,6 +249,7 @@ class Checker {
     refuse_shared("client", config.client, "peer", config.peer);
     refuse_shared("client", config.client, "http", config.http);
     refuse_shared("peer", config.peer, "http", config.http);
+    read_redis_cluster(config);
     if (const Setting* s = find("cluster-key")) {
       if (s->text.empty()) fail(*s, "expected a file");
       config.cluster_key = s->text;
@@ -292,6 +294,19 @@ class Checker {
       }
       config.http_hosts.push_back(name);
     }
+  }
+
+  void read_redis_cluster(Config& config) {
+    const Setting* s = find("redis-cluster");
+    if (s == nullptr) return;
+    HostName& node = config.redis_cluster = read_host(*s, kDefaultRedisClusterPort);
+    if (node.port == 0) return;
+    const auto literal = ip_with_port(node.host, node.port);
+    if (literal ? literal->is_unspecified() : node.host.find_first_of(" /[]@,:") != node.host.npos)
+      fail(*s, "expected a host that clients can reach");
+    if (node.port == config.client.port) fail(*s, "expected another port than that of --client");
+    // Redis writes an IPv6 address without brackets.
+    std::erase_if(node.host, [](char c) { return c == '[' || c == ']'; });
   }
 
   void read_seed(const Setting& setting, Config& config) {

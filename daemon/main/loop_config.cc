@@ -48,6 +48,8 @@ shell::EventLoopConfig loop_config(const Config& config) {
   loop.client = config.client;
   loop.peer = config.peer;
   loop.http = config.http;
+  if (config.redis_cluster.port != 0)
+    loop.redis_cluster = {config.redis_cluster.host, config.redis_cluster.port};
   loop.http_is_public = config.insecure;
   loop.http_hosts = config.http_hosts;
   loop.peers.clients = config.advertise_client;

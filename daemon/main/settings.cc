@@ -59,6 +59,10 @@ constexpr std::array kOptions = {
            "more host names to which HTTP answers, such as that of a proxy"},
     Option{"advertise-client", Kind::kText, "HOST:PORT", "where clients reach it [--client]"},
     Option{"advertise-peer", Kind::kText, "HOST:PORT", "where other daemons reach it [--peer]"},
+    Option{
+        "redis-cluster", Kind::kText, "HOST:PORT",
+        "a second port at the address of --client, for clients of a Redis Cluster. They are told "
+        "of one node, HOST, which should resolve to all daemons"},
     Option{"cluster-key", Kind::kPath, "FILE",
            "the key that all daemons share; it encrypts and authenticates their traffic"},
     Option{"weight", Kind::kNumber, "NUMBER",

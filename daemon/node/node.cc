@@ -300,8 +300,6 @@ void Node::Impl::run_for_client(RequestId id, Request& request) {
     broker_.on_subscribe(id, *subscribe);
   } else if (const auto* topics = std::get_if<TopicsRequest>(&request)) {
     broker_.on_topics(id, *topics);
-  } else if (const auto* slots = std::get_if<SlotsRequest>(&request)) {
-    runtime_.env.answer(id, TextReply{slots_text(runtime_, cluster_, *slots)});
   } else if (const auto* hot = std::get_if<HotKeysRequest>(&request)) {
     runtime_.env.answer(id, hot_keys_.reply_to(*hot, runtime_.now.at));
   } else if (auto* owners = std::get_if<OwnersRequest>(&request)) {

@@ -50,7 +50,6 @@
 #include "daemon/node/moves/move_log.h"
 #include "daemon/node/operators/backup_desk.h"
 #include "daemon/node/operators/change_desk.h"
-#include "daemon/node/operators/cluster_slots.h"
 #include "daemon/node/operators/drain.h"
 #include "daemon/node/operators/hot_keys.h"
 #include "daemon/node/operators/info_text.h"

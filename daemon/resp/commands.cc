@@ -19,8 +19,8 @@ namespace {
 constexpr auto kOwnCommands = std::to_array<Command>({
     {{"ACL", -2, "noscript loading stale", {}, "", "Who this connection speaks for (WHOAMI only)"}, handlers::acl},
     {{"AUTH", -2, "noscript loading stale fast no_auth", {}, "connection", "Logs in, with a password or a user and a password"}, handlers::auth},
-    {{"CLIENT", -2, "noscript loading stale", {}, "connection", "Names and describes this connection"}, handlers::client},
-    {{"CLUSTER", -2, "stale", {}, "", "Describes the living members as a Redis Cluster"}, handlers::cluster},
+    {{"CLIENT", -2, "noscript loading stale", {}, "connection", "Names this connection, lists or closes those of this daemon"}, handlers::client},
+    {{"CLUSTER", -2, "stale", {}, "", "At the port of --redis-cluster: describes a Redis Cluster of one node"}, handlers::cluster},
     {{"COMMAND", -1, "loading stale", {}, "connection", "Describes the commands"}, handlers::command},
     {{"CONFIG", -2, "admin noscript loading stale", {}, "", "Shows settings (GET only)"}, handlers::config},
     {{"DBSIZE", 1, "readonly fast", {}, "keyspace", "Estimates the keys of the whole cluster"}, handlers::dbsize},

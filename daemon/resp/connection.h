@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <string_view>
 #include <vector>
 
 #include "daemon/node/base/request.h"
@@ -16,15 +17,20 @@
 
 namespace torc::resp {
 
-// What CLIENT INFO shows beside the settings.
+// Of AUTH with a password alone. Where there are no users it has any password, as in Redis.
+constexpr std::string_view kDefaultUser = "default";
+
+// What CLIENT LIST shows beside the settings.
 struct Usage {
   SocketFacts socket;
   size_t input_bytes = 0;
   size_t input_capacity = 0;
   size_t output_bytes = 0;
   size_t output_capacity = 0;
-  size_t waiting_answer_bytes = 0;  // behind commands that still run
+  size_t waiting_answer_bytes = 0;  // behind commands that still run, and of messages
   size_t held_bytes = 0;
+  size_t messages = 0;
+  CommandNumber last_command = 0;
 };
 
 struct Connection {
@@ -36,14 +42,16 @@ struct Connection {
   node::Level write_level;
   Transaction transaction;
   UserPtr user;  // null before AUTH, and where there are no users
-  size_t subscriptions = 0;
-  uint64_t random = 0;            // the state of node::next_random(); 0: not yet seeded
-  std::vector<size_t> scripts{};  // hashes of the last ones that it has sent
+  node::SubscriptionCounts subscriptions{};
+  std::string_view client_verb{};  // of its last CLIENT command; a literal
+  uint64_t random = 0;             // the state of node::next_random(); 0: not yet seeded
+  std::vector<size_t> scripts{};   // hashes of the last ones that it has sent
 
   // In RESP2 a reply could not be told from a message, so few commands are taken.
-  bool is_listening() const { return subscriptions > 0 && protocol == Protocol::kResp2; }
+  bool is_listening() const { return subscriptions.all() > 0 && protocol == Protocol::kResp2; }
   // It has to log in before anything else.
   bool is_stranger() const { return info.needs_user && user == nullptr; }
+  std::string_view user_name() const { return user == nullptr ? kDefaultUser : user->name; }
 };
 
 }  // namespace torc::resp

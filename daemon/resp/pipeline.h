@@ -20,6 +20,7 @@
 #include "daemon/node/base/request.h"
 #include "daemon/resp/commands/expiry_rule.h"
 #include "daemon/resp/key_order.h"
+#include "daemon/resp/message_queue.h"
 #include "daemon/resp/rendering.h"
 #include "daemon/resp/request_traits.h"
 #include "daemon/resp/session.h"
@@ -103,6 +104,8 @@ class Pipeline {
   node::RequestId newest() const { return id_of(end() - 1); }
 
   std::string& output() { return output_; }
+  const MessageQueue& messages() const { return messages_; }
+  std::string take_message_slice();
   bool empty() const { return count_ == 0; }
   // Gives back what an empty pipeline does not need.
   void trim();
@@ -207,8 +210,8 @@ class Pipeline {
   // Of the entries with kTransaction, in order. Their texts count in waiting_bytes_.
   std::deque<std::vector<QueuedAnswer>> transactions_;
   std::list<pb::AtomicStep> calls_;  // likewise, of those with kCall
-  std::string messages_;      // likewise; they wait for the end of an array that is being sent
-  bool has_barrier_ = false;  // the newest entry is one
+  MessageQueue messages_;            // they get no place while an array is being sent
+  bool has_barrier_ = false;         // the newest entry is one
   Gather gather_;
   std::string output_;
   std::vector<node::Permit> output_permits_;  // of output_, behind those of what is being sent

@@ -28,25 +28,25 @@ void Pipeline::flush() {
     ++head_;
     --count_;
   }
-  if (!messages_.empty() && !gather_.is_streaming()) {
-    waiting_bytes_ -= messages_.size();
-    output_.append(std::exchange(messages_, {}));
-  }
+  if (!gather_.is_streaming()) messages_.place(output_);
   check_output();
 }
 
 void Pipeline::add_message(const node::MessageReply& message, Protocol protocol) {
-  // Nothing holds a publisher back for a subscriber, so one that does not read is closed.
-  constexpr size_t kUnreadBytesMax = 32 << 20;
-  const size_t bytes = message.publication->payload().size();
-  const size_t unread = answer_bytes();
-  const bool lacks_memory = unread > 0 ? budget_.is_tight() : budget_.is_exhausted();
-  if (unread + bytes > (lacks_memory ? Budget::kMediumBytesMax : kUnreadBytesMax))
-    return overflow();
-  budget_.buffer_bytes += bytes;  // until it is counted anew: one message can go to thousands
-  const size_t before = messages_.size();
-  render_message(message, ReplyWriter(gather_.is_streaming() ? messages_ : output_, protocol));
-  waiting_bytes_ += messages_.size() - before;
+  const size_t before = messages_.own_bytes();
+  messages_.add(message, protocol);
+  // Until it is counted anew: one message can go to thousands.
+  budget_.buffer_bytes += messages_.own_bytes() - before;
+  if (!gather_.is_streaming()) messages_.place(output_);
+  // Nothing holds a publisher back for a subscriber, so one that is too far behind is closed.
+  const size_t bytes_max =
+      budget_.is_exhausted() ? Budget::kMediumBytesMax : limits_.output_bytes_max;
+  if (messages_.bytes() > bytes_max) overflow();
+}
+
+// A socket that takes no more keeps one slice, which is all that is copied for a subscriber.
+std::string Pipeline::take_message_slice() {
+  return messages_.take_slice(output_, node::kSmallBytesMax);
 }
 
 void Pipeline::on_output_taken(bool is_sending) {
@@ -69,7 +69,7 @@ void Pipeline::overflow() {
   gather_ = {};
   transactions_.clear();
   calls_.clear();
-  std::string().swap(messages_);
+  messages_ = {};
   count_ = ready_ = 0;
   waiting_bytes_ = 0;
 }

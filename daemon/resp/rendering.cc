@@ -237,15 +237,6 @@ void render_call(pb::AtomicStep call, node::Reply& reply, ReplyWriter writer) {
   render_step(Rendering::kReply, *node::apply(command, state, 0).mutable_steps(0), 0, writer);
 }
 
-void render_message(const node::MessageReply& message, ReplyWriter writer) {
-  const pb::Publication& publication = *message.publication;
-  writer.push(message.pattern ? 4 : 3);
-  writer.bulk(message.pattern ? "pmessage" : publication.is_sharded() ? "smessage" : "message");
-  if (message.pattern) writer.bulk(*message.pattern);
-  writer.bulk(publication.channel());
-  writer.bulk(publication.payload());
-}
-
 void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& reply,
                         ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);

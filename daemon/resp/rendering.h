@@ -82,8 +82,6 @@ struct QueuedAnswer {
 void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRange range = {});
 // Runs the step on what a read has found, and writes its reply.
 void render_call(pb::AtomicStep call, node::Reply& reply, ReplyWriter writer);
-// A message for a subscriber.
-void render_message(const node::MessageReply& message, ReplyWriter writer);
 // The answers of all commands; null if the watched key has changed. REQUIRES: none is a question.
 void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& reply,
                         ReplyWriter writer);

@@ -45,7 +45,8 @@ Need need_of(const node::Request& request, Budget& budget) {
   constexpr size_t kRingBytes = 1 << 20;
   if (is_one_of<node::ScanRequest, node::KeysRequest>(request)) return {&budget.scans, kListBytes};
   // One can take a tenth of a second at a stretch.
-  if (is_one_of<node::PlanRequest>(request)) return {&budget.reports, budget.reports.limit()};
+  if (is_one_of<node::PlanRequest, node::ClientsRequest>(request))
+    return {&budget.reports, budget.reports.limit()};
   if (is_one_of<node::RingRequest>(request)) return {&budget.reports, kRingBytes};
   const auto* const migration = std::get_if<node::MigrationRequest>(&request);
   if (is_one_of<node::StatusRequest, node::HotKeysRequest, node::TopicsRequest>(request) ||

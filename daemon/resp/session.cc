@@ -5,6 +5,7 @@
 
 #include "daemon/node/base/node_config.h"
 #include "daemon/resp/action.h"
+#include "daemon/resp/audit.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/connection.h"
 #include "daemon/resp/parser.h"
@@ -109,7 +110,7 @@ class Session::Impl {
   // The rights are those of now: they can change while it listens.
   void on_message(const node::MessageReply& message) {
     const User* const user = connection_.user.get();
-    if (stopping_ || connection_.subscriptions == 0) return;
+    if (stopping_ || connection_.subscriptions.all() == 0) return;
     if (user != nullptr && !(user->may_read && user->may_use(message.publication->channel())))
       return;
     pipeline_.add_message(message, connection_.protocol);
@@ -146,6 +147,7 @@ class Session::Impl {
     pipeline_.give_up();
   }
 
+  const Connection& connection() const { return connection_; }
   const UserPtr& user() const { return connection_.user; }
   bool set_user(UserPtr user) {
     if (connection_.transaction.is_open && *connection_.user != *user) {
@@ -157,6 +159,8 @@ class Session::Impl {
 
   std::string& output() { return pipeline_.output(); }
   void on_output_taken(bool is_sending) { pipeline_.on_output_taken(is_sending); }
+  const MessageQueue& messages() const { return pipeline_.messages(); }
+  std::string take_message_slice() { return pipeline_.take_message_slice(); }
   CommandNumber command_of(node::RequestId id) const { return pipeline_.command_of(id); }
 
   bool wants_bytes() const {
@@ -199,7 +203,8 @@ class Session::Impl {
   }
   size_t input_capacity() const { return input_.capacity() + parser_.held_bytes(); }
   size_t held_bytes() {
-    return input_capacity() + waiting_bytes() + pipeline_.entry_bytes() + output().capacity();
+    return input_capacity() + waiting_bytes() + pipeline_.entry_bytes() + output().capacity() +
+           messages().own_bytes();
   }
   size_t waiting_bytes() const {
     return pipeline_.waiting_bytes() + connection_.transaction.held_bytes();
@@ -222,8 +227,10 @@ class Session::Impl {
             .input_capacity = input_.capacity(),
             .output_bytes = output().size(),
             .output_capacity = output().capacity(),
-            .waiting_answer_bytes = pipeline_.answer_bytes() - output().size(),
-            .held_bytes = held_bytes()};
+            .waiting_answer_bytes = pipeline_.answer_bytes() - output().size() + messages().bytes(),
+            .held_bytes = held_bytes(),
+            .messages = messages().size(),
+            .last_command = action_.command};
   }
   void choose_limits() {
     parser_.set_limits(connection_.is_stranger() ? kStrangerLimits : limits_);
@@ -312,6 +319,7 @@ class Session::Impl {
         action_.answer.clear();
         return release_if_large(action_.answer);
       case Action::Kind::kRequest:
+        if (const auto words = audited_words(arguments, action_.request)) env_.on_audited(*words);
         if (action_.rendering == Rendering::kCall)
           return pipeline_.add_call(std::move(action_.call), connection_.protocol,
                                     std::move(action_.request), bytes);
@@ -423,6 +431,10 @@ void Session::give_up() {
   impl_->give_up();
 }
 
+const Connection& Session::connection() const {
+  return impl_->connection();
+}
+
 const UserPtr& Session::user() const {
   return impl_->user();
 }
@@ -437,6 +449,18 @@ std::string& Session::output() {
 
 void Session::on_output_taken(bool is_sending) {
   impl_->on_output_taken(is_sending);
+}
+
+bool Session::has_messages() const {
+  return impl_->messages().has_placed();
+}
+
+std::string Session::take_message_slice() {
+  return impl_->take_message_slice();
+}
+
+size_t Session::message_bytes() const {
+  return impl_->messages().bytes();
 }
 
 CommandNumber Session::command_of(node::RequestId id) const {

@@ -42,6 +42,7 @@ using LoginResult = std::expected<UserPtr, std::string_view>;
 struct SocketFacts {
   int descriptor = -1;
   uint64_t age_seconds = 0;
+  uint64_t idle_seconds = 0;
 };
 
 // What the requests of an ended session hold until the Node has answered them.
@@ -57,22 +58,33 @@ class SessionEnv {
   virtual void submit(node::RequestId id, node::Request&& request) = 0;
   // Budget::grant() has given it a permit, so it may want bytes again.
   virtual void on_permit() {}
-  // For CLIENT INFO.
+  // For CLIENT LIST.
   virtual SocketFacts socket_facts() const { return {}; }
+  // A command that is to be logged (audit.h) will run.
+  virtual void on_audited(std::string_view /*words*/) {}
   // Without a result the answer comes later, by Session::on_login. The session runs nothing until
   // then. Only called if the session needs a user.
   virtual std::optional<LoginResult> log_in(const std::string& user,
                                             const std::string& password) = 0;
 };
 
-// What CLIENT LIST and HELLO show.
+// The one node of the Redis Cluster that a client is told of.
+struct ClusterNode {
+  std::string host;
+  uint16_t port = 0;
+};
+
+// What CLIENT LIST, HELLO and CLUSTER show.
 struct SessionInfo {
   uint32_t id = 0;     // unique per daemon process; the high half of its request ids
   std::string remote;  // HOST:PORT
   std::string local;
-  std::string version;      // of torc
-  bool needs_user = false;  // nothing may run before AUTH
+  std::string version;                   // of torc
+  bool needs_user = false;               // nothing may run before AUTH
+  std::optional<ClusterNode> cluster{};  // none: it is told of a standalone Redis
 };
+
+struct Connection;
 
 class Session {
  public:
@@ -95,6 +107,7 @@ class Session {
   // ignored.
   void give_up();
 
+  const Connection& connection() const;
   // Null before AUTH, and where there are no users.
   const UserPtr& user() const;
   // The same user with other rights. False: the connection is to be closed, since it has lost
@@ -105,6 +118,12 @@ class Session {
   // is sent, and says so. `is_sending`: it still holds these.
   std::string& output();
   void on_output_taken(bool is_sending = false);
+  // While this holds, the next bytes for the socket are not output(), but take_message_slice().
+  // When that has emptied output(), the caller says so as above.
+  bool has_messages() const;
+  std::string take_message_slice();
+  // Of the messages that wait, most of which it shares with other subscribers.
+  size_t message_bytes() const;
   // Of a request that is submitted or running.
   CommandNumber command_of(node::RequestId id) const;
   // False while the pipeline or the output is full: stop reading from the socket. When it turns

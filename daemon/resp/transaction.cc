@@ -100,12 +100,15 @@ void Transaction::add_text(std::string text) {
 
 void Transaction::add_question(node::Request question, Rendering rendering) {
   if (questions.size() == kQuestionsMax) {
-    refuse(": it has more than " + std::to_string(kQuestionsMax) + " of TIME, INFO and DBSIZE");
+    refuse(": it has more than " + std::to_string(kQuestionsMax) +
+           " of TIME, INFO, DBSIZE and CLIENT LIST");
   }
   size_t words = 0;
   if (const auto* const info = std::get_if<node::InfoRequest>(&question)) {
     for (const std::string& section : info->sections) words += sizeof section + section.size();
   }
+  if (const auto* const clients = std::get_if<node::ClientsRequest>(&question))
+    words = clients->ids.size() * sizeof(uint64_t);
   if (!takes_command(words)) return;
   questions.push_back(std::move(question));
   answers.push_back({.rendering = rendering, .is_question = true});

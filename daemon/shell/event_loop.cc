@@ -79,7 +79,8 @@ EventLoop::EventLoop(EventLoopConfig config)
   gossip_ = std::make_unique<GossipSocket>(&loop_, buffer_,
                                            [this](pb::Envelope& message) { on_message(message); });
   clients_ = std::make_unique<ClientPool>(&loop_, buffer_, config_.clients, config_.access,
-                                          config_.node.version, static_cast<CommandSink&>(*this));
+                                          ServerFacts{config_.node.version, config_.redis_cluster},
+                                          static_cast<CommandSink&>(*this));
   node_ = std::make_unique<node::Node>(config_.node, static_cast<node::Env&>(*this));
 }
 
@@ -116,6 +117,11 @@ std::expected<void, std::string> EventLoop::listen(storage::BatchExecutor& execu
   for (auto&& bound : {peers_->listen(config_.peer), gossip_->listen(config_.peer),
                        clients_->listen(config_.client)}) {
     if (!bound) return std::unexpected(bound.error());
+  }
+  if (config_.redis_cluster) {
+    Address address = config_.client;
+    address.port = config_.redis_cluster->port;
+    if (const auto bound = clients_->listen(address); !bound) return std::unexpected(bound.error());
   }
   auto http = HttpStatus::open(config_.http, board_, config_.access.accounts,
                                config_.http_is_public, config_.http_hosts);

@@ -48,6 +48,7 @@ struct EventLoopConfig {
   Address http;
   bool http_is_public = false;  // other machines get more than the probes
   std::vector<std::string> http_hosts;
+  std::optional<resp::ClusterNode> redis_cluster;  // a second port at the host of `client`
   std::vector<SeedName> seed_names;
   ClusterKeyFile cluster_key;
   std::function<std::string()> start_problem;  // why the next start would fail; asked once a second

@@ -27,6 +27,13 @@ void set_stream_options(uv_tcp_t* tcp, unsigned stalled_ms_max) {
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
 }
 
+void allow_stalling(uv_tcp_t* tcp) {
+  uv_os_fd_t fd = 0;
+  if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) != 0) return;
+  const unsigned none = 0;
+  setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &none, sizeof none);
+}
+
 void limit_unsent(uv_tcp_t* tcp, unsigned bytes) {
   uv_os_fd_t fd = 0;
   if (uv_fileno(reinterpret_cast<uv_handle_t*>(tcp), &fd) != 0) return;

@@ -13,6 +13,10 @@ namespace torc::shell {
 // no probe for as long. REQUIRES: connected or accepted.
 void set_stream_options(uv_tcp_t* tcp, unsigned stalled_ms_max);
 
+// Lifts that limit for a receiver that has no room. One that has vanished is still detected: by
+// the probes, or after the kernel's retransmissions (tcp_retries2 in tcp(7)).
+void allow_stalling(uv_tcp_t* tcp);
+
 // The kernel holds about `bytes` that the receiver has no room for, instead of megabytes.
 void limit_unsent(uv_tcp_t* tcp, unsigned bytes);
 

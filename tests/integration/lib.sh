@@ -12,14 +12,14 @@ scratch=$(mktemp -d)
 dir=$scratch/run
 checks=0 failures=0 failed_checks=()
 
-# A base port whose ports nobody uses: daemons listen on base.., base+100.., base+200.. . A test of more than four
+# A base port whose ports nobody uses: daemons listen on base.., base+100.., base+200.., base+300.. . A test of more than four
 # daemons says so in $daemons_max before it sources this file; TORC_BASE_PORT overrules the choice. Tests that run side
 # by side have a thousand ports each, by their TORC_LANE.
 free_base_port() {
   local try port offset last=$((${daemons_max:-4} - 1))
   for ((try = 0; try < 50; try++)); do
     port=$((19000 + ${TORC_LANE:-0} * 1000 + RANDOM % 70 * 10))
-    for offset in $(seq 0 "$last") $(seq 100 $((100 + last))) $(seq 200 $((200 + last))); do
+    for offset in $(seq 0 "$last") $(seq 100 $((100 + last))) $(seq 200 $((200 + last))) $(seq 300 $((300 + last))); do
       # A connection that succeeds means that somebody listens there.
       if (: <"/dev/tcp/127.0.0.1/$((port + offset))") 2>/dev/null; then continue 2; fi
     done

@@ -164,8 +164,6 @@ TEST_CASE("dataless: they serve clients, own nothing, and are no part of any maj
   CHECK(story.set(3, "new", "value") == "OK");
   story.check_all(4);
   story.check_healthy(5);
-  const auto nodes = story.call(3, node::SlotsRequest{node::SlotsRequest::Verb::kNodes});
-  CHECK(std::get<node::TextReply>(*nodes).text.contains("10.0.0.4:7001@7101 myself,master"));
 
   for (size_t i = 3; i < 7; ++i) story.switch_off(i);
   for (int i = 0; i < 45; ++i) {

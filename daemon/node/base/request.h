@@ -203,10 +203,21 @@ struct TopicsRequest {
   VisibleKeys visible{};
 };
 
-// CLUSTER. Answered by a TextReply in RESP.
-struct SlotsRequest {
-  enum class Verb : uint8_t { kSlots, kShards, kNodes, kInfo, kMyId } verb;
-  Protocol protocol = Protocol::kResp2;
+// CLIENT LIST and CLIENT KILL. The server of the clients answers it, not the Node.
+struct ClientsRequest {
+  enum class Verb : uint8_t {
+    kList,     // answered by a TextReply
+    kKill,     // by their number
+    kKillOne,  // by a TextReply in RESP, or an error if there is none
+  } verb = Verb::kList;
+  // A connection must pass each filter that is set.
+  std::vector<uint64_t> ids{};  // sorted
+  uint32_t spared = 0;          // an id
+  std::optional<std::string> type{};
+  std::optional<std::string> user{};
+  std::optional<std::string> remote{};
+  std::optional<std::string> local{};
+  uint64_t age_seconds_min = 0;
 };
 
 struct OwnersRequest {
@@ -220,6 +231,7 @@ struct StatusRequest {};                // TORC.STATUS
 struct TimeRequest {};                  // TIME: answered with milliseconds since the Unix epoch
 struct InfoRequest {                    // INFO
   std::vector<std::string> sections{};  // in small letters; empty: all
+  bool is_redis_cluster = false;        // at the port of its connection
   // What only the server of the clients knows; it fills this in.
   uint64_t clients_connected = 0;
   uint64_t clients_accepted = 0;
@@ -290,7 +302,7 @@ using Request =
                  PlanRequest, CommitRequest, AbortRequest, MigrationRequest, RepairRequest,
                  AcceptLossRequest, BackupRequest, AutopilotRequest, HotKeysRequest,
                  TransactionRequest, ScriptRequest, FlushRequest, PublishRequest, SubscribeRequest,
-                 TopicsRequest, SlotsRequest, TagRequest>;
+                 TopicsRequest, ClientsRequest, TagRequest>;
 
 template <typename... Kinds>
 bool is_one_of(const Request& request) {
@@ -369,9 +381,21 @@ struct HotKeysReply {
   std::vector<std::pair<std::string, uint64_t>> keys;  // with requests a second, the hottest first
 };
 
+struct SubscriptionCounts {
+  size_t channels = 0;
+  size_t patterns = 0;
+  size_t shard_channels = 0;
+
+  size_t& of(TopicKind kind) {
+    return kind == TopicKind::kChannel   ? channels
+           : kind == TopicKind::kPattern ? patterns
+                                         : shard_channels;
+  }
+  size_t all() const { return channels + patterns + shard_channels; }
+};
 struct SubscribeReply {
-  std::string text;          // in RESP
-  size_t subscriptions = 0;  // that the connection has now
+  std::string text;                    // in RESP
+  SubscriptionCounts subscriptions{};  // that the connection has now
 };
 // Answers no request: its id only names the connection.
 struct MessageReply {

@@ -61,7 +61,8 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
 
   out.section("Server");
   out.field("redis_version", "7.0.0");
-  out.field("redis_mode", "standalone");
+  out.field("redis_mode", request.is_redis_cluster ? "cluster" : "standalone");
+  out.field("arch_bits", 8 * sizeof(void*));
   out.field("torc_version", runtime.config.version);
   out.field("run_id", cluster.self.to_string() + hex(runtime.disk_mark.start));  // of this start
   out.field("tcp_port", runtime.config.client.port);
@@ -75,6 +76,7 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.section("Memory");
   out.field("used_memory", request.memory_bytes);
   out.field("maxmemory", 0);
+  out.field("maxmemory_policy", "noeviction");
 
   out.section("Persistence");  // torc never saves as a whole
   out.field("loading", is_loading ? 1 : 0);
@@ -117,7 +119,7 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   }
 
   out.section("Cluster");
-  out.field("cluster_enabled", 1);  // some clients of a Redis Cluster look for it
+  out.field("cluster_enabled", request.is_redis_cluster ? 1 : 0);
   out.field("torc_expiry_lead_ms", time.expiry_lead_ms());
   out.field("torc_name", runtime.config.name);
   out.field("torc_id", cluster.self.to_string());

@@ -1,5 +1,6 @@
 #include "daemon/node/pubsub/broker.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 #include <vector>
@@ -25,6 +26,7 @@ void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
         id, ErrorReply{ErrorReply::kTooBig, "this daemon has too many subscriptions"});
   }
 
+  if (adds) warn_of_key_events(request);
   SubscribeReply reply;
   for (const std::string& name : request.names) {
     adds ? add(connection, topic_of(request.kind, name))
@@ -41,8 +43,8 @@ void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
     if (reply.text.empty()) confirm(connection, request, nullptr, reply.text);
   }
   if (request.verb == Verb::kReset) reply.text = "+RESET\r\n";
-  reply.subscriptions = subscribers_[connection].topics.size();
-  if (reply.subscriptions == 0) subscribers_.erase(connection);
+  reply.subscriptions = subscribers_[connection].counts;
+  if (reply.subscriptions.all() == 0) subscribers_.erase(connection);
   interests_.spread();
   if (adds) {
     subscribing_.push_back({id, interests_.version(), std::move(reply)});
@@ -51,11 +53,24 @@ void Broker::on_subscribe(RequestId id, const SubscribeRequest& request) {
   }
 }
 
+// The subscription stands, as at a Redis whose notifications are off.
+void Broker::warn_of_key_events(const SubscribeRequest& request) {
+  const auto is_for_key_events = [](std::string_view name) {
+    return name.starts_with("__keyevent") || name.starts_with("__keyspace") ||
+           name.starts_with("__key*");
+  };
+  if (has_warned_of_key_events_ || std::ranges::none_of(request.names, is_for_key_events)) return;
+  has_warned_of_key_events_ = true;
+  runtime_.env.log(LogLevel::kWarning,
+                   "a client has subscribed to keyspace notifications (__keyevent@0__, "
+                   "__keyspace@0__), but torc sends no such events");
+}
+
 void Broker::add(uint32_t connection, const std::string& topic) {
   Subscriber& subscriber = subscribers_[connection];
   if (!subscriber.topics.insert(topic).second) return;
   subscriber.unconfirmed.insert(topic);
-  subscriber.shard_channels += is_topic_of(TopicKind::kShardChannel, topic);
+  ++subscriber.counts.of(kind_of_topic(topic));
   bytes_ += cost_of(topic);
   listeners_[topic].insert(connection);
   interests_.set(topic, interests_.own().count(topic) + 1);
@@ -64,7 +79,7 @@ void Broker::add(uint32_t connection, const std::string& topic) {
 void Broker::remove(uint32_t connection, const std::string& topic) {
   Subscriber& subscriber = subscribers_[connection];
   if (subscriber.topics.erase(topic) == 0) return;
-  subscriber.shard_channels -= is_topic_of(TopicKind::kShardChannel, topic);
+  --subscriber.counts.of(kind_of_topic(topic));
   bytes_ -= cost_of(topic);
   const auto listeners = listeners_.find(topic);
   listeners->second.erase(connection);
@@ -75,15 +90,15 @@ void Broker::remove(uint32_t connection, const std::string& topic) {
 void Broker::confirm(uint32_t connection, const SubscribeRequest& request, const std::string* name,
                      std::string& out) {
   constexpr std::array<const char*, 3> kPrefixes = {"", "p", "s"};
-  const Subscriber& subscriber = subscribers_[connection];
+  const SubscriptionCounts& counts = subscribers_[connection].counts;
   ReplyWriter writer(out, request.protocol);
   writer.push(3);
   writer.bulk(std::string(kPrefixes.at(std::to_underlying(request.kind))) +
               (request.verb == SubscribeRequest::Verb::kAdd ? "subscribe" : "unsubscribe"));
   name != nullptr ? writer.bulk(*name) : writer.null();
-  const size_t others = subscriber.topics.size() - subscriber.shard_channels;
+  const size_t others = counts.channels + counts.patterns;
   writer.integer(static_cast<int64_t>(
-      request.kind == TopicKind::kShardChannel ? subscriber.shard_channels : others));
+      request.kind == TopicKind::kShardChannel ? counts.shard_channels : others));
 }
 
 void Broker::answer_waiting() {

@@ -47,12 +47,13 @@ class Broker {
   };
   struct Subscriber {
     std::set<std::string> topics{};
-    size_t shard_channels = 0;  // of these; they are counted apart
+    SubscriptionCounts counts{};  // of these
     // What it has just asked for: it gets no such message before its answer.
     std::set<std::string> unconfirmed{};
   };
 
   static size_t cost_of(const std::string& topic);
+  void warn_of_key_events(const SubscribeRequest& request);
   void add(uint32_t connection, const std::string& topic);
   void remove(uint32_t connection, const std::string& topic);
   // One line of the answer to SUBSCRIBE and its kin.
@@ -71,6 +72,7 @@ class Broker {
   std::map<uint32_t, Subscriber> subscribers_;           // by connection
   std::map<std::string, std::set<uint32_t>> listeners_;  // by topic
   size_t bytes_ = 0;
+  bool has_warned_of_key_events_ = false;
   std::deque<Subscribing> subscribing_;
   std::deque<std::pair<RequestId, int64_t>> publishing_;  // with their receivers
 };

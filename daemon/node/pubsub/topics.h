@@ -20,6 +20,9 @@ inline std::string topic_of(TopicKind kind, std::string_view name) {
 inline bool is_topic_of(TopicKind kind, std::string_view topic) {
   return topic.starts_with(static_cast<char>(kind));
 }
+inline TopicKind kind_of_topic(std::string_view topic) {
+  return static_cast<TopicKind>(topic.front());
+}
 
 class Topics {
  public:

@@ -1,4 +1,5 @@
-// What the clients of a Redis Cluster ask.
+// What the clients of a Redis Cluster ask. Any daemon answers for all keys and all subscribers, so
+// together they are one node: of several, a client would add up the answers.
 #include <array>
 #include <cstdint>
 #include <string>
@@ -23,27 +24,84 @@ int64_t cluster_slot_of(std::string_view key) {
   return crc & 0x3fff;
 }
 
+constexpr int64_t kLastSlot = 16'383;
+constexpr std::string_view kClusterNodeId = "746f726300000000000000000000000000000000";
+
+void write_cluster_slots(const ClusterNode& node, ReplyWriter& writer) {
+  writer.array(1);
+  writer.array(3);
+  writer.integer(0);
+  writer.integer(kLastSlot);
+  writer.array(4);
+  writer.bulk(node.host);
+  writer.integer(node.port);
+  writer.bulk(kClusterNodeId);
+  writer.map(0);
+}
+
+void write_cluster_shards(const ClusterNode& node, ReplyWriter& writer) {
+  const auto text = [&](std::string_view name, std::string_view value) {
+    writer.bulk(name);
+    writer.bulk(value);
+  };
+  const auto number = [&](std::string_view name, int64_t value) {
+    writer.bulk(name);
+    writer.integer(value);
+  };
+  writer.array(1);
+  writer.map(2);
+  writer.bulk("slots");
+  writer.array(2);
+  writer.integer(0);
+  writer.integer(kLastSlot);
+  writer.bulk("nodes");
+  writer.array(1);
+  writer.map(7);
+  text("id", kClusterNodeId);
+  number("port", node.port);
+  text("ip", node.host);
+  text("endpoint", node.host);
+  text("role", "master");
+  number("replication-offset", 0);
+  text("health", "online");
+}
+
+void write_cluster_nodes(const ClusterNode& node, ReplyWriter& writer) {
+  writer.verbatim(std::string(kClusterNodeId) + " " + node.host + ":" + std::to_string(node.port) +
+                  "@0 myself,master - 0 0 1 connected 0-" + std::to_string(kLastSlot) + "\n");
+}
+
+void write_cluster_info(const ClusterNode& /*node*/, ReplyWriter& writer) {
+  writer.verbatim(
+      "cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16384\r\n"
+      "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:1\r\n"
+      "cluster_size:1\r\ncluster_current_epoch:1\r\ncluster_my_epoch:1\r\n");
+}
+
+void write_cluster_id(const ClusterNode& /*node*/, ReplyWriter& writer) {
+  writer.bulk(kClusterNodeId);
+}
+
 }  // namespace
 
 namespace handlers {
 
 void cluster(const Arguments& arguments, Connection& connection, Action& action) {
-  using Verb = node::SlotsRequest::Verb;
+  // Libraries that detect a cluster look for these words of Redis.
+  if (!connection.info.cluster)
+    return answer_refusal("ERR This instance has cluster support disabled", action);
+  using Write = void (*)(const ClusterNode&, ReplyWriter&);
   constexpr auto kVerbs =
-      std::to_array<std::pair<std::string_view, Verb>>({{"SLOTS", Verb::kSlots},
-                                                        {"SHARDS", Verb::kShards},
-                                                        {"NODES", Verb::kNodes},
-                                                        {"INFO", Verb::kInfo},
-                                                        {"MYID", Verb::kMyId}});
-  // It asks every server, and then refuses commands whose keys differ in their slots.
-  if (connection.names.library.starts_with("SE.Redis") ||
-      connection.names.name.contains("(SE.Redis"))
-    return answer_refusal("ERR This instance has cluster support disabled for StackExchange.Redis",
-                          action);
-  for (const auto& [word, verb] : kVerbs) {
+      std::to_array<std::pair<std::string_view, Write>>({{"SLOTS", write_cluster_slots},
+                                                         {"SHARDS", write_cluster_shards},
+                                                         {"NODES", write_cluster_nodes},
+                                                         {"INFO", write_cluster_info},
+                                                         {"MYID", write_cluster_id}});
+  ReplyWriter writer(action.answer, connection.protocol);
+  for (const auto& [word, write] : kVerbs) {
     if (!equals_word(arguments[1], word)) continue;
     if (arguments.size() > 2) return answer_wrong_arity("cluster|" + lower_case(word), action);
-    return request(node::SlotsRequest{verb, connection.protocol}, Rendering::kReply, action);
+    return write(*connection.info.cluster, writer);
   }
   if (!equals_word(arguments[1], "KEYSLOT")) {
     return answer_refusal("ERR unknown subcommand '" + escaped(arguments[1], 64) +
@@ -51,7 +109,7 @@ void cluster(const Arguments& arguments, Connection& connection, Action& action)
                           action);
   }
   if (arguments.size() != 3) return answer_wrong_arity("cluster|keyslot", action);
-  ReplyWriter(action.answer, connection.protocol).integer(cluster_slot_of(arguments[2]));
+  writer.integer(cluster_slot_of(arguments[2]));
 }
 
 void accept(const Arguments& /*arguments*/, Connection& connection, Action& action) {

@@ -1,9 +1,11 @@
 // The commands about the connection itself.
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "daemon/resp/client_list.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
 
@@ -13,8 +15,6 @@ namespace {
 constexpr size_t kNameBytesMax = 256;
 constexpr std::string_view kNoUsers =
     "ERR Client sent AUTH, but no password is set: this daemon runs without --users";
-// Of AUTH with a password alone. Where there are no users it has any password, as in Redis.
-constexpr std::string_view kDefaultUser = "default";
 
 // A name that CLIENT LIST can show without ambiguity.
 bool is_name(std::string_view text) {
@@ -30,10 +30,6 @@ std::optional<std::string_view> objection_to_name(std::string_view name) {
   return std::nullopt;
 }
 
-std::string_view name_of_user(const Connection& connection) {
-  return connection.user == nullptr ? kDefaultUser : connection.user->name;
-}
-
 void request_login(std::string_view user, std::string_view password, const Connection& connection,
                    Action& action) {
   action.kind = Action::Kind::kLogIn;
@@ -41,51 +37,6 @@ void request_login(std::string_view user, std::string_view password, const Conne
                   .password = std::string(password),
                   .protocol = connection.protocol,
                   .name = std::nullopt};
-}
-
-// The fields of Redis 7.0 in their order, and the two of CLIENT SETINFO. `sub` counts subscriptions
-// of all kinds.
-std::string description(const Arguments& arguments, const Connection& connection) {
-  const Usage usage = connection.usage();
-  const Transaction& transaction = connection.transaction;
-  size_t argument_bytes = 0;
-  for (size_t i = 0; i < arguments.size(); ++i) argument_bytes += arguments[i].size();
-  using std::to_string;
-  const std::pair<std::string_view, std::string> fields[] = {
-      {"id", to_string(connection.info.id)},
-      {"addr", connection.info.remote},
-      {"laddr", connection.info.local},
-      {"fd", to_string(usage.socket.descriptor)},
-      {"name", connection.names.name},
-      {"age", to_string(usage.socket.age_seconds)},
-      {"idle", "0"},
-      {"flags", transaction.is_open ? "x" : "N"},
-      {"db", "0"},
-      {"sub", to_string(connection.subscriptions)},
-      {"psub", "0"},
-      {"ssub", "0"},
-      {"multi", transaction.is_open ? to_string(transaction.answers.size() + 1) : "-1"},
-      {"qbuf", to_string(usage.input_bytes)},
-      {"qbuf-free", to_string(usage.input_capacity - usage.input_bytes)},
-      {"argv-mem", to_string(argument_bytes)},
-      {"multi-mem", to_string(transaction.held_bytes())},
-      {"rbs", to_string(usage.output_capacity)},
-      {"rbp", to_string(usage.output_capacity)},
-      {"obl", to_string(usage.output_bytes)},
-      {"oll", "0"},
-      {"omem", to_string(usage.waiting_answer_bytes)},
-      {"tot-mem", to_string(usage.held_bytes)},
-      {"events", "r"},
-      {"cmd", transaction.is_open ? "exec" : "client|" + lower_case(arguments[1])},
-      {"user", std::string(name_of_user(connection))},
-      {"redir", "-1"},
-      {"resp", to_string(static_cast<int>(connection.protocol))},
-      {"lib-name", connection.names.library},
-      {"lib-ver", connection.names.library_version}};
-  std::string text;
-  for (const auto& [name, value] : fields) text.append(name).append("=").append(value).append(" ");
-  text.back() = '\n';
-  return text;
 }
 
 void client_setinfo(const Arguments& arguments, Connection& connection, Action& action) {
@@ -131,7 +82,7 @@ void quit(const Arguments&, Connection& connection, Action& action) {
 }
 
 void reset(const Arguments&, Connection& connection, Action& action) {
-  const bool has_subscriptions = connection.subscriptions > 0;
+  const bool has_subscriptions = connection.subscriptions.all() > 0;
   connection = Connection{.info = std::move(connection.info),
                           .usage = std::move(connection.usage),
                           .protocol = Protocol::kResp2,
@@ -170,7 +121,7 @@ void acl(const Arguments& arguments, Connection& connection, Action& action) {
     return answer_refusal("ERR torc has ACL WHOAMI only: its users are in the file of --users",
                           action);
   }
-  ReplyWriter(action.answer, connection.protocol).bulk(name_of_user(connection));
+  ReplyWriter(action.answer, connection.protocol).bulk(connection.user_name());
 }
 
 // HELLO [version [AUTH user password] [SETNAME name]]: applies all of it, or nothing after an
@@ -229,7 +180,7 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
   writer.bulk("id");
   writer.integer(connection.info.id);
   writer.bulk("mode");
-  writer.bulk("standalone");
+  writer.bulk(connection.info.cluster ? "cluster" : "standalone");
   writer.bulk("role");
   writer.bulk("master");
   writer.bulk("modules");
@@ -237,40 +188,40 @@ void hello(const Arguments& arguments, Connection& connection, Action& action) {
 }
 
 void client(const Arguments& arguments, Connection& connection, Action& action) {
-  const std::string_view what = arguments[1];
+  constexpr auto kVerbs = std::to_array<std::string_view>(
+      {"SETNAME", "GETNAME", "ID", "SETINFO", "LIST", "INFO", "KILL", "NO-EVICT", "NO-TOUCH"});
+  const auto* const known = std::ranges::find_if(
+      kVerbs, [&](std::string_view word) { return equals_word(arguments[1], word); });
+  const std::string_view verb = connection.client_verb = known != kVerbs.end() ? *known : "";
   const size_t size = arguments.size();
   ReplyWriter writer(action.answer, connection.protocol);
-  if (equals_word(what, "SETNAME") && size == 3) {
+  if (verb == "SETNAME" && size == 3) {
     if (const auto objection = objection_to_name(arguments[2])) {
       return answer_error(*objection, action);
     }
     connection.names.name = arguments[2];
     return answer_ok(connection, action);
   }
-  if (equals_word(what, "GETNAME") && size == 2) {
+  if (verb == "GETNAME" && size == 2) {
     return connection.names.name.empty() ? writer.null() : writer.bulk(connection.names.name);
   }
-  if (equals_word(what, "ID") && size == 2) return writer.integer(connection.info.id);
-  if (equals_word(what, "SETINFO") && size == 4)
-    return client_setinfo(arguments, connection, action);
-  // Lists this connection only; the others belong to other sessions.
-  if (equals_word(what, "LIST") || (equals_word(what, "INFO") && size == 2)) {
-    return writer.verbatim(description(arguments, connection));
-  }
+  if (verb == "ID" && size == 2) return writer.integer(connection.info.id);
+  if (verb == "SETINFO" && size == 4) return client_setinfo(arguments, connection, action);
+  if (verb == "INFO" && size == 2) return writer.verbatim(client_line(connection));
+  if (verb == "LIST") return client_list(arguments, connection, action);
+  if (verb == "KILL" && size > 2) return client_kill(arguments, connection, action);
   // torc evicts nothing and tracks no access times, so both options hold without any action.
-  if ((equals_word(what, "NO-EVICT") || equals_word(what, "NO-TOUCH")) && size == 3) {
+  if ((verb == "NO-EVICT" || verb == "NO-TOUCH") && size == 3) {
     if (equals_word(arguments[2], "ON") || equals_word(arguments[2], "OFF")) {
       return answer_ok(connection, action);
     }
     return answer_error("ERR syntax error", action);
   }
-  for (const char* known :
-       {"SETNAME", "GETNAME", "ID", "SETINFO", "INFO", "NO-EVICT", "NO-TOUCH"}) {
-    if (equals_word(what, known)) return answer_wrong_arity("client|" + lower_case(known), action);
-  }
-  answer_refusal("ERR unknown subcommand '" + escaped(what, 64) +
-                     "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO NO-EVICT NO-TOUCH",
-                 action);
+  if (!verb.empty()) return answer_wrong_arity("client|" + lower_case(verb), action);
+  answer_refusal(
+      "ERR unknown subcommand '" + escaped(arguments[1], 64) +
+          "': torc knows CLIENT SETNAME GETNAME ID SETINFO LIST INFO KILL NO-EVICT NO-TOUCH",
+      action);
 }
 
 }  // namespace handlers

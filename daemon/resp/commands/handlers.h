@@ -82,6 +82,9 @@ TORC_HANDLER(hello);
 TORC_HANDLER(auth);
 TORC_HANDLER(acl);
 TORC_HANDLER(client);
+// client_commands.cc
+TORC_HANDLER(client_list);
+TORC_HANDLER(client_kill);
 // server_commands.cc
 TORC_HANDLER(command);
 TORC_HANDLER(config);

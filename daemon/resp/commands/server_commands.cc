@@ -227,7 +227,8 @@ void config(const Arguments& arguments, Connection& connection, Action& action) 
   for (size_t s = 0; s < kSettings.size(); ++s) {
     if (!wanted[s]) continue;
     writer.bulk(kSettings[s].name);
-    writer.bulk(kSettings[s].value);
+    const bool is_cluster = connection.info.cluster && kSettings[s].name == "cluster-enabled";
+    writer.bulk(is_cluster ? "yes" : kSettings[s].value);
   }
 }
 
@@ -237,9 +238,10 @@ void dbsize(const Arguments&, Connection&, Action& action) {
   action.request = node::SizeRequest{};
 }
 
-void info(const Arguments& arguments, Connection&, Action& action) {
+void info(const Arguments& arguments, Connection& connection, Action& action) {
   if (arguments.size() > kPatternsMax) return answer_error("ERR syntax error", action);
   node::InfoRequest request;
+  request.is_redis_cluster = connection.info.cluster.has_value();
   for (size_t i = 1; i < arguments.size(); ++i) {
     request.sections.push_back(lower_case(arguments[i].substr(0, 64)));
   }

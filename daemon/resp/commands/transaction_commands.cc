@@ -48,9 +48,10 @@ bool is_backdated(const node::Request& request) {
 }
 
 // It only describes the daemon or the cluster, so it need not be a part of the atomic step.
-bool is_question(const Command& command) {
+bool is_question(const Command& command, const Arguments& arguments) {
   return command.handler == handlers::time || command.handler == handlers::info ||
-         command.handler == handlers::dbsize;
+         command.handler == handlers::dbsize ||
+         (command.handler == handlers::client && equals_word(arguments[1], "LIST"));
 }
 
 }  // namespace
@@ -85,7 +86,7 @@ void queue(const Command& command, const Arguments& arguments, Connection& conne
   transaction.is_barrier |= std::exchange(action.is_barrier, false);
   if (action.kind == Action::Kind::kAnswer && !action.answer.empty()) {
     transaction.add_text(std::move(action.answer));
-  } else if (is_question(command)) {
+  } else if (is_question(command, arguments)) {
     transaction.add_question(std::move(action.request), action.rendering);
   } else if (action.kind == Action::Kind::kRequest && is_backdated(action.request)) {
     transaction.refuse(": its commands happen now, and none can have AT");

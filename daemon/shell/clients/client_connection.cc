@@ -1,11 +1,14 @@
 #include "daemon/shell/clients/client_connection.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <cassert>
 #include <memory>
 #include <string_view>
 #include <utility>
 
+#include "daemon/resp/connection.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
 
@@ -35,10 +38,21 @@ constexpr char kTlsHandshake = 0x16;  // the first byte of every TLS connection
 constexpr std::string_view kPlainWords =
     "-ERR this daemon speaks TLS only (redis-cli --tls, torc --tls)\r\n";
 
+resp::SessionInfo session_info(uint32_t id, const Address& remote, const Address& local,
+                               const ServerFacts& server, bool needs_user) {
+  const bool is_cluster = server.cluster && server.cluster->port == local.port;
+  return {id,
+          remote.to_string(),
+          local.to_string(),
+          server.version,
+          needs_user,
+          is_cluster ? server.cluster : std::nullopt};
+}
+
 }  // namespace
 
 ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
-                                   const std::string& version, bool needs_user,
+                                   const ServerFacts& server, bool needs_user,
                                    std::unique_ptr<TlsChannel> tls, ReadBuffer& buffer,
                                    Owner& owner, resp::Budget& budget, resp::CommandCounts& counts)
     : id_(id),
@@ -54,7 +68,7 @@ ClientConnection::ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id,
                 if (error != 0) break_off(error);
                 mark_dirty();
               }),
-      session_({id, remote(), local_address(socket_.get()).to_string(), version, needs_user}, {},
+      session_(session_info(id, remote_, local_address(socket_.get()), server, needs_user), {},
                *this, budget, &counts) {
   socket_->data = this;
   accepted_ms_ = uv_now(socket_->loop);
@@ -90,14 +104,23 @@ void ClientConnection::break_off(int error) {
 
 void ClientConnection::submit(node::RequestId id, node::Request&& request) {
   ++running_;
-  has_subscribed_ |= std::holds_alternative<node::SubscribeRequest>(request);
+  // A subscriber has not asked for what it leaves unread, so it may pause while memory allows.
+  if (std::holds_alternative<node::SubscribeRequest>(request) &&
+      !std::exchange(has_subscribed_, true))
+    allow_stalling(socket_.get());
   owner_.on_client_command(id, std::move(request));
 }
 
 resp::SocketFacts ClientConnection::socket_facts() const {
-  resp::SocketFacts facts{.age_seconds = (uv_now(socket_->loop) - accepted_ms_) / 1000};
+  const uint64_t now_ms = uv_now(socket_->loop);
+  resp::SocketFacts facts{.age_seconds = (now_ms - accepted_ms_) / 1000,
+                          .idle_seconds = (now_ms - std::max(accepted_ms_, last_read_ms_)) / 1000};
   uv_fileno(reinterpret_cast<const uv_handle_t*>(socket_.get()), &facts.descriptor);
   return facts;
+}
+
+void ClientConnection::on_audited(std::string_view words) {
+  spdlog::info("user {} at {} asks for: {}", settings().user_name(), remote(), words);
 }
 
 void ClientConnection::on_reply(node::RequestId id, node::Reply&& reply) {
@@ -223,11 +246,25 @@ std::string_view ClientConnection::decrypt(std::string_view bytes) {
 
 bool ClientConnection::write_output() {
   if (!session_.output().empty()) unanswered_since_ms_ = 0;
+  // As much as the socket takes: with a slice in each turn, a publisher would outrun its readers.
+  while (!writer_.busy() && !tls_failed_ && session_.has_messages()) {
+    std::string slice = session_.take_message_slice();
+    if (!send(slice)) return false;
+    if (session_.output().empty()) session_.on_output_taken(writer_.busy());
+    if (session_.has_messages() && !owner_.has_time()) {
+      mark_dirty();
+      return true;
+    }
+  }
   if (writer_.busy()) return true;
-  if (tls_ && !tls_failed_ && !session_.output().empty()) tls_->send(session_.output());
-  if (!writer_.write(tls_ ? tls_->output() : session_.output())) return false;
+  if (!send(session_.output())) return false;
   session_.on_output_taken(writer_.busy());
   return true;
+}
+
+bool ClientConnection::send(std::string& bytes) {
+  if (tls_ && !tls_failed_ && !bytes.empty()) tls_->send(bytes);
+  return writer_.write(tls_ ? tls_->output() : bytes);
 }
 
 bool ClientConnection::flush(size_t commands_max) {
@@ -261,7 +298,8 @@ bool ClientConnection::flush(size_t commands_max) {
     if (!start_reading()) return false;
   }
   note_unfinished();
-  const bool all_said = !session_.is_busy() && session_.output().empty() && !writer_.busy();
+  const bool all_said = !session_.is_busy() && session_.output().empty() &&
+                        !session_.has_messages() && !writer_.busy();
   if (!all_said) return true;
   if (session_.closing()) {
     if (state_ != State::kOpen) return false;
@@ -296,6 +334,7 @@ void ClientConnection::note_unfinished() {
 }
 
 bool ClientConnection::has_bulk_output() {
+  if (message_bytes() >= kQuickAnswerBytesMax) return true;
   return (session_.is_busy() || session_.input_bytes() > 0) &&
          answer_bytes() >= kQuickAnswerBytesMax;
 }

@@ -29,6 +29,12 @@ enum class ClientStop {
   kGiveUp,  // as resp::Session::give_up
 };
 
+// What a daemon tells its clients about itself.
+struct ServerFacts {
+  std::string version;
+  std::optional<resp::ClusterNode> cluster{};  // for those that connect to its port
+};
+
 class ClientConnection : private resp::SessionEnv {
  public:
   class Owner {
@@ -51,7 +57,7 @@ class ClientConnection : private resp::SessionEnv {
   };
 
   // Of an accepted socket. `tls` is null if the client speaks plainly.
-  ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id, const std::string& version,
+  ClientConnection(UvHandle<uv_tcp_t> socket, uint32_t id, const ServerFacts& server,
                    bool needs_user, std::unique_ptr<TlsChannel> tls, ReadBuffer& buffer,
                    Owner& owner, resp::Budget& budget, resp::CommandCounts& counts);
 
@@ -65,6 +71,7 @@ class ClientConnection : private resp::SessionEnv {
   void trim();
   // To be called some times a second. False: as for flush().
   bool on_time();
+  const resp::Connection& settings() const { return session_.connection(); }
   const resp::UserPtr& user() const { return session_.user(); }
   bool set_user(resp::UserPtr user) { return session_.set_user(std::move(user)); }
   resp::CommandNumber command_of(node::RequestId id) const { return session_.command_of(id); }
@@ -73,13 +80,15 @@ class ClientConnection : private resp::SessionEnv {
   bool flush(size_t commands_max);
   // Many of its commands wait.
   bool has_backlog() const;
-  // Large answers are ready, and it has asked for more.
+  // Large answers are ready, and it has asked for more; or as many bytes of messages wait.
   bool has_bulk_output();
   // Memory of unparsed input, running requests, waiting replies and unsent output.
   size_t held_bytes();
   // Of these, answers that wait for nothing but the client.
   size_t answer_bytes() { return session_.output().size() + writer_.held_bytes(); }
   // As in resp::Session.
+  bool overflowed() const { return session_.overflowed(); }
+  size_t message_bytes() const { return session_.message_bytes(); }
   size_t permitted_bytes() const { return session_.permitted_bytes(); }
   size_t contended_bytes() const { return session_.contended_bytes(); }
   resp::Leftovers take_leftovers() { return session_.take_leftovers(); }
@@ -126,6 +135,7 @@ class ClientConnection : private resp::SessionEnv {
   void submit(node::RequestId id, node::Request&& request) override;
   void on_permit() override { mark_dirty(); }
   resp::SocketFacts socket_facts() const override;
+  void on_audited(std::string_view words) override;
   std::optional<resp::LoginResult> log_in(const std::string& user,
                                           const std::string& password) override;
   bool is_in_handshake() const { return tls_ && !tls_->is_ready(); }
@@ -139,6 +149,7 @@ class ClientConnection : private resp::SessionEnv {
   bool sends_before_it_reads() const;
   // False: the connection is broken.
   bool write_output();
+  bool send(std::string& bytes);
   void note_unfinished();
   void stop_reading();
   void drain();

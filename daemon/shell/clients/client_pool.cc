@@ -1,5 +1,8 @@
 #include "daemon/shell/clients/client_pool.h"
 
+#include <algorithm>
+#include <chrono>
+#include <ranges>
 #include <utility>
 
 namespace torc::shell {
@@ -10,10 +13,21 @@ constexpr int kBacklog = 1024;
 constexpr size_t kArrivingMax = 64;
 constexpr uint64_t kReloadMs = 250;
 
+node::Reply reply_about(const SelectedClients& selected, node::ClientsRequest::Verb verb) {
+  using enum node::ClientsRequest::Verb;
+  if (verb == kKill) return node::IntegerReply{std::ssize(selected)};
+  if (verb == kKillOne && selected.empty())
+    return node::ErrorReply{node::ErrorReply::kError, "No such client"};
+  if (verb == kKillOne) return node::TextReply{"+OK\r\n"};
+  node::TextReply list;
+  for (const std::string& line : selected | std::views::values) list.text += line;
+  return list;
+}
+
 }  // namespace
 
 ClientPool::ClientPool(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
-                       const ClientAccess& access, const std::string& version, CommandSink& sink)
+                       const ClientAccess& access, const ServerFacts& facts, CommandSink& sink)
     : loop_(loop), access_(access), sink_(sink) {
   reloader_ = make_handle(uv_timer_init, loop, this);
   const auto reload = [](uv_timer_t* timer) {
@@ -22,14 +36,17 @@ ClientPool::ClientPool(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& 
     if (files.tls) files.tls->reload();
   };
   uv_timer_start(reloader_.get(), reload, kReloadMs, kReloadMs);
+  wake_ = std::make_unique<Wake>(loop, [this] {
+    take_commands();
+    answer_surveys();
+  });
   if (limits.threads == 0) {
-    server_ =
-        std::make_unique<ClientServer>(loop, buffer, limits, access, version, 0, totals_, sink);
+    server_ = std::make_unique<ClientServer>(loop, buffer, limits, access, facts, 0, totals_,
+                                             static_cast<CommandSink&>(*this));
     return;
   }
-  wake_ = std::make_unique<Wake>(loop, [this] { take_commands(); });
   for (unsigned i = 0; i < limits.threads; ++i) {
-    threads_.push_back(std::make_unique<ClientThread>(limits, access, version, i, totals_,
+    threads_.push_back(std::make_unique<ClientThread>(limits, access, facts, i, totals_,
                                                       [this] { wake_->notify(); }));
   }
 }
@@ -40,9 +57,9 @@ std::expected<Address, std::string> ClientPool::listen(const Address& address) {
   auto opened = Listener::open(loop_, address, "clients", kBacklog,
                                [this](uv_os_sock_t socket) { accept(socket); });
   if (!opened) return std::unexpected(std::move(opened.error()));
-  listener_ = *std::move(opened);
-  listener_->accept_only_while([this] { return totals_.arriving < kArrivingMax; });
-  return listener_->address();
+  Listener& listener = *listeners_.emplace_back(*std::move(opened));
+  listener.accept_only_while([this] { return totals_.arriving < kArrivingMax; });
+  return listener.address();
 }
 
 void ClientPool::accept(uv_os_sock_t socket) {
@@ -53,7 +70,7 @@ void ClientPool::accept(uv_os_sock_t socket) {
 void ClientPool::stop(ClientStop step) {
   if (step <= stop_) return;
   stop_ = step;
-  listener_.reset();
+  listeners_.clear();
   if (server_) server_->stop(step);
   for (const auto& thread : threads_) thread->stop(step);
 }
@@ -61,12 +78,39 @@ void ClientPool::stop(ClientStop step) {
 void ClientPool::take_commands() {
   for (const auto& thread : threads_) {
     thread->take_commands(commands_);
-    for (auto& [id, request] : commands_) sink_.on_command(id, std::move(request));
+    for (auto& [id, request] : commands_) on_command(id, std::move(request));
     commands_.clear();
   }
 }
 
+void ClientPool::on_command(node::RequestId id, node::Request&& request) {
+  const auto* const asked = std::get_if<node::ClientsRequest>(&request);
+  if (asked == nullptr) return sink_.on_command(id, std::move(request));
+  const uint32_t caller = node::connection_of(id);
+  Survey& survey = surveys_.emplace_back(Survey{id, asked->verb});
+  for (const auto& thread : threads_) survey.parts.push_back(thread->select(*asked, caller));
+  if (!server_) return;
+  // Not now: the server is in the middle of serving a connection.
+  survey.parts.push_back(
+      std::async(std::launch::deferred, &ClientServer::select, server_.get(), *asked, caller));
+  wake_->notify();
+}
+
+void ClientPool::answer_surveys() {
+  const auto is_under_way = [](const std::future<SelectedClients>& part) {
+    return part.wait_for(std::chrono::seconds(0)) == std::future_status::timeout;
+  };
+  while (!surveys_.empty() && std::ranges::none_of(surveys_.front().parts, is_under_way)) {
+    Survey survey = std::move(surveys_.front());
+    surveys_.pop_front();
+    SelectedClients selected;
+    for (auto& part : survey.parts) selected.merge(part.get());
+    on_reply(survey.id, reply_about(selected, survey.verb));
+  }
+}
+
 void ClientPool::on_reply(node::RequestId id, node::Reply&& reply) {
+  if (auto* const message = std::get_if<node::MessageReply>(&reply)) messages_.count(*message);
   if (server_) return server_->on_reply(id, std::move(reply));
   threads_[node::connection_of(id) % threads_.size()]->on_reply(id, std::move(reply));
 }

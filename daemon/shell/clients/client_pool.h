@@ -1,29 +1,33 @@
-// ClientPool: the listener for clients, and those who serve them: one ClientServer on the loop's
+// ClientPool: the listeners for clients, and those who serve them: one ClientServer on the loop's
 // own thread, or some ClientThreads, in turn. Where a daemon has few cores, threads only cost: each
 // command then wakes another one. Used only on the loop's thread.
 #pragma once
 
 #include <uv.h>
 
+#include <deque>
 #include <expected>
+#include <future>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "daemon/shell/clients/client_server.h"
 #include "daemon/shell/clients/client_thread.h"
+#include "daemon/shell/clients/message_meter.h"
 #include "daemon/shell/listener.h"
 #include "daemon/shell/wake.h"
 #include "membership/address.h"
 
 namespace torc::shell {
 
-class ClientPool {
+class ClientPool : private CommandSink {
  public:
   ClientPool(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
-             const ClientAccess& access, const std::string& version, CommandSink& sink);
-  ~ClientPool();
+             const ClientAccess& access, const ServerFacts& facts, CommandSink& sink);
+  ~ClientPool() override;
 
+  // Each call adds a listener.
   std::expected<Address, std::string> listen(const Address& address);
   // Accepts no more clients, and lets the others go. A step that was taken has no effect. The loop
   // has a turn when the last client has gone.
@@ -38,6 +42,15 @@ class ClientPool {
   ClientStats stats() const;
 
  private:
+  // A ClientsRequest, with what each server makes of it.
+  struct Survey {
+    node::RequestId id;
+    node::ClientsRequest::Verb verb;
+    std::vector<std::future<SelectedClients>> parts{};
+  };
+
+  void on_command(node::RequestId id, node::Request&& request) override;
+  void answer_surveys();
   void accept(uv_os_sock_t socket);
   void take_commands();
 
@@ -45,13 +58,15 @@ class ClientPool {
   const ClientAccess access_;
   CommandSink& sink_;
   ClientTotals totals_;
+  MessageMeter messages_{totals_};
+  std::deque<Survey> surveys_;
   std::unique_ptr<ClientServer> server_;  // null when there are threads
   std::unique_ptr<Wake> wake_;
   std::vector<std::unique_ptr<ClientThread>> threads_;
   size_t accepted_ = 0;
   ClientStop stop_ = ClientStop::kNone;
   ClientCommands commands_;  // keeps its capacity between turns
-  std::unique_ptr<Listener> listener_;
+  std::vector<std::unique_ptr<Listener>> listeners_;
   UvHandle<uv_timer_t> reloader_;
 };
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/resp/client_list.h"
 #include "daemon/shell/socket_address.h"
 #include "daemon/shell/socket_options.h"
 
@@ -43,13 +44,13 @@ constexpr std::string_view kTooManyLogins = "BUSY too many clients are logging i
 }  // namespace
 
 ClientServer::ClientServer(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
-                           const ClientAccess& access, std::string version, unsigned number,
+                           const ClientAccess& access, ServerFacts facts, unsigned number,
                            ClientTotals& totals, CommandSink& sink)
     : loop_(loop),
       buffer_(buffer),
       limits_(limits),
       access_(access),
-      version_(std::move(version)),
+      facts_(std::move(facts)),
       servers_(std::max(limits.threads, 1u)),
       strangers_max_(
           std::max<size_t>(std::min(limits.strangers_max, limits.clients_max / 2) / servers_, 1)),
@@ -92,7 +93,7 @@ void ClientServer::add(UvHandle<uv_tcp_t> socket) {
     tls = std::make_unique<TlsChannel>(access_.tls->context(), TlsChannel::Side::kServer);
   }
   auto connection = std::make_unique<ClientConnection>(
-      std::move(socket), last_id_, version_, access_.accounts != nullptr, std::move(tls), buffer_,
+      std::move(socket), last_id_, facts_, access_.accounts != nullptr, std::move(tls), buffer_,
       static_cast<ClientConnection::Owner&>(*this), budget_, stats_.by_command);
   if (!connection->start_reading()) return;
   ++stats_.accepted;
@@ -159,6 +160,24 @@ void ClientServer::on_reply_to_closed(uint32_t id) {
   if (at == closed_.end() || --at->second.requests > 0) return;
   budget_.running -= at->second.leftovers.running;
   closed_.erase(at);
+}
+
+SelectedClients ClientServer::select(const node::ClientsRequest& request, uint32_t caller) {
+  const bool is_list = request.verb == node::ClientsRequest::Verb::kList;
+  SelectedClients selected;
+  for (const auto& [id, connection] : connections_) {
+    if (resp::is_selected(connection->settings(), request))
+      selected.emplace(id, is_list ? resp::client_line(connection->settings()) : "");
+  }
+  if (is_list) return selected;
+  for (const uint32_t id : selected | std::views::keys) {
+    if (id == caller) {
+      connections_.at(id)->stop(ClientStop::kFinish);
+    } else {
+      end(connections_.find(id));
+    }
+  }
+  return selected;
 }
 
 bool ClientServer::has_time() {
@@ -235,14 +254,21 @@ ClientServer::Connections::iterator ClientServer::end(Connections::iterator at) 
     logins_->drop(at->first);
     note_failed_login(at->second->remote(), "its connection ended before the password was checked");
   }
+  if (at->second->overflowed()) {
+    spdlog::warn("closed {}: too many messages or replies wait for it to read them",
+                 client_at(at->second->remote()));
+    ++stats_.cut_off;
+  }
   --totals_.connected;
-  return connections_.erase(at);
+  const auto next = connections_.erase(at);
+  budget_.buffer_bytes = totals_.buffer_bytes;  // it may have been the last to keep some messages
+  return next;
 }
 
 void ClientServer::evict(uint64_t now_ms) {
   const auto awaited_bytes = [this](const ClientConnection& connection) {
     return connection.contended_bytes() +
-           (budget_.is_tight() ? connection.counted_buffer_bytes : 0);
+           (budget_.is_tight() ? connection.counted_buffer_bytes + connection.message_bytes() : 0);
   };
   std::set<std::pair<size_t, uint32_t>, std::greater<>> stalled;  // their bytes, and their ids
   for (const auto& [id, connection] : connections_) {

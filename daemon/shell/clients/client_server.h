@@ -8,6 +8,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -35,7 +36,7 @@ struct ClientLimits {
   // While others wait for memory, a client that holds some is closed once it has stalled for so
   // long, as in ClientConnection::stalled_since_ms().
   uint64_t evicted_after_ms = 3000;
-  unsigned stalled_ms_max = 60'000;  // how long a client may leave its answers unread
+  unsigned stalled_ms_max = 60'000;  // how long answers may stay unread, except by a subscriber
   uint64_t drain_ms_max = 1000;      // how long a closed client may keep its socket
   // Clients that have not logged in, although they must: so many, the oldest leaves first, and for
   // so long.
@@ -53,7 +54,7 @@ struct ClientAccess {
 struct ClientStats {
   uint64_t accepted = 0;
   uint64_t refused = 0;    // over the limit
-  uint64_t cut_off = 0;    // closed because they stalled while others waited for memory
+  uint64_t cut_off = 0;    // closed because of the memory that they held
   uint64_t strangers = 0;  // closed because they did not log in
   uint64_t wrong_passwords = 0;
   uint64_t commands = 0;    // requests handed to the node
@@ -76,6 +77,9 @@ struct ClientTotals {
   LoginQueue logins;
 };
 
+// Connections by their ids, each with its line if the request is for a list.
+using SelectedClients = std::map<uint32_t, std::string>;
+
 class CommandSink {
  public:
   virtual ~CommandSink() = default;
@@ -96,14 +100,16 @@ class ClientServer : private ClientConnection::Owner {
   // Of the servers of a daemon it is number `number`, from 0: the ids of its connections are that
   // modulo their count, which is `limits.threads` or 1.
   ClientServer(uv_loop_t* loop, ReadBuffer& buffer, const ClientLimits& limits,
-               const ClientAccess& access, std::string version, unsigned number,
-               ClientTotals& totals, CommandSink& sink);
+               const ClientAccess& access, ServerFacts facts, unsigned number, ClientTotals& totals,
+               CommandSink& sink);
   ~ClientServer() override;
 
   // A client that was accepted.
   void add(UvHandle<uv_tcp_t> socket);
 
   void on_reply(node::RequestId id, node::Reply&& reply);
+  // Lists or ends the connections that the request selects. That of `caller` ends after its answer.
+  SelectedClients select(const node::ClientsRequest& request, uint32_t caller);
   // Writes ready output and ends finished connections. Call once per turn of the loop.
   void flush();
   // REQUIRES: not kNone; no client is added afterwards.
@@ -174,7 +180,7 @@ class ClientServer : private ClientConnection::Owner {
   ReadBuffer& buffer_;
   const ClientLimits limits_;
   const ClientAccess access_;
-  const std::string version_;
+  const ServerFacts facts_;
   const unsigned servers_;
   const size_t strangers_max_;  // here; they never take more than half of the places
   ClientTotals& totals_;

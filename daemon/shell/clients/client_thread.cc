@@ -13,7 +13,7 @@ constexpr uint64_t kStatsMs = 250;
 }  // namespace
 
 ClientThread::ClientThread(const ClientLimits& limits, const ClientAccess& access,
-                           std::string version, unsigned number, ClientTotals& totals,
+                           ServerFacts facts, unsigned number, ClientTotals& totals,
                            std::function<void()> wake)
     : wake_main_(std::move(wake)), totals_(totals) {
   uv_loop_init(&loop_);
@@ -31,7 +31,7 @@ ClientThread::ClientThread(const ClientLimits& limits, const ClientAccess& acces
         self->stats_ = self->server_->stats();
       },
       kStatsMs, kStatsMs);
-  server_ = std::make_unique<ClientServer>(&loop_, buffer_, limits, access, std::move(version),
+  server_ = std::make_unique<ClientServer>(&loop_, buffer_, limits, access, std::move(facts),
                                            number, totals, static_cast<CommandSink&>(*this));
   thread_ = std::thread([this] { run(); });
 }
@@ -63,6 +63,14 @@ void ClientThread::add(uv_os_sock_t socket) {
     sockets_in_.push_back(socket);
   }
   wake_->notify();
+}
+
+std::future<SelectedClients> ClientThread::select(const node::ClientsRequest& request,
+                                                  uint32_t caller) {
+  const std::lock_guard lock(mutex_);
+  selections_in_.emplace_back([this, request, caller] { return server_->select(request, caller); });
+  wake_->notify();
+  return selections_in_.back().get_future();
 }
 
 void ClientThread::flush() {
@@ -102,12 +110,14 @@ ClientStats ClientThread::stats() const {
 
 void ClientThread::on_wake() {
   std::vector<uv_os_sock_t> sockets;
+  Selections selections;
   ClientStop step = ClientStop::kNone;
   bool is_stopping = false;
   {
     const std::lock_guard lock(mutex_);
     sockets.swap(sockets_in_);
     replying_.swap(replies_in_);
+    selections.swap(selections_in_);
     step = std::exchange(stop_in_, ClientStop::kNone);
     is_stopping = is_stopping_;
   }
@@ -117,6 +127,8 @@ void ClientThread::on_wake() {
   totals_.arriving -= sockets.size();
   for (auto& [id, reply] : replying_) server_->on_reply(id, std::move(reply));
   replying_.clear();
+  for (auto& selection : selections) selection();
+  if (!selections.empty()) wake_main_();
   if (step != ClientStop::kNone) {
     server_->stop(step);
     tells_when_empty_ = true;

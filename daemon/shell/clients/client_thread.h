@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include <functional>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -25,8 +26,8 @@ using ClientCommands = std::vector<std::pair<node::RequestId, node::Request>>;
 class ClientThread final : private CommandSink {
  public:
   // The arguments of a ClientServer. `wake` is called by the thread when commands wait to be taken,
-  // and when the last client has gone after stop().
-  ClientThread(const ClientLimits& limits, const ClientAccess& access, std::string version,
+  // when a select() has its result, and when the last client has gone after stop().
+  ClientThread(const ClientLimits& limits, const ClientAccess& access, ServerFacts facts,
                unsigned number, ClientTotals& totals, std::function<void()> wake);
   // Sends what was replied, as far as the sockets take it at once, and ends all connections.
   ~ClientThread() override;
@@ -36,6 +37,8 @@ class ClientThread final : private CommandSink {
   void on_reply(node::RequestId id, node::Reply&& reply) {
     replies_.emplace_back(id, std::move(reply));
   }
+  // As ClientServer::select.
+  std::future<SelectedClients> select(const node::ClientsRequest& request, uint32_t caller);
   // Passes the replies on.
   void flush();
   // As ClientServer::stop, after the replies so far.
@@ -47,6 +50,7 @@ class ClientThread final : private CommandSink {
 
  private:
   using Replies = std::vector<std::pair<node::RequestId, node::Reply>>;
+  using Selections = std::vector<std::packaged_task<SelectedClients()>>;
 
   void run();
   void on_command(node::RequestId id, node::Request&& request) override {
@@ -62,6 +66,7 @@ class ClientThread final : private CommandSink {
   std::mutex mutex_;  // of what follows
   std::vector<uv_os_sock_t> sockets_in_;
   Replies replies_in_;
+  Selections selections_in_;
   ClientCommands commands_out_;
   ClientStop stop_in_ = ClientStop::kNone;  // not yet passed to the server
   bool is_stopping_ = false;

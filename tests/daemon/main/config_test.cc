@@ -411,6 +411,19 @@ TEST_CASE("config: a host name that only this machine reaches gets a warning") {
   CHECK(warnings[0].contains("127.0.1.1:7101, which no other machine reaches"));
 }
 
+TEST_CASE("config: the node of --redis-cluster is a host for clients, at a port of its own") {
+  const auto node_of = [](const char* text) {
+    const auto config = parse_flags({"--data-dir", "d", "--redis-cluster", text});
+    if (!config) return std::string("refused");
+    return config->redis_cluster.host + " " + std::to_string(config->redis_cluster.port);
+  };
+  CHECK(node_of("unknown.here:9") == "unknown.here 9");
+  CHECK(node_of("pods") == "pods 7301");
+  CHECK(node_of("[::1]:9") == "::1 9");
+  for (const char* wrong : {"", "7301", ":7301", "0.0.0.0:9", "a b:9", "pods:7001", "pods:0"})
+    CHECK_MESSAGE(node_of(wrong) == "refused", std::string(wrong));
+}
+
 TEST_CASE("config: it tells which host name is advertised, and whether weight and rack are given") {
   const auto host_of = [](const std::string& lines) {
     return config_of("data-dir = 'd'\n" + lines).advertise_client_host;

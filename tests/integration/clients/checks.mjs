@@ -3,6 +3,7 @@
 // One daemon at each, all on the same port.
 export const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
 export const port = Number(process.argv[2]);
+export const clusterPort = port + 300; // of --redis-cluster
 export const urls = hosts.map((host) => `redis://${host}:${port}`);
 
 export const times = (count, make) => Array.from({ length: count }, (_, i) => make(i));

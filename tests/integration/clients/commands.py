@@ -2,9 +2,12 @@
 
 import hashlib
 import os
+import re
+import resource
 import subprocess
 import sys
 import time
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -13,6 +16,7 @@ from connection import Connection
 
 CASE, BASE_PORT, DIRECTORY = sys.argv[1], int(sys.argv[2]), sys.argv[3]
 DAEMONS = (1, 2, 3)
+CLUSTER_PORTS = BASE_PORT + 300
 MIB = 1 << 20
 WRITERS = {"string": ["SET", "v"], "hash": ["HSET", "f", "v"], "list": ["RPUSH", "v"], "set": ["SADD", "v"], "zset": ["ZADD", "1", "v"]}
 
@@ -29,8 +33,8 @@ def plain(reply):
 
 
 class Client(Connection):
-    def __init__(self, daemon, protocol=2, user=None):
-        super().__init__(BASE_PORT + daemon - 1, protocol)
+    def __init__(self, daemon, protocol=2, user=None, ports=BASE_PORT):
+        super().__init__(ports + daemon - 1, protocol)
         if user:
             self.gets("OK", "AUTH", user, "secret")
 
@@ -58,6 +62,19 @@ class Client(Connection):
     def info(self, section):
         return dict(line.split(":", 1) for line in self("INFO", section).splitlines() if ":" in line)
 
+    def clients(self, *filters):
+        lines = [dict(field.split("=", 1) for field in line.split()) for line in self("CLIENT", "LIST", *filters).splitlines()]
+        return {int(line["id"]): line for line in lines}
+
+    def address(self):
+        return f"127.0.0.1:{self.socket.getsockname()[1]}"
+
+    def wait_for_close(self):
+        try:
+            self.stream.read()  # times out unless it is closed
+        except ConnectionResetError:
+            pass
+
     def write_each_type(self, prefix):
         self.all([[name, prefix + kind, *rest] for kind, (name, *rest) in WRITERS.items()])
 
@@ -72,6 +89,15 @@ def eventually(what, ask, wanted):
     while (got := ask()) != wanted and time.monotonic() < end:
         time.sleep(0.05)
     expect(what, got, wanted)
+
+
+def logged(daemon, pattern):
+    return re.findall(pattern, Path(DIRECTORY, f"n{daemon}", "torcd.log").read_text())
+
+
+def metric(daemon, name):
+    with urllib.request.urlopen(f"http://127.0.0.1:{BASE_PORT + 199 + daemon}/metrics") as page:
+        return float(re.search(rf"^{name} (.*)", page.read().decode(), re.MULTILINE)[1])
 
 
 def subscriber(daemon, name, channel, protocol=2):
@@ -157,15 +183,37 @@ def atomic_messages():
 
 def idle_subscriber():
     idle, reader, publisher = subscriber(2, "SUBSCRIBE", "flood"), subscriber(2, "SUBSCRIBE", "flood"), Client(1)
-    for i in range(64):
+    for i in range(80):
         text = str(i).ljust(MIB)
         publisher("PUBLISH", "flood", text)
         expect(f"message {i} is whole", reader.next() == ["message", "flood", text], True)
     eventually("the subscribers", lambda: publisher("PUBSUB", "NUMSUB", "flood"), ["flood", 1])
-    try:
-        idle.stream.read()  # times out unless it is closed
-    except ConnectionResetError:
-        pass
+    idle.wait_for_close()
+    eventually("the log", lambda: logged(2, r"closed client (\S+): too many messages"), [idle.address()])
+    eventually("the count", lambda: metric(2, "torc_clients_cut_off_total"), 1)
+
+
+def crowd():
+    resource.setrlimit(resource.RLIMIT_NOFILE, (4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
+    listeners, publisher = [Client(3) for _ in range(2000)], Client(1)
+    for client in listeners:
+        client.send([["SUBSCRIBE", "crowd"]])
+    for client in listeners:
+        client.hears("subscribe", "crowd", 1)
+    texts = [str(i).ljust(100_000) for i in range(10)]
+    expect("the counts", publisher.all([["PUBLISH", "crowd", text] for text in texts]), [2000] * 10)
+    time.sleep(2)  # the metrics are renewed once a second
+    expect("less than half a message for each", metric(3, "torc_client_held_bytes") < 2000 * 50_000, True)
+    for client in listeners:
+        expect("all messages are whole", [client.next()[2] for _ in texts] == texts, True)
+
+
+def key_events():
+    subscriber(1, "SUBSCRIBE", "__keys")
+    for daemon, name, channel in ((2, "SUBSCRIBE", "__keyevent@0__:expired"), (3, "PSUBSCRIBE", "__key*__:*")) * 2:
+        subscriber(daemon, name, channel)
+    time.sleep(0.5)
+    eventually("the warnings", lambda: [len(logged(daemon, "torc sends no such events")) for daemon in DAEMONS], [0, 1, 1])
 
 
 def restarts():
@@ -315,6 +363,7 @@ def statistics():
         return [int(stats["keyspace_hits"]), int(stats["keyspace_misses"]), int(calls.split(",")[0].removeprefix("calls="))]
 
     for client in map(Client, DAEMONS):
+        expect("INFO", (client.info("server")["arch_bits"], client.info("memory")["maxmemory_policy"]), ("64", "noeviction"))
         client("SET", "hit", "v")
         hits, misses, calls = read(client)
         client.all([["GET", "hit"]] * 3 + [["GET", "absent"]] * 2)
@@ -361,6 +410,49 @@ def watch():
         expect(f"EXEC after {change}", got, [1, 1] if change[0] == "GET" else None)
 
 
+# --- CLIENT
+
+
+def client_list():
+    for daemon in (1, 2):
+        asker, named, listener = Client(daemon), Client(daemon), Client(daemon, 3)
+        ids = [client("CLIENT", "ID") for client in (asker, named, listener)]
+        named.all([["CLIENT", "SETNAME", "worker"], ["MULTI"], ["GET", "k"]])
+        listener.all([["SUBSCRIBE", "a"], ["PSUBSCRIBE", "b*"], ["PSUBSCRIBE", "c*"], ["SSUBSCRIBE", "d"]])
+        time.sleep(1.1)
+        lines = asker.clients()
+        shown = [" ".join(lines[one][name] for name in ("addr", "name", "flags", "sub", "psub", "ssub", "multi", "cmd")) for one in ids]
+        expect("the fields", shown, [f"{asker.address()}  N 0 0 0 -1 client|list", f"{named.address()} worker x 0 0 0 1 get",
+                                     f"{listener.address()}  P 1 2 1 -1 ssubscribe"])
+        expect("idle", [int(lines[one]["idle"]) > 0 for one in ids], [False, True, True])
+        expect("by type", list(asker.clients("TYPE", "pubsub")), ids[2:])
+        expect("by id", set(asker.clients("ID", ids[1], ids[0], 1 << 40)), set(ids[:2]))
+        expect("in a transaction", "name=worker" in asker.all([["MULTI"], ["CLIENT", "LIST"], ["EXEC"]])[-1][0], True)
+    for words in (["LIST", "ID"], ["LIST", "ID", "x"], ["LIST", "TYPE", "x"], ["LIST", "USER", "a"], ["KILL"], ["KILL", "ID", 0],
+                  ["KILL", "ID", 1, "USER"], ["KILL", "SKIPME", "x"], ["KILL", "MAXAGE", "x"], ["KILL", "x", "y"]):
+        asker.fails("ERR", "CLIENT", *words)
+
+
+def client_kill():
+    for daemon in (1, 2):
+        killer, by_id, by_address, listener = Client(daemon), Client(daemon), Client(daemon), subscriber(daemon, "SUBSCRIBE", "killed")
+        own = killer("CLIENT", "ID")
+        expect("in a transaction", killer.all([["MULTI"], ["CLIENT", "KILL", "TYPE", "normal"], ["EXEC"]])[-1][:10], "-EXECABORT")
+        killer.gets(0, "CLIENT", "KILL", "MAXAGE", 1000)
+        killer.gets(0, "CLIENT", "KILL", "ID", own)
+        killer.gets(1, "CLIENT", "KILL", "ID", by_id("CLIENT", "ID"))
+        by_address.gets("PONG", "PING")
+        killer.gets("OK", "CLIENT", "KILL", by_address.address())
+        killer.fails("No such client", "CLIENT", "KILL", by_address.address())
+        killer.gets(1, "CLIENT", "KILL", "TYPE", "pubsub")
+        eventually("the subscribers", lambda killer=killer: killer("PUBSUB", "NUMSUB", "killed"), ["killed", 0])
+        killer.send([["CLIENT", "KILL", "ID", str(own), "SKIPME", "no"], ["SET", "after its end", "v"]])
+        expect("its own end", killer.next(), 1)
+        for client in (by_id, by_address, listener, killer):
+            client.wait_for_close()
+        Client(daemon).gets(None, "GET", "after its end")
+
+
 # --- CLUSTER
 
 
@@ -377,25 +469,49 @@ def slot_maps(client):
     return sorted(slots), sorted(shards), sorted(nodes)
 
 
-def slots_are_at(daemons):
-    for client in map(Client, daemons):
-        eventually("the ports", lambda client=client: {span[2] for span in slot_maps(client)[0]}, {BASE_PORT + i - 1 for i in daemons})
-        slots, shards, nodes = slot_maps(client)
-        expect("SHARDS and NODES", (shards, nodes), (slots, slots))
-        expect("each slot once", [slot for first, last, _ in slots for slot in range(first, last + 1)] == list(range(16384)), True)
+def mode_of(client):
+    hello = client("HELLO")
+    return [hello[hello.index("mode") + 1], client.info("server")["redis_mode"], client.info("cluster")["cluster_enabled"],
+            client("CONFIG", "GET", "cluster-enabled")[1]]
 
 
 def slots():
-    client = Client(1)
+    for daemon in DAEMONS:
+        standalone, client = Client(daemon), Client(daemon, ports=CLUSTER_PORTS)
+        expect("at the first port", mode_of(standalone), ["standalone", "standalone", "0", "no"])
+        standalone.gets("-ERR This instance has cluster support disabled", "CLUSTER", "SLOTS")
+        client.gets("RESET", "RESET")
+        expect("at the second", mode_of(client), ["cluster", "cluster", "1", "yes"])
+        expect("SLOTS, SHARDS and NODES", slot_maps(client), ([(0, 16383, CLUSTER_PORTS + daemon - 1)],) * 3)
     for key, slot in (("123456789", 0x31C3), ("somekey", 11058), ("foo{hash_tag}", 2515), ("bar{hash_tag}", 2515), ("", 0)):
         client.gets(slot, "CLUSTER", "KEYSLOT", key)
     client.gets(client("CLUSTER", "KEYSLOT", "{bar"), "CLUSTER", "KEYSLOT", "foo{{bar}}zap")
-    slots_are_at(DAEMONS)
-    cluster("kill", 3)
-    slots_are_at((1, 2))
 
 
 # --- Rights
+
+
+def rights_on_clients():
+    stranger, app, other, admin = Client(2), Client(2, user="app"), Client(2, user="app"), Client(2, user="everyone")
+    stranger.fails("NOAUTH", "CLIENT", "LIST")
+    expect("a user sees its own", {line["addr"] for line in app.clients().values()}, {app.address(), other.address()})
+    expect("... also by id", app.clients("ID", admin("CLIENT", "ID")), {})
+    expect("an admin sees all", {line["user"] for line in admin.clients().values()}, {"default", "app", "everyone"})
+    app.fails("NOPERM", "CLIENT", "KILL", other.address())
+    admin.gets(2, "CLIENT", "KILL", "USER", "app")
+
+
+def audit():
+    admin, reader = Client(3, user="everyone"), Client(3, user="reader")
+    reader.fails("NOPERM", "FLUSHALL")
+    questions = ["TORC.MIGRATION", "TORC.AUTOPILOT", "TORC.BACKUP", "CLIENT LIST", "SCRIPT EXISTS a", "SET k v"]
+    changes = ["FLUSHALL", "flushdb ASYNC", "SCRIPT FLUSH", "CLIENT KILL USER none", "TORC.TAG n1 a=b", "TORC.MIGRATION RESUME",
+               "TORC.AUTOPILOT RESUME", "TORC.BACKUP CREATE b", "TORC.BACKUP DELETE b", "TORC.REPAIR PARTITION 1", "TORC.ABORT",
+               "TORC.PLAN REMOVE n9", "TORC.COMMIT 1", "TORC.ACCEPTLOSS n\n9"]
+    for words in questions + changes:
+        admin(*words.split(" "))
+    wanted = [("everyone", admin.address(), words.replace("\n", "\\x0a")) for words in changes]
+    eventually("the log", lambda: logged(3, r"user (\S+) at (\S+) asks for: (.*)"), wanted)
 
 
 def rights_on_keys():

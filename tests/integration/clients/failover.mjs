@@ -4,9 +4,9 @@ import { existsSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Redis from 'ioredis';
-import { createClient } from 'redis';
+import { createClient, createCluster } from 'redis';
 import Redlock, { ExecutionError } from 'redlock';
-import { hosts, port, run, urls } from './checks.mjs';
+import { clusterPort, hosts, port, run, urls } from './checks.mjs';
 
 const name = `failover.mjs-${process.argv[3]}`;
 const host = 'torc.test';
@@ -45,12 +45,18 @@ await run({
   },
 
   async cluster() {
-    const cluster = new Redis.Cluster(hosts.map((one) => ({ host: one, port })));
+    const cluster = new Redis.Cluster(hosts.map((one) => ({ host: one, port: clusterPort })), { redisOptions: { family: 0 } });
     console.log(await writeThroughTheKill(logged(cluster)));
   },
 
   async nodeRedis() {
     console.log(await writeThroughTheKill(await logged(createClient({ socket: { host, port } })).connect()));
+  },
+
+  async nodeRedisCluster() {
+    const cluster = logged(createCluster({ rootNodes: [{ socket: { host, port: clusterPort } }] }));
+    await cluster.connect();
+    console.log(await writeThroughTheKill(cluster));
   },
 
   async lock() {

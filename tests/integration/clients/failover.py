@@ -44,8 +44,7 @@ def host():
 
 
 def cluster():
-    # With a list of addresses, redis-py 4.3.4 never gets over the death of the first: "cannot pickle '_thread.lock' object".
-    return write_through_the_kill(RedisCluster("torc.test", port, dynamic_startup_nodes=False))
+    return write_through_the_kill(RedisCluster("torc.test", port + 300))
 
 
 def lock():

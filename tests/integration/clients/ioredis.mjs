@@ -1,7 +1,7 @@
 // ioredis: ioredis.mjs PORT CASE
 import assert from 'node:assert/strict';
 import Redis from 'ioredis';
-import { hosts, port, run, times, urls } from './checks.mjs';
+import { clusterPort, hosts, run, times, urls } from './checks.mjs';
 
 await run({
   async defineCommand() {
@@ -17,16 +17,19 @@ await run({
   },
 
   async cluster() {
-    const cluster = new Redis.Cluster([{ host: hosts[0], port }]);
+    const cluster = new Redis.Cluster([{ host: hosts[1], port: clusterPort }]);
     const keys = times(100, (i) => `io:cluster:${i}`);
     await Promise.all(keys.map((key) => cluster.set(key, key)));
     assert.deepEqual(await Promise.all(keys.map((key) => cluster.get(key))), keys);
-    assert.deepEqual(cluster.nodes('master').map((node) => node.options.host).sort(), hosts);
     assert.deepEqual(await cluster.multi().incr('{io}:a').incr('{io}:b').exec(), [[null, 1], [null, 1]]);
-    const seen = new Set();
+    const seen = [];
     for (const node of cluster.nodes('master')) {
-      for await (const page of node.scanStream({ match: 'io:cluster:*', count: 50 })) page.forEach((key) => seen.add(key));
+      for await (const page of node.scanStream({ match: 'io:cluster:*', count: 50 })) seen.push(...page);
     }
-    assert.deepEqual(seen, new Set(keys));
+    assert.deepEqual(seen.sort(), keys.sort());
+    // As Socket.IO counts its servers.
+    await Promise.all(urls.map((url) => new Redis(url).subscribe('io:servers')));
+    const counts = await Promise.all(cluster.nodes().map((node) => node.pubsub('NUMSUB', 'io:servers')));
+    assert.equal(counts.reduce((sum, [, count]) => sum + count, 0), urls.length);
   },
 });

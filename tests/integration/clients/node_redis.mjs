@@ -1,7 +1,7 @@
 // node-redis: node_redis.mjs PORT CASE
 import assert from 'node:assert/strict';
 import { WatchError, createClient, createCluster } from 'redis';
-import { run, times, urls } from './checks.mjs';
+import { clusterPort, hosts, run, times, urls } from './checks.mjs';
 
 await run({
   async client() {
@@ -30,9 +30,9 @@ await run({
   },
 
   async cluster() {
-    const cluster = createCluster({ rootNodes: [{ url: urls[0] }] });
+    const cluster = createCluster({ rootNodes: [{ socket: { host: hosts[1], port: clusterPort } }] });
     await cluster.connect();
-    assert.equal(cluster.masters.length, urls.length);
+    assert.deepEqual(cluster.masters.map((node) => node.host), ['torc.test']);
     const keys = times(100, (i) => `node:cluster:${i}`);
     await Promise.all(keys.map((key) => cluster.set(key, key)));
     assert.deepEqual(await Promise.all(keys.map((key) => cluster.get(key))), keys);

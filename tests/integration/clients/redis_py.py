@@ -84,16 +84,16 @@ def pubsub():
 
 
 def cluster():
-    client = RedisCluster(host=HOSTS[0], port=port, socket_timeout=10, decode_responses=True)
+    client = RedisCluster(host=HOSTS[1], port=port + 300, socket_timeout=10, decode_responses=True)
     keys = [f"py:cluster:{i}" for i in range(100)]
-    expect("the daemons that get keys", sorted({client.get_node_from_key(key).host for key in keys}), HOSTS)
+    expect("the nodes", [node.host for node in client.get_nodes()], ["torc.test"])
     pipe = client.pipeline()
     for key in keys:
         pipe.set(key, key)
     expect("a pipeline", pipe.execute(), [True] * len(keys))
     expect("mget_nonatomic", client.mget_nonatomic(keys), keys)
     expect("cluster_keyslot", client.cluster_keyslot("a{b}c"), client.keyslot("a{b}c"))
-    expect("scan_iter", set(client.scan_iter(match="py:cluster:*", count=20)), set(keys))
+    expect("scan_iter", sorted(client.scan_iter(match="py:cluster:*", count=20)), sorted(keys))
     expect("delete", client.delete(*keys), len(keys))
 
 

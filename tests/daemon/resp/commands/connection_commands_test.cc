@@ -62,14 +62,6 @@ TEST_CASE("connection: commands that torc cannot have are refused with the reaso
   }
 }
 
-TEST_CASE("connection: StackExchange.Redis is not told of slots, since it would go by them") {
-  Talk talk;
-  CHECK(talk.say({"CLUSTER", "KEYSLOT", "{foo}bar"}) == ":12182\r\n");
-  talk.say({"CLIENT", "SETNAME", "web1(SE.Redis-v2.6.122)"});
-  CHECK(talk.say({"CLUSTER", "NODES"})
-            .starts_with("-ERR This instance has cluster support disabled"));
-}
-
 TEST_CASE("connection: TIME is seconds and the microseconds beyond them") {
   Talk talk;
   CHECK(talk.say({"TIME"}) == "*2\r\n$4\r\n1234\r\n$6\r\n567000\r\n");
@@ -138,23 +130,21 @@ TEST_CASE("connection: CLIENT tells about this connection") {
   CHECK(talk.say({"CLIENT", "SETINFO", "lib-ver", "1.0"}) == "+OK\r\n");
   CHECK(talk.say({"CLIENT", "SETINFO", "lib-age", "1"}) ==
         "-ERR Unrecognized option 'lib-age'\r\n");
-  for (const std::string what : {"info", "list"}) {
-    const std::string said = talk.say({"CLIENT", what});
-    CHECK(said.contains("\r\nid=5 addr=127.0.0.1:9 laddr=127.0.0.1:7001 fd=-1 name=me age=0 "));
-    CHECK(said.ends_with(" cmd=client|" + what +
-                         " user=default redir=-1 resp=2 lib-name=hiredis lib-ver=1.0\n\r\n"));
-    std::istringstream fields(said.substr(said.find("id=")));
-    std::string names;
-    for (std::string field; fields >> field;) names += field.substr(0, field.find('=')) + " ";
-    CHECK(names ==
-          "id addr laddr fd name age idle flags db sub psub ssub multi qbuf qbuf-free argv-mem "
-          "multi-mem rbs rbp obl oll omem tot-mem events cmd user redir resp lib-name lib-ver ");
-  }
+  const std::string said = talk.say({"CLIENT", "INFO"});
+  CHECK(said.contains("\r\nid=5 addr=127.0.0.1:9 laddr=127.0.0.1:7001 fd=-1 name=me age=0 "));
+  CHECK(said.ends_with(
+      " cmd=client|info user=default redir=-1 resp=2 lib-name=hiredis lib-ver=1.0\n\r\n"));
+  std::istringstream fields(said.substr(said.find("id=")));
+  std::string names;
+  for (std::string field; fields >> field;) names += field.substr(0, field.find('=')) + " ";
+  CHECK(names ==
+        "id addr laddr fd name age idle flags db sub psub ssub multi qbuf qbuf-free argv-mem "
+        "multi-mem rbs rbp obl oll omem tot-mem events cmd user redir resp lib-name lib-ver ");
   talk.say({"RESET"});
   CHECK(talk.say({"CLIENT", "INFO"}).contains(" name= "));
   CHECK(talk.say({"CLIENT", "NO-EVICT", "on"}) == "+OK\r\n");
   CHECK(talk.say({"CLIENT", "NO-TOUCH", "maybe"}) == "-ERR syntax error\r\n");
-  CHECK(talk.say({"CLIENT", "KILL", "x"}).starts_with("-ERR unknown subcommand"));
+  CHECK(talk.say({"CLIENT", "PAUSE", "1"}).starts_with("-ERR unknown subcommand"));
 }
 
 TEST_CASE("connection: CONFIG GET answers what benchmarks and clients ask for") {

@@ -36,7 +36,7 @@ class Daemon : public CommandSink {
   explicit Daemon(const ClientLimits& limits = {}, const ClientAccess& access = {}) {
     std::signal(SIGPIPE, SIG_IGN);  // as the daemon does
     uv_loop_init(&loop_);
-    server = std::make_unique<ClientPool>(&loop_, buffer_, limits, access, "test",
+    server = std::make_unique<ClientPool>(&loop_, buffer_, limits, access, ServerFacts{"test"},
                                           static_cast<CommandSink&>(*this));
     Address any = Address::parse("127.0.0.1:1").value();
     any.port = 0;
@@ -63,6 +63,10 @@ class Daemon : public CommandSink {
       }
       if (reply.found) reply.record = at->second;
       answers_.emplace_back(id, std::move(reply));
+    } else if (const auto* subscribe = std::get_if<node::SubscribeRequest>(&request)) {
+      if (subscribe->verb == node::SubscribeRequest::Verb::kClose) return;
+      subscribers_.push_back(node::connection_of(id));
+      answers_.emplace_back(id, node::SubscribeReply{"+subscribed\r\n", {.channels = 1}});
     } else {
       answers_.emplace_back(id, node::ErrorReply{node::ErrorReply::kError, "not in this test"});
     }
@@ -85,6 +89,14 @@ class Daemon : public CommandSink {
     return true;
   }
   void store(const std::string& key, std::string value) { values_[key] = std::move(value); }
+  // On the channel "c", to all that have ever subscribed.
+  void publish(const std::string& payload) {
+    const auto publication = std::make_shared<pb::Publication>();
+    publication->set_channel("c");
+    publication->set_payload(payload);
+    for (const uint32_t id : subscribers_)
+      answers_.emplace_back(node::first_request_of(id), node::MessageReply{publication});
+  }
   uv_loop_t* loop() { return &loop_; }
   size_t waiting() const { return answers_.size(); }
 
@@ -97,6 +109,7 @@ class Daemon : public CommandSink {
   uv_loop_t loop_{};
   ReadBuffer buffer_;
   std::map<std::string, std::string> values_;
+  std::vector<uint32_t> subscribers_;
   std::vector<std::pair<node::RequestId, node::Reply>> answers_;
 };
 

@@ -1,0 +1,37 @@
+#include "daemon/resp/audit.h"
+
+#include <variant>
+
+namespace torc::resp {
+namespace {
+
+bool is_operators_change(const node::Request& request) {
+  if (const auto* migration = std::get_if<node::MigrationRequest>(&request))
+    return !migration->is_question();
+  if (const auto* autopilot = std::get_if<node::AutopilotRequest>(&request))
+    return !autopilot->is_question();
+  if (const auto* script = std::get_if<node::ScriptRequest>(&request))
+    return script->verb == node::ScriptRequest::Verb::kFlush;
+  if (const auto* clients = std::get_if<node::ClientsRequest>(&request))
+    return clients->verb != node::ClientsRequest::Verb::kList;
+  if (const auto* backup = std::get_if<node::BackupRequest>(&request)) {
+    using enum storage::BackupStep::Kind;
+    return backup->step.kind == kCreate || backup->step.kind == kDelete;
+  }
+  // A plan changes nothing yet, but its commit has only its id.
+  return node::is_one_of<node::FlushRequest, node::PlanRequest, node::CommitRequest,
+                         node::AbortRequest, node::TagRequest, node::AcceptLossRequest,
+                         node::RepairRequest>(request);
+}
+
+}  // namespace
+
+std::optional<std::string> audited_words(const Arguments& arguments, const node::Request& request) {
+  constexpr size_t kLineBytesMax = 1024;
+  if (!is_operators_change(request)) return std::nullopt;
+  std::string words(arguments[0]);
+  for (size_t i = 1; i < arguments.size(); ++i) words.append(" ").append(arguments[i]);
+  return escaped(words, kLineBytesMax);
+}
+
+}  // namespace torc::resp
