@@ -62,6 +62,12 @@ bool is_permitted(const User& user, const Command& command, const Arguments& arg
   }
   if (command.group == "scripting" && !user.may_read && !user.may_write)
     return refuse(user, command, "write", action);
+  // A program may have put values into the text of a script.
+  if (command.handler == handlers::script && equals_word(arguments[1], "LIST") &&
+      !(user.may_read && user.may_use_all())) {
+    answer_error("NOPERM 'script list' is for users who may read all keys", action);
+    return false;
+  }
   const bool flushes_scripts =
       command.handler == handlers::script && equals_word(arguments[1], "FLUSH");
   if ((command.handler == handlers::flush || flushes_scripts) &&

@@ -47,6 +47,9 @@ Need need_of(const node::Request& request, Budget& budget) {
   // One can take a tenth of a second at a stretch.
   if (is_one_of<node::PlanRequest, node::ClientsRequest>(request))
     return {&budget.reports, budget.reports.limit()};
+  const auto* const script = std::get_if<node::ScriptRequest>(&request);
+  if (script != nullptr && script->verb == node::ScriptRequest::Verb::kList)
+    return {&budget.reports, budget.reports.limit()};
   if (is_one_of<node::RingRequest>(request)) return {&budget.reports, kRingBytes};
   const auto* const migration = std::get_if<node::MigrationRequest>(&request);
   if (is_one_of<node::StatusRequest, node::HotKeysRequest, node::TopicsRequest>(request) ||

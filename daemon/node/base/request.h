@@ -133,7 +133,7 @@ struct TransactionRequest {
 
 // Answered by a TextReply in RESP.
 struct ScriptRequest {
-  enum class Verb : uint8_t { kLoad, kExists, kFlush } verb;
+  enum class Verb : uint8_t { kLoad, kExists, kList, kFlush } verb;
   std::vector<std::string> words{};  // the script, or digests
 };
 

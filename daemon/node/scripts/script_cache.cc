@@ -3,13 +3,13 @@
 #include <utility>
 
 #include "daemon/node/values/script_record.h"
-#include "storage/key_codec.h"
+#include "storage/stored_scripts.h"
 
 namespace torc::node {
 namespace {
 
 AtomicRequest scripts_request(pb::AtomicStep::Kind kind) {
-  AtomicRequest request{.key = std::string(storage::kReservedPrefix) + "scripts", .command = {}};
+  AtomicRequest request{.key = storage::scripts_key(), .command = {}};
   request.command.add_steps()->set_kind(kind);
   return request;
 }
@@ -37,15 +37,14 @@ void ScriptCache::read() {
     is_reading_ = false;
     if (!waiting_.empty()) read();
   };
-  runtime_.inner.ask(GetRequest{.key = scripts_request(pb::AtomicStep::GET).key, .level = {}}, {},
-                     on_read);
+  runtime_.inner.ask(GetRequest{.key = storage::scripts_key(), .level = {}}, {}, on_read);
 }
 
 void ScriptCache::take(const GetReply& read) {
   if (std::exchange(version_, read.version) == read.version && read.version) return;
   scripts_.clear();
   if (!read.found) return;
-  for (const std::string_view script : scripts_in(read.value()))
+  for (const std::string_view script : storage::scripts_in(read.value()))
     scripts_.emplace(sha_of(script), script);
 }
 

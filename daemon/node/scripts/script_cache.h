@@ -25,6 +25,8 @@ class ScriptCache {
   bool is_fresh() const { return runtime_.now.at < fresh_until_; }
   // Null if the copy has none with this digest.
   const std::string* find(const std::string& sha) const;
+  // By digest.
+  const std::map<std::string, std::string>& all() const { return scripts_; }
 
   // By a read that begins after now.
   void refresh(Then then);

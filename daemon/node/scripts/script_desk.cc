@@ -136,6 +136,9 @@ void ScriptDesk::on_script(RequestId id, ScriptRequest request) {
       writer.array(request.words.size());
       for (const std::string& sha : request.words)
         writer.integer(cache_.find(sha) != nullptr ? 1 : 0);
+    } else if (request.verb == ScriptRequest::Verb::kList) {
+      writer.array(cache_.all().size());
+      for (const auto& [sha, script] : cache_.all()) writer.bulk(script);
     } else {
       request.words.empty() ? writer.simple("OK") : writer.bulk(sha_of(request.words.front()));
     }
@@ -145,6 +148,7 @@ void ScriptDesk::on_script(RequestId id, ScriptRequest request) {
     case ScriptRequest::Verb::kLoad:
       return cache_.add(std::move(request.words.front()), true, {}, std::move(answer));
     case ScriptRequest::Verb::kExists:
+    case ScriptRequest::Verb::kList:
       return cache_.refresh(std::move(answer));
     case ScriptRequest::Verb::kFlush:
       return cache_.flush(std::move(answer));

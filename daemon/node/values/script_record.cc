@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <array>
 
-#include "storage/collection.h"
+#include "storage/stored_scripts.h"
 
 namespace torc::node {
 namespace {
@@ -14,17 +14,12 @@ namespace {
 constexpr char kLoaded = 'L';
 constexpr char kEvaluated = 'E';
 
-storage::Elements entries_in(std::string_view value) {
-  storage::Elements entries = storage::decode_collection(value).value_or(storage::Elements());
-  std::erase(entries, "");
-  return entries;
-}
-
 }  // namespace
 
 pb::StepOutcome keep_script(const pb::AtomicStep& step, Key& key) {
   pb::StepOutcome outcome;
-  storage::Elements entries = entries_in(key.state.value ? *key.state.value : std::string_view());
+  storage::Elements entries =
+      storage::script_entries_in(key.state.value ? *key.state.value : std::string_view());
   const std::string added = (step.number() != 0 ? kLoaded : kEvaluated) + step.script();
   const auto known = std::ranges::find_if(
       entries, [&](std::string_view entry) { return entry.substr(1) == step.script(); });
@@ -60,12 +55,6 @@ pb::StepOutcome keep_script(const pb::AtomicStep& step, Key& key) {
   key.is_written = true;
   outcome.set_is_done(true);
   return outcome;
-}
-
-std::vector<std::string_view> scripts_in(std::string_view value) {
-  storage::Elements scripts = entries_in(value);
-  for (std::string_view& script : scripts) script.remove_prefix(1);
-  return scripts;
 }
 
 std::string sha_of(std::string_view text) {

@@ -1,10 +1,8 @@
-// The scripts of a cluster, all in the value of one reserved key: a list, the oldest first, whose
-// elements are a letter that says for how long the script is kept, and its text. Pure.
+// Which scripts a cluster keeps (storage/stored_scripts.h), and their digests. Pure.
 #pragma once
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "daemon/node/values/keyspace.h"
 
@@ -18,7 +16,6 @@ constexpr size_t kEvaluatedScriptsMax = 500;
 
 // The step KEEP_SCRIPT.
 pb::StepOutcome keep_script(const pb::AtomicStep& step, Key& key);
-std::vector<std::string_view> scripts_in(std::string_view value);
 
 // SHA-1, in 40 small letters and digits.
 std::string sha_of(std::string_view text);

@@ -166,11 +166,14 @@ void script(const Arguments& arguments, Connection& /*connection*/, Action& acti
     asked.verb = Verb::kExists;
     for (size_t i = 2; i < arguments.size(); ++i)
       asked.words.push_back(lower_case(arguments[i].substr(0, 64)));
+  } else if (what == "list") {
+    if (arguments.size() != 2) return answer_wrong_arity("script|list", action);
+    asked.verb = Verb::kList;
   } else if (what == "kill") {  // each ends at its limits
     return answer_error("NOTBUSY No scripts in execution right now.", action);
   } else if (what != "flush") {
     return answer_refusal("ERR unknown subcommand '" + escaped(arguments[1], 64) +
-                              "': torc knows SCRIPT LOAD EXISTS FLUSH",
+                              "': torc knows SCRIPT LOAD EXISTS LIST FLUSH",
                           action);
   } else if (arguments.size() > 3 || (arguments.size() == 3 && !equals_word(arguments[2], "SYNC") &&
                                       !equals_word(arguments[2], "ASYNC"))) {

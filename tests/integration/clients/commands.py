@@ -537,6 +537,8 @@ def rights_on_keys():
     for words in (["FLUSHDB"], ["FLUSHALL"], ["SCRIPT", "FLUSH"]):
         reader.fails("NOPERM", *words)
         app.fails("NOPERM", *words)
+    for user in (app, writer):
+        user.fails("NOPERM", "SCRIPT", "LIST")
     everyone.gets("v", "GET", "other:string")
     writer.gets("OK", "SCRIPT", "FLUSH")
     writer.gets("OK", "FLUSHDB")

@@ -9,6 +9,7 @@
 #include "daemon/node/values/lua/compiler.h"
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/steps.h"
+#include "storage/stored_scripts.h"
 #include "tests/sim/calls.h"
 
 namespace torc::node::script_test {
@@ -156,7 +157,7 @@ TEST_CASE("script: the cluster keeps all loaded ones, and the newest of the othe
     keep.set_number(i == 0 ? 1 : 0);
     CHECK(run(keep, state).empty());
   }
-  const auto kept = scripts_in(*state.value);
+  const auto kept = storage::scripts_in(*state.value);
   CHECK(kept.size() == kEvaluatedScriptsMax + 1);
   CHECK(kept[0] == "0");
   CHECK(kept[1] == "2");
