@@ -20,7 +20,7 @@ namespace torc::ctl {
 struct InputCollection {
   const CollectionType* type = nullptr;
   bool replaces = false;                // it begins with DEL
-  std::vector<std::string> elements{};  // as for collection_commands()
+  std::vector<std::string> elements{};  // as for dump_commands()
   std::optional<long long> expires_at_ms{};
 
   // What a daemon counts against its limit if the key is new. A field that is given several times

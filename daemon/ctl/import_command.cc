@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "daemon/ctl/cluster_status.h"
-#include "daemon/ctl/collection_commands.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/counted.h"
+#include "daemon/ctl/dump_commands.h"
 #include "daemon/ctl/dump_reader.h"
 #include "daemon/ctl/files.h"
 #include "daemon/input/number.h"
@@ -32,8 +32,18 @@ bool is_refusal(std::string_view error) {
          (code == "ERR" && !error.starts_with("ERR storage failed"));
 }
 
+bool is_script(const InputCommand& command) {
+  return is_named(command, "script") && command.words.size() == 3 &&
+         input::lower_case(command.words[1]) == "load";
+}
+
+bool is_causal(const InputCommand& command) {
+  return is_named(command, "torc.setv") && command.words.size() >= 3;
+}
+
 // `line 7, key "k"`
 std::string place_of(const InputCommand& command) {
+  if (is_script(command)) return "line " + std::to_string(command.line) + ", a script";
   const bool has_key = command.words.size() > 1 && !is_named(command, "auth");
   return "line " + std::to_string(command.line) +
          (has_key ? ", key " + quoted_word(command.words[1]) : "");
@@ -66,10 +76,14 @@ size_t bytes_of(const DumpEntry& entry) {
   return bytes;
 }
 
-// Without a DEL, its PEXPIREAT would also end a key of another type, which refuses the elements.
-bool needs_type_check(const DumpEntry& entry) {
-  return entry.command.flaw.empty() && entry.collection && !entry.collection->replaces &&
-         entry.collection->expires_at_ms;
+// The command that is asked about its key before it is sent; empty if none is.
+std::string_view question_before(const DumpEntry& entry) {
+  if (!entry.command.flaw.empty()) return {};
+  // With the context, the values replace those that are there, as with SET.
+  if (is_causal(entry.command)) return "TORC.GETV";
+  // Without a DEL, its PEXPIREAT would also end a key of another type, which refuses the elements.
+  const auto& collection = entry.collection;
+  return collection && !collection->replaces && collection->expires_at_ms ? "TYPE" : "";
 }
 
 // The first error among the answers for one key, or inside that of EXEC. Empty if there is none.
@@ -92,7 +106,9 @@ struct ImportPipeline {
   Outcome add(DumpEntry& entry, ExpiryLead& lead) {
     std::vector<std::string>& words = entry.command.words;
     if (entry.collection) return add_collection(words[1], *entry.collection, lead);
-    if (Outcome led = add_lead(words, lead); !led) return led;
+    if (is_named(entry.command, "set")) {
+      if (Outcome led = add_lead(words, lead); !led) return led;
+    }
     commands.emplace_back(words.begin(), words.end());
     return {};
   }
@@ -131,6 +147,7 @@ class Importer {
   }
 
   size_t imported() const { return imported_; }
+  size_t scripts() const { return scripts_; }
   size_t skipped() const { return skipped_; }
 
  private:
@@ -142,8 +159,8 @@ class Importer {
     }
     const size_t bytes = bytes_of(entry);
     if (command.flaw.empty()) command.flaw = flaw_of(entry, bytes);
-    // Types are asked for before their group is sent.
-    if (needs_type_check(entry) && is_waiting(command.words[1])) {
+    // Questions are asked before their group is sent.
+    if (!question_before(entry).empty() && is_waiting(command.words[1])) {
       if (Outcome sent = send(); !sent) return sent;
     }
     const bool is_last = !command.flaw.empty() && !skips_refused_;
@@ -162,8 +179,10 @@ class Importer {
   // Why it is not sent; empty if it is.
   std::string flaw_of(const DumpEntry& entry, size_t bytes) {
     // Others, such as MULTI, can answer OK for what is never stored.
-    if (!entry.collection && !is_named(entry.command, "set")) {
-      return "only SET is taken, not " + quoted_word(entry.command.words.front());
+    if (!entry.collection && !is_named(entry.command, "set") && !is_causal(entry.command) &&
+        !is_script(entry.command)) {
+      return "only SET and the other commands of a dump are taken, not " +
+             quoted_word(entry.command.words.front());
     }
     if (database_ != "0") {
       return "it follows SELECT " + quoted_word(database_) + ", and only database 0 is taken";
@@ -194,7 +213,7 @@ class Importer {
       const InputCommand& command = group[i].command;
       const std::string& error = (*errors)[i];
       if (error.empty()) {
-        ++imported_;
+        ++(is_script(command) ? scripts_ : imported_);
       } else if (outcome) {
         outcome = refuse(command, error, !command.flaw.empty() || is_refusal(error));
       }
@@ -219,28 +238,42 @@ class Importer {
     for (size_t i = 0; i < group.size(); ++i) {
       if (!(*errors)[i].empty()) continue;
       (*errors)[i] = first_error(std::span(*replies).subspan(starts[i], starts[i + 1] - starts[i]));
+      // Daemons that wrote a causal key at once may have taken it beyond the limits of one write.
+      if (is_causal(group[i].command) && (*errors)[i].starts_with("TOOBIG")) {
+        std::vector<std::string_view>& words = pipeline.commands[starts[i]];
+        words.emplace_back("OVERSIZE");
+        const auto written = client_.run_all({words});
+        if (!written) return std::unexpected(written.error());
+        (*errors)[i] = first_error(*written);
+      }
     }
     return errors;
   }
 
   std::expected<std::vector<std::string>, std::string> errors_before_sending(
-      const std::vector<DumpEntry>& group) {
+      std::vector<DumpEntry>& group) {
     std::vector<std::vector<std::string_view>> questions;
     for (const DumpEntry& entry : group) {
-      if (needs_type_check(entry)) questions.push_back({"TYPE", entry.command.words[1]});
+      const std::string_view question = question_before(entry);
+      if (!question.empty()) questions.push_back({question, entry.command.words[1]});
     }
-    const auto types = client_.ask_all(questions);
-    if (!types) return std::unexpected(types.error());
+    const auto answers = client_.ask_all(questions);
+    if (!answers) return std::unexpected(answers.error());
     std::vector<std::string> errors;
-    auto type = types->begin();
-    for (const DumpEntry& entry : group) {
+    auto next = answers->begin();
+    for (DumpEntry& entry : group) {
       errors.push_back(entry.command.flaw);
-      if (!needs_type_check(entry)) continue;
-      const redisReply& answer = **type++;
+      if (question_before(entry).empty()) continue;
+      const redisReply& answer = **next++;
       const std::string text(text_of(answer));
-      if (text == "none" || text == entry.collection->type->name) continue;
-      errors.back() =
-          answer.type == REDIS_REPLY_ERROR ? text : "WRONGTYPE the key has the type " + text;
+      if (answer.type == REDIS_REPLY_ERROR) {
+        errors.back() = text;
+      } else if (entry.collection && text != "none" && text != entry.collection->type->name) {
+        errors.back() = "WRONGTYPE the key has the type " + text;
+      } else if (answer.elements > 0) {
+        std::vector<std::string>& words = entry.command.words;
+        words.insert(words.begin() + 3, {"CONTEXT", std::string(text_of(*answer.element[0]))});
+      }
     }
     return errors;
   }
@@ -261,6 +294,7 @@ class Importer {
   size_t bytes_ = 0;            // of those that wait
   std::string database_ = "0";  // by the last SELECT of the input
   size_t imported_ = 0;
+  size_t scripts_ = 0;
   size_t skipped_ = 0;
 };
 
@@ -273,13 +307,17 @@ Outcome import_keys(Client& client, const ImportOptions& options) {
   DumpReader reader(file->get());
   Importer importer(client, options.skips_refused);
   const Outcome read = importer.read(reader);
-  if (read || importer.imported() > 0) {
-    print("imported " + std::to_string(importer.imported()) + " keys\n", stderr);
+  const bool has_imported = importer.imported() + importer.scripts() > 0;
+  if (read || has_imported) {
+    print("imported " + std::to_string(importer.imported()) + " keys" +
+              (importer.scripts() > 0 ? " and " + counted(importer.scripts(), "script") : "") +
+              "\n",
+          stderr);
   }
   if (importer.skipped() > 0)
     print("skipped " + counted(importer.skipped(), "command") + "\n", stderr);
   if (!read) return std::unexpected(name + ": " + read.error());
-  if (importer.imported() == 0 && importer.skipped() > 0) {
+  if (!has_imported && importer.skipped() > 0) {
     return std::unexpected(name + ": every command was refused");
   }
   return {};

@@ -17,6 +17,7 @@
 #include "storage/rocks/data_dir.h"
 #include "storage/rocks/format_migration.h"
 #include "storage/salvage.h"
+#include "storage/stored_scripts.h"
 
 namespace torc::ctl {
 namespace {
@@ -33,6 +34,16 @@ uint64_t stored_ms(storage::Engine& store, std::string_view name) {
   uint64_t ms = 0;
   if (bytes.size() == sizeof ms) std::memcpy(&ms, bytes.data(), sizeof ms);
   return le64toh(ms);
+}
+
+StoredKeys::Outcome visit_record(std::string_view key, const storage::RecordView& record,
+                                 StoredKeys& keys, const BackupReader::Visitor& visitor) {
+  if (!storage::is_reserved(key) || key != storage::scripts_key()) return keys.add(key, record);
+  for (const std::string_view script : storage::scripts_in(record.value)) {
+    const BackupKey found{.key = {}, .values = {std::string(script)}, .is_script = true};
+    if (auto visited = visitor(found); !visited) return visited;
+  }
+  return {};
 }
 
 }  // namespace
@@ -128,7 +139,7 @@ std::expected<void, std::string> BackupReader::visit(uint64_t lead_ms,
     const std::vector<storage::Engine*> stores = owners_of(partition);
     const Status read = storage::visit_joined(
         stores, partition, kept_, [&](std::string_view key, const storage::RecordView& record) {
-          outcome = keys.add(key, record);
+          outcome = visit_record(key, record, keys, visitor);
           return outcome.has_value();
         });
     if (!read.ok()) {
@@ -194,7 +205,7 @@ std::expected<size_t, std::string> visit_store(storage::Engine& store, const std
     if (!key || !record) {
       outcome = std::unexpected("a stored record is malformed");
     } else {
-      outcome = keys.add(key->key, *record);
+      outcome = visit_record(key->key, *record, keys, visitor);
     }
     return outcome.has_value();
   };

@@ -24,10 +24,14 @@ struct BackupKey {
   std::vector<std::string> values{};  // one, unless it is causal
   uint64_t expires_at_ms = 0;         // since the Unix epoch; 0: never
   storage::ValueType type = storage::ValueType::kString;
+  bool is_script = false;  // no key: the value is its text
 
-  // Of a collection: as the command TYPE names it, and what HSET or the like take to make it.
-  std::string_view type_name() const { return storage::name_of(type); }
-  std::vector<std::string> elements() const { return storage::arguments_for(type, values.front()); }
+  // As the command TYPE names it; and the values, or what HSET or the like take to make it.
+  std::string_view type_name() const { return is_causal ? "causal" : storage::name_of(type); }
+  std::vector<std::string> elements() const {
+    return type == storage::ValueType::kString ? values
+                                               : storage::arguments_for(type, values.front());
+  }
 };
 
 class BackupReader {
@@ -43,8 +47,8 @@ class BackupReader {
   // By so much its expiries were ahead of the clocks (CONSISTENCY.md, Clocks).
   uint64_t lead_ms() const;
 
-  // Every key that has a value, with `lead_ms` taken off its expiry; stops at the first error, the
-  // visitor's or its own.
+  // Every script, and every key that has a value, with `lead_ms` taken off its expiry; stops at the
+  // first error, the visitor's or its own.
   using Visitor = std::function<std::expected<void, std::string>(const BackupKey&)>;
   std::expected<void, std::string> visit(uint64_t lead_ms, const Visitor& visitor) const;
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <map>
 #include <set>
 #include <string>
@@ -12,7 +13,9 @@
 #include "daemon/ctl/backup/backup_reader.h"
 #include "daemon/ctl/backup/resume_advice.h"
 #include "daemon/ctl/cluster_status.h"
+#include "daemon/ctl/command_reader.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/counted.h"
 #include "daemon/ctl/files.h"
 #include "storage/collection.h"
 
@@ -68,6 +71,7 @@ class Restorer {
   explicit Restorer(Client& client) : client_(client) {}
 
   Outcome add(const BackupKey& key) {
+    if (key.is_script) return load(key.values.front());
     for (const std::string& value : key.values) bytes_ += value.size();
     bytes_ += key.key.size();
     group_.push_back(
@@ -80,17 +84,14 @@ class Restorer {
     if (group_.empty()) return {};
     const auto now_ms = fetch_time_ms(client_);
     if (!now_ms) return std::unexpected(now_ms.error());
-    std::vector<std::string> keys;
-    keys.reserve(group_.size());
-    for (const Key& key : group_) keys.push_back(key.key);
-    const auto types = types_of(keys);
+    const auto types = types_of(group_);
     if (!types) return std::unexpected(types.error());
     ExpiryLead lead(client_);
     std::vector<Command> writes;
-    std::vector<std::string> written;
+    std::vector<Key> written;
     for (size_t i = 0; i < group_.size(); ++i) {
       Key& key = group_[i];
-      if (key.expires_at_ms != 0 && key.expires_at_ms <= static_cast<uint64_t>(*now_ms)) {
+      if (key.has_expired(*now_ms)) {
         ++expired_;
         continue;
       }
@@ -101,41 +102,44 @@ class Restorer {
       const auto at_ms =
           key.expires_at_ms == 0 ? 0LL : lead.added_to(static_cast<long long>(key.expires_at_ms));
       if (!at_ms) return std::unexpected(at_ms.error());
-      written.push_back(key.key);
       writes.push_back(write_of(key, *now_ms, *at_ms));
+      written.push_back(std::move(key));
     }
     group_.clear();
     bytes_ = 0;
     if (const Outcome done = write(std::move(writes)); !done) return done;
-    std::erase_if(written, [this](const std::string& key) { return refused_.contains(key); });
-    if (const Outcome counted = count(written); !counted) return counted;
+    std::erase_if(written, [this](const Key& key) { return refused_.contains(key.key); });
+    if (const Outcome done = count(written); !done) return done;
     show_progress();
     return {};
   }
 
   std::string summary() const {
-    std::string words = "restored " + std::to_string(restored_) + " keys\n";
-    if (kept_ > 0) words += "left " + std::to_string(kept_) + " as they are in the cluster\n";
-    if (expired_ > 0) words += "left out " + std::to_string(expired_) + " that have expired\n";
-    if (deleted_ > 0) {
-      words += "left " + std::to_string(deleted_) +
-               " deleted: they were deleted in the last ten seconds, or while versions were ahead, "
-               "as after wrong clocks or many restarts; "
-               "try again later\n";
-    }
+    std::string words = "restored " + std::to_string(restored_) + " keys" +
+                        (scripts_ > 0 ? " and " + counted(scripts_, "script") : "") + "\n";
+    const auto left = [&words](size_t keys, const char* why) {
+      if (keys > 0) words += "left " + std::to_string(keys) + " " + why + "\n";
+    };
+    left(kept_, "as they are in the cluster: a restore replaces no key");
+    left(expired_, "that have expired");
+    left(deleted_,
+         "deleted: they were deleted in the last ten seconds, or while versions were ahead, "
+         "as after wrong clocks or many restarts");
+    left(refused_.size(), "that the cluster has refused");
     return words;
   }
 
-  // An error unless the cluster took all keys.
-  Outcome report_refused() const {
+  // An error unless the cluster has all that has not expired.
+  Outcome report_missing() const {
     for (const auto& [key, why] : refused_) {
-      print("not restored: " +
-                nlohmann::json(key).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) +
-                ": " + why + "\n",
-            stderr);
+      print("not restored: " + quoted_word(key) + ": " + why + "\n", stderr);
     }
-    if (refused_.empty()) return {};
-    return std::unexpected(std::to_string(refused_.size()) + " keys were refused");
+    if (refused_.size() + deleted_ + refused_scripts_ == 0) return {};
+    return std::unexpected(
+        "the restore is not complete: the cluster lacks " +
+        counted(refused_.size() + deleted_, "key") +
+        (refused_scripts_ > 0 ? " and " + counted(refused_scripts_, "script") : "") +
+        (deleted_ > 0 ? "; for the deleted ones, run it again later with --merge" : ""));
   }
 
  private:
@@ -145,13 +149,30 @@ class Restorer {
     std::vector<std::string> values;
     uint64_t expires_at_ms;
     storage::ValueType type;
+
+    bool has_expired(long long now_ms) const {
+      return expires_at_ms != 0 && expires_at_ms <= static_cast<uint64_t>(now_ms);
+    }
   };
 
-  std::expected<std::vector<std::string>, std::string> types_of(
-      const std::vector<std::string>& keys) {
+  Outcome load(const std::string& script) {
+    const auto replies = ask_with_retries(client_, {{"SCRIPT", "LOAD", script}});
+    if (!replies) return std::unexpected(replies.error());
+    const redisReply& reply = *replies->front();
+    if (is_transient(reply)) return std::unexpected(std::string(text_of(reply)));
+    if (reply.type == REDIS_REPLY_ERROR) {
+      print("not restored: the script " + quoted_word(script) + ": " + std::string(text_of(reply)) +
+                "\n",
+            stderr);
+    }
+    ++(reply.type == REDIS_REPLY_ERROR ? refused_scripts_ : scripts_);
+    return {};
+  }
+
+  std::expected<std::vector<std::string>, std::string> types_of(const std::vector<Key>& keys) {
     std::vector<Command> questions;
     questions.reserve(keys.size());
-    for (const std::string& key : keys) questions.push_back({"TYPE", key});
+    for (const Key& key : keys) questions.push_back({"TYPE", key.key});
     const auto replies = client_.ask_all(views_of(questions));
     if (!replies) return std::unexpected(replies.error());
     std::vector<std::string> types;
@@ -163,15 +184,19 @@ class Restorer {
   }
 
   // A write of former times leaves a newer deletion as it is, and is answered OK all the same.
-  Outcome count(const std::vector<std::string>& written) {
+  Outcome count(const std::vector<Key>& written) {
     const auto types = types_of(written);
     if (!types) return std::unexpected(types.error());
+    const auto now_ms = fetch_time_ms(client_);
+    if (!now_ms) return std::unexpected(now_ms.error());
     for (size_t i = 0; i < written.size(); ++i) {
       const bool is_absent = (*types)[i] == "none";
-      if (!of_other_kind_.contains(written[i])) {
+      if (is_absent && written[i].has_expired(*now_ms)) {
+        ++expired_;
+      } else if (!of_other_kind_.contains(written[i].key)) {
         ++(is_absent ? deleted_ : restored_);
       } else if (is_absent) {
-        refused_.emplace(written[i],
+        refused_.emplace(written[i].key,
                          "it was deleted as a key of another kind, and does not take this one yet");
       } else {
         ++kept_;  // a client has written it meanwhile
@@ -271,6 +296,8 @@ class Restorer {
   size_t kept_ = 0;
   size_t expired_ = 0;
   size_t deleted_ = 0;
+  size_t scripts_ = 0;
+  size_t refused_scripts_ = 0;
   std::map<std::string, std::string> refused_;  // keys, and why
   std::set<std::string> of_other_kind_;         // keys of the group that have answered WRONGTYPE
   const bool is_terminal_ = isatty(STDERR_FILENO) != 0;
@@ -304,12 +331,13 @@ Outcome restore(Client& client, const RestoreOptions& options) {
     return std::unexpected("the restore is interrupted: " + written.error() + "\n" +
                            advice.words());
   };
-  const Outcome read =
+  Outcome done =
       backup->visit(lead_ms, [&](const BackupKey& key) { return advised(restorer.add(key)); });
-  if (!read) return read;
-  if (const Outcome written = advised(restorer.flush()); !written) return written;
+  if (done) done = advised(restorer.flush());
   print(restorer.summary());
-  return restorer.report_refused();
+  std::fflush(stdout);  // before the errors
+  const Outcome whole = restorer.report_missing();
+  return done ? whole : done;
 }
 
 }  // namespace torc::ctl

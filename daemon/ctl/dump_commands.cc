@@ -1,4 +1,4 @@
-#include "daemon/ctl/collection_commands.h"
+#include "daemon/ctl/dump_commands.h"
 
 #include <cassert>
 
@@ -13,8 +13,17 @@ static_assert(kAddArgumentsMax % 2 == 0, "a pair stays in one command");
 
 }  // namespace
 
-std::string collection_commands(std::string_view key, std::string_view type,
-                                const std::vector<std::string>& elements, long long expires_at_ms) {
+std::string dump_commands(std::string_view key, std::string_view type,
+                          const std::vector<std::string>& elements, long long expires_at_ms) {
+  if (type == "string") {
+    if (expires_at_ms < 0) return format_command({"SET", key, elements.front()});
+    return format_command({"SET", key, elements.front(), "PXAT", std::to_string(expires_at_ms)});
+  }
+  if (type == "causal") {
+    std::vector<std::string_view> words = {"TORC.SETV", key, elements.front()};
+    for (size_t i = 1; i < elements.size(); ++i) words.insert(words.end(), {"AND", elements[i]});
+    return format_command(words);
+  }
   const CollectionType* const known = collection_type_named(type);
   assert(known != nullptr && !elements.empty() && elements.size() % known->words_per_entry == 0);
   std::string text = format_command({"DEL", key});
