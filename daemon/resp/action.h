@@ -1,6 +1,6 @@
-// Action: what a command asks its Session to do: send an answer, make one request, read and then
-// write, make one request per key, run a transaction, or log in. Handlers only fill it
-// in; the Session executes it when there is room. A plain value, reused for every command.
+// Action: what a command asks its Session to do: send an answer, make one request, make one
+// request per key, run a transaction, or log in. Handlers only fill it in; the Session executes it
+// when there is room. A plain value, reused for every command.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +12,7 @@
 #include "daemon/resp/command_counts.h"
 #include "daemon/resp/pipeline.h"
 #include "daemon/resp/rendering.h"
+#include "daemon/resp/transaction.h"
 
 namespace torc::resp {
 
@@ -20,7 +21,6 @@ struct Action {
     kAnswer,
     kAnswerAndClose,
     kRequest,
-    kReadThenWrite,
     kEachKey,
     kTransaction,
     kLogIn,
@@ -33,13 +33,12 @@ struct Action {
   bool is_refused = false;
   // It begins when all commands before it are answered, and none begins until it is.
   bool is_barrier = false;
+  StepFacts step;  // of a command on values
 
   Rendering rendering = Rendering::kText;  // the others: of the reply, or of each part
   node::Request request;                   // kRequest
-  ByteRange range;                         // of Rendering::kRange
-  pb::AtomicStep call;                     // of Rendering::kCall
-  Pipeline::ReadThenWrite read_then_write;
-  Pipeline::Exec exec;  // kTransaction
+  ReadCall call;                           // of Rendering::kCall
+  Pipeline::Exec exec;                     // kTransaction
 
   // kEachKey: which arguments are the keys of the next parts. Of a million keys some are named at a
   // time, or all clients would wait.

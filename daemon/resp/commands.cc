@@ -76,39 +76,24 @@ constexpr auto kOwnCommands = std::to_array<Command>({
 });
 // clang-format on
 
-// These commands on values do not take the general way, handlers::call. Some need no leader, and
-// all work in a cluster that has older members.
-constexpr auto kShortcuts = std::to_array<std::pair<std::string_view, Handler>>({
-    {"APPEND", handlers::append},    {"DECR", handlers::add},
-    {"DECRBY", handlers::add},       {"DEL", handlers::del},
-    {"DELIFEQ", handlers::delifeq},  {"ECHO", handlers::echo},
-    {"EXISTS", handlers::exists},    {"EXPIRE", handlers::expire},
-    {"EXPIREAT", handlers::expire},  {"EXPIRETIME", handlers::expiretime},
-    {"GET", handlers::get},          {"GETDEL", handlers::getdel},
-    {"GETEX", handlers::getex},      {"GETRANGE", handlers::getrange},
-    {"GETSET", handlers::getset},    {"INCR", handlers::add},
-    {"INCRBY", handlers::add},       {"INCRBYFLOAT", handlers::incrbyfloat},
-    {"MGET", handlers::mget},        {"MSET", handlers::mset},
-    {"PERSIST", handlers::expire},   {"PEXPIRE", handlers::expire},
-    {"PEXPIREAT", handlers::expire}, {"PEXPIRETIME", handlers::pexpiretime},
-    {"PING", handlers::ping},        {"PSETEX", handlers::setex},
-    {"PTTL", handlers::pttl},        {"PUBLISH", handlers::publish},
-    {"SET", handlers::set},          {"SETEX", handlers::setex},
-    {"SETNX", handlers::setnx},      {"SETRANGE", handlers::setrange},
-    {"SPUBLISH", handlers::publish}, {"STRLEN", handlers::strlen},
-    {"SUBSTR", handlers::getrange},  {"TIME", handlers::time},
-    {"TOUCH", handlers::exists},     {"TTL", handlers::ttl},
-    {"TYPE", handlers::type},        {"UNLINK", handlers::del},
-});
+// A command on values takes the general way, unless it becomes one request for each key, needs no
+// key, or is GET, whose value goes to the client without a copy.
+Handler handler_of(const node::ValueCommand& value) {
+  if (value.name == "GET") return handlers::get;
+  if (value.name == "MGET") return handlers::mget;
+  if (value.name == "MSET") return handlers::mset;
+  if (value.name == "DEL" || value.name == "UNLINK") return handlers::del;
+  if (value.name == "EXISTS" || value.name == "TOUCH") return handlers::exists;
+  if (value.name == "ECHO") return handlers::echo;
+  if (value.name == "PING") return handlers::ping;
+  if (value.name == "TIME") return handlers::time;
+  return value.publishes() ? handlers::publish : handlers::call;
+}
 
 std::vector<Command> all_commands() {
   std::vector<Command> all(kOwnCommands.begin(), kOwnCommands.end());
-  for (const node::ValueCommand& value : node::value_commands()) {
-    const auto* const shortcut =
-        std::ranges::find(kShortcuts, value.name, &std::pair<std::string_view, Handler>::first);
-    all.push_back(
-        {value, shortcut != kShortcuts.end() ? shortcut->second : handlers::call, &value});
-  }
+  for (const node::ValueCommand& value : node::value_commands())
+    all.push_back({value, handler_of(value), &value});
   std::ranges::sort(all, {}, &Command::name);
   assert(all.size() < kCommandNumbers);
   return all;
@@ -210,6 +195,7 @@ void interpret(const Arguments& arguments, Connection& connection, Action& actio
   action.kind = Action::Kind::kAnswer;
   action.answer.clear();
   action.is_refused = action.is_barrier = false;
+  action.step = {};
   const Command* command = find_command(arguments[0]);
   action.command =
       command != nullptr ? static_cast<CommandNumber>(command - commands().data() + 1) : 0;

@@ -109,11 +109,7 @@ bool is_permitted(const User& user, const Command& command, Action& action) {
   if (causal != nullptr && causal->is_oversize && !user.is_admin) {
     return refuse(user, command, "admin", action);
   }
-  const bool shows_value =
-      (action.kind == Action::Kind::kRequest || action.kind == Action::Kind::kReadThenWrite) &&
-      (action.rendering == Rendering::kValue || action.rendering == Rendering::kSum ||
-       action.rendering == Rendering::kFloatSum);
-  return !shows_value || user.may_read || refuse(user, command, "read", action);
+  return !action.step.reveals || user.may_read || refuse(user, command, "read", action);
 }
 
 }  // namespace torc::resp

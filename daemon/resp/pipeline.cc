@@ -8,7 +8,6 @@
 #include <variant>
 
 #include "daemon/node/base/node_config.h"
-#include "daemon/resp/atomic_form.h"
 
 namespace torc::resp {
 namespace {
@@ -55,17 +54,14 @@ void Pipeline::add_text(std::string_view text) {
   check_output();
 }
 
-void Pipeline::add(Rendering rendering, Protocol protocol, node::Request&& request, size_t bytes,
-                   ByteRange range) {
+void Pipeline::add(Rendering rendering, Protocol protocol, node::Request&& request, size_t bytes) {
   Entry& added = push(rendering, protocol);
-  added.range = range;
   added.may_need_permit = returns_value(request);
   enqueue(added, std::move(request), bytes);
 }
 
-void Pipeline::add_call(pb::AtomicStep call, Protocol protocol, node::Request&& request,
-                        size_t bytes) {
-  waiting_bytes_ += call.value().size();
+void Pipeline::add_call(ReadCall call, Protocol protocol, node::Request&& request, size_t bytes) {
+  waiting_bytes_ += call.words.size();
   calls_.push_back(std::move(call));
   add(Rendering::kCall, protocol, std::move(request), bytes);
 }
@@ -73,15 +69,6 @@ void Pipeline::add_call(pb::AtomicStep call, Protocol protocol, node::Request&& 
 void Pipeline::make_barrier() {
   if (empty() || entry(end() - 1).state == State::kDone) return;
   has_barrier_ = entry(end() - 1).waits_for_all = true;
-}
-
-void Pipeline::add_read_then_write(Rendering rendering, Protocol protocol, ReadThenWrite command,
-                                   size_t bytes) {
-  Entry& added = push(rendering, protocol);
-  added.may_need_permit = added.read_first = true;
-  added.expiry_rule = command.expiry_rule;
-  added.read_level = command.read_level;
-  enqueue(added, std::move(command.put), bytes);
 }
 
 void Pipeline::add_transaction(Exec exec, Protocol protocol, size_t bytes) {
@@ -196,7 +183,7 @@ Pipeline::Entry& Pipeline::gather_sharers(Entry& first) {
   while (last->has_follower && !budget_.is_crowded()) {
     Entry& next = entry(last->follower);
     // So no WATCH is among them, whose session looks for its own reply.
-    if (next.read_first || next.rendering != first.rendering ||
+    if (next.rendering != first.rendering ||
         !may_share(std::get<node::Request>(first.content), std::get<node::Request>(next.content))) {
       break;
     }
@@ -219,12 +206,6 @@ void Pipeline::submit(uint32_t sequence) {
   running_permit_bytes_ += next.permit.bytes();
   count_running(1);
   const size_t bytes_max = std::max(node::kSmallBytesMax, next.need.bytes);
-  if (next.read_first) {
-    const auto& put = std::get<node::PutRequest>(std::get<node::Request>(next.content));
-    return env_.submit(
-        id_of(sequence),
-        node::GetRequest{.key = put.key, .level = next.read_level, .bytes_max = bytes_max});
-  }
   // Of writes, the last one counts.
   Entry& last = next.need.bytes == 0 ? gather_sharers(next) : next;
   auto& request = std::get<node::Request>(last.content);
@@ -255,8 +236,6 @@ void Pipeline::on_reply(node::RequestId id, node::Reply&& reply) {
   assert(running.state == State::kRunning);
   if (const auto* const large = std::get_if<node::LargeReply>(&reply)) {
     wait_for_permit(sequence, large->bytes);
-  } else if (running.read_first && std::holds_alternative<node::GetReply>(reply)) {
-    write_after(sequence, std::move(reply));
   } else {
     for (uint32_t left = running.sharers; left > 0; --left) {
       complete(sequence, node::Reply(reply));
@@ -289,54 +268,13 @@ void Pipeline::wait_for_permit(uint32_t sequence, size_t bytes) {
   make_ready(sequence);
 }
 
-void Pipeline::write_after(uint32_t sequence, node::Reply&& reply) {
-  Entry& running = entry(sequence);
-  auto& read = std::get<node::GetReply>(reply);
-  running.read_first = false;
-  auto put = std::move(std::get<node::PutRequest>(std::get<node::Request>(running.content)));
-  running.content = std::monostate();
-  if (put.expiry_of) {
-    if (running.expiry_rule.is_undecided(read, put))
-      return complete(sequence, node::no_time_error());
-    if (!read.found || !running.expiry_rule.allows(read, put))
-      return complete(sequence, std::move(reply));
-  }
-  if (read.is_atomic) {
-    running.content.emplace<node::Request>(
-        atomic_form({running.expiry_rule, {}, std::move(put)}, running.rendering));
-    count_running(-1);
-    running_permit_bytes_ -= running.permit.bytes();
-    return submit(sequence);
-  }
-  if (put.expiry_of) {
-    put.expiry_of = read.version;
-    const bool is_shown = running.rendering == Rendering::kValue;
-    put.value =
-        is_shown ? std::string(read.value()) : std::move(read.record.erase(0, read.value_offset));
-  } else if (read.found && read.expires_at_ms != 0) {
-    put.expires_at_ms = read.expires_at_ms;
-  }
-  if (running.rendering == Rendering::kValue) {
-    waiting_bytes_ += bytes_of(reply);
-    running.content = std::move(reply);
-  }
-  env_.submit(id_of(sequence), std::move(put));
-}
-
 void Pipeline::complete(uint32_t sequence, node::Reply&& reply) {
   Entry& done = entry(sequence);
   done.state = State::kDone;
   count_running(-1);
   request_bytes_ -= done.request_bytes;
-  const bool shows_what_was_read = std::holds_alternative<node::Reply>(done.content);
-  const bool is_written = std::holds_alternative<node::PutReply>(reply);
-  if (shows_what_was_read && !is_written) {
-    waiting_bytes_ -= bytes_of(std::get<node::Reply>(done.content));
-  }
-  if (!shows_what_was_read || !is_written) {
-    waiting_bytes_ += bytes_of(reply);
-    done.content.emplace<node::Reply>(std::move(reply));
-  }
+  waiting_bytes_ += bytes_of(reply);
+  done.content.emplace<node::Reply>(std::move(reply));
   if (done.permit.bytes() != 0) {
     running_permit_bytes_ -= done.permit.bytes();
     const size_t bytes = bytes_of(std::get<node::Reply>(done.content));
@@ -352,8 +290,6 @@ void Pipeline::give_up() {
   for (uint32_t sequence = head_; sequence != end(); ++sequence) {
     Entry& open = entry(sequence);
     if (open.state == State::kDone) continue;
-    if (const auto* const read = std::get_if<node::Reply>(&open.content))
-      waiting_bytes_ -= bytes_of(*read);
     // Other keys of its command may have been written.
     const bool may_be_done = open.state == State::kRunning || is_part(open.rendering);
     open.content = may_be_done ? unknown_at_stop() : refused_at_stop();

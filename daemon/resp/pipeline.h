@@ -18,7 +18,6 @@
 #include <vector>
 
 #include "daemon/node/base/request.h"
-#include "daemon/resp/commands/expiry_rule.h"
 #include "daemon/resp/key_order.h"
 #include "daemon/resp/message_queue.h"
 #include "daemon/resp/rendering.h"
@@ -55,26 +54,15 @@ class Pipeline {
   // A command that is answered already.
   void add_text(std::string_view text);
   // `bytes`, here and below: of the request, unless a permit covers them.
-  void add(Rendering rendering, Protocol protocol, node::Request&& request, size_t bytes,
-           ByteRange range = {});
+  void add(Rendering rendering, Protocol protocol, node::Request&& request, size_t bytes);
 
-  // A read whose reply is what this step makes of the value.
-  void add_call(pb::AtomicStep call, Protocol protocol, node::Request&& request, size_t bytes);
+  // A read whose reply is what this command makes of the value.
+  void add_call(ReadCall call, Protocol protocol, node::Request&& request, size_t bytes);
   // What was added last waits for all before it, and there is no room until it is answered.
   void make_barrier();
   // A message for a subscriber. It does not wait for answers.
   void add_message(const node::MessageReply& message, Protocol protocol);
 
-  // A read of the same key, then `put`: if that has `expiry_of` set, only another expiry for the
-  // value that was found, else a value that inherits the expiry. The answer shows what was read if
-  // `rendering` is kValue. If the key turns out to be atomic, its leader does both in one step.
-  struct ReadThenWrite {
-    ExpiryRule expiry_rule;  // when the expiry may change
-    node::Level read_level;
-    node::PutRequest put;
-  };
-  void add_read_then_write(Rendering rendering, Protocol protocol, ReadThenWrite command,
-                           size_t bytes);
   struct Exec {
     std::vector<QueuedAnswer> answers;
     std::vector<node::Request> questions;  // of those answers that are questions; few
@@ -137,17 +125,13 @@ class Pipeline {
     bool may_need_permit = false;
     bool waits_for_all = false;
     bool publishes = false;
-    bool read_first = false;  // a ReadThenWrite that has not read yet
     bool has_follower = false;
-    ExpiryRule expiry_rule{};
-    node::Level read_level{};
     uint32_t arguments = 0;    // of its command
     uint32_t follower = 0;     // the next entry of the same key
     uint32_t sharers = 0;      // followers, one behind the other, that its request stands for
     size_t request_bytes = 0;  // counted in request_bytes_ until done
     uint64_t key_hash = 0;
     Need need{};
-    ByteRange range{};
   };
   struct Entry : Progress {
     // Nothing, or what may be submitted yet, or the answer (a Reply, or its text).
@@ -175,8 +159,6 @@ class Pipeline {
   void count_running(int requests);
   // Its value has so many bytes.
   void wait_for_permit(uint32_t sequence, size_t bytes);
-  // Goes on with a ReadThenWrite.
-  void write_after(uint32_t sequence, node::Reply&& reply);
   void complete(uint32_t sequence, node::Reply&& reply);
 
   // Writes all answers that are next in order (pipeline_output.cc).
@@ -209,9 +191,9 @@ class Pipeline {
 
   // Of the entries with kTransaction, in order. Their texts count in waiting_bytes_.
   std::deque<std::vector<QueuedAnswer>> transactions_;
-  std::list<pb::AtomicStep> calls_;  // likewise, of those with kCall
-  MessageQueue messages_;            // they get no place while an array is being sent
-  bool has_barrier_ = false;         // the newest entry is one
+  std::list<ReadCall> calls_;  // likewise, of those with kCall
+  MessageQueue messages_;      // they get no place while an array is being sent
+  bool has_barrier_ = false;   // the newest entry is one
   Gather gather_;
   std::string output_;
   std::vector<node::Permit> output_permits_;  // of output_, behind those of what is being sent

@@ -97,11 +97,11 @@ void Pipeline::write(Entry& front) {
     for (const QueuedAnswer& answer : transactions_.front()) waiting_bytes_ -= answer.text.size();
     transactions_.pop_front();
   } else if (front.rendering == Rendering::kCall) {
-    waiting_bytes_ -= calls_.front().value().size();
+    waiting_bytes_ -= calls_.front().words.size();
     render_call(std::move(calls_.front()), reply, ReplyWriter(output_, front.protocol));
     calls_.pop_front();
   } else {
-    render(front.rendering, reply, ReplyWriter(output_, front.protocol), front.range);
+    render(front.rendering, reply, ReplyWriter(output_, front.protocol));
   }
   // Errors such as WRONGTYPE arise only here, from a reply that is none.
   count(front.command, std::string_view(output_).substr(begin).starts_with('-'));

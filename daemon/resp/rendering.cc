@@ -1,13 +1,8 @@
 #include "daemon/resp/rendering.h"
 
-#include <algorithm>
 #include <cassert>
 #include <string>
 #include <utility>
-
-#include "daemon/node/values/steps.h"
-#include "daemon/node/values/types/helpers.h"
-#include "daemon/resp/commands/expiry_rule.h"
 
 namespace torc::resp {
 namespace {
@@ -54,113 +49,42 @@ void render_value(node::GetReply& reply, ReplyWriter& writer) {
   }
 }
 
-std::string_view part_of(std::string_view value, ByteRange range) {
-  const node::commands::Range part =
-      node::commands::byte_range_of(range.first, range.last, value.size());
-  return value.substr(part.begin, part.size());
-}
-
-// Whether the reply is of a collection, and its command is for strings.
-bool is_wrong_type(Rendering rendering, const node::Reply& reply) {
-  const auto* const get = std::get_if<node::GetReply>(&reply);
-  return get != nullptr && get->type != node::ValueType::kString && get->found &&
-         (rendering == Rendering::kValue || rendering == Rendering::kValueAndExpiry ||
-          rendering == Rendering::kRange || rendering == Rendering::kLength);
-}
-
-// What a read has found.
-node::GetReply read_of(pb::StepOutcome& step, int64_t now_ms) {
-  return {.found = step.existed(),
-          .record = std::move(*step.mutable_value()),
-          .expires_at_ms = step.expires_at_ms(),
-          .now_ms = now_ms,
-          .type = static_cast<node::ValueType>(step.type())};
-}
-
-int64_t expiry_of(const node::GetReply& reply, Rendering rendering) {
-  if (!reply.found) return -2;
-  if (reply.expires_at_ms == 0) return -1;
-  const bool from_now = rendering == Rendering::kTtl || rendering == Rendering::kPttl;
-  // Alive, though its time has come: a majority of its replicas did not think so yet.
-  const int64_t ms =
-      from_now ? std::max<int64_t>(reply.expires_at_ms - reply.now_ms, 0) : reply.expires_at_ms;
-  const bool in_seconds = rendering == Rendering::kTtl || rendering == Rendering::kExpireTime;
-  return in_seconds ? ms / 1000 + (ms % 1000 >= 500 ? 1 : 0) : ms;
+bool is_collection(const node::GetReply& read) {
+  return read.found && read.type != node::ValueType::kString;
 }
 
 bool existed(const node::Reply& reply) {
   if (const auto* get = std::get_if<node::GetReply>(&reply)) return get->found;
-  if (const auto* put = std::get_if<node::PutReply>(&reply)) return put->existed;
-  return as<node::AtomicReply>(reply).outcome.steps(0).existed();
+  return as<node::PutReply>(reply).existed;
 }
 
-void render_step(Rendering rendering, pb::StepOutcome& step, int64_t now_ms, ReplyWriter& writer,
-                 ByteRange range = {}) {
+void render_step(Rendering rendering, const pb::StepOutcome& step, ReplyWriter& writer) {
   if (!step.error().empty()) return writer.error(step.error());
-  switch (rendering) {
-    case Rendering::kOk:
-    case Rendering::kKept:
-      return step.is_done() ? writer.simple("OK") : writer.null();
-    case Rendering::kExisted:
-      return writer.integer(step.existed() ? 1 : 0);
-    case Rendering::kChanged:
-      return writer.integer(step.is_done() ? 1 : 0);
-    case Rendering::kSum:
-    case Rendering::kNumber:
-      return writer.integer(step.number());
-    case Rendering::kFloatSum:
-      return writer.bulk(step.value());
-    case Rendering::kReply:
-      return writer.raw(step.value());
-    case Rendering::kLength:
-      if (step.type() != 0) return writer.error(node::kWrongType);
-      // A step that omits the value tells its length.
-      return writer.integer(std::max(step.number(), static_cast<int64_t>(step.value().size())));
-    case Rendering::kOneValue:
-      writer.array(1);
-      return step.type() != 0 ? writer.null()
-                              : render_step(Rendering::kValue, step, now_ms, writer);
-    default: {
-      node::Reply read = read_of(step, now_ms);
-      render(rendering, read, writer, range);
-    }
-  }
+  if (rendering == Rendering::kKept) return step.is_done() ? writer.simple("OK") : writer.null();
+  writer.raw(step.value());
 }
 
 }  // namespace
 
-void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRange range) {
+void render(Rendering rendering, node::Reply& reply, ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
-  if (auto* atomic = std::get_if<node::AtomicReply>(&reply)) {
-    return render_step(rendering, *atomic->outcome.mutable_steps(0), atomic->now_ms, writer, range);
-  }
-  if (is_wrong_type(rendering, reply)) return writer.error(node::kWrongType);
+  if (const auto* atomic = std::get_if<node::AtomicReply>(&reply))
+    return render_step(rendering, atomic->outcome.steps(0), writer);
   switch (rendering) {
     case Rendering::kReply: {
       const auto* const subscribed = std::get_if<node::SubscribeReply>(&reply);
       return writer.raw(subscribed != nullptr ? subscribed->text : as<node::TextReply>(reply).text);
     }
-    case Rendering::kValue:
-      return render_value(std::get<node::GetReply>(reply), writer);
+    case Rendering::kValue: {
+      auto& read = std::get<node::GetReply>(reply);
+      return is_collection(read) ? writer.error(node::kWrongType) : render_value(read, writer);
+    }
     case Rendering::kValueAndExpiry: {
-      const int64_t expiry = expiry_of(as<node::GetReply>(reply), Rendering::kPexpireTime);
+      auto& read = std::get<node::GetReply>(reply);
+      if (is_collection(read)) return writer.error(node::kWrongType);
       writer.array(2);
-      render_value(std::get<node::GetReply>(reply), writer);
-      return writer.integer(expiry);
-    }
-    case Rendering::kRange: {
-      const auto& get = as<node::GetReply>(reply);
-      return writer.bulk(get.found ? part_of(get.value(), range) : "");
-    }
-    case Rendering::kLength: {
-      const auto& get = as<node::GetReply>(reply);
-      return writer.integer(get.found ? static_cast<int64_t>(get.value().size()) : 0);
-    }
-    case Rendering::kType: {
-      const auto& get = as<node::GetReply>(reply);
-      return writer.simple(!get.found   ? "none"
-                           : get.causal ? "causal"
-                                        : storage::name_of(get.type));
+      render_value(read, writer);
+      return writer.integer(!read.found ? -2 : read.expires_at_ms == 0 ? -1 : read.expires_at_ms);
     }
     case Rendering::kOk:
       return writer.simple("OK");
@@ -170,15 +94,6 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRan
     }
     case Rendering::kExisted:
       return writer.integer(existed(reply) ? 1 : 0);
-    case Rendering::kChanged:
-      return writer.integer(std::holds_alternative<node::PutReply>(reply) ? 1 : 0);
-    case Rendering::kTtl:
-    case Rendering::kPttl:
-      if (lacks_time(as<node::GetReply>(reply))) return writer.error(node::no_time_error());
-      [[fallthrough]];
-    case Rendering::kExpireTime:
-    case Rendering::kPexpireTime:
-      return writer.integer(expiry_of(as<node::GetReply>(reply), rendering));
     case Rendering::kScan:
     case Rendering::kKeys: {
       const auto& scan = as<node::ScanReply>(reply);
@@ -224,17 +139,22 @@ void render(Rendering rendering, node::Reply& reply, ReplyWriter writer, ByteRan
   }
 }
 
-void render_call(pb::AtomicStep call, node::Reply& reply, ReplyWriter writer) {
+void render_call(ReadCall call, node::Reply& reply, ReplyWriter writer) {
   if (const auto* error = std::get_if<node::ErrorReply>(&reply)) return writer.error(*error);
-  auto* const atomic = std::get_if<node::AtomicReply>(&reply);
-  node::GetReply read = atomic != nullptr ? read_of(*atomic->outcome.mutable_steps(0), 0)
-                                          : std::get<node::GetReply>(std::move(reply));
-  node::AtomicState state;
-  if (read.found)
-    state = {.value = std::move(read.record.erase(0, read.value_offset)), .type = read.type};
-  pb::AtomicCommand command;
-  *command.add_steps() = std::move(call);
-  render_step(Rendering::kReply, *node::apply(command, state, 0).mutable_steps(0), 0, writer);
+  auto& read = std::get<node::GetReply>(reply);
+  if (read.found && read.causal) return writer.simple("causal");  // only TYPE takes such a key
+  node::Key key;
+  if (read.found) {
+    key.state = {.value = std::move(read.record.erase(0, read.value_offset)),
+                 .expires_at_ms = static_cast<uint64_t>(read.expires_at_ms),
+                 .type = read.type};
+  }
+  node::Keyspace keyspace{.keys = {&key, 1}, .now_ms = static_cast<uint64_t>(read.now_ms)};
+  const node::UnpackedWords words(call.words);
+  std::string text;
+  const std::string error =
+      node::run_call(*call.command, words.arguments(), call.caller, keyspace, text);
+  error.empty() ? writer.raw(text) : writer.error(error);
 }
 
 void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& reply,
@@ -247,10 +167,18 @@ void render_transaction(const std::vector<QueuedAnswer>& answers, node::Reply& r
   for (const QueuedAnswer& answer : answers) {
     if (answer.rendering == Rendering::kText) {
       writer.raw(answer.text);
-    } else {
-      render_step(answer.rendering, *atomic.outcome.mutable_steps(step++), atomic.now_ms, writer,
-                  answer.range);
+      continue;
     }
+    const pb::StepOutcome& first = atomic.outcome.steps(step++);
+    const bool is_pair = answer.rendering == Rendering::kValueAndExpiry;
+    if (is_pair && first.error().empty()) {
+      writer.array(2);
+      writer.raw(first.value());
+      render_step(answer.rendering, atomic.outcome.steps(step), writer);
+    } else {
+      render_step(answer.rendering, first, writer);
+    }
+    step += is_pair ? 1 : 0;
   }
 }
 
@@ -265,10 +193,8 @@ void Gather::take(Rendering part, node::Reply& reply, std::string& out, Protocol
   switch (part) {
     case Rendering::kPartValue: {
       ReplyWriter writer(is_streaming() ? out : values_, protocol);
-      if (auto* const atomic = std::get_if<node::AtomicReply>(&reply))
-        reply = read_of(*atomic->outcome.mutable_steps(0), 0);
-      return is_wrong_type(Rendering::kValue, reply) ? writer.null()
-                                                     : render(Rendering::kValue, reply, writer);
+      auto& read = std::get<node::GetReply>(reply);
+      return is_collection(read) ? writer.null() : render_value(read, writer);
     }
     case Rendering::kPartFound:
     case Rendering::kPartExisted:

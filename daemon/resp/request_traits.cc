@@ -35,9 +35,7 @@ bool runs_when_next(const node::Request& request) {
 bool returns_value(const node::Request& request) {
   const pb::AtomicCommand* const command = node::command_of(request);
   if (command == nullptr) return std::holds_alternative<node::GetRequest>(request);
-  return std::ranges::any_of(command->steps(), [](const pb::AtomicStep& step) {
-    return step.wants_value() || step.kind() == pb::AtomicStep::GET;
-  });
+  return std::ranges::any_of(command->steps(), &pb::AtomicStep::wants_value);
 }
 
 Need need_of(const node::Request& request, Budget& budget) {

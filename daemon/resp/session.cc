@@ -314,7 +314,7 @@ class Session::Impl {
       case Action::Kind::kAnswer:
         pipeline_.add_text(action_.answer);
         release(action_.request);  // of a command that was refused
-        release(action_.read_then_write);
+        release(action_.call);
         release(action_.login);
         action_.answer.clear();
         return release_if_large(action_.answer);
@@ -324,10 +324,7 @@ class Session::Impl {
           return pipeline_.add_call(std::move(action_.call), connection_.protocol,
                                     std::move(action_.request), bytes);
         return pipeline_.add(action_.rendering, connection_.protocol, std::move(action_.request),
-                             bytes, action_.range);
-      case Action::Kind::kReadThenWrite:
-        return pipeline_.add_read_then_write(action_.rendering, connection_.protocol,
-                                             std::move(action_.read_then_write), bytes);
+                             bytes);
       case Action::Kind::kEachKey:
         in_parts_ = true;
         next_part_ = 0;

@@ -9,7 +9,9 @@
 namespace torc::resp {
 namespace {
 
-constexpr size_t kShortKeyBytes = 256;  // kStepsMax of them fit into a frame beside the values
+// The name, key and options of a command count only beyond this: kStepsMax of them fit into a frame
+// beside the values.
+constexpr size_t kShortWordsBytes = 256;
 
 // By which levels are compared: 0 for those that need a majority at most.
 unsigned owners_of(node::Level level) {
@@ -45,21 +47,12 @@ void Transaction::use_key(std::string_view name, bool needs_value) {
   if (key != nullptr && !key->needs_value) key->needs_value = needs_value;
 }
 
-void Transaction::add(node::Request request, Rendering rendering, ByteRange range) {
-  pb::AtomicStep& step = *node::command_of(request)->mutable_steps(0);
-  if (rendering == Rendering::kValue || rendering == Rendering::kOneValue ||
-      rendering == Rendering::kValueAndExpiry || rendering == Rendering::kRange) {
-    step.set_wants_value(true);
-  } else {
-    step.set_omits_value(true);
-  }
+void Transaction::add(node::Request request, Rendering rendering, const StepFacts& facts) {
+  auto& steps = *node::command_of(request)->mutable_steps();
   node::Level asked;
   if (const auto* const atomic = std::get_if<node::AtomicRequest>(&request)) {
-    const bool replaces =
-        step.kind() == pb::AtomicStep::SET || step.kind() == pb::AtomicStep::DELETE;
-    use_key(atomic->key,
-            !replaces || step.wants_value() || step.condition() != pb::AtomicStep::ALWAYS);
-    step.set_key(atomic->key);
+    use_key(atomic->key, !facts.replaces);
+    if (steps[0].kind() == pb::AtomicStep::SET) steps[0].set_key(atomic->key);  // it has no words
     asked = atomic->level;
   } else {
     const auto& several = std::get<node::TransactionRequest>(request);
@@ -67,14 +60,15 @@ void Transaction::add(node::Request request, Rendering rendering, ByteRange rang
       use_key(key.name, key.needs_value);
     asked = several.level;
   }
-  // Each step names its key again.
-  const size_t named = step.key().size() > kShortKeyBytes ? step.key().size() : 0;
-  if (!takes_command(step.value().size() + step.expected().size() + step.script().size() + named))
-    return;
+  size_t all_bytes = 0;
+  for (const pb::AtomicStep& step : steps)
+    all_bytes += step.key().size() + step.value().size() + step.script().size();
+  const bool is_short = all_bytes <= facts.value_bytes + kShortWordsBytes;
+  if (!takes_command(is_short ? facts.value_bytes : all_bytes)) return;
   if (owners_of(asked) > owners_of(level)) level = asked;
-  is_barrier |= step.publishes();
-  *command.add_steps() = std::move(step);
-  answers.push_back({.rendering = rendering, .range = range});
+  is_barrier |= steps[0].publishes();
+  for (pb::AtomicStep& step : steps) *command.add_steps() = std::move(step);
+  answers.push_back({.rendering = rendering});
 }
 
 std::optional<node::Request> Transaction::take_request() {
@@ -84,7 +78,7 @@ std::optional<node::Request> Transaction::take_request() {
     request.command.mutable_steps()->Swap(command.mutable_steps());
     for (pb::AtomicStep& step : *request.command.mutable_steps()) step.clear_key();
     // Whether the watched key has changed is to be told in any case.
-    if (request.command.steps().empty()) request.command.add_steps();
+    if (request.command.steps().empty()) request.command.add_steps()->set_omits_value(true);
     return request;
   }
   is_barrier = true;

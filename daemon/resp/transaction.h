@@ -16,6 +16,13 @@
 
 namespace torc::resp {
 
+// What the request of a command on values does not tell; as in node::Outlook.
+struct StepFacts {
+  size_t value_bytes = 0;  // of the strings that it brings
+  bool replaces = false;
+  bool reveals = false;
+};
+
 struct Transaction {
   static constexpr size_t kStepsMax = 4096;
   static constexpr size_t kQuestionsMax = 16;
@@ -50,8 +57,8 @@ struct Transaction {
   bool watches_any() const;
   // Null if there are too many; then EXEC will say so.
   Key* add_key(std::string_view name);
-  // Adds a queued command. REQUIRES: `request` has one step.
-  void add(node::Request request, Rendering rendering, ByteRange range);
+  // Adds a queued command. REQUIRES: `request` has the steps that `rendering` takes.
+  void add(node::Request request, Rendering rendering, const StepFacts& facts);
   // Adds a command whose answer is known already.
   void add_text(std::string text);
   void add_question(node::Request question, Rendering rendering);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "daemon/node/values/call.h"
+#include "daemon/node/values/outlook.h"
 
 namespace torc::node {
 
@@ -42,7 +43,7 @@ struct CommandFacts {
 
 struct ValueCommand : CommandFacts {
   void (*function)(Call&);
-  bool takes_elements = false;  // it writes, and its reply can be large
+  Outlook (*outlook)(const Arguments&) = nullptr;  // null: its flags tell all
 };
 
 std::span<const ValueCommand> value_commands();

@@ -97,15 +97,12 @@ ParsedStep parse_set(const Arguments& arguments) {
       return refuse_words("ERR syntax error");
     }
   }
-  step.set_value(std::string(arguments[2]));
   return expiry.added_to(std::move(step), arguments);
 }
 
 ParsedStep parse_setex(const Arguments& arguments) {
-  Step step = step_of_kind(Step::SET);
-  step.set_value(std::string(arguments[3]));
   const ExpiryOption expiry{unit_ms_of(arguments[0]) == 1 ? "PX" : "EX", arguments[2]};
-  return expiry.added_to(std::move(step), arguments);
+  return expiry.added_to(step_of_kind(Step::SET), arguments);
 }
 
 ParsedStep parse_getex(const Arguments& arguments) {
@@ -170,7 +167,6 @@ ParsedStep parse_setrange(const Arguments& arguments) {
   if (*offset < 0) return refuse_words("ERR offset is out of range");
   Step step = step_of_kind(Step::SET_RANGE);
   step.set_number(*offset);
-  step.set_value(std::string(arguments[3]));
   return step;
 }
 

@@ -1,5 +1,5 @@
-// The steps that the words of SET, EXPIRE and their kin stand for. A session makes its requests of
-// them, and a script runs them. Pure.
+// The steps that the words of SET, EXPIRE and their kin stand for. Their functions run them, and
+// their outlooks are read from them. Pure.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,8 @@ constexpr int64_t kExpiryMsMax = INT64_MAX - (int64_t{1} << 42);
 // Or the error for the client.
 using ParsedStep = std::expected<pb::AtomicStep, std::string>;
 
-// Each takes the commands that stand beside it, and tells them apart by their names.
+// Each takes the commands that stand beside it, and tells them apart by their names. The steps
+// of SET, SETEX and SETRANGE lack their value, which an outlook must not copy.
 ParsedStep parse_set(const Arguments& arguments);       // SET
 ParsedStep parse_setex(const Arguments& arguments);     // SETEX PSETEX
 ParsedStep parse_expire(const Arguments& arguments);    // EXPIRE PEXPIRE EXPIREAT PEXPIREAT PERSIST

@@ -3,7 +3,9 @@
 // interpret() only.
 #pragma once
 
-#include "daemon/node/values/step_options.h"
+#include <initializer_list>
+#include <string_view>
+
 #include "daemon/resp/action.h"
 #include "daemon/resp/connection.h"
 #include "daemon/resp/parser.h"
@@ -24,24 +26,10 @@ namespace handlers {
   void name(const Arguments& arguments, Connection& connection, Action& action)
 // key_commands.cc
 TORC_HANDLER(get);
-TORC_HANDLER(getrange);
-TORC_HANDLER(set);
-TORC_HANDLER(setex);
-TORC_HANDLER(strlen);
-TORC_HANDLER(type);
 TORC_HANDLER(del);
 TORC_HANDLER(exists);
 TORC_HANDLER(mget);
 TORC_HANDLER(mset);
-// atomic_commands.cc
-TORC_HANDLER(add);
-TORC_HANDLER(incrbyfloat);
-TORC_HANDLER(append);
-TORC_HANDLER(setrange);
-TORC_HANDLER(setnx);
-TORC_HANDLER(getset);
-TORC_HANDLER(getdel);
-TORC_HANDLER(delifeq);
 // value_commands.cc
 TORC_HANDLER(call);
 TORC_HANDLER(eval);
@@ -59,13 +47,6 @@ TORC_HANDLER(exec);
 TORC_HANDLER(discard);
 TORC_HANDLER(watch);
 TORC_HANDLER(unwatch);
-// expiry_commands.cc
-TORC_HANDLER(expire);
-TORC_HANDLER(expiretime);
-TORC_HANDLER(getex);
-TORC_HANDLER(pexpiretime);
-TORC_HANDLER(pttl);
-TORC_HANDLER(ttl);
 // scan_commands.cc
 TORC_HANDLER(keys);
 TORC_HANDLER(scan);
@@ -124,16 +105,11 @@ bool check_value(std::string_view value, Action& action, size_t other_bytes = 0)
 
 void request_get(std::string_view key, node::Level level, Rendering rendering, Action& action,
                  node::ValueKind wanted = node::ValueKind::kPlain);
-void request_put(node::PutRequest put, Rendering rendering, Action& action);
-void request_read_then_write(Pipeline::ReadThenWrite command, Rendering rendering, Action& action);
-void request_step(std::string_view key, node::ParsedStep step, Rendering rendering,
-                  const Connection& connection, Action& action);
-// The command of node/values/command_table.h as one step, however many keys it has.
-void request_call(const Arguments& arguments, Connection& connection, Action& action);
+// In a transaction: the command on values that has these words, in place of the one that was sent.
+void request_call(std::initializer_list<std::string_view> words, node::Level write_level,
+                  Connection& connection, Action& action);
 void request(node::Request asked, Rendering rendering, Action& action);
 
-// The plain write that does what the step does, if that has no condition.
-node::PutRequest put_of(std::string_view key, pb::AtomicStep step, const Connection& connection);
 // An integer, or the action holds the error.
 std::optional<int64_t> parse_number(std::string_view text, Action& action);
 // The patterns of the keys, and channels, that the user may see.

@@ -1,4 +1,4 @@
-// The commands on keys and their values.
+// GET, and the commands that become one request for each key.
 #include <algorithm>
 #include <functional>
 #include <optional>
@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "daemon/node/values/numbers.h"
-#include "daemon/resp/atomic_form.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
@@ -58,16 +57,6 @@ bool check_keys(const Arguments& arguments, size_t stride, Action& action) {
   return true;
 }
 
-// Of a read that decides what is written. One owner with a wrong time must not make a majority
-// store a key that has expired.
-node::Level read_level_before(node::Level write, node::Level read) {
-  using node::Level;
-  const bool may_be_few = read.kind == Level::kOne || read.kind == Level::kCount;
-  if (!may_be_few || write.kind == Level::kOne || write.kind == Level::kSloppy) return read;
-  if (write.kind != Level::kCount) return {Level::kQuorum};
-  return read.count > write.count ? read : write;
-}
-
 }  // namespace
 
 bool check_key(std::string_view key, Action& action) {
@@ -98,16 +87,6 @@ std::optional<int64_t> parse_number(std::string_view text, Action& action) {
   return number;
 }
 
-node::PutRequest put_of(std::string_view key, pb::AtomicStep step, const Connection& connection) {
-  node::PutRequest put;
-  put.key = key;
-  put.value = std::move(*step.mutable_value());
-  put.level = connection.write_level;
-  if (step.has_expires_in_ms()) put.expires_in_ms = step.expires_in_ms();
-  if (step.has_expires_at_ms()) put.expires_at_ms = step.expires_at_ms();
-  return put;
-}
-
 void request(node::Request asked, Rendering rendering, Action& action) {
   action.kind = Action::Kind::kRequest;
   action.rendering = rendering;
@@ -119,25 +98,7 @@ void request_get(std::string_view key, node::Level level, Rendering rendering, A
   if (!check_key(key, action)) return;
   action.kind = Action::Kind::kRequest;
   action.rendering = rendering;
-  action.request = as_its_level_wants(node::GetRequest{std::string(key), level, wanted});
-}
-
-void request_put(node::PutRequest put, Rendering rendering, Action& action) {
-  action.kind = Action::Kind::kRequest;
-  action.rendering = rendering;
-  action.request = as_its_level_wants(std::move(put));
-}
-
-void request_read_then_write(Pipeline::ReadThenWrite command, Rendering rendering, Action& action) {
-  action.rendering = rendering;
-  if (command.put.level.kind == node::Level::kLinear) {
-    action.kind = Action::Kind::kRequest;
-    action.request = atomic_form(std::move(command), rendering);
-  } else {
-    action.kind = Action::Kind::kReadThenWrite;
-    command.read_level = read_level_before(command.put.level, command.read_level);
-    action.read_then_write = std::move(command);
-  }
+  action.request = node::GetRequest{std::string(key), level, wanted};
 }
 
 bool name_next_keys(const Arguments& arguments, Action& action) {
@@ -159,9 +120,8 @@ node::Request part_request(const Action& action, const Arguments& arguments, siz
     return node::GetRequest{std::string(arguments[i]), {}, node::ValueKind::kAny};
   if (action.part == Action::Part::kGet) {
     const bool counts_only = action.rendering == Rendering::kPartFound;
-    return as_its_level_wants(
-        node::GetRequest{std::string(arguments[i]), connection.read_level,
-                         counts_only ? node::ValueKind::kAny : node::ValueKind::kPlain});
+    return node::GetRequest{std::string(arguments[i]), connection.read_level,
+                            counts_only ? node::ValueKind::kAny : node::ValueKind::kPlain};
   }
   node::PutRequest put;
   put.key = arguments[i];
@@ -171,56 +131,14 @@ node::Request part_request(const Action& action, const Arguments& arguments, siz
   } else {
     put.tombstone = true;
   }
-  return as_its_level_wants(std::move(put));
+  return put;
 }
 
 namespace handlers {
 
 void get(const Arguments& arguments, Connection& connection, Action& action) {
+  if (connection.transaction.is_open) return call(arguments, connection, action);
   request_get(arguments[1], connection.read_level, Rendering::kValue, action);
-}
-
-void getrange(const Arguments& arguments, Connection& connection, Action& action) {
-  const std::optional<int64_t> first = parse_number(arguments[2], action);
-  const std::optional<int64_t> last = parse_number(arguments[3], action);
-  if (!first || !last) return;
-  action.range = {*first, *last};
-  request_get(arguments[1], connection.read_level, Rendering::kRange, action);
-}
-
-void strlen(const Arguments& arguments, Connection& connection, Action& action) {
-  request_get(arguments[1], connection.read_level, Rendering::kLength, action);
-}
-
-void type(const Arguments& arguments, Connection& connection, Action& action) {
-  request_get(arguments[1], connection.read_level, Rendering::kType, action, node::ValueKind::kAny);
-}
-
-void set(const Arguments& arguments, Connection& connection, Action& action) {
-  if (!check_key(arguments[1], action) || !check_value(arguments[2], action)) return;
-  if (arguments.size() == 3) {
-    node::PutRequest put;
-    put.key = arguments[1];
-    put.value = arguments[2];
-    put.level = connection.write_level;
-    return request_put(std::move(put), Rendering::kOk, action);
-  }
-  node::ParsedStep step = node::parse_set(arguments);
-  if (!step || step->wants_value() || step->condition() != pb::AtomicStep::ALWAYS) {
-    const Rendering rendering = step && step->wants_value() ? Rendering::kValue : Rendering::kOk;
-    return request_step(arguments[1], std::move(step), rendering, connection, action);
-  }
-  const bool keeps_expiry = step->keeps_expiry();
-  node::PutRequest put = put_of(arguments[1], *std::move(step), connection);
-  if (!keeps_expiry) return request_put(std::move(put), Rendering::kOk, action);
-  request_read_then_write({{}, connection.read_level, std::move(put)}, Rendering::kOk, action);
-}
-
-void setex(const Arguments& arguments, Connection& connection, Action& action) {
-  if (!check_key(arguments[1], action) || !check_value(arguments[3], action)) return;
-  node::ParsedStep step = node::parse_setex(arguments);
-  if (!step) return answer_error(step.error(), action);
-  request_put(put_of(arguments[1], *std::move(step), connection), Rendering::kOk, action);
 }
 
 void del(const Arguments& arguments, Connection&, Action& action) {

@@ -32,7 +32,7 @@ void publish(const Arguments& arguments, Connection& connection, Action& action)
   if (!channels_in(arguments, 1, 2, action) || !check_value(arguments[2], action)) return;
   if (arguments[1] == node::kMembersChannel)
     return answer_refusal(std::string(node::kMembersChannelError), action);
-  if (connection.transaction.is_open) return request_call(arguments, connection, action);
+  if (connection.transaction.is_open) return call(arguments, connection, action);
   auto publication = std::make_shared<pb::Publication>();
   publication->set_channel(std::string(arguments[1]));
   publication->set_payload(std::string(arguments[2]));

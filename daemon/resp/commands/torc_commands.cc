@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "daemon/resp/atomic_form.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
 #include "storage/collection.h"
@@ -63,6 +62,29 @@ std::optional<node::Level> level_option(const Arguments& arguments, size_t from,
   return parse_level(arguments[from + 1], is_read, action);
 }
 
+// The steps of GET, and of PEXPIRETIME behind it.
+void queue_get(std::string_view key, bool with_expiry, Connection& connection, Action& action) {
+  request_call({"GET", key}, {}, connection, action);
+  if (!with_expiry || is_error(action)) return;
+  node::Request both = std::move(action.request);
+  request_call({"PEXPIRETIME", key}, {}, connection, action);
+  node::command_of(both)->MergeFrom(*node::command_of(action.request));
+  request(std::move(both), Rendering::kValueAndExpiry, action);
+}
+
+// A PutRequest holds only strings, and no command on values stores a collection as it is encoded.
+void request_typed_set(node::PutRequest put, node::ValueType type, Action& action) {
+  action.step = {.value_bytes = put.value.size(), .replaces = true};
+  node::AtomicRequest atomic{.key = std::move(put.key), .command = {}, .level = put.level};
+  atomic.command.set_kept_hlc(storage::Hlc::from_ms(put.written_at_ms.value_or(0)));
+  pb::AtomicStep& step = *atomic.command.add_steps();
+  step.set_kind(pb::AtomicStep::SET);
+  step.set_value(std::move(put.value));
+  step.set_type(std::to_underlying(type));
+  if (put.expires_at_ms) step.set_expires_at_ms(*put.expires_at_ms);
+  request(std::move(atomic), Rendering::kKept, action);
+}
+
 }  // namespace
 
 namespace handlers {
@@ -117,6 +139,8 @@ void get_at(const Arguments& arguments, Connection& connection, Action& action) 
   const auto level =
       level_option(arguments, with_expiry ? 3 : 2, true, connection.read_level, action);
   if (!level) return;
+  if (connection.transaction.is_open)
+    return queue_get(arguments[1], with_expiry, connection, action);
   request_get(arguments[1], *level, with_expiry ? Rendering::kValueAndExpiry : Rendering::kValue,
               action);
 }
@@ -155,27 +179,25 @@ void set_at(const Arguments& arguments, Connection& connection, Action& action) 
   if (!check_key(arguments[1], action) || !check_value(arguments[2], action)) return;
   put.key = arguments[1];
   put.value = arguments[2];
-  if (put.written_at_ms && put.level.kind == node::Level::kLinear) {
-    return answer_error("ERR a write at the level 'linear' is made now, not AT another time",
-                        action);
-  }
-  if (type == node::ValueType::kString)
-    return request_put(std::move(put), Rendering::kKept, action);
-  const int64_t written_at_ms = std::exchange(put.written_at_ms, {}).value_or(0);
-  node::AtomicRequest atomic = *atomic_form(std::move(put));
-  atomic.command.mutable_steps(0)->set_type(std::to_underlying(type));
-  atomic.command.set_kept_hlc(storage::Hlc::from_ms(written_at_ms));
-  request(std::move(atomic), Rendering::kKept, action);
+  if (type != node::ValueType::kString) return request_typed_set(std::move(put), type, action);
+  if (!connection.transaction.is_open || put.written_at_ms)  // EXEC refuses the latter
+    return request(std::move(put), Rendering::kKept, action);
+  if (!put.expires_at_ms)
+    return request_call({"SET", put.key, put.value}, put.level, connection, action);
+  request_call({"SET", put.key, put.value, "PXAT", std::to_string(*put.expires_at_ms)}, put.level,
+               connection, action);
 }
 
 void del_at(const Arguments& arguments, Connection& connection, Action& action) {
   const auto level = level_option(arguments, 2, false, connection.write_level, action);
   if (!level || !check_key(arguments[1], action)) return;
+  if (connection.transaction.is_open)
+    return request_call({"DEL", arguments[1]}, *level, connection, action);
   node::PutRequest put;
   put.key = arguments[1];
   put.tombstone = true;
   put.level = *level;
-  request_put(std::move(put), Rendering::kExisted, action);
+  request(std::move(put), Rendering::kExisted, action);
 }
 
 }  // namespace handlers

@@ -1,45 +1,13 @@
 // The commands of transactions, and how they queue others.
-#include <optional>
 #include <string>
 #include <utility>
 
-#include "daemon/resp/atomic_form.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
 #include "daemon/resp/wire.h"
 
 namespace torc::resp {
 namespace {
-
-// What a handler has asked for, if that is one step. The step's outcome is rendered as the action
-// then says.
-std::optional<node::Request> step_of(const Arguments& arguments, const Connection& connection,
-                                     Action& action) {
-  switch (action.kind) {
-    case Action::Kind::kRequest:
-      if (std::holds_alternative<node::TransactionRequest>(action.request))
-        return std::move(action.request);
-      return atomic_form(std::move(action.request));
-    case Action::Kind::kReadThenWrite:
-      return atomic_form(std::move(action.read_then_write), action.rendering);
-    case Action::Kind::kEachKey:
-      name_next_keys(arguments, action);
-      action.rendering = action.end == Rendering::kEndCount    ? Rendering::kExisted
-                         : action.end == Rendering::kEndValues ? Rendering::kOneValue
-                                                               : Rendering::kOk;
-      return atomic_form(part_request(action, arguments, 0, connection));
-    default:
-      return std::nullopt;
-  }
-}
-
-// Whether MGET, DEL or the like stands for more than one simple step.
-bool has_several_parts(const Arguments& arguments, Action& action) {
-  const bool are_several = name_next_keys(arguments, action) &&
-                           (action.keys.size() > 1 || action.next_key < arguments.size());
-  action.next_key = 1;
-  return are_several;
-}
 
 bool is_backdated(const node::Request& request) {
   const auto* const put = std::get_if<node::PutRequest>(&request);
@@ -65,8 +33,7 @@ void prepare_queued(const Command& command, const Arguments& arguments, Connecti
   if (command.handler == handlers::unwatch) return answer_ok(connection, action);
   if (command.handler != handlers::client) {
     command.handler(arguments, connection, action);
-    if (action.kind == Action::Kind::kEachKey && has_several_parts(arguments, action))
-      request_call(arguments, connection, action);
+    if (action.kind == Action::Kind::kEachKey) handlers::call(arguments, connection, action);
     return;
   }
 
@@ -90,8 +57,8 @@ void queue(const Command& command, const Arguments& arguments, Connection& conne
     transaction.add_question(std::move(action.request), action.rendering);
   } else if (action.kind == Action::Kind::kRequest && is_backdated(action.request)) {
     transaction.refuse(": its commands happen now, and none can have AT");
-  } else if (auto step = step_of(arguments, connection, action)) {
-    transaction.add(*std::move(step), action.rendering, action.range);
+  } else if (action.kind == Action::Kind::kRequest && node::command_of(action.request) != nullptr) {
+    transaction.add(std::move(action.request), action.rendering, action.step);
   } else {
     transaction.refuse(": '" + lower_case(command.name) +
                        "' is no change or read of given keys, and cannot be in a transaction");

@@ -1,12 +1,12 @@
 // The general way of the commands on values (node/values/command_table.h), and scripts.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "daemon/node/values/lua/script.h"
 #include "daemon/node/values/script_record.h"
-#include "daemon/node/values/steps.h"
 #include "daemon/resp/commands.h"
 #include "daemon/resp/commands/handlers.h"
 #include "placement/hash.h"
@@ -14,35 +14,42 @@
 namespace torc::resp {
 namespace {
 
-// With what the step has to know of its client.
-pb::AtomicStep step_for_client(pb::AtomicStep::Kind kind, std::string words,
-                               Connection& connection) {
-  pb::AtomicStep step;
-  step.set_kind(kind);
-  step.set_value(std::move(words));
-  step.set_is_resp3(connection.protocol == Protocol::kResp3);
-  if (connection.random == 0)
-    connection.random = placement::hash_bytes(connection.info.remote, connection.info.id);
-  step.set_seed(node::next_random(connection.random));
-  if (const User* const user = connection.user.get()) {
-    step.set_denies_read(!user->may_read);
-    step.set_denies_write(!user->may_write);
-    step.set_denies_channels(!user->may_use_all());
-  }
-  return step;
+// Of the name and the options of a command, beside its key and the longest value.
+constexpr size_t kOptionsBytesMax = 256;
+
+const Command& command_of(const Action& action) {
+  return commands()[action.command - 1];
 }
 
-// By name, each once. Without a result the action holds the error.
-std::optional<std::vector<std::string_view>> checked_keys(const Command& command,
-                                                          const Arguments& arguments,
-                                                          Action& action) {
+uint64_t next_seed(Connection& connection) {
+  if (connection.random == 0)
+    connection.random = placement::hash_bytes(connection.info.remote, connection.info.id);
+  return node::next_random(connection.random);
+}
+
+// `more_bytes` are allowed beyond the limit.
+bool check_words(const Arguments& arguments, size_t more_bytes, Action& action) {
   size_t bytes = 0;
   for (size_t i = 0; i < arguments.size(); ++i) bytes += arguments[i].size() + 1;
-  if (bytes > Transaction::kBytesMax) {
-    answer_refusal("TOOBIG the arguments have more than " +
-                       std::to_string(Transaction::kBytesMax >> 20) + " MiB",
-                   action);
-    return std::nullopt;
+  if (bytes <= Transaction::kBytesMax + more_bytes) return true;
+  answer_refusal("TOOBIG the arguments have more than " +
+                     std::to_string(Transaction::kBytesMax >> 20) + " MiB",
+                 action);
+  return false;
+}
+
+// The keys of a command: by name, each once.
+struct CommandKeys {
+  std::optional<std::string_view> only{};  // most have one, which takes no vector
+  std::vector<std::string_view> others{};  // none, or several
+};
+
+// Without a result the action holds the error.
+std::optional<CommandKeys> checked_keys(const Command& command, const Arguments& arguments,
+                                        Action& action) {
+  if (command.keys.first == 1 && command.keys.last == 1 && command.keys.count_at == 0) {
+    if (!check_key(arguments[1], action)) return std::nullopt;
+    return CommandKeys{.only = arguments[1]};
   }
   std::vector<std::string_view> keys;
   for (const size_t i : command.keys_in(arguments)) {
@@ -51,27 +58,93 @@ std::optional<std::vector<std::string_view>> checked_keys(const Command& command
   }
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  if (keys.size() <= node::TransactionRequest::kKeysMax) return keys;
+  if (keys.size() == 1) return CommandKeys{.only = keys.front()};
+  if (keys.size() <= node::TransactionRequest::kKeysMax)
+    return CommandKeys{.others = std::move(keys)};
   answer_refusal("TOOBIG one step can have at most " +
                      std::to_string(node::TransactionRequest::kKeysMax) + " keys",
                  action);
   return std::nullopt;
 }
 
-// `is_blind`: the step replaces all its keys, whatever they hold.
-void request_on_keys(const std::vector<std::string_view>& keys, pb::AtomicStep step, bool is_blind,
-                     const Connection& connection, Action& action) {
-  const node::Level level = step.is_read_only() ? node::Level() : connection.write_level;
-  if (keys.size() == 1) {
-    request(node::AtomicRequest{std::string(keys.front()), {}, level}, Rendering::kReply, action);
+// Asks for one step on these keys, and returns it with what it has to know of its client.
+pb::AtomicStep& request_step(const CommandKeys& keys, node::Level level, Connection& connection,
+                             Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kReply;
+  if (keys.only) {
+    action.request = node::AtomicRequest{std::string(*keys.only), {}, level};
   } else {
     node::TransactionRequest transaction{.keys = {}, .command = {}, .level = level};
-    for (const std::string_view key : keys)
-      transaction.keys.push_back({std::string(key), !is_blind});
-    request(std::move(transaction), Rendering::kReply, action);
+    for (const std::string_view key : keys.others)
+      transaction.keys.push_back({std::string(key), !action.step.replaces});
+    action.request = std::move(transaction);
     action.is_barrier = true;
   }
-  *node::command_of(action.request)->add_steps() = std::move(step);
+  pb::AtomicStep& step = *node::command_of(action.request)->add_steps();
+  step.set_is_resp3(connection.protocol == Protocol::kResp3);
+  step.set_seed(next_seed(connection));
+  if (const User* const user = connection.user.get()) {
+    step.set_denies_read(!user->may_read);
+    step.set_denies_write(!user->may_write);
+    step.set_denies_channels(!user->may_use_all());
+  }
+  return step;
+}
+
+void request_blind_set(std::string_view key, const node::Outlook& outlook, node::Level level,
+                       Action& action) {
+  action.kind = Action::Kind::kRequest;
+  action.rendering = Rendering::kOk;
+  action.request = node::PutRequest{.key = std::string(key),
+                                    .value = std::string(outlook.value),
+                                    .expires_in_ms = outlook.expires_in_ms,
+                                    .expires_at_ms = outlook.expires_at_ms,
+                                    .level = level};
+}
+
+// The session runs the command on what the read finds. Its right to read is checked before.
+void request_read(const Command& command, const Arguments& arguments, std::string_view key,
+                  Connection& connection, Action& action) {
+  const auto wanted = command.name == "TYPE" ? node::ValueKind::kAny : node::ValueKind::kPlain;
+  request_get(key, connection.read_level, Rendering::kCall, action, wanted);
+  action.call = {.command = command.value,
+                 .words = node::pack_words(arguments),
+                 .caller = {.protocol = connection.protocol, .random = next_seed(connection)}};
+}
+
+// A blind write, a read of one key, or else one step, however many keys it has.
+void request_command(const Command& command, const Arguments& arguments, node::Level write_level,
+                     Connection& connection, Action& action) {
+  const auto look = command.value->outlook;
+  const node::Outlook outlook = look != nullptr ? look(arguments) : node::Outlook();
+  const bool is_alone = !connection.transaction.is_open;
+  const size_t value_bytes = outlook.value.size() + outlook.compared_bytes;
+  // The length of all words bounds the work on their keys.
+  if (value_bytes == 0 && !check_words(arguments, 0, action)) return;
+  const auto keys = checked_keys(command, arguments, action);
+  if (!keys || !check_value(outlook.value, action, outlook.compared_bytes)) return;
+  if (!outlook.error.empty()) return answer_error(outlook.error, action);
+  if (is_alone && outlook.is_blind_set)
+    return request_blind_set(arguments[1], outlook, write_level, action);
+  if (value_bytes > 0 && !check_words(arguments, arguments[1].size() + kOptionsBytesMax, action))
+    return;
+
+  action.step = {value_bytes, outlook.replaces, outlook.reveals};
+  const bool reads = command.reads() || outlook.only_reads;
+  if (is_alone && reads && keys->only)
+    return request_read(command, arguments, *keys->only, connection, action);
+  const bool writes = command.writes() && !reads;
+  pb::AtomicStep& step =
+      request_step(*keys, writes ? write_level : node::Level(), connection, action);
+  step.set_kind(pb::AtomicStep::CALL);
+  step.set_value(node::pack_words(arguments));
+  step.set_is_read_only(!writes);
+  step.set_wants_value(reads || outlook.has_large_reply);
+  step.set_publishes(command.publishes());
+  step.set_number(static_cast<int64_t>(outlook.padding_bytes));
+  // A daemon that does not know the time must not begin a lifetime.
+  if (outlook.expires_in_ms) step.set_expires_in_ms(*outlook.expires_in_ms);
 }
 
 // The number of keys; without a result the action holds the error.
@@ -106,49 +179,40 @@ bool is_new_script(const std::string& sha, Connection& connection) {
 
 }  // namespace
 
-void request_call(const Arguments& arguments, Connection& connection, Action& action) {
-  const Command& command = *find_command(arguments[0]);
-  const auto keys = checked_keys(command, arguments, action);
-  if (!keys) return;
-  pb::AtomicStep step =
-      step_for_client(pb::AtomicStep::CALL, node::pack_words(arguments), connection);
-  step.set_is_read_only(!command.writes());
-  step.set_wants_value(command.reads() || command.value->takes_elements);
-  step.set_publishes(command.publishes());
-  if (command.name == "SETBIT")
-    step.set_number(std::max<int64_t>(parse_integer(arguments[2]).value_or(0) / 8, 0));
-  // Such a read needs no leader: it is a GET, whose reply the session works out.
-  if (keys->size() == 1 && command.reads() && !connection.transaction.is_open) {
-    request_get(keys->front(), connection.read_level, Rendering::kCall, action);
-    action.call = std::move(step);
-    return;
-  }
-  const bool is_blind = command.handler == handlers::del || command.handler == handlers::mset;
-  request_on_keys(*keys, std::move(step), is_blind, connection, action);
+void request_call(std::initializer_list<std::string_view> words, node::Level write_level,
+                  Connection& connection, Action& action) {
+  node::CollectionWriter list;
+  list.add(words);
+  const std::string packed = list.take();
+  const node::UnpackedWords unpacked(packed);
+  request_command(*find_command(*words.begin()), unpacked.arguments(), write_level, connection,
+                  action);
 }
 
 namespace handlers {
 
 void call(const Arguments& arguments, Connection& connection, Action& action) {
-  request_call(arguments, connection, action);
+  request_command(command_of(action), arguments, connection.write_level, connection, action);
 }
 
 void eval(const Arguments& arguments, Connection& connection, Action& action) {
   constexpr size_t kShaBytes = 40;
-  const Command& command = *find_command(arguments[0]);
+  const Command& command = command_of(action);
   const bool has_text = !command.name.contains("SHA");
   if (!has_text && arguments[1].size() != kShaBytes) return answer_error(node::kNoScript, action);
   if (!check_key_count(arguments, action) || !check_script(arguments[1], action)) return;
+  if (!check_words(arguments, 0, action)) return;
   const auto keys = checked_keys(command, arguments, action);
   if (!keys) return;
-  pb::AtomicStep step =
-      step_for_client(pb::AtomicStep::SCRIPT, node::pack_words(arguments, 2), connection);
+  pb::AtomicStep& step = request_step(
+      *keys, command.reads() ? node::Level() : connection.write_level, connection, action);
+  step.set_kind(pb::AtomicStep::SCRIPT);
+  step.set_value(node::pack_words(arguments, 2));
   step.set_is_read_only(command.reads());
   step.set_wants_value(true);
   step.set_sha(has_text ? node::sha_of(arguments[1]) : lower_case(arguments[1]));
   if (has_text) step.set_script(std::string(arguments[1]));
-  action.is_barrier = has_text && is_new_script(step.sha(), connection);
-  request_on_keys(*keys, std::move(step), false, connection, action);
+  action.is_barrier |= has_text && is_new_script(step.sha(), connection);
 }
 
 void script(const Arguments& arguments, Connection& /*connection*/, Action& action) {

@@ -70,18 +70,14 @@ struct FakeNode : SessionEnv {
                             .value_offset = 4,
                             .expires_at_ms = found->second.expires_at_ms,
                             .now_ms = now_ms,
-                            .version = {knows_versions ? found->second.version : 0, NodeId{1}},
-                            .is_atomic = is_atomic || !knows_versions};
+                            .version = {found->second.version, NodeId{1}}};
     }
     if (const auto* put = std::get_if<node::PutRequest>(&request)) {
       if (broken.contains(put->key)) return broken[put->key];
       const bool existed = store.contains(put->key);
       const int64_t expires_at_ms =
           put->expires_in_ms ? now_ms + *put->expires_in_ms : put->expires_at_ms.value_or(0);
-      if (put->expiry_of) {
-        Stored& stored = store[put->key];
-        if (stored.version == put->expiry_of->hlc) stored.expires_at_ms = expires_at_ms;
-      } else if (put->tombstone) {
+      if (put->tombstone) {
         store.erase(put->key);
       } else {
         store[put->key] = {put->value, expires_at_ms, ++version};
@@ -98,7 +94,7 @@ struct FakeNode : SessionEnv {
       if (broken.contains(atomic->key)) return broken[atomic->key];
       pb::AtomicOutcome outcome = execute(atomic->key, atomic->command);
       if (outcome.refused_bytes() > 0) return node::LargeReply{outcome.refused_bytes()};
-      return node::AtomicReply{std::move(outcome), now_ms};
+      return node::AtomicReply{std::move(outcome)};
     }
     if (std::holds_alternative<node::TransactionRequest>(request))
       return node::ErrorReply{node::ErrorReply::kUnavailable, "the map has no transactions"};
@@ -145,8 +141,6 @@ struct FakeNode : SessionEnv {
 
   int64_t now_ms = 1'000'000;
   uint64_t version = 0;
-  bool knows_versions = true;  // otherwise reads are answered as by the leader of an atomic key
-  bool is_atomic = false;      // every key is
   std::map<std::string, UserPtr> users;
   std::vector<std::string> logins;
   std::vector<Running> running;

@@ -47,18 +47,6 @@ TEST_CASE("pipeline: requests about the whole cluster run one after another") {
   CHECK(talk.node.submitted == 4);
 }
 
-TEST_CASE("pipeline: both halves of a read then a write come before what follows on the key") {
-  Talk talk;
-  talk.session.on_bytes(command({"SET", "k", "1", "KEEPTTL"}) + command({"EXPIRE", "k", "100"}) +
-                        command({"EXISTS", "k"}));
-  CHECK(talk.node.running.size() == 1);
-  talk.answer(0);
-  CHECK(talk.node.running.size() == 1);
-  CHECK(std::holds_alternative<node::PutRequest>(talk.node.running[0].request));
-  talk.answer_all();
-  CHECK(talk.take() == "+OK\r\n:1\r\n:1\r\n");
-}
-
 TEST_CASE("pipeline: SCAN and KEYS see the writes before them") {
   for (const char* name : {"SCAN", "KEYS"}) {
     Talk talk;

@@ -64,6 +64,8 @@ void ttl(Call& call) {
   const AtomicState& state = call.key(1).state;
   if (state.expires_at_ms == 0) return call.reply.integer(state.value ? -1 : -2);
   const bool is_absolute = call.is(0, "EXPIRETIME") || call.is(0, "PEXPIRETIME");
+  if (!is_absolute && call.keyspace.now_ms == 0)
+    return call.fail("UNAVAILABLE " + no_time_error().message);
   const uint64_t from_ms = is_absolute ? 0 : call.keyspace.now_ms + call.keyspace.margin_ms;
   const uint64_t ms = state.expires_at_ms - std::min(state.expires_at_ms, from_ms);
   call.show_count(call.is(0, "TTL") || call.is(0, "EXPIRETIME") ? (ms + 500) / 1000 : ms);

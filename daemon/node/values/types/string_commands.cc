@@ -1,4 +1,4 @@
-// The commands on strings, as scripts and transactions over several keys run them.
+// The commands on strings.
 #include <string>
 
 #include "daemon/node/values/simple_steps.h"
@@ -20,6 +20,11 @@ pb::StepOutcome run_parsed(Call& call, const ParsedStep& step) {
   const size_t bytes = range_end(*step) + step->value().size() + outcome.value().size();
   if (!call.failed()) call.keyspace.work += bytes / kBytesPerWork;
   return outcome;
+}
+
+ParsedStep with_value(ParsedStep step, std::string_view value) {
+  if (step) step->set_value(value.data(), value.size());
+  return step;
 }
 
 void answer_former(Call& call, const pb::StepOutcome& outcome) {
@@ -53,14 +58,14 @@ void getrange(Call& call) {
 }
 
 void set(Call& call) {
-  const ParsedStep step = parse_set(call.arguments);
+  const ParsedStep step = with_value(parse_set(call.arguments), call[2]);
   const pb::StepOutcome outcome = run_parsed(call, step);
   if (step && step->wants_value()) return answer_former(call, outcome);
   outcome.is_done() ? call.reply.simple("OK") : call.reply.null();
 }
 
 void setex(Call& call) {
-  run_parsed(call, parse_setex(call.arguments));
+  run_parsed(call, with_value(parse_setex(call.arguments), call[3]));
   call.reply.simple("OK");
 }
 
@@ -108,7 +113,8 @@ void append(Call& call) {
 }
 
 void setrange(Call& call) {
-  call.reply.integer(run_parsed(call, parse_setrange(call.arguments)).number());
+  call.reply.integer(
+      run_parsed(call, with_value(parse_setrange(call.arguments), call[3])).number());
 }
 
 }  // namespace torc::node::commands

@@ -33,7 +33,6 @@ TEST_CASE("atomic commands: each is one request") {
 
 TEST_CASE("atomic commands: each has the connection's level for writes") {
   Talk talk;
-  talk.node.is_atomic = true;
   talk.say({"SET", "a", "1"});
   talk.say({"TORC.CONSISTENCY", "WRITE", "all"});
   for (const std::string& bytes :
@@ -41,7 +40,6 @@ TEST_CASE("atomic commands: each has the connection's level for writes") {
         command({"SET", "a", "3", "KEEPTTL"}), command({"GETDEL", "a"}),
         command({"MULTI"}) + command({"DEL", "a"}) + command({"EXEC"})}) {
     talk.session.on_bytes(bytes);
-    if (std::holds_alternative<node::GetRequest>(talk.node.running.at(0).request)) talk.answer(0);
     CHECK(std::get<node::AtomicRequest>(talk.node.running.at(0).request).level.kind ==
           node::Level::kAll);
     talk.answer_all();
@@ -98,6 +96,36 @@ TEST_CASE("atomic commands: both values of a comparison fit into one message") {
   CHECK(talk.say({"SET", "k", half, "IFEQ", half}) == "+OK\r\n");
   CHECK(talk.say({"SET", "k", half + "v", "IFEQ", half}) ==
         "-TOOBIG both values have 16777217 bytes, at most 16777216\r\n");
+}
+
+TEST_CASE(
+    "atomic commands: the longest value goes with the longest key, but not with any options") {
+  Talk talk;
+  const std::string key(node::kKeyBytesMax, 'k');
+  const std::string value(node::kValueBytesMax, 'v');
+  CHECK(talk.say({"SET", key, value, "NX", "PX", "30000"}) == "+OK\r\n");
+  CHECK(talk.say({"GETSET", key, value}).size() > value.size());
+  CHECK(talk.say({"DELIFEQ", key, value}) == ":1\r\n");
+  CHECK(talk.say({"APPEND", key, value}) == ":16777216\r\n");
+  CHECK(talk.say({"APPEND", "k", value + "v"}).starts_with("-TOOBIG value of 16777217"));
+  CHECK(talk.say({"SET", "k", key, "IFEQ", value, "IFEQ", "v"}).starts_with("-TOOBIG the argum"));
+}
+
+TEST_CASE("atomic commands: a step tells what the Node has to know before it runs") {
+  const auto command_for = [](std::initializer_list<std::string_view> arguments) {
+    Talk talk;
+    talk.session.on_bytes(command(arguments));
+    return std::get<node::AtomicRequest>(talk.node.running.at(0).request).command;
+  };
+  CHECK(command_for({"INCR", "k"}).returned_bytes_max() == 0);
+  CHECK(command_for({"SET", "k", "v", "NX"}).returned_bytes_max() == 0);
+  CHECK(command_for({"SET", "k", "v", "GET"}).returned_bytes_max() > 0);
+  CHECK(command_for({"GETEX", "k", "PERSIST"}).returned_bytes_max() > 0);
+  CHECK(node::may_begin_lifetime(command_for({"SET", "k", "v", "NX", "PX", "5"})));
+  CHECK(node::may_begin_lifetime(command_for({"EXPIRE", "k", "5"})));
+  CHECK_FALSE(node::may_begin_lifetime(command_for({"EXPIREAT", "k", "5"})));
+  CHECK(node::padding_bytes_max(command_for({"SETRANGE", "k", "5000", "v"})) == 5000);
+  CHECK(node::padding_bytes_max(command_for({"SETBIT", "k", "800", "1"})) == 100);
 }
 
 TEST_CASE("atomic commands: the Node's errors are passed on") {

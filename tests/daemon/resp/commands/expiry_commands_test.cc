@@ -10,10 +10,6 @@ const std::string kNo = ":0\r\n";
 
 TEST_CASE("expiry commands: what EXPIRE sets, TTL and its kin tell") {
   Talk talk;
-  SUBCASE("of a plain key") {}
-  SUBCASE("of a key whose leader answers") {
-    talk.node.knows_versions = false;
-  }
   talk.say({"SET", "k", "v"});
   CHECK(talk.say({"TTL", "k"}) == ":-1\r\n");
   CHECK(talk.say({"EXPIRE", "k", "100"}) == kYes);
@@ -80,12 +76,11 @@ TEST_CASE("expiry commands: NX XX GT LT") {
   CHECK(talk.say({"TTL", "k"}) == ":30\r\n");
 }
 
-TEST_CASE("expiry commands: a daemon that does not know the time tells and compares no lifetime") {
+TEST_CASE("expiry commands: a daemon that does not know the time tells no lifetime") {
   Talk talk;
   talk.say({"SET", "k", "v", "EX", "100"});
   talk.node.now_ms = 0;
   CHECK(talk.say({"TTL", "k"}).starts_with("-UNAVAILABLE a value has a lifetime"));
-  CHECK(talk.say({"EXPIRE", "k", "50", "LT"}).starts_with("-UNAVAILABLE a value has a lifetime"));
   CHECK(talk.say({"EXPIRETIME", "k"}) == ":1100\r\n");
   CHECK(talk.say({"EXPIREAT", "k", "1050", "LT"}) == kYes);
   CHECK(talk.say({"TTL", "other"}) == ":-2\r\n");
@@ -126,32 +121,6 @@ TEST_CASE("expiry commands: GETEX answers the value and sets its expiry") {
   CHECK(talk.node.store["k"].expires_at_ms == 0);
 }
 
-TEST_CASE("expiry commands: a value written meanwhile keeps its own expiry") {
-  Talk talk;
-  talk.say({"SET", "k", "v"});
-  talk.session.on_bytes(command({"EXPIRE", "k", "10"}));
-  talk.answer(0);                      // the read
-  talk.node.store["k"] = {"w", 0, 9};  // another client's
-  talk.answer_all();
-  CHECK(talk.take() == kYes);
-  CHECK(talk.node.store["k"].expires_at_ms == 0);
-}
-
-TEST_CASE("expiry commands: a value that has ended before the write is answered as absent") {
-  const std::pair<std::string, std::string> rows[] = {
-      {command({"EXPIRE", "k", "10"}), kNo},
-      {command({"PERSIST", "k"}), kNo},
-      {command({"GETEX", "k", "EX", "10"}), "$-1\r\n"}};
-  for (const auto& [asked, wanted] : rows) {
-    Talk talk;
-    talk.say({"SET", "k", "v", "EX", "1"});
-    talk.session.on_bytes(asked);
-    talk.answer(0);  // the read
-    talk.session.on_reply(talk.node.running.at(0).id, node::GetReply{});
-    CHECK(talk.take() == wanted);
-  }
-}
-
 TEST_CASE("scan commands: SCAN and KEYS pass on what is wanted, and answer as Redis does") {
   Talk talk;
   CHECK(talk.say({"SCAN", "0"}) == "*2\r\n$2\r\n10\r\n*1\r\n$1\r\n*\r\n");
@@ -172,42 +141,12 @@ TEST_CASE("scan commands: bad arguments get Redis's words") {
   CHECK(talk.say({"SCAN", "0", "FOO", "1"}) == "-ERR syntax error\r\n");
 }
 
-TEST_CASE("expiry commands: the read that decides a write is no weaker than that write") {
-  using node::Level;
-  struct Row {
-    const char* read;
-    const char* write;
-    Level level;
-  };
-  for (const Row& row : {Row{"one", "quorum", {Level::kQuorum}}, Row{"1", "all", {Level::kQuorum}},
-                         Row{"one", "2", {Level::kCount, 2}}, Row{"3", "2", {Level::kCount, 3}},
-                         Row{"one", "one", {Level::kOne}}, Row{"one", "sloppy", {Level::kOne}},
-                         Row{"all", "quorum", {Level::kAll}}}) {
-    for (const std::string& bytes :
-         {command({"PERSIST", "k"}), command({"SET", "k", "v", "KEEPTTL"})}) {
-      Talk talk;
-      talk.say({"TORC.CONSISTENCY", "READ", row.read, "WRITE", row.write});
-      talk.session.on_bytes(bytes);
-      const Level level = std::get<node::GetRequest>(talk.node.running.at(0).request).level;
-      CHECK(level.kind == row.level.kind);
-      CHECK(level.count == row.level.count);
-    }
-  }
-}
-
-TEST_CASE("expiry commands: on an atomic key, or at level linear, nothing comes in between") {
+TEST_CASE("expiry commands: nothing comes between the condition and the write") {
   Talk talk;
-  SUBCASE("an atomic key") {
-    talk.node.is_atomic = true;
-  }
-  SUBCASE("linear") {
-    talk.say({"TORC.CONSISTENCY", "WRITE", "linear"});
-  }
   // Another client writes just before the command's own write.
   const auto race = [&](std::initializer_list<std::string_view> arguments, int64_t expires_at_ms) {
     talk.node.store["k"] = {"old", expires_at_ms == 0 ? 2'000'000 : 0, 1};
     talk.session.on_bytes(command(arguments));
-    if (std::holds_alternative<node::GetRequest>(talk.node.running.at(0).request)) talk.answer(0);
     talk.node.store["k"] = {"new", expires_at_ms, 2};
     return talk.say("");
   };

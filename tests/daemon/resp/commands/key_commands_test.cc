@@ -142,16 +142,7 @@ TEST_CASE("keys: SET finds fault with its options before it reads their numbers"
   CHECK(talk.say({"SET", "k", "v", "PX", "0", "PX"}) == "-ERR syntax error\r\n");
 }
 
-TEST_CASE("keys: a read that fails keeps its write from being made") {
-  Talk talk;
-  talk.node.broken["k"] = {node::ErrorReply::kUnavailable, "x"};
-  talk.session.on_bytes(command({"SET", "k", "2", "KEEPTTL"}));
-  talk.answer(0);
-  CHECK(talk.node.running.empty());
-  CHECK(talk.take() == "-UNAVAILABLE x\r\n");
-}
-
-TEST_CASE("keys: SET KEEPTTL writes with the expiry it read") {
+TEST_CASE("keys: SET KEEPTTL keeps the expiry") {
   Talk talk;
   talk.say({"SET", "k", "1", "PXAT", "1123456"});
   CHECK(talk.say({"SET", "k", "2", "KEEPTTL"}) == "+OK\r\n");
@@ -216,35 +207,14 @@ TEST_CASE("keys: a sloppy write says who keeps it") {
   CHECK(answer_to({"SET", "k", "v"}, kept) == "+OK\r\n");
 }
 
-TEST_CASE("keys: at the level linear each read and write of a plain key is atomic") {
+TEST_CASE("keys: the level linear takes the same requests as any other") {
+  CHECK(put_for(command({"TORC.SET", "k", "v", "AT", "5", "LEVEL", "linear"})).written_at_ms == 5);
   Talk talk;
-  const auto is_atomic = [&](std::string_view bytes) {
-    talk.session.on_bytes(bytes);
-    const bool all = std::ranges::all_of(talk.node.running, [](const FakeNode::Running& running) {
-      return std::holds_alternative<node::AtomicRequest>(running.request);
-    });
-    const size_t requests = talk.node.running.size();
-    talk.answer_all();
-    return all && requests > 0;
-  };
-  CHECK(is_atomic(command({"TORC.SET", "k", "v", "PXAT", "1000001", "LEVEL", "linear"})));
-  CHECK(talk.node.store["k"].expires_at_ms == 1'000'001);
-  CHECK(is_atomic(command({"TORC.GET", "k", "LEVEL", "linear"})));
-  CHECK(is_atomic(command({"TORC.DEL", "k", "LEVEL", "linear"})));
-  CHECK(talk.take() == "+OK\r\n$1\r\nv\r\n:1\r\n");
-  CHECK(talk.say({"TORC.SET", "k", "v", "AT", "5", "LEVEL", "linear"}) ==
-        "-ERR a write at the level 'linear' is made now, not AT another time\r\n");
-
   CHECK(talk.say({"TORC.CONSISTENCY", "READ", "linear", "WRITE", "LINEAR"}) == "+OK\r\n");
   CHECK(talk.say({"TORC.CONSISTENCY"}).ends_with("$6\r\nlinear\r\n"));
-  CHECK(is_atomic(command({"SET", "a", "1"}) + command({"GET", "a"}) + command({"STRLEN", "a"})));
-  CHECK(talk.take() == "+OK\r\n$1\r\n1\r\n:1\r\n");
-  CHECK(is_atomic(command({"MSET", "a", "1", "b", "2"}) + command({"MGET", "a", "x", "b"}) +
-                  command({"SET", "a", "3", "KEEPTTL"}) + command({"DEL", "a", "x", "b"})));
-  CHECK(talk.take() == "+OK\r\n*3\r\n$1\r\n1\r\n$-1\r\n$1\r\n2\r\n+OK\r\n:2\r\n");
-  // These take causal keys, too.
-  CHECK_FALSE(is_atomic(command({"TYPE", "a"}) + command({"EXISTS", "a"})));
-  CHECK_FALSE(is_atomic(command({"TORC.GET", "a", "LEVEL", "quorum"})));
+  talk.session.on_bytes(command({"SET", "a", "1"}) + command({"GET", "b"}));
+  CHECK(std::holds_alternative<node::PutRequest>(talk.node.running.at(0).request));
+  CHECK(std::holds_alternative<node::GetRequest>(talk.node.running.at(1).request));
 }
 
 TEST_CASE("keys: one read tells a value and its expiry") {
@@ -259,7 +229,8 @@ TEST_CASE("keys: one read tells a value and its expiry") {
   CHECK(talk.node.submitted == before + 1);
   CHECK(talk.say({"TORC.GET", "k", "WITHEXPIRY", "LEVEL", "linear"}) == both);
   talk.say(command({"MULTI"}) + command({"TORC.GET", "k", "WITHEXPIRY"}));
-  CHECK(talk.say({"EXEC"}) == "*1\r\n" + both);
+  talk.say({"STRLEN", "k"});
+  CHECK(talk.say({"EXEC"}) == "*2\r\n" + both + ":1\r\n");
 }
 
 TEST_CASE("keys: levels that do not exist are refused in words") {

@@ -39,10 +39,6 @@ TEST_CASE("ranges: GETRANGE is a plain read, and counts from either end") {
   talk.answer_all();
   CHECK(talk.take() == "$0\r\n\r\n");
   CHECK(talk.say({"GETRANGE", "k", "0", "x"}).starts_with("-ERR value is not an integer"));
-  SUBCASE("at the default level") {}
-  SUBCASE("at level linear") {
-    REQUIRE(talk.say({"TORC.CONSISTENCY", "READ", "linear"}) == "+OK\r\n");
-  }
   for (const Row& row :
        {Row{"0", "-1", "hello"}, Row{"1", "2", "el"}, Row{"-3", "99", "llo"}, Row{"5", "9", ""},
         Row{"3", "1", ""}, Row{"0", "-99", "h"}, Row{"-98", "-99", ""},

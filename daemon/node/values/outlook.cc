@@ -1,0 +1,87 @@
+#include "daemon/node/values/outlook.h"
+
+#include <algorithm>
+
+#include "daemon/node/values/step_options.h"
+#include "daemon/node/values/words.h"
+
+namespace torc::node::outlooks {
+namespace {
+
+Outlook of_options(const ParsedStep& step, std::string_view value = {}) {
+  if (!step) return {.error = step.error(), .value = value};
+  Outlook outlook{.value = value, .compared_bytes = step->expected().size()};
+  if (step->has_expires_in_ms()) outlook.expires_in_ms = step->expires_in_ms();
+  if (step->has_expires_at_ms()) outlook.expires_at_ms = step->expires_at_ms();
+  outlook.reveals = outlook.has_large_reply = step->wants_value();
+  outlook.replaces = step->kind() == pb::AtomicStep::SET && !step->wants_value() &&
+                     step->condition() == pb::AtomicStep::ALWAYS;
+  outlook.is_blind_set = outlook.replaces && !step->keeps_expiry();
+  return outlook;
+}
+
+}  // namespace
+
+Outlook add(const Arguments& arguments) {
+  Outlook outlook = arguments.size() > 2 ? of_options(parse_add(arguments)) : Outlook();
+  outlook.reveals = true;
+  return outlook;
+}
+
+Outlook brings_value(const Arguments& arguments) {
+  return {.value = arguments[2]};
+}
+
+Outlook del(const Arguments& /*arguments*/) {
+  return {.replaces = true};
+}
+
+Outlook exchange(const Arguments& arguments) {
+  return {.value = arguments.size() > 2 ? arguments[2] : std::string_view(),
+          .reveals = true,
+          .has_large_reply = true};
+}
+
+Outlook expire(const Arguments& arguments) {
+  return of_options(parse_expire(arguments));
+}
+
+Outlook getex(const Arguments& arguments) {
+  if (arguments.size() == 2) return {.only_reads = true, .reveals = true};
+  return of_options(parse_getex(arguments));
+}
+
+Outlook incrbyfloat(const Arguments& arguments) {
+  return {.value = arguments[2], .reveals = true};
+}
+
+Outlook mset(const Arguments& arguments) {
+  return {.value = arguments.size() == 3 ? arguments[2] : std::string_view(), .replaces = true};
+}
+
+Outlook set(const Arguments& arguments) {
+  if (arguments.size() == 3) return {.value = arguments[2], .replaces = true, .is_blind_set = true};
+  return of_options(parse_set(arguments), arguments[2]);
+}
+
+Outlook sets_bit(const Arguments& arguments) {
+  const int64_t offset = std::max<int64_t>(parse_integer(arguments[2]).value_or(0), 0);
+  return {.padding_bytes = static_cast<size_t>(offset / 8)};
+}
+
+Outlook setex(const Arguments& arguments) {
+  return of_options(parse_setex(arguments), arguments[3]);
+}
+
+Outlook setrange(const Arguments& arguments) {
+  const ParsedStep step = parse_setrange(arguments);
+  Outlook outlook = of_options(step, arguments[3]);
+  if (step && !outlook.value.empty()) outlook.padding_bytes = static_cast<size_t>(step->number());
+  return outlook;
+}
+
+Outlook takes_elements(const Arguments& /*arguments*/) {
+  return {.has_large_reply = true};
+}
+
+}  // namespace torc::node::outlooks

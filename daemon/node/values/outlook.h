@@ -1,0 +1,48 @@
+// Outlook: what the words of a command tell before it runs, beyond the flags of its row. A session
+// chooses the request by it, and checks rights and limits. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "daemon/node/values/arguments.h"
+
+namespace torc::node {
+
+struct Outlook {
+  std::string error{};        // its answer whatever the keys hold; empty: it has to run
+  std::string_view value{};   // the string that it brings
+  size_t compared_bytes = 0;  // of a second one, that the key must have
+  size_t padding_bytes = 0;   // the zeros that it may add to a value
+  // The expiry that it sets: from now, or since the Unix epoch.
+  std::optional<int64_t> expires_in_ms{};
+  std::optional<int64_t> expires_at_ms{};
+  bool only_reads = false;       // though its row says that it writes
+  bool reveals = false;          // it is refused without the right to read
+  bool has_large_reply = false;  // it writes, and its reply can be as large as a value
+  bool replaces = false;         // all its keys, and needs none of their values
+  bool is_blind_set = false;     // it stores `value` with that expiry, and answers OK
+};
+
+// The last column of command_table.cc. REQUIRES: the command takes so many words.
+namespace outlooks {
+
+Outlook add(const Arguments& arguments);
+Outlook brings_value(const Arguments& arguments);  // as its third word
+Outlook del(const Arguments& arguments);
+Outlook exchange(const Arguments& arguments);
+Outlook expire(const Arguments& arguments);
+Outlook getex(const Arguments& arguments);
+Outlook incrbyfloat(const Arguments& arguments);
+Outlook mset(const Arguments& arguments);
+Outlook set(const Arguments& arguments);
+Outlook sets_bit(const Arguments& arguments);
+Outlook setex(const Arguments& arguments);
+Outlook setrange(const Arguments& arguments);
+Outlook takes_elements(const Arguments& arguments);
+
+}  // namespace outlooks
+}  // namespace torc::node
