@@ -36,7 +36,7 @@ Result<RecordView> parse_stored(const std::optional<std::string>& value) {
   return RecordView::parse(*value);
 }
 
-// Siblings and the log of an atomic key are never left out.
+// Siblings are never left out.
 size_t left_out_of(const std::string& stored, const RecordView& record, const ReadRecord& read) {
   return stored.size() > read.record_bytes_max ? record.value.size() : 0;
 }
@@ -66,10 +66,7 @@ Batch::Batch(std::vector<StorageRequest> requests, Overview* overview)
       result.status = bad_partition(partition);
       return nullptr;
     };
-    std::visit(Overloaded{[&](const ReadRecord& read) {
-                            Slot* const slot = add_record(read.partition, read.key);
-                            if (slot != nullptr) prepare(read, *slot);
-                          },
+    std::visit(Overloaded{[&](const ReadRecord& read) { add_record(read.partition, read.key); },
                           [&](const MergeRecord& merge) {
                             Slot* const slot = add_record(merge.partition, merge.key);
                             if (slot != nullptr) prepare(merge, *slot);
@@ -111,33 +108,24 @@ Batch::Slot& Batch::add_key(std::string key) {
   return slot;
 }
 
-void Batch::prepare(const ReadRecord& read, Slot& slot) {
-  const bool may_use_head = overview_ != nullptr && slot.uses_left == 1;
-  const auto* const head = may_use_head ? overview_->heads.find(keys_.back()) : nullptr;
-  const bool is_enough = head != nullptr && head->is_summary && head->bytes > read.record_bytes_max;
-  slot.head = is_enough ? head : nullptr;
-}
-
 void Batch::prepare(const MergeRecord& merge, Slot& slot) {
   const auto record = RecordView::parse(merge.record);
   if (!record) return;  // run() refuses it
   assert(overview_ != nullptr);
   const bool is_first = slot.uses_left == 1;
   const std::string& engine_key = keys_[slot_order_.back()];
-  // A deletion tells its client whether there was something to delete.
-  const bool is_newest = merge.origin == Origin::kClient && !record->tombstone &&
-                         !overview_->typed.may_hold(engine_key) &&
-                         replaces_all_up_to(overview_->bounds.of(merge.partition), *record);
-  if (is_first && (is_newest || merge.origin == Origin::kAccept)) {
+  // A deletion counts the bytes that it frees.
+  const bool is_blind = merge.origin == Origin::kClient ||
+                        (merge.origin == Origin::kWeak && !overview_->typed.may_hold(engine_key));
+  if (is_first && is_blind && !record->tombstone && !record->old &&
+      record->version.hlc > overview_->bounds.of(merge.partition)) {
     slot.is_replaced = true;
     slot.is_wanted = overview_->keys.follows(KeyCount::hash_of(engine_key));
   }
   if (is_first) slot.head = overview_->heads.find(engine_key);
-  if (slot.head != nullptr && !slot.head->is_enough_for(*record, merge.origin)) slot.head = nullptr;
+  if (slot.head != nullptr && !slot.head->is_enough_for(*record)) slot.head = nullptr;
   overview_->bounds.raise(merge.partition, newest_hlc(*record));
-  if (!record->causal.empty() || record->ballot || record->claimed_at != 0) {
-    overview_->typed.add(engine_key);
-  }
+  if (!record->causal.empty() || !record->lock.empty()) overview_->typed.add(engine_key);
 }
 
 void Batch::use_head(Slot& slot) {
@@ -169,10 +157,7 @@ std::vector<StorageRequest> Batch::load(Engine& engine, size_t value_bytes_max) 
     for (auto& value : values) {
       if (value && *value) bytes += (*value)->size();
       if (value && *value && overview_ != nullptr) overview_->heads.note(keys_[loaded], **value);
-      const std::string& key = keys_[loaded];
       Slot& slot = slots_[loaded++];
-      if (overview_ != nullptr && value && *value && (*value)->size() >= kLargeRecordBytes)
-        slot.stored_bytes = static_cast<uint32_t>(engine.approximate_bytes_of(key));
       if (slot.is_replaced) {
         // What cannot be read was a key, most likely.
         const auto record = value ? parse_stored(*value) : std::unexpected(value.error());
@@ -257,20 +242,13 @@ Result<ReadRecordResult> Batch::run_one(ReadRecord& request) {
     result.left_out = left_out_of(stored, *record, request);
     const bool is_kept = result.left_out > 0 || slot.uses_left > 0 || slot.changed;
     result.record = is_kept ? stored.substr(0, stored.size() - result.left_out) : std::move(stored);
-    result.left_out += slot.left_out;
   }
   result.key = std::move(request.key);
   return result;
 }
 
 Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
-  Slot& slot = next_slot();
-  const size_t read_bytes = slot.value ? slot.bytes() - slot.left_out : 0;
-  Result<MergeRecordResult> result = merge(request, slot);
-  if (!result) return result;
-  result->read_bytes = static_cast<uint32_t>(read_bytes);
-  result->stored_bytes = std::exchange(slot.stored_bytes, 0);
-  return result;
+  return merge(request, next_slot());
 }
 
 Result<MergeRecordsResult> Batch::run_one(MergeRecords& request) {
@@ -292,50 +270,28 @@ Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
     return std::unexpected(Status(StatusCode::kInvalidArgument, "an empty record to merge"));
   }
 
-  const bool is_plain_write = request.origin == Origin::kClient && incoming->causal.empty();
-  if (is_plain_write && stored->has_siblings()) {
-    return MergeRecordResult{.stored = {}, .existed = true, .before = {}, .wrong_type = true};
-  }
+  if (request.origin == Origin::kWeak && (stored->has_siblings() || !stored->lock.empty()))
+    return MergeRecordResult{.is_typed = true};
 
-  // A claim stays beside causal values that have won over it, and must not keep more of them out.
-  const bool meets_claim =
-      stored->claimed_at != 0 && request.origin == Origin::kClient && !stored->has_siblings();
-  if ((stored->ballot > incoming->ballot && request.origin != Origin::kCopy) || meets_claim) {
-    return MergeRecordResult{
-        .stored = stored->version, .existed = false, .before = {}, .outvoted = true};
-  }
   std::string siblings;
   const RecordView joined = join(*stored, *incoming, siblings);
-  const bool is_plain = incoming->causal.empty() && !incoming->ballot;
   const bool is_unchanged = joined == *stored;
-  const bool is_held = is_plain ? stored->version >= incoming->version : is_unchanged;
-  if (request.must_be_held && !is_held) {
-    return MergeRecordResult{
-        .stored = stored->version, .existed = false, .before = {}, .refused = true};
-  }
-  MergeRecordResult result{.stored = joined.version, .existed = false, .before = {}};
-  if (incoming->tombstone && incoming->causal.empty()) {
-    result.existed = stored->is_live(request.now_ms);
-    result.before = stored->version;
-    result.before_expiry = stored->expiry.version.hlc;
-    result.before_expires_at = stored->expires_at();
-  }
-  // Fields of a later version of the header are not part of the view; between equal records that
-  // differ in them the greater bytes win, so that replicas still agree.
-  const bool take_incoming =
-      joined == *incoming && (!is_unchanged || request.record > **slot.value);
-  if (is_unchanged && !take_incoming) return result;
+  if (request.must_be_held && !is_unchanged && stored->version != incoming->version)
+    return MergeRecordResult{.refused = true};
+  const MergeRecordResult result{.stored = joined.version,
+                                 .existed = incoming->tombstone && stored->is_live(request.now_ms)};
+  if (is_unchanged) return result;
 
   if (!slot.changed && !slot.is_replaced) slot.was_key = is_key(*stored);
   slot.changed = true;
   // No read will find what is garbage by a mark that has come before it.
   const PurgeMarks* const swept = overview_->swept;
   slot.is_key =
-      is_key(joined) && (swept == nullptr || !is_swept(joined, swept->of(request.partition)));
+      is_key(joined) && (swept == nullptr || !is_garbage(joined, swept->of(request.partition)));
   changes_records_ = true;
   if (joined.tombstone && !stored->tombstone) deleted_bytes_ += slot.bytes();
   slot.left_out = 0;
-  *slot.value = take_incoming ? std::move(request.record) : encode(joined);
+  *slot.value = joined == *incoming ? std::move(request.record) : encode(joined);
   return result;
 }
 

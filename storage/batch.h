@@ -75,7 +75,6 @@ class Batch {
     // While the batch is made: it is enough for all requests so far.
     const LargeHeads::Head* head = nullptr;
     size_t left_out = 0;        // bytes that `value` lacks, since it is such a head
-    uint32_t stored_bytes = 0;  // as in MergeRecordResult
     bool changed = false;
     bool was_key = false;  // on disk
     bool is_key = false;
@@ -98,7 +97,6 @@ class Batch {
   // Keys are handed out in the order in which run() asks for their slots again.
   Slot& add_key(std::string key);
   void prepare(const MergeRecord& merge, Slot& slot);
-  void prepare(const ReadRecord& read, Slot& slot);
   static void use_head(Slot& slot);
   Slot& next_slot();
 

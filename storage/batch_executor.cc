@@ -33,6 +33,7 @@ bool runs_alone(const StorageRequest& request) {
          std::holds_alternative<PurgeRecords>(request.op) ||
          std::holds_alternative<ShedValues>(request.op) ||
          std::holds_alternative<RecountKeys>(request.op) ||
+         std::holds_alternative<RunJob>(request.op) ||
          std::holds_alternative<BackupStep>(request.op);
 }
 
@@ -95,6 +96,7 @@ BatchExecutor::BatchExecutor(Engine& engine, size_t value_bytes_max)
       batches_(read_number(engine, kDiskMarkName).value_or(0)),
       disk_mark_(batches_) {
   overview_.swept = &engine_.marks();
+  if (overview_.bounds.highest() == kEndOfTime) overview_.typed.hold_all();
   set_keys(overview_.keys);
 }
 
@@ -171,11 +173,12 @@ uint64_t BatchExecutor::stored_bytes(uint32_t partition, std::string_view key) c
 
 std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& request) const {
   if (auto* const reads = std::get_if<ReadRecords>(&request.op)) {
+    skip_untyped(overview_.typed, *reads);
     if (!read_cached_records(engine_, *reads)) return {};
     return StorageResult{request.tag, {}, std::move(*reads), disk_mark_};
   }
   auto* const read = std::get_if<ReadRecord>(&request.op);
-  if (read == nullptr || read->in_order || read->partition >= kPartitionsMax) return {};
+  if (read == nullptr || read->partition >= kPartitionsMax) return {};
   auto cached = engine_.find_cached(data_key(read->partition, read->key));
   if (!cached) return {};
   const size_t bytes = cached->bytes.size() + cached->left_out;
@@ -197,6 +200,10 @@ std::vector<StorageResult> BatchExecutor::execute_writes(std::vector<StorageRequ
 }
 
 StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
+  if (const auto* run = std::get_if<RunJob>(&request.op)) {
+    run->job();
+    return {request.tag, {}, RunJobResult{}};
+  }
   if (const auto* page = std::get_if<ReadPage>(&request.op)) {
     return answer(request.tag, read_page(engine_, *page));
   }
@@ -217,6 +224,7 @@ StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
 
 StorageResult BatchExecutor::execute_alone(StorageRequest& request) {
   if (auto* const reads = std::get_if<ReadRecords>(&request.op)) {
+    skip_untyped(overview_.typed, *reads);
     read_records(engine_, *reads, value_bytes_max_);
     return {request.tag, {}, std::move(*reads), disk_mark_};
   }
@@ -317,15 +325,13 @@ Status BatchExecutor::remove(const Garbage& garbage, uint32_t partition, uint64_
   if (garbage.keys.empty() && mutations.empty()) return {};
   KeyCount keys = overview_.keys;
   mutations.reserve(mutations.size() + garbage.keys.size() + 3);
-  bool leaves_claim = false;  // the next purge relies on that
   for (const Garbage::Key& key : garbage.keys) {
     if (key.was_key) keys.remove(KeyCount::hash_of(key.engine_key));
-    mutations.push_back({key.engine_key, key.left});
-    leaves_claim |= key.left.has_value();
+    mutations.push_back({key.engine_key, std::nullopt});
   }
   mutations.push_back({summary_key(), encode_summary(overview_, keys)});
   mutations.push_back(number_mutation(purged_name(partition), purged));
-  if (Status written = write(std::move(mutations), leaves_claim); !written.ok()) return written;
+  if (Status written = write(std::move(mutations), false); !written.ok()) return written;
   set_keys(keys);
   return {};
 }

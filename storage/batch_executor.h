@@ -49,7 +49,7 @@ class BatchExecutor {
   // other requests, which are still to be run.
   std::optional<StorageResult> execute_cached(StorageRequest& request) const;
 
-  // Any thread. REQUIRES: the request is of Lane::kScans.
+  // Any thread. REQUIRES: the request is of Lane::kScans or kJobs.
   StorageResult execute_scan(const StorageRequest& request);
 
   // Any requests; results in order, after the one write is durable (sync) or written. Requests that

@@ -49,13 +49,6 @@ void CausalValue::write(const VersionVector& context, const Version& version,
   if (value) siblings.push_back({version, *std::move(value)});
 }
 
-void CausalValue::add(const Sibling& earlier) {
-  if (covers(seen, earlier.version)) return;
-  cover(seen, earlier.version);
-  siblings.insert(std::ranges::upper_bound(siblings, earlier.version, {}, &Sibling::version),
-                  earlier);
-}
-
 Version CausalValue::newest() const {
   return seen.empty() ? Version{} : std::ranges::max(seen);
 }

@@ -5,7 +5,7 @@
 //
 // A write's dot is its version. So that one version per node can stand for all older ones of that
 // node, a node that writes a key must start from a value that contains all its own earlier writes
-// of this key (daemon/node/data/causal_put_operation.h).
+// of this key.
 #pragma once
 
 #include <optional>
@@ -38,9 +38,6 @@ struct CausalValue {
   // is a deletion. REQUIRES: `version` is newer than all in `seen`.
   void write(const VersionVector& context, const Version& version,
              std::optional<std::string> value);
-
-  // Adds a write that was made earlier, unless it was seen.
-  void add(const Sibling& earlier);
 
   Version newest() const;  // zero: nothing was ever written
   bool operator==(const CausalValue&) const = default;

@@ -24,14 +24,8 @@ struct PurgeMark {
 };
 
 bool is_garbage(const RecordView& record, const PurgeMark& mark);
-// Garbage that goes in bulk once this mark is stored: all but that of atomic keys.
-bool is_swept(const RecordView& record, const PurgeMark& mark);
-// False if it is malformed.
+// The same of an encoded record; false if it is malformed.
 bool is_swept(std::string_view encoded, const PurgeMark& mark);
-
-// What a purge leaves of an atomic key, until the next one: a claim, which keeps plain writes out.
-// They would lose to the atomic record of an owner that has missed this purge.
-RecordView claim_after(const PurgeMark& mark);
 
 // Whether it has bytes to shed, once every expiry up to `past_ms` is past for ever.
 bool can_shed(const RecordView& record, uint64_t past_ms);

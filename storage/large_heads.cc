@@ -4,19 +4,12 @@
 
 #include "storage/causal.h"
 #include "storage/key_codec.h"
-#include "storage/reconcile.h"
 
 namespace torc::storage {
 
-bool LargeHeads::Head::is_enough_for(const RecordView& incoming, Origin origin) const {
-  const RecordView stored = *RecordView::parse(record);
-  if (incoming.version == stored.version) return false;
-  if (!stored.causal.empty() && !incoming.causal.empty()) return false;
-  std::string siblings;
-  const RecordView joined = join(stored, incoming, siblings);
-  if (stored.causal.empty()) return joined == stored || joined.version == incoming.version;
-  // Siblings stay whatever wins, unless the write is refused for them.
-  return joined == stored || (origin == Origin::kClient && stored.has_siblings());
+bool LargeHeads::Head::is_enough_for(const RecordView& incoming) const {
+  // Then one of the two wins whole.
+  return !incoming.old && incoming.version != RecordView::parse(record)->version;
 }
 
 const LargeHeads::Head* LargeHeads::find(const std::string& engine_key) const {
@@ -33,10 +26,9 @@ void LargeHeads::note(const std::string& engine_key, const std::string& stored) 
   for (CausalValue::Sibling& sibling : causal.siblings) sibling.value.clear();
   const std::string versions = causal.encode();
   record->causal = versions;
-  const size_t value_bytes = std::exchange(record->value, {}).size();
-  if (record->log.size() > kLogBytesMax) record->log = {};
+  record->value = {};
+  if (record->old) record->old->log = {};
   Head head{encode(*record), stored.size()};
-  head.is_summary = head.record == std::string_view(stored).substr(0, stored.size() - value_bytes);
   Table& table = tables_[table_of(engine_key)];
   if (table.bytes >= kBytesMax) table = {};
   const auto [at, is_new] = table.heads.try_emplace(engine_key, std::move(head));

@@ -1,6 +1,6 @@
 // LargeHeads: the large records that were last written or loaded, without their values. A merge
 // that wins or loses by its version needs no more; else each small write that loses would read up
-// to 16 MiB, while all other writes wait. So would each promise for an atomic key. What is here is
+// to 16 MiB, while all other writes wait. What is here is
 // what the engine holds, unless that has shed the value since. Used by the one thread that writes.
 #pragma once
 
@@ -11,19 +11,17 @@
 
 #include "storage/key_codec.h"
 #include "storage/record.h"
-#include "storage/request.h"
 
 namespace torc::storage {
 
 class LargeHeads {
  public:
   struct Head {
-    std::string record;       // encoded, without its values, and without a long log
-    size_t bytes = 0;         // of the whole record
-    bool is_summary = false;  // it lacks only the value, as with ReadRecord::record_bytes_max
+    std::string record;  // encoded, without its values
+    size_t bytes = 0;    // of the whole record
 
     // Whether the join with `incoming` can be made without the value.
-    bool is_enough_for(const RecordView& incoming, Origin origin) const;
+    bool is_enough_for(const RecordView& incoming) const;
   };
 
   // Null: the record is small, or unknown. Valid until the next change.
@@ -36,7 +34,6 @@ class LargeHeads {
 
  private:
   static constexpr size_t kRecordBytesMin = 32 << 10;
-  static constexpr size_t kLogBytesMax = 1024;
   // Of a table, about 15,000 short keys without a log; then it begins anew.
   static constexpr size_t kBytesMax = 4 << 20;
   static constexpr size_t kEntryBytes = 192;  // beside key and head

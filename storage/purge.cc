@@ -24,7 +24,7 @@ Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request,
         const bool is_counted =
             is_key(stored.record) &&
             KeyCount::follows(count_level, KeyCount::hash_of(stored.engine_key));
-        if (is_counted || stored.record.ballot) found.keys.emplace_back(stored.engine_key);
+        if (is_counted) found.keys.emplace_back(stored.engine_key);
         return true;
       });
   if (!next) return std::unexpected(next.error());
@@ -41,8 +41,6 @@ Result<Garbage> confirm_garbage(Engine& engine, const PurgeRecords& request) {
     const auto record = RecordView::parse(**stored);
     if (!record || !is_garbage(*record, request.mark)) continue;
     garbage.keys.push_back({key, is_key(*record)});
-    if (record->ballot && request.leaves_claims)
-      garbage.keys.back().left = encode(claim_after(request.mark));
   }
   return garbage;
 }
@@ -90,7 +88,7 @@ Result<ReadDigestResult> read_digest(Engine& engine, const ReadDigest& request) 
       engine, request.partition, request.from, kPositionsEnd,
       [&] { return digest.bytes >= request.bytes_max; },
       [&](const StoredRecord& stored) {
-        if (is_swept(stored.record, request.swept)) return true;
+        if (is_garbage(stored.record, request.swept)) return true;
         digest.add(stored.key.position, stored.engine_key, stored.encoded, stored.record,
                    request.mark, request.now_ms);
         return true;

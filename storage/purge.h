@@ -16,8 +16,7 @@ namespace torc::storage {
 struct Garbage {
   struct Key {
     std::string engine_key;
-    bool was_key = false;               // a value that has expired
-    std::optional<std::string> left{};  // the record that takes its place
+    bool was_key = false;  // a value that has expired
   };
   std::vector<Key> keys{};
   uint64_t bytes = 0;  // of these records

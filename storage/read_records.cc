@@ -11,23 +11,28 @@
 namespace torc::storage {
 namespace {
 
-// The item's record, of so many bytes, or its beginning, stands at the end of `records`.
-void keep_record(ReadRecords& request, ReadRecords::Item& item, size_t begin, size_t bytes) {
-  const std::string_view found = std::string_view(request.records).substr(begin);
-  size_t kept = 0;
-  if (bytes > request.record_bytes_max) {
-    item.is_read = true;
-  } else if (const auto record = RecordView::parse(found); record && found.size() == bytes) {
-    kept = item.wants_value ? bytes : bytes - record->value.size();
-    item.is_read = true;
-  }
-  request.records.resize(begin + kept);
-  item.begin = static_cast<uint32_t>(begin);
-  item.kept = static_cast<uint32_t>(kept);
+// `found` is the item's record, of so many bytes, or its beginning. Returns how much of it to keep.
+size_t measure(const ReadRecords& request, ReadRecords::Item& item, std::string_view found,
+               size_t bytes) {
+  const auto record = RecordView::parse(found);
+  if (!record) return 0;
+  const bool fits = bytes <= request.record_bytes_max;
+  const size_t kept =
+      item.wanted == Wanted::kWhole && fits ? bytes : found.size() - record->value.size();
+  if (kept > found.size()) return 0;
+  item.is_read = true;
   item.bytes = static_cast<uint32_t>(bytes);
+  return item.kept = kept <= request.record_bytes_max ? static_cast<uint32_t>(kept) : 0;
 }
 
 }  // namespace
+
+void skip_untyped(const TypedKeys& typed, ReadRecords& request) {
+  for (size_t i = 0; i < request.items.size(); ++i) {
+    ReadRecords::Item& item = request.items[i];
+    if (item.wanted == Wanted::kIfTyped && !typed.may_hold(request.key_of(i))) item.is_read = true;
+  }
+}
 
 bool read_cached_records(Engine& engine, ReadRecords& request) {
   std::vector<std::string_view> keys;
@@ -41,9 +46,12 @@ bool read_cached_records(Engine& engine, ReadRecords& request) {
   auto key = keys.begin();
   for (ReadRecords::Item& item : request.items) {
     if (item.is_read) continue;
-    const size_t begin = request.records.size();
-    if (const auto bytes = engine.append_cached(*key++, request.records))
-      keep_record(request, item, begin, *bytes);
+    std::string& records = request.records;
+    item.begin = static_cast<uint32_t>(records.size());
+    if (const auto bytes = engine.append_cached(*key++, records)) {
+      const std::string_view found = std::string_view(records).substr(item.begin);
+      records.resize(item.begin + measure(request, item, found, *bytes));
+    }
   }
   return std::ranges::all_of(request.items, &ReadRecords::Item::is_read);
 }
@@ -65,11 +73,10 @@ void read_records(Engine& engine, ReadRecords& request, size_t value_bytes_max) 
       ReadRecords::Item& asked = **item++;
       // On disk an empty value is damage: an absent record is not stored.
       if (!value || (*value && (*value)->empty())) continue;
-      const size_t begin = request.records.size();
-      const size_t bytes = *value ? (*value)->size() : 0;
-      if (bytes != 0 && bytes <= request.record_bytes_max) request.records += **value;
-      keep_record(request, asked, begin, bytes);
-      loaded_bytes += bytes;
+      const std::string_view found = *value ? std::string_view(**value) : std::string_view();
+      asked.begin = static_cast<uint32_t>(request.records.size());
+      request.records += found.substr(0, measure(request, asked, found, found.size()));
+      loaded_bytes += found.size();
     }
   }
 }

@@ -6,8 +6,12 @@
 
 #include "storage/engine.h"
 #include "storage/request.h"
+#include "storage/typed_keys.h"
 
 namespace torc::storage {
+
+// Marks the items as read that are wanted only if they are typed, and are not.
+void skip_untyped(const TypedKeys& typed, ReadRecords& request);
 
 // Whether all keys are read now.
 bool read_cached_records(Engine& engine, ReadRecords& request);

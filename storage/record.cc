@@ -1,97 +1,44 @@
+// A record of format 4 is, with numbers little-endian:
+//   0 | flags | hlc (8) | node (8) | type (1) | expiry (8) | log | lock | siblings | value
+// Type, expiry, log, lock and siblings are there if their flag is set; the last three stand behind
+// their length (2, 2 and 4 bytes). No older record begins with 0.
 #include "storage/record.h"
 
-#include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/unknown_field_set.h>
-
-#include <algorithm>
-#include <array>
 #include <cassert>
-#include <optional>
 #include <tuple>
 #include <utility>
 
 #include "storage/causal.h"
-#include "storage/record.pb.h"
+#include "storage/fixed_bytes.h"
+#include "storage/old_record.h"
 
 namespace torc::storage {
 namespace {
 
-// A header is at most 118 bytes today. Fields of later versions may make it longer; the limit keeps
-// a damaged length from being believed.
-constexpr size_t kHeaderBytesMax = 1024;
-// RecordView::claimed_at of a claim that an older version has written.
-constexpr uint64_t kClaimUndated = 1;
-
-// The header of a bare value: its length, and then only `hlc` and `node`, each behind its tag.
-constexpr size_t kBareHlcAt = 2;
-constexpr size_t kBareNodeAt = 11;
-constexpr char kHlcTag = 0x09;
-constexpr char kNodeTag = 0x11;
-
-uint64_t load_fixed(const char* bytes) {
-  uint64_t number = 0;
-  std::ignore = google::protobuf::io::CodedInputStream::ReadLittleEndian64FromArray(
-      reinterpret_cast<const uint8_t*>(bytes), &number);
-  return number;
-}
-
-std::unexpected<Status> malformed(const char* what) {
-  return std::unexpected(Status(StatusCode::kCorruption, std::string("malformed record: ") + what));
-}
-
-// Takes the header's length off the front; nullopt when there is no canonical varint in range.
-std::optional<size_t> take_header_length(std::string_view& bytes) {
-  size_t length = 0;
-  for (size_t i = 0; i < 2 && i < bytes.size(); ++i) {
-    const auto byte = static_cast<uint8_t>(bytes[i]);
-    length |= size_t{byte & 0x7fu} << (7 * i);
-    if ((byte & 0x80u) != 0) continue;
-    if (i > 0 && byte == 0) return std::nullopt;
-    bytes.remove_prefix(i + 1);
-    return length;
-  }
-  return std::nullopt;
-}
-
-// Fields are written in the order of their numbers, so those of later versions end the header.
-// Nullopt if they do not.
-std::optional<std::string_view> unknown_fields_of(const pb::RecordHeader& header,
-                                                  std::string_view bytes) {
-  static const auto* const reflection = pb::RecordHeader::GetReflection();
-  const auto& fields = reflection->GetUnknownFields(header);
-  if (fields.empty()) return std::string_view();
-  std::string unknown;
-  if (!fields.SerializeToString(&unknown) || !bytes.ends_with(unknown)) return std::nullopt;
-  return bytes.substr(bytes.size() - unknown.size());
-}
+enum RecordFlag : uint8_t {
+  kIsTombstone = 1,
+  kIsShed = 2,
+  kHasType = 4,
+  kHasExpiry = 8,
+  kHasLog = 16,
+  kHasLock = 32,
+  kHasCausal = 64,
+  kUnknownFlag = 128,
+};
+constexpr size_t kFixedBytesMin = 18;
+constexpr size_t kFixedBytesMax = kFixedBytesMin + 17;
 
 // What no writer can have meant; nullptr when the record makes sense.
 const char* nonsense_in(const RecordView& record) {
-  if (!record.version) {
-    if (record.version.node) return "a value version without a time";
-    if (record.tombstone) return "a tombstone without a version";
-    if (!record.value.empty()) return "a value without a version";
-    if (!record.causal.empty()) return "siblings without a version";
-    if (!record.expiry.version) return "neither a value nor an expiry";
+  if (!record.version) return "no version";
+  if (record.type > ValueType::kSortedSet) return "no known type";
+  if (record.tombstone && (!record.value.empty() || record.expiry_ms != 0 || record.is_shed ||
+                           record.type != ValueType::kString)) {
+    return "a tombstone with a value";
   }
-  if (record.ballot && record.ballot.hlc >= record.version.hlc) return "a ballot after its version";
-  if (!record.ballot && (record.ballot != Version{} || !record.log.empty()))
-    return "a log without a ballot";
-  if (record.claimed_at != 0 && (record.ballot || !record.version))
-    return "a claim to no plain record";
-  if (!record.ballot && !record.lock.empty()) return "a lock without a ballot";
-  if (record.type != ValueType::kString && (!record.ballot || record.tombstone))
-    return "a type of no atomic value";
-  if (record.tombstone && !record.value.empty()) return "a tombstone with a value";
-  if (record.is_shed && (!record.version || record.tombstone || !record.value.empty()))
-    return "shed, but no value without its bytes";
-  const Expiry& expiry = record.expiry;
-  if (!expiry.version && expiry != Expiry{}) return "an expiry without a version";
-  if (expiry.version && !expiry.of) return "an expiry of no value";
-  if (!record.causal.empty()) {
-    const auto causal = CausalValue::parse(record.causal);
-    if (!causal || causal->newest() > record.version) return "malformed siblings";
-  }
+  if (record.is_shed && !record.value.empty()) return "shed, but with its bytes";
+  if (!record.causal.empty() && (!record.tombstone || !CausalValue::parse(record.causal)))
+    return "malformed siblings";
   return nullptr;
 }
 
@@ -100,10 +47,10 @@ const char* nonsense_in(const RecordView& record) {
 bool RecordView::operator==(const RecordView& other) const {
   const auto without_value = [](const RecordView& record) {
     // Does not compile when a field is added.
-    const auto& [written, deleted, bytes, lifetime, siblings, round, steps, claim, shed, kind,
-                 holder, rest] = record;
-    return std::tuple(written, deleted, bytes.size(), lifetime, siblings, round, steps, claim, shed,
-                      kind, holder, rest);
+    const auto& [written, deleted, bytes, lifetime, siblings, writes, shed, kind, holder, former] =
+        record;
+    return std::tuple(written, deleted, bytes.size(), lifetime, siblings, writes, shed, kind,
+                      holder, former);
   };
   return version == other.version && without_value(*this) == without_value(other) &&
          (value.data() == other.value.data() || value == other.value);
@@ -114,9 +61,7 @@ bool RecordView::has_siblings() const {
 }
 
 uint64_t RecordView::expires_at() const {
-  const bool applies =
-      version && !tombstone && expiry.of == version && lock.empty() && !has_siblings();
-  return applies ? expiry.expires_at : 0;
+  return expiry_ms != 0 && lock.empty() && !has_siblings() ? expiry_ms : 0;
 }
 
 bool RecordView::is_live(uint64_t now_ms) const {
@@ -124,107 +69,66 @@ bool RecordView::is_live(uint64_t now_ms) const {
   return expires_at() == 0 || expires_at() > now_ms;
 }
 
-// Built in place: to copy a view that was just written stalls the processor.
-static Result<RecordView> bare_view(Version version, std::string_view value) {
-  Result<RecordView> record;
-  record->version = version;
-  record->value = value;
-  return record;
-}
-
 Result<RecordView> RecordView::parse(std::string_view encoded) {
-  if (encoded.empty()) return RecordView{};
-  if (is_bare_value(encoded)) {
-    const Version version{load_fixed(&encoded[kBareHlcAt]), {load_fixed(&encoded[kBareNodeAt])}};
-    if (version) return bare_view(version, encoded.substr(kBareHeadBytes));
+  if (!encoded.empty() && encoded.front() != 0) return parse_old(encoded);
+  // Built in place: to copy a view that was just written stalls the processor.
+  Result<RecordView> record;
+  if (encoded.empty()) return record;
+  FixedReader reader(encoded.substr(1));
+  const auto flags = reader.take<uint8_t>();
+  record->version.hlc = reader.take<uint64_t>();
+  record->version.node.value = reader.take<uint64_t>();
+  record->tombstone = (flags & kIsTombstone) != 0;
+  record->is_shed = (flags & kIsShed) != 0;
+  if ((flags & kHasType) != 0) record->type = reader.take<ValueType>();
+  if ((flags & kHasExpiry) != 0) record->expiry_ms = reader.take<uint64_t>();
+  if ((flags & kHasLog) != 0) record->log = reader.take(reader.take<uint16_t>());
+  if ((flags & kHasLock) != 0) record->lock = reader.take(reader.take<uint16_t>());
+  if ((flags & kHasCausal) != 0) record->causal = reader.take(reader.take<uint32_t>());
+  record->value = reader.rest();
+  const char* const what = !reader.is_sound()            ? "it is cut off"
+                           : (flags & kUnknownFlag) != 0 ? "an unknown flag"
+                                                         : nonsense_in(*record);
+  if (what != nullptr) {
+    record =
+        std::unexpected(Status(StatusCode::kCorruption, std::string("malformed record: ") + what));
   }
-  const auto length = take_header_length(encoded);
-  if (!length || *length > kHeaderBytesMax) return malformed("bad header length");
-  if (*length > encoded.size()) return malformed("the header is cut off");
-  pb::RecordHeader header;
-  if (!header.ParseFromArray(encoded.data(), static_cast<int>(*length))) {
-    return malformed("the header is not a RecordHeader");
-  }
-  const auto unknown = unknown_fields_of(header, encoded.substr(0, *length));
-  if (!unknown) return malformed("the header is not a RecordHeader");
-  encoded.remove_prefix(*length);
-  if (header.type() > std::to_underlying(ValueType::kSortedSet)) return malformed("no known type");
-  const size_t before_lock = size_t{header.causal_bytes()} + header.log_bytes();
-  const size_t before_value = before_lock + header.lock_bytes();
-  if (before_value > encoded.size()) return malformed("the siblings or the log are cut off");
-  const RecordView record{
-      .version = {header.hlc(), NodeId{header.node()}},
-      .tombstone = header.tombstone(),
-      .value = encoded.substr(before_value),
-      .expiry = {.version = {header.expiry_hlc(), NodeId{header.expiry_node()}},
-                 .of = {header.of_hlc(), NodeId{header.of_node()}},
-                 .expires_at = header.expires_at()},
-      .causal = encoded.substr(0, header.causal_bytes()),
-      .ballot = {header.ballot_hlc(), NodeId{header.ballot_node()}},
-      .log = encoded.substr(header.causal_bytes(), header.log_bytes()),
-      .claimed_at = header.is_claimed() ? std::max(header.claimed_at(), kClaimUndated) : 0,
-      .is_shed = header.is_shed(),
-      .type = static_cast<ValueType>(header.type()),
-      .lock = encoded.substr(before_lock, header.lock_bytes()),
-      .unknown_fields = *unknown};
-  if (const char* what = nonsense_in(record)) return malformed(what);
   return record;
 }
 
 bool is_bare_value(std::string_view encoded) {
-  return encoded.size() >= kBareHeadBytes && encoded[0] == kBareHeadBytes - 1 &&
-         encoded[kBareHlcAt - 1] == kHlcTag && encoded[kBareNodeAt - 1] == kNodeTag;
-}
-
-void append_bare_value(std::string& out, const Version& version, std::string_view value) {
-  assert(version && version.node);
-  std::array<char, kBareHeadBytes> head{kBareHeadBytes - 1, kHlcTag};
-  head[kBareNodeAt - 1] = kNodeTag;
-  using Coded = google::protobuf::io::CodedOutputStream;
-  std::ignore =
-      Coded::WriteLittleEndian64ToArray(version.hlc, reinterpret_cast<uint8_t*>(&head[kBareHlcAt]));
-  std::ignore = Coded::WriteLittleEndian64ToArray(version.node.value,
-                                                  reinterpret_cast<uint8_t*>(&head[kBareNodeAt]));
-  out.append(head.data(), head.size());
-  out.append(value);
+  if (encoded.size() < kFixedBytesMin) return false;
+  return encoded[0] == 0 ? (encoded[1] & ~(kHasType | kHasLog)) == 0 : is_old_bare_value(encoded);
 }
 
 std::string encode(const RecordView& record) {
-  if (record == RecordView{}) return {};
-  assert(nonsense_in(record) == nullptr);
-  pb::RecordHeader header;
-  header.set_hlc(record.version.hlc);
-  header.set_node(record.version.node.value);
-  header.set_tombstone(record.tombstone);
-  header.set_expiry_hlc(record.expiry.version.hlc);
-  header.set_expiry_node(record.expiry.version.node.value);
-  header.set_of_hlc(record.expiry.of.hlc);
-  header.set_of_node(record.expiry.of.node.value);
-  header.set_expires_at(record.expiry.expires_at);
-  header.set_causal_bytes(static_cast<uint32_t>(record.causal.size()));
-  header.set_ballot_hlc(record.ballot.hlc);
-  header.set_ballot_node(record.ballot.node.value);
-  header.set_log_bytes(static_cast<uint32_t>(record.log.size()));
-  header.set_is_claimed(record.claimed_at != 0);
-  if (record.claimed_at != kClaimUndated) header.set_claimed_at(record.claimed_at);
-  header.set_is_shed(record.is_shed);
-  header.set_type(std::to_underlying(record.type));
-  header.set_lock_bytes(static_cast<uint32_t>(record.lock.size()));
-  using Coded = google::protobuf::io::CodedOutputStream;
-  const size_t known_bytes = header.ByteSizeLong();
-  const auto header_bytes = static_cast<uint32_t>(known_bytes + record.unknown_fields.size());
-  const size_t length_bytes = Coded::VarintSize32(header_bytes);
-
+  if (record.old) return encode_old(record);
+  if (!record.version) return {};
+  assert(nonsense_in(record) == nullptr && record.log.size() <= UINT16_MAX &&
+         record.lock.size() <= UINT16_MAX);
+  const auto flag = [](bool is_set, RecordFlag bit) { return is_set ? bit : 0; };
+  const auto flags = static_cast<uint8_t>(
+      flag(record.tombstone, kIsTombstone) | flag(record.is_shed, kIsShed) |
+      flag(record.type != ValueType::kString, kHasType) | flag(record.expiry_ms != 0, kHasExpiry) |
+      flag(!record.log.empty(), kHasLog) | flag(!record.lock.empty(), kHasLock) |
+      flag(!record.causal.empty(), kHasCausal));
   std::string out;
-  out.reserve(length_bytes + header_bytes + record.causal.size() + record.log.size() +
-              record.lock.size() + record.value.size());
-  out.resize(length_bytes + known_bytes);
-  static_cast<void>(header.SerializeWithCachedSizesToArray(
-      Coded::WriteVarint32ToArray(header_bytes, reinterpret_cast<uint8_t*>(out.data()))));
-  out.append(record.unknown_fields);
-  out.append(record.causal);
-  out.append(record.log);
-  out.append(record.lock);
+  out.reserve(kFixedBytesMax + record.log.size() + record.lock.size() + record.causal.size() +
+              record.value.size());
+  out.push_back(0);
+  append_fixed(out, flags);
+  append_fixed(out, record.version);
+  if ((flags & kHasType) != 0) append_fixed(out, record.type);
+  if ((flags & kHasExpiry) != 0) append_fixed(out, record.expiry_ms);
+  for (const std::string_view field : {record.log, record.lock}) {
+    if (field.empty()) continue;
+    append_fixed(out, static_cast<uint16_t>(field.size()));
+    out.append(field);
+  }
+  if ((flags & kHasCausal) != 0) {
+    append_fixed(out, static_cast<uint32_t>(record.causal.size()));
+    out.append(record.causal);
+  }
   out.append(record.value);
   return out;
 }

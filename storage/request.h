@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <string>
@@ -30,7 +31,6 @@ constexpr size_t kHugeRecordBytes = 2 << 20;
 struct ReadRecord {
   uint32_t partition;
   std::string key;
-  bool in_order = false;  // after every write that was submitted before; else it may overtake them
   // The value of a larger record is left out: its version says which it is.
   size_t record_bytes_max = std::numeric_limits<size_t>::max();
   size_t seen_bytes = 0;  // of the record, if its head was just read
@@ -40,14 +40,17 @@ struct ReadRecordResult {
   size_t left_out = 0;  // bytes of the value, which are missing at the end of `record`
   std::string key{};    // taken from the request
 };
+// How much of a record is wanted. kIfTyped: its head, but only if it may have siblings or a lock;
+// else it counts as absent (typed_keys.h).
+enum class Wanted : uint8_t { kIfTyped, kHead, kWhole };
 // The small records of many keys, flat. It is its own result.
 struct ReadRecords {
   struct Item {
     uint32_t key_end = 0;  // in `keys`, where the next one begins
-    bool wants_value = true;
+    Wanted wanted = Wanted::kWhole;
     bool is_read = false;  // else the disk has failed, or the keys before it were too large
     uint32_t begin = 0;    // in `records`
-    uint32_t kept = 0;     // bytes there; none of a record above `record_bytes_max`
+    uint32_t kept = 0;     // bytes there: all, the head or none, within `record_bytes_max`
     uint32_t bytes = 0;    // of the whole record; 0: absent
   };
   std::vector<Item> items{};
@@ -72,9 +75,9 @@ struct RecordSeemsLarge {
 // Why a record is written here.
 enum class Origin : uint8_t {
   kRepair,  // a replica lacked what others hold
-  kClient,  // a client's own write, under a version minted for it
+  kClient,  // a coordinator's write, under a version minted for it
+  kWeak,    // the same without a promise: it replaces neither siblings nor a lock
   kCopy,    // the partition moves here
-  kAccept,  // of an atomic key, by the daemon that has this replica's promise: it replaces all
 };
 
 // Joins `record` with what is stored and stores the join if it differs.
@@ -82,40 +85,21 @@ struct MergeRecord {
   uint32_t partition;
   std::string key;
   std::string record;  // encoded
-  uint64_t now_ms;     // decides whether the old value had expired
+  uint64_t now_ms;     // decides whether the value that a weak deletion meets had expired
   Origin origin = Origin::kRepair;
   // It may have been purged here since it was read elsewhere: it is refused unless a value at least
-  // as new is stored; of a causal key, all that it has.
+  // as new is stored.
   bool must_be_held = false;
-  bool may_be_deferred = false;
-};
-// With kBusy: nothing was done, since the writes behind it would wait while a large record is read.
-// It has lost its place in the order of writes, and counts as never accepted.
-struct MergeDeferred {
-  std::string key;  // both of the request
-  std::string record;
-  size_t stored_bytes = 0;  // that it would read from the disk, about
 };
 struct MergeRecordResult {
-  // The value version stored afterwards. Newer than the request's value version: the request was
-  // STALE.
-  Version stored;
-  // Of a deletion only; other writes may not have looked.
-  bool existed;                    // the key had a live value before
-  Version before;                  // the version stored before, live or not; zero: none
-  uint64_t before_expiry = 0;      // when its expiry was set (HLC); 0: never
-  uint64_t before_expires_at = 0;  // RecordView::expires_at()
-  // A client's plain write met a causal key that lives, and was not stored.
-  bool wrong_type = false;
-  bool refused = false;  // must_be_held, and it was not; nothing was stored
-  // What is stored was written under a newer ballot, and stays. Nobody knows whether it takes this
-  // record into account.
-  bool outvoted = false;
-  uint32_t read_bytes = 0;    // of the record that it was joined with, as far as that was needed
-  uint32_t stored_bytes = 0;  // of that on disk, about, if it is large
+  // The version stored afterwards. Newer than the request's version: the request has lost.
+  Version stored{};
+  bool existed = false;     // of a weak deletion: the key had a live value before
+  bool is_typed = false;    // a weak write met siblings or a lock, and was not stored
+  bool refused = false;     // must_be_held, and it was not; nothing was stored
 };
 
-// Many small merges. None is deferred: those behind too many large stored records get kBusy.
+// Many merges. Those behind too many large stored records get kBusy.
 // REQUIRES: their partitions can exist.
 struct MergeRecords {
   std::vector<MergeRecord> merges;
@@ -280,7 +264,6 @@ struct PurgeRecords {
   std::vector<std::string> keys{};
   uint32_t count_level = 0;
   bool is_disk_low = false;   // the space is given back however little it is
-  bool leaves_claims = true;  // of atomic keys (garbage.h); false only in the simulator
 };
 struct PurgeRecordsResult {};
 
@@ -295,23 +278,30 @@ struct ShedValuesResult {
   bool is_giving_back = false;
 };
 
+// Work that would hold up the thread of the Node. It does not touch the store.
+struct RunJob {
+  std::function<void()> job;
+};
+struct RunJobResult {};
+
 struct StorageRequest {
   uint64_t tag = 0;
   std::variant<ReadRecord, MergeRecord, ReadPage, ReadMeta, WriteMeta, ReadUsage, OpenSnapshot,
                CloseSnapshot, ReadBlock, StoreBlock, DropPartitions, ReadDigest, PurgeRecords,
-               BackupStep, FindGarbage, ShedValues, RecountKeys, ReadRecords, MergeRecords>
+               BackupStep, FindGarbage, ShedValues, RecountKeys, ReadRecords, MergeRecords,
+               RunJob>
       op;
 };
 
 struct StorageResult {
   uint64_t tag = 0;
-  // When it is not ok, the value is meaningless, except RecordSeemsLarge and MergeDeferred.
+  // When it is not ok, the value is meaningless, except what kBusy sends back.
   Status status;
   std::variant<ReadRecordResult, MergeRecordResult, ReadPageResult, ReadMetaResult, WriteMetaResult,
                ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult, ReadBlockResult,
                StoreBlockResult, DropPartitionsResult, ReadDigestResult, PurgeRecordsResult,
-               BackupList, RecordSeemsLarge, MergeDeferred, PurgeRecords, ShedValuesResult,
-               RecountKeysResult, ReadRecords, MergeRecordsResult>
+               BackupList, RecordSeemsLarge, PurgeRecords, ShedValuesResult,
+               RecountKeysResult, ReadRecords, MergeRecordsResult, RunJobResult>
       value;
   // The disk mark: how many batches this store had made durable. It only grows, unless the disk
   // goes back in time. 0 from requests that move whole partitions.
@@ -319,8 +309,8 @@ struct StorageResult {
 };
 
 // The lanes run beside each other. All that is no read or scan goes through the writer, in order.
-enum class Lane { kReads, kWrites, kScans, kLargeReads, kHugeReads };
-constexpr size_t kLanes = 5;
+enum class Lane { kReads, kWrites, kScans, kLargeReads, kHugeReads, kJobs };
+constexpr size_t kLanes = 6;
 constexpr Lane read_lane(size_t record_bytes) {
   if (record_bytes < kLargeRecordBytes) return Lane::kReads;
   return record_bytes < kHugeRecordBytes ? Lane::kLargeReads : Lane::kHugeReads;
@@ -333,8 +323,8 @@ inline Lane lane_of(const StorageRequest& request) {
       std::holds_alternative<BackupStep>(request.op)) {
     return Lane::kScans;
   }
-  const auto* record = std::get_if<ReadRecord>(&request.op);
-  if (record != nullptr && !record->in_order) return read_lane(record->seen_bytes);
+  if (std::holds_alternative<RunJob>(request.op)) return Lane::kJobs;
+  if (const auto* read = std::get_if<ReadRecord>(&request.op)) return read_lane(read->seen_bytes);
   const bool is_read = std::holds_alternative<ReadRecords>(request.op) ||
                        std::holds_alternative<ReadMeta>(request.op) ||
                        std::holds_alternative<ReadUsage>(request.op);

@@ -36,7 +36,7 @@ Sweeper::Fate Sweeper::judge(std::string_view engine_key, std::string_view encod
   if (!key) return Fate::kKeep;
   const auto record = RecordView::parse(encoded);
   if (!record) return Fate::kKeep;
-  if (is_swept(*record, marks.of(key->partition))) return Fate::kDrop;
+  if (is_garbage(*record, marks.of(key->partition))) return Fate::kDrop;
   if (!can_shed(*record, past_ms)) return Fate::kKeep;
   marker = encode(shed(*record));
   return Fate::kReplace;

@@ -32,7 +32,7 @@ Result<TypedKeys> TypedKeys::load(Engine& engine) {
       engine.scan(range.begin, range.end, [&](std::string_view key, std::string_view bits) {
         const auto block = decode_typed_key(key);
         if (!block || bits.size() != Block().size() / 8) {
-          status = {StatusCode::kCorruption, "malformed marks of causal and atomic keys"};
+          status = {StatusCode::kCorruption, "malformed marks of causal and locked keys"};
           return false;
         }
         Block& loaded = keys.blocks_[*block];
@@ -45,7 +45,8 @@ Result<TypedKeys> TypedKeys::load(Engine& engine) {
 }
 
 bool TypedKeys::may_hold(std::string_view engine_key) const {
-  if (blocks_.empty()) return false;
+  const std::lock_guard lock(*mutex_);
+  if (holds_all_ || blocks_.empty()) return holds_all_;
   const Place place = place_of(engine_key);
   const auto block = blocks_.find(place.block);
   return block != blocks_.end() && block->second[place.bit];
@@ -53,6 +54,7 @@ bool TypedKeys::may_hold(std::string_view engine_key) const {
 
 void TypedKeys::add(std::string_view engine_key) {
   const Place place = place_of(engine_key);
+  const std::lock_guard lock(*mutex_);
   Block& block = blocks_[place.block];
   if (block[place.bit]) return;
   block.set(place.bit);

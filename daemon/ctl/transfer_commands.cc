@@ -90,7 +90,7 @@ Outcome export_scanned(Client& client, Exported& done) {
       page = next_page();
     }
     if (!page && is_unreadable(page.error())) {
-      // The high half of a cursor is the partition (node/data/scanner.h).
+      // The high half of a cursor is the partition (node/coordinator/scanner.h).
       cursor = std::to_string(((std::strtoull(cursor.c_str(), nullptr, 10) >> 32) + 1) << 32);
       ++done.unreadable_partitions;
       continue;

@@ -16,7 +16,7 @@ void Node::Impl::on_peer_message(pb::Envelope& message, Permit permit) {
   if (message.has_parcel_offer()) {
     const pb::ParcelOffer& offer = message.parcel_offer();
     const bool is_wanted =
-        offer.kind() != pb::Envelope::kReadReply || coordinator_.is_running(offer.operation());
+        offer.kind() != pb::Envelope::kBatchReply || coordinator_.awaits(offer.operation());
     return runtime_.parcels.on_offer(message, is_wanted);
   }
   if (message.has_parcel_pull()) return runtime_.parcels.on_pull(message);
@@ -96,29 +96,16 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
   if (message.majority_floor() != 0)
     expiry_clock_.on_majority_floor(from, message.majority_floor());
   switch (message.message_case()) {
-    case Message::kReadBatch:
-    case Message::kWriteBatch:
-      return replica_batches_.on_batch(message);
-    case Message::kReadBatchReply:
-      return reads_.on_reply(message);
-    case Message::kWriteBatchReply:
-      return writes_.on_reply(message);
-    case Message::kMerge:
-      return replica_.on_merge(message, std::move(permit));
-    case Message::kMergeReply:
-      return coordinator_.on_merge_reply(message);
-    case Message::kRead:
-      return replica_.on_read(message);
-    case Message::kReadReply:
-      return coordinator_.on_read_reply(message);
-    case Message::kAtomicBundle:
-      return atomic_.on_bundle(message, std::move(permit));
-    case Message::kAtomicReply:
-      return atomic_.on_reply(message);
+    case Message::kBatch:
+      return replica_.on_batch(message, std::move(permit));
+    case Message::kBatchReply:
+      return coordinator_.on_reply(message);
     case Message::kPage:
-      return replica_.on_page(message);
+      return page_server_.on_request(message);
     case Message::kPageReply:
-      return coordinator_.on_page_reply(message);
+      return pages_.on_reply(message);
+    case Message::kHandoffReply:
+      return stand_ins_.on_reply(message);
     case Message::kGossip:
       if (tells_health) service_.on_gossip(message);
       repairer_.on_gossip(message);
@@ -218,23 +205,15 @@ bool Node::Impl::on_command(RequestId id, Request& request) {
 }
 
 bool Node::Impl::run(RequestId id, Request& request, Instant deadline) {
-  if (auto* get = std::get_if<GetRequest>(&request); get && reads_.takes(*get)) {
-    reads_.add(id, std::move(*get));
-    return false;
-  }
-  if (auto* put = std::get_if<PutRequest>(&request); put && writes_.takes(*put)) {
-    writes_.add(id, std::move(*put));
-    return false;
-  }
-  if (auto* get = std::get_if<GetRequest>(&request)) {
-    coordinator_.on_get(id, std::move(*get));
-  } else if (auto* put = std::get_if<PutRequest>(&request)) {
-    coordinator_.on_put(id, std::move(*put));
-  } else if (auto* causal = std::get_if<CausalPutRequest>(&request)) {
-    coordinator_.on_causal_put(id, std::move(*causal));
-  } else if (auto* atomic = std::get_if<AtomicRequest>(&request)) {
-    atomic_.on_request({.request = id, .command = std::move(*atomic), .deadline = deadline});
-  } else if (auto* scan = std::get_if<ScanRequest>(&request)) {
+  const bool is_on_one_key = std::visit(
+      [&]<typename Kind>(Kind& asked) {
+        constexpr bool kIsCommand = std::is_constructible_v<decltype(Command::request), Kind>;
+        if constexpr (kIsCommand) coordinator_.run({id, deadline, std::move(asked)});
+        return kIsCommand;
+      },
+      request);
+  if (is_on_one_key) return false;
+  if (auto* scan = std::get_if<ScanRequest>(&request)) {
     scanner_.on_scan(id, std::move(*scan));
   } else if (auto* transaction = std::get_if<TransactionRequest>(&request)) {
     transactions_.on_request(id, std::move(*transaction), deadline);
@@ -348,9 +327,8 @@ void Node::Impl::follow_up() {
   if (clock_.take_raised()) {
     clock_ready_ = true;
     coordinator_.on_clock_ready();
-    atomic_.on_clock_ready();
+    if (is_member()) replica_.on_clock_ready();
   }
-  if (expiry_clock_.take_ended()) replica_.on_expiry_clock();
   if (!status_.damage().empty()) disk_doubt_.on_damage(status_.damage());
   // As when a compaction has met it: only reads tell in which partitions it is.
   if (status_.take_new_damage()) {
@@ -369,8 +347,8 @@ void Node::Impl::follow_up() {
     proposer_.on_doubt_changed();
     service_.look();
     coordinator_.on_doubt_changed();
-    reads_.on_doubt_changed();
-    writes_.on_doubt_changed();
+    replica_.forget_promises();
+    pages_.restart(true);
     repairer_.on_doubt_changed();
   }
   if (agreement_.take_progress() && is_member()) proposer_.on_agreement();
@@ -378,35 +356,34 @@ void Node::Impl::follow_up() {
   if (gossip_.take_liveness_changed()) {
     streams_.on_liveness_changed();
     coordinator_.on_liveness_changed();
-    atomic_.on_liveness_changed();
     proposer_.on_liveness_changed();
     service_.look();
     copy_receiver_.on_liveness_changed();
     repairer_.on_liveness_changed();
   }
   do {
-    if (replica_batches_.has_own_replies()) {
-      for (pb::Envelope& reply : replica_batches_.take_own_replies())
-        reply.has_read_batch_reply() ? reads_.on_reply(reply) : writes_.on_reply(reply);
-    }
     scanner_.follow_up();
-    atomic_.follow_up();
     repairer_.follow_up();
-  } while (runtime_.permits.grant() || run_inner_requests());
+  } while (take_own_messages() || runtime_.permits.grant() || run_inner_requests());
   broker_.follow_up();
   time_desk_.follow_up();
   const NodeMetrics& counted = runtime_.metrics;
   drain_.advance(runtime_.now.at,
                  {.replica_requests = counted.replica_merges + counted.replica_reads,
-                  .leads_keys = atomic_.leads_keys(),
+                  .has_commands = coordinator_.running() > 0,
                   .lacks_majority = counted.partitions_unavailable > 0});
-  if (drain_.stage() >= Drain::Stage::kPassingOn) atomic_.stop_leading();
+}
+
+bool Node::Impl::take_own_messages() {
+  if (runtime_.own_messages.empty()) return false;
+  for (pb::Envelope& message : std::exchange(runtime_.own_messages, {})) take(message, false, {});
+  return true;
 }
 
 bool Node::Impl::run_inner_requests() {
   InnerRequests& inner = runtime_.inner;
-  if (inner.is_idle() && !atomic_.has_locked()) return false;
-  for (AtomicDesk::Locked& locked : atomic_.take_locked()) resolver_.on_locked(std::move(locked));
+  if (inner.is_idle() && !coordinator_.has_locked()) return false;
+  for (LockedCommand& locked : coordinator_.take_locked()) resolver_.on_locked(std::move(locked));
   inner.pass_replies_on();
   for (InnerRequests::Asked& asked : inner.take_asked())
     run(asked.id, asked.request, asked.deadline);
@@ -431,7 +408,7 @@ void Node::Impl::on_state_ready() {
   clock_.start(state_.hlc_ceiling());
   expiry_clock_.start(state_.expiry_floor(), state_.majority_floor());
   fence_.start(state_.closed());
-  replica_.start(state_.ready_transition(), state_.hlc_ceiling());
+  ownership_.start(state_.ready_transition());
   agreement_.start(state_.agreement());
   if (state_.topology()) {
     keeper_.resume(*state_.topology());
@@ -452,7 +429,8 @@ void Node::Impl::on_state_ready() {
 
 void Node::Impl::on_view_changed(const ClusterView* before) {
   const ClusterView& view = *cluster_.view;
-  replica_.on_view_changed();  // first: others may write to it at once
+  ownership_.on_view_changed();  // first: others may write to it at once
+  replica_.forget_promises();
   runtime_.metrics.epoch = view.epoch();
   runtime_.metrics.digest = view.digest();
   runtime_.env.log(LogLevel::kInfo,
@@ -503,8 +481,7 @@ void Node::Impl::on_view_changed(const ClusterView* before) {
   agreement_.on_view_changed();
   proposer_.on_view_changed();
   coordinator_.on_view_changed();
-  reads_.on_view_changed();
-  writes_.on_view_changed();
+  pages_.restart(false);
   cutover_.on_view_changed();
   copy_source_.on_view_changed();
   copy_receiver_.on_view_changed();
@@ -558,7 +535,7 @@ NodeMetrics Node::Impl::metrics() const {
   metrics.partitions_moving = is_member() ? cluster_.view->unsettled_count() : 0;
   metrics.copy_rate = copy_receiver_.bytes_per_second();
   metrics.operations_running = operations_running();
-  metrics.operation_bytes = coordinator_.held_bytes() + runtime_.permits.held();
+  metrics.operation_bytes = runtime_.permits.held();
   if (is_member()) repairer_.describe(metrics);
   metrics.closed_hlc = fence_.closed();
   gossip_.count_members(metrics);

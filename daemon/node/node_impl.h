@@ -5,21 +5,18 @@
 #include <utility>
 #include <variant>
 
-#include "daemon/node/atomic/atomic_desk.h"
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
-#include "daemon/node/batches/read_batches.h"
-#include "daemon/node/batches/replica_batches.h"
-#include "daemon/node/batches/write_batches.h"
-#include "daemon/node/data/coordinator.h"
-#include "daemon/node/data/flusher.h"
-#include "daemon/node/data/redialer.h"
-#include "daemon/node/data/replica.h"
-#include "daemon/node/data/scanner.h"
-#include "daemon/node/data/topology_hooks.h"
+#include "daemon/node/coordinator/coordinator.h"
+#include "daemon/node/coordinator/flusher.h"
+#include "daemon/node/coordinator/redialer.h"
+#include "daemon/node/replica/page_server.h"
+#include "daemon/node/replica/replica.h"
+#include "daemon/node/coordinator/scanner.h"
+#include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/epochs/bootstrap.h"
@@ -97,10 +94,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
     if (!is_member()) return;
     redialer_.on_peer_lost(peer);
     runtime_.parcels.on_peer_lost(peer);
-    reads_.on_peer_lost(peer);
-    writes_.on_peer_lost(peer);
     coordinator_.on_peer_lost(peer);
-    atomic_.on_peer_lost(peer);
     repairer_.on_peer_lost(peer);
   }
   void on_seed_moved(const Address& former, const Address& present);
@@ -169,12 +163,11 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   }
   void missed(NodeId owner, const std::string& key) override { repairer_.missed(owner, key); }
   void unanswered(uint32_t partition) override { repairer_.unanswered(partition); }
-  pb::ReplicaStatus keep(const pb::MergeRequest& write) override { return repairer_.keep(write); }
 
  private:
   bool is_member() const { return cluster_.view != nullptr; }
   size_t operations_running() const {
-    return reads_.running() + writes_.running() + coordinator_.running() + atomic_.running() +
+    return coordinator_.running() + stand_ins_.running() +
            scanner_.running() + status_.running() + changes_.running() + backups_.running() +
            time_desk_.running() + resolver_.running() + transactions_.running() +
            flusher_.running() + broker_.running() + scripts_.running() + tags_.running();
@@ -194,6 +187,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   void run_for_client(RequestId id, Request& request);
   // False: there were none.
   bool run_inner_requests();
+  bool take_own_messages();
   // Passes on what one part has changed and other parts need to know.
   void follow_up();
   void follow_catch_up();
@@ -232,20 +226,17 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   ClockKeeper clock_{runtime_, time_, disk_};
   ExpiryClock expiry_clock_{runtime_, cluster_, time_};
   PurgeFence fence_{runtime_};
-  Replica replica_{runtime_, cluster_, time_, disk_, clock_, expiry_clock_, fence_, *this};
-  Coordinator coordinator_{runtime_,      cluster_, time_, health_, disk_,    clock_,
-                           expiry_clock_, replica_, *this, *this,   redialer_};
-  ReplicaBatches replica_batches_{runtime_, cluster_, time_, expiry_clock_,
-                                  fence_,   replica_, *this};
-  ReadBatches reads_{runtime_,      cluster_,     time_,           health_,
-                     expiry_clock_, coordinator_, replica_batches_};
-  WriteBatches writes_{runtime_,      cluster_, time_,        clock_,
-                       expiry_clock_, *this,    coordinator_, replica_batches_};
-  AtomicDesk atomic_{runtime_, cluster_, time_,         health_,
-                     disk_,    clock_,   expiry_clock_, coordinator_};
-  Scanner scanner_{runtime_, cluster_, coordinator_};
+  Ownership ownership_{runtime_, cluster_, disk_};
+  DiskGuard disk_guard_{runtime_, disk_};
+  Replica replica_{runtime_, cluster_, disk_, clock_, expiry_clock_, fence_, ownership_, disk_guard_, *this, *this};
+  PageServer page_server_{runtime_, cluster_, disk_, expiry_clock_, ownership_, disk_guard_, *this};
+  Links links_{runtime_, cluster_, health_};
+  StandIns stand_ins_{runtime_, cluster_, health_};
+  Coordinator coordinator_{runtime_, cluster_, time_, health_, disk_, clock_, expiry_clock_, links_, redialer_, stand_ins_, *this, *this};
+  Pages pages_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
+  Scanner scanner_{runtime_, cluster_, pages_};
   Flusher flusher_{runtime_};
-  LockResolver resolver_{runtime_, atomic_};
+  LockResolver resolver_{runtime_, coordinator_};
   TransactionDesk transactions_{runtime_, cluster_, time_, expiry_clock_};
   SlotSweeper sweeper_{runtime_, cluster_};
   Broker broker_{runtime_, cluster_};
@@ -260,7 +251,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   CatchUp catch_up_{runtime_, cluster_, health_, disk_, fence_};
   Cleanup cleanup_{runtime_, cluster_, health_};
   Repairer repairer_{runtime_, cluster_, time_,        health_,   disk_, expiry_clock_,
-                     fence_,   replica_, coordinator_, throttle_, *this};
+                     fence_,   replica_, {runtime_.inner, coordinator_, pages_, stand_ins_}, throttle_, *this};
   MoveLog move_log_{runtime_, cluster_};
   StatusDesk status_{runtime_, cluster_, time_, health_, disk_, [this](pb::StatusReply& reply) {
                        copy_receiver_.describe(reply);

@@ -135,11 +135,9 @@ void Transaction::on_watched(std::string_view key, const node::Reply& reply) {
   if (watched == nullptr || watched->watch.is_watched()) return;
   pb::AtomicCommand& watch = watched->watch;
   watch.set_is_watched(true);
-  watch.set_watched_hlc(read->version.hlc);
-  watch.set_watched_node(read->version.node.value);
+  watch.set_watched_hlc(read->changed);
   watch.set_watched_at(read->read_at);
   watch.set_had_value(read->found);
-  if (read->found) watch.set_watched_expiry(static_cast<uint64_t>(read->expires_at_ms));
 }
 
 void Transaction::on_watch_refused(std::string_view first_key, size_t count) {

@@ -11,7 +11,7 @@ namespace torc::shell {
 
 // A batch has given `results`, and left `rest`. If it has met a large record, those of the rest
 // whose records seem large are answered, too, with kBusy. A read comes again in its own lane
-// (RecordSeemsLarge), a merge with few others (MergeDeferred), and a batch key by key.
+// (RecordSeemsLarge), and a batch key by key.
 void send_back_large(const storage::BatchExecutor& executor,
                      std::vector<storage::StorageRequest>& rest,
                      std::vector<storage::StorageResult>& results);

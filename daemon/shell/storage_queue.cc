@@ -60,8 +60,6 @@ size_t bytes_of(const StorageResult& result) {
     bytes += scanned->block.size();
   } else if (const auto* large = std::get_if<storage::RecordSeemsLarge>(&result.value)) {
     bytes += large->key.size();
-  } else if (const auto* merge = std::get_if<storage::MergeDeferred>(&result.value)) {
-    bytes += merge->key.size() + merge->record.size();
   }
   return bytes;
 }
@@ -134,9 +132,9 @@ void StorageQueue::enqueue(Lane& lane, std::span<StorageRequest> requests) {
 }
 
 void StorageQueue::run(Lane& lane) {
-  // Scans and copies give way to requests (of one thread, in Linux).
+  // Scans, copies and jobs give way to requests (of one thread, in Linux).
   constexpr int kScansNice = 5;  // as compactions: with less, purges do not keep up with writes
-  if (&lane == &this->lane(storage::Lane::kScans)) setpriority(PRIO_PROCESS, 0, kScansNice);
+  if (runs_one_by_one(lane)) setpriority(PRIO_PROCESS, 0, kScansNice);
   std::vector<StorageRequest> taken;
   size_t next = 0;
   Clock::time_point late_at;
@@ -237,7 +235,7 @@ bool StorageQueue::take_waiting(Lane& lane, std::vector<StorageRequest>& taken) 
 }
 
 std::vector<StorageResult> StorageQueue::execute(Lane& lane, std::vector<StorageRequest>& batch) {
-  if (&lane == &this->lane(storage::Lane::kScans)) {
+  if (runs_one_by_one(lane)) {
     std::vector<StorageResult> result;
     result.push_back(executor_.execute_scan(batch.front()));
     batch.erase(batch.begin());
@@ -249,7 +247,6 @@ std::vector<StorageResult> StorageQueue::execute(Lane& lane, std::vector<Storage
     return results;
   }
   std::vector<StorageResult> results = executor_.execute_writes(batch, sync_);
-  send_back_large(executor_, batch, results);
   if (!sync_) {
     if (!next_sync_)
       next_sync_ = Clock::now() + std::chrono::milliseconds(limits_.sync_interval_ms);
@@ -336,7 +333,7 @@ Status StorageQueue::stop() {
 StorageQueue::Counters StorageQueue::counters() const {
   Counters counters;
   LaneCounters* const by_lane[] = {&counters.reads, &counters.writes, &counters.scans,
-                                   &counters.large_reads, &counters.huge_reads};
+                                   &counters.large_reads, &counters.huge_reads, &counters.jobs};
   for (size_t i = 0; i < lanes_.size(); ++i) {
     const std::lock_guard lock(lanes_[i].mutex);
     *by_lane[i] = lanes_[i].counters;

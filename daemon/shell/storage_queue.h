@@ -61,6 +61,7 @@ class StorageQueue {
     LaneCounters reads;
     LaneCounters large_reads;
     LaneCounters huge_reads;
+    LaneCounters jobs;
     LaneCounters scans;
     LaneCounters writes;
     uint64_t failed_syncs = 0;
@@ -141,6 +142,10 @@ class StorageQueue {
   const StorageQueueLimits limits_;
   Lane& lane(storage::Lane of) { return lanes_[static_cast<size_t>(of)]; }
   bool writes(const Lane& lane) const { return &lane == &lanes_[kWrites]; }
+  bool runs_one_by_one(const Lane& lane) const {
+    return &lane == &lanes_[std::to_underlying(storage::Lane::kScans)] ||
+           &lane == &lanes_[std::to_underlying(storage::Lane::kJobs)];
+  }
 
   static constexpr auto kWrites = static_cast<size_t>(storage::Lane::kWrites);
   std::array<Lane, storage::kLanes> lanes_;  // by storage::Lane

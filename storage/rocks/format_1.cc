@@ -8,6 +8,7 @@
 
 #include "storage/hlc.h"
 #include "storage/key_codec.h"
+#include "storage/old_record.h"
 #include "storage/reconcile.h"
 #include "storage/record.h"
 #include "storage/record.pb.h"
@@ -56,10 +57,11 @@ Status Format1Translator::translate(std::string_view key, std::string_view value
   const std::optional<uint32_t> partition = partition_of(key);
   if (!partition) return {StatusCode::kCorruption, "a key is not one of format 1"};
   if (value.empty()) return {StatusCode::kCorruption, "an empty record"};
-  auto record = RecordView::parse(value);
+  auto record = parse_old(value);
   if (!record) return record.error();
   // 0 means never, and the HLC 1 was the time of what had expired when it was written.
-  if (uint64_t& at = record->expiry.expires_at; at != 0) at = std::max<int64_t>(Hlc::to_ms(at), 1);
+  if (uint64_t& at = record->old->expiry.expires_at; at != 0)
+    at = std::max<int64_t>(Hlc::to_ms(at), 1);
 
   add(data_key(*partition, key.substr(kPartitionPrefixBytes)), encode(*record));
   if (is_key(*record)) keys_.add(KeyCount::hash_of(out.back().key));

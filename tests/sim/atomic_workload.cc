@@ -39,20 +39,6 @@ Step collection_step(const std::string& key, const std::string& value, uint64_t 
   return dice < 90 ? call_step({"SADD", key, value}) : call_step({"SPOP", key});
 }
 
-bool may_delete(const pb::AtomicCommand& command) {
-  return std::ranges::any_of(command.steps(), [](const Step& step) {
-    return step.kind() == Step::DELETE || step.kind() == Step::CALL ||
-           step.kind() == Step::SCRIPT || step.has_expires_at_ms();
-  });
-}
-
-bool has_changed(const pb::AtomicCommand& command, const pb::AtomicOutcome& outcome) {
-  for (int i = 0; i < outcome.steps_size(); ++i) {
-    if (outcome.steps(i).is_done() && command.steps(i).kind() != Step::GET) return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 AtomicWorkload::AtomicWorkload(Cluster& cluster, size_t clients, Random random)
@@ -68,8 +54,7 @@ void AtomicWorkload::replace(Kind kind) {
   static constexpr std::array<const char*, kKinds> kNames = {"counter", "lock", "text",
                                                              "collection"};
   keys_.push_back({.name = kNames[kind] + std::to_string(keys_.size()),
-                   .kind = kind,
-                   .takes_plain_writes = random_.coin()});
+                   .kind = kind});
   current_[kind] = &keys_.back();
 }
 
@@ -88,7 +73,7 @@ void AtomicWorkload::act() {
   if (current_[kind]->history.size() >= kCommandsMax) replace(kind);
   Key& key = *current_[kind];
   if (random_.chance(250'000)) return send(i, key, read(key), true);
-  if (key.takes_plain_writes && random_.chance(150'000)) return send(i, key, write(key), true);
+  if (random_.chance(150'000)) return send(i, key, write(key), true);
   send(i, key, change(key), true);
 }
 
@@ -123,7 +108,7 @@ int64_t AtomicWorkload::new_expiry() {
 AtomicWorkload::Ask AtomicWorkload::write(const Key& key) {
   if (random_.chance(300'000)) {
     Ask ask{.request = delete_request(key.name)};
-    add(ask.command, Step::DELETE);
+    *ask.command.add_steps() = call_step({"DEL", key.name});
     return ask;
   }
   const std::string value = new_value(key.kind);
@@ -143,10 +128,10 @@ AtomicWorkload::Ask AtomicWorkload::change(const Key& key) {
   add_steps(key, request.command);
   Ask ask{.command = request.command};
   // The version stays when the value expires.
-  if (key.version && key.value.expires_at_ms() == 0 && random_.chance(100'000)) {
+  if (key.changed != 0 && key.value.expires_at_ms() == 0 && random_.chance(100'000)) {
     request.command.set_is_watched(true);
-    request.command.set_watched_hlc(key.version.hlc);
-    request.command.set_watched_node(key.version.node.value);
+    request.command.set_watched_hlc(key.changed);
+    request.command.set_had_value(key.value.existed());
     ask.is_watched = true;
     ask.watched = key.value;
     ask.command.clear_steps();
@@ -196,11 +181,7 @@ void AtomicWorkload::add_steps(const Key& key, pb::AtomicCommand& command) {
 }
 
 void AtomicWorkload::send(size_t i, Key& key, Ask ask, bool thinks) {
-  // A plain write that meets the first atomic command can show, be replaced, and show again.
-  const bool is_plain = std::holds_alternative<node::PutRequest>(ask.request);
-  const bool repeats = is_plain && (!key.is_atomic || key.may_be_purged);
-  key.may_be_purged = key.may_be_purged || may_delete(ask.command);
-  const LinearHistory::Id id = key.history.begin(cluster_.now(), ask.command, repeats);
+  const LinearHistory::Id id = key.history.begin(cluster_.now(), ask.command);
   ++running_;
   node::Request request = ask.request;
   cluster_.submit(i, std::move(request),
@@ -230,7 +211,7 @@ void AtomicWorkload::hear(Key& key, LinearHistory::Id id, const Ask& ask,
     if (got->found) step.set_value(std::string(got->value()));
     if (got->found) step.set_expires_at_ms(got->expires_at_ms);
     key.value = step;
-    key.version = got->version;
+    key.changed = got->changed;
     key.history.end(id, now, &outcome);
   } else if (const auto* done = std::get_if<node::AtomicReply>(&reply)) {
     if (done->outcome.is_changed()) {
@@ -241,11 +222,14 @@ void AtomicWorkload::hear(Key& key, LinearHistory::Id id, const Ask& ask,
     pb::AtomicOutcome outcome;
     if (ask.is_watched) *outcome.add_steps() = ask.watched;
     outcome.mutable_steps()->MergeFrom(done->outcome.steps());
-    key.is_atomic = key.is_atomic || has_changed(ask.command, outcome);
     key.history.end(id, now, &outcome);
   } else {
     ++figures_.commands;
-    key.history.end(id, now, nullptr);
+    // A deletion tells whether there was something to delete.
+    const auto& put = std::get<node::PutRequest>(ask.request);
+    pb::AtomicOutcome outcome;
+    outcome.add_steps()->set_value(std::get<node::PutReply>(reply).existed ? ":1\r\n" : ":0\r\n");
+    key.history.end(id, now, put.tombstone ? &outcome : nullptr);
   }
 }
 

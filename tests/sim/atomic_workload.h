@@ -1,7 +1,7 @@
 // AtomicWorkload: clients of atomic keys, beside those of plain ones: of a counter, a lock, a
 // text and a collection at a time, each for some hundred commands before a new one takes its place.
-// Every command goes through a random daemon. Some keys get plain writes, too, which race with the
-// first atomic ones. What clients hear is kept in a LinearHistory for each key. Driven by the
+// Every command goes through a random daemon. Blind writes, deletions and reads meet them on the same
+// keys. What clients hear is kept in a LinearHistory for each key. Driven by the
 // cluster's event queue.
 #pragma once
 
@@ -53,14 +53,10 @@ class AtomicWorkload {
   struct Key {
     std::string name;
     Kind kind;
-    bool takes_plain_writes;
     LinearHistory history{};
     // As it was read last.
     pb::StepOutcome value{};
-    storage::Version version{};
-    // An atomic command has changed it, and it cannot have been purged since.
-    bool is_atomic = false;
-    bool may_be_purged = false;
+    uint64_t changed = 0;
   };
 
   // One request: as the daemon gets it, and as the history has it.

@@ -39,6 +39,7 @@ struct ClusterOptions {
   size_t summary_bytes_min = 200;  // so that the workload has small values, and large ones
   size_t piece_bytes = 64 << 10;
   size_t permit_bytes = node::NodeConfig().permit_bytes;
+  size_t promise_slots = 1024;
   membership::GossipConfig gossip{};
   DiskConfig disk{};
   node::RepairConfig repair{};

@@ -1,6 +1,51 @@
 #include "tests/sim/describe.h"
 
+#include <array>
+#include <utility>
+
+#include "daemon/node/base/text.h"
+#include "tests/sim/entries.h"
+
 namespace torc::sim {
+namespace {
+
+std::string describe_hlc(uint64_t hlc) {
+  return std::to_string((hlc >> 16) % 10'000'000) + "." + std::to_string(hlc & 0xffff);
+}
+
+std::string describe_record(std::string_view encoded) {
+  const auto record = storage::RecordView::parse(encoded);
+  if (!record || !record->version) return "";
+  return " " + describe_hlc(record->version.hlc) +
+         (record->tombstone ? " deleted" : " '" + node::printable(record->value, 24) + "'") +
+         (record->expiry_ms != 0 ? " until " + std::to_string(record->expiry_ms % 10'000'000) : "") +
+         (record->lock.empty() ? "" : " locked");
+}
+
+std::string describe_round(node::RoundId round) {
+  return " | #" + std::to_string((round >> 20) % 100'000) + " ";
+}
+
+}  // namespace
+
+std::string describe(const pb::Envelope& message) {
+  constexpr std::array kVerbs{"read", "ask", "renew", "release", "store", "settle", "weak", "repair"};
+  constexpr std::array kStatuses{"ok", "refused", "must read", "later", "disk full", "failed"};
+  if (!message.has_batch() && !message.has_batch_reply()) return message.ShortDebugString();
+  std::string text = Address::from_bytes(message.sender()).to_string() + " epoch " +
+                     std::to_string(message.batch().epoch() + message.batch_reply().epoch());
+  for (const auto& [head, key, record] : entries_of(message)) {
+    text += describe_round(head.round) + kVerbs.at(std::to_underlying(head.verb)) + " " +
+            node::printable(key, 24) +
+            (record.empty() ? " " + describe_hlc(head.time) : describe_record(record));
+  }
+  for (storage::FixedReader reader(message.batch_reply().entries()); !reader.rest().empty();) {
+    const auto head = reader.take<node::ReplyHead>();
+    text += describe_round(head.round) + kStatuses.at(head.status) +
+            describe_record(reader.take(head.kept_bytes));
+  }
+  return text;
+}
 
 std::string describe(const node::Request& request) {
   if (const auto* put = std::get_if<node::PutRequest>(&request)) {
@@ -17,6 +62,8 @@ std::string describe(const node::Request& request) {
     for (const std::string& value : put->values) words += " " + value;
     return words + (put->values.empty() ? " (deletes)" : "");
   }
+  if (const auto* atomic = std::get_if<node::AtomicRequest>(&request))
+    return node::printable(atomic->key, 40) + ": " + atomic->command.ShortDebugString().substr(0, 200);
   const auto* get = std::get_if<node::GetRequest>(&request);
   return get != nullptr ? "GET " + get->key : "something";
 }
@@ -35,6 +82,8 @@ std::string describe(const node::Reply& reply) {
     for (const std::string& value : causal->values) text += value + " ";
     return text;
   }
+  if (const auto* done = std::get_if<node::AtomicReply>(&reply))
+    return done->outcome.ShortDebugString().substr(0, 200);
   if (const auto* text = std::get_if<node::TextReply>(&reply)) return text->text;
   return "OK";
 }

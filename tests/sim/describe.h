@@ -3,11 +3,13 @@
 
 #include <string>
 
+#include "daemon/node/base/peer.pb.h"
 #include "daemon/node/base/request.h"
 
 namespace torc::sim {
 
 std::string describe(const node::Request& request);
+std::string describe(const pb::Envelope& message);
 std::string describe(const node::Reply& reply);
 
 }  // namespace torc::sim

@@ -89,7 +89,8 @@ void Disk::submit(storage::StorageRequest request) {
       if (merge.origin == storage::Origin::kClient) merge.origin = storage::Origin::kRepair;
     }
   }
-  if (storage::lane_of(request) == storage::Lane::kScans) {
+  if (const storage::Lane lane = storage::lane_of(request);
+      lane == storage::Lane::kScans || lane == storage::Lane::kJobs) {
     queue_.after(latency(config_.read_min, config_.read_max),
                  [this, life = life_, scan = std::move(request)] {
                    if (life != life_) return;
@@ -155,14 +156,6 @@ void Disk::finish_writes() {
   if (config_.forgets_versions) forget_versions();
   const bool sync = !config_.acknowledges_early;
   std::vector<storage::StorageResult> results;
-  std::erase_if(writing_, [&](const storage::StorageRequest& request) {
-    const auto* const merge = std::get_if<storage::MergeRecord>(&request.op);
-    if (!config_.defers || merge == nullptr || !merge->may_be_deferred) return false;
-    results.push_back({request.tag,
-                       {StatusCode::kBusy, "deferred"},
-                       storage::MergeDeferred{merge->key, merge->record}});
-    return true;
-  });
   while (!writing_.empty()) {
     std::ranges::move(executor_->execute_writes(writing_, sync), std::back_inserter(results));
   }

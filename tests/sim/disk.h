@@ -26,7 +26,6 @@ struct DiskConfig {
   Duration sync_max = std::chrono::microseconds(2000);
   uint32_t slowdown = 1;          // multiplies every latency
   uint32_t sync_slowdown = 1;     // and this that of writes, as when reads come from memory
-  bool defers = false;            // every merge that allows it, as if all records were large
   bool loses_last_batch = false;  // the one under way when the power fails; else half of them
   // A planted bug: writes are answered before they are synced. Only to see that the checker sees
   // it.
@@ -38,7 +37,7 @@ struct DiskConfig {
 
   void recover() {
     slowdown = sync_slowdown = 1;
-    defers = loses_last_batch = false;
+    loses_last_batch = false;
   }
 };
 

@@ -278,7 +278,6 @@ void Faults::slow_disk() {
       i, std::string(syncs_only ? "syncs " : "disk ") + std::to_string(slowdown) + " times slower");
   DiskConfig& disk = cluster_.node(i).disk().config();
   (syncs_only ? disk.sync_slowdown : disk.slowdown) = slowdown;
-  disk.defers = !syncs_only;
   later(random_.between(milliseconds(200), seconds(4)), [&disk] { disk.recover(); });
 }
 

@@ -14,186 +14,94 @@ std::string to_string(storage::Version version) {
          version.node.to_string();
 }
 
-std::string describe_state(storage::Version version, storage::Version expiry, bool expired) {
-  return to_string(version) + (expiry ? ", to expire by " + to_string(expiry) : "") +
-         (expired ? ", expired" : "");
-}
-
 }  // namespace
 
-History::OperationId History::begin(Kind kind, std::string_view key) {
-  auto known = keys_.find(key);
-  if (known == keys_.end()) {
-    known = keys_.emplace(std::string(key), Key{}).first;
-    known->second.name = key;
-  }
-  Key& state = known->second;
-  operations_.push_back({kind, &state, state.newest, state.newest_from});
+History::OperationId History::begin(Kind kind, std::string_view key, bool ends) {
+  Key& state = keys_.try_emplace(std::string(key), Key{std::string(key)}).first->second;
+  state.open_ends += ends;
+  operations_.push_back({kind, &state, state.seen, ends});
   return operations_.size() - 1;
 }
 
 History::OperationId History::begin_put(std::string_view key, std::string_view value,
                                         bool expires) {
-  const OperationId id = begin(Kind::kPut, key);
-  operations_[id].expires = expires;
-  operations_[id].key->open_ends += expires;
-  const bool fresh = writers_.emplace(std::string(value), id).second;
+  const OperationId id = begin(Kind::kPut, key, expires);
+  [[maybe_unused]] const bool fresh = writers_.emplace(std::string(value), id).second;
   assert(fresh);
-  (void)fresh;
   return id;
 }
 
 History::OperationId History::begin_delete(std::string_view key) {
-  const OperationId id = begin(Kind::kDelete, key);
-  ++operations_[id].key->open_ends;
-  return id;
+  return begin(Kind::kDelete, key, true);
 }
 
 History::OperationId History::begin_get(std::string_view key) {
-  return begin(Kind::kGet, key);
+  return begin(Kind::kGet, key, false);
 }
 
 History::OperationId History::begin_expire(std::string_view key) {
-  const OperationId id = begin(Kind::kExpire, key);
-  operations_[id].key->has_expires = true;
-  return id;
-}
-
-void History::acknowledge_expiry(OperationId id, storage::Version version) {
-  assert(operations_[id].kind == Kind::kExpire);
-  see(id, {operations_[id].expiry_of, version});
+  return begin(Kind::kExpire, key, true);
 }
 
 void History::acknowledge(OperationId id, storage::Version version) {
   const Operation& operation = operations_[id];
   assert(operation.kind == Kind::kPut || operation.kind == Kind::kDelete);
-  if (!version) return fail(describe(id) + " was acknowledged without a version");
-  if (version == operation.floor.version) {
-    return fail(describe(id) + " was acknowledged as " + to_string(version) +
-                ", which existed before it began");
+  if (version <= operation.floor.version) {
+    return fail(describe(id) + " was acknowledged as " + to_string(version) + ", but " +
+                to_string(operation.floor.version) + " was known before it began");
   }
-  const bool tombstone = operation.kind == Kind::kDelete;
-  if (tombstone || operation.expires) --operation.key->open_ends;
-  see(id, {version, {}}, {tombstone, tombstone ? kNoWriter : id});
-}
-
-void History::acknowledge_collapsed(OperationId id, storage::Version version) {
-  const Operation& operation = operations_[id];
-  if (operation.kind != Kind::kPut || version <= operation.floor.version)
-    return fail(describe(id) + " was collapsed into " + to_string(version) + ", not a later put");
-  operation.key->open_ends -= operation.expires;
-  refuse(id);
-  see(id, {version, {}});
+  Key& key = *operation.key;
+  key.seen.version = std::max(key.seen.version, version);
+  key.seen.fresh_from = std::max(key.seen.fresh_from, version.hlc);
+  if (operation.kind == Kind::kPut) key.seen.value = std::max(key.seen.value, version.hlc);
+  if (!operation.ends) return;
+  --key.open_ends;
+  key.last_end = std::max(key.last_end, version.hlc);
 }
 
 void History::refuse(OperationId id) {
-  assert(operations_[id].kind != Kind::kGet);
-  operations_[id].refused = true;
-  if (operations_[id].was_read) fail(describe(id) + " was refused after its value had been read");
+  Operation& operation = operations_[id];
+  assert(operation.kind != Kind::kGet);
+  operation.refused = true;
+  operation.key->open_ends -= operation.ends;
+  if (operation.was_read) fail(describe(id) + " was refused after its value had been read");
 }
 
-void History::found(OperationId id, storage::Version version, std::string_view value,
-                    storage::Version expiry) {
-  const OperationId writer = find_writer(id, version, value);
-  if (writer != kNoWriter) see(id, {version, expiry}, {false, writer});
-}
-
-void History::expired(OperationId id, storage::Version version, std::string_view value,
-                      storage::Version expiry) {
-  const OperationId writer = find_writer(id, version, value);
-  if (writer == kNoWriter) return;
-  const bool by_put = expiry == version;
-  if (by_put ? !operations_[writer].expires : !operations_[writer].key->has_expires) {
-    return fail(describe(id) + " found expired what was put to stay");
+void History::read(OperationId id, storage::Version version, uint64_t changed,
+                   std::optional<std::string_view> value) {
+  assert(is_get(id));
+  Key& key = *operations_[id].key;
+  const Progress& floor = operations_[id].floor;
+  // Without a version it may have been purged.
+  if ((version || value) && version < floor.version) {
+    return fail(describe(id) + " ended with " + to_string(version) + ", but " +
+                to_string(floor.version) + " was known before it began");
   }
-  see(id, {version, expiry, true}, {false, writer});
-}
-
-void History::shed(OperationId id, storage::Version version, storage::Version expiry) {
-  const Key& key = *operations_[id].key;
-  // An unknown version is of a put that has got no answer.
-  if (key.contents.contains(version) && !may_expire(key, {version, expiry}))
-    return fail(describe(id) + " found shed what was put to stay");
-  see(id, {version, expiry, true});
-}
-
-History::OperationId History::find_writer(OperationId get, storage::Version version,
-                                          std::string_view value) {
-  assert(operations_[get].kind == Kind::kGet);
-  if (!version) {
-    fail(describe(get) + " found a value without a version");
-    return kNoWriter;
+  if (value) {
+    if (changed < floor.fresh_from)
+      return fail(describe(id) + " found a value that was gone before it began");
+    check_value(id, version, *value);
+    key.seen.value = std::max(key.seen.value, changed);
+  } else if (key.open_ends == 0 && key.last_end < floor.value) {
+    return fail(describe(id) + " found nothing where a value had been put to stay");
   }
+  key.seen.version = std::max(key.seen.version, version);
+  key.seen.fresh_from =
+      std::max(key.seen.fresh_from, value ? changed : std::max(changed, floor.value) + 1);
+}
+
+void History::check_value(OperationId get, storage::Version version, std::string_view value) {
+  Key& key = *operations_[get].key;
   const auto writer = writers_.find(std::string(value));
-  if (writer == writers_.end() || operations_[writer->second].key != operations_[get].key) {
-    fail(describe(get) + " found a value that was never put there: '" +
-         std::string(value.substr(0, 40)) + "'");
-    return kNoWriter;
+  if (writer == writers_.end() || operations_[writer->second].key != &key) {
+    return fail(describe(get) + " found a value that was never put there: '" +
+                std::string(value.substr(0, 40)) + "'");
   }
   Operation& put = operations_[writer->second];
   put.was_read = true;
-  if (put.refused) {
-    fail(describe(get) + " found a value whose put was refused");
-    return kNoWriter;
-  }
-  return writer->second;
-}
-
-void History::absent(OperationId id, storage::Version version) {
-  assert(operations_[id].kind == Kind::kGet);
-  if (!version && operations_[id].floor.version) return purged(id);
-  see(id, {version, {}}, {true, kNoWriter});
-}
-
-void History::purged(OperationId id) {
-  const Key& key = *operations_[id].key;
-  const State& floor = operations_[id].floor;
-  // What was purged may be newer than what was known when the get began, and older than what is
-  // now.
-  const bool has_ended = std::any_of(
-      key.contents.upper_bound(floor.version), key.contents.end(), [&](const auto& seen) {
-        return seen.second.tombstone || operations_[seen.second.writer].expires;
-      });
-  if (key.open_ends > 0 || is_deleted(key, floor) || has_ended) return;
-  if (may_expire(key, floor)) return see(id, {floor.version, floor.expiry, true});
-  fail(describe(id) + " found nothing where a value had been put to stay");
-}
-
-bool History::is_deleted(const Key& key, const State& state) {
-  const auto content = key.contents.find(state.version);
-  return content != key.contents.end() && content->second.tombstone;
-}
-
-bool History::may_expire(const Key& key, const State& state) const {
-  const auto content = key.contents.find(state.version);
-  return key.has_expires || (content != key.contents.end() && !content->second.tombstone &&
-                             operations_[content->second.writer].expires);
-}
-
-void History::see(OperationId id, const State& state, const Content& content) {
-  see(id, state);
-  if (!state.version) return;
-  const auto [known, fresh] = operations_[id].key->contents.emplace(state.version, content);
-  if (!fresh &&
-      (known->second.tombstone != content.tombstone || known->second.writer != content.writer)) {
-    fail(describe(id) + " shows " + to_string(state.version) + " as another value than before");
-  }
-}
-
-void History::see(OperationId id, const State& state) {
-  const Operation& operation = operations_[id];
-  Key& key = *operation.key;
-  const State& floor = operation.floor;
-  if (state < floor) {
-    return fail(describe(id) + " ended with " +
-                describe_state(state.version, state.expiry, state.expired) + ", but " +
-                describe(operation.floor_from) + " had ended with " +
-                describe_state(floor.version, floor.expiry, floor.expired) + " before it began");
-  }
-  if (state > key.newest) {
-    key.newest = state;
-    key.newest_from = id;
-  }
+  if (put.refused) return fail(describe(get) + " found a value whose put was refused");
+  if (key.writers.emplace(version, writer->second).first->second != writer->second)
+    fail(describe(get) + " shows " + to_string(version) + " as another value than before");
 }
 
 std::string History::describe(OperationId id) const {
@@ -211,11 +119,6 @@ std::vector<std::string> History::keys() const {
   std::vector<std::string> result;
   for (const auto& [name, key] : keys_) result.push_back(name);
   return result;
-}
-
-storage::Version History::newest(std::string_view key) const {
-  const auto known = keys_.find(key);
-  return known == keys_.end() ? storage::Version{} : known->second.newest.version;
 }
 
 }  // namespace torc::sim

@@ -7,8 +7,8 @@
 
 namespace torc::sim {
 
-void Lifetimes::begin_put(size_t node, std::string_view value, int64_t expires_in_ms) {
-  puts_.emplace(value, Put{ms(cluster_.now()), expires_in_ms,
+void Lifetimes::begin_put(size_t node, const std::string& key, std::string_view value, int64_t expires_in_ms) {
+  puts_.emplace(value, Put{key, ms(cluster_.now()), expires_in_ms,
                            cluster_.node(node).paused() ? Faults::kPauseMax : Duration()});
 }
 
@@ -32,7 +32,7 @@ std::string Lifetimes::check(Instant began, const node::GetReply& reply) {
     return late(expiry - ms(cluster_.now())) + "before its end to have expired";
   }
   const auto put = puts_.find(std::string(record->value));
-  if (put == puts_.end() || record->expiry.version != record->version) return {};
+  if (put == puts_.end() || renewed_.contains(put->second.key)) return {};
   const int64_t due = put->second.began_ms + put->second.expires_in_ms;
   const int64_t longest = (put->second.unread_max + Cluster::kRequestTimeout).count() / 1000;
   if (expiry < due - slack || expiry > due + longest + slack) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -22,7 +23,8 @@ class Lifetimes {
   explicit Lifetimes(Cluster& cluster) : cluster_(cluster) {}
 
   // Through this node.
-  void begin_put(size_t node, std::string_view value, int64_t expires_in_ms);
+  void begin_put(size_t node, const std::string& key, std::string_view value, int64_t expires_in_ms);
+  void begin_expire(const std::string& key) { renewed_.insert(key); }
   // How much too early or too late a value may be found to expire.
   static int64_t slack_ms(Cluster& cluster);
   // A get that began then has ended with this. Returns what is wrong, or nothing.
@@ -30,6 +32,7 @@ class Lifetimes {
 
  private:
   struct Put {
+    std::string key;
     int64_t began_ms;
     int64_t expires_in_ms;
     Duration unread_max;  // a paused daemon reads it later
@@ -39,7 +42,8 @@ class Lifetimes {
   static int64_t ms(Instant at) { return WallClock().ms(at); }
 
   Cluster& cluster_;
-  std::unordered_map<std::string, Put> puts_;  // by value
+  std::unordered_map<std::string, Put> puts_;
+  std::set<std::string> renewed_;  // keys whose values may have another end than their put gave
 };
 
 }  // namespace torc::sim

@@ -70,9 +70,9 @@ std::string to_string(const LinearHistory::Operation& operation) {
 
 }  // namespace
 
-LinearHistory::Id LinearHistory::begin(Instant now, pb::AtomicCommand command, bool repeats) {
+LinearHistory::Id LinearHistory::begin(Instant now, pb::AtomicCommand command) {
   operations_.push_back(
-      {.command = std::move(command), .repeats = repeats, .called_at = now, .call = ++events_});
+      {.command = std::move(command), .called_at = now, .call = ++events_});
   return operations_.size() - 1;
 }
 

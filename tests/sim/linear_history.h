@@ -19,8 +19,6 @@ class LinearHistory {
 
   struct Operation {
     pb::AtomicCommand command;
-    // It may take effect several times until it is answered.
-    bool repeats;
     Instant called_at;
     uint64_t call;  // the order of calls and answers
     Instant answered_at{};
@@ -34,7 +32,7 @@ class LinearHistory {
   // A command that is never ended may take effect at any time after its call, or never.
   // REQUIRES: calls and answers come in the order in which they happen; expiries are absolute times
   // by a WallClock without error.
-  Id begin(Instant now, pb::AtomicCommand command, bool repeats = false);
+  Id begin(Instant now, pb::AtomicCommand command);
   // It took effect, with this outcome if that is known.
   void end(Id id, Instant now, const pb::AtomicOutcome* outcome);
   // It was refused in words that say it never takes effect.

@@ -67,7 +67,7 @@ bool LinearSearch::add_running(std::vector<Running>& running, Slots& unanswered,
     for (size_t other = 0; other < running.size(); ++other) {
       if ((unanswered >> other & 1) == 0) continue;
       const Operation& earlier = *running[other].operation;
-      if (earlier.repeats == operation.repeats && earlier.command.SerializeAsString() == asked) {
+      if (earlier.command.SerializeAsString() == asked) {
         added.after |= Slots{1} << other;
       }
     }
@@ -140,10 +140,7 @@ bool LinearSearch::follow(const Configuration& from, size_t slot, bool is_over) 
   node::AtomicState state = is_over ? node::AtomicState() : from.state;
   const pb::AtomicOutcome outcome = node::apply(operation->command, state, 0);
   if (operation->outcome && outcome.SerializeAsString() != *operation->outcome) return false;
-  if (operation->repeats) open_.push_back({from.answer, state, from.done});
-  if (operation->is_answered() || !operation->repeats) {
-    open_.push_back({from.answer, std::move(state), from.done | bit});
-  }
+  open_.push_back({from.answer, std::move(state), from.done | bit});
   return true;
 }
 

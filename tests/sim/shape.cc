@@ -58,6 +58,8 @@ ClusterOptions cluster_options(uint64_t seed, const SimulationOptions& options) 
   const bool needs_many =
       cluster.replication == 5 && options.nodes >= 5 && transaction_clients(seed, options) > 0;
   if (sizes.chance(200'000) && !needs_many) cluster.permit_bytes = 1;
+  // Owners forget their promises at once.
+  if (Random(seed).fork("promises").chance(200'000)) cluster.promise_slots = 4;
   Random founding = Random(seed).fork("founding");
   if (founding.chance(200'000))
     cluster.bootstrap_expect = static_cast<uint32_t>(founding.range(1, options.nodes));
@@ -110,7 +112,7 @@ size_t causal_clients(uint64_t seed, const SimulationOptions& options) {
 }
 
 size_t atomic_clients(uint64_t seed, const SimulationOptions& options) {
-  const bool any = options.atomic || Random(seed).fork("atomic").chance(200'000);
+  const bool any = options.atomic || Random(seed).fork("atomic").chance(500'000);
   return any && options.bug == PlantedBug::kNone ? 4 : 0;
 }
 

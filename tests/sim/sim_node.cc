@@ -8,10 +8,10 @@
 
 #include "daemon/node/base/durable_counter.h"
 #include "daemon/node/base/frame.h"
-#include "daemon/node/batches/flat_entries.h"
 #include "daemon/node/epochs/durable_state.h"
 #include "storage/record.h"
 #include "tests/sim/describe.h"
+#include "tests/sim/entries.h"
 
 namespace torc::sim {
 
@@ -29,15 +29,6 @@ void forget_ceiling(storage::StorageResult& result) {
   if (read == nullptr || read->values.size() != node::DurableState::names().size()) return;
   read->values[3].reset();
   read->values[5].reset();
-}
-
-pb::BatchReply reply_to(const pb::Batch& batch) {
-  pb::BatchReply reply;
-  reply.set_id(batch.id());
-  reply.set_leg(batch.leg());
-  reply.set_sent_us(batch.sent_us());
-  reply.set_epoch(batch.epoch());
-  return reply;
 }
 
 bool stores_epoch(const storage::StorageRequest& request) {
@@ -298,7 +289,7 @@ bool SimNode::receive(node::Channel channel, std::string_view bytes) {
 
 void SimNode::deliver(pb::Envelope& message) {
   if (world_.trace.verbose() && !message.has_gossip() && !message.has_stream_probe()) {
-    world_.trace.say(world_.queue.now(), index_, "<- " + message.ShortDebugString());
+    world_.trace.say(world_.queue.now(), index_, "<- " + describe(message));
   }
   if (deaf_ && message.has_topology()) return;
   if (message.has_relayed_identity() && !world_.network.config().relays_twins) return;
@@ -310,26 +301,16 @@ void SimNode::deliver(pb::Envelope& message) {
 }
 
 bool SimNode::forge(const pb::Envelope& message) {
+  const std::vector<Entry> entries = entries_of(message);
+  const bool stores = !entries.empty() && carries_record(entries.front().head.verb);
+  if (bug_ == PlantedBug::kAbort && stores) std::abort();
+  const PlantedBug needed = stores ? PlantedBug::kForgeAcknowledgement : PlantedBug::kForgeAbsence;
+  if (entries.empty() || bug_ != needed || !chaos_.chance(300'000)) return false;
   pb::Envelope reply;
-  if (bug_ == PlantedBug::kAbort && (message.has_merge() || message.has_write_batch()))
-    std::abort();
-  if (bug_ == PlantedBug::kForgeAcknowledgement && message.has_merge()) {
-    if (!chaos_.chance(300'000)) return false;
-    reply.mutable_merge_reply()->set_operation(message.merge().operation());
-    reply.mutable_merge_reply()->set_epoch(message.merge().epoch());
-  } else if (bug_ == PlantedBug::kForgeAbsence && message.has_read()) {
-    if (!chaos_.chance(300'000)) return false;
-    reply.mutable_read_reply()->set_operation(message.read().operation());
-    reply.mutable_read_reply()->set_epoch(message.read().epoch());
-  } else if (bug_ == PlantedBug::kForgeAcknowledgement && message.has_write_batch()) {
-    if (!chaos_.chance(300'000)) return false;
-    *reply.mutable_write_batch_reply() = reply_to(message.write_batch());
-  } else if (bug_ == PlantedBug::kForgeAbsence && message.has_read_batch()) {
-    if (!chaos_.chance(300'000)) return false;
-    pb::BatchReply& absent = *reply.mutable_read_batch_reply() = reply_to(message.read_batch());
-    absent.mutable_entries()->resize(message.read_batch().entries().size() * 3);  // all zeros
-  } else {
-    return false;
+  reply.mutable_batch_reply()->set_epoch(message.batch().epoch());
+  for (const Entry& entry : entries) {
+    storage::append_fixed(*reply.mutable_batch_reply()->mutable_entries(),
+                          node::ReplyHead{.round = entry.head.round});
   }
   reply.set_hlc(message.hlc());
   reply.set_sender(config_.peer.to_bytes());
@@ -339,22 +320,16 @@ bool SimNode::forge(const pb::Envelope& message) {
 }
 
 void SimNode::check_clock(const pb::Envelope& message) {
-  const auto note_minted = [&](std::string_view encoded) {
-    const auto record = storage::RecordView::parse(encoded);
+  for (const Entry& entry : entries_of(message)) {
+    const auto record = storage::RecordView::parse(entry.record);
     if (record && record->version.node.value == message.from())
       clock_floor_ = std::max(clock_floor_, record->version.hlc);
-  };
-  note_minted(message.merge().record());
-  for (node::EntryReader entries(message.write_batch().entries()); entries.has_more();) {
-    entries.bytes();
-    note_minted(entries.bytes());
   }
   // A daemon whose disk is in doubt may have forgotten its clock, but gives nothing a time.
   if (message.hlc() < clock_floor_ && node_->metrics().ready) {
     world_.host.on_violation(index_, "the clock fell below a time it had minted");
   }
-  if (message.has_read_reply() && message.read_reply().status() == pb::OK) {
-    const uint64_t floor = message.read_reply().expiry_floor();
+  if (const uint64_t floor = message.page_reply().expiry_floor(); floor != 0) {
     if (floor < expiry_floor_) {
       world_.host.on_violation(index_, "the floor of the expiry clock fell");
     }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "storage/record.h"
+#include "tests/sim/calls.h"
 
 namespace torc::sim {
 
@@ -77,7 +78,7 @@ void Workload::ask_put(size_t i, const std::string& key, size_t client) {
   if (random_.chance(config_.expiring)) {
     expires_in_ms = pick_lifetime_ms();
     watch_end(key, *expires_in_ms);
-    lifetimes_.begin_put(i, value, *expires_in_ms);
+    lifetimes_.begin_put(i, key, value, *expires_in_ms);
   }
   const History::OperationId id = history_.begin_put(key, value, expires_in_ms.has_value());
   maybe_abandon(ask(i, put_request(key, std::move(value), expires_in_ms), id, client), client);
@@ -119,36 +120,14 @@ void Workload::ask_delete(size_t i, const std::string& key, size_t client) {
 }
 
 void Workload::ask_expire(size_t i, const std::string& key, size_t client) {
-  const History::OperationId id = history_.begin_expire(key);
-  ++running_;
-  const node::GetRequest get{.key = key, .level = {}};
-  cluster_.submit(i, get, [this, i, key, id, client](const node::Reply* reply) {
-    const auto* got = reply == nullptr ? nullptr : std::get_if<node::GetReply>(reply);
-    const bool found = got != nullptr && got->found;
-    const node::GetReply read = found ? *got : node::GetReply();
-    cluster_.queue().after(Duration(0), [=, this] {
-      --running_;
-      if (found && !stopped_ && cluster_.node(i).running()) {
-        write_expiry(i, key, read, id, client);
-      } else {
-        think(client);
-      }
-    });
-  });
-}
-
-void Workload::write_expiry(size_t i, const std::string& key, const node::GetReply& read,
-                            History::OperationId id, size_t client) {
-  node::PutRequest request;
-  request.key = key;
-  request.value = read.value();
-  request.expiry_of = read.version;
+  Words words{"PERSIST", key};
   if (!random_.chance(300'000)) {
-    request.expires_in_ms = pick_lifetime_ms();
-    watch_end(key, *request.expires_in_ms);
+    const int64_t lifetime_ms = pick_lifetime_ms();
+    words = {"PEXPIRE", key, std::to_string(lifetime_ms)};
+    watch_end(key, lifetime_ms);
   }
-  history_.note_expiry(id, read.version);
-  ask(i, std::move(request), id, client);
+  lifetimes_.begin_expire(key);
+  ask(i, request_on({key}, {call_step(words)}), history_.begin_expire(key), client);
 }
 
 node::RequestId Workload::ask(size_t i, node::Request request, History::OperationId id,
@@ -179,13 +158,10 @@ void Workload::hear(History::OperationId id, Instant asked_at, const node::Reply
   if (!reply) {
     ++figures_.unknown;
   } else if (const auto* put = std::get_if<node::PutReply>(reply)) {
-    if (history_.is_expire(id)) {
-      ++figures_.expires;
-      return history_.acknowledge_expiry(id, put->version);
-    }
     ++(history_.is_delete(id) ? figures_.deletes : figures_.puts);
-    put->is_collapsed ? history_.acknowledge_collapsed(id, put->version)
-                      : history_.acknowledge(id, put->version);
+    history_.acknowledge(id, put->version);
+  } else if (std::holds_alternative<node::AtomicReply>(*reply)) {
+    ++figures_.expires;
   } else if (const auto* got = std::get_if<node::GetReply>(reply)) {
     hear_get(id, asked_at, *got);
   } else if (const auto* error = std::get_if<node::ErrorReply>(reply)) {
@@ -202,17 +178,10 @@ void Workload::hear_get(History::OperationId id, Instant asked_at, const node::G
   }
   const std::string wrong = lifetimes_.check(asked_at, reply);
   if (!wrong.empty()) cluster_.verdict().fail(Outcome::kWrong, wrong);
-  const storage::Version expiry =
-      record->expiry.of == record->version ? record->expiry.version : storage::Version{};
-  if (reply.found) {
-    ++figures_.gets_found;
-    return history_.found(id, record->version, reply.value(), expiry);
-  }
-  ++figures_.gets_absent;
-  if (!record->version || record->tombstone) return history_.absent(id, record->version);
-  ++figures_.gets_expired;
-  if (record->is_shed) return history_.shed(id, record->version, expiry);
-  history_.expired(id, record->version, record->value, expiry);
+  ++(reply.found ? figures_.gets_found : figures_.gets_absent);
+  figures_.gets_expired += !reply.found && is_key(*record);
+  history_.read(id, reply.version, reply.changed,
+                reply.found ? std::optional(reply.value()) : std::nullopt);
 }
 
 void Workload::hear_error(History::OperationId id, const node::ErrorReply& reply) {

@@ -75,10 +75,7 @@ class Workload {
   // Reads the key several times about when its value expires.
   void watch_end(const std::string& key, int64_t expires_in_ms);
   void ask_delete(size_t i, const std::string& key, size_t client);
-  // A read, then the expiry of what it found, as EXPIRE and PERSIST do it.
   void ask_expire(size_t i, const std::string& key, size_t client);
-  void write_expiry(size_t i, const std::string& key, const node::GetReply& read,
-                    History::OperationId id, size_t client);
   int64_t pick_lifetime_ms();
   node::RequestId ask(size_t i, node::Request request, History::OperationId id, size_t client);
   void maybe_abandon(node::RequestId request, size_t client);

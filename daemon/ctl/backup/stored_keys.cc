@@ -18,7 +18,7 @@ StoredKeys::Outcome StoredKeys::add(std::string_view key, const storage::RecordV
     Locked& locked = locked_[std::string(key)] = {std::string(record.lock), {}};
     if (!record.tombstone) locked.before.set_value(std::string(record.value));
     locked.before.set_type(std::to_underlying(record.type));
-    locked.before.set_expires_at_ms(record.expiry.expires_at);
+    locked.before.set_expires_at_ms(record.expiry_ms);
     return {};
   }
   if (!record.is_live(0)) return {};

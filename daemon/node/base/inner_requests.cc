@@ -3,9 +3,13 @@
 namespace torc::node {
 
 void InnerRequests::ask(Request request, Instant deadline, Then then) {
+  asked_.push_back({expect(std::move(then)), std::move(request), deadline});
+}
+
+RequestId InnerRequests::expect(Then then) {
   const RequestId id = first_request_of(kInnerConnection) | ++last_request_;
   running_.emplace(id, std::move(then));
-  asked_.push_back({id, std::move(request), deadline});
+  return id;
 }
 
 void InnerRequests::pass_replies_on() {

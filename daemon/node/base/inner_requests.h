@@ -20,13 +20,15 @@ class InnerRequests final : public Part {
   struct Asked {
     RequestId id;
     Request request;
-    Instant deadline;  // of an atomic request or a transaction; others take their usual time
+    Instant deadline;  // Instant(): as usual
   };
 
   explicit InnerRequests(Deadlines& deadlines) : deadlines_(deadlines) {}
 
   // `then` gets the reply.
   void ask(Request request, Instant deadline, Then then);
+  // The id under which another part is to reply.
+  RequestId expect(Then then);
   // Calls `then`, unless the handle is cancelled before.
   Deadlines::Handle at(Instant time, std::function<void()> then);
   void cancel(Deadlines::Handle handle);

@@ -97,6 +97,7 @@ struct NodeConfig {
   // Replica requests waiting for storage, and their keys and records; more are refused with BUSY.
   size_t replica_requests_max = 65'536;
   size_t replica_bytes_max = 256 << 20;
+  size_t promise_slots = 1 << 15;  // keys whose promises are remembered; fewer in the simulator
   // What counts as large; less only in the simulator. Of such a record one replica sends all, and
   // the others what it takes to compare.
   size_t summary_bytes_min = kSmallBytesMax;

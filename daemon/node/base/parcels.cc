@@ -140,9 +140,7 @@ void Parcels::on_offer(const pb::Envelope& message, bool is_wanted) {
     return pull(from, peer);
   }
   if (!is_new) return send_pull(from, offer.id(), 0, 0);
-  Permits& permits = runtime_.permits;
-  Semaphore& room =
-      offer.kind() == pb::Envelope::kAtomicBundle ? permits.bundles : permits.arrivals;
+  Semaphore& room = runtime_.permits.arrivals;
   const auto go_on = [this, from] { pull(from, peers_.at(from)); };
   if (room.acquire(parcel.permit, parcel.size, static_cast<uint32_t>(message.from()), go_on))
     go_on();

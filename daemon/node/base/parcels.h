@@ -49,6 +49,7 @@ class Parcels final : public Part {
     const auto at = peers_.find(peer);
     return at != peers_.end() ? at->second.moved_at : Instant();
   }
+  bool is_idle() const { return peers_.empty(); }
 
   // Offers are repeated, so one that is not wanted any more leaves its line.
   void on_offer(const pb::Envelope& message, bool is_wanted);

@@ -3,8 +3,9 @@
 namespace torc::node {
 namespace {
 
-Payload payload_of_merge(const pb::MergeRequest& merge) {
-  return {merge.key().size() + merge.record().size(), merge.operation()};
+template <typename Batch>
+Payload payload_of_batch(const Batch& batch) {
+  return {batch.large_round() != 0 ? batch.entries().size() : 0, batch.large_round()};
 }
 
 // A block is a piece that was pulled already. It exceeds its limit only as a single record.
@@ -16,24 +17,19 @@ Payload payload_of_block(const pb::CopyReply& reply) {
 
 Payload payload_of(const pb::Envelope& message) {
   switch (message.message_case()) {
-    case pb::Envelope::kMerge:
-      return payload_of_merge(message.merge());
+    case pb::Envelope::kBatch:
+      return payload_of_batch(message.batch());
+    case pb::Envelope::kBatchReply:
+      return payload_of_batch(message.batch_reply());
     case pb::Envelope::kHandoff:
-      return payload_of_merge(message.handoff());
-    case pb::Envelope::kRead:
-      return {message.read().key().size(), message.read().operation()};
-    case pb::Envelope::kReadReply:
-      return {message.read_reply().record().size(), message.read_reply().operation()};
+      return {message.handoff().key().size() + message.handoff().record().size(),
+              message.handoff().operation()};
     case pb::Envelope::kPageReply: {
       size_t bytes = 0;
       for (const auto& key : message.page_reply().keys())
         bytes += key.key().size() + key.record().size();
       return {bytes, message.page_reply().operation()};
     }
-    case pb::Envelope::kAtomicBundle:
-      return {message.ByteSizeLong(), message.atomic_bundle().id()};
-    case pb::Envelope::kAtomicReply:
-      return {message.ByteSizeLong(), message.atomic_reply().id()};
     case pb::Envelope::kInterests:
       return {message.ByteSizeLong(), message.interests().version()};
     case pb::Envelope::kPublications:

@@ -1,4 +1,4 @@
-// Payload: the keys, records or atomic commands in a message, by which it takes a stream or becomes
+// Payload: the keys and records in a message, by which it takes a stream or becomes
 // a parcel. Pure.
 #pragma once
 

@@ -15,15 +15,13 @@ struct Permits {
   static constexpr size_t kWriteBytesMax = 16 << 20;
 
   explicit Permits(size_t bytes_each)
-      : bundles(bytes_each),
-        records(bytes_each),
+      : records(bytes_each),
         repairs(bytes_each),
         serving(bytes_each),
         arrivals(bytes_each),
         writes(std::min(bytes_each, kWriteBytesMax)) {}
 
-  Semaphore bundles;   // atomic commands of other daemons, until they are answered
-  Semaphore records;   // that atomic commands and causal writes read and write back
+  Semaphore records;   // that commands read and write back
   Semaphore repairs;   // the same for heals, which can take minutes on a slow link
   Semaphore serving;   // records that other daemons read, until they have pulled them
   Semaphore arrivals;  // all else that is pulled; a write until it is durable
@@ -32,12 +30,12 @@ struct Permits {
   // As Semaphore::grant().
   bool grant() {
     bool has_granted = false;
-    for (Semaphore* const one : {&writes, &arrivals, &serving, &repairs, &records, &bundles})
+    for (Semaphore* const one : {&writes, &arrivals, &serving, &repairs, &records})
       has_granted |= one->grant();
     return has_granted;
   }
   size_t held() const {
-    return bundles.held() + records.held() + repairs.held() + serving.held() + arrivals.held();
+    return records.held() + repairs.held() + serving.held() + arrivals.held();
   }
 };
 

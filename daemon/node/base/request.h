@@ -44,8 +44,8 @@ constexpr size_t kSiblingsMax = 100;  // values of a causal key
 constexpr size_t kOversizeFactor = 4;
 
 // How many replicas must answer: a majority, all, or a number. At kSloppy, for writes only, other
-// members make up for owners that do not answer, and keep the write for them. kLinear is a
-// majority; whoever reads or writes a plain key at it makes that an AtomicRequest.
+// members make up for owners that do not answer, and keep the write for them. kLinear is another
+// name of kQuorum.
 struct Level {
   enum Kind : uint8_t { kOne, kQuorum, kAll, kCount, kSloppy, kLinear };
   Kind kind = kQuorum;
@@ -80,16 +80,12 @@ struct PutRequest {
   // The write counts as made at this time, in ms since the Unix epoch, unless that is to come:
   // whatever is newer stays, and the answer is the same.
   std::optional<int64_t> written_at_ms{};
-  // `value` was read with this version, and only gets another expiry, or none: whoever has missed
-  // it would else join the expiry to an older value. If the key has become atomic and has no value
-  // any more, the answer is a GetReply that has found nothing.
-  std::optional<storage::Version> expiry_of{};
   // Other members have acknowledged the write under this version, at level sloppy; now its owners
   // are to have it.
   std::optional<storage::Version> kept_under{};
   uint32_t commands = 1;  // as in GetRequest
 
-  bool only_sets() const { return !tombstone && !written_at_ms && !expiry_of && !kept_under; }
+  bool only_sets() const { return !tombstone && !written_at_ms && !kept_under; }
   // Whether `later`, if both wait at once, may stand for this write: it fails for the same reasons.
   bool collapses_into(const PutRequest& later) const {
     return key == later.key && only_sets() && later.only_sets() && level == later.level &&
@@ -111,8 +107,7 @@ struct CausalPutRequest {
 struct AtomicRequest {
   std::string key;
   pb::AtomicCommand command;
-  // A majority decides it at any level. The answer waits until so many owners store the result.
-  Level level{};
+  Level level{};  // a majority at least
 
   static constexpr size_t kStepBytes = 256;  // of memory, about, beside its values
 };
@@ -325,11 +320,12 @@ struct GetReply {
   size_t value_offset = 0;     // of the value in `record`
   int64_t expires_at_ms = 0;   // since the Unix epoch; 0 = never
   int64_t now_ms = 0;          // the cluster's time, which the expiry goes by; 0: unknown
-  storage::Version version{};  // zero: not known, since the leader of an atomic key has answered
+  storage::Version version{};  // of the record
   bool causal = false;         // the value is not in the reply
-  bool is_atomic = false;      // a leader has written the key, or has answered
   ValueType type = ValueType::kString;
-  uint64_t read_at = 0;  // of a key without a version: this daemon's clock (HLC)
+  // For WATCH, both HLCs: the last change of the key, 0 if none is known; this daemon's clock.
+  uint64_t changed = 0;
+  uint64_t read_at = 0;
 
   std::string_view value() const { return std::string_view(record).substr(value_offset); }
 };
@@ -347,9 +343,8 @@ struct CausalReply {
 struct PutReply {
   // A quorum read would have found a value before; of a causal write: it replaced a value.
   bool existed = false;
-  storage::Version version{};  // of the acknowledged write
+  storage::Version version{};  // of its record, which later writes can share
   std::string kept_by{};       // at level sloppy: the members that keep it for owners, by name
-  bool is_collapsed = false;   // into a later write, which has that version
 };
 
 struct AtomicReply {

@@ -23,16 +23,21 @@ enum class Rule : uint8_t {
   kCloseFirst,       // owners refuse old writes before they compare their garbage
   kEqualGarbage,     // garbage is purged only when all owners hold it
   kFenceRepairs,     // a repair that was read before a purge counts only where the record is held
-  // Of atomic keys (data/key_promises.h, atomic/atomic_leader.h):
-  kPromiseWrites,   // a replica that promised the key to a leader takes no plain write
-  kPromiseRepairs,  // nor a record that was written under an older ballot
-  kPromiseAccepts,  // a leader's write counts only where its own promise stands
-  kClaimFirst,      // a quorum notes that a key becomes atomic before an atomic value is written
-  kFindInLog,       // a leader looks whether the commands were carried out already
-  kEndByLeader,  // a read finds an atomic value expired only once its leader has written that down
+  // Of the write path (coordinator/README.md):
+  kBlindAsks,           // a blind write asks, too
+  kPromiseStores,       // a store obeys the promise
+  kPromiseBlind,        // also that of a blind write
+  kReadAgreed,          // a read answers only with what a majority holds
+  kStoreUnlessAgreed,   // so does a command that changes nothing, or else it stores
+  kFindInLog,           // a retry that finds its own store in the log does not run again
+  kFindBase,            // nor a blind one that finds a later blind write
+  kUnknownAfterSet,     // any other has an unknown outcome then
+  kFloor,               // an owner acts as if it had promised the highest that it has forgotten
+  kRepairFromMajority,  // a repair passes promises only with a record that a majority holds
+  kEndIsWritten,        // a value counts as expired once that is stored, or no renewal can be
+  kRenewInTime,         // an owner takes no renewal of a value that is past there for ever
   // Of garbage (storage/garbage.h):
-  kPreferBytes,   // of one value, a reader takes the copy that has not shed its bytes
-  kPurgeToClaim,  // an atomic key becomes plain only in a second purge
+  kPreferBytes,  // of one value, a reader takes the copy that has not shed its bytes
   // Of transactions (transactions/README.md):
   kLockBlocksWrites,  // a write does not pass a lock
   kReadAsksDecision,  // a read under a lock holds only if that transaction has not committed
@@ -41,19 +46,19 @@ enum class Rule : uint8_t {
   kKeepDecision,      // a decision stays until all its locks are gone
   kLockHoldsExpiry,   // a locked key does not expire
 };
-constexpr uint8_t kRules = 29;
+constexpr uint8_t kRules = 34;
 
 class RuleSet {
  public:
   bool keeps(Rule rule) const { return (off_ >> static_cast<uint8_t>(rule) & 1) == 0; }
   static RuleSet all_but(Rule rule) {
     RuleSet rules;
-    rules.off_ = 1u << static_cast<uint8_t>(rule);
+    rules.off_ = uint64_t{1} << static_cast<uint8_t>(rule);
     return rules;
   }
 
  private:
-  uint32_t off_ = 0;
+  uint64_t off_ = 0;
 };
 
 }  // namespace torc::node

@@ -53,6 +53,16 @@ Channel Runtime::stream_for(size_t payload_bytes) const {
   return payload_bytes > kTinyBytesMax ? Channel::kMedium : Channel::kStream;
 }
 
+void Runtime::send_to(NodeId member, const Address& to, Channel channel, pb::Envelope& message,
+                      Permit permit) {
+  if (member != cluster_.self) {
+    send(to, channel, message, std::move(permit));
+    return;
+  }
+  message.set_from(member.value);
+  own_messages.push_back(std::move(message));
+}
+
 bool Runtime::has_just_lost(NodeId member) const {
   const auto at = streams_lost_at.find(member);
   return at != streams_lost_at.end() && now.at < at->second + std::chrono::seconds(1);
@@ -64,30 +74,13 @@ void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict
   if (error == nullptr) {
     outcomes.has_served = true;
   } else {
-    const bool is_out_of_time = error->code == ErrorReply::kTimeout && now.at + kNear >= deadline;
+    const bool is_out_of_time = now.at + kNear >= deadline &&
+        (error->code == ErrorReply::kTimeout || error->code == ErrorReply::kUnavailable);
     outcomes.has_timeout |= is_out_of_time;
     outcomes.has_quorum_timeout |= is_out_of_time && !is_strict;
     if (connection_of(id) != kInnerConnection) count_error(reply);
   }
-  if (const auto others = sharers_.empty() ? sharers_.end() : sharers_.find(id);
-      others != sharers_.end()) {
-    for (const RequestId other : others->second) {
-      Reply shared = reply;
-      if (auto* const put = std::get_if<PutReply>(&shared)) put->is_collapsed = true;
-      count_error(shared);
-      this->reply(other, std::move(shared));
-    }
-    sharers_.erase(others);
-  }
   this->reply(id, std::move(reply));
-}
-
-void Runtime::share_answer(RequestId id, RequestId other) {
-  if (auto earlier = sharers_.extract(other)) {
-    earlier.key() = id;
-    sharers_.insert(std::move(earlier));
-  }
-  sharers_[id].push_back(other);
 }
 
 void Runtime::count_error(const Reply& reply) {

@@ -6,7 +6,6 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -14,12 +13,12 @@
 #include "daemon/node/base/deadlines.h"
 #include "daemon/node/base/env.h"
 #include "daemon/node/base/inner_requests.h"
+#include "daemon/node/base/jobs.h"
 #include "daemon/node/base/node_config.h"
 #include "daemon/node/base/node_metrics.h"
 #include "daemon/node/base/parcels.h"
 #include "daemon/node/base/part.h"
 #include "daemon/node/base/permits.h"
-#include "daemon/node/base/work_gate.h"
 #include "membership/instant.h"
 #include "storage/hlc.h"
 
@@ -63,7 +62,7 @@ class Runtime {
   NodeMetrics metrics{};
   Conditions conditions{env};
   Permits permits{config.permit_bytes};
-  WorkGate work_gate{deadlines, now};
+  Jobs jobs{*this};
 
   bool is_large(size_t bytes) const { return bytes > config.summary_bytes_min; }
   bool keeps(Rule rule) const { return config.rules.keeps(rule); }
@@ -90,10 +89,14 @@ class Runtime {
   // the stream that fits the message's payload. A large one becomes a parcel, and keeps `permit`
   // until it is pulled.
   bool send(const Address& to, Channel channel, pb::Envelope& message, Permit permit = {});
+  // The same to a member, which may be this daemon: then the message is moved to `own_messages`.
+  void send_to(NodeId member, const Address& to, Channel channel, pb::Envelope& message,
+               Permit permit = {});
+  std::vector<pb::Envelope> own_messages{};  // for the Node
   Channel stream_for(size_t payload_bytes) const;
   Parcels parcels{*this};
   bool is_stalling = false;  // this daemon; each message tells it. Kept by the StallWatch.
-  // When the streams to members last broke or were refused. Kept by the AtomicDesk.
+  // When the streams to members last broke or were refused. Kept by the Links.
   std::map<NodeId, Instant> streams_lost_at{};
   // Whether its stream broke within the last second, so that no answer is likely.
   bool has_just_lost(NodeId member) const;
@@ -107,13 +110,10 @@ class Runtime {
     connection_of(id) == kInnerConnection ? inner.on_reply(id, std::move(reply))
                                           : env.answer(id, std::move(reply));
   }
-  // Answers a client's request for a key, and counts the outcome. A TIMEOUT counts in `outcomes`
+  // Answers a client's request for a key, and counts the outcome. An error counts in `outcomes`
   // only near the request's `deadline`: a race of clients can give one at once. `is_strict`: the
   // request needs more than a majority of the owners.
   void answer(RequestId id, Reply reply, Instant deadline = kNever, bool is_strict = false);
-  // `other`, and those that share its answer, get that of `id`, whoever gives it. REQUIRES: not
-  // both have such sharers.
-  void share_answer(RequestId id, RequestId other);
   // Counts the reply in the metrics, if it is an error.
   void count_error(const Reply& reply);
   // Logs a warning that any client can cause: one a second, so that other warnings keep their room.
@@ -142,7 +142,6 @@ class Runtime {
   const TimeState& time_;
   const DiskState& disk_;
   Instant next_client_warning_{};
-  std::unordered_map<RequestId, std::vector<RequestId>> sharers_{};
   std::vector<Part*> askers_{};  // parts that use storage, by first request
 };
 

@@ -5,22 +5,14 @@ namespace {
 
 // Whether the sender's disk becomes part of a quorum, with this message or the answer to it.
 bool relies_on_disk(const pb::Envelope& message) {
-  return message.has_read() || message.has_read_reply() || message.has_merge() ||
-         message.has_merge_reply() || message.has_page() || message.has_page_reply() ||
-         message.has_copy_reply() || message.has_agreement() || message.has_read_batch() ||
-         message.has_read_batch_reply() || message.has_write_batch() ||
-         message.has_write_batch_reply();
+  return message.has_batch() || message.has_batch_reply() || message.has_page() ||
+         message.has_page_reply() || message.has_handoff_reply() || message.has_copy_reply() ||
+         message.has_agreement();
 }
 
 bool has_records(const pb::Envelope& message) {
-  return (message.has_read_reply() && message.read_reply().status() == pb::OK) ||
-         (message.has_read_batch_reply() && message.read_batch_reply().status() == pb::OK) ||
+  return message.batch_reply().has_records() ||
          (message.has_page_reply() && message.page_reply().status() == pb::OK);
-}
-
-// The sender keeps a write for its owners. A replica's answer would name its epoch.
-bool answers_handoff(const pb::Envelope& message) {
-  return message.has_merge_reply() && message.merge_reply().epoch() == 0;
 }
 
 // A copy that advertises the address of its original hears no answers, so it is in doubt.
@@ -94,7 +86,7 @@ Judgment::Verdict FrameGate::judge_disk(const pb::Envelope& message) {
   if (returns_.holds_back(message)) return kHold;
   if (!doubt_.is_unjudged(message)) return kTake;
   // It is sent again. But no member asks a daemon that has left to judge its disk.
-  return cluster_.dismissal != nullptr && answers_handoff(message) ? kTake : kDrop;
+  return cluster_.dismissal != nullptr && message.has_handoff_reply() ? kTake : kDrop;
 }
 
 }  // namespace torc::node

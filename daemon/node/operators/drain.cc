@@ -15,11 +15,11 @@ void Drain::begin(Instant now) {
 void Drain::advance(Instant now, const Facts& facts) {
   const bool has_served =
       std::exchange(replica_requests_, facts.replica_requests) != facts.replica_requests;
-  if (has_served || facts.leads_keys) quiet_at_ = now + kQuiet;
+  if (has_served || facts.has_commands) quiet_at_ = now + kQuiet;
   if (stage_ == Stage::kServing) return;
   if (facts.lacks_majority) ends_at_ = std::min(ends_at_, now + kWithoutMajorityMax);
   if (stage_ == Stage::kAnswering && now >= next_deadline()) stage_ = Stage::kPassingOn;
-  const bool is_idle = !has_clients_ && !facts.leads_keys;
+  const bool is_idle = !has_clients_ && !facts.has_commands;
   if (stage_ == Stage::kPassingOn && (is_idle || now >= ends_at_)) stage_ = Stage::kDrained;
 }
 

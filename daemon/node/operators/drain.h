@@ -15,12 +15,12 @@ class Drain {
   enum class Stage {
     kServing,    // no stop was asked for
     kAnswering,  // unready; the commands that clients have begun go on, here and at other daemons
-    kPassingOn,  // it begins no more rounds for atomic keys, and ends those that run
+    kPassingOn,  // what its clients have left behind comes to an end
     kDrained,    // it may tell the others that it leaves, and stop
   };
   struct Facts {
     uint64_t replica_requests = 0;  // since the start
-    bool leads_keys = false;        // a round runs
+    bool has_commands = false;      // of its own, also inner ones, that are not answered
     bool lacks_majority = false;    // of the owners of some partition
   };
 

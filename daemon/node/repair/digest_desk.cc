@@ -138,7 +138,6 @@ void DigestDesk::purge(Task& task, storage::PurgeRecords found) {
   task.purged_records = found.records;
   task.expired_records = found.expired;
   found.is_disk_low = disk_.is_disk_low;
-  found.leaves_claims = runtime_.keeps(Rule::kPurgeToClaim);
   fence_.note_purge(task.partition);
   runtime_.submit(*this, task.cookie, std::move(found));
 }

@@ -13,8 +13,8 @@
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/purge_fence.h"
 #include "daemon/node/base/runtime.h"
-#include "daemon/node/data/replica.h"
-#include "daemon/node/data/topology_hooks.h"
+#include "daemon/node/replica/replica.h"
+#include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/repair/shedder.h"
 #include "daemon/node/time/expiry_clock.h"
 

@@ -38,32 +38,27 @@ void Handoff::follow_up() {
 // ---- keeping ----
 
 void Handoff::on_message(const pb::Envelope& message) {
-  const pb::MergeRequest& write = message.handoff();
-  const Address asker = Address::from_bytes(message.sender());
+  const pb::KeptWrite& write = message.handoff();
+  const Asker asker{write.operation(), {message.from()}, Address::from_bytes(message.sender())};
   const auto record = storage::RecordView::parse(write.record());
   const bool is_sound = record && record->version && write.key().size() <= kKeyBytesMax &&
                         write.record().size() <= kRecordBytesMax;
   if (is_sound) runtime_.observe(record->version.hlc);
   const pb::ReplicaStatus status =
       is_sound ? keep(write, record->version, asker) : pb::STORAGE_ERROR;
-  if (status != pb::OK) tell({write.operation(), asker}, status);
+  if (status != pb::OK) tell(asker, status);
 }
 
-pb::ReplicaStatus Handoff::keep(const pb::MergeRequest& write) {
-  const auto record = storage::RecordView::parse(write.record());
-  return record ? keep(write, record->version, {}) : pb::STORAGE_ERROR;
-}
-
-pb::ReplicaStatus Handoff::keep(const pb::MergeRequest& write, const storage::Version& version,
-                                Address asker) {
-  if (replica_.is_disk_low()) return pb::DISK_FULL;
+pb::ReplicaStatus Handoff::keep(const pb::KeptWrite& write, const storage::Version& version,
+                                const Asker& asker) {
+  if (disk_.is_disk_low) return pb::DISK_FULL;
   if (!loaded_ || dismissed_at_) return pb::BUSY;
   std::string entry = write.SerializeAsString();
   if (log_.bytes() + entry.size() > kBytesMax) return pb::DISK_FULL;
   const uint64_t number = log_.next();
   log_.set_next(number + 1);
   log_.set_bytes(log_.bytes() + entry.size());
-  storing_.emplace(number, Asker{write.operation(), std::move(asker)});
+  storing_.emplace(number, asker);
   note_write(write.key(), version, number);
   if (disk_.kept_hlc == 0 || version.hlc < disk_.kept_hlc) set_kept_hlc(version.hlc);
   runtime_.submit(*this, kNumbers + number,
@@ -72,12 +67,11 @@ pb::ReplicaStatus Handoff::keep(const pb::MergeRequest& write, const storage::Ve
 }
 
 void Handoff::tell(const Asker& asker, pb::ReplicaStatus status) {
-  if (!asker.address) return sink_.on_local_merge(asker.operation, {.status = status});
   pb::Envelope message;
-  pb::MergeReply& reply = *message.mutable_merge_reply();
+  pb::KeptReply& reply = *message.mutable_handoff_reply();
   reply.set_operation(asker.operation);
   reply.set_status(status);
-  runtime_.send(asker.address, Channel::kStream, message);
+  runtime_.send_to(asker.member, asker.address, Channel::kStream, message);
 }
 
 void Handoff::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
@@ -156,7 +150,7 @@ const Handoff::Newest& Handoff::note_write(const std::string& key, const storage
 
 void Handoff::hand_over(const storage::ReadMetaResult& read) {
   for (size_t i = 0; i < reading_.size(); ++i) {
-    pb::MergeRequest write;
+    pb::KeptWrite write;
     const std::string entry = read.values[i].value_or(std::string());
     const bool is_whole = write.ParseFromString(entry);
     const auto record = storage::RecordView::parse(write.record());

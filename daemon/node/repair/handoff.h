@@ -21,7 +21,6 @@
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/runtime.h"
-#include "daemon/node/data/replica.h"
 #include "daemon/node/repair/healer.h"
 #include "daemon/node/repair/hints.pb.h"
 
@@ -35,21 +34,15 @@ class Handoff final : public Part, public HealClient {
   static constexpr Duration kRetry = std::chrono::seconds(1);
   static constexpr Duration kRelayMax = std::chrono::seconds(10);  // then an alarm is raised
 
-  // `sink` hears of writes that this daemon's own coordinator has asked it to keep.
-  Handoff(Runtime& runtime, const ClusterState& cluster, DiskState& disk, const Replica& replica,
-          Healer& healer, ReplicaSink& sink)
+  Handoff(Runtime& runtime, const ClusterState& cluster, DiskState& disk, Healer& healer)
       : runtime_(runtime),
         cluster_(cluster),
         disk_(disk),
-        replica_(replica),
-        healer_(healer),
-        sink_(sink) {}
+        healer_(healer) {}
 
   void start();
-  // Another coordinator's write.
+  // A coordinator's write.
   void on_message(const pb::Envelope& message);
-  // As MissedWrites tells.
-  pb::ReplicaStatus keep(const pb::MergeRequest& write);
 
   // To be called after every input.
   void follow_up();
@@ -68,7 +61,8 @@ class Handoff final : public Part, public HealClient {
  private:
   struct Asker {
     uint64_t operation;
-    Address address;  // none: this daemon
+    NodeId member;
+    Address address;
   };
 
   struct Newest {
@@ -82,8 +76,8 @@ class Handoff final : public Part, public HealClient {
   static constexpr uint64_t kAnyAge = 1;  // as DiskState::kept_hlc, while that is not known
 
   static std::string name_of(uint64_t number);
-  pb::ReplicaStatus keep(const pb::MergeRequest& write, const storage::Version& version,
-                         Address asker);
+  pb::ReplicaStatus keep(const pb::KeptWrite& write, const storage::Version& version,
+                         const Asker& asker);
   void tell(const Asker& asker, pb::ReplicaStatus status);
   std::pair<std::string, std::string> encode_log() const;
   void look_at(Instant time);
@@ -103,9 +97,7 @@ class Handoff final : public Part, public HealClient {
   Runtime& runtime_;
   const ClusterState& cluster_;
   DiskState& disk_;
-  const Replica& replica_;
   Healer& healer_;
-  ReplicaSink& sink_;
   pb::HandoffLog log_{};
   bool loaded_ = false;
   std::map<uint64_t, Asker> storing_;  // by number

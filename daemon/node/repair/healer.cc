@@ -3,35 +3,30 @@
 #include <utility>
 
 namespace torc::node {
+namespace {
 
-RequestId Healer::add(HealClient& client, uint64_t cookie) {
-  tasks_.emplace(++last_, Task{&client, cookie});
-  return last_;
+InnerRequests::Then tell(HealClient& client, uint64_t cookie) {
+  return [&client, cookie](Reply& reply) { client.on_healed(cookie, reply); };
 }
 
+}  // namespace
+
 void Healer::heal(HealClient& client, uint64_t cookie, HealRequest request) {
-  coordinator_.heal(add(client, cookie), std::move(request));
+  coordinator_.run({.id = inner_.expect(tell(client, cookie)), .request = std::move(request)});
 }
 
 void Healer::find_differences(HealClient& client, uint64_t cookie, uint32_t partition,
                               PageQuery query) {
   query.wants_differences = true;
-  coordinator_.read_page(add(client, cookie), partition, query);
+  pages_.read(partition, std::move(query), tell(client, cookie));
 }
 
 void Healer::hand_off(HealClient& client, uint64_t cookie, PutRequest request) {
-  coordinator_.hand_off(add(client, cookie), std::move(request));
+  inner_.ask(std::move(request), {}, tell(client, cookie));
 }
 
-void Healer::relay(HealClient& client, uint64_t cookie, pb::MergeRequest write) {
-  coordinator_.relay(add(client, cookie), std::move(write));
-}
-
-void Healer::follow_up() {
-  for (const auto& [id, reply] : coordinator_.take_healed()) {
-    const auto task = tasks_.extract(id);
-    if (!task.empty()) task.mapped().client->on_healed(task.mapped().cookie, reply);
-  }
+void Healer::relay(HealClient& client, uint64_t cookie, pb::KeptWrite write) {
+  stand_ins_.relay(inner_.expect(tell(client, cookie)), std::move(write));
 }
 
 }  // namespace torc::node

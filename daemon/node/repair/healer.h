@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 
-#include "daemon/node/data/coordinator.h"
+#include "daemon/node/coordinator/coordinator.h"
+#include "daemon/node/coordinator/pages.h"
 
 namespace torc::node {
 
@@ -19,7 +19,8 @@ class HealClient {
 
 class Healer {
  public:
-  explicit Healer(Coordinator& coordinator) : coordinator_(coordinator) {}
+  Healer(InnerRequests& inner, Coordinator& coordinator, Pages& pages, StandIns& stand_ins)
+ : inner_(inner), coordinator_(coordinator), pages_(pages), stand_ins_(stand_ins) {}
 
   // Makes the living owners of a key equal.
   void heal(HealClient& client, uint64_t cookie, HealRequest request);
@@ -33,22 +34,13 @@ class Healer {
   void hand_off(HealClient& client, uint64_t cookie, PutRequest request);
 
   // Has other members keep a write that was kept here. A PutReply when enough of them do.
-  void relay(HealClient& client, uint64_t cookie, pb::MergeRequest write);
-
-  // Hands out the answers; to be called after every input.
-  void follow_up();
+  void relay(HealClient& client, uint64_t cookie, pb::KeptWrite write);
 
  private:
-  struct Task {
-    HealClient* client;
-    uint64_t cookie;
-  };
-
-  RequestId add(HealClient& client, uint64_t cookie);
-
+  InnerRequests& inner_;
   Coordinator& coordinator_;
-  std::map<RequestId, Task> tasks_;
-  RequestId last_ = 0;
+  Pages& pages_;
+  StandIns& stand_ins_;
 };
 
 }  // namespace torc::node

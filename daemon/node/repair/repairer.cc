@@ -32,7 +32,6 @@ void Repairer::on_message(const pb::Envelope& message) {
 }
 
 void Repairer::follow_up() {
-  healer_.follow_up();
   handoff_.follow_up();
   for (const pb::Envelope& reply : digests_.take_replies()) comparer_.on_reply(reply);
 }

@@ -16,13 +16,13 @@ class Repairer {
  public:
   Repairer(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
            const HealthState& health, DiskState& disk, ExpiryClock& expiry, PurgeFence& fence,
-           const Replica& replica, Coordinator& coordinator, Throttle& throttle,
+           const Replica& replica, const Healer& healer, Throttle& throttle,
            TopologyHooks& hooks)
-      : healer_(coordinator),
+      : healer_(healer),
         digests_(runtime, cluster, disk, expiry, fence, replica, hooks),
         comparer_(runtime, cluster, health, disk, expiry, replica, digests_, healer_, throttle),
         hints_(runtime, cluster, time, healer_, comparer_),
-        handoff_(runtime, cluster, disk, replica, healer_, coordinator),
+        handoff_(runtime, cluster, disk, healer_),
         survey_(runtime, cluster, disk) {}
 
   // Called once, when this daemon has become a member.
@@ -51,7 +51,6 @@ class Repairer {
   // As MissedWrites tells.
   void missed(NodeId owner, const std::string& key) { hints_.missed(owner, key); }
   void unanswered(uint32_t partition) { hints_.unanswered(partition); }
-  pb::ReplicaStatus keep(const pb::MergeRequest& write) { return handoff_.keep(write); }
   void describe(pb::StatusReply& reply) const;
   void describe(NodeMetrics& metrics) const;
 

@@ -51,13 +51,10 @@ bool ExpiryClock::is_credible(uint64_t floor) const {
   return !time || floor <= not_before_floor(time->latest_ms) + kCredibleLeadMsMax;
 }
 
-ExpiryClock::Verdict ExpiryClock::judge(uint64_t expires_at) {
-  if (expires_at <= floor()) return Verdict::kSettled;
-  const std::optional<uint64_t> now = now_ms();
-  if (!now) return time_.is_searching ? Verdict::kUnknown : Verdict::kSettled;
-  if (expires_at > *now) return Verdict::kSettled;
-  raise(*now);  // up to now, so that what expired meanwhile needs no write of its own
-  return Verdict::kRising;
+void ExpiryClock::judge(uint64_t expires_at) {
+  if (expires_at <= floor()) return;
+  // Up to now, so that what expired meanwhile needs no write of its own.
+  if (const uint64_t now = now_ms().value_or(0); expires_at <= now) raise(now);
 }
 
 void ExpiryClock::raise(uint64_t floor) {
@@ -72,7 +69,6 @@ void ExpiryClock::raise(uint64_t floor) {
 void ExpiryClock::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   const uint64_t proposed = std::exchange(proposed_, 0);
   if (result.status.ok()) time_.floor_ms = proposed;
-  ended_ = true;
   count_floors();
 }
 

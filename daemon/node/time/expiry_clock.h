@@ -7,18 +7,11 @@
 //
 // Each daemon keeps a *floor*: every expiry at or below it is past here for ever. It is durable
 // before an answer to a read tells it, and rises only to times that the cluster's time has reached.
-// An owner that reads a record whose expiry is past by the cluster's time first raises its floor to
-// it, and every answer carries the floor and the time. A reader says
-//
-//   "expired" when a majority of the owners have floors at or above the expiry;
-//   "alive"   when it is ahead of the time, and so of the floor, of so many that the others are no
-//             majority;
-//   nothing   otherwise: it asks further owners, and the same again until their time has come.
-//
-// Suppose that a reader was told "expired". The floors of a majority were then at or above the
-// expiry, and floors do not fall. Whoever reads later finds all of these so, and the rest is too
-// few for "alive". An owner whose time is wrong is one of several, and can neither kill a key nor
-// keep it. A member that copies a partition raises its floor to those of its sources.
+// An owner takes no renewal of a value that is past by its floor. A client is told "expired" when
+// the end of the value is stored like any write, or when all owners hold the value and their floors
+// have passed it: then no renewal is anywhere, or will be taken. And it is told "alive" only if the
+// floor of an owner that has answered is below the expiry. A member that copies a partition raises
+// its floor to those of its sources.
 //
 // When most clocks were ahead, and are right again, floors are ahead of the time, and a new key
 // would be past at once. So all members go by the *majority floor*: the highest that enough of them
@@ -26,6 +19,7 @@
 // caught up. Every message carries it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -79,17 +73,14 @@ class ExpiryClock final : public Part {
   // Durable.
   uint64_t floor() const { return time_.floor_ms; }
 
-  enum class Verdict {
-    kSettled,  // it is past and at or below the floor, or it is not past, or no time is to be had
-    kRising,   // it is past, and the floor is being raised; take_ended() tells when to look again
-    kUnknown,  // the time is not known yet
-  };
-  Verdict judge(uint64_t expires_at);
+  // No renewal of a value that expires at or before it is taken. It is, or is becoming, the floor.
+  uint64_t refused() const { return std::max(floor(), proposed_); }
+
+  // Begins to raise the floor if this expiry is past, and above it.
+  void judge(uint64_t expires_at);
   // Begins to raise the floor to one that another daemon has, unless it is as high or being raised:
   // then the caller tries again.
   void raise(uint64_t floor);
-  // Whether an attempt to raise the floor has ended since the last call, well or not.
-  bool take_ended() { return std::exchange(ended_, false); }
 
   // Another member has this floor.
   void on_peer_floor(NodeId peer, uint64_t floor);
@@ -115,7 +106,6 @@ class ExpiryClock final : public Part {
   uint64_t counted_floor_ = 0;              // by the last count_floors()
   uint64_t highest_floor_ = 0;              // likewise
   uint64_t proposed_ = 0;                   // being stored; 0 when no write is in flight
-  bool ended_ = false;
 };
 
 }  // namespace torc::node

@@ -8,17 +8,17 @@
 
 namespace torc::node {
 
-void LockResolver::on_locked(AtomicDesk::Locked locked) {
-  if (locked.unless_committed && !runtime_.keeps(Rule::kReadAsksDecision))
-    return desk_.finish(locked.turn, *std::move(locked.unless_committed));
+void LockResolver::on_locked(LockedCommand locked) {
+  if (locked.outcome.reply && !runtime_.keeps(Rule::kReadAsksDecision))
+    return runtime_.answer(locked.command.id, *std::move(locked.outcome.reply));
   const uint64_t number = ++last_number_;
   Waiter& waiter = waiting_[number] = {.locked = std::move(locked)};
-  waiter.timer = runtime_.inner.at(waiter.locked.turn.deadline, [this, number] {
+  waiter.timer = runtime_.inner.at(waiter.locked.command.deadline, [this, number] {
     finish(number, ErrorReply{ErrorReply::kUnavailable,
                               "a transaction holds the key, and is slow, or the owners of its "
                               "decision do not answer: see torc status"});
   });
-  wait(waiter.locked.lock, number);
+  wait(waiter.locked.outcome.lock, number);
 }
 
 void LockResolver::wait(const std::string& lock, uint64_t number) {
@@ -30,17 +30,19 @@ void LockResolver::wait(const std::string& lock, uint64_t number) {
     holder.since = runtime_.now.at;
   }
   const Waiter& waiter = waiting_.at(number);
-  const bool is_urgent = waiter.locked.unless_committed || may_abort(waiter, holder);
+  const bool is_urgent = waiter.locked.outcome.reply || may_abort(waiter, holder);
   if (!is_new && (holder.timer == 0 || !is_urgent)) return;
   runtime_.inner.cancel(holder.timer);
   ask(lock);
 }
 
 bool LockResolver::may_abort(const Waiter& waiter, const Holder& holder) const {
-  if (waiter.locked.unless_committed) return false;
+  if (waiter.locked.outcome.reply) return false;
   if (runtime_.now.at - holder.since >= kPatience) return true;
   // Only the younger waits for the older, so no two wait for each other.
-  const pb::AtomicStep& step = waiter.locked.turn.command.command.steps(0);
+  const auto* const atomic = waiter.locked.command.as<AtomicRequest>();
+  if (atomic == nullptr) return false;
+  const pb::AtomicStep& step = atomic->command.steps(0);
   pb::Lock own;
   return step.kind() == pb::AtomicStep::LOCK && own.ParseFromString(step.value()) &&
          std::pair(own.age(), own.node()) < std::pair(holder.lock.age(), holder.lock.node());
@@ -75,7 +77,7 @@ void LockResolver::on_decision(const std::string& lock, const Numbers& asked,
   for (const uint64_t number : asked) {
     const auto found = waiting_.find(number);
     if (found == waiting_.end()) continue;
-    std::optional<Reply>& read = found->second.locked.unless_committed;
+    std::optional<Reply>& read = found->second.locked.outcome.reply;
     if (state && state != pb::Decision::PENDING) {
       on_ended(number, state == pb::Decision::COMMITTED);
     } else if (state && read) {
@@ -92,16 +94,16 @@ void LockResolver::on_decision(const std::string& lock, const Numbers& asked,
 }
 
 void LockResolver::on_ended(uint64_t number, bool is_committed) {
-  AtomicDesk::Locked& locked = waiting_.at(number).locked;
-  pb::AtomicCommand& command = locked.turn.command.command;
-  if (!is_committed && !locked.unless_committed) {
+  LockedCommand& locked = waiting_.at(number).locked;
+  Command& command = locked.command;
+  if (!is_committed && !locked.outcome.reply) {
     // In one step with the write, so that no other lock comes between.
-    command.mutable_unlock()->set_lock(locked.lock);
+    command.aborted_lock = locked.outcome.lock;
     return go_on(number);
   }
   // As a rule the coordinator has unlocked the key by now.
-  if (command.met_lock() == locked.lock) return help(locked.lock, locked.turn.command.key, number);
-  command.set_met_lock(locked.lock);
+  if (command.met_lock == locked.outcome.lock) return help(locked.outcome.lock, command.key(), number);
+  command.met_lock = locked.outcome.lock;
   go_on(number);
 }
 
@@ -140,11 +142,11 @@ LockResolver::Waiter LockResolver::take(uint64_t number) {
 }
 
 void LockResolver::go_on(uint64_t number) {
-  if (waiting_.contains(number)) desk_.on_request(take(number).locked.turn);
+  if (waiting_.contains(number)) coordinator_.run(take(number).locked.command);
 }
 
 void LockResolver::finish(uint64_t number, Reply reply) {
-  if (waiting_.contains(number)) desk_.finish(take(number).locked.turn, std::move(reply));
+  if (waiting_.contains(number)) runtime_.answer(take(number).locked.command.id, std::move(reply));
 }
 
 }  // namespace torc::node

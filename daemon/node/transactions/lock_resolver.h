@@ -1,5 +1,5 @@
 // LockResolver: takes the commands that have met the lock of a transaction, asks the decision, and
-// gives them back to the AtomicDesk; README.md has the table. All that wait for one lock share each
+// gives them back to the Coordinator; README.md has the table. All that wait for one lock share each
 // question. Driven by its Node, and by its inner requests.
 #pragma once
 
@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/atomic/atomic_desk.h"
+#include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/base/runtime.h"
 
 namespace torc::node {
@@ -19,14 +19,14 @@ class LockResolver {
   // A transaction that has held a writer up for so long is taken to have lost its coordinator.
   static constexpr Duration kPatience = std::chrono::seconds(2);
 
-  LockResolver(Runtime& runtime, AtomicDesk& desk) : runtime_(runtime), desk_(desk) {}
+  LockResolver(Runtime& runtime, Coordinator& coordinator) : runtime_(runtime), coordinator_(coordinator) {}
 
-  void on_locked(AtomicDesk::Locked locked);
+  void on_locked(LockedCommand locked);
   size_t running() const { return waiting_.size(); }
 
  private:
   struct Waiter {
-    AtomicDesk::Locked locked;
+    LockedCommand locked;
     Deadlines::Handle timer = 0;  // for its deadline
   };
   // Waiters by their numbers; some may have had their answer since.
@@ -56,7 +56,7 @@ class LockResolver {
   Waiter take(uint64_t number);
 
   Runtime& runtime_;
-  AtomicDesk& desk_;
+  Coordinator& coordinator_;
   std::map<uint64_t, Waiter> waiting_;
   std::map<std::string, Holder> holders_;                          // by lock
   std::map<std::pair<std::string, std::string>, Numbers> helped_;  // by lock and key

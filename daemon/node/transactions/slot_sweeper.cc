@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "daemon/node/data/request_rules.h"
+#include "daemon/node/coordinator/request_rules.h"
 #include "daemon/node/transactions/slots.h"
 
 namespace torc::node {

@@ -51,17 +51,12 @@ void Transaction::start(std::function<void()> on_end) {
 }
 
 void Transaction::go_on() {
-  if (!has_failed_ && !runtime_.work_gate.is_open() && may_take_long(request_.command)) {
-    const Instant again = runtime_.now.at + WorkGate::kRetry;
-    if (again + kAttemptMin < deadline_) {
-      runtime_.inner.at(again, [this] { go_on(); });
-      return;
-    }
-    fail(ErrorReply{ErrorReply::kUnavailable,
-                    "nothing has happened: other scripts have kept this daemon busy"});
-  }
-  const bool has_run = !has_failed_ && run_steps();
-  if (!request_.keys.empty()) return has_run ? commit() : unlock_all();
+  if (!has_failed_) return run_steps();
+  conclude();
+}
+
+void Transaction::conclude() {
+  if (!request_.keys.empty()) return has_failed_ ? unlock_all() : commit();
   answer();
   std::exchange(on_end_, {})();
 }
@@ -144,30 +139,63 @@ void Transaction::on_locked(size_t index, size_t bytes_max, Reply& reply) {
   if (--awaited_ == 0) go_on();
 }
 
-bool Transaction::run_steps() {
+void Transaction::run_steps() {
   const std::optional<uint64_t> now_ms = services_.expiry.now_ms();
   if (!now_ms) {
     fail_for_now({ErrorReply::kUnavailable, kNoClocksWords});
-  } else if (services_.time.refuses_lifetimes() && may_begin_lifetime(request_.command)) {
+    return conclude();
+  }
+  const uint64_t margin_ms = services_.expiry.begin_ms().value_or(*now_ms) - *now_ms;
+  size_t bytes = 0;
+  for (const Key& key : keys_) bytes += key.state.value ? key.state.value->size() : 0;
+  if (!takes_long(request_.command, bytes)) {
+    Keyspace keyspace{.keys = keys_, .now_ms = *now_ms, .margin_ms = margin_ms, .is_hurried = true};
+    pb::AtomicOutcome outcome = apply(request_.command, keyspace);
+    if (!keyspace.is_cut_short) return on_run(keyspace, std::move(outcome));
+  }
+
+  struct Job {
+    TransactionRequest request;
+    std::vector<Key> keys;
+    Keyspace keyspace{};
+    pb::AtomicOutcome outcome{};
+  };
+  const auto job = std::make_shared<Job>(request_, std::move(keys_));
+  for (size_t i = 0; i < job->keys.size(); ++i) job->keys[i].name = job->request.keys[i].name;
+  job->keyspace = {.keys = job->keys, .now_ms = *now_ms, .margin_ms = margin_ms};
+  const auto give_up = [this] {
+    fail(ErrorReply{ErrorReply::kUnavailable,
+                    "nothing has happened: other scripts have kept this daemon busy"});
+    conclude();
+  };
+  const Jobs::Id id =
+      runtime_.jobs.run([job] { job->outcome = apply(job->request.command, job->keyspace); },
+                        [this, job, give_up](bool has_run) {
+                          runtime_.inner.cancel(job_timer_);
+                          has_run ? on_run(job->keyspace, std::move(job->outcome)) : give_up();
+                        });
+  job_timer_ = runtime_.inner.at(deadline_ - kAttemptMin, [this, id, give_up] {
+    runtime_.jobs.cancel(id);
+    give_up();
+  });
+}
+
+void Transaction::on_run(const Keyspace& keyspace, pb::AtomicOutcome outcome) {
+  if (keyspace.has_begun_lifetime && services_.time.refuses_lifetimes())
     fail_for_now({ErrorReply::kUnavailable, kClocksDifferWords});
-  }
-  if (has_failed_) return false;
-  const uint64_t begin_ms = services_.expiry.begin_ms().value_or(*now_ms);
-  Keyspace keyspace{.keys = keys_, .now_ms = *now_ms, .margin_ms = begin_ms - *now_ms};
-  pb::AtomicOutcome outcome = apply(request_.command, keyspace);
-  runtime_.work_gate.note(keyspace.work);
-  if (outcome.refused_bytes() > 0) {
-    fail(LargeReply{outcome.refused_bytes()});
-    return false;
-  }
-  for (size_t i = 0; i < keys_.size(); ++i) {
-    if (keys_[i].is_written)
+  if (outcome.refused_bytes() > 0) fail(LargeReply{outcome.refused_bytes()});
+  for (size_t i = 0; i < keyspace.keys.size() && !has_failed_; ++i) {
+    if (Key& key = keyspace.keys[i]; key.is_written) {
       *decision_.mutable_keys(static_cast<int>(i))->mutable_written() =
-          written_of(std::move(keys_[i].state));
+          written_of(std::move(key.state));
+    }
   }
   if (decision_.ByteSizeLong() > kBytesMax) fail(too_large_error("write"));
-  if (!has_failed_) reply_ = AtomicReply{std::move(outcome), static_cast<int64_t>(begin_ms)};
-  return !has_failed_;
+  if (!has_failed_) {
+    reply_ = AtomicReply{std::move(outcome),
+                         static_cast<int64_t>(keyspace.now_ms + keyspace.margin_ms)};
+  }
+  conclude();
 }
 
 // Also where nothing is written: only this shows that all locks have stood at one moment.

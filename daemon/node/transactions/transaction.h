@@ -44,8 +44,10 @@ class Transaction {
   void on_locked(size_t index, size_t bytes_max, Reply& reply);
   // All keys are locked, or the attempt has failed.
   void go_on();
-  // Runs the steps. False: the attempt has failed.
-  bool run_steps();
+  // On another thread if they take long.
+  void run_steps();
+  void on_run(const Keyspace& keyspace, pb::AtomicOutcome outcome);
+  void conclude();
   void commit();
   void on_committed(Reply& reply);
   void unlock_all();
@@ -75,6 +77,7 @@ class Transaction {
   std::vector<Key> keys_;
   std::vector<Held> held_;
   pb::Decision decision_;
+  Deadlines::Handle job_timer_ = 0;
   size_t awaited_ = 0;
   size_t large_bytes_ = 0;
   Reply reply_;

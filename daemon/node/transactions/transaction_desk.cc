@@ -2,15 +2,13 @@
 
 #include <utility>
 
-#include "daemon/node/atomic/level_operation.h"
-#include "daemon/node/data/request_rules.h"
+#include "daemon/node/coordinator/request_rules.h"
 
 namespace torc::node {
 
 void TransactionDesk::on_request(RequestId id, TransactionRequest request, Instant deadline) {
   for (const TransactionRequest::Key& key : request.keys) {
-    if (!LevelOperation::is_needed(*cluster_.view, key.name, request.level)) continue;
-    auto refusal = LevelOperation::refusal_of(runtime_, cluster_, key.name, request.level);
+    auto refusal = refusal_of_level(runtime_, cluster_, key.name, request.level);
     if (refusal) return runtime_.answer(id, *std::move(refusal));
   }
   if (deadline == Instant()) deadline = runtime_.now.at + request_timeout(*cluster_.view);

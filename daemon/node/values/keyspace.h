@@ -19,8 +19,10 @@ constexpr const char* kWrongType =
 constexpr const char* kTooMuch = "TOOBIG the answers have more than 16 MiB together";
 
 // Work is counted in instructions of Lua, and all else by about how long it takes. A script ends
-// at this much, a tenth of a second or so, and a round of a key takes no further command.
+// at this much, a tenth of a second or so, and an attempt takes no further command.
 constexpr uint64_t kWorkMax = 25'000'000;
+// More does not run on the thread of the Node: a few milliseconds.
+constexpr uint64_t kQuickWorkMax = kWorkMax / 100;
 // Of all steps of a transaction.
 constexpr uint64_t kAllWorkMax = 4 * kWorkMax;
 constexpr const char* kTooMuchWork =
@@ -43,10 +45,16 @@ struct Key {
 };
 
 struct Keyspace {
-  // By name. A single one needs none: the steps that come to its leader name no other.
+  // By name. A single one needs none: the steps of its attempt name no other.
   std::span<Key> keys{};
   uint64_t now_ms = 0;     // since the Unix epoch; an expiry that is set to it or before deletes
   uint64_t margin_ms = 0;  // positive durations are longer by so much
+  // Beyond kQuickWorkMax the steps are cut short, and change nothing.
+  bool is_hurried = false;
+  bool is_cut_short = false;
+  // What has come of them depends on `now_ms`, or on the margin, too.
+  bool has_read_time = false;
+  bool has_begun_lifetime = false;
   uint64_t work = 0;
   size_t room = kValueBytesMax;  // for the values in the outcome
   // A few bytes of a transaction could else fill and delete 16 MiB hundreds of times.

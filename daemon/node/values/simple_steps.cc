@@ -191,6 +191,10 @@ pb::StepOutcome run_simple_step(const pb::AtomicStep& step, Key& key, Keyspace& 
   }
   if (!outcome.error().empty()) outcome.set_is_done(false);
   key.is_written |= outcome.is_done() && !is_read && (state.value || outcome.existed());
+  if (outcome.is_done() && state.expires_at_ms != expiry_before) {
+    keyspace.has_read_time |= step.has_expires_at_ms();
+    keyspace.has_begun_lifetime |= step.expires_in_ms() > 0;
+  }
   // A locked key keeps a value whose time is over.
   const bool is_new = state.expires_at_ms != expiry_before && state.expires_at_ms != 0;
   if (is_new && state.expires_at_ms <= keyspace.now_ms) state = {};

@@ -99,26 +99,11 @@ bool returns_value(const pb::AtomicStep& step) {
   return step.wants_value() || (step.kind() == pb::AtomicStep::GET && !step.omits_value());
 }
 
-size_t padding_bytes_max(const pb::AtomicCommand& command) {
-  size_t bytes = 0;
-  for (const pb::AtomicStep& step : command.steps()) {
-    const size_t end = range_end(step);
-    if (end != 0 && end <= kValueBytesMax) bytes += end - step.value().size();
-    if (step.kind() == pb::AtomicStep::CALL)
-      bytes += std::min(static_cast<size_t>(step.number()), kValueBytesMax);
-  }
-  return std::min(bytes, kValueBytesMax);
-}
-
-bool may_take_long(const pb::AtomicCommand& command) {
-  return std::ranges::any_of(command.steps(), has_reply);
-}
-
-bool may_begin_lifetime(const pb::AtomicCommand& command) {
-  return std::ranges::any_of(command.steps(), [](const pb::AtomicStep& step) {
-    return step.expires_in_ms() > 0 ||
-           (step.kind() == pb::AtomicStep::SCRIPT && !step.is_read_only());
-  });
+bool takes_long(const pb::AtomicCommand& command, size_t value_bytes) {
+  constexpr size_t kWorkPerScriptByte = 8;  // to compile it
+  for (const pb::AtomicStep& step : command.steps())
+    value_bytes += step.value().size() + kWorkPerScriptByte * step.script().size();
+  return value_bytes > kQuickWorkMax && std::ranges::any_of(command.steps(), has_reply);
 }
 
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
@@ -126,7 +111,7 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
   // Where the size of the outcome cannot be told before, the steps are undone if it is too large.
   pb::AtomicOutcome outcome;
   const size_t bytes_max = command.returned_bytes_max();
-  const bool is_simple = keyspace.keys.size() == 1 && !may_take_long(command);
+  const bool is_simple = keyspace.keys.size() == 1 && std::ranges::none_of(command.steps(), has_reply);
   std::vector<Key> before;
   if (is_simple && bytes_max != 0) {
     outcome.set_refused_bytes(refused_bytes(command, keyspace.keys.front().state));
@@ -141,6 +126,12 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
     }
     const size_t published = keyspace.publications.size();
     const pb::StepOutcome& done = *outcome.add_steps() = run_step(step, keyspace);
+    keyspace.is_cut_short |= keyspace.is_hurried && keyspace.work > kQuickWorkMax &&
+                             outcome.steps_size() < command.steps_size() && !before.empty();
+    if (keyspace.is_cut_short) {
+      std::ranges::move(before, keyspace.keys.begin());
+      return {};
+    }
     keyspace.room -= std::min(keyspace.room, done.value().size());
     if (step.publishes() && keyspace.publications.size() > published)
       keyspace.publications.back().set_step(outcome.steps_size() - 1);

@@ -12,13 +12,9 @@ namespace torc::node {
 bool only_reads(const pb::AtomicCommand& command);
 // Whether the outcome of the step can be as large as the key's value.
 bool returns_value(const pb::AtomicStep& step);
-// By how much more than its own bytes the command can lengthen a value, as SET_RANGE pads it with
-// zeros. Of a script that is not known.
-size_t padding_bytes_max(const pb::AtomicCommand& command);
-// Whether it has a script, or a command on a collection.
-bool may_take_long(const pb::AtomicCommand& command);
-// Whether it can give a key so long to live from now on.
-bool may_begin_lifetime(const pb::AtomicCommand& command);
+// Whether its scripts and calls are too much for the thread of the Node, on values of so many
+// bytes. Of the others only a run tells.
+bool takes_long(const pb::AtomicCommand& command, size_t value_bytes);
 
 // Runs all steps of the command in order. A step that ends in an error changes nothing, unless it
 // is a script, and the others still count. The values in the outcome have at most kValueBytesMax

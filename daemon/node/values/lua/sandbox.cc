@@ -24,8 +24,8 @@ static_assert(kWorkMax == 25'000'000 && kNsPerWork == 20 && kMemoryBytesMax == 6
 
 }  // namespace
 
-Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t* random, void* owner)
-    : snapshot_(snapshot), work_(work), random_(random), owner_(owner) {
+Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max, uint64_t* random, void* owner)
+    : snapshot_(snapshot), work_(work), work_limit_(work + work_max), random_(random), owner_(owner) {
   work_ += kInstructionsPerLook;  // those behind the last look
   lua_sethook(state_, look, LUA_MASKCOUNT, kInstructionsPerLook);
 }
@@ -43,7 +43,7 @@ bool Sandbox::may_go_on() {
     work_ = std::max(work_, first_timing_->work + (now_ns - first_timing_->ns) / kNsPerWork);
   }
   timed_at_ = work_;
-  if (work_ - work_before_ > kWorkMax && limit_met_ == nullptr) limit_met_ = kTooLong;
+  if (work_ > work_limit_ && limit_met_ == nullptr) limit_met_ = kTooLong;
   return limit_met_ == nullptr;
 }
 
@@ -62,7 +62,7 @@ void* Sandbox::allocate(void* sandbox, void* block, size_t before, size_t after)
   if (after > before) {
     const bool fits = after <= kMemoryBytesMax && self.bytes_ + after - before <= kMemoryBytesMax;
     self.work_ += fits ? kWorkOfAllocation + (after - before) / kBytesPerWork : 0;
-    if (!fits || self.work_ - self.work_before_ > kWorkMax) {
+    if (!fits || self.work_ > self.work_limit_) {
       if (self.limit_met_ == nullptr) self.limit_met_ = fits ? kTooLong : kTooLarge;
       if (!self.shielded_input_) return nullptr;
       std::ranges::fill(std::exchange(*self.shielded_input_, {}), '\0');

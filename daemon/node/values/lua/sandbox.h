@@ -9,6 +9,7 @@
 #include <span>
 #include <string_view>
 
+#include "daemon/node/values/keyspace.h"
 #include "daemon/node/values/lua/snapshot.h"
 
 namespace torc::node::lua {
@@ -23,9 +24,9 @@ class Sandbox {
   // sets this before there is any script; without it, as in the simulator, a run is repeatable.
   static inline uint64_t (*thread_time_ns)() = nullptr;
 
-  // Adds to `work`, by up to kWorkMax. `random` is the state of next_random(). It and `owner` are
+  // Adds to `work`, by up to `work_max`. `random` is the state of next_random(). It and `owner` are
   // for the functions that a script calls.
-  Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t* random = nullptr, void* owner = nullptr);
+  Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max = kWorkMax, uint64_t* random = nullptr, void* owner = nullptr);
   ~Sandbox();
   Sandbox(const Sandbox&) = delete;
   Sandbox& operator=(const Sandbox&) = delete;
@@ -61,7 +62,7 @@ class Sandbox {
 
   Snapshot& snapshot_;
   uint64_t& work_;
-  const uint64_t work_before_ = work_;
+  const uint64_t work_limit_;
   std::optional<Timing> first_timing_;  // a short script ends without this system call
   uint64_t timed_at_ = work_;           // the work when the time was counted last
   uint64_t* const random_;

@@ -35,7 +35,7 @@ class Run {
         words_(step.value()),
         caller_{.may_read = !step.denies_read(), .random = step.seed()},
         published_(keyspace.publications.size()),
-        sandbox_(snapshot, keyspace.work, &caller_.random, this) {}
+        sandbox_(snapshot, keyspace.work, keyspace.is_hurried ? kQuickWorkMax : kWorkMax, &caller_.random, this) {}
 
   pb::StepOutcome run(const Compiled& script) {
     is_read_only_ = script.is_read_only || step_.is_read_only();
@@ -52,6 +52,7 @@ class Run {
     }
     if (sandbox_.limit_met() != nullptr) {
       error_ = sandbox_.limit_met();
+      keyspace_.is_cut_short = keyspace_.is_hurried;
       if (before_) std::ranges::move(*before_, keyspace_.keys.begin());
       keyspace_.publications.resize(published_);
     }

@@ -140,6 +140,7 @@ void echo(Call& call) {
 }
 
 void time(Call& call) {
+  call.keyspace.has_read_time = true;
   const uint64_t ms = call.keyspace.now_ms + call.keyspace.margin_ms;
   call.reply.array(2);
   call.reply.bulk(std::to_string(ms / 1000));

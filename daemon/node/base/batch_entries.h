@@ -1,0 +1,74 @@
+// The entries of a pb::Batch and of a pb::BatchReply: all that a coordinator and a replica say to
+// each other about a key. Each is a fixed head and the bytes that it counts, read in place. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "daemon/node/base/request.h"
+#include "storage/request.h"
+
+namespace torc::node {
+
+// So many entries are one batch, or fewer of so many bytes.
+constexpr size_t kBatchEntriesMax = 256;
+constexpr size_t kBatchBytesMax = 64 << 10;
+
+// The largest value and its head. An older format could keep 4 MiB of siblings beside it.
+constexpr size_t kRecordBytesMax = kValueBytesMax + (5 << 20);
+
+// Names one round of one attempt, so that late replies count for no other.
+using RoundId = uint64_t;
+
+enum class Verb : uint8_t {
+  kRead,
+  kAsk,      // for a promise, and what is stored
+  kRenew,    // the lock of a promise; not answered
+  kRelease,  // likewise
+  kStore,    // obeys the promise
+  kSettle,   // the same, and changes nothing, so it may use the disk's reserve
+  kWeak,     // passes any promise: the last writer wins
+  kRepair,   // passes any promise: a majority holds the record
+};
+constexpr bool carries_record(Verb verb) {
+  return verb >= Verb::kStore;
+}
+
+#pragma pack(push, 1)
+
+// The key follows, and then the record.
+struct RequestHead {
+  RoundId round = 0;
+  // kAsk, kRenew, kRelease: the ballot (HLC).
+  // kStore, kSettle: it builds on a value that expires then, and is refused if that is past for
+  // ever here; 0: never.
+  // kRepair: the record was read from replicas that were all closed up to here (purge_fence.h).
+  uint64_t time = 0;
+  uint32_t key_bytes = 0;
+  uint32_t record_bytes = 0;  // that follow; of kRead and kAsk: that the answer may have
+  uint16_t lease_ms = 0;      // for so long the promise is a lock
+  Verb verb = Verb::kRead;
+  storage::Wanted wanted = storage::Wanted::kWhole;  // kIfTyped: a blind write asks
+  uint8_t may_retry = 0;  // kAsk: should its store be refused, it needs the log of the key
+};
+
+// The record, or its head, follows.
+struct ReplyHead {
+  enum Status : uint8_t {
+    kOk,
+    kRefused,   // by a promise, the floor, the fence or the time; the reply's clock is above these
+    kMustRead,  // the key is not for a blind or weak write. An ask has its promise all the same
+    kLater,     // nothing was done: the epochs differ, the disk is in doubt, or a queue is full
+    kDiskFull,
+    kFailed,  // storage has, or the entry is invalid
+  };
+  RoundId round = 0;
+  uint32_t record_bytes = 0;  // of the whole record; 0: absent
+  uint32_t kept_bytes = 0;    // that follow; none if not even the head may
+  Status status = kOk;
+  uint8_t existed = 0;  // of a weak deletion: the key had a value
+};
+
+#pragma pack(pop)
+
+}  // namespace torc::node

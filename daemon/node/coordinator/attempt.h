@@ -1,0 +1,204 @@
+// Attempt: takes commands on one key through the write path: ask, run, store (README.md). A read is
+// an attempt that asks without a ballot and stores nothing; a weak write one that does not ask.
+// Each command is answered once, by its deadline, unless a large record of it is still crossing the
+// network then. Events only record what has happened; advance() decides. Driven by the Coordinator.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "daemon/node/base/disk_state.h"
+#include "daemon/node/base/missed_writes.h"
+#include "daemon/node/coordinator/command.h"
+#include "daemon/node/coordinator/copies.h"
+#include "daemon/node/coordinator/round.h"
+#include "daemon/node/coordinator/run.h"
+#include "daemon/node/coordinator/stand_ins.h"
+#include "daemon/node/time/clock_keeper.h"
+#include "daemon/node/time/expiry_clock.h"
+
+namespace torc::node {
+
+// What attempts use, and what they hand back.
+struct AttemptContext {
+  Runtime& runtime;
+  const ClusterState& cluster;
+  const TimeState& time;
+  const DiskState& disk;
+  ClockKeeper& clock;
+  const ExpiryClock& expiry;
+  Links& links;
+  Redialer& redialer;
+  StandIns& stand_ins;
+  MissedWrites& missed;
+  // Something has changed in this slot that the Coordinator has not caused.
+  std::function<void(uint32_t slot)> on_changed;
+  uint64_t rounds = 0;                  // ever begun, from a random number on
+  size_t commands = 0;                  // without an answer, but for heals
+  std::vector<Command> need_ballot{};   // reads and weak writes that go on as ordinary writes
+  std::vector<LockedCommand> locked{};  // for the LockResolver
+};
+
+class Attempt {
+ public:
+  enum class Mode : uint8_t { kRead, kWrite, kWeak };
+  static constexpr int kSlotBits = 20;  // the low bits of a RoundId
+
+  Attempt(AttemptContext& context, uint32_t slot)
+      : context_(context),
+        runtime_(context.runtime),
+        slot_(slot),
+        round_(context.runtime, context.cluster, context.links, context.redialer) {}
+
+  // The first command begins it. Further ones wait for their turn; REQUIRES: they are on the same
+  // key, and both modes are kWrite.
+  void add(Command&& command, Mode mode);
+  // It has no commands left.
+  bool is_idle() const { return stage_ == Stage::kIdle; }
+  const std::string& key() const { return commands_.front().key(); }
+  RoundId round_id() const { return round_id_; }
+  Instant wake_at() const { return wake_at_; }
+
+  // REQUIRES, for all of these: !is_idle().
+  void on_answer(NodeId from, const ReplyHead& head, std::string_view record,
+                 const pb::BatchReply& reply);
+  void on_wake();
+  void on_view_changed();
+  // What this daemon's disk has answered so far counts no more, or others count now.
+  void on_doubt_changed();
+  void on_clock_ready();
+  void on_liveness_changed();
+  void on_peer_lost(const Address& peer);
+
+ private:
+  enum class Stage : uint8_t {
+    kIdle,
+    kWaiting,  // for enough owners to be reachable, or for the clock
+    kAsking,   // for promises and records, or for the value of the newest
+    kRunning,  // on another thread
+    kStoring,
+  };
+  // A store with an effect. It may count, whatever the owners have answered.
+  struct Sent {
+    uint64_t ballot;
+    std::vector<Outcome> outcomes;
+  };
+
+  // ---- From round to round
+  void begin();
+  // Lets commands join that have come meanwhile.
+  void take_more();
+  void start_round();
+  bool has_enough_owners();
+  bool take_ballot();
+  void next_round(Stage stage);
+  void retry();
+  void advance();
+  // A heal waits for all that live.
+  bool is_enough(ReplicaSet owners) const;
+
+  // ---- Ask
+  void ask_first(storage::Wanted wanted);
+  void ask(ReplicaSet owners);
+  void take_record(uint32_t owner, const ReplyHead& head, std::string_view record,
+                   const pb::BatchReply& reply);
+  void advance_asking();
+  // False: nobody is left who is worth the wait.
+  bool hears_others();
+  void conclude_read();
+  void conclude_heal();
+  void conclude_ask();
+  void fetch_value(const Copy& copy);
+  void fetch(uint32_t owner);
+  // False: it waits for a permit, or has ended.
+  bool has_room_for(size_t bytes);
+  void wait_for_time();
+  void tell_owners(Verb verb, Duration lease = {});
+  void hold_locks();
+  void release();
+
+  // ---- Run
+  RunFacts facts() const;
+  // False: it has ended, since nobody can tell whether an earlier store counts.
+  bool look_up_sent(const storage::RecordView& base);
+  void run(const Copy& base, const RunFacts& facts);
+  void run_elsewhere(std::span<const Command> commands, const Copy& base, RunFacts facts);
+  void on_run(Run run);
+
+  // ---- Store
+  void begin_storing(Verb verb, uint64_t time, ReplicaSet owners);
+  void store(ReplicaSet owners);
+  void advance_storing();
+  bool leaves_to_stand_ins();
+  void note_missed();
+
+  // ---- The end
+  void deliver(std::vector<Outcome>& outcomes);
+  void deliver(Command& command, Outcome&& outcome);
+  void end_heal(ReplicaSet equal);
+  void go_on_with_ballot();
+  void fail(const ErrorReply& error);
+  // Removes the first commands, and begins with the others.
+  void end(size_t count);
+  // False: it has ended, or begun anew.
+  bool drop_overdue();
+  ErrorReply overdue_error(const Command& command) const;
+
+  void wake_after(Duration delay);
+  Duration usual(Duration Link::*limit, ReplicaSet owners) const;
+  // When bytes of this round's large message last passed; Instant(): there is none.
+  Instant moved_at(uint32_t owner) const;
+  const HealRequest* heal() const { return commands_.front().as<HealRequest>(); }
+  Instant now() const { return runtime_.now.at; }
+
+  AttemptContext& context_;
+  Runtime& runtime_;
+  const uint32_t slot_;
+  Stage stage_ = Stage::kIdle;
+  Mode mode_ = Mode::kRead;
+  Level level_{};
+  std::vector<Command> commands_;
+  size_t taken_ = 0;  // the first so many are under way; they stay the same once a store was sent
+  size_t early_ = 0;  // of these: they had come before the owners were asked
+  uint32_t tries_ = 0;
+  Instant began_{};
+  Instant wake_at_ = kNever;
+  Instant extended_until_{};  // the deadline, for a large record
+
+  Round round_;
+  RoundId round_id_ = 0;
+  Quorum quorum_{};
+  Instant sent_at_{};
+  Duration retry_delay_{};
+  bool is_late_ = false;  // the owners have had their usual time
+
+  storage::Version ballot_{};
+  ReplicaSet locked_ = 0;  // were asked under it, and sent no store
+  Instant renewed_at_{};   // Instant(): their locks have the short lease
+  storage::Wanted wanted_{};
+  bool must_read_ = false;
+  bool lacks_time_ = false;
+  ReplicaSet whole_ = 0;     // are asked for the value, and the others for the head
+  ReplicaSet fetching_ = 0;  // of those: their answer is waited for
+  ReplicaSet fetched_ = 0;   // of those, ever
+  Instant fetching_since_{};
+  size_t room_ = 0;  // for a record
+  Permit permit_;
+  Copies copies_;
+  // Of the owners that have answered:
+  uint64_t closed_lowest_ = 0;
+  uint64_t closed_highest_ = 0;
+  uint64_t floor_lowest_ = 0;
+  uint64_t time_lowest_ = 0;  // UINT64_MAX: none knows the time
+
+  Jobs::Id job_ = 0;
+  std::vector<Sent> sent_;
+  std::vector<Outcome> unsent_;               // of a run without an effect
+  std::vector<Outcome>* outcomes_ = nullptr;  // either; for the clients, once this round is done
+  RequestHead store_{};
+  std::string record_;
+};
+
+}  // namespace torc::node

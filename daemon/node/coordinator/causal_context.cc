@@ -1,0 +1,69 @@
+#include "daemon/node/coordinator/causal_context.h"
+
+#include <charconv>
+#include <utility>
+
+#include "placement/hash.h"
+
+namespace torc::node {
+namespace {
+
+constexpr size_t kDigits = 16;
+
+void append_hex(std::string& text, uint64_t value) {
+  for (int shift = 60; shift >= 0; shift -= 4) text += "0123456789abcdef"[value >> shift & 15];
+}
+
+// REQUIRES: `at` is at least kDigits before the end.
+std::optional<uint64_t> hex_at(std::string_view text, size_t at) {
+  const char* const begin = text.data() + at;
+  uint64_t value = 0;
+  const auto [end, error] = std::from_chars(begin, begin + kDigits, value, 16);
+  if (error != std::errc() || end != begin + kDigits) return std::nullopt;
+  return value;
+}
+
+}  // namespace
+
+std::string encode_context(const storage::VersionVector& seen, std::string_view key) {
+  std::string text;
+  for (const storage::Version& version : seen) {
+    append_hex(text, version.hlc);
+    append_hex(text, version.node.value);
+  }
+  if (!text.empty()) append_hex(text, placement::hash_pair(key, text));
+  return text;
+}
+
+std::optional<storage::VersionVector> decode_context(std::string_view text, std::string_view key) {
+  storage::VersionVector seen;
+  if (text.empty()) return seen;
+  if (text.size() % (2 * kDigits) != kDigits) return std::nullopt;
+  const size_t check_at = text.size() - kDigits;
+  if (hex_at(text, check_at) != placement::hash_pair(key, text.substr(0, check_at))) {
+    return std::nullopt;
+  }
+  for (size_t at = 0; at < check_at; at += 2 * kDigits) {
+    const auto hlc = hex_at(text, at);
+    const auto node = hex_at(text, at + kDigits);
+    if (!hlc || !node) return std::nullopt;
+    seen.push_back({*hlc, NodeId{*node}});
+  }
+  return seen;
+}
+
+CausalReply causal_reply(std::string_view key, const storage::RecordView& record) {
+  CausalReply reply;
+  if (record.causal.empty()) return reply;
+  storage::CausalValue causal = *storage::CausalValue::parse(record.causal);
+  reply.context = encode_context(causal.seen, key);
+  for (auto& sibling : causal.siblings) reply.values.push_back(std::move(sibling.value));
+  return reply;
+}
+
+std::string wrong_type_text(bool is_causal) {
+  return is_causal ? "the key is causal: use TORC.GETV, TORC.SETV and TORC.DELV"
+                   : "the key holds a plain value, not causal ones";
+}
+
+}  // namespace torc::node

@@ -1,0 +1,68 @@
+// Command: a request on one key, while the coordinator has it. Plain values.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "daemon/node/base/request.h"
+#include "membership/instant.h"
+
+namespace torc::node {
+
+// Makes the living owners of a key equal; not for clients. Answered with the number of owners that
+// were written to.
+struct HealRequest {
+  std::string key;
+  NodeId member{};  // it must be among them, as long as it is an owner; zero: nobody must
+  std::vector<NodeId> left_out{};  // owners that are not asked
+};
+
+struct Command {
+  RequestId id = 0;
+  Instant deadline{};
+  std::variant<GetRequest, PutRequest, CausalPutRequest, AtomicRequest, HealRequest> request;
+  // Locks of transactions (transactions/README.md). It has met the first before: any other one came
+  // later, so for a read the value under that counts. The second will never commit, and goes.
+  std::string met_lock{};
+  std::string aborted_lock{};
+
+  template <typename Kind>
+  const Kind* as() const {
+    return std::get_if<Kind>(&request);
+  }
+  const std::string& key() const {
+    return std::visit([](const auto& asked) -> const std::string& { return asked.key; }, request);
+  }
+  Level level() const {
+    return std::visit(
+        [](const auto& asked) {
+          if constexpr (requires { asked.level; }) return asked.level;
+          return Level();
+        },
+        request);
+  }
+  // It writes the same whatever the key holds, unless that is causal or locked.
+  bool is_unconditional() const {
+    const auto* const put = as<PutRequest>();
+    return put != nullptr && !put->written_at_ms && !put->kept_under && aborted_lock.empty();
+  }
+  // And its answer is the same, too.
+  bool is_blind() const { return is_unconditional() && !as<PutRequest>()->tombstone; }
+};
+
+// What has come of a command.
+struct Outcome {
+  // None: it has met `lock`, and done nothing. With both it is a read, which holds unless that
+  // transaction has committed.
+  std::optional<Reply> reply{};
+  std::string lock{};
+};
+
+struct LockedCommand {
+  Command command;
+  Outcome outcome;
+};
+
+}  // namespace torc::node

@@ -1,0 +1,172 @@
+#include "daemon/node/coordinator/coordinator.h"
+
+#include <algorithm>
+#include <cassert>
+
+#include "daemon/node/base/key_hash.h"
+#include "daemon/node/coordinator/request_rules.h"
+#include "daemon/node/values/steps.h"
+#include "storage/fixed_bytes.h"
+
+namespace torc::node {
+
+using Mode = Attempt::Mode;
+
+// Rounds count from a random number on, so that a reply from before a restart matches none.
+Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
+                         const HealthState& health, const DiskState& disk, ClockKeeper& clock,
+                         const ExpiryClock& expiry, Links& links, Redialer& redialer,
+                         StandIns& stand_ins, TopologyHooks& hooks, MissedWrites& missed)
+    : runtime_(runtime),
+      cluster_(cluster),
+      health_(health),
+      hooks_(hooks),
+      context_{runtime,   cluster, time,  disk,
+               clock,     expiry,  links, redialer,
+               stand_ins, missed,  [this](uint32_t slot) { settle(slot); },
+               runtime.env.random() >> (Attempt::kSlotBits + 1)} {}
+
+void Coordinator::run(Command&& command) {
+  if (command.deadline == Instant())
+    command.deadline = runtime_.now.at + request_timeout(*cluster_.view);
+  std::visit(
+      [](auto& request) {
+        if constexpr (requires { request.level; }) {
+          if (request.level.kind == Level::kLinear) request.level = {};
+        }
+      },
+      command.request);
+  if (auto* const heal = std::get_if<HealRequest>(&command.request)) {
+    // They serve no reads, for as long as it takes an operator to decide.
+    for (const NodeId doubtful : health_.doubtful_members) {
+      if (doubtful != heal->member) heal->left_out.push_back(doubtful);
+    }
+  }
+  const Mode mode = mode_of(command);
+  if (auto refusal = refusal_of(command, mode))
+    return runtime_.answer(command.id, *std::move(refusal));
+  add(std::move(command), mode);
+}
+
+Mode Coordinator::mode_of(const Command& command) const {
+  if (command.as<GetRequest>() != nullptr || command.as<HealRequest>() != nullptr)
+    return Mode::kRead;
+  if (const auto* const atomic = command.as<AtomicRequest>())
+    return only_reads(atomic->command) ? Mode::kRead : Mode::kWrite;
+  return is_weak(command.level(), *cluster_.view) && command.is_unconditional() ? Mode::kWeak
+                                                                                 : Mode::kWrite;
+}
+
+std::optional<ErrorReply> Coordinator::refusal_of(const Command& command, Mode mode) const {
+  if (command.key().size() > kKeyBytesMax) return long_key_error();
+  if (const auto* const put = command.as<PutRequest>(); put && put->value.size() > kValueBytesMax) {
+    return ErrorReply{ErrorReply::kTooBig,
+                      "a value has at most " + std::to_string(kValueBytesMax) + " bytes"};
+  }
+  if (const auto lead_ms = context_.time.clock_lead_ms; lead_ms && mode == Mode::kWeak) {
+    return ErrorReply{ErrorReply::kUnavailable,
+                      "this daemon's clock runs " + std::to_string(*lead_ms / 1000) +
+                          " s ahead of its peers': it takes no writes below a majority"};
+  }
+  return std::nullopt;
+}
+
+void Coordinator::add(Command&& command, Mode mode) {
+  uint32_t slot = 0;
+  if (mode != Mode::kWrite) {
+    slot = take_slot();
+  } else {
+    // One that waits for more than a majority must not hold up the others.
+    const uint64_t line = KeyHash()(command.key()) << 2 | 2 |
+                          uint64_t{exceeds_majority(command.level(), *cluster_.view)};
+    const auto [at, is_new] = lines_.try_emplace(line);
+    const bool joins = !is_new && attempts_[at->second].key() == command.key();
+    slot = joins ? at->second : take_slot();
+    if (is_new) {
+      at->second = slot;
+      slots_[slot].line = line;
+    }
+  }
+  attempts_[slot].add(std::move(command), mode);
+  settle(slot);
+}
+
+uint32_t Coordinator::take_slot() {
+  if (free_.empty()) {
+    const auto slot = static_cast<uint32_t>(slots_.size());
+    assert(slot < 1u << Attempt::kSlotBits);
+    free_.push_back(slot);
+    slots_.emplace_back();
+    attempts_.emplace_back(context_, slot);
+  }
+  const uint32_t slot = free_.back();
+  free_.pop_back();
+  slots_[slot].is_used = true;
+  return slot;
+}
+
+Attempt* Coordinator::attempt_of(RoundId round) {
+  const size_t slot = round & ((1u << Attempt::kSlotBits) - 1);
+  const bool is_running = round != 0 && slot < slots_.size() && attempts_[slot].round_id() == round;
+  return is_running ? &attempts_[slot] : nullptr;
+}
+
+void Coordinator::settle(uint32_t slot) {
+  const Attempt& attempt = attempts_[slot];
+  Slot& state = slots_[slot];
+  wake_at(state.wake_at = attempt.wake_at());
+  if (attempt.is_idle() && state.is_used) {
+    if (state.line != 0) lines_.erase(state.line);
+    state = {};
+    free_.push_back(slot);
+  }
+  if (context_.need_ballot.empty()) return;
+  for (Command& command : std::exchange(context_.need_ballot, {}))
+    add(std::move(command), Mode::kWrite);
+}
+
+void Coordinator::wake_at(Instant time) {
+  if (time >= timer_at_) return;
+  runtime_.deadlines.cancel(timer_);
+  timer_ = runtime_.deadlines.set(timer_at_ = time, *this, 0);
+}
+
+void Coordinator::on_deadline(uint64_t /*cookie*/) {
+  const Instant now = timer_at_ = runtime_.now.at;  // so that nothing sets the timer meanwhile
+  for (uint32_t slot = 0; slot < slots_.size(); ++slot) {
+    if (slots_[slot].wake_at > now) continue;
+    attempts_[slot].on_wake();
+    settle(slot);
+  }
+  timer_at_ = kNever;
+  const Instant next = std::ranges::min(slots_, {}, &Slot::wake_at).wake_at;
+  wake_at(std::max(next, now + std::chrono::milliseconds(1)));
+}
+
+void Coordinator::on_reply(const pb::Envelope& message) {
+  const pb::BatchReply& reply = message.batch_reply();
+  const NodeId from{message.from()};
+  if (reply.epoch() > cluster_.view->epoch())
+    hooks_.behind(Address::from_bytes(message.sender()), reply.epoch());
+  context_.links.on_reply(from, reply);
+  for (storage::FixedReader reader(reply.entries()); !reader.rest().empty();) {
+    const auto head = reader.take<ReplyHead>();
+    const std::string_view record = reader.take(head.kept_bytes);
+    Attempt* const attempt = reader.is_sound() ? attempt_of(head.round) : nullptr;
+    if (attempt == nullptr) continue;
+    attempt->on_answer(from, head, record, reply);
+    settle(head.round & ((1u << Attempt::kSlotBits) - 1));
+  }
+}
+
+void Coordinator::on_liveness_changed() {
+  context_.links.on_liveness_changed();
+  for_each(&Attempt::on_liveness_changed);
+}
+
+void Coordinator::on_peer_lost(const Address& peer) {
+  context_.links.on_peer_lost(peer);
+  for_each([&](Attempt& attempt) { attempt.on_peer_lost(peer); });
+}
+
+}  // namespace torc::node

@@ -1,0 +1,55 @@
+#include "daemon/node/coordinator/copies.h"
+
+#include <algorithm>
+#include <cassert>
+
+#include "storage/reconcile.h"
+
+namespace torc::node {
+
+bool Copies::add(uint32_t owner, std::string_view record, size_t bytes) {
+  if (record.size() > bytes) return false;
+  // A version has one value, so the heads tell.
+  auto same = std::ranges::find_if(copies_, [&](const Copy& copy) {
+    return copy.bytes == bytes && (record.starts_with(copy.record) || copy.record.starts_with(record));
+  });
+  if (same == copies_.end()) {
+    if (!storage::RecordView::parse(record)) return false;
+    same = copies_.insert(same, {.bytes = bytes});
+  }
+  if (record.size() > same->record.size()) {
+    if (!same->record.empty() && !storage::RecordView::parse(record)) return false;
+    same->record = record;
+  }
+  same->sources = same->holders |= 1u << owner;
+  return true;
+}
+
+Copy* Copies::held_by(const Quorum& quorum) {
+  const auto held =
+      std::ranges::find_if(copies_, [&](const Copy& copy) { return quorum.is_met_by(copy.holders); });
+  return held != copies_.end() ? &*held : nullptr;
+}
+
+Copy& Copies::newest(ReplicaSet owners, bool prefers_bytes) {
+  if (copies_.size() == 1) return copies_.front();
+  Copy* winner = nullptr;
+  storage::RecordView joined;
+  std::string siblings;
+  for (Copy& copy : copies_) {
+    if ((copy.holders & owners) == 0) continue;
+    const storage::RecordView record = copy.view();
+    if (!prefers_bytes && record.is_shed && record.version >= joined.version) return copy;
+    if (winner == nullptr || storage::precedes(winner->view(), record)) winner = &copy;
+    joined = storage::join(joined, record, siblings);
+  }
+  assert(winner != nullptr);
+  for (Copy& copy : copies_) {
+    if (copy.view() == joined) return copy;
+  }
+  joined_ = {.record = storage::encode(joined), .sources = winner->holders};
+  joined_.bytes = joined_.record.size() + winner->bytes - winner->record.size();
+  return joined_;
+}
+
+}  // namespace torc::node

@@ -1,0 +1,43 @@
+// Copies: the different records that the owners of a key have sent in one round, and who holds
+// which. An owner may have sent only the head of its record. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "daemon/node/coordinator/quorum.h"
+#include "storage/record.h"
+
+namespace torc::node {
+
+struct Copy {
+  std::string record{};  // or its head; empty: absent
+  size_t bytes = 0;      // of the whole
+  ReplicaSet holders = 0;
+  ReplicaSet sources = 0;  // have its value
+
+  bool is_whole() const { return record.size() == bytes; }
+  storage::RecordView view() const { return *storage::RecordView::parse(record); }
+};
+
+class Copies {
+ public:
+  void clear() { copies_.clear(); }
+  // False: it is malformed.
+  bool add(uint32_t owner, std::string_view record, size_t bytes);
+
+  // Both are valid until the next call.
+  // Null if the quorum holds none.
+  Copy* held_by(const Quorum& quorum);
+  // The join of those that any of `owners` holds. REQUIRES: there is one.
+  Copy& newest(ReplicaSet owners, bool prefers_bytes = true);
+
+ private:
+  std::vector<Copy> copies_;
+  Copy joined_;  // of records of an older format, which no owner may hold
+};
+
+}  // namespace torc::node

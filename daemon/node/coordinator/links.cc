@@ -1,0 +1,112 @@
+#include "daemon/node/coordinator/links.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "storage/fixed_bytes.h"
+
+namespace torc::node {
+namespace {
+
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+
+}  // namespace
+
+Link& Links::to(NodeId member) {
+  Link& link = links_[member.value];
+  link.member = member;
+  judge(link);
+  return link;
+}
+
+void Links::judge_anew(Link& link) {
+  const Instant now = link.judged_at = runtime_.now.at;
+  const NodeId member = link.member;
+  link.is_live = cluster_.is_live(member);
+  link.rank = link.read_limit = reads_.limit(member, now);
+  link.store_limit = stores_.limit(member, now);
+  if (member == cluster_.self) {
+    // It needs no network, unless its disk is slow.
+    if (link.rank < milliseconds(10)) link.rank = Duration::min();
+  } else if (runtime_.has_just_lost(member) ||
+             health_.stalling.contains(member) || health_.doubtful_members.contains(member) ||
+             health_.without_streams.contains(member)) {
+    link.rank = Duration::max();
+  }
+}
+
+void Links::send(Link& link, uint64_t epoch, RequestHead head, std::string_view key,
+                 std::string_view record) {
+  const size_t bytes = key.size() + record.size();
+  const bool is_large = runtime_.is_large(bytes);
+  if (link.count > 0 && (is_large || link.epoch != epoch || link.count == kBatchEntriesMax ||
+                         link.entries.size() >= kBatchBytesMax)) {
+    flush(link);
+  }
+  head.key_bytes = static_cast<uint32_t>(key.size());
+  if (carries_record(head.verb)) head.record_bytes = static_cast<uint32_t>(record.size());
+  if (link.count++ == 0) {
+    constexpr size_t kUsualBytes = 1000;
+    link.entries.reserve(std::max(sizeof head + bytes, kUsualBytes));
+    link.epoch = epoch;
+    if (unsent_.empty()) runtime_.deadlines.set(runtime_.now.at, *this, 0);
+    unsent_.push_back(&link);
+  }
+  storage::append_fixed(link.entries, head);
+  link.entries.append(key).append(record);
+  link.largest = std::max(link.largest, bytes);
+  if (is_large) flush(link, head.round);
+}
+
+void Links::flush(Link& link, RoundId large_round) {
+  if (std::exchange(link.count, 0) == 0) return;
+  pb::Envelope message;
+  pb::Batch& batch = *message.mutable_batch();
+  batch.set_epoch(link.epoch);
+  batch.set_entries(std::exchange(link.entries, {}));
+  batch.set_large_round(large_round);
+  if (large_round == 0) batch.set_sent_us(runtime_.now.at.time_since_epoch() / microseconds(1));
+  runtime_.send_to(link.member, cluster_.address_of(link.member),
+                   runtime_.stream_for(std::exchange(link.largest, 0)), message);
+}
+
+void Links::on_deadline(uint64_t /*cookie*/) {
+  for (Link* const link : unsent_) flush(*link);
+  unsent_.clear();
+}
+
+void Links::on_reply(NodeId from, const pb::BatchReply& reply) {
+  const auto link = links_.find(from.value);
+  if (link == links_.end()) return;
+  const Instant now = link->second.heard_at = runtime_.now.at;
+  if (reply.sent_us() == 0 || (!reply.has_records() && !reply.has_stored())) return;
+  // The reply may be for an earlier process, whose clock had another start.
+  constexpr int64_t kLongestUs = 5'000'000;
+  const int64_t now_us = now.time_since_epoch() / microseconds(1);
+  const int64_t us = now_us - std::clamp(reply.sent_us(), now_us - kLongestUs, now_us);
+  (reply.has_stored() ? stores_ : reads_).note(from, microseconds(us), now);
+  if (from != cluster_.self) runtime_.metrics.replica_round_trips.add(static_cast<uint64_t>(us), 1);
+}
+
+void Links::on_silence(Link& link, Instant since) {
+  const Instant now = runtime_.now.at;
+  if (link.heard_at > since) return;
+  link.heard_at = now;  // once for all that wait
+  reads_.note(link.member, now - since, now);
+}
+
+void Links::on_peer_lost(const Address& peer) {
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    const NodeId id{member.id()};
+    if (cluster_.address_of(id) == peer) runtime_.streams_lost_at[id] = runtime_.now.at;
+  }
+  on_liveness_changed();
+}
+
+void Links::on_liveness_changed() {
+  for (auto& [id, link] : links_) link.judged_at = {};
+}
+
+}  // namespace torc::node

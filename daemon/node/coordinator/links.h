@@ -1,0 +1,71 @@
+// Links: what this daemon's coordinator has for each owner in one turn of its loop, which leaves as
+// one batch, and how quickly the owners answer. Used by the parts of this room.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "daemon/node/base/batch_entries.h"
+#include "daemon/node/base/cluster_state.h"
+#include "daemon/node/base/health_state.h"
+#include "daemon/node/base/round_trips.h"
+#include "daemon/node/base/runtime.h"
+
+namespace torc::node {
+
+struct Link {
+  NodeId member{};
+  bool is_live = false;  // a suspect is
+  Duration rank{};       // the lowest are asked first
+  // A later answer would be unusual.
+  Duration read_limit{};
+  Duration store_limit{};
+  Instant heard_at{};
+  Instant judged_at{};  // for the first four; Instant(): they are out of date
+
+  // The batch so far.
+  std::string entries{};
+  size_t count = 0;
+  size_t largest = 0;
+  uint64_t epoch = 0;
+};
+
+class Links final : public Part {
+ public:
+  Links(Runtime& runtime, const ClusterState& cluster, const HealthState& health)
+      : runtime_(runtime), cluster_(cluster), health_(health) {}
+
+  // It stays where it is for ever.
+  Link& to(NodeId member);
+  void judge(Link& link) {
+    if (link.judged_at != runtime_.now.at) judge_anew(link);
+  }
+
+  // The entry leaves when the timers next run; a large one at once, and alone.
+  void send(Link& link, uint64_t epoch, RequestHead head, std::string_view key,
+            std::string_view record = {});
+
+  void on_reply(NodeId from, const pb::BatchReply& reply);
+  // It has owed an answer since then. Else a member that is silent would keep its rank.
+  void on_silence(Link& link, Instant since);
+  void on_peer_lost(const Address& peer);
+  void on_liveness_changed();
+  void on_deadline(uint64_t cookie) override;
+
+ private:
+  void judge_anew(Link& link);
+  void flush(Link& link, RoundId large_round = 0);
+
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  const HealthState& health_;
+  std::unordered_map<uint64_t, Link> links_;
+  std::vector<Link*> unsent_;  // the timer is set while there are any
+  RoundTrips reads_;
+  RoundTrips stores_;
+};
+
+}  // namespace torc::node

@@ -1,0 +1,35 @@
+// What the pages of several owners of a partition say together. It ends where the first of them
+// ends: behind that, a key may lack its deletion. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "daemon/node/base/request.h"
+#include "storage/request.h"
+
+namespace torc::node {
+
+struct PageQuery {
+  uint32_t from = 0;  // the position to begin at (key_codec.h)
+  uint32_t keys_max = 0;
+  Level level;
+  // The keys whose records differ between the owners, deleted and expired ones too; for the Healer.
+  bool wants_differences = false;
+  ValueKind wanted = ValueKind::kAny;
+  std::vector<NodeId> left_out{};      // owners that are not asked
+  std::optional<std::string> after{};  // as in storage::ReadPage
+  std::optional<ValueType> type{};
+};
+
+using OwnersPages = std::span<const storage::ReadPageResult>;
+
+// The keys that live at `now_ms`.
+ScanReply join_pages(OwnersPages pages, const PageQuery& query, uint64_t now_ms);
+ScanReply find_differences(OwnersPages pages);
+bool expires_after(OwnersPages pages, uint64_t ms);
+
+}  // namespace torc::node

@@ -1,0 +1,132 @@
+#include "daemon/node/coordinator/pages.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace torc::node {
+
+void Pages::read(uint32_t partition, PageQuery query, InnerRequests::Then then) {
+  start({runtime_.inner.expect(std::move(then)), std::move(query), runtime_.now.at,
+         Round(runtime_, cluster_, links_, redialer_)},
+        partition);
+}
+
+void Pages::start(Reading moved, uint32_t partition) {
+  const uint64_t operation = ++last_id_;
+  Reading& reading = readings_.emplace(operation, std::move(moved)).first->second;
+  reading.round.address(partition, Rule::kJointReads, reading.query.left_out);
+  reading.pages.clear();
+  const auto quorum = reading.round.quorum_of(reading.query.level);
+  if (!quorum) return end(operation, ErrorReply{ErrorReply::kError, quorum.error()});
+  reading.quorum = *quorum;
+  ask(operation, reading);
+}
+
+void Pages::restart(bool all) {
+  std::vector<uint64_t> outdated;
+  for (const auto& [operation, reading] : readings_) {
+    if (all || reading.round.is_outdated()) outdated.push_back(operation);
+  }
+  for (const uint64_t operation : outdated) {
+    Reading reading = std::move(readings_.extract(operation).mapped());
+    const uint32_t partition = reading.round.partition();
+    start(std::move(reading), partition);
+  }
+}
+
+void Pages::ask(uint64_t operation, Reading& reading) {
+  Round& round = reading.round;
+  round.judge_liveness();
+  if (!reading.quorum.is_met_by(round.reachable() | round.answered)) {
+    if (auto error = round.redial(reading.quorum, reading.began))
+      return end(operation, *std::move(error));
+    return wake_after(operation, reading, kRetrySoon);
+  }
+  const PageQuery& query = reading.query;
+  for_each_of(round.reachable() & ~round.answered & ~round.failed, [&](uint32_t owner) {
+    pb::Envelope message;
+    pb::PageRequest& page = *message.mutable_page();
+    page.set_operation(operation);
+    page.set_epoch(round.epoch());
+    page.set_partition(round.partition());
+    page.set_from(query.from);
+    page.set_count(query.keys_max);
+    page.set_is_repeated((round.asked >> owner & 1) != 0);
+    if (query.after) page.set_after(*query.after);
+    // Else a few live keys among many expired ones would take a round trip for each `count` of those.
+    if (!query.wants_differences) page.set_now_ms(expiry_.past_ms());
+    const NodeId member = round.link(owner).member;
+    runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
+  });
+  round.asked |= round.reachable();
+  wake_after(operation, reading,
+             std::clamp(runtime_.now.at - reading.began, kResendAfter, 4 * kResendAfter));
+}
+
+void Pages::on_reply(pb::Envelope& message) {
+  pb::PageReply& reply = *message.mutable_page_reply();
+  const auto at = readings_.find(reply.operation());
+  if (at == readings_.end()) return;
+  Reading& reading = at->second;
+  Round& round = reading.round;
+  const auto owner = round.index_of({message.from()});
+  if (!owner || (round.answered >> *owner & 1) != 0) return;
+  if (reply.epoch() > cluster_.view->epoch())
+    hooks_.behind(Address::from_bytes(message.sender()), reply.epoch());
+  if (reply.status() == pb::BUSY) {
+    if (std::exchange(round.later, round.later | 1u << *owner) == 0)
+      wake_after(at->first, reading, kRetrySoon);
+    return;
+  }
+  (reply.status() == pb::OK ? round.answered : round.failed) |= 1u << *owner;
+  if (reply.status() == pb::OK) {
+    storage::ReadPageResult& page = reading.pages.emplace_back();
+    page.next = reply.next();
+    page.is_cut = reply.is_cut() && !reply.keys().empty();
+    page.keys.reserve(static_cast<size_t>(reply.keys_size()));
+    for (pb::PageReply::Key& key : *reply.mutable_keys())
+      page.keys.push_back({std::move(*key.mutable_key()), std::move(*key.mutable_record())});
+    reading.past_ms = std::max(reading.past_ms, expiry_.past_by(reply.expiry_floor()));
+  }
+  advance(at->first, reading);
+}
+
+void Pages::advance(uint64_t operation, Reading& reading) {
+  const Round& round = reading.round;
+  const PageQuery& query = reading.query;
+  const bool is_overdue = runtime_.now.at >= reading.began + request_timeout(*cluster_.view);
+  if (!reading.quorum.is_met_by(round.all() & ~round.failed))
+    return end(operation, ErrorReply{ErrorReply::kError, "storage failed: " + round.who_answered()});
+  if (!reading.quorum.is_met_by(round.answered)) {
+    if (is_overdue) end(operation, ErrorReply{ErrorReply::kTimeout, round.who_answered()});
+    return;
+  }
+  if (query.wants_differences) return end(operation, find_differences(reading.pages));
+  // Below a majority a read promises nothing.
+  if (!expiry_.now_ms() && query.wanted != ValueKind::kCausal &&
+      round.majority().is_met_by(round.answered) && expires_after(reading.pages, expiry_.floor())) {
+    if (is_overdue || time_.has_no_time) end(operation, no_time_error());
+    return;
+  }
+  end(operation, join_pages(reading.pages, query, std::max(expiry_.past_ms(), reading.past_ms)));
+}
+
+void Pages::on_deadline(uint64_t cookie) {
+  advance(cookie, readings_.at(cookie));
+  if (const auto at = readings_.find(cookie); at != readings_.end()) ask(cookie, at->second);
+}
+
+void Pages::wake_after(uint64_t operation, Reading& reading, Duration delay) {
+  runtime_.deadlines.cancel(reading.timer);
+  reading.timer = runtime_.deadlines.set(
+      std::min(runtime_.now.at + delay, reading.began + request_timeout(*cluster_.view)), *this,
+      operation);
+}
+
+void Pages::end(uint64_t operation, Reply reply) {
+  const auto ended = readings_.extract(operation);
+  runtime_.deadlines.cancel(ended.mapped().timer);
+  runtime_.reply(ended.mapped().id, std::move(reply));
+}
+
+}  // namespace torc::node

@@ -1,0 +1,107 @@
+#include "daemon/node/coordinator/stand_ins.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/coordinator/round.h"
+
+namespace torc::node {
+
+std::vector<NodeId> StandIns::members_of(const pb::TopologyBody& topology,
+                                         uint32_t partition) const {
+  std::vector<NodeId> members;
+  // No purge waits for the writes that a member keeps while it is out.
+  for (const pb::TopologyMember& member : topology.members()) {
+    if (membership::takes_data(member)) members.push_back({member.id()});
+  }
+  if (members.empty()) return members;
+  std::ranges::rotate(members, members.begin() + partition % members.size());
+  std::ranges::stable_partition(members, [this](NodeId id) { return health_.reaches(id); });
+  return members;
+}
+
+std::vector<NodeId> StandIns::for_partition(uint32_t partition) const {
+  const ClusterView& view = *cluster_.view;
+  std::vector<NodeId> members = members_of(view.topology().body(), partition);
+  std::erase_if(members, [&](NodeId id) {
+    return !cluster_.is_live(id) || contains(view.owners(partition), id) ||
+           contains(view.next_owners(partition), id);
+  });
+  return members;
+}
+
+void StandIns::relay(RequestId id, pb::KeptWrite write) {
+  const ClusterView& view = *cluster_.view;
+  // The view of a daemon that has left stays behind.
+  const pb::TopologyBody& newest =
+      (cluster_.dismissal != nullptr ? *cluster_.dismissal : view.topology()).body();
+  std::vector<NodeId> members = members_of(newest, view.partition_of(write.key()));
+  std::erase(members, cluster_.self);
+  if (members.empty())
+    return runtime_.reply(id, ErrorReply{ErrorReply::kUnavailable, "there is no other member"});
+  const size_t owners = std::min<size_t>(newest.parameters().replication(), members.size());
+  keep({id, runtime_.now.at + request_timeout(view), std::move(write), std::move(members),
+        membership::majority_of(owners)});
+}
+
+void StandIns::keep(Order order) {
+  order.write.set_operation(++last_id_);
+  Running& running = running_[last_id_] = {std::move(order)};
+  running.timer = runtime_.deadlines.set(runtime_.now.at + kResendAfter, *this, last_id_);
+  ask(running, running.order.needed);
+}
+
+void StandIns::ask(Running& running, size_t more) {
+  const std::vector<NodeId>& members = running.order.members;
+  for (size_t left = members.size(); more > 0 && left > 0; --left) {
+    const NodeId member = members[running.asked++ % members.size()];
+    if (running.keepers.contains(member) || running.full.contains(member)) continue;
+    pb::Envelope message;
+    *message.mutable_handoff() = running.order.write;
+    runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
+    --more;
+  }
+}
+
+void StandIns::on_reply(const pb::Envelope& message) {
+  const pb::KeptReply& reply = message.handoff_reply();
+  const auto at = running_.find(reply.operation());
+  const NodeId from{message.from()};
+  if (at == running_.end() || !contains(at->second.order.members, from)) return;
+  Running& running = at->second;
+  Order& order = running.order;
+  if (reply.status() == pb::OK) running.keepers.insert(from);
+  if (reply.status() == pb::DISK_FULL) running.full.insert(from);
+  if (running.keepers.size() >= order.needed) {
+    for (const NodeId keeper : order.members) {
+      if (!running.keepers.contains(keeper)) continue;
+      order.reply.kept_by += (order.reply.kept_by.empty() ? "" : " ") + cluster_.name_of(keeper);
+    }
+    end(at->first, std::move(order.reply));
+  } else if (order.members.size() - running.full.size() < order.needed) {
+    end(at->first, ErrorReply{ErrorReply::kDiskFull, "too few members have room on their disks"});
+  } else if (reply.status() != pb::OK && running.asked < order.members.size()) {
+    ask(running, 1);
+  }
+}
+
+void StandIns::on_deadline(uint64_t cookie) {
+  Running& running = running_.at(cookie);
+  if (runtime_.now.at >= running.order.deadline) {
+    return end(cookie,
+               ErrorReply{ErrorReply::kTimeout, "outcome unknown: too few members keep the write"});
+  }
+  // A member keeps each copy that it is sent, so it gets a second one late.
+  const Duration delay = kResendAfter * (running.asked < running.order.members.size() ? 1 : 4);
+  running.timer = runtime_.deadlines.set(
+      std::min(runtime_.now.at + delay, running.order.deadline), *this, cookie);
+  ask(running, running.order.needed - running.keepers.size());
+}
+
+void StandIns::end(uint64_t operation, Reply reply) {
+  const Running ended = std::move(running_.extract(operation).mapped());
+  runtime_.deadlines.cancel(ended.timer);
+  runtime_.answer(ended.order.id, std::move(reply), ended.order.deadline);
+}
+
+}  // namespace torc::node

@@ -1,0 +1,69 @@
+#include "daemon/node/replica/page_server.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace torc::node {
+
+void PageServer::on_request(const pb::Envelope& message) {
+  // The cost of one page, whatever the reader wants.
+  constexpr uint32_t kKeysMax = 1000;
+  constexpr uint32_t kBytesMax = 64 * 1024;
+  const pb::PageRequest& page = message.page();
+  const Pending request{{{message.from()}, Address::from_bytes(message.sender()), page.epoch()},
+                        page.operation(),
+                        page.partition(),
+                        runtime_.now.at};
+  const Asker& asker = request.asker;
+  if (asker.epoch > cluster_.view->epoch()) hooks_.behind(asker.address, asker.epoch);
+  const auto is_same = [&](const auto& other) {
+    return other.second.operation == request.operation && other.second.asker.id == asker.id;
+  };
+  if (page.is_repeated() &&
+      (runtime_.parcels.is_on_offer(asker.address, pb::Envelope::kPageReply, request.operation) ||
+       std::ranges::any_of(pending_, is_same))) {
+    return;
+  }
+  const bool is_late =
+      !pending_.empty() && request.since - pending_.begin()->second.since > kWaitMax;
+  if (!ownership_.takes(asker.epoch, request.partition) || !ownership_.can_read() || is_late ||
+      pending_.size() >= kWaitingMax) {
+    return reply(request, pb::BUSY);
+  }
+  ++runtime_.metrics.replica_reads;
+  storage::ReadPage read{page.partition(), page.from(), std::min(page.count(), kKeysMax),
+                         kBytesMax};
+  read.now_ms = page.now_ms();
+  if (page.has_after()) read.after = page.after().substr(0, kKeyBytesMax);
+  pending_.emplace(++last_cookie_, request);
+  runtime_.submit(*this, last_cookie_, std::move(read));
+}
+
+void PageServer::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+  const Pending request = pending_.extract(cookie).mapped();
+  guard_.watch(request.since, false, result.status);
+  disk_.note_read(request.partition, result.status, false);
+  if (result.status.ok())
+    return reply(request, pb::OK, std::get<storage::ReadPageResult>(std::move(result.value)));
+  reply(request, result.status.code() == StatusCode::kBusy ? pb::BUSY : pb::STORAGE_ERROR);
+}
+
+void PageServer::reply(const Pending& request, pb::ReplicaStatus status,
+                       storage::ReadPageResult page) {
+  pb::Envelope message;
+  pb::PageReply& reply = *message.mutable_page_reply();
+  reply.set_operation(request.operation);
+  reply.set_status(status);
+  reply.set_epoch(cluster_.view->epoch());
+  reply.set_expiry_floor(expiry_.floor());
+  reply.set_next(page.next);
+  reply.set_is_cut(page.is_cut);
+  for (auto& [key, record] : page.keys) {
+    pb::PageReply::Key& added = *reply.add_keys();
+    added.set_key(std::move(key));
+    added.set_record(std::move(record));
+  }
+  runtime_.send_to(request.asker.id, request.asker.address, Channel::kStream, message);
+}
+
+}  // namespace torc::node

@@ -1,0 +1,82 @@
+// Promises: for each key the highest ballot that this owner has promised or stored, and whether
+// that is still a lock. They are in memory only, and most are soon forgotten; but the promise of a
+// key never seems to fall. Keys are known by their hash: two with the same one share a promise.
+// Pure; used by the Replica.
+//
+// Ballots are compared by their HLC alone. An owner promises each HLC to one coordinator at most,
+// so only one of them can get a majority, and store.
+#pragma once
+
+#include <cstdint>
+#include <unordered_map>
+#include <vector>
+
+#include "membership/instant.h"
+#include "storage/version.h"
+
+namespace torc::node {
+
+class Promises {
+ public:
+  using KeyId = uint64_t;
+
+  // `keeps_floor` is Rule::kFloor.
+  Promises(size_t slots, bool keeps_floor) : slot_count_(slots), keeps_floor_(keeps_floor) {}
+
+  // From now on all keys count as promised up to here.
+  void raise_floor(uint64_t hlc);
+
+  struct Answer {
+    enum Verdict : uint8_t { kGranted, kWaits, kRefused } verdict;
+    // kGranted: a write that reads has just asked, and may yet have to find itself in the log.
+    bool is_contended = false;
+    Instant until = kNever;  // kWaits: the lock lapses then; kNever: it waits for the disk
+  };
+  // A promise is a lock until `until`. A higher ballot waits for that, and for the key's writes
+  // that are on their way to the disk, since it must read them.
+  Answer ask(KeyId key, const storage::Version& ballot, bool reads, Instant now, Instant until);
+  // Changes nothing unless the ballot still has the lock. Instant(): it is released.
+  void lock_until(KeyId key, const storage::Version& ballot, Instant until);
+
+  enum class Passage : uint8_t {
+    kFree,
+    kPromised,   // to a higher ballot
+    kForgotten,  // perhaps only the floor is higher
+  };
+  Passage judge_store(KeyId key, uint64_t version) const;
+  // The record enters the queue of the disk, and leaves it.
+  void begin_store(KeyId key, uint64_t version);
+  void end_store(KeyId key);
+
+  // Forgets the locks that have lapsed.
+  void sweep(Instant now);
+  bool is_idle() const { return busy_.empty(); }
+
+ private:
+  // Of a key that is locked, or being written.
+  struct Busy {
+    storage::Version promise{};
+    uint64_t read_at = 0;  // the last ballot that has read it
+    Instant locked_until{};
+    uint32_t stores = 0;
+  };
+  // Remembers the last key that was busy, and a bound for all before it.
+  struct Slot {
+    KeyId key = 0;
+    uint64_t promise = 0;
+    uint64_t read_at = 0;
+    uint64_t floor = 0;
+  };
+  using BusyKeys = std::unordered_map<KeyId, Busy>;
+
+  BusyKeys::iterator make_busy(KeyId key);
+  void forget_if_idle(BusyKeys::iterator at);
+
+  const size_t slot_count_;
+  const bool keeps_floor_;
+  BusyKeys busy_;
+  std::vector<Slot> slots_;  // none until the first key
+  uint64_t floor_ = 0;
+};
+
+}  // namespace torc::node

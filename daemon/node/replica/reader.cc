@@ -1,0 +1,147 @@
+#include "daemon/node/replica/reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/key_codec.h"
+#include "storage/record.h"
+
+namespace torc::node {
+
+using storage::Wanted;
+
+void Reader::add(const Asker& asker, const RequestHead& head, uint32_t partition,
+                 std::string_view key) {
+  constexpr size_t kUsualKeys = 16;
+  ++runtime_.metrics.replica_reads;
+  if (runtime_.is_large(head.record_bytes))
+    return read_alone(asker, head, partition, std::string(key));
+  if (added_heads_.empty()) {
+    added_heads_.reserve(kUsualKeys);
+    added_.items.reserve(kUsualKeys);
+    added_.keys.reserve(kUsualKeys * sizeof(RequestHead));
+  }
+  added_heads_.push_back(head);
+  storage::append_data_key(added_.keys, partition, key);
+  added_.items.push_back({static_cast<uint32_t>(added_.keys.size()), head.wanted});
+}
+
+void Reader::submit(const Asker& asker) {
+  if (added_heads_.empty()) return;
+  Pending pending = begin(asker);
+  pending.heads = std::exchange(added_heads_, {});
+  keys_ += pending.heads.size();
+  added_.record_bytes_max = runtime_.config.summary_bytes_min;
+  runtime_.submit(*this, pending_.insert(std::move(pending)), std::exchange(added_, {}));
+}
+
+Reader::Pending Reader::begin(const Asker& asker) const {
+  return {asker, runtime_.now.at, fence_.closed(), expiry_.floor()};
+}
+
+Reader::Pending Reader::end(uint64_t cookie) {
+  Pending pending = pending_.erase(cookie);
+  keys_ -= pending.heads.size();
+  if (runtime_.is_large(pending.heads.front().record_bytes))
+    large_.erase(pending.heads.front().round);
+  return pending;
+}
+
+void Reader::read_alone(const Asker& asker, const RequestHead& head, uint32_t partition,
+                        std::string key) {
+  const size_t bytes = std::min<size_t>(head.record_bytes, kRecordBytesMax);
+  const bool is_large = runtime_.is_large(bytes);
+  if (is_large &&
+      (runtime_.parcels.is_on_offer(asker.address, pb::Envelope::kBatchReply, head.round) ||
+       !large_.insert(head.round).second)) {
+    return;
+  }
+  Pending pending = begin(asker);
+  pending.asker.sent_us = 0;
+  pending.heads = {head};
+  pending.partition = partition;
+  ++keys_;
+  const uint64_t cookie = pending_.insert(std::move(pending));
+  const auto go_on = [this, cookie, bytes, key = std::move(key)] {
+    submit_alone(cookie, key, bytes);
+  };
+  // This daemon's coordinator has a permit of its own.
+  if (!is_large || asker.id == cluster_.self ||
+      runtime_.permits.serving.acquire(pending_.find(cookie)->permit, bytes,
+                                       static_cast<uint32_t>(asker.id.value), go_on)) {
+    go_on();
+  }
+}
+
+// It may have waited, and so is judged like a request that comes only now.
+void Reader::submit_alone(uint64_t cookie, std::string key, size_t seen_bytes) {
+  const Pending& pending = *pending_.find(cookie);
+  const RequestHead& head = pending.heads.front();
+  if (ownership_.can_read() && ownership_.takes(pending.asker.epoch, pending.partition) &&
+      runtime_.now.at - pending.since < request_timeout(*cluster_.view)) {
+    const size_t bytes_max = head.wanted == Wanted::kWhole ? head.record_bytes : 0;
+    return runtime_.submit(
+        *this, cookie,
+        storage::ReadRecord{pending.partition, std::move(key), bytes_max, seen_bytes});
+  }
+  Answers answers;
+  answers.add(head.round, ReplyHead::kLater);
+  answers.send(runtime_, cluster_, end(cookie).asker);
+}
+
+void Reader::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+  if (auto* const large = std::get_if<storage::RecordSeemsLarge>(&result.value))
+    return submit_alone(cookie, std::move(large->key), large->bytes);
+  Pending pending = end(cookie);
+  guard_.watch(pending.since, false, result.status);
+  Answers answers;
+  if (const auto* const reads = std::get_if<storage::ReadRecords>(&result.value)) {
+    on_read(pending, *reads, answers);
+  } else if (result.status.code() == StatusCode::kBusy) {
+    for (const RequestHead& head : pending.heads) answers.add(head.round, ReplyHead::kLater);
+  } else if (!result.status.ok()) {
+    disk_.note_read(pending.partition, result.status, false);
+    answers.add(pending.heads.front().round, ReplyHead::kFailed);
+  } else {
+    const auto& read = std::get<storage::ReadRecordResult>(result.value);
+    const RequestHead& head = pending.heads.front();
+    answer(head, read.record.size() <= head.record_bytes ? read.record : std::string_view(),
+           read.record.size() + read.left_out, answers);
+  }
+  pb::BatchReply reply;
+  reply.set_has_records(true);
+  reply.set_closed(pending.closed);
+  reply.set_expiry_floor(pending.expiry_floor);
+  reply.set_expiry_time(expiry_.now_ms().value_or(0));
+  answers.send(runtime_, cluster_, pending.asker, std::move(reply), std::move(pending.permit));
+}
+
+void Reader::on_read(const Pending& pending, const storage::ReadRecords& reads, Answers& answers) {
+  answers.reserve(reads.records.size() + reads.items.size() * sizeof(ReplyHead));
+  for (size_t i = 0; i < reads.items.size(); ++i) {
+    const storage::ReadRecords::Item& item = reads.items[i];
+    if (item.is_read) {
+      answer(pending.heads[i], reads.record_of(item), item.bytes, answers);
+      continue;
+    }
+    // Alone it is read in the lane for its size, and tells its error.
+    const storage::DataKey key = *storage::decode_data_key(reads.key_of(i));
+    read_alone(pending.asker, pending.heads[i], key.partition, std::string(key.key));
+  }
+}
+
+void Reader::answer(const RequestHead& head, std::string_view record, size_t bytes,
+                    Answers& answers) {
+  bool is_typed = false;
+  if (bytes != 0 && !storage::is_bare_value(record)) {
+    const auto stored = storage::RecordView::parse(record).value_or(storage::RecordView());
+    is_typed = record.empty() || !stored.lock.empty() || stored.has_siblings();
+    // Once the floors of all owners have passed it, its readers need not write its end.
+    if (head.verb == Verb::kRead) expiry_.judge(stored.expires_at());
+  }
+  if (head.wanted == Wanted::kIfTyped)
+    return answers.add(head.round, is_typed ? ReplyHead::kMustRead : ReplyHead::kOk);
+  answers.add({.round = head.round, .record_bytes = static_cast<uint32_t>(bytes)}, record);
+}
+
+}  // namespace torc::node

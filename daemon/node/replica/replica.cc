@@ -1,0 +1,320 @@
+#include "daemon/node/replica/replica.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "daemon/node/base/key_hash.h"
+#include "storage/reconcile.h"
+
+namespace torc::node {
+namespace {
+
+using storage::RecordView;
+
+constexpr uint64_t kSweepCookie = 0;  // any other is a key
+
+Promises::KeyId id_of(std::string_view key) {
+  return KeyHash()(key) | uint64_t{1} << 63;
+}
+
+}  // namespace
+
+void Replica::on_batch(const pb::Envelope& message, Permit permit) {
+  const pb::Batch& batch = message.batch();
+  const Asker asker{
+      {message.from()}, Address::from_bytes(message.sender()), batch.epoch(), batch.sent_us()};
+  if (asker.epoch > cluster_.view->epoch()) hooks_.behind(asker.address, asker.epoch);
+  const uint64_t cookie =
+      storing_.insert({.asker = asker, .since = runtime_.now.at, .arrival = std::move(permit)});
+  // Small writes share the log with large ones, so only some of these enter its queue at a time.
+  Semaphore& queue = runtime_.permits.writes;
+  const size_t bytes = batch.entries().size();
+  const auto sender = static_cast<uint32_t>(asker.id.value);
+  Permit& place = storing_.find(cookie)->queue;
+  if (batch.large_round() != 0 && !queue.has_room(bytes, sender)) {
+    const auto go_on = [this, asker, cookie, entries = batch.entries()] {
+      serve(asker, entries, cookie);
+    };
+    if (!queue.acquire(place, bytes, sender, go_on)) return;
+  } else if (batch.large_round() != 0) {
+    queue.acquire(place, bytes, sender, {});
+  }
+  serve(asker, batch.entries(), cookie);
+}
+
+void Replica::serve(const Asker& asker, std::string_view entries, uint64_t cookie) {
+  Stores& stores = *storing_.find(cookie);
+  storage::MergeRecords merges;
+  Answers answers;
+  storage::FixedReader reader(entries);
+  for (size_t count = 0; !reader.rest().empty(); ++count) {
+    Entry entry{.head = reader.take<RequestHead>(), .key = {}};
+    const RequestHead& head = entry.head;
+    entry.key = reader.take(head.key_bytes);
+    if (carries_record(head.verb)) entry.record = reader.take(head.record_bytes);
+    if (!reader.is_sound() || count == kBatchEntriesMax || head.verb > Verb::kRepair ||
+        head.wanted > storage::Wanted::kWhole || entry.key.size() > kKeyBytesMax) {
+      ++runtime_.metrics.replica_refusals;
+      break;
+    }
+    const storage::Version ballot{head.time, asker.id};
+    if (carries_record(head.verb)) {
+      store(entry, stores, merges, answers);
+    } else if (head.verb == Verb::kRenew) {
+      promises_.lock_until(id_of(entry.key), ballot,
+                           runtime_.now.at + std::chrono::milliseconds(head.lease_ms));
+    } else if (head.verb == Verb::kRelease) {
+      release(id_of(entry.key), ballot);
+    } else {
+      read(asker, entry, answers);
+    }
+  }
+  reader_.submit(asker);
+  answers.send(runtime_, cluster_, asker);
+  if (merges.merges.empty()) {
+    storing_.erase(cookie);
+  } else {
+    storing_keys_ += stores.stores.size();
+    storing_bytes_ += stores.bytes;
+    runtime_.submit(*this, cookie, std::move(merges));
+  }
+  for (const Promises::KeyId key : std::exchange(released_, {})) wake(key);
+}
+
+// ---- Asking
+
+void Replica::read(const Asker& asker, const Entry& entry, Answers& answers) {
+  const RequestHead& head = entry.head;
+  const uint32_t partition = cluster_.view->partition_of(entry.key);
+  if (!ownership_.takes(asker.epoch, partition) || !ownership_.can_read() || !reader_.has_room() ||
+      waiting_bytes_ > runtime_.config.replica_bytes_max / 4) {
+    return answers.add(head.round, ReplyHead::kLater);
+  }
+  if (head.verb == Verb::kRead) return reader_.add(asker, head, partition, entry.key);
+
+  const Instant now = runtime_.now.at;
+  if (!is_sweep_due_) sweep_later();
+  if (head.time <= fence_.refused()) return answers.add(head.round, ReplyHead::kRefused);
+  // After a restart the floor is the ceiling.
+  if (!clock_.covers(head.time)) {
+    waiting_bytes_ += sizeof(Waiter) + entry.key.size();
+    return above_ceiling_.push_back({asker, head, std::string(entry.key), now});
+  }
+  const Promises::KeyId key = id_of(entry.key);
+  const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
+  const Promises::Answer answer =
+      promises_.ask(key, {head.time, asker.id}, head.may_retry != 0, now,
+                    now + std::chrono::milliseconds(head.lease_ms));
+  if (answer.verdict == Promises::Answer::kWaits) return wait(key, asker, entry, answer.until);
+  if (answer.verdict == Promises::Answer::kRefused)
+    return answers.add(head.round, ReplyHead::kRefused);
+  // It would drop the log, and the other write could not tell any more whether it has happened.
+  if (is_blind && answer.is_contended) return answers.add(head.round, ReplyHead::kMustRead);
+  reader_.add(asker, head, partition, entry.key);
+}
+
+void Replica::wait(Promises::KeyId key, const Asker& asker, const Entry& entry, Instant until) {
+  Line& line = lines_[key];
+  const auto ballot_of = [](const Waiter& waiter) {
+    return storage::Version{waiter.head.time, waiter.asker.id};
+  };
+  const storage::Version ballot{entry.head.time, asker.id};
+  const auto at = std::ranges::lower_bound(line.waiters, ballot, {}, ballot_of);
+  if (at != line.waiters.end() && ballot_of(*at) == ballot) {
+    at->head = entry.head;
+  } else {
+    line.waiters.insert(at, {asker, entry.head, std::string(entry.key), runtime_.now.at});
+    waiting_bytes_ += sizeof(Waiter) + entry.key.size();
+  }
+  if (line.timer == 0 && until != kNever) line.timer = runtime_.deadlines.set(until, *this, key);
+}
+
+void Replica::release(Promises::KeyId key, const storage::Version& ballot) {
+  promises_.lock_until(key, ballot, {});
+  const auto line = lines_.find(key);
+  if (line == lines_.end()) return;
+  std::erase_if(line->second.waiters, [&](const Waiter& waiter) {
+    const bool is_meant = waiter.head.time == ballot.hlc && waiter.asker.id == ballot.node;
+    if (is_meant) waiting_bytes_ -= sizeof(Waiter) + waiter.key.size();
+    return is_meant;
+  });
+  released_.push_back(key);
+}
+
+void Replica::wake(Promises::KeyId key) {
+  const auto line = lines_.extract(key);
+  if (line.empty()) return;
+  runtime_.deadlines.cancel(line.mapped().timer);
+  retry(line.mapped().waiters);
+}
+
+void Replica::retry(const std::vector<Waiter>& waiters) {
+  for (const Waiter& waiter : waiters) {
+    waiting_bytes_ -= sizeof(Waiter) + waiter.key.size();
+    if (runtime_.now.at - waiter.since > request_timeout(*cluster_.view)) continue;
+    Asker asker = waiter.asker;
+    asker.sent_us = 0;
+    Answers answers;
+    read(asker, {waiter.head, waiter.key}, answers);
+    reader_.submit(asker);
+    answers.send(runtime_, cluster_, asker);
+  }
+}
+
+void Replica::on_clock_ready() {
+  retry(std::exchange(above_ceiling_, {}));
+}
+
+void Replica::on_deadline(uint64_t cookie) {
+  if (cookie != kSweepCookie) return wake(cookie);
+  promises_.sweep(runtime_.now.at);
+  // The disk has not stored the ceiling; their coordinators ask again.
+  std::erase_if(above_ceiling_, [this](const Waiter& waiter) {
+    const bool is_old = runtime_.now.at - waiter.since > std::chrono::seconds(1);
+    if (is_old) waiting_bytes_ -= sizeof(Waiter) + waiter.key.size();
+    return is_old;
+  });
+  is_sweep_due_ = false;
+  if (!promises_.is_idle() || !above_ceiling_.empty()) sweep_later();
+}
+
+// While keys are asked for, the ceiling is kept ahead of their ballots as well.
+void Replica::sweep_later() {
+  is_sweep_due_ = true;
+  runtime_.deadlines.set(runtime_.now.at + std::chrono::milliseconds(250), *this, kSweepCookie);
+  clock_.keep_ahead();
+}
+
+// ---- Storing
+
+void Replica::store(const Entry& entry, Stores& stores, storage::MergeRecords& merges,
+                    Answers& answers) {
+  const RequestHead& head = entry.head;
+  const auto record = RecordView::parse(entry.record);
+  // This daemon's next ballot must be above it.
+  if (!record || entry.record.empty() || entry.record.size() > kRecordBytesMax ||
+      !runtime_.observe(storage::newest_hlc(*record))) {
+    ++runtime_.metrics.replica_refusals;
+    return answers.add(head.round, ReplyHead::kFailed);
+  }
+  const bool is_weak = head.verb == Verb::kWeak;
+  const Store store{head.round, id_of(entry.key), cluster_.view->partition_of(entry.key),
+                    is_weak ? record->version.hlc : 0};
+  if (const auto status = check_store(entry, *record, store, stores.asker.epoch);
+      status != ReplyHead::kOk) {
+    release(store.key, record->version);
+    return answers.add(head.round, status);
+  }
+  promises_.begin_store(store.key, record->version.hlc);
+  ++writes_[store.partition % writes_.size()];
+  ++runtime_.metrics.replica_merges;
+  guard_.take_room(entry.record.size());
+  if (merges.merges.empty()) {
+    constexpr size_t kUsualKeys = 16;
+    merges.merges.reserve(kUsualKeys);
+    stores.stores.reserve(kUsualKeys);
+  }
+  stores.stores.push_back(store);
+  stores.bytes += entry.key.size() + entry.record.size();
+  const bool is_repair = head.verb == Verb::kRepair;
+  merges.merges.push_back(
+      {.partition = store.partition,
+       .key = std::string(entry.key),
+       .record = std::string(entry.record),
+       .now_ms = is_weak && record->tombstone ? std::max(expiry_.past_ms(), expiry_.floor()) : 0,
+       .origin = is_weak     ? storage::Origin::kWeak
+                 : is_repair ? storage::Origin::kRepair
+                             : storage::Origin::kClient,
+       .must_be_held = is_repair && may_be_purged(store.partition, head.time, *record)});
+}
+
+ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& record,
+                                       const Store& store, uint64_t epoch) {
+  const Verb verb = entry.head.verb;
+  const size_t bytes = entry.record.size();
+  // Large writes leave a half to the small ones.
+  const size_t bytes_max = runtime_.config.replica_bytes_max / (runtime_.is_large(bytes) ? 2 : 1);
+  if (!ownership_.takes(epoch, store.partition) || storing_bytes_ >= bytes_max ||
+      storing_keys_ >= runtime_.config.replica_requests_max) {
+    return ReplyHead::kLater;
+  }
+  // A disk that has gone back in time would take what is older than the writes that it has lost.
+  // And it would join causal values with older ones whose deletion it has lost.
+  if (disk_.is_doubtful && (verb != Verb::kRepair || !record.causal.empty()))
+    return ReplyHead::kLater;
+  using Write = DiskGuard::Write;
+  const bool is_new = verb == Verb::kStore || verb == Verb::kWeak;
+  if (!guard_.has_room(!is_key(record) ? Write::kDeletion
+                       : is_new        ? Write::kValue
+                                       : Write::kRepair,
+                       bytes)) {
+    return ReplyHead::kDiskFull;
+  }
+  if (verb == Verb::kRepair) return ReplyHead::kOk;
+  if (record.version.hlc <= fence_.refused()) return ReplyHead::kRefused;
+  if (verb == Verb::kWeak) return ReplyHead::kOk;
+  if (entry.head.time != 0 && entry.head.time <= expiry_.refused() &&
+      runtime_.keeps(Rule::kRenewInTime)) {
+    return ReplyHead::kRefused;
+  }
+  const Promises::Passage passage = promises_.judge_store(store.key, record.version.hlc);
+  // No higher ballot may come to bring the key, and its coordinator may have answered long ago.
+  if (passage == Promises::Passage::kForgotten)
+    missed_.missed(cluster_.self, std::string(entry.key));
+  const Rule rule = record.log.empty() ? Rule::kPromiseBlind : Rule::kPromiseStores;
+  return passage == Promises::Passage::kFree || !runtime_.keeps(rule) ? ReplyHead::kOk
+                                                                      : ReplyHead::kRefused;
+}
+
+bool Replica::may_be_purged(uint32_t partition, uint64_t closed, const RecordView& record) const {
+  // Siblings of an older format could change the garbage after it was compared.
+  const uint64_t fence =
+      closed != 0 && record.causal.empty() ? fence_.purged_under(partition) : fence_.closed();
+  return closed < fence && storage::oldest_hlc(record) <= fence_.closed() &&
+         runtime_.keeps(Rule::kFenceRepairs);
+}
+
+void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
+  const Stores stores = storing_.erase(cookie);
+  storing_keys_ -= stores.stores.size();
+  storing_bytes_ -= stores.bytes;
+  guard_.watch(stores.since, true, result.status);
+  const Result<storage::MergeRecordResult> failed = std::unexpected(result.status);
+  Answers answers;
+  answers.reserve(stores.stores.size() * sizeof(ReplyHead));
+  for (size_t i = 0; i < stores.stores.size(); ++i) {
+    const Store& store = stores.stores[i];
+    const Result<storage::MergeRecordResult>& merged =
+        result.status.ok() ? std::get<storage::MergeRecordsResult>(result.value).results[i]
+                           : failed;
+    ++writes_[store.partition % writes_.size()];
+    promises_.end_store(store.key);
+    ReplyHead head{.round = store.round};
+    if (!merged) {
+      if (result.status.ok()) guard_.watch(stores.since, true, merged.error());
+      head.status =
+          merged.error().code() == StatusCode::kBusy ? ReplyHead::kLater : ReplyHead::kFailed;
+    } else if (merged->is_typed) {
+      head.status = ReplyHead::kMustRead;
+    } else if (merged->refused || (store.weak_version != 0 &&
+                                   merged->stored.hlc > store.weak_version &&
+                                   runtime_.observe(merged->stored.hlc))) {
+      head.status = ReplyHead::kRefused;
+    } else {
+      head.existed = merged->existed ? 1 : 0;
+    }
+    answers.add(head);
+  }
+  pb::BatchReply reply;
+  reply.set_has_stored(true);
+  answers.send(runtime_, cluster_, stores.asker, std::move(reply));
+  if (lines_.empty()) return;
+  for (const Store& store : stores.stores) wake(store.key);
+}
+
+void Replica::on_disk_space() {
+  guard_.take_room(storing_bytes_);  // the disk does not show these yet
+  guard_.judge_space();
+}
+
+}  // namespace torc::node

@@ -1,0 +1,124 @@
+// Replica: this daemon as an owner. It promises keys to ballots, has them read, and stores records.
+// A record is acknowledged after it is durable, and an entry that is refused has changed nothing.
+// It knows coordinators, also its own daemon's, only by their batches. Driven by its Node.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "daemon/node/base/missed_writes.h"
+#include "daemon/node/base/topology_hooks.h"
+#include "daemon/node/replica/promises.h"
+#include "daemon/node/replica/reader.h"
+#include "daemon/node/time/clock_keeper.h"
+
+namespace torc::node {
+
+class Replica final : public Part {
+ public:
+  Replica(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ClockKeeper& clock,
+          ExpiryClock& expiry, const PurgeFence& fence, const Ownership& ownership,
+          DiskGuard& guard, TopologyHooks& hooks, MissedWrites& missed)
+      : runtime_(runtime),
+        cluster_(cluster),
+        disk_(disk),
+        clock_(clock),
+        expiry_(expiry),
+        fence_(fence),
+        ownership_(ownership),
+        guard_(guard),
+        hooks_(hooks),
+        missed_(missed),
+        reader_(runtime, cluster, disk, expiry, fence, ownership, guard),
+        promises_(runtime.config.promise_slots, runtime.keeps(Rule::kFloor)) {}
+
+  // The clock has passed promises that this daemon does not know: those of its last process, or of
+  // the owners whose place it has taken.
+  void forget_promises() { promises_.raise_floor(runtime_.hlc.read(0)); }
+
+  // `permit`: under which a large one has come. REQUIRES: the view is set.
+  void on_batch(const pb::Envelope& message, Permit permit = {});
+  void on_clock_ready();
+  void on_disk_space();
+  void on_deadline(uint64_t cookie) override;
+  void on_storage_done(uint64_t cookie, storage::StorageResult& result) override;
+
+  // Changes when a write enters the partition's queue, and when it is done.
+  uint32_t writes_of(uint32_t partition) const { return writes_[partition % writes_.size()]; }
+
+ private:
+  struct Entry {
+    RequestHead head;
+    std::string_view key;
+    std::string_view record{};
+  };
+  // An ask that waits for a lock, the disk or the ceiling of the clock.
+  struct Waiter {
+    Asker asker;
+    RequestHead head;
+    std::string key;
+    Instant since;
+  };
+  struct Line {
+    std::vector<Waiter> waiters{};  // the lowest ballot first
+    Deadlines::Handle timer = 0;
+  };
+  struct Store {
+    RoundId round;
+    Promises::KeyId key;
+    uint32_t partition;
+    uint64_t weak_version;  // 0: it is no weak write
+  };
+  // The stores of one batch.
+  struct Stores {
+    Asker asker{};
+    Instant since{};
+    std::vector<Store> stores{};
+    size_t bytes = 0;
+    Permit arrival{};  // for the memory of a large record
+    Permit queue{};    // for its place in the queue of the disk
+  };
+
+  void serve(const Asker& asker, std::string_view entries, uint64_t cookie);
+  // Answers at once unless the entry goes on to storage, or waits.
+  void read(const Asker& asker, const Entry& entry, Answers& answers);
+  void store(const Entry& entry, Stores& stores, storage::MergeRecords& merges, Answers& answers);
+  ReplyHead::Status check_store(const Entry& entry, const storage::RecordView& record,
+                                const Store& store, uint64_t epoch);
+  // It may have been purged here since it was read elsewhere.
+  bool may_be_purged(uint32_t partition, uint64_t closed, const storage::RecordView& record) const;
+  void wait(Promises::KeyId key, const Asker& asker, const Entry& entry, Instant until);
+  void release(Promises::KeyId key, const storage::Version& ballot);
+  // The asks that wait for the key are judged anew.
+  void wake(Promises::KeyId key);
+  void sweep_later();
+  void retry(const std::vector<Waiter>& waiters);
+
+  Runtime& runtime_;
+  const ClusterState& cluster_;
+  DiskState& disk_;
+  ClockKeeper& clock_;
+  ExpiryClock& expiry_;
+  const PurgeFence& fence_;
+  const Ownership& ownership_;
+  DiskGuard& guard_;
+  TopologyHooks& hooks_;
+  MissedWrites& missed_;
+  Reader reader_;
+  Promises promises_;
+  std::map<Promises::KeyId, Line> lines_;
+  std::vector<Promises::KeyId> released_;  // by the batch that is being served
+  std::vector<Waiter> above_ceiling_;
+  size_t waiting_bytes_ = 0;  // of all waiters
+  bool is_sweep_due_ = false;
+  SlotTable<Stores, 32, Runtime::kCookieBits> storing_;
+  size_t storing_keys_ = 0;
+  size_t storing_bytes_ = 0;
+  std::array<uint32_t, 4096> writes_{};  // partitions beyond that share a counter
+};
+
+}  // namespace torc::node

@@ -1,0 +1,30 @@
+// The entries of a batch between daemons, for the checks and the faults that look into it.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "daemon/node/base/batch_entries.h"
+#include "daemon/node/base/peer.pb.h"
+#include "storage/fixed_bytes.h"
+
+namespace torc::sim {
+
+struct Entry {
+  node::RequestHead head;
+  std::string_view key;
+  std::string_view record;
+};
+
+// None if the message is no batch. They point into it.
+inline std::vector<Entry> entries_of(const pb::Envelope& message) {
+  std::vector<Entry> entries;
+  for (storage::FixedReader reader(message.batch().entries()); !reader.rest().empty();) {
+    const auto head = reader.take<node::RequestHead>();
+    entries.push_back({head, reader.take(head.key_bytes),
+                       reader.take(carries_record(head.verb) ? head.record_bytes : 0)});
+  }
+  return entries;
+}
+
+}  // namespace torc::sim
