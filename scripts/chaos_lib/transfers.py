@@ -8,13 +8,13 @@ short, the clients move on to the accounts of a new bank after TRANSFERS_PER_BAN
 import graphlib
 import itertools
 import re
-import time
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
+from functools import partial
 from typing import NamedTuple
 
 from .history import OK, REFUSED
-from .workload import Call, Session, Violation, Workload
+from .workload import Call, Session, Violation, Workload, insist
 
 SUM = "sum"
 OVERDRAWN = "overdrawn"
@@ -32,7 +32,6 @@ GUARDED = 4  # the first accounts; a plain MULTI, which checks no balance, takes
 OPENING = 100
 TRANSFERS_PER_BANK = 200
 AUDITS = 0.2  # of all turns
-LAST_AUDIT_SECONDS = 30  # for each bank
 BY_MULTI, BY_WATCH, BY_SCRIPT = WAYS = ("by MULTI", "by WATCH", "by script")
 
 # KEYS: from, to. ARGV: the amount, the two entries.
@@ -120,10 +119,7 @@ class Transfers(Workload):
 
     def conclude(self, session: Session) -> Iterator[Violation]:
         for bank in sorted({each.bank for each in self.history}):
-            deadline = time.monotonic() + LAST_AUDIT_SECONDS
-            while (call := self._audit(session, bank)).outcome != OK and time.monotonic() < deadline:
-                time.sleep(0.1)
-            if call.outcome != OK:
+            if (call := insist(partial(self._audit, session, bank))).outcome != OK:
                 yield Violation(ONCE, f"bank {bank} cannot be read after the last fault: {call.reply}")
                 break
         yield from check(self.history)

@@ -1,11 +1,11 @@
-"""Workload: what the lock, the limiter and the transfers share. Their clients are threads that wait for each reply."""
+"""Workload: what the workloads of workloads.py share. Their clients are threads that wait for each reply."""
 
 import random
 import threading
 import time
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from typing import Any, NamedTuple
 
@@ -17,6 +17,7 @@ SECOND = 1000 * MS
 PATIENCE_SECONDS = 2  # then the outcome is unknown, and the client asks another daemon
 AVOID_SECONDS = 5     # and the silent one no more for so long
 CALLS_PER_CONNECTION = 50
+INSIST_SECONDS = 30
 NOTHING_HAPPENED = ("UNAVAILABLE", "EXECABORT", "NOSCRIPT")
 
 Command = Sequence[str]
@@ -55,8 +56,9 @@ class Session:
         self._calls = 0
         self._avoided: dict[int, float] = {}  # until when
 
-    def call(self, *commands: Command, same_connection: bool = False) -> Call:
-        """Sends the commands at once. With `same_connection` they follow the last call, as EXEC must follow WATCH."""
+    def call(self, *commands: Command, same_connection: bool = False, answers: tuple[str, ...] = ()) -> Call:
+        """Sends the commands at once. With `same_connection` they follow the last call, as EXEC must follow WATCH.
+        An error that begins with one of `answers` is a reply like any other."""
         if not same_connection and (self._calls >= CALLS_PER_CONNECTION or self._node not in self.targets):
             self.close()
         if not same_connection and self._connection is None:
@@ -73,10 +75,10 @@ class Session:
         except OSError:
             return self._fail(start, UNKNOWN, "closed")
         last = replies[-1]
-        if isinstance(last, ReplyError):
+        if isinstance(last, ReplyError) and not str(last).startswith(answers):
             return self._fail(start, REFUSED if last.word in NOTHING_HAPPENED else UNKNOWN, str(last))
         for each in [*replies, *(last if isinstance(last, list) else [])]:
-            if isinstance(each, ReplyError):
+            if isinstance(each, ReplyError) and not str(each).startswith(answers):
                 return self._fail(start, UNKNOWN, str(each))
         return Call(start, self._now(), self._node, OK, last)
 
@@ -103,6 +105,14 @@ class Session:
 
     def _now(self) -> int:
         return time.monotonic_ns() - self._began
+
+
+def insist(attempt: Callable[[], Call]) -> Call:
+    """For the reads after the last fault: repeats the call until it is answered, or time is up."""
+    deadline = time.monotonic() + INSIST_SECONDS
+    while (call := attempt()).outcome != OK and time.monotonic() < deadline:
+        time.sleep(0.1)
+    return call
 
 
 class Workload(ABC):

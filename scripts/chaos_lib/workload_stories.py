@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
-from . import limiter, script_lock, transfers, workloads
+from . import limiter, medley_stories, script_lock, transfers, workloads
 from .history import OK, REFUSED, UNKNOWN
 from .transfers import ONCE, ORDER, OVERDRAWN, SUM
 from .workload import SECOND, Call, Violation
@@ -93,4 +93,4 @@ def _service_stories() -> Iterator[Story]:
 
 
 def stories() -> list[Story]:
-    return [*_lock_stories(), *_limiter_stories(), *_transfer_stories(), *_service_stories()]
+    return [*_lock_stories(), *_limiter_stories(), *_transfer_stories(), *medley_stories.stories(), *_service_stories()]

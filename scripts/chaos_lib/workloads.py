@@ -1,4 +1,4 @@
-"""Workloads: the process that runs the lock, the limiter and the transfers beside the load, and checks them at the end."""
+"""Workloads: the process that runs the lock, the limiter, the transfers and the medley beside the load, and checks them."""
 
 import multiprocessing
 import os
@@ -11,15 +11,15 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import NamedTuple
 
-from . import helper, limiter, script_lock, transfers
+from . import helper, limiter, medley, script_lock, transfers
 from .history import OK
 from .workload import Call, Session, Targets, Violation, Workload
 
 FORGOTTEN = "forgotten"
 IDLE = "idle"
-PROMISES = script_lock.PROMISES | limiter.PROMISES | transfers.PROMISES | {
+PROMISES = script_lock.PROMISES | limiter.PROMISES | transfers.PROMISES | medley.PROMISES | {
     FORGOTTEN: "a script that was loaded once is known at every daemon",
-    IDLE: "the lock, the limiter and the transfers get work done",
+    IDLE: "the lock, the limiter, the transfers and the medley get work done",
 }
 
 PAUSE_SECONDS_MAX = 0.1  # between two turns of a client
@@ -61,7 +61,7 @@ class Workloads:
 
     def _serve(self, pipe: Connection, seed: int, began: int, folder: Path) -> None:
         self._pipe.close()
-        workloads: list[Workload] = [script_lock.ScriptLock(), limiter.Limiter(), transfers.Transfers()]
+        workloads: list[Workload] = [script_lock.ScriptLock(), limiter.Limiter(), transfers.Transfers(), medley.Medley()]
         sessions = {each: [Session(began, random.Random(f"{seed} {each.NAME} {client}")) for client in range(each.CLIENTS)]
                     for each in workloads}
         clients = [(workload, session) for workload, mine in sessions.items() for session in mine]
