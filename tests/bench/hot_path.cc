@@ -1,7 +1,7 @@
-// hot_path SET|GET DIR: three daemons in one thread, without sockets and clocks, that serve one
-// client with 16 requests in flight. Does the same work in every run, so that valgrind can count
-// its instructions: those below measured(), which prints how many requests it has served.
-// tests/integration/hot_path_test compares them with limits.
+// hot_path SET|GET|INCR|SETNX|HSET DIR: three daemons in one thread, without sockets and clocks,
+// that serve one client with 16 requests in flight. Does the same work in every run, so that
+// valgrind can count its instructions: those below measured(), which prints how many requests it
+// has served. tests/integration/hot_path_test compares them with limits.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -210,53 +210,79 @@ class Cluster {
   std::array<std::unique_ptr<Daemon>, kMembers> daemons_;
 };
 
-// Batches of commands for all keys, in an order that is not that of the keys' names.
-std::vector<std::string> batches_of(bool is_set) {
-  std::vector<std::string> batches(kKeys / kPipeline);
-  for (size_t i = 0; i < kKeys; ++i) {
-    std::string key = std::to_string(100'000'000 + i * 7919 % kKeys * 104'729);
-    std::string& batch = batches[i / kPipeline];
-    batch += is_set ? "*3\r\n$3\r\nSET\r\n$9\r\n" : "*2\r\n$3\r\nGET\r\n$9\r\n";
-    batch += key + "\r\n";
-    if (is_set) batch += "$100\r\n" + std::string(kValueBytes, 'v') + "\r\n";
-  }
-  return batches;
+std::string bulk(std::string_view word) {
+  return "$" + std::to_string(word.size()) + "\r\n" + std::string(word) + "\r\n";
 }
 
-void serve(Cluster& cluster, const std::vector<std::string>& batches, size_t answer_bytes) {
-  for (const std::string& batch : batches) {
+// One command for each key, in batches, and the answer to each batch.
+struct Pass {
+  std::vector<std::string> batches;
+  std::string answers;
+};
+
+// The keys come in an order that is not that of their names.
+Pass pass_of(std::string_view name, const std::vector<std::string>& arguments,
+             std::string_view answer, size_t first_key = 100'000'000) {
+  Pass pass{std::vector<std::string>(kKeys / kPipeline), {}};
+  for (size_t i = 0; i < kKeys; ++i) {
+    std::string& batch = pass.batches[i / kPipeline];
+    batch += "*" + std::to_string(2 + arguments.size()) + "\r\n" + bulk(name);
+    batch += bulk(std::to_string(first_key + i * 7919 % kKeys * 104'729));
+    for (const std::string& argument : arguments) batch += bulk(argument);
+  }
+  for (size_t i = 0; i < kPipeline; ++i) pass.answers += answer;
+  return pass;
+}
+
+// The last pass is measured. Its command has run before, so that nothing is done for the first
+// time. Empty for an unknown mode.
+std::vector<Pass> passes_of(std::string_view mode) {
+  const std::string value(kValueBytes, 'v');
+  const Pass set = pass_of("SET", {value}, "+OK\r\n");
+  if (mode == "SET") return {set, set};
+  if (mode == "GET") {
+    const Pass get = pass_of("GET", {}, bulk(value));
+    return {set, get, get};
+  }
+  if (mode == "INCR") return {pass_of("INCR", {}, ":1\r\n"), pass_of("INCR", {}, ":2\r\n")};
+  if (mode == "SETNX") {  // takes a lock on a new key
+    const std::vector<std::string> lock{value, "NX", "PX", "30000"};
+    return {pass_of("SET", lock, "+OK\r\n"), pass_of("SET", lock, "+OK\r\n", 100'000'001)};
+  }
+  if (mode == "HSET") {  // changes one field of ten
+    std::vector<std::string> fields;
+    for (size_t i = 0; i < 10; ++i) {
+      fields.insert(fields.end(), {"field:" + std::to_string(i), std::string(16, 'v')});
+    }
+    return {pass_of("HSET", fields, ":10\r\n"),
+            pass_of("HSET", {"field:5", std::string(16, 'w')}, ":0\r\n")};
+  }
+  return {};
+}
+
+void serve(Cluster& cluster, const Pass& pass) {
+  for (const std::string& batch : pass.batches) {
     const std::string answers = cluster.ask(batch);
-    if (answers.size() != kPipeline * answer_bytes) fail("a request was refused: " + answers);
+    if (answers != pass.answers) fail("wrong or missing answers: " + answers);
   }
 }
 
 // Named by the test.
-[[gnu::noinline]] void measured(Cluster& cluster, const std::vector<std::string>& batches,
-                                size_t answer_bytes) {
-  serve(cluster, batches, answer_bytes);
-  std::printf("%zu\n", batches.size() * kPipeline);
+[[gnu::noinline]] void measured(Cluster& cluster, const Pass& pass) {
+  serve(cluster, pass);
+  std::printf("%zu\n", pass.batches.size() * kPipeline);
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::string_view command = argc == 3 ? argv[1] : "";
-  if (command != "SET" && command != "GET") {
-    std::fputs("hot_path SET|GET DIR\n", stderr);
+  const std::vector<Pass> passes = passes_of(argc == 3 ? argv[1] : "");
+  if (passes.empty()) {
+    std::fputs("hot_path SET|GET|INCR|SETNX|HSET DIR\n", stderr);
     return 2;
   }
   Cluster cluster(argv[2]);
-  const size_t ok_bytes = std::string_view("+OK\r\n").size();
-  const size_t value_bytes = std::string_view("$100\r\n\r\n").size() + kValueBytes;
-  const auto sets = batches_of(true);
-  // Each command once before it is measured, so that nothing is done for the first time.
-  serve(cluster, sets, ok_bytes);
-  if (command == "SET") {
-    measured(cluster, sets, ok_bytes);
-  } else {
-    const auto gets = batches_of(false);
-    serve(cluster, gets, value_bytes);
-    measured(cluster, gets, value_bytes);
-  }
+  for (const Pass& pass : std::span(passes).first(passes.size() - 1)) serve(cluster, pass);
+  measured(cluster, passes.back());
   return 0;
 }
