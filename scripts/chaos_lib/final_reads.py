@@ -3,7 +3,7 @@
 import time
 
 from . import load
-from .history import COUNTERS, OK, READ, REGISTERS, UNKNOWN, key_name, value_of
+from .history import OK, READ, UNKNOWN, key_name, value_of
 from .resp import Connection, ReplyError
 
 BATCH = 200
@@ -16,7 +16,7 @@ def _lasting_keys(keys):
 
 def read_all(cluster, keys):
     """Reads every key at level quorum, through all daemons in turn; returns the operations."""
-    operations, wanted = [], [*_lasting_keys(keys), *COUNTERS, *REGISTERS]
+    operations, wanted = [], list(_lasting_keys(keys))
     wanted += range(load.BRIEF_FIRST, load.BRIEF_FIRST + load.BRIEF_KEYS)
     daemons = cluster.up()
     for turn, first in enumerate(range(0, len(wanted) if daemons else 0, BATCH)):
@@ -30,7 +30,7 @@ def read_all(cluster, keys):
         end = time.monotonic_ns()
         for key, reply in zip(batch, replies):
             failed = isinstance(reply, ReplyError)
-            operations.append((start, end, key, READ, 0 if failed else value_of(key, reply), UNKNOWN if failed else OK,
+            operations.append((start, end, key, READ, 0 if failed else value_of(reply), UNKNOWN if failed else OK,
                                daemon.index, 0, True))
     return operations
 

@@ -11,23 +11,13 @@ from collections import namedtuple
 OK = 0
 UNKNOWN = 1  # no answer came, or TIMEOUT: a write may have happened
 REFUSED = 2  # nothing was written
-NOT_HELD = 3  # of UNLOCK: the lock had another token, or none
 
 READ = 0
 WRITE = 1
-# Of atomic keys (atomic_load.py).
-COUNT = 2    # one was added; `value` is the sum
-LOCK = 3     # `value` is the holder's token
-UNLOCK = 4   # by that token
-REPLACE = 5  # `value` was there, and a WRITE at the same time says what came instead
 
 # `key` is a number. `value` is what was written or read. `ttl` is in nanoseconds, 0 for none. `strong` says that the
 # level of the operation was a quorum or more. `node` is the daemon that was asked.
 Operation = namedtuple("Operation", "start end key kind value outcome node ttl strong")
-
-COUNTERS = range(2_000_000, 2_000_005)
-LOCKS = range(2_100_000, 2_100_005)
-REGISTERS = range(2_200_000, 2_200_005)  # atomic, but otherwise like other keys
 
 VALUE_BYTES = 100
 BIG_VALUE_BYTES = 4000
@@ -43,12 +33,10 @@ def text_of(value):
     return (b"%d:" % value).ljust(size, b"abcdefghij"[value % 10:value % 10 + 1])
 
 
-def value_of(key, text):
+def value_of(text):
     """The number of a stored value, 0 for none, -1 for bytes that were never written."""
     if text is None:
         return 0
-    if key in COUNTERS:
-        return int(text) if text.isdigit() else -1
     number = text.partition(b":")[0]
     return int(number) if number.isdigit() and text == text_of(int(number)) else -1
 

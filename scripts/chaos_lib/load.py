@@ -11,8 +11,7 @@ import socket
 import time
 
 from . import history
-from .atomic_load import AtomicLoad
-from .history import COUNT, NOT_HELD, OK, READ, REFUSED, UNKNOWN, UNLOCK, WRITE
+from .history import OK, READ, REFUSED, UNKNOWN, WRITE
 from .resp import Parser, ReplyError, encode
 
 SECOND = 1_000_000_000
@@ -27,7 +26,6 @@ STALL_MIN = SECOND // 4      # of a turn: this process was kept from running
 FEW_KEYS = 20                # half of all operations
 BRIEF_KEYS = 200             # their values may expire
 BRIEF_FIRST = 1_000_000      # the number of the first of them
-ATOMIC = 0.1                 # of all operations
 NOTHING_WRITTEN = ("UNAVAILABLE", "TOOBIG")
 
 
@@ -54,7 +52,6 @@ class Load:
         self._levels = levels
         self._pipe = pipe
         self._next_value = number * 1_000_000_000 + 1
-        self._atomic = AtomicLoad(self._random, self._value)
         self._selector = selectors.DefaultSelector()
         self._clients = [Client() for _ in range(clients)]
         self._waiting = set()     # connections with a request, those that were moved on from included
@@ -107,8 +104,6 @@ class Load:
 
     def _choose(self):
         """A command, and what it does to each key."""
-        if self._random.random() < ATOMIC:
-            return self._atomic.choose()
         draw, key = self._random.random(), self._key()
         name = history.key_name(key)
         if draw < 0.5:
@@ -198,14 +193,7 @@ class Load:
                 outcome = REFUSED if each.word in NOTHING_WRITTEN and len(request) == 1 else UNKNOWN
                 self._count(each.word)
             elif kind == READ:
-                value = history.value_of(key, each)
-            elif kind == COUNT:
-                value = each
-            elif each is None:  # NX or IFEQ did not hold
-                outcome = REFUSED
-            elif kind == UNLOCK and each == 0:
-                outcome = NOT_HELD
-            self._atomic.hear(key, kind, value, outcome)
+                value = history.value_of(each)
             self._record(client, end, key, kind, value, outcome, ttl)
         if client.moved_on:
             self._close(client)

@@ -2,8 +2,8 @@
 
 from collections import namedtuple
 
-from . import atomic_checker, checker, workloads
-from .history import COUNT, LOCK, OK, READ, REPLACE, UNLOCK, WRITE, key_name
+from . import checker, workloads
+from .history import READ, key_name
 
 SECOND = 1_000_000_000
 DEADLINE = 5 * SECOND
@@ -18,9 +18,6 @@ PROMISES = {
     checker.STALE: "reads return the newest acknowledged value and never go back",
     checker.PHANTOM: "nothing is read that was not written",
     checker.EXPIRED: "values expire when they should",
-    atomic_checker.COUNTED: "every increment counts once",
-    atomic_checker.HELD: "a lock has one holder, until it is released or expires",
-    atomic_checker.REPLACED: "a value is compared and replaced in one step",
     **workloads.PROMISES,
     "deadline": "every request is answered within 5 s",
     "topology": "all daemons agree on one correct topology",
@@ -29,8 +26,6 @@ PROMISES = {
     "alive": "no daemon ends by itself",
     "bounded": f"no daemon uses more than {MEMORY_MB_MAX} MB or {DESCRIPTORS_MAX} descriptors",
 }
-
-DONE = {READ: "read", WRITE: "written", COUNT: "counted", LOCK: "locked", UNLOCK: "released", REPLACE: "replaced"}
 
 Verdict = namedtuple("Verdict", "promise problems")  # problems: texts; the promise holds if there are none
 
@@ -42,22 +37,9 @@ def judge(run, operations):
     # What a paused daemon was told it does when it goes on.
     longest = max((end - start for start, end in absences if end < 1 << 61), default=0)
     began = run.began * SECOND
-    registers = [each for each in operations if atomic_checker.is_register(each)]
-    for each in checker.check(registers, unknown_time=25 * SECOND + longest):
+    for each in checker.check(operations, unknown_time=25 * SECOND + longest):
         problems.append((each.kind, _words(each, began)))
-    for each in atomic_checker.check(operations):
-        problems.append((each.kind, _atomic_words(each, began)))
     return [Verdict(text, [words for kind, words in problems if kind == promise]) for promise, text in PROMISES.items()]
-
-
-def _atomic_words(violation, began):
-    def words(operation):
-        start, end = ((time - began) / SECOND for time in operation[:2])
-        answer = "" if operation[5] == OK else ", which failed"
-        return f"{DONE[operation[3]]} {operation[4]} {start:.3f} s to {end:.3f} s through n{operation[6]}{answer}"
-
-    _, operation, proof, what = violation
-    return f"{key_name(operation[2])}: {what}: {words(operation)}" + (f"; {words(proof)}" if proof else "")
 
 
 def _words(violation, began):

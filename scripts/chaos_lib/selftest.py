@@ -7,9 +7,8 @@ answers, writes that become visible late). Then one thing at a time is broken.
 import random
 import time
 
-from . import atomic_checker, checker, workload_stories
-from .history import (COUNT, COUNTERS, LOCK, LOCKS, NOT_HELD, OK, READ, REFUSED, REGISTERS, REPLACE, UNKNOWN, UNLOCK,
-                      WRITE)
+from . import checker, workload_stories
+from .history import OK, READ, REFUSED, UNKNOWN, WRITE
 
 MS = 1_000_000
 S = 1000 * MS
@@ -88,47 +87,6 @@ STORIES = [
 ]
 
 
-def _count(at, value, outcome=OK):
-    return (at, at + 1, COUNTERS[0], COUNT, value, outcome, 1, 0, True)
-
-
-def _total(at, value):
-    return _read(at, value, COUNTERS[0])
-
-
-def _lock(at, token, seconds=10, outcome=OK):
-    return (at * S, at * S + 1, LOCKS[0], LOCK, token, outcome, 1, seconds * S, True)
-
-
-def _unlock(at, token, outcome=OK):
-    return (at * S, at * S + 1, LOCKS[0], UNLOCK, token, outcome, 1, 0, True)
-
-
-def _replace(at, value, outcome=OK):
-    return (at, at + 1, REGISTERS[0], REPLACE, value, outcome, 1, 0, True)
-
-
-ATOMIC_STORIES = [
-    ("a counter counts", [_count(1, 1), _count(3, 2), _total(5, 2), _total(7, 2), _count(9, 3)], None),
-    ("an increment is lost", [_count(1, 1), _count(3, 1)], atomic_checker.COUNTED),
-    ("an increment is lost by the end", [_count(1, 1), _count(3, 2), _total(5, 1)], atomic_checker.COUNTED),
-    ("an increment counts twice", [_count(1, 1), _count(3, 3)], atomic_checker.COUNTED),
-    ("an increment without an answer counts", [_count(1, 1), _count(3, 0, UNKNOWN), _total(5, 1), _count(7, 3)], None),
-    ("... or not", [_count(1, 1), _count(3, 0, UNKNOWN), _count(5, 2)], None),
-    ("... but not twice", [_count(1, 1), _count(3, 0, UNKNOWN), _total(5, 3)], atomic_checker.COUNTED),
-    ("... and not for a while", [_count(1, 0, UNKNOWN), _total(3, 1), _total(5, 0)], atomic_checker.COUNTED),
-    ("a refused increment counts", [_count(1, 0, REFUSED), _total(3, 1)], atomic_checker.COUNTED),
-    ("a lock is handed over", [_lock(1, 7), _unlock(3, 7), _lock(4, 8)], None),
-    ("a lock expires", [_lock(1, 7), _lock(12, 8)], None),
-    ("a lock has two holders", [_lock(1, 7), _lock(4, 8)], atomic_checker.HELD),
-    ("an old holder releases the lock of a new one", [_lock(1, 7, 3), _lock(5, 8), _unlock(6, 7, NOT_HELD), _lock(7, 9)],
-     atomic_checker.HELD),
-    ("a lock is lost", [_lock(1, 7), _unlock(3, 7, NOT_HELD)], atomic_checker.HELD),
-    ("a value is replaced once", [_replace(1, 7), _replace(3, 7, REFUSED), _replace(5, 8)], None),
-    ("a value is replaced twice", [_replace(1, 7), _replace(3, 7)], atomic_checker.REPLACED),
-]
-
-
 def _plant(operations, seed):
     """Breaks one late read in each way that is possible there. Yields (kind, history)."""
     draw = random.Random(seed)
@@ -150,10 +108,9 @@ def run():
     """Prints a line for each part; returns whether all is well."""
     failures = 0
 
-    def expect(what, wanted, history, violations=None):
+    def expect(what, wanted, history):
         nonlocal failures
-        if violations is None:
-            violations = checker.check(history, unknown_time=200 * MS)
+        violations = checker.check(history, unknown_time=200 * MS)
         found = sorted({each.kind for each in violations})
         if found != ([wanted] if wanted else []):
             failures += 1
@@ -161,8 +118,6 @@ def run():
 
     for what, history, wanted in STORIES:
         expect(what, wanted, history)
-    for what, history, wanted in ATOMIC_STORIES:
-        expect(what, wanted, history, atomic_checker.check(history))
     more_stories = workload_stories.stories()
     for what, violations, kinds in more_stories:
         if (found := sorted({each.kind for each in violations})) != sorted(kinds):
@@ -174,7 +129,7 @@ def run():
         expect(f"sound history {seed}", None, history)
         for kind, broken in _plant(history, seed):
             expect(f"'{kind}' planted in history {seed}", kind, broken)
-    stories = len(STORIES) + len(ATOMIC_STORIES) + len(more_stories)
+    stories = len(STORIES) + len(more_stories)
     print(f"{stories} stories and {seeds} histories with 4 planted violations each: {failures} failures")
 
     history = sound_history(OPERATIONS_TIMED, 1, keys=5000)
