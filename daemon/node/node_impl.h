@@ -246,7 +246,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Cutover cutover_{runtime_, cluster_, propose_};
   Throttle throttle_{runtime_, cluster_, disk_};
   CopyReceiver copy_receiver_{runtime_,      cluster_, health_,  disk_,
-                              expiry_clock_, fence_,   cutover_, throttle_};
+                              expiry_clock_, fence_,   cutover_, throttle_, [this](uint32_t partition, std::function<void()> then) { repairer_.settler().settle(partition, std::move(then)); }};
   CopySource copy_source_{runtime_, cluster_, disk_, expiry_clock_, keeper_, throttle_};
   CatchUp catch_up_{runtime_, cluster_, health_, disk_, fence_};
   Cleanup cleanup_{runtime_, cluster_, health_};

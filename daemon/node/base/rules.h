@@ -34,6 +34,7 @@ enum class Rule : uint8_t {
   kUnknownAfterSet,     // any other has an unknown outcome then
   kFloor,               // an owner acts as if it had promised the highest that it has forgotten
   kRepairFromMajority,  // a repair passes promises only with a record that a majority holds
+  kSettleMerged,        // a copy from several sources counts once their differences are settled
   kEndIsWritten,        // a value counts as expired once that is stored, or no renewal can be
   kRenewInTime,         // an owner takes no renewal of a value that is past there for ever
   // Of garbage (storage/garbage.h):
@@ -46,7 +47,7 @@ enum class Rule : uint8_t {
   kKeepDecision,      // a decision stays until all its locks are gone
   kLockHoldsExpiry,   // a locked key does not expire
 };
-constexpr uint8_t kRules = 34;
+constexpr uint8_t kRules = 35;
 
 class RuleSet {
  public:

@@ -16,8 +16,8 @@ namespace torc::node {
 struct PageQuery {
   uint32_t from = 0;  // the position to begin at (key_codec.h)
   uint32_t keys_max = 0;
-  Level level;
-  // The keys whose records differ between the owners, deleted and expired ones too; for the Healer.
+  Level level{};
+  // The keys whose records differ between the living owners, also deleted and expired ones.
   bool wants_differences = false;
   ValueKind wanted = ValueKind::kAny;
   std::vector<NodeId> left_out{};      // owners that are not asked

@@ -81,7 +81,7 @@ void CopyReceiver::on_view_changed() {
 void CopyReceiver::load() {
   const ClusterView& view = *cluster_.view;
   sources_.clear();  // of an attempt that failed
-  wanted_ = copied_ = confirmed_ = PartitionSet(view.partitions());
+  wanted_ = merged_ = settling_ = copied_ = confirmed_ = PartitionSet(view.partitions());
   std::set<NodeId> owners;
   for (uint32_t partition = 0; partition < view.partitions(); ++partition) {
     if (view.is_settled(partition) || !must_copy(move_of(partition), cluster_.self)) continue;
@@ -117,7 +117,9 @@ void CopyReceiver::on_loaded(const storage::StorageResult& result) {
     source_floor_ = std::max(source_floor_, state->expiry_floor());
     Place& stored = sources_[i].stored;
     stored.copied = PartitionSet(state->copied(), partitions);
+    for (const uint32_t partition : stored.copied.partitions()) note_source(sources_[i], partition);
     if (!state->has_after()) continue;
+    note_source(sources_[i], state->partition());
     stored.begun = state->partition();
     stored.after = state->after();
   }
@@ -155,7 +157,10 @@ void CopyReceiver::begin_streams() {
   }
   std::map<NodeId, std::vector<uint32_t>> wanted;
   for (uint32_t partition = 0; partition < cluster_.view->partitions(); ++partition) {
-    if (cluster_.view->is_settled(partition) || copied_.contains(partition)) continue;
+    if (cluster_.view->is_settled(partition) || copied_.contains(partition) ||
+        settling_.contains(partition)) {
+      continue;
+    }
     for (const NodeId id : sources_of(partition, living)) wanted[id].push_back(partition);
   }
   for (Source& source : sources_) {
@@ -196,6 +201,7 @@ void CopyReceiver::begin(Source& source, std::vector<uint32_t> partitions) {
   if (source.is_last_resort) source.failed = PartitionSet(cluster_.view->partitions());
   std::erase_if(partitions, has_failed);
   if (partitions.size() > kSessionPartitionsMax) partitions.resize(kSessionPartitionsMax);
+  for (const uint32_t partition : partitions) note_source(source, partition);
   std::optional<std::string> after;
   const Place& stored = source.stored;
   const auto begun = std::ranges::find(partitions, stored.begun);
@@ -425,8 +431,25 @@ bool CopyReceiver::has_copied(uint32_t partition) const {
   return sources_left_out(move, cluster_.self, copied, able).empty();
 }
 
+void CopyReceiver::note_source(const Source& source, uint32_t partition) {
+  if (!cluster_.view->is_settled(partition) && runtime_.keeps(Rule::kSettleMerged) &&
+      source.id != replaced_by(move_of(partition), cluster_.self)) {
+    merged_.insert(partition);
+  }
+}
+
 void CopyReceiver::note_if_copied(uint32_t partition) {
-  if (!cluster_.view->is_settled(partition) && has_copied(partition)) copied_.insert(partition);
+  if (cluster_.view->is_settled(partition) || copied_.contains(partition) ||
+      settling_.contains(partition) || !has_copied(partition)) {
+    return;
+  }
+  if (!merged_.contains(partition)) return copied_.insert(partition);
+  settling_.insert(partition);
+  settle_(partition, [this, partition, transition = transition_] {
+    if (transition != transition_) return;
+    copied_.insert(partition);
+    confirm_soon(kConfirmInterval);
+  });
 }
 
 void CopyReceiver::confirm_soon(Duration delay) {

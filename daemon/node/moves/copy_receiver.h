@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -49,11 +50,14 @@ class CopyReceiver final : public Part {
   // dead would mean to copy their data from several others.
   static constexpr Duration kHearsAllAfter = std::chrono::seconds(3);
 
+  // As Settler::settle (repair/settler.h).
+  using Settle = std::function<void(uint32_t partition, std::function<void()> then)>;
+
   // `restarts` is the durable counter, which keeps the sessions of this life apart from earlier
   // ones.
   CopyReceiver(Runtime& runtime, const ClusterState& cluster, const HealthState& health,
                DiskState& disk, ExpiryClock& expiry, PurgeFence& fence, Cutover& cutover,
-               Throttle& throttle)
+               Throttle& throttle, Settle settle)
       : runtime_(runtime),
         cluster_(cluster),
         health_(health),
@@ -61,7 +65,8 @@ class CopyReceiver final : public Part {
         expiry_(expiry),
         fence_(fence),
         cutover_(cutover),
-        throttle_(throttle) {}
+        throttle_(throttle),
+        settle_(std::move(settle)) {}
   void start(uint64_t restarts) {
     last_session_ = restarts << 32;
     hears_all_at_ = runtime_.now.at + kHearsAllAfter;
@@ -122,6 +127,7 @@ class CopyReceiver final : public Part {
   bool has_copied(uint32_t partition) const;
   // The living sources are too few for some partition.
   bool needs_dead() const;
+  void note_source(const Source& source, uint32_t partition);
   void note_if_copied(uint32_t partition);
   std::vector<NodeId> copied_from(uint32_t partition) const;
 
@@ -170,12 +176,15 @@ class CopyReceiver final : public Part {
   PurgeFence& fence_;
   Cutover& cutover_;
   Throttle& throttle_;
+  const Settle settle_;
   uint64_t last_session_ = 0;
   Instant hears_all_at_{};
   uint64_t transition_ = 0;  // 0: nothing moves
   bool loaded_ = false;
   std::vector<Source> sources_;  // the present owners of what this daemon has to copy
   PartitionSet wanted_;          // partitions to copy
+  PartitionSet merged_;          // with records of another source than the one that is replaced
+  PartitionSet settling_;        // of those: the Settler has been asked
   PartitionSet copied_;          // whole, from all sources they need
   PartitionSet confirmed_;       // and durable
   uint64_t source_floor_ = 0;    // the highest expiry floor that came with a copy

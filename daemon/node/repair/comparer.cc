@@ -382,11 +382,9 @@ void Comparer::heal_on(Round& round) {
     return finish_unequal(round);
   }
   ++round.running;
-  const auto owners = static_cast<uint8_t>(round.owners.size());
   healer_.find_differences(*this, round.number, round.partition,
                            {.from = static_cast<uint32_t>(round.position),
                             .keys_max = 2 * kRecordsPerLeaf,
-                            .level = {Level::kCount, owners},
                             .left_out = round.left_out,
                             .after = round.after});
 }

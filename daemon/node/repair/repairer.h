@@ -9,6 +9,7 @@
 #include "daemon/node/repair/handoff.h"
 #include "daemon/node/repair/healer.h"
 #include "daemon/node/repair/hints.h"
+#include "daemon/node/repair/settler.h"
 
 namespace torc::node {
 
@@ -23,6 +24,7 @@ class Repairer {
         comparer_(runtime, cluster, health, disk, expiry, replica, digests_, healer_, throttle),
         hints_(runtime, cluster, time, healer_, comparer_),
         handoff_(runtime, cluster, disk, healer_),
+        settler_(runtime, cluster, health, healer_),
         survey_(runtime, cluster, disk) {}
 
   // Called once, when this daemon has become a member.
@@ -43,6 +45,7 @@ class Repairer {
   void on_gossip(const pb::Envelope& message) { comparer_.on_gossip(message); }
   void on_message(const pb::Envelope& message);
   void on_request(RequestId id, const RepairRequest& request) { comparer_.on_request(id, request); }
+  Settler& settler() { return settler_; }
   // To be called after every input.
   void follow_up();
   // As Handoff tells.
@@ -60,6 +63,7 @@ class Repairer {
   Comparer comparer_;
   Hints hints_;
   Handoff handoff_;
+  Settler settler_;
   DamageSurvey survey_;
 };
 

@@ -92,7 +92,7 @@ struct ReceiverBench : MovesBench {
   Cutover cutover{context.runtime, context.cluster, [](const Proposal&) {}};
   PurgeFence fence{context.runtime};
   CopyReceiver receiver{context.runtime, context.cluster, context.health, context.disk,
-                        expiry,          fence,           cutover,        throttle};
+                        expiry,          fence,           cutover,        throttle, [](uint32_t, const std::function<void()>& then) { then(); }};
 };
 
 inline std::vector<uint32_t> partitions_of(const pb::CopyRequest& request) {
