@@ -44,7 +44,7 @@ install(PROGRAMS scripts/certs TYPE BIN RENAME torc-certs)
 install_manual(torcd 8 $<TARGET_FILE:torcd> "one daemon of a torc cluster" "torc(1), torc-setup(8)")
 install_manual(torc 1 $<TARGET_FILE:torc> "talks to a torc cluster" "torcd(8)")
 install_manual(torc-certs 8 ${PROJECT_SOURCE_DIR}/scripts/certs "certificates and a key for a torc cluster" "torc-setup(8)")
-file(GLOB documents CONFIGURE_DEPENDS docs/*.md)
+file(GLOB documents CONFIGURE_DEPENDS docs/*.md CHANGELOG.md)
 install(FILES ${documents} TYPE DOC)
 # Not with the documents, which small systems leave out.
 install(FILES docs/alerts.yml docs/grafana.json docs/kubernetes.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/torc)

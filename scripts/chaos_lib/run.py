@@ -57,7 +57,6 @@ class Run:
         self.stalls = []       # (from, to) in monotonic ns: when the load could not run
         self.stale_copies = None
         self.workloads = None
-        self.holds_workloads = False  # while the cluster is too old for their commands
         self.workload_figures = {}
         self.began = 0.0       # monotonic; `ended` and all other times count from here
         self.ended = 0.0       # of the load
@@ -80,7 +79,7 @@ class Run:
 
     def execute(self, steps=None, name=None):
         """Returns the operations of all clients. Raises RunFailed. `steps` is a generator like that of a fault, which runs
-        to its end in place of the random faults. With a `name` it is shown as one."""
+        to its end in place of the random faults. It is shown as one, by its `name`."""
         self.cluster.create(self.options.nodes, ["--partitions", "256"])
         self._wait(self.cluster.is_settled, "the cluster does not start")
         self.began = time.monotonic()
@@ -92,8 +91,8 @@ class Run:
             self._continue_until(lambda: self.now() >= self.options.seconds and not self._running_injuries() or
                                  self.now() >= self.options.seconds + MOVE_SECONDS)
         else:
-            planned = Injury(name or "planned", self.now())
-            self.injuries += [planned] * bool(name)
+            planned = Injury(name, self.now())
+            self.injuries.append(planned)
             planned.steps = steps
             self._schedule(planned, CALM_SECONDS)
             self._continue_until(lambda: planned.ended is not None)
@@ -192,10 +191,6 @@ class Run:
         self.workloads = Workloads(self.options.seed, self.began, self._folder)
         self._tell_targets()
 
-    def release_workloads(self):
-        self.holds_workloads = False
-        self.workloads.tell(self._targets)
-
     def _tell_targets(self):
         """Clients know the members of the topology, whether they run or not."""
         targets = {each.index: each.address for each in self.cluster.members()
@@ -204,8 +199,7 @@ class Run:
             self._targets = targets
             for _, pipe, _ in self._loaders:
                 pipe.send(targets)
-            if not self.holds_workloads:
-                self.workloads.tell(targets)
+            self.workloads.tell(targets)
 
     def _end_load(self):
         operations = []

@@ -35,7 +35,6 @@ class Workloads:
 
     def __init__(self, seed: int, began: float, folder: Path) -> None:
         self._pipe, theirs = multiprocessing.Pipe()
-        self._loaded = multiprocessing.Event()
         self._process = helper.start(self._serve, theirs, seed, int(began * 1e9), folder)
         theirs.close()
 
@@ -44,9 +43,6 @@ class Workloads:
             self._pipe.send(targets)
         except OSError:
             pass  # `finish` reports it
-
-    def has_loaded_scripts(self) -> bool:
-        return self._loaded.is_set()
 
     def finish(self) -> Result:
         self.tell(None)
@@ -66,7 +62,7 @@ class Workloads:
                     for each in workloads}
         clients = [(workload, session) for workload, mine in sessions.items() for session in mine]
         with ThreadPoolExecutor(len(clients)) as pool:
-            running = [pool.submit(self._run_client, workload, session, session is sessions[workload][0], workloads)
+            running = [pool.submit(self._run_client, workload, session, session is sessions[workload][0])
                        for workload, session in clients]
             try:
                 while (targets := pipe.recv()) is not None:
@@ -88,7 +84,7 @@ class Workloads:
                 file.writelines(f"{each!r}\n" for each in [*workload.history, *failures])
         pipe.send(result)
 
-    def _run_client(self, workload: Workload, session: Session, loads_scripts: bool, everyone: list[Workload]) -> None:
+    def _run_client(self, workload: Workload, session: Session, loads_scripts: bool) -> None:
         """A script is never loaded again once a daemon has acknowledged it."""
         while not workload.stopping.is_set():
             missing = [each for each in workload.SCRIPTS if each not in workload.digests]
@@ -96,8 +92,6 @@ class Workloads:
                 workload.step(session)
             elif loads_scripts and (call := session.call(["SCRIPT", "LOAD", missing[0]])).outcome == OK:
                 workload.digests[missing[0]] = call.reply.decode()
-                if all(len(each.digests) == len(each.SCRIPTS) for each in everyone):
-                    self._loaded.set()
             time.sleep(session.draw.uniform(0, PAUSE_SECONDS_MAX))
 
 
