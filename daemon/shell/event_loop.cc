@@ -272,6 +272,7 @@ void EventLoop::flush() {
   const Instant began_at = now().at;
   deliver_lost();
   if (const Address caller = gossip_->take_foreign()) on_foreign_call(caller);
+  if (const Address caller = gossip_->take_other_version()) peers_->warn_of_version(caller);
   for (int round = 0; round < kAnswerRoundsMax; ++round) {
     const bool has_run = run_due();  // the batches of this turn begin
     const bool has_read = read_cached();

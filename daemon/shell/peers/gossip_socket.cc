@@ -65,6 +65,7 @@ void GossipSocket::on_datagram(const sockaddr* from, std::string_view bytes) {
   const node::FrameError error = node::FrameReader::read_datagram(bytes, cluster_id_, sink_);
   if (error != node::FrameError::kNone) ++stats_.errors;
   if (error == node::FrameError::kCluster) foreign_ = from_sockaddr(from);
+  if (error == node::FrameError::kVersion) other_version_ = from_sockaddr(from);
 }
 
 void GossipSocket::send(const Address& to, const pb::Envelope& message) {

@@ -44,6 +44,8 @@ class GossipSocket {
   void set_keys(const SharedKeys& keys) { seal_.emplace(keys); }
   // The sender of a datagram of another cluster, if one has come since the last call.
   Address take_foreign() { return std::exchange(foreign_, {}); }
+  // Likewise, of another protocol version.
+  Address take_other_version() { return std::exchange(other_version_, {}); }
   const GossipStats& stats() const { return stats_; }
 
  private:
@@ -53,6 +55,7 @@ class GossipSocket {
   const node::FrameReader::Sink sink_;
   uint64_t cluster_id_ = 0;
   Address foreign_{};
+  Address other_version_{};
   std::optional<DatagramSeal> seal_;  // with a cluster key
   DatagramOrder order_;               // used with a cluster key
   bool is_v6_ = false;

@@ -101,6 +101,8 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   bool is_drained() const;
 
   PeerStats stats() const;
+  // Logs that `other` speaks another protocol version; at most once a minute for all.
+  void warn_of_version(const Address& other);
 
  private:
   void on_link_dirty(OutgoingLink& link) override { dirty_.push_back(&link); }
@@ -116,7 +118,6 @@ class PeerTransport : private OutgoingLink::Owner, private IncomingLink::Owner {
   // What a stranger is told before its stream is closed.
   std::string refusal(node::FrameError error) const;
   bool may_warn();  // so that strangers do not fill the log
-  void warn_of_version(const Address& other);
   void on_link_read(uint64_t id) override;
 
   using Incoming = std::map<uint64_t, std::unique_ptr<IncomingLink>>;  // the oldest first
