@@ -120,7 +120,7 @@ void Batch::prepare(const MergeRecord& merge, Slot& slot) {
   if (is_first && is_blind && !record->tombstone && !record->old &&
       record->version.hlc > overview_->bounds.of(merge.partition)) {
     slot.is_replaced = true;
-    slot.is_wanted = overview_->keys.follows(KeyCount::hash_of(engine_key));
+    slot.is_wanted = false;
   }
   if (is_first) slot.head = overview_->heads.find(engine_key);
   if (slot.head != nullptr && !slot.head->is_enough_for(*record)) slot.head = nullptr;
@@ -158,13 +158,7 @@ std::vector<StorageRequest> Batch::load(Engine& engine, size_t value_bytes_max) 
       if (value && *value) bytes += (*value)->size();
       if (value && *value && overview_ != nullptr) overview_->heads.note(keys_[loaded], **value);
       Slot& slot = slots_[loaded++];
-      if (slot.is_replaced) {
-        // What cannot be read was a key, most likely.
-        const auto record = value ? parse_stored(*value) : std::unexpected(value.error());
-        slot.was_key = !record || is_key(*record);
-      } else {
-        slot.value = std::move(value);
-      }
+      slot.value = std::move(value);
     }
   }
   // A request may name a slot twice, so the one that is cut off is found by what it needs.
@@ -282,12 +276,7 @@ Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
                                  .existed = incoming->tombstone && stored->is_live(request.now_ms)};
   if (is_unchanged) return result;
 
-  if (!slot.changed && !slot.is_replaced) slot.was_key = is_key(*stored);
   slot.changed = true;
-  // No read will find what is garbage by a mark that has come before it.
-  const PurgeMarks* const swept = overview_->swept;
-  slot.is_key =
-      is_key(joined) && (swept == nullptr || !is_garbage(joined, swept->of(request.partition)));
   changes_records_ = true;
   if (joined.tombstone && !stored->tombstone) deleted_bytes_ += slot.bytes();
   slot.left_out = 0;
@@ -330,14 +319,12 @@ Result<ReadUsageResult> Batch::run_one(const ReadUsage&) {
   return ReadUsageResult{};
 }
 
-std::vector<Mutation> Batch::take_mutations(KeyCount& keys) {
+std::vector<Mutation> Batch::take_mutations() {
   std::vector<Mutation> mutations;
   for (size_t i = 0; i < slots_.size(); ++i) {
     Slot& slot = slots_[i];
     if (!slot.changed) continue;
     if (mutations.empty()) mutations.reserve(slots_.size() - i + 1);  // and the summary
-    if (slot.is_key && !slot.was_key) keys.add(KeyCount::hash_of(keys_[i]));
-    if (slot.was_key && !slot.is_key) keys.remove(KeyCount::hash_of(keys_[i]));
     mutations.push_back({std::move(keys_[i]), *std::move(slot.value)});
   }
   return mutations;

@@ -11,10 +11,8 @@
 #include <vector>
 
 #include "storage/engine.h"
-#include "storage/key_count.h"
 #include "storage/large_heads.h"
 #include "storage/request.h"
-#include "storage/sweeper.h"
 #include "storage/typed_keys.h"
 #include "storage/version_bounds.h"
 
@@ -24,9 +22,7 @@ namespace torc::storage {
 struct Overview {
   VersionBounds bounds{0};
   TypedKeys typed;
-  KeyCount keys;
   LargeHeads heads;
-  const PurgeMarks* swept = nullptr;
 };
 
 // Call in order: load, run, take_mutations (once), take_results (last).
@@ -47,8 +43,8 @@ class Batch {
   // Fills the results, except those of ReadUsage.
   void run();
 
-  // Empty when nothing changed. Counts the keys that the mutations make and remove into `keys`.
-  std::vector<Mutation> take_mutations(KeyCount& keys);
+  // Empty when nothing changed.
+  std::vector<Mutation> take_mutations();
   // Whether the mutations hold records, and whether they hold the daemon's own state, which is
   // always synced.
   bool changes_records() const { return changes_records_; }
@@ -68,16 +64,13 @@ class Batch {
   struct Slot {
     Result<std::optional<std::string>> value;
     uint32_t uses_left = 0;  // by requests that have not run
-    // The first request replaces whatever stands there: that is read for the count of keys only, if
-    // at all.
+    // The first request replaces whatever stands there, unread.
     bool is_replaced = false;
     bool is_wanted = true;  // must be read
     // While the batch is made: it is enough for all requests so far.
     const LargeHeads::Head* head = nullptr;
     size_t left_out = 0;        // bytes that `value` lacks, since it is such a head
     bool changed = false;
-    bool was_key = false;  // on disk
-    bool is_key = false;
 
     // Of the record. REQUIRES: `value` is no error.
     size_t bytes() const { return *value ? (*value)->size() + left_out : 0; }

@@ -32,7 +32,7 @@ bool runs_alone(const StorageRequest& request) {
          std::holds_alternative<FindGarbage>(request.op) ||
          std::holds_alternative<PurgeRecords>(request.op) ||
          std::holds_alternative<ShedValues>(request.op) ||
-         std::holds_alternative<RecountKeys>(request.op) ||
+         std::holds_alternative<CountKeys>(request.op) ||
          std::holds_alternative<RunJob>(request.op) ||
          std::holds_alternative<BackupStep>(request.op);
 }
@@ -43,20 +43,15 @@ StorageResult answer(uint64_t tag, Result<Value> outcome) {
   return {tag, {}, *std::move(outcome)};
 }
 
-// Of a partition that is dropped and larger, the keys are not counted but estimated.
-constexpr uint64_t kCountedBytesMax = 4 << 20;
 // Deleted records take space until their tables are rewritten, which is done when they were so many
 // bytes, and this part of the store.
 constexpr uint64_t kDeletedBytesMin = 4 << 20;
 constexpr uint64_t kDeletedShare = 8;
-// Writes wait while the keys are counted anew: a tenth of a second at most for so many bytes.
-constexpr uint64_t kRecountedBytesMax = 16 << 20;
 constexpr uint64_t kEndOfTime = std::numeric_limits<uint64_t>::max();
 
-std::string encode_summary(const Overview& overview, const KeyCount& keys) {
+std::string encode_summary(const Overview& overview) {
   pb::StoreSummary summary;
   summary.set_version_bound(overview.bounds.highest());
-  keys.save(summary);
   return summary.SerializeAsString();
 }
 
@@ -82,7 +77,6 @@ Overview read_overview(Engine& engine) {
   if (!is_sound) summary.set_version_bound(kEndOfTime);
   return {.bounds = VersionBounds(summary.version_bound()),
           .typed = typed ? *std::move(typed) : TypedKeys(),
-          .keys = KeyCount::load(summary),
           .heads = {}};
 }
 
@@ -95,26 +89,16 @@ BatchExecutor::BatchExecutor(Engine& engine, size_t value_bytes_max)
       // A mark that cannot be read is 0: then the store is behind whatever others saw.
       batches_(read_number(engine, kDiskMarkName).value_or(0)),
       disk_mark_(batches_) {
-  overview_.swept = &engine_.marks();
   if (overview_.bounds.highest() == kEndOfTime) overview_.typed.hold_all();
-  set_keys(overview_.keys);
-}
-
-void BatchExecutor::set_keys(const KeyCount& keys) {
-  overview_.keys = keys;
-  keys_ = keys.estimate();
-  count_level_ = keys.level();
 }
 
 std::vector<StorageResult> BatchExecutor::finish(Batch& batch) const {
   if (batch.asks_usage()) {
     const KeyRange all = data_range();
-    ReadUsageResult usage{.keys = keys_,
-                          .bytes = engine_.approximate_bytes(all.begin, all.end),
-                          .damage = engine_.damage(),
-                          .uncompressed_bytes = engine_.uncompressed_bytes(all.begin, all.end)};
-    usage.wants_recount = count_level_ > 0 && usage.keys <= KeyCount::kFollowedMax / 2 &&
-                          usage.uncompressed_bytes <= kRecountedBytesMax && usage.damage.empty();
+    const ReadUsageResult usage{
+        .bytes = engine_.approximate_bytes(all.begin, all.end),
+        .damage = engine_.damage(),
+        .uncompressed_bytes = engine_.uncompressed_bytes(all.begin, all.end)};
     batch.answer_usage(usage);
   }
   std::vector<StorageResult> results = batch.take_results();
@@ -126,7 +110,9 @@ Status BatchExecutor::write(std::vector<Mutation> mutations, bool sync) {
   const uint64_t mark = std::max(batches_, disk_mark_min_) + 1;
   mutations.push_back(number_mutation(kDiskMarkName, mark));
   for (const Mutation& mutation : mutations) overview_.heads.forget(mutation.key);
-  if (Status written = engine_.write(mutations, sync); !written.ok()) return written;
+  Status written = engine_.write(mutations, sync);
+  for (const Mutation& mutation : mutations) keys_.note_write(mutation.key);
+  if (!written.ok()) return written;
   for (const Mutation& mutation : mutations) {
     if (mutation.value) overview_.heads.note(mutation.key, *mutation.value);
   }
@@ -214,7 +200,10 @@ StorageResult BatchExecutor::execute_scan(const StorageRequest& request) {
     return result;
   }
   if (const auto* find = std::get_if<FindGarbage>(&request.op)) {
-    return answer(request.tag, find_garbage(engine_, *find, count_level_));
+    return answer(request.tag, find_garbage(engine_, *find));
+  }
+  if (const auto* count = std::get_if<CountKeys>(&request.op)) {
+    return {request.tag, {}, keys_.count(engine_, *count)};
   }
   if (const auto* backup = std::get_if<BackupStep>(&request.op)) {
     return answer(request.tag, engine_.backup(*backup));
@@ -245,55 +234,18 @@ StorageResult BatchExecutor::execute_alone(StorageRequest& request) {
     engine_.shed_up_to(shed->past_ms);
     return {request.tag, {}, ShedValuesResult{give_back(shed->bytes, shed->is_disk_low)}};
   }
-  if (std::holds_alternative<RecountKeys>(request.op)) {
-    return {request.tag, recount(), RecountKeysResult{}};
-  }
   if (auto* block = std::get_if<StoreBlock>(&request.op)) return answer(request.tag, store(*block));
   return execute_scan(request);
 }
 
 Status BatchExecutor::drop(const DropPartitions& request) {
-  KeyCount keys = overview_.keys;
-  std::vector<uint32_t> large;
-  for (const uint32_t partition : request.partitions) {
-    const KeyRange range = partition_range(partition);
-    if (engine_.approximate_bytes(range.begin, range.end) > kCountedBytesMax) {
-      large.push_back(partition);
-      continue;
-    }
-    const Status counted =
-        engine_.scan(range.begin, range.end, [&](std::string_view key, std::string_view encoded) {
-          const auto record = RecordView::parse(encoded);
-          if (!record || is_key(*record)) keys.remove(KeyCount::hash_of(key));
-          return true;
-        });
-    if (counted.code() != StatusCode::kCorruption && !counted.ok()) return counted;
-  }
-  if (!large.empty()) keys.remove_unseen(estimate_keys(engine_, large), large.front());
   overview_.heads.forget_all();
-  if (Status dropped = bulk_.drop(request); !dropped.ok()) return dropped;
-  const std::vector<Mutation> summary{{summary_key(), encode_summary(overview_, keys)}};
-  if (Status written = write(summary, false); !written.ok()) return written;
-  set_keys(keys);
-  return {};
-}
-
-Status BatchExecutor::recount() {
-  const auto keys = count_keys(engine_);
-  if (!keys) return keys.error();
-  if (Status written = write({{summary_key(), encode_summary(overview_, *keys)}}, false);
-      !written.ok()) {
-    return written;
-  }
-  set_keys(*keys);
-  return {};
+  const Status dropped = bulk_.drop(request);
+  for (const uint32_t partition : request.partitions) keys_.note_change(partition);
+  return dropped.ok() ? write({}, false) : dropped;  // so that the next sync has work
 }
 
 Status BatchExecutor::purge(const PurgeRecords& request) {
-  if (request.count_level > overview_.keys.level())
-    return {StatusCode::kBusy, "the keys were counted anew"};
-  const Result<Garbage> found = confirm_garbage(engine_, request);
-  if (!found) return found.error();
   const auto purged = purged_with(request.partition, request.mark.hlc);
   if (!purged) return purged.error();
   const bool marks = request.next >= kPositionsEnd &&
@@ -301,7 +253,7 @@ Status BatchExecutor::purge(const PurgeRecords& request) {
                      request.mark.covers(engine_.marks().of(request.partition));
   std::vector<Mutation> marking;
   if (marks) marking.push_back(SweptEngine::marking(request.partition, request.mark));
-  if (Status removed = remove(*found, request.partition, *purged, std::move(marking));
+  if (Status removed = remove({.bytes = request.bytes}, request.partition, *purged, std::move(marking));
       !removed.ok()) {
     return removed;
   }
@@ -323,17 +275,10 @@ Status BatchExecutor::remove(const Garbage& garbage, uint32_t partition, uint64_
                              std::vector<Mutation> mutations) {
   deleted_bytes_ += garbage.bytes;
   if (garbage.keys.empty() && mutations.empty()) return {};
-  KeyCount keys = overview_.keys;
   mutations.reserve(mutations.size() + garbage.keys.size() + 3);
-  for (const Garbage::Key& key : garbage.keys) {
-    if (key.was_key) keys.remove(KeyCount::hash_of(key.engine_key));
-    mutations.push_back({key.engine_key, std::nullopt});
-  }
-  mutations.push_back({summary_key(), encode_summary(overview_, keys)});
+  for (const std::string& key : garbage.keys) mutations.push_back({key, std::nullopt});
   mutations.push_back(number_mutation(purged_name(partition), purged));
-  if (Status written = write(std::move(mutations), false); !written.ok()) return written;
-  set_keys(keys);
-  return {};
+  return write(std::move(mutations), false);
 }
 
 bool BatchExecutor::give_back(uint64_t more_bytes, bool is_disk_low) {
@@ -394,7 +339,7 @@ Result<uint64_t> BatchExecutor::drop_purged(const PurgedRange& range,
       kept.insert(data_key(merge.partition, merge.key));
     }
     std::erase_if(found->keys,
-                  [&](const Garbage::Key& key) { return kept.contains(key.engine_key); });
+                  [&](const std::string& key) { return kept.contains(key); });
   }
   const auto purged = purged_with(range.partition, range.hlc);
   if (!purged) return purged;
@@ -414,11 +359,10 @@ std::vector<StorageResult> BatchExecutor::execute_batch(std::vector<StorageReque
   Batch batch(std::move(requests), &overview_);
   requests = batch.load(engine_, value_bytes_max_);
   batch.run();
-  KeyCount keys = overview_.keys;
-  std::vector<Mutation> mutations = batch.take_mutations(keys);
+  std::vector<Mutation> mutations = batch.take_mutations();
   if (batch.changes_records()) {
     std::ranges::move(overview_.typed.unsaved(), std::back_inserter(mutations));
-    mutations.push_back({summary_key(), encode_summary(overview_, keys)});
+    mutations.push_back({summary_key(), encode_summary(overview_)});
   }
   if (is_bulk) {
     for (Mutation& mutation : mutations) mutation.is_cold = true;
@@ -429,7 +373,6 @@ std::vector<StorageResult> BatchExecutor::execute_batch(std::vector<StorageReque
     const Status written = write(std::move(mutations), synced);
     if (written.ok()) {
       if (batch.changes_records()) overview_.typed.set_saved();
-      set_keys(keys);
       deleted_bytes_ += batch.deleted_bytes();
     } else {
       batch.fail(written);

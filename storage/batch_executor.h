@@ -19,6 +19,7 @@
 #include "storage/batch.h"
 #include "storage/bulk.h"
 #include "storage/engine.h"
+#include "storage/key_count.h"
 #include "storage/purge.h"
 #include "storage/request.h"
 #include "storage/swept_engine.h"
@@ -49,7 +50,7 @@ class BatchExecutor {
   // other requests, which are still to be run.
   std::optional<StorageResult> execute_cached(StorageRequest& request) const;
 
-  // Any thread. REQUIRES: the request is of Lane::kScans or kJobs.
+  // REQUIRES: the request is of Lane::kScans, which one thread at a time runs, or of kJobs.
   StorageResult execute_scan(const StorageRequest& request);
 
   // Any requests; results in order, after the one write is durable (sync) or written. Requests that
@@ -62,6 +63,8 @@ class BatchExecutor {
 
   // Any thread.
   EngineFigures figures() const { return engine_.figures(); }
+  // Any thread. Of clients' keys, since the start.
+  uint64_t records_written() const { return keys_.writes(); }
 
   // Makes durable what execute_writes() wrote without sync; does nothing when all of it is.
   Status sync();
@@ -82,8 +85,6 @@ class BatchExecutor {
   Result<StoreBlockResult> store(StoreBlock& request);
   Status drop(const DropPartitions& request);
   Status purge(const PurgeRecords& request);
-  Status recount();
-  void set_keys(const KeyCount& keys);
   // Up to which version the partition is purged when it becomes so up to `hlc`.
   Result<uint64_t> purged_with(uint32_t partition, uint64_t hlc) const;
   // `purged` as above.
@@ -99,14 +100,13 @@ class BatchExecutor {
   mutable SweptEngine engine_;
   BulkExecutor bulk_{engine_};
   const size_t value_bytes_max_;
-  Overview overview_;                      // the writer's own
-  bool has_unsynced_ = false;              // the writer's own
-  uint64_t batches_ = 0;                   // ever written to this store; the writer's own
-  uint64_t disk_mark_min_ = 0;             // of any WriteMeta so far; the writer's own
-  uint64_t deleted_bytes_ = 0;             // whose space was not given back; the writer's own
-  std::atomic<uint64_t> keys_ = 0;         // as the overview counts them, for those who read
-  std::atomic<uint32_t> count_level_ = 0;  // likewise
-  std::atomic<uint64_t> disk_mark_ = 0;    // of the batches, those that are durable; likewise
+  KeyCount keys_;
+  Overview overview_;                    // the writer's own
+  bool has_unsynced_ = false;            // the writer's own
+  uint64_t batches_ = 0;                 // ever written to this store; the writer's own
+  uint64_t disk_mark_min_ = 0;           // of any WriteMeta so far; the writer's own
+  uint64_t deleted_bytes_ = 0;           // whose space was not given back; the writer's own
+  std::atomic<uint64_t> disk_mark_ = 0;  // of the batches, those that are durable; for any thread
 };
 
 }  // namespace torc::storage

@@ -1,114 +1,143 @@
 #include "storage/key_count.h"
 
-#include <xxhash.h>
-
 #include <algorithm>
-#include <bit>
-#include <cstddef>
-#include <utility>
 
-#include "storage/engine.h"
 #include "storage/key_codec.h"
 #include "storage/record.h"
-#include "storage/record.pb.h"
 
 namespace torc::storage {
+namespace {
 
-uint64_t KeyCount::hash_of(std::string_view engine_key) {
-  const size_t key_at = std::min(kPartitionPrefixBytes + sizeof(uint32_t), engine_key.size());
-  if (is_reserved(engine_key.substr(key_at))) return kUncounted;
-  return XXH3_64bits(engine_key.data(), engine_key.size());
+// Work is measured in bytes; these are about as slow as so many.
+constexpr uint64_t kWorkOfRecord = 1 << 10;
+constexpr uint64_t kWorkOfScan = 16 * kWorkOfRecord;
+constexpr uint64_t kWorkOfStep = KeyCount::kStepRecords * kWorkOfRecord;
+
+// There is one writer, so this needs no locked instruction.
+void count_up(std::atomic<uint64_t>& counter) {
+  counter.store(counter.load(std::memory_order_relaxed) + 1, std::memory_order_release);
 }
 
-uint32_t KeyCount::rank_of(uint64_t hash) {
-  return std::min<uint32_t>(static_cast<uint32_t>(std::countr_zero(hash)), kRanks - 1);
+}  // namespace
+
+bool KeyCount::Known::is_done() const {
+  return next == kPositionsEnd || is_damaged;
 }
 
-void KeyCount::add(uint64_t hash) {
-  if (!follows(hash)) return;
-  ++by_rank_[rank_of(hash)];
-  ++followed_;
-  while (followed_ > kFollowedMax && level_ + 1 < kRanks) {
-    followed_ -= std::exchange(by_rank_[level_++], 0);
+void KeyCount::Known::add(std::string_view encoded, uint64_t now_ms) {
+  if (is_bare_value(encoded)) {
+    ++tally.keys;
+    return;
+  }
+  const auto record = RecordView::parse(encoded);
+  if (!record || !record->is_live(now_ms)) return;
+  ++tally.keys;
+  if (const uint64_t expiry = record->expires_at(); expiry != 0) {
+    ++tally.expiring;
+    until_ms = std::min(until_ms, expiry);
   }
 }
 
-void KeyCount::remove(uint64_t hash) {
-  // After damage on disk there may be more to remove than was ever added.
-  if (!follows(hash) || by_rank_[rank_of(hash)] == 0) return;
-  --by_rank_[rank_of(hash)];
-  --followed_;
+void KeyCount::note_write(std::string_view engine_key) {
+  const auto key = decode_data_key(engine_key);
+  if (!key || is_reserved(key->key)) return;
+  note_change(key->partition);
+  count_up(writes_);
 }
 
-void KeyCount::remove_unseen(uint64_t keys, uint64_t seed) {
-  if (keys == 0) return;
-  const double share = static_cast<double>(keys) / static_cast<double>(std::max(estimate(), keys));
-  for (uint64_t& count : by_rank_) {
-    // Rounded up as often as the fraction is large, or small parts would never be removed.
-    seed = XXH3_64bits(&seed, sizeof seed);
-    const double dither = static_cast<double>(seed >> 11) * 0x1p-53;
-    const auto gone =
-        std::min(count, static_cast<uint64_t>(static_cast<double>(count) * share + dither));
-    count -= gone;
-    followed_ -= gone;
+void KeyCount::note_change(uint32_t partition) {
+  count_up(changes_[partition % kCounters]);
+}
+
+CountKeysResult KeyCount::count(Engine& engine, const CountKeys& request) {
+  if (!request.goes_on) {
+    ++round_;
+    steps_ = 0;
+    writes_before_ = writes_;
+  }
+  forget_outdated(request);
+  if (CountKeysResult known = sum_up(request); known.is_final) return known;
+  read(engine, request);
+  ++steps_;
+  return sum_up(request);
+}
+
+void KeyCount::forget_outdated(const CountKeys& request) {
+  if (!request.partitions.empty())
+    known_.resize(std::max<size_t>(known_.size(), request.partitions.back() + 1));
+  for (const uint32_t partition : request.partitions) {
+    Known& known = known_[partition];
+    if (known.round == round_) continue;  // or a busy partition would never end
+    const uint64_t changes = changes_[partition % kCounters];
+    if (known.changes != changes || known.is_damaged || request.now_ms < known.from_ms ||
+        request.now_ms >= known.until_ms) {
+      known = {.changes = changes};
+    }
+    known.from_ms = request.now_ms;
+    known.round = round_;
   }
 }
 
-void KeyCount::save(pb::StoreSummary& summary) const {
-  summary.set_level(level_);
-  summary.clear_followed();
-  const auto end = std::ranges::find_if(by_rank_.rbegin(), by_rank_.rend(),
-                                        [](uint64_t count) { return count != 0; });
-  summary.mutable_followed()->Assign(by_rank_.begin(), end.base());
-}
-
-KeyCount KeyCount::load(const pb::StoreSummary& summary) {
-  KeyCount count;
-  count.level_ = std::min(summary.level(), kRanks - 1);
-  const size_t ranks = std::min<size_t>(static_cast<size_t>(summary.followed_size()), kRanks);
-  for (size_t rank = count.level_; rank < ranks; ++rank) {
-    count.by_rank_[rank] = summary.followed(static_cast<int>(rank));
-    count.followed_ += count.by_rank_[rank];
+void KeyCount::read(Engine& engine, const CountKeys& request) {
+  const std::vector<uint32_t>& partitions = request.partitions;
+  uint64_t work = 0;
+  for (size_t first = 0, last = 0; first < partitions.size() && work < kWorkOfStep; ++first) {
+    if (known_[partitions[first]].is_done()) continue;
+    last = std::max(first, last);
+    while (last + 1 < partitions.size() && partitions[last + 1] == partitions[last] + 1) {
+      const Known& neighbour = known_[partitions[last + 1]];
+      if (neighbour.next != 0 || neighbour.is_damaged) break;
+      ++last;
+    }
+    read_run(engine, partitions[first], partitions[last], request.now_ms, work);
+    work += kWorkOfScan;
   }
-  return count;
 }
 
-Result<KeyCount> count_keys(Engine& engine) {
-  KeyCount count;
-  const KeyRange all = data_range();
-  const Status read = engine.scan(all.begin, all.end, [&](auto key, auto encoded) {
-    const auto record = RecordView::parse(encoded);
-    if (!record || is_key(*record)) count.add(KeyCount::hash_of(key));
+void KeyCount::read_run(Engine& engine, uint32_t first, uint32_t last, uint64_t now_ms,
+                        uint64_t& work) {
+  uint32_t at = first;
+  bool is_cut = false;
+  const auto visit = [&](std::string_view engine_key, std::string_view encoded) {
+    const auto key = decode_data_key(engine_key);
+    if (!key) return true;
+    // The next step can only begin where a position does.
+    is_cut = work >= kWorkOfStep && (key->partition != at || key->position != known_[at].next);
+    while (at < key->partition) known_[at++].next = kPositionsEnd;
+    known_[at].next = key->position;
+    if (is_cut) return false;
+    work += std::max<uint64_t>(kWorkOfRecord, engine_key.size() + encoded.size());
+    if (!is_reserved(key->key)) known_[at].add(encoded, now_ms);
     return true;
-  });
-  if (!read.ok()) return std::unexpected(read);
-  return count;
+  };
+  const KeyRange from = partition_range(first, static_cast<uint32_t>(known_[first].next));
+  if (!engine.scan(from.begin, partition_range(last).end, visit).ok()) {
+    known_[at].is_damaged = true;
+  } else if (!is_cut) {
+    while (at <= last) known_[at++].next = kPositionsEnd;
+  }
 }
 
-uint64_t estimate_keys(Engine& engine, std::span<const uint32_t> partitions) {
-  constexpr uint64_t kRecordsMax = 256;     // of each
-  constexpr uint64_t kBytesMax = 32 << 20;  // of all
-  uint64_t keys = 0;
-  uint64_t bytes = 0;
-  uint64_t positions = 1;
-  for (size_t i = 0; i < partitions.size() && bytes <= kBytesMax; ++i) {
-    const KeyRange range = partition_range(partitions[i]);
-    uint64_t records = 0;
-    uint64_t reached = 0;
-    bool goes_on = true;
-    const Status read = engine.scan(range.begin, range.end, [&](auto key, auto encoded) {
-      if (const auto decoded = decode_data_key(key)) reached = decoded->position;
-      bytes += encoded.size();
-      goes_on = ++records <= kRecordsMax && bytes <= kBytesMax;
-      const auto record = RecordView::parse(encoded);
-      keys += goes_on && (!record || is_key(*record));
-      return goes_on;
-    });
-    positions += read.ok() && goes_on ? kPositionsEnd : reached;
+CountKeysResult KeyCount::sum_up(const CountKeys& request) const {
+  CountKeysResult result;
+  KeyTally seen;
+  uint64_t positions = 0;
+  bool is_done = true;
+  for (const uint32_t partition : request.partitions) {
+    const Known& known = known_[partition];
+    seen += known.tally;
+    positions += known.next;
+    is_done &= known.is_done();
+    if (known.next == kPositionsEnd) result.counted.emplace_back(partition, known.tally);
   }
-  const double share =
-      static_cast<double>(positions) / static_cast<double>(partitions.size() * kPositionsEnd);
-  return static_cast<uint64_t>(std::min(static_cast<double>(keys) / share + 0.5, 0x1p62));
+  const uint64_t positions_all = request.partitions.size() * kPositionsEnd;
+  if (positions > 0 || positions_all == 0) result.all = seen.scaled(positions_all, positions);
+  const bool is_large =
+      seen.keys >= kSampleKeys && result.all && result.all->keys > request.exact_keys_max;
+  const bool is_busy = steps_ >= kSampleSteps && writes_ != writes_before_;
+  result.is_sample = !is_done && (is_large || is_busy);
+  result.is_final = is_done || result.is_sample;
+  return result;
 }
 
 }  // namespace torc::storage

@@ -1,67 +1,72 @@
-// KeyCount: about how many keys a store holds, though most are written without a look at what stood
-// there. It follows only keys whose hash ends in enough zero bits, and multiplies; the more keys
-// there are, the fewer of them it follows (adaptive sampling: Flajolet, "On adaptive sampling",
-// 1990). Up to kFollowedMax keys it is exact, beyond that within about one percent, after any
-// number of writes. A plain value.
+// KeyCount: counts the live keys of partitions when it is asked, by reading them, so that writes
+// need not look at what they replace. The count of a partition is kept until the partition is
+// written or one of its keys expires. One thread notes the writes; another counts beside it.
+//
+// A count goes on until it is exact, with two exceptions. It ends with a sample if the store is
+// written meanwhile, or has too many keys. Keys lie in partitions and positions by their hashes, so
+// whatever was read first is a fair sample.
 #pragma once
 
 #include <array>
+#include <atomic>
+#include <cstddef>
 #include <cstdint>
-#include <span>
 #include <string_view>
+#include <vector>
 
-#include "storage/status.h"
-
-namespace torc::pb {
-class StoreSummary;
-}
+#include "storage/engine.h"
+#include "storage/request.h"
 
 namespace torc::storage {
 
 class KeyCount {
  public:
-  static constexpr uint64_t kFollowedMax = 1 << 14;
+  // One step reads about so many small records, or a KiB for each.
+  static constexpr uint64_t kStepRecords = 1 << 14;
+  // The sample of a store that is being written.
+  static constexpr uint32_t kSampleSteps = 4;
+  // That of a large store. Its standard error is 1 / sqrt(keys): 0.6 %.
+  static constexpr uint64_t kSampleKeys = 1 << 15;
 
-  // Of a key as the engine knows it.
-  static uint64_t hash_of(std::string_view engine_key);
+  // Both after the engine has the change, and before it is acknowledged.
+  void note_write(std::string_view engine_key);
+  void note_change(uint32_t partition);
+  // Of clients' keys, so far.
+  uint64_t writes() const { return writes_; }
 
-  // Whether whoever writes this key must say if that makes or removes one.
-  bool follows(uint64_t hash) const { return follows(level_, hash); }
-  static bool follows(uint32_t level, uint64_t hash) {
-    return rank_of(hash) >= level && hash != kUncounted;
-  }
-  // It follows one key in 2^level. That never falls, unless the keys are counted anew.
-  uint32_t level() const { return level_; }
-  // One key more, or less. Nothing happens when it is not followed.
-  void add(uint64_t hash);
-  void remove(uint64_t hash);
-
-  // So many keys are gone, unseen. `seed` decides how fractions of a followed key are rounded.
-  void remove_unseen(uint64_t keys, uint64_t seed);
-
-  uint64_t estimate() const { return followed_ << level_; }
-
-  void save(pb::StoreSummary& summary) const;
-  static KeyCount load(const pb::StoreSummary& summary);
+  // One step. What cannot be read is estimated from the rest.
+  CountKeysResult count(Engine& engine, const CountKeys& request);
 
  private:
-  static constexpr uint32_t kRanks = 48;
-  static constexpr uint64_t kUncounted = UINT64_MAX;  // the hash of all reserved keys
-  // Zero bits at the end of the hash: rank r holds half as many keys as rank r - 1.
-  static uint32_t rank_of(uint64_t hash);
+  // What was read of one partition.
+  struct Known {
+    KeyTally tally{};
+    uint64_t next = 0;  // the position behind that
+    bool is_damaged = false;
+    uint64_t changes = 0;            // of the partition, before it was read
+    uint64_t from_ms = 0;            // the tally holds from this time
+    uint64_t until_ms = UINT64_MAX;  // to the first expiry
+    uint64_t round = 0;              // the last count that has used it
 
-  uint32_t level_ = 0;  // ranks below it are not followed
-  std::array<uint64_t, kRanks> by_rank_{};
-  uint64_t followed_ = 0;  // their sum
+    bool is_done() const;
+    void add(std::string_view encoded, uint64_t now_ms);
+  };
+
+  void forget_outdated(const CountKeys& request);
+  void read(Engine& engine, const CountKeys& request);
+  // Neighbouring partitions share one scan. Adds to `work` what it has read, in bytes.
+  void read_run(Engine& engine, uint32_t first, uint32_t last, uint64_t now_ms, uint64_t& work);
+  CountKeysResult sum_up(const CountKeys& request) const;
+
+  static constexpr size_t kCounters = 4096;  // beyond so many, partitions share one
+  std::array<std::atomic<uint64_t>, kCounters> changes_{};
+  std::atomic<uint64_t> writes_ = 0;
+
+  // The counting thread's own.
+  std::vector<Known> known_;  // by partition
+  uint64_t round_ = 0;
+  uint32_t steps_ = 0;          // of this round
+  uint64_t writes_before_ = 0;  // it began
 };
-
-class Engine;
-
-// By reading all records.
-Result<KeyCount> count_keys(Engine& engine);
-
-// About how many keys these partitions have, by the first records of some. Keys are spread evenly
-// over partitions and positions; bytes are not. What cannot be read is left out of the sample.
-uint64_t estimate_keys(Engine& engine, std::span<const uint32_t> partitions);
 
 }  // namespace torc::storage

@@ -1,16 +1,13 @@
 #include "storage/purge.h"
 
-#include "storage/key_count.h"
 #include "storage/reconcile.h"
 #include "storage/salvage.h"
 #include "storage/visit_records.h"
 
 namespace torc::storage {
 
-Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request,
-                                  uint32_t count_level) {
-  PurgeRecords found{
-      .partition = request.partition, .mark = request.mark, .count_level = count_level};
+Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request) {
+  PurgeRecords found{.partition = request.partition, .mark = request.mark};
   size_t read_bytes = 0;
   const auto next = visit_records(
       engine, request.partition, request.from, kPositionsEnd,
@@ -21,28 +18,11 @@ Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request,
         ++found.records;
         found.expired += is_key(stored.record);
         found.bytes += stored.bytes();
-        const bool is_counted =
-            is_key(stored.record) &&
-            KeyCount::follows(count_level, KeyCount::hash_of(stored.engine_key));
-        if (is_counted) found.keys.emplace_back(stored.engine_key);
         return true;
       });
   if (!next) return std::unexpected(next.error());
   found.next = *next;
   return found;
-}
-
-Result<Garbage> confirm_garbage(Engine& engine, const PurgeRecords& request) {
-  Garbage garbage{.bytes = request.bytes};
-  for (const std::string& key : request.keys) {
-    const auto stored = engine.get(key);  // one by one: it may be a large value by now
-    if (!stored) return std::unexpected(stored.error());
-    if (!*stored) continue;
-    const auto record = RecordView::parse(**stored);
-    if (!record || !is_garbage(*record, request.mark)) continue;
-    garbage.keys.push_back({key, is_key(*record)});
-  }
-  return garbage;
 }
 
 bool is_at_or_below(const RecordView& record, uint64_t hlc) {
@@ -55,7 +35,7 @@ Result<Garbage> find_purged(Engine& engine, const PurgedRange& range, bool skips
   const auto visit = [&](std::string_view key, std::string_view encoded) {
     const auto record = RecordView::parse(encoded);
     if (record && is_at_or_below(*record, range.hlc)) {
-      garbage.keys.push_back({std::string(key), is_key(*record)});
+      garbage.keys.emplace_back(key);
       garbage.bytes += key.size() + encoded.size();
     }
     return true;

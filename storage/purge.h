@@ -14,18 +14,12 @@
 namespace torc::storage {
 
 struct Garbage {
-  struct Key {
-    std::string engine_key;
-    bool was_key = false;  // a value that has expired
-  };
-  std::vector<Key> keys{};
+  std::vector<std::string> keys{};  // of the engine
   uint64_t bytes = 0;  // of these records
 };
 
-// Any thread. `count_level` is that of the count of keys.
-Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request, uint32_t count_level);
-// Those of the request's keys that are still garbage.
-Result<Garbage> confirm_garbage(Engine& engine, const PurgeRecords& request);
+// Any thread.
+Result<PurgeRecords> find_garbage(Engine& engine, const FindGarbage& request);
 // Whether a store that is purged up to `hlc`, and lacks this record, has deleted it.
 bool is_at_or_below(const RecordView& record, uint64_t hlc);
 // What the source of a copy does not have because it was purged there, unless it is in the block.

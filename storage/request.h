@@ -16,6 +16,7 @@
 
 #include "storage/backup.h"
 #include "storage/garbage.h"
+#include "storage/key_tally.h"
 #include "storage/partition_digest.h"
 #include "storage/record_block.h"
 #include "storage/status.h"
@@ -147,16 +148,24 @@ struct WriteMetaResult {};
 // partition that is held has about the same share.
 struct ReadUsage {};
 struct ReadUsageResult {
-  uint64_t keys = 0;   // live values; expired ones count until they are purged (key_count.h)
   uint64_t bytes = 0;  // on disk, and in memory until they are written there
   std::string damage;  // what cannot be read, in words; empty when nothing is known
   uint64_t uncompressed_bytes = 0;
-  bool wants_recount = false;  // most keys are gone, and `keys` is coarse for the rest
 };
 
-// Counts the keys anew, by reading all records.
-struct RecountKeys {};
-struct RecountKeysResult {};
+// One step of counting the keys that live in these partitions (key_count.h).
+struct CountKeys {
+  std::vector<uint32_t> partitions{};  // ascending
+  uint64_t now_ms = 0;
+  uint64_t exact_keys_max = 0;  // of more keys, a sample will do
+  bool goes_on = false;         // with the count of the last step, at the same time
+};
+struct CountKeysResult {
+  std::optional<KeyTally> all{};                         // estimated from what was read, if any
+  std::vector<std::pair<uint32_t, KeyTally>> counted{};  // partitions that were read whole
+  bool is_final = false;
+  bool is_sample = false;  // it is final, though more could be read
+};
 
 // Holds everything that was submitted before, and nothing that comes after. It costs space while it
 // is open, and does not outlive the process.
@@ -251,7 +260,7 @@ struct FindGarbage {
   size_t bytes_max = 4 << 20;
 };
 // Purges what FindGarbage has found, and is its result. The last piece stores the mark, by
-// which all garbage of the partition is gone (swept_engine.h). kBusy: it has to be found again.
+// which all garbage of the partition is gone (swept_engine.h).
 struct PurgeRecords {
   uint32_t partition = 0;
   PurgeMark mark{};
@@ -259,11 +268,8 @@ struct PurgeRecords {
   uint64_t records = 0;
   uint64_t expired = 0;  // of these; the others were deleted
   uint64_t bytes = 0;
-  // The engine keys to delete: only atomic ones, and those that the count of keys follows
-  // at this level.
-  std::vector<std::string> keys{};
-  uint32_t count_level = 0;
-  bool is_disk_low = false;   // the space is given back however little it is
+  bool is_overdue = false;   // far too much garbage has piled up: writes have to slow down
+  bool is_disk_low = false;  // the space is given back however little it is
 };
 struct PurgeRecordsResult {};
 
@@ -288,8 +294,7 @@ struct StorageRequest {
   uint64_t tag = 0;
   std::variant<ReadRecord, MergeRecord, ReadPage, ReadMeta, WriteMeta, ReadUsage, OpenSnapshot,
                CloseSnapshot, ReadBlock, StoreBlock, DropPartitions, ReadDigest, PurgeRecords,
-               BackupStep, FindGarbage, ShedValues, RecountKeys, ReadRecords, MergeRecords,
-               RunJob>
+               BackupStep, FindGarbage, ShedValues, CountKeys, ReadRecords, MergeRecords, RunJob>
       op;
 };
 
@@ -300,8 +305,8 @@ struct StorageResult {
   std::variant<ReadRecordResult, MergeRecordResult, ReadPageResult, ReadMetaResult, WriteMetaResult,
                ReadUsageResult, OpenSnapshotResult, CloseSnapshotResult, ReadBlockResult,
                StoreBlockResult, DropPartitionsResult, ReadDigestResult, PurgeRecordsResult,
-               BackupList, RecordSeemsLarge, PurgeRecords, ShedValuesResult,
-               RecountKeysResult, ReadRecords, MergeRecordsResult, RunJobResult>
+               BackupList, RecordSeemsLarge, PurgeRecords, ShedValuesResult, CountKeysResult,
+               ReadRecords, MergeRecordsResult, RunJobResult>
       value;
   // The disk mark: how many batches this store had made durable. It only grows, unless the disk
   // goes back in time. 0 from requests that move whole partitions.
@@ -320,6 +325,7 @@ inline Lane lane_of(const StorageRequest& request) {
       std::holds_alternative<ReadBlock>(request.op) ||
       std::holds_alternative<ReadDigest>(request.op) ||
       std::holds_alternative<FindGarbage>(request.op) ||
+      std::holds_alternative<CountKeys>(request.op) ||
       std::holds_alternative<BackupStep>(request.op)) {
     return Lane::kScans;
   }

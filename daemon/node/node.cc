@@ -182,10 +182,19 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
   }
 }
 
-bool Node::Impl::on_command(RequestId id, Request& request) {
-  if (const auto* info = std::get_if<InfoRequest>(&request)) {
+void Node::Impl::on_info(RequestId id, InfoRequest request) {
+  const bool counts = shows_keys(request) && is_member() && cluster_.dismissal == nullptr;
+  const bool is_glance = !names_keys(request);
+  auto tell = [this, id, info = std::move(request)](const std::optional<storage::KeyTally>& keys) {
     runtime_.env.answer(id, TextReply{info_text(runtime_, cluster_, time_, metrics(), started_,
-                                                *info, unready().is_loading)});
+                                                info, unready().is_loading, keys)});
+  };
+  counts ? status_.count_keys(is_glance, std::move(tell)) : tell(std::nullopt);
+}
+
+bool Node::Impl::on_command(RequestId id, Request& request) {
+  if (auto* info = std::get_if<InfoRequest>(&request)) {
+    on_info(id, std::move(*info));
     return true;
   }
   // Never refused, since nobody would ask again.

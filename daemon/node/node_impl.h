@@ -184,6 +184,7 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   // Of a client, or of a part. False as for on_command().
   bool run(RequestId id, Request& request, Instant deadline);
   // Those that only clients make.
+  void on_info(RequestId id, InfoRequest request);
   void run_for_client(RequestId id, Request& request);
   // False: there were none.
   bool run_inner_requests();
@@ -253,10 +254,12 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Repairer repairer_{runtime_, cluster_, time_,        health_,   disk_, expiry_clock_,
                      fence_,   replica_, {runtime_.inner, coordinator_, pages_, stand_ins_}, throttle_, *this};
   MoveLog move_log_{runtime_, cluster_};
-  StatusDesk status_{runtime_, cluster_, time_, health_, disk_, [this](pb::StatusReply& reply) {
-                       copy_receiver_.describe(reply);
-                       repairer_.describe(reply);
-                     }};
+  KeyCounter key_counter_{runtime_, cluster_, expiry_clock_};
+  StatusDesk status_{
+      runtime_, cluster_, time_, health_, disk_, key_counter_, [this](pb::StatusReply& reply) {
+        copy_receiver_.describe(reply);
+        repairer_.describe(reply);
+      }};
   ChangeDesk changes_{runtime_, cluster_, time_, status_, propose_};
   TagDesk tags_{runtime_, cluster_};
   MemberEvents events_{runtime_, cluster_, [this](std::string event) {

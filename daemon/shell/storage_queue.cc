@@ -140,6 +140,7 @@ void StorageQueue::run(Lane& lane) {
   Clock::time_point late_at;
   for (;;) {
     if (next == taken.size()) {
+      if (writes(lane)) keep_pace();
       if (!take_waiting(lane, taken)) return;
       next = 0;
       late_at = Clock::now() + std::chrono::milliseconds(limits_.wait_ms_max);
@@ -246,6 +247,8 @@ std::vector<StorageResult> StorageQueue::execute(Lane& lane, std::vector<Storage
     if (&lane == &this->lane(storage::Lane::kReads)) send_back_large(executor_, batch, results);
     return results;
   }
+  if (const auto* purge = std::get_if<storage::PurgeRecords>(&batch.front().op))
+    pace_.note_purge(purge->records, purge->is_overdue, Clock::now());
   std::vector<StorageResult> results = executor_.execute_writes(batch, sync_);
   if (!sync_) {
     if (!next_sync_)
@@ -253,6 +256,13 @@ std::vector<StorageResult> StorageQueue::execute(Lane& lane, std::vector<Storage
     sync_when_due();
   }
   return results;
+}
+
+void StorageQueue::keep_pace() {
+  const std::chrono::microseconds pause = pace_.pause(executor_.records_written(), Clock::now());
+  if (pause.count() == 0) return;
+  paused_us_ += static_cast<uint64_t>(pause.count());
+  std::this_thread::sleep_for(pause);
 }
 
 void StorageQueue::sync_when_due() {
@@ -344,6 +354,7 @@ StorageQueue::Counters StorageQueue::counters() const {
     counters.completed_bytes = completed_bytes_;
   }
   counters.failed_syncs = failed_syncs_;
+  counters.paused_us = paused_us_;
   counters.engine = executor_.figures();
   return counters;
 }

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "daemon/node/base/latency.h"
+#include "daemon/shell/purge_pace.h"
 #include "storage/batch_executor.h"
 #include "storage/request.h"
 
@@ -65,6 +66,7 @@ class StorageQueue {
     LaneCounters scans;
     LaneCounters writes;
     uint64_t failed_syncs = 0;
+    uint64_t paused_us = 0;         // by the lane of writes, for purges to keep up
     uint64_t completed_bytes = 0;   // of results that have not been taken
     node::Latency write_batches{};  // each with its sync, if it has one
     storage::EngineFigures engine{};
@@ -128,6 +130,7 @@ class StorageQueue {
                                                  size_t& next, size_t& bytes) const;
   // REQUIRES: next_sync_ is set.
   void sync_when_due();
+  void keep_pace();
 
   // Moves those of `requests` that belong to the lane into it.
   void enqueue(Lane& lane, std::span<storage::StorageRequest> requests);
@@ -157,6 +160,8 @@ class StorageQueue {
   std::optional<Clock::time_point>
       next_sync_;  // of the writing thread; set while something is unsynced
   std::atomic<uint64_t> failed_syncs_ = 0;
+  PurgePace pace_;  // of the writing thread
+  std::atomic<uint64_t> paused_us_ = 0;
   node::Latency write_batches_;  // under the mutex of the lane of writes
   bool stopped_ = false;
 };

@@ -64,7 +64,6 @@ Status Format1Translator::translate(std::string_view key, std::string_view value
     at = std::max<int64_t>(Hlc::to_ms(at), 1);
 
   add(data_key(*partition, key.substr(kPartitionPrefixBytes)), encode(*record));
-  if (is_key(*record)) keys_.add(KeyCount::hash_of(out.back().key));
   version_bound_ = std::max(version_bound_, newest_hlc(*record));
   return {};
 }
@@ -73,7 +72,6 @@ void Format1Translator::finish(std::vector<Mutation>& out) const {
   if (version_bound_ == 0) return;  // a store without records has no summary
   pb::StoreSummary summary;
   summary.set_version_bound(version_bound_);
-  keys_.save(summary);
   out.push_back({.key = summary_key(), .value = summary.SerializeAsString()});
 }
 

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "storage/engine.h"
-#include "storage/key_count.h"
 
 namespace torc::storage {
 
@@ -26,7 +25,6 @@ class Format1Translator {
   void finish(std::vector<Mutation>& out) const;
 
  private:
-  KeyCount keys_;
   uint64_t version_bound_ = 0;
 };
 

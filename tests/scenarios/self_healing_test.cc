@@ -131,9 +131,13 @@ TEST_CASE("self-healing: three newcomers die owning nothing, and the old three s
   for (const char* name : {"n4", "n5", "n6"}) story.wait_for_member(name);
   story.run_for(seconds(3));
   for (const size_t i : {3, 4, 5}) story.switch_off(i);
-  const auto finds_dead = [&] { return story.node(0).metrics().members_dead >= 2; };
+  size_t first = 0;  // to find two dead; the others may only hear that these were dropped
+  const auto finds_dead = [&] {
+    for (first = 0; first < 3 && story.node(first).metrics().members_dead < 2;) ++first;
+    return first < 3;
+  };
   REQUIRE(story.run_until(finds_dead, minutes(1)));
-  const auto serves = [&] { return story.node(0).metrics().partitions_unavailable == 0; };
+  const auto serves = [&] { return story.node(first).metrics().partitions_unavailable == 0; };
   CHECK_FALSE(serves());
   CHECK(story.run_until(serves, seconds(10)));
   story.check_all(0);

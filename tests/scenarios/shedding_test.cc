@@ -178,8 +178,23 @@ TEST_CASE("purging: it keeps up in a partition that is written without a pause")
   for (const Instant end = story.now() + minutes(3); story.now() < end;
        story.run_for(milliseconds(20)))
     REQUIRE(heard(story.call(0, put_request(std::to_string(written++), "v", 2000))) == "OK");
-  const auto size = std::get<node::IntegerReply>(*story.call(0, node::SizeRequest{}));
-  CHECK(size.value < written / 3);
+  CHECK(story.node(0).metrics().purged_records > written * 2 / 3);
+}
+
+TEST_CASE("purging: a partition that is never at rest is healed once, not again and again") {
+  Story story(ClusterOptions{.partitions = 1});
+  story.form();
+  story.node(2).disk().config().sync_slowdown = 50;
+  int written = 0;
+  const auto write_for = [&](Duration time) {
+    for (const Instant end = story.now() + time; story.now() < end; story.run_for(milliseconds(2)))
+      story.submit(0, put_request(std::to_string(written++), "v", 2000), [](const node::Reply*) {});
+  };
+  write_for(seconds(1));
+  story.submit(0, node::RepairRequest{}, [](const node::Reply*) {});
+  write_for(seconds(30));
+  for (size_t i = 0; i < story.size(); ++i)
+    CHECK(story.node(i).metrics().partitions_to_compare == 0);
 }
 
 TEST_CASE("scan: expired keys cost no round trip of their own") {

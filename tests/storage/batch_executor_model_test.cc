@@ -9,6 +9,7 @@
 #include "storage/batch_executor.h"
 #include "storage/reconcile.h"
 #include "tests/storage/any_record.h"
+#include "tests/storage/counting.h"
 #include "tests/storage/faulty_engine.h"
 
 namespace torc::storage::batch_executor_model_test {
@@ -56,7 +57,7 @@ struct Expected {
     for (const auto& [name, value] : write.values) model.meta[name] = value;
     return true;
   }
-  bool operator()(const ReadUsage&, const ReadUsageResult&) const { return true; }  // below
+  bool operator()(const ReadUsage&, const ReadUsageResult&) const { return true; }
   bool operator()(const auto&, const auto&) const { return false; }
 
   Model& model;
@@ -118,10 +119,7 @@ TEST_CASE(
           RC_ASSERT(results[i].tag == i);
           RC_ASSERT(std::visit(Expected{model}, requests[i].op, results[i].value));
         }
-        for (const StorageResult& result : results) {
-          const auto* usage = std::get_if<ReadUsageResult>(&result.value);
-          if (usage != nullptr) RC_ASSERT(usage->keys == model.keys());
-        }
+        RC_ASSERT(live_keys(*executor) == model.keys());
       }
       if (*rc::gen::inRange(0, 4) == 0) RC_ASSERT(executor->sync().ok());
       if (engine.unsynced_batches() == 0) durable = model;
@@ -131,9 +129,7 @@ TEST_CASE(
         executor = std::make_unique<BatchExecutor>(engine);
       }
     }
-    std::vector<StorageRequest> requests{{0, ReadUsage{}}};
-    const auto usage = executor->execute_reads(requests);
-    RC_ASSERT(std::get<ReadUsageResult>(usage[0].value).keys == model.keys());
+    RC_ASSERT(live_keys(*executor) == model.keys());
   }));
 }
 

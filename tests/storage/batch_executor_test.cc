@@ -5,6 +5,7 @@
 #include "storage/key_codec.h"
 #include "storage/record.h"
 #include "storage/record.pb.h"
+#include "tests/storage/counting.h"
 #include "tests/storage/faulty_engine.h"
 
 namespace torc::storage::batch_executor_test {
@@ -70,15 +71,11 @@ struct Fixture {
     auto requests = batch(read(key));
     return record_in(executor->execute_reads(requests)[0]);
   }
-  uint64_t keys() {
-    auto requests = batch(read_usage());
-    return get<ReadUsageResult>(executor->execute_reads(requests)[0]).keys;
-  }
-  // A new life that finds this summary, of a store so large that hardly any key is counted.
-  void restart_as_large_store(uint64_t version_bound) {
+  uint64_t keys() { return live_keys(*executor); }
+  // A new life that finds this summary.
+  void restart_with_bound(uint64_t version_bound) {
     pb::StoreSummary summary;
     summary.set_version_bound(version_bound);
-    summary.set_level(40);
     const Mutation mutation{summary_key(), summary.SerializeAsString()};
     REQUIRE(engine.write(std::span(&mutation, 1), true).ok());
     restart();
@@ -218,12 +215,12 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: sync makes durable what was written 
   CHECK(stored("a") == value_record(1, "x"));
 }
 
-TEST_CASE_FIXTURE(Fixture, "batch executor: usage counts values as keys, and survives a crash") {
+TEST_CASE_FIXTURE(Fixture, "batch executor: the count of keys follows writes and crashes") {
   CHECK(keys() == 0);
   const auto in_batch =
       run(batch(client_write("a", value_record(1, "x")), merge("b", value_record(1, "x")),
                 client_write("a", value_record(2, "y")), read_usage()));
-  CHECK(get<ReadUsageResult>(in_batch[3]).keys == 2);
+  CHECK(keys() == 2);
   CHECK(get<ReadUsageResult>(in_batch[3]).bytes > 0);
   run(batch(client_write("b", value_record(3, "x")), merge("a", tombstone(3))));
   CHECK(keys() == 1);
@@ -249,7 +246,7 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: a start reads a few values, whatever
 
 TEST_CASE_FIXTURE(Fixture, "batch executor: a client's write above what is stored reads nothing") {
   run(batch(merge("a", value_record(5, "old"))));
-  restart_as_large_store(5);
+  restart_with_bound(5);
   const auto results = run(batch(client_write("a", value_record(6, "new")),
                                  client_write("b", value_record(7, "x")), read("a")));
   CHECK(engine.multi_gets == 0);
@@ -262,7 +259,7 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: whatever else is merged reads what i
   run(batch(merge("a", value_record(5, "old"))));
   const Version version{9, kNode};
   const auto reads = [&](StorageRequest request) {
-    restart_as_large_store(5);
+    restart_with_bound(5);
     run(batch(std::move(request)));
     return engine.multi_gets == 1;
   };
@@ -275,7 +272,7 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: whatever else is merged reads what i
 }
 
 TEST_CASE_FIXTURE(Fixture, "batch executor: a late write finds the newer one, over a crash too") {
-  restart_as_large_store(1);
+  restart_with_bound(1);
   run(batch(client_write("a", value_record(5, "new")), client_write("b", value_record(6, "x"))));
   for (const bool crashed : {false, true}) {
     if (crashed) {
@@ -287,7 +284,7 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: a late write finds the newer one, ov
     CHECK(stored("a") == value_record(5, "new"));
   }
   // The same with a bound that is too low: this is what it is there for.
-  restart_as_large_store(3);
+  restart_with_bound(3);
   run(batch(client_write("a", value_record(4, "late"))));
   CHECK(stored("a") == value_record(4, "late"));
 }
@@ -306,7 +303,7 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: a client's write heals a record that
     CHECK(run(batch(client_write("a", value_record(version, "x"))))[0].status.ok());
     engine.unreadable.clear();
     CHECK(stored("a") == value_record(version, "x"));
-    restart_as_large_store(version);  // where it is not even read to be counted
+    restart_with_bound(version);
   }
 }
 

@@ -7,6 +7,7 @@
 #include "storage/key_codec.h"
 #include "storage/purge.h"
 #include "storage/record.h"
+#include "tests/storage/counting.h"
 #include "tests/storage/faulty_engine.h"
 #include "tests/storage/purging.h"
 
@@ -53,7 +54,7 @@ struct Disk {
     REQUIRE(result.status.ok());
     return std::get<ReadBlockResult>(std::move(result.value));
   }
-  uint64_t count_keys() { return std::get<ReadUsageResult>(ask(ReadUsage{}).value).keys; }
+  uint64_t count_keys() { return live_keys(*executor); }
 };
 
 // The keys of a block, with their partitions: "3/a 3/b".
@@ -293,22 +294,6 @@ TEST_CASE("bulk: dropped partitions are empty and count for nothing; their neigh
   // It can be filled again.
   disk.put(2, "k", value_record(1, "y"));
   CHECK(disk.count_keys() == 3);
-}
-
-TEST_CASE("bulk: a large partition that is dropped counts by its keys, not by its bytes") {
-  Disk disk;
-  for (int i = 0; i < 5000; ++i) disk.put(1, std::to_string(i), value_record(1, "x"));
-  int small = 0;
-  SUBCASE("few, which are all read") {
-    small = 3;
-  }
-  SUBCASE("many, of which some are read") {
-    small = 3000;
-  }
-  for (int i = 0; i < small; ++i) disk.put(2, std::to_string(i), value_record(1, "x"));
-  disk.put(2, "large", value_record(1, std::string(5 << 20, 'x')));
-  REQUIRE(disk.ask(DropPartitions{{2}}).status.ok());
-  CHECK(static_cast<double>(disk.count_keys()) == doctest::Approx(5000).epsilon(0.1));
 }
 
 // A block goes into one frame, and a client chooses how large the records are.

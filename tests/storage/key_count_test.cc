@@ -2,77 +2,133 @@
 
 #include <doctest/doctest.h>
 
-#include <cmath>
+#include <cstdint>
+#include <functional>
+#include <numeric>
 #include <string>
+#include <vector>
 
-#include "storage/record.pb.h"
+#include "storage/key_codec.h"
+#include "storage/memory_engine.h"
+#include "storage/record.h"
 
 namespace torc::storage::key_count_test {
 namespace {
 
-uint64_t hash_of(uint64_t i) {
-  return KeyCount::hash_of("key" + std::to_string(i));
+constexpr Version kVersion{.hlc = 5, .node = NodeId{1}};
+
+std::string value(uint64_t expires_at = 0) {
+  RecordView record{.version = kVersion, .value = "v"};
+  if (expires_at != 0)
+    record.expiry = {.version = kVersion, .of = kVersion, .expires_at = expires_at};
+  return encode(record);
 }
 
-TEST_CASE("key count: exact while there are few") {
-  KeyCount count;
-  for (uint64_t i = 0; i < 10'000; ++i) count.add(hash_of(i));
-  CHECK(count.estimate() == 10'000);
-  for (uint64_t i = 0; i < 9'999; ++i) count.remove(hash_of(i));
-  CHECK(count.estimate() == 1);
-}
-
-TEST_CASE("key count: of many a few are followed, and the estimate stays near") {
-  KeyCount count;
-  uint64_t followed = 0;
-  for (uint64_t i = 1; i <= 2'000'000; ++i) {
-    followed += count.follows(hash_of(i));
-    count.add(hash_of(i));
-    if (i % 100'000 != 0) continue;
-    const double error = static_cast<double>(count.estimate()) / static_cast<double>(i) - 1;
-    CHECK(std::abs(error) < 0.04);
+struct WatchedEngine : MemoryEngine {
+  using Engine::scan;
+  Status scan(std::string_view begin, std::string_view end, const Visitor& visit,
+              const Snapshot* at) override {
+    bool has_failed = false;
+    const auto watch = [&](std::string_view key, std::string_view encoded) {
+      ++visits;
+      has_failed = key == unreadable;
+      return !has_failed && visit(key, encoded);
+    };
+    const Status status = MemoryEngine::scan(begin, end, watch, at);
+    return has_failed ? Status(StatusCode::kCorruption, "a bad block") : status;
   }
-  CHECK(followed < 200'000);
-  // Half of them go, and what is written again changes nothing.
-  for (uint64_t i = 1; i <= 1'000'000; ++i) count.remove(hash_of(i));
-  CHECK(std::abs(static_cast<double>(count.estimate()) / 1e6 - 1) < 0.04);
+
+  uint64_t visits = 0;
+  std::string unreadable;
+};
+
+struct Store {
+  explicit Store(uint32_t count) : partitions(count) {
+    std::iota(partitions.begin(), partitions.end(), 0);
+  }
+  void put(uint32_t partition, const std::string& key, const std::string& record) {
+    const Mutation mutation{.key = data_key(partition, key), .value = record};
+    static_cast<void>(engine.write({&mutation, 1}, true));
+    keys.note_write(mutation.key);
+  }
+  void fill(const std::string& prefix, uint32_t count, const std::string& record) {
+    for (uint32_t i = 0; i < count; ++i) {
+      const std::string key = prefix + std::to_string(i);
+      put(partitions[position_of(key) % partitions.size()], key, record);
+    }
+  }
+  CountKeysResult count(uint64_t now_ms = 0) {
+    engine.visits = 0;
+    CountKeys request{.partitions = partitions, .now_ms = now_ms, .exact_keys_max = exact_keys_max};
+    for (;; request.goes_on = true) {
+      CountKeysResult result = keys.count(engine, request);
+      if (result.is_final) return result;
+      between_steps();
+    }
+  }
+  KeyTally tally(uint64_t now_ms = 0) { return count(now_ms).all.value_or(KeyTally{}); }
+
+  WatchedEngine engine;
+  KeyCount keys;
+  std::vector<uint32_t> partitions;
+  uint64_t exact_keys_max = UINT64_MAX;
+  std::function<void()> between_steps = [] {};
+};
+
+TEST_CASE("key count: deleted, expired and reserved keys do not count, nor other partitions") {
+  Store store(64);
+  store.partitions.erase(store.partitions.begin() + 7);
+  store.put(7, "of another member", value());
+  store.put(1, std::string(kReservedPrefix) + "script", value());
+  store.fill("kept", 100, value());
+  store.fill("brief", 20, value(1000));
+  store.fill("deleted", 50, encode({.version = kVersion, .tombstone = true}));
+  CHECK(store.tally(999) == KeyTally{.keys = 120, .expiring = 20});
+  CHECK(store.tally(1000) == KeyTally{.keys = 100, .expiring = 0});
+  CHECK(store.count(1000).counted.size() == 63);
 }
 
-TEST_CASE("key count: shares that are removed unseen add up") {
-  KeyCount count;
-  for (uint64_t i = 0; i < 1'000'000; ++i) count.add(hash_of(i));
-  const auto before = static_cast<double>(count.estimate());
-  for (uint64_t i = 0; i < 3000; ++i) count.remove_unseen(250, i);
-  CHECK(std::abs(static_cast<double>(count.estimate()) / before - 0.25) < 0.03);
-  count.remove_unseen(1'000'000, 0);
-  CHECK(count.estimate() == 0);
-  count.remove_unseen(0, 0);
-}
-
-TEST_CASE("key count: is found again as it was saved") {
-  for (const uint64_t keys : {0, 1, 1000, 100'000}) {
-    KeyCount count;
-    for (uint64_t i = 0; i < keys; ++i) count.add(hash_of(i));
-    pb::StoreSummary summary;
-    count.save(summary);
-    CHECK(summary.ByteSizeLong() < 100);
-    KeyCount loaded = KeyCount::load(summary);
-    CHECK(loaded.estimate() == count.estimate());
-    for (uint64_t i = 0; i < keys; ++i) loaded.remove(hash_of(i));
-    CHECK(loaded.estimate() == 0);
+TEST_CASE("key count: it is exact over many steps, and reads again only what has changed") {
+  for (const uint32_t partitions : {2, 64}) {
+    Store store(partitions);
+    store.fill("kept", 70'000, value(5000));
+    CHECK(store.tally(1000).keys == 70'000);
+    CHECK(store.tally(4999).keys == 70'000);
+    CHECK(store.engine.visits == 0);
+    store.put(1, "new", value());
+    CHECK(store.tally(4999) == KeyTally{.keys = 70'001, .expiring = 70'000});
+    CHECK(store.engine.visits < 80'000 / partitions);
   }
 }
 
-TEST_CASE("key count: a summary that makes no sense is survived") {
-  pb::StoreSummary summary;
-  summary.set_level(~0u);
-  for (int i = 0; i < 100; ++i) summary.add_followed(1);
-  KeyCount count = KeyCount::load(summary);
-  count.add(0);
-  count.remove(0);
-  count.remove(0);
-  count.remove(0);
-  CHECK(count.estimate() == 0);
+TEST_CASE("key count: a sample will do for a store that is large, or is being written") {
+  for (const uint32_t partitions : {1, 4096}) {
+    for (const bool is_large : {false, true}) {
+      Store store(partitions);
+      store.fill("kept", 150'000, value());
+      if (is_large) {
+        store.exact_keys_max = 100'000;
+      } else {
+        store.between_steps = [&] { store.put(0, "busy", value()); };
+      }
+      const CountKeysResult counts = store.count();
+      CHECK(counts.is_sample);
+      CHECK(static_cast<double>(counts.all.value_or(KeyTally{}).keys) ==
+            doctest::Approx(150'000).epsilon(0.03));
+      CHECK(store.engine.visits < 70'000);
+    }
+  }
+}
+
+TEST_CASE("key count: a partition with a bad block is estimated, and is tried again next time") {
+  Store store(16);
+  store.fill("kept", 16'000, value());
+  store.put(3, "bad", value());
+  store.engine.unreadable = data_key(3, "bad");
+  CHECK(store.count().counted.size() >= 14);
+  CHECK(static_cast<double>(store.tally().keys) == doctest::Approx(16'000).epsilon(0.03));
+  store.engine.unreadable.clear();
+  CHECK(store.tally().keys == 16'001);
 }
 
 }  // namespace

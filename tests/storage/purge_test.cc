@@ -9,6 +9,7 @@
 #include "storage/memory_engine.h"
 #include "storage/reconcile.h"
 #include "storage/record.h"
+#include "tests/storage/counting.h"
 #include "tests/storage/purging.h"
 
 namespace torc::storage::purge_test {
@@ -72,13 +73,13 @@ TEST_CASE("purge: old tombstones and expired values go, everything else stays") 
   bench.store("deleted later", tombstone_of(11));
   bench.store("expired", value_of(5, 1000));
   bench.store("expires later", value_of(5, 1001));
-  CHECK(bench.ask<ReadUsageResult>(ReadUsage{}).keys == 3);
+  CHECK(live_keys(bench.executor, 1000) == 2);
   const auto purged = bench.purge({10, 1000});
   CHECK(purged.records == 2);
   CHECK_FALSE(bench.holds("deleted"));
   CHECK_FALSE(bench.holds("expired"));
   for (const char* key : {"value", "deleted later", "expires later"}) CHECK(bench.holds(key));
-  CHECK(bench.ask<ReadUsageResult>(ReadUsage{}).keys == 2);
+  CHECK(live_keys(bench.executor, 1000) == 2);
 }
 
 TEST_CASE("purge: the space of deleted values is given back once their tombstones are gone") {

@@ -10,6 +10,7 @@
 #include "storage/memory_engine.h"
 #include "storage/reconcile.h"
 #include "storage/rocks/rocks_engine.h"
+#include "tests/storage/counting.h"
 #include "tests/storage/purging.h"
 #include "tests/storage/temp_dir.h"
 
@@ -60,7 +61,7 @@ bool shrinks_below(Engine& engine, size_t bytes_max) {
   return false;
 }
 
-TEST_CASE("sweep: a purge deletes few records, a restart hides the rest, a compaction drops them") {
+TEST_CASE("sweep: a purge deletes no record, a restart hides the rest, a compaction drops them") {
   const TempDir dir;
   const auto engine = RocksEngine::open(dir.data()).value();
   auto executor = std::make_unique<BatchExecutor>(*engine);
@@ -69,7 +70,7 @@ TEST_CASE("sweep: a purge deletes few records, a restart hides the rest, a compa
   store(*executor, "kept", 1000, expiring("v", 1001));
   const Purged purged = purge_partition(*executor, {.partition = kPartition, .mark = {10, 1000}});
   CHECK(purged.records == 100'000);
-  CHECK(purged.deletions < KeyCount::kFollowedMax);
+  CHECK(purged.deletions == 0);
   CHECK(shrinks_below(*engine, 100'000));
 
   store(*executor, "late", 1, expiring("v", 1000));
@@ -77,11 +78,7 @@ TEST_CASE("sweep: a purge deletes few records, a restart hides the rest, a compa
   CHECK(read(*executor, "expired7").empty());
   CHECK(read(*executor, "late0").empty());
   CHECK(read(*executor, "kept7") == encode(expiring("v", 1001)));
-  REQUIRE(ask<ReadUsageResult>(*executor, ReadUsage{}).wants_recount);
-  ask<RecountKeysResult>(*executor, RecountKeys{});
-  const auto usage = ask<ReadUsageResult>(*executor, ReadUsage{});
-  CHECK(usage.keys == 1000);
-  CHECK_FALSE(usage.wants_recount);
+  CHECK(live_keys(*executor) == 1000);
 }
 
 TEST_CASE("sweep: expired values shed their bytes, and the copy still compares equal") {

@@ -99,7 +99,7 @@ std::expected<void, std::string> BackupReader::read_kept_writes() {
   for (const Part& part : parts_) {
     const Status scanned =
         part.store->scan(begin, end, [&](std::string_view, std::string_view bytes) {
-          pb::MergeRequest write;
+          pb::KeptWrite write;
           if (write.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) &&
               write.partition() < storage::kPartitionsMax) {
             kept_.emplace(storage::data_key(write.partition(), write.key()), write.record());

@@ -685,6 +685,7 @@ bool Attempt::leaves_to_stand_ins() {
   if (members.size() < needed) return false;
   note_missed();
   pb::KeptWrite write;
+  write.set_partition(round_.partition());
   write.set_key(key());
   write.set_record(std::move(record_));
   const Command& command = commands_.front();

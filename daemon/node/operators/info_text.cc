@@ -9,6 +9,14 @@
 namespace torc::node {
 namespace {
 
+bool is_wanted(const std::vector<std::string>& wanted, std::string_view section, bool is_default) {
+  const auto means_it = [&](const std::string& one) {
+    return one == section || one == "all" || one == "everything" ||
+           (one == "default" && is_default);
+  };
+  return (wanted.empty() && is_default) || std::ranges::any_of(wanted, means_it);
+}
+
 // Writes the sections that are wanted, with a blank line between them.
 class InfoWriter {
  public:
@@ -17,11 +25,7 @@ class InfoWriter {
   void section(std::string_view name, bool is_default = true) {
     std::string small(name);
     for (char& c : small) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    const auto is_wanted = [&](const std::string& one) {
-      return one == small || one == "all" || one == "everything" ||
-             (one == "default" && is_default);
-    };
-    shown_ = (wanted_.empty() && is_default) || std::ranges::any_of(wanted_, is_wanted);
+    shown_ = is_wanted(wanted_, small, is_default);
     if (!shown_) return;
     text_ += text_.empty() ? "# " : "\r\n# ";
     text_ += name;
@@ -51,9 +55,17 @@ class InfoWriter {
 
 }  // namespace
 
+bool shows_keys(const InfoRequest& request) {
+  return is_wanted(request.sections, "keyspace", true);
+}
+
+bool names_keys(const InfoRequest& request) {
+  return std::ranges::count(request.sections, "keyspace") > 0;
+}
+
 std::string info_text(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
                       const NodeMetrics& metrics, Instant started, const InfoRequest& request,
-                      bool is_loading) {
+                      bool is_loading, const std::optional<storage::KeyTally>& keys) {
   const auto uptime =
       std::chrono::duration_cast<std::chrono::seconds>(runtime.now.at - started).count();
   const ClusterView* view = cluster.view.get();
@@ -134,8 +146,9 @@ std::string info_text(const Runtime& runtime, const ClusterState& cluster, const
   out.field("torc_alarms", metrics.alarms);
 
   out.section("Keyspace");
-  if (metrics.keys > 0) {
-    out.field("db0", "keys=" + std::to_string(metrics.keys) + ",expires=0,avg_ttl=0");
+  if (keys && keys->keys > 0) {
+    out.field("db0", "keys=" + std::to_string(keys->keys) +
+                         ",expires=" + std::to_string(keys->expiring) + ",avg_ttl=0");
   }
   return out.take();
 }

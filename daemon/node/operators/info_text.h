@@ -2,17 +2,23 @@
 // pure function of the Node's state; works before this daemon is a member.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "daemon/node/base/cluster_state.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
+#include "storage/key_tally.h"
 
 namespace torc::node {
+
+// Whether the answer has the section of the keys, and whether the request names that.
+bool shows_keys(const InfoRequest& request);
+bool names_keys(const InfoRequest& request);
 
 // `is_loading`: the daemon is not ready yet. Some clients send no commands until it is.
 std::string info_text(const Runtime& runtime, const ClusterState& cluster, const TimeState& time,
                       const NodeMetrics& metrics, Instant started, const InfoRequest& request,
-                      bool is_loading = false);
+                      bool is_loading = false, const std::optional<storage::KeyTally>& keys = {});
 
 }  // namespace torc::node

@@ -1,5 +1,6 @@
 #include "daemon/node/operators/status_desk.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -7,6 +8,7 @@
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
 #include "daemon/node/operators/autopilot_json.h"
+#include "daemon/node/operators/cluster_keys.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/status_json.h"
 
@@ -17,6 +19,7 @@ void StatusDesk::start() {
   last_operation_ = runtime_.env.random() | 1;
   disk_.awaits_damage_report = true;
   on_deadline(kGaugeTimer);
+  counter_.start();
 }
 
 bool StatusDesk::has_room_for(RequestId id) {
@@ -27,8 +30,16 @@ bool StatusDesk::has_room_for(RequestId id) {
 }
 
 void StatusDesk::report(Kind kind, RequestId id) {
-  if (!has_room_for(id)) return;
-  lines_[kind].waiting.push_back(id);
+  if (has_room_for(id)) line_up(kind, {.id = id});
+}
+
+void StatusDesk::count_keys(bool is_glance, KeysSink sink) {
+  if (running() >= kOperationsMax) return sink(std::nullopt);
+  line_up(is_glance ? kGlance : kSize, {.sink = std::move(sink)});
+}
+
+void StatusDesk::line_up(Kind kind, Client client) {
+  lines_[kind].waiting.push_back(std::move(client));
   ++sharing_;
   begin_report(kind);
 }
@@ -38,22 +49,28 @@ void StatusDesk::begin_report(Kind kind) {
   if (line.running == kReportsAtOnce || line.waiting.empty()) return;
   ++line.running;
   --sharing_;
-  begin_operation([this, kind, clients = std::exchange(line.waiting, {})](const auto& replies) {
-    const Reply reply = report_of(kind, replies);
-    for (const RequestId client : clients) runtime_.env.answer(client, reply);
-    sharing_ -= clients.size() - 1;
-    --lines_[kind].running;
-    begin_report(kind);
-  });
+  begin_operation(kind,
+                  [this, kind, clients = std::exchange(line.waiting, {})](const auto& replies) {
+                    end_report(kind, clients, replies);
+                    sharing_ -= clients.size() - 1;
+                    --lines_[kind].running;
+                    begin_report(kind);
+                  });
 }
 
-Reply StatusDesk::report_of(Kind kind, const StatusOperation::Replies& replies) const {
-  if (kind == kStatus)
-    return TextReply{status_json(runtime_, cluster_, time_, health_, disk_, replies)};
-  if (kind == kMigration) return TextReply{migration_json(cluster_, replies)};
-  const auto keys = cluster_keys(*cluster_.view, replies);
-  if (!keys) return ErrorReply{ErrorReply::kTimeout, "no member has counted its keys in time"};
-  return IntegerReply{static_cast<int64_t>(*keys)};
+void StatusDesk::end_report(Kind kind, const std::vector<Client>& clients,
+                            const StatusOperation::Replies& replies) {
+  std::optional<storage::KeyTally> tally;
+  const Reply reply = [&]() -> Reply {
+    if (kind == kStatus)
+      return TextReply{status_json(runtime_, cluster_, time_, health_, disk_, replies)};
+    if (kind == kMigration) return TextReply{migration_json(cluster_, replies)};
+    tally = cluster_keys(*cluster_.view, replies);
+    if (!tally) return ErrorReply{ErrorReply::kTimeout, "no member could count its keys in time"};
+    return IntegerReply{static_cast<int64_t>(tally->keys)};
+  }();
+  for (const Client& client : clients)
+    client.sink ? client.sink(tally) : runtime_.env.answer(client.id, reply);
 }
 
 void StatusDesk::on_autopilot(RequestId id) {
@@ -66,28 +83,43 @@ void StatusDesk::on_autopilot(RequestId id) {
 
 bool StatusDesk::ask_cluster(RequestId id, StatusOperation::Sink&& sink) {
   if (!has_room_for(id)) return false;
-  begin_operation(std::move(sink));
+  begin_operation(kOther, std::move(sink));
   return true;
 }
 
-void StatusDesk::begin_operation(StatusOperation::Sink&& sink) {
+void StatusDesk::begin_operation(Kind kind, StatusOperation::Sink&& sink) {
   do {
     ++last_operation_;
   } while (last_operation_ == kGaugeTimer);
   const auto [at, is_new] = operations_.try_emplace(last_operation_, runtime_, cluster_, *this,
                                                     last_operation_, std::move(sink));
-  at->second.start();
-  waiting_.push_back({{}, last_operation_});
-  ask_disk();
+  const bool needs_only_counts = kind == kSize || kind == kGlance;
+  pb::StatusRequest request;
+  if (needs_only_counts || kind == kStatus)
+    request.set_count_ms(static_cast<uint32_t>((kind == kSize ? kCountTime : kGlanceTime).count()));
+  at->second.start(request, needs_only_counts);
+  take_question({.peer = {}, .operation = last_operation_}, request);
 }
 
 void StatusDesk::on_question(const pb::Envelope& message) {
   const Question question{Address::from_bytes(message.sender()), message.status().operation()};
   // With the last figures: a member that did not answer would count as sound.
   if (disk_.is_disk_stuck()) return answer({question});
-  if (waiting_.size() >= kQuestionsMax) return;
-  waiting_.push_back(question);
-  ask_disk();
+  if (waiting_.size() + counter_.waiting() < kQuestionsMax)
+    take_question(question, message.status());
+}
+
+void StatusDesk::take_question(Question question, const pb::StatusRequest& request) {
+  auto go_on = [this, question = std::move(question)](const KeyCounter::Counts& counts) {
+    if (!question.peer && !operations_.contains(question.operation)) return;
+    waiting_.push_back(question);
+    waiting_.back().counts = counts;
+    ask_disk();
+  };
+  // A disk in doubt may lack keys.
+  if (request.count_ms() == 0 || disk_.is_doubtful) return go_on(nullptr);
+  counter_.count(std::min(std::chrono::milliseconds(request.count_ms()), kCountTime),
+                 std::move(go_on));
 }
 
 void StatusDesk::on_reply(const pb::Envelope& message) {
@@ -101,6 +133,8 @@ void StatusDesk::answer(const std::vector<Question>& questions) {
   pb::StatusReply reply = own_reply();
   for (const Question& question : questions) {
     reply.set_operation(question.operation);
+    reply.clear_counts();
+    if (question.counts) tell_counts(*cluster_.view, cluster_.self, *question.counts, reply);
     if (question.peer) {
       pb::Envelope message;
       *message.mutable_status_reply() = reply;
@@ -120,11 +154,7 @@ void StatusDesk::ask_disk() {
   runtime_.submit(*this, 0, storage::ReadUsage{});
 }
 
-void StatusDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
-  if (cookie == kRecount) {
-    is_recounting_ = false;
-    return;
-  }
+void StatusDesk::on_storage_done(uint64_t /*cookie*/, storage::StorageResult& result) {
   disk_is_asked_ = false;
   const std::vector<Question> asked = std::exchange(asked_, {});
   if (result.status.ok()) {
@@ -134,11 +164,8 @@ void StatusDesk::on_storage_done(uint64_t cookie, storage::StorageResult& result
     is_damage_new_ |= damage_.empty() && disk_.is_damaged;
     runtime_.conditions.set(Symptom::kDamage, disk_.is_damaged, {.detail = usage.damage});
     damage_ = runtime_.conditions.sentence(Symptom::kDamage);
-    runtime_.metrics.keys = usage.keys;
     runtime_.metrics.bytes = usage.bytes;
     runtime_.metrics.uncompressed_bytes = usage.uncompressed_bytes;
-    if (usage.wants_recount && !std::exchange(is_recounting_, true))
-      runtime_.submit(*this, kRecount, storage::RecountKeys{});
     answer(asked);
   } else {
     // The operations answer at their deadlines, without this daemon's figures.

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
+#include "daemon/node/operators/key_counter.h"
 #include "daemon/node/operators/status_operation.h"
 
 namespace torc::node {
@@ -28,16 +30,24 @@ class StatusDesk final : public Part {
   static constexpr size_t kReportsAtOnce = 2;
   static constexpr size_t kOperationsMax = 1024;  // with the requests that share one
   static constexpr size_t kQuestionsMax = 1024;   // of peers; more are ignored
+  // How long members may count their keys: for a request that asks for nothing else, and for one
+  // that also shows them. The next count goes on from there.
+  static constexpr std::chrono::milliseconds kCountTime{4000};
+  static constexpr std::chrono::milliseconds kGlanceTime{100};
+
+  // Nullopt: no member has counted its keys in time.
+  using KeysSink = std::function<void(const std::optional<storage::KeyTally>&)>;
 
   // `describe_moves` adds what this member copies.
   StatusDesk(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
-             const HealthState& health, DiskState& disk,
+             const HealthState& health, DiskState& disk, KeyCounter& counter,
              std::function<void(pb::StatusReply&)> describe_moves)
       : runtime_(runtime),
         cluster_(cluster),
         time_(time),
         health_(health),
         disk_(disk),
+        counter_(counter),
         describe_moves_(std::move(describe_moves)) {}
 
   // Called once, when this daemon has become a member.
@@ -47,6 +57,9 @@ class StatusDesk final : public Part {
   void on_size(RequestId id) { report(kSize, id); }            // keys of the whole cluster
   void on_migration(RequestId id) { report(kMigration, id); }  // of moving data, as JSON
   void on_autopilot(RequestId id);
+  // The keys of the whole cluster, for INFO. `sink` is called once; at once if too many requests
+  // are running.
+  void count_keys(bool is_glance, KeysSink sink);
   // Asks all members on behalf of another part; `sink` gets the replies once, later. If too many
   // requests are running, answers the client with an error and returns false.
   bool ask_cluster(RequestId id, StatusOperation::Sink&& sink);
@@ -63,26 +76,33 @@ class StatusDesk final : public Part {
 
  private:
   static constexpr uint64_t kGaugeTimer = 0;  // other cookies are operation ids
-  static constexpr uint64_t kRecount = 1;     // a cookie for storage
 
   // A request of a peer or of an operation of this daemon.
   struct Question {
     Address peer;  // default: this daemon
     uint64_t operation = 0;
+    KeyCounter::Counts counts{};  // to be told
   };
 
-  enum Kind { kStatus, kSize, kMigration, kKinds };
+  enum Kind { kStatus, kSize, kGlance, kMigration, kOther, kKinds };
+  struct Client {
+    RequestId id = 0;
+    KeysSink sink{};  // takes the place of the answer
+  };
   struct Line {
     size_t running = 0;
-    std::vector<RequestId> waiting{};
+    std::vector<Client> waiting{};
   };
 
   // Else the client has its error.
   bool has_room_for(RequestId id);
   void report(Kind kind, RequestId id);
+  void line_up(Kind kind, Client client);
   void begin_report(Kind kind);
-  Reply report_of(Kind kind, const StatusOperation::Replies& replies) const;
-  void begin_operation(StatusOperation::Sink&& sink);
+  void end_report(Kind kind, const std::vector<Client>& clients,
+                  const StatusOperation::Replies& replies);
+  void begin_operation(Kind kind, StatusOperation::Sink&& sink);
+  void take_question(Question question, const pb::StatusRequest& request);
   void ask_disk();
   void answer(const std::vector<Question>& questions);
   pb::StatusReply own_reply();
@@ -92,6 +112,7 @@ class StatusDesk final : public Part {
   const TimeState& time_;
   const HealthState& health_;
   DiskState& disk_;
+  KeyCounter& counter_;
   const std::function<void(pb::StatusReply&)> describe_moves_;
   std::map<uint64_t, StatusOperation> operations_;
   std::array<Line, kKinds> lines_;
@@ -100,7 +121,6 @@ class StatusDesk final : public Part {
   std::vector<Question> asked_;    // answered by the running query
   std::vector<Question> waiting_;  // answered by the next query
   bool disk_is_asked_ = false;
-  bool is_recounting_ = false;
   std::string damage_;  // the sentence of its symptom
   bool is_damage_new_ = false;
 };

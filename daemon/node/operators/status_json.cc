@@ -12,6 +12,7 @@
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/health/availability.h"
 #include "daemon/node/operators/autopilot_json.h"
+#include "daemon/node/operators/cluster_keys.h"
 #include "daemon/node/operators/condition_list.h"
 #include "daemon/node/operators/migration_json.h"
 #include "daemon/node/operators/owners_reply.h"
@@ -251,7 +252,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
     to_compare += reply.to_compare();
   }
 
-  const std::optional<uint64_t> keys = cluster_keys(view, replies);
+  const std::optional<storage::KeyTally> keys = cluster_keys(view, replies);
   const ordered_json status = {
       {"health", !serves_all             ? "unavailable"
                  : conditions.degrades() ? "degraded"
@@ -263,7 +264,7 @@ std::string status_json(const Runtime& runtime, const ClusterState& cluster, con
       {"policy", body.parameters().policy()},
       {"partitions", body.parameters().partitions()},
       {"replication", body.parameters().replication()},
-      {"keys", keys ? ordered_json(*keys) : ordered_json()},  // as DBSIZE
+      {"keys", keys ? ordered_json(keys->keys) : ordered_json()},  // as DBSIZE
       {"me", cluster.name_of(cluster.self)},
       {"members", std::move(members)},
       {"removed", std::move(removed)},

@@ -1,11 +1,11 @@
 // StatusOperation: asks every live member how much it stores and which epoch it has. It ends when
-// all have answered or at its deadline, and passes on the replies it has. Owned by StatusDesk.
+// all have answered or at its deadline, and passes on the replies it has. One that counts the keys
+// of the cluster ends soon after it has enough counts. Owned by StatusDesk.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <utility>
 
 #include "daemon/node/base/cluster_state.h"
@@ -20,6 +20,8 @@ class StatusOperation {
   using Sink = std::function<void(const Replies&)>;
 
   static constexpr Duration kTimeout = std::chrono::milliseconds(500);
+  // With enough counts it waits for the rest as long as it has waited so far, and this.
+  static constexpr Duration kGrace = std::chrono::milliseconds(50);
 
   StatusOperation(Runtime& runtime, const ClusterState& cluster, Part& owner, uint64_t operation,
                   Sink sink)
@@ -30,7 +32,7 @@ class StatusOperation {
         sink_(std::move(sink)) {}
 
   // This daemon's own reply comes through on_reply() as well. REQUIRES: the view is set.
-  void start();
+  void start(pb::StatusRequest question, bool needs_only_counts);
   // True when the operation has ended.
   bool on_reply(NodeId from, const pb::StatusReply& reply);
   void on_deadline();
@@ -43,12 +45,10 @@ class StatusOperation {
   Sink sink_;
   size_t asked_ = 0;  // including this daemon
   Replies replies_;
+  bool lacks_counts_ = false;
+  Instant began_{};
+  Instant ends_at_{};
   Deadlines::Handle timer_ = 0;
 };
-
-// About how many live keys the whole cluster has: what those who answered hold is scaled by the
-// share of the replicas they own. Nullopt: no owner has answered.
-std::optional<uint64_t> cluster_keys(const ClusterView& view,
-                                     const StatusOperation::Replies& replies);
 
 }  // namespace torc::node

@@ -45,6 +45,7 @@ void Comparer::on_view_changed() {
   // What moved may have lost a late write.
   equal_at_.assign(partitions, 0);
   first_expiry_ms_.assign(partitions, 0);
+  healed_at_.clear();
   give_up_if([this](const Round& round) {
     return round.epoch < cluster_.view->changed_at(round.partition);
   });
@@ -54,6 +55,8 @@ void Comparer::suspect(uint32_t partition) {
   suspects_.insert(partition);
   unproven_.insert(partition);
   found_equal_.erase(partition);
+  healed_at_.erase(partition);
+  for (Round& round : rounds_) round.is_suspected |= round.partition == partition;
   equal_at_[partition] = 0;
   look_at(runtime_.now.at + kAskAgain);
 }
@@ -61,6 +64,8 @@ void Comparer::suspect(uint32_t partition) {
 void Comparer::suspect_all() {
   std::ranges::fill(equal_at_, 0);
   found_equal_ = PartitionSet(cluster_.view->partitions());
+  healed_at_.clear();
+  for (Round& round : rounds_) round.is_suspected = true;
   pass_soon();
 }
 
@@ -167,8 +172,7 @@ void Comparer::on_deadline(uint64_t /*cookie*/) {
 bool Comparer::has_room() const {
   const auto purges = [](const Round& round) { return round.stage == Stage::kPurging; };
   const bool has_garbage = !to_purge_.empty() || std::ranges::any_of(rounds_, purges);
-  return rounds_.size() < (has_garbage ? kRoundsMax : 1) &&
-         std::ranges::all_of(rounds_, &Round::is_asking);
+  return rounds_.size() < (has_garbage ? kRoundsMax : 1);
 }
 
 bool Comparer::begin_next() {
@@ -319,12 +323,8 @@ void Comparer::on_digests(Round& round) {
     return round.left_out.empty() ? finish(round, true) : finish_unequal(round);
   // Under load the newest records always differ. If they still do when they are old, they are
   // healed.
-  // They never get old while purges wait for a member.
-  const auto lag = std::chrono::milliseconds(storage::Hlc::to_ms(runtime_.clock()) -
-                                             storage::Hlc::to_ms(hold_.limit()));
-  const bool is_routine = found_equal_.contains(round.partition) && round.mark.hlc != 0 &&
-                          lag < runtime_.config.repair.purge_age;
-  if ((is_routine && told.is_old_equal()) || (purges && !runtime_.keeps(Rule::kEqualGarbage)))
+  if ((is_routine(round) && told.is_old_equal()) ||
+      (purges && !runtime_.keeps(Rule::kEqualGarbage)))
     return finish(round, true);
   if (round.stage == Stage::kDigests) {
     const uint64_t wanted = round.comparison.records_max() / kRecordsPerLeaf + 1;
@@ -338,6 +338,19 @@ void Comparer::on_digests(Round& round) {
   round.stage = Stage::kHealing;
   round.position = storage::leaf_begin(round.differing.back(), round.leaves);
   heal_on(round);
+}
+
+bool Comparer::is_routine(const Round& round) {
+  // A partition that is written all the time is never found equal. Healing it again and again would
+  // leave no time for purges.
+  const auto healed = healed_at_.find(round.partition);
+  const bool is_sound =
+      found_equal_.contains(round.partition) ||
+      (healed != healed_at_.end() && healed->second != replica_.writes_of(round.partition));
+  // Records never get old while purges wait for a member.
+  const auto lag = std::chrono::milliseconds(storage::Hlc::to_ms(runtime_.clock()) -
+                                             storage::Hlc::to_ms(hold_.limit()));
+  return is_sound && round.mark.hlc != 0 && lag < runtime_.config.repair.purge_age;
 }
 
 bool Comparer::queue_purge(Round& round) {
@@ -376,6 +389,7 @@ void Comparer::heal_on(Round& round) {
   heal_keys(round);
   if (round.running > 0) return;
   if (round.differing.empty()) {
+    if (!round.is_suspected) healed_at_[round.partition] = replica_.writes_of(round.partition);
     // The next round sees whether they are equal; once, or a busy partition would never end.
     if (std::exchange(healed_, round.partition) != round.partition)
       suspects_.insert(round.partition);

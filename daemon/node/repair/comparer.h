@@ -128,6 +128,7 @@ class Comparer final : public Part, public HealClient {
     size_t running = 0;                  // requests to the Healer
     bool has_failed = false;             // one of them
     bool is_damaged = false;             // here; then this daemon is not among `owners`
+    bool is_suspected = false;           // anew, since it began
     bool is_salvaged = false;            // but for `keys`
     Instant ask_at{};                    // again, those that have not answered
     Instant ends_at{};
@@ -160,6 +161,8 @@ class Comparer final : public Part, public HealClient {
   void salvage_on(Round& round);
   void on_salvaged(Round& round, const Reply& reply);
   void on_digests(Round& round);
+  // Whether differences in its newest records can only be writes on their way.
+  bool is_routine(const Round& round);
   // Whether its garbage goes, a moment later.
   bool queue_purge(Round& round);
   void heal_keys(Round& round);
@@ -207,7 +210,9 @@ class Comparer final : public Part, public HealClient {
   std::vector<uint64_t> first_expiry_ms_;  // then; from that time on it has garbage
   PartitionSet found_equal_;               // since they were suspected
   PartitionSet unproven_;                  // suspected one by one, here, and not found equal since
-  std::optional<uint32_t> healed_;         // compared again at once, to see that it is equal
+  // Partitions that were healed since they were suspected, and the count of their writes then.
+  std::map<uint32_t, uint32_t> healed_at_;
+  std::optional<uint32_t> healed_;  // compared again at once, to see that it is equal
   bool compares_own_ = false;
   // What is left of that: partitions, and the last key of each that was salvaged.
   std::map<uint32_t, std::optional<std::string>> own_;

@@ -10,6 +10,7 @@ namespace torc::node {
 void DigestDesk::on_view_changed() {
   // Moving data changes partitions without the Replica.
   if (cluster_.view->transition_id() != 0) remembered_.clear();
+  garbage_.clear();
   remembered_.resize(cluster_.view->partitions());
   shedder_.start();
 }
@@ -89,12 +90,34 @@ void DigestDesk::begin(Task task, uint32_t leaves) {
   if (!waits) read_on(tasks_.back(), 0);
 }
 
-void DigestDesk::read_on(const Task& task, uint64_t from) {
-  if (task.purges) {
-    return runtime_.submit(
-        *this, task.cookie,
-        storage::FindGarbage{.partition = task.partition, .from = from, .mark = task.mark});
+void DigestDesk::note_garbage(const Task& task) {
+  const storage::PartitionDigest& digest = task.digest;
+  garbage_.erase(task.partition);
+  if (digest.garbage == 0) return;
+  const bool is_overdue = digest.garbage > kOverdueFactor * (digest.records - digest.garbage) &&
+                          digest.garbage * cluster_.view->partitions() >= kOverdueRecordsMin;
+  garbage_[task.partition] = {.purge = {.partition = task.partition,
+                                        .mark = task.mark,
+                                        .next = storage::kPositionsEnd,
+                                        .records = digest.garbage,
+                                        .expired = digest.expired_garbage,
+                                        .bytes = digest.garbage_bytes,
+                                        .is_overdue = is_overdue},
+                              .is_all_swept = digest.unswept_garbage == 0};
+}
+
+void DigestDesk::find_garbage(Task& task, uint64_t from) {
+  if (auto seen = garbage_.extract(task.partition); seen && seen.mapped().purge.mark == task.mark) {
+    task.is_overdue = seen.mapped().purge.is_overdue;
+    if (seen.mapped().is_all_swept) return purge(task, std::move(seen.mapped().purge));
   }
+  runtime_.submit(
+      *this, task.cookie,
+      storage::FindGarbage{.partition = task.partition, .from = from, .mark = task.mark});
+}
+
+void DigestDesk::read_on(Task& task, uint64_t from) {
+  if (task.purges) return find_garbage(task, from);
   runtime_.submit(*this, task.cookie,
                   storage::ReadDigest{.partition = task.partition,
                                       .from = from,
@@ -127,6 +150,7 @@ void DigestDesk::on_digest(Task& task, const storage::ReadDigestResult& read) {
     remembered_[task.partition] = {true,        task.writes, task.mark,
                                    task.digest, task.swept,  runtime_.now.at};
   }
+  note_garbage(task);
   shedder_.note(task.partition, task.digest.expired_bytes);
   finish(task, pb::DigestReply::OK);
 }
@@ -137,12 +161,13 @@ void DigestDesk::purge(Task& task, storage::PurgeRecords found) {
   task.purged_to = found.next;
   task.purged_records = found.records;
   task.expired_records = found.expired;
+  found.is_overdue = task.is_overdue;
   found.is_disk_low = disk_.is_disk_low;
   fence_.note_purge(task.partition);
   runtime_.submit(*this, task.cookie, std::move(found));
 }
 
-void DigestDesk::on_purged(const Task& task) {
+void DigestDesk::on_purged(Task& task) {
   runtime_.metrics.purged_records += task.purged_records;
   runtime_.metrics.expired_records += task.expired_records;
   remembered_[task.partition].is_valid = false;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -23,6 +24,10 @@ namespace torc::node {
 class DigestDesk final : public Part {
  public:
   static constexpr size_t kTasksMax = 32;  // more are told to ask again
+  // Purging is behind when a partition has so many times more garbage than other records, and all
+  // partitions would have so much. With short lifetimes, a pass then takes twice the purge age.
+  static constexpr uint64_t kOverdueFactor = 2;
+  static constexpr uint64_t kOverdueRecordsMin = 1'000'000;
 
   DigestDesk(Runtime& runtime, const ClusterState& cluster, DiskState& disk, ExpiryClock& expiry,
              PurgeFence& fence, const Replica& replica, TopologyHooks& hooks)
@@ -61,6 +66,12 @@ class DigestDesk final : public Part {
     uint64_t purged_to = 0;        // the position behind the piece that is being purged
     uint64_t purged_records = 0;   // in that piece
     uint64_t expired_records = 0;  // of these
+    bool is_overdue = false;
+  };
+  // What the last digest has seen of it, so that a purge need not read the partition again.
+  struct Garbage {
+    storage::PurgeRecords purge{};
+    bool is_all_swept = false;
   };
   // Of one leaf.
   struct Remembered {
@@ -78,10 +89,12 @@ class DigestDesk final : public Part {
   bool owns(uint64_t epoch, uint32_t partition) const;
   const Remembered* remembered(const Task& task, uint32_t leaves) const;
   void begin(Task task, uint32_t leaves);
-  void read_on(const Task& task, uint64_t from);
+  void read_on(Task& task, uint64_t from);
+  void find_garbage(Task& task, uint64_t from);
+  void note_garbage(const Task& task);
   void on_digest(Task& task, const storage::ReadDigestResult& read);
   void purge(Task& task, storage::PurgeRecords found);
-  void on_purged(const Task& task);
+  void on_purged(Task& task);
   void finish(const Task& task, pb::DigestReply::Status status);
   void reply(const Task& task, pb::DigestReply::Status status);
 
@@ -95,7 +108,8 @@ class DigestDesk final : public Part {
   Shedder shedder_;
   std::deque<Task> tasks_;  // the first one of each partition runs
   uint64_t last_cookie_ = 0;
-  std::vector<Remembered> remembered_;  // by partition
+  std::vector<Remembered> remembered_;   // by partition
+  std::map<uint32_t, Garbage> garbage_;  // likewise
   std::vector<pb::Envelope> replies_;
 };
 

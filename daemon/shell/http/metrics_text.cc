@@ -252,6 +252,9 @@ void add_storage(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.gauge("torc_storage_completed_bytes", "Bytes of results waiting for the event loop.",
                  storage.completed_bytes);
   families.counter("torc_storage_failed_syncs_total", "Failed syncs.", storage.failed_syncs);
+  families.begin(Type::Counter, "torc_storage_paused_seconds_total",
+                 "Time that writes have waited for purges to keep up.");
+  families.add(static_cast<double>(storage.paused_us) / 1e6);
   families.histogram("torc_disk_sync_duration_seconds",
                      "How long batches of writes took, each with its sync to disk.",
                      storage.write_batches);

@@ -13,7 +13,6 @@
 
 #include "storage/hlc.h"
 #include "storage/key_codec.h"
-#include "storage/key_count.h"
 #include "storage/record.h"
 #include "storage/record.pb.h"
 #include "storage/rocks/checkpoint_reader.h"
@@ -121,7 +120,6 @@ void check_is_new(const std::string& dir, const Sample& sample) {
   pb::StoreSummary summary;
   REQUIRE(summary.ParseFromString(entries[summary_key()]));
   CHECK(summary.version_bound() == Hlc::from_ms(kWrittenMs) + 5);
-  CHECK(KeyCount::load(summary).estimate() == kBulkKeys + 3);
   entries.erase(summary_key());
   CHECK((entries == sample.new_entries));
 }

@@ -34,6 +34,8 @@ struct DeskBench : Bench {
         complete(std::move(result));
         continue;
       }
+      if (std::holds_alternative<storage::CountKeys>(request.op))
+        result.value = storage::CountKeysResult{.is_final = true};
       if (const auto* write = std::get_if<storage::WriteMeta>(&request.op)) {
         stored = write->values.at(0).second;
       }
@@ -76,8 +78,10 @@ struct DeskBench : Bench {
   std::string stored;
   std::vector<Proposal> proposals;
   RequestId last_request = 0;
-  StatusDesk status{context.runtime, context.cluster, context.time,
-                    context.health,  context.disk,    [](pb::StatusReply&) {}};
+  ExpiryClock expiry{context.runtime, context.cluster, context.time};
+  KeyCounter counter{context.runtime, context.cluster, expiry};
+  StatusDesk status{context.runtime, context.cluster, context.time,           context.health,
+                    context.disk,    counter,         [](pb::StatusReply&) {}};
   ChangeDesk desk{context.runtime, context.cluster, context.time, status,
                   [this](Proposal proposal) { proposals.push_back(proposal); }};
 };

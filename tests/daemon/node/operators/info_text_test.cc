@@ -22,12 +22,11 @@ TEST_CASE("status: INFO has the fields that Redis clients look at, before and af
 
   bench.context.cluster.view = founded();
   metrics.epoch = 1;
-  metrics.keys = 12;
   text = info_text(bench.context.runtime, bench.context.cluster, bench.context.time, metrics,
-                   bench.context.runtime.now.at, {});
+                   bench.context.runtime.now.at, {}, false, storage::KeyTally{12, 5});
   CHECK(text.find("torc_cluster_id:000000000000004d\r\n") != text.npos);
   CHECK(text.find("torc_epoch:1\r\n") != text.npos);
-  CHECK(text.find("db0:keys=12,") != text.npos);
+  CHECK(text.find("db0:keys=12,expires=5,") != text.npos);
 }
 
 TEST_CASE("status: INFO has another run_id after each start") {

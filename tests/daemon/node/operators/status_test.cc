@@ -35,8 +35,13 @@ struct StatusBench : Bench {
     link.on_push_pull(message);
     env.take_sent();
   }
-  void answer_disk(storage::ReadUsageResult usage) {
-    const auto request = take_request();
+  // Counts that come first find so many keys.
+  void answer_disk(storage::ReadUsageResult usage, uint64_t keys = 0) {
+    auto request = take_request();
+    for (; std::holds_alternative<storage::CountKeys>(request.op); request = take_request()) {
+      complete({request.tag, Status(),
+                storage::CountKeysResult{.all = storage::KeyTally{keys}, .is_final = true}});
+    }
     REQUIRE(std::holds_alternative<storage::ReadUsage>(request.op));
     complete({request.tag, Status(), usage});
   }
@@ -56,8 +61,10 @@ struct StatusBench : Bench {
   TopologyKeeper keeper{context.runtime, context.cluster};
   Twin twin{context.runtime, context.cluster, context.disk};
   GossipLink link{context.runtime, context.cluster, context.time, context.disk, keeper, twin};
-  StatusDesk desk{context.runtime, context.cluster, context.time,
-                  context.health,  context.disk,    [](pb::StatusReply&) {}};
+  ExpiryClock expiry{context.runtime, context.cluster, context.time};
+  KeyCounter counter{context.runtime, context.cluster, expiry};
+  StatusDesk desk{context.runtime, context.cluster, context.time,           context.health,
+                  context.disk,    counter,         [](pb::StatusReply&) {}};
 };
 
 TEST_CASE("status: a daemon whose disk hangs says so without it") {
@@ -89,7 +96,7 @@ TEST_CASE("status: all living members are asked, and the last reply answers") {
   bench.reply(3, operation, 20);
   CHECK(bench.env.answers.empty());
   CHECK(bench.desk.running() == 1);
-  bench.answer_disk({6, 150, ""});
+  bench.answer_disk({150, ""}, 6);
   CHECK(bench.desk.running() == 0);
 
   const json status = bench.status();
@@ -205,27 +212,6 @@ TEST_CASE("status: a member in another epoch is not settled") {
   CHECK(bench.status()["settled"] == false);
 }
 
-TEST_CASE("status: the number of keys counts each key once, whoever holds it") {
-  StatusBench bench;
-  bench.greet(2);
-  bench.greet(3);
-  bench.desk.on_size(5);
-  const uint64_t operation = bench.env.take_sent().at(0).message.status().operation();
-  bench.reply(2, operation, 30);
-  bench.reply(3, operation, 30);
-  bench.answer_disk({30, 0, ""});
-  CHECK(std::get<IntegerReply>(bench.env.answers.at(5)).value == 30);
-}
-
-TEST_CASE("status: with a member dead its share of the keys is estimated from the other replicas") {
-  const auto view = joined(*founded(), {2, 3});
-  StatusOperation::Replies replies;
-  CHECK_FALSE(cluster_keys(*view, replies));
-  replies[id_of(1)].set_keys(90);
-  replies[id_of(2)].set_keys(90);
-  CHECK(cluster_keys(*view, replies) == 90);
-}
-
 TEST_CASE("status: a peer's question is answered from the disk, several from one asking") {
   StatusBench bench;
   const auto ask = [&](uint32_t from, uint64_t operation) {
@@ -237,18 +223,17 @@ TEST_CASE("status: a peer's question is answered from the disk, several from one
   ask(3, 31);
   ask(3, 32);
   CHECK(bench.env.submitted.size() == 1);
-  bench.answer_disk({5, 70, ""});
+  bench.answer_disk({70, ""});
   // What came after the disk was asked waits for a fresh answer.
   CHECK(bench.env.sent.size() == 1);
-  bench.answer_disk({6, 80, ""});
+  bench.answer_disk({80, ""});
   REQUIRE(bench.env.sent.size() == 3);
   CHECK(bench.env.sent[0].to == peer_of(2));
   CHECK(bench.env.sent[0].message.status_reply().operation() == 21);
-  CHECK(bench.env.sent[0].message.status_reply().keys() == 5);
   CHECK(bench.env.sent[0].message.status_reply().bytes() == 70);
   CHECK(bench.env.sent[2].to == peer_of(3));
   CHECK(bench.env.sent[2].message.status_reply().operation() == 32);
-  CHECK(bench.env.sent[2].message.status_reply().keys() == 6);
+  CHECK(bench.env.sent[2].message.status_reply().bytes() == 80);
 }
 
 TEST_CASE("status: too many questions are dropped, too many commands refused") {
@@ -296,6 +281,7 @@ TEST_CASE("status: the starts of a copy do not count as restarts of an original 
 TEST_CASE("status: a disk that fails shows this daemon as silent") {
   StatusBench bench;
   bench.desk.on_status(5);
+  bench.refuse();  // the count
   bench.refuse();
   CHECK(bench.env.answers.empty());
   bench.wait(StatusOperation::kTimeout);
@@ -304,8 +290,10 @@ TEST_CASE("status: a disk that fails shows this daemon as silent") {
 
 TEST_CASE("status: the gauges of keys and bytes follow the disk") {
   StatusBench bench;
+  bench.wait(KeyCounter::kFirstGaugeDelay);
+  bench.answer_disk({100, ""});
   bench.wait(StatusDesk::kGaugeInterval);
-  bench.answer_disk({6, 100, ""});
+  bench.answer_disk({100, ""}, 6);
   CHECK(bench.context.runtime.metrics.keys == 6);
   CHECK(bench.context.runtime.metrics.bytes == 100);
 }
@@ -313,7 +301,7 @@ TEST_CASE("status: the gauges of keys and bytes follow the disk") {
 TEST_CASE("status: what the disk knows to be damaged is an alarm") {
   StatusBench bench;
   bench.wait(StatusDesk::kGaugeInterval);
-  bench.answer_disk({5, 70, "block 7 of x.sst"});
+  bench.answer_disk({70, "block 7 of x.sst"});
   REQUIRE(bench.context.runtime.conditions.alarms().size() == 1);
   CHECK(bench.context.runtime.conditions.alarms()[0].find("block 7 of x.sst") != std::string::npos);
   bench.wait(StatusDesk::kGaugeInterval);
