@@ -40,7 +40,6 @@ void PartitionDigest::add(uint32_t position, std::string_view engine_key, std::s
     ++garbage;
     garbage_bytes += engine_key.size() + encoded.size();
     expired_garbage += is_key(record);
-    unswept_garbage += !is_swept(record, mark);
   } else {
     leaf.live += hash;
     passing += !is_key(record) || record.expires_at() != 0;
@@ -58,7 +57,6 @@ void PartitionDigest::add(const PartitionDigest& other) {
   bytes += other.bytes;
   garbage_bytes += other.garbage_bytes;
   expired_garbage += other.expired_garbage;
-  unswept_garbage += other.unswept_garbage;
   passing += other.passing;
   first_expiry_ms = std::min(first_expiry_ms, other.first_expiry_ms);
   old += other.old;

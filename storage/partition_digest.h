@@ -26,7 +26,6 @@ struct PartitionDigest {
   uint64_t bytes = 0;    // of all records
   uint64_t garbage_bytes = 0;
   uint64_t expired_garbage = 0;  // records; the rest of the garbage was deleted
-  uint64_t unswept_garbage = 0;  // records that a mark alone does not purge
   // Records that are to become garbage one day; while there are none, a later mark changes nothing.
   uint64_t passing = 0;
   // The earliest expiry among these and the garbage, in ms since the Unix epoch; 1 for a deletion.

@@ -96,21 +96,18 @@ void DigestDesk::note_garbage(const Task& task) {
   if (digest.garbage == 0) return;
   const bool is_overdue = digest.garbage > kOverdueFactor * (digest.records - digest.garbage) &&
                           digest.garbage * cluster_.view->partitions() >= kOverdueRecordsMin;
-  garbage_[task.partition] = {.purge = {.partition = task.partition,
-                                        .mark = task.mark,
-                                        .next = storage::kPositionsEnd,
-                                        .records = digest.garbage,
-                                        .expired = digest.expired_garbage,
-                                        .bytes = digest.garbage_bytes,
-                                        .is_overdue = is_overdue},
-                              .is_all_swept = digest.unswept_garbage == 0};
+  garbage_[task.partition] = {.partition = task.partition,
+                              .mark = task.mark,
+                              .next = storage::kPositionsEnd,
+                              .records = digest.garbage,
+                              .expired = digest.expired_garbage,
+                              .bytes = digest.garbage_bytes,
+                              .is_overdue = is_overdue};
 }
 
 void DigestDesk::find_garbage(Task& task, uint64_t from) {
-  if (auto seen = garbage_.extract(task.partition); seen && seen.mapped().purge.mark == task.mark) {
-    task.is_overdue = seen.mapped().purge.is_overdue;
-    if (seen.mapped().is_all_swept) return purge(task, std::move(seen.mapped().purge));
-  }
+  if (auto seen = garbage_.extract(task.partition); seen && seen.mapped().mark == task.mark)
+    return purge(task, seen.mapped());
   runtime_.submit(
       *this, task.cookie,
       storage::FindGarbage{.partition = task.partition, .from = from, .mark = task.mark});
@@ -161,7 +158,6 @@ void DigestDesk::purge(Task& task, storage::PurgeRecords found) {
   task.purged_to = found.next;
   task.purged_records = found.records;
   task.expired_records = found.expired;
-  found.is_overdue = task.is_overdue;
   found.is_disk_low = disk_.is_disk_low;
   fence_.note_purge(task.partition);
   runtime_.submit(*this, task.cookie, std::move(found));

@@ -66,12 +66,6 @@ class DigestDesk final : public Part {
     uint64_t purged_to = 0;        // the position behind the piece that is being purged
     uint64_t purged_records = 0;   // in that piece
     uint64_t expired_records = 0;  // of these
-    bool is_overdue = false;
-  };
-  // What the last digest has seen of it, so that a purge need not read the partition again.
-  struct Garbage {
-    storage::PurgeRecords purge{};
-    bool is_all_swept = false;
   };
   // Of one leaf.
   struct Remembered {
@@ -109,7 +103,8 @@ class DigestDesk final : public Part {
   std::deque<Task> tasks_;  // the first one of each partition runs
   uint64_t last_cookie_ = 0;
   std::vector<Remembered> remembered_;   // by partition
-  std::map<uint32_t, Garbage> garbage_;  // likewise
+  // What the last digest has seen of it, so that a purge need not read the partition again.
+  std::map<uint32_t, storage::PurgeRecords> garbage_;
   std::vector<pb::Envelope> replies_;
 };
 
