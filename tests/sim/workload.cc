@@ -195,8 +195,8 @@ void Workload::hear_error(History::OperationId id, const node::ErrorReply& reply
       break;
     default:
       ++figures_.errors;
-      cluster_.note(kNoNode, "error: " + reply.message);
   }
+  cluster_.note(kNoNode, "error: " + reply.message);
 }
 
 }  // namespace torc::sim

@@ -136,7 +136,7 @@ void Attempt::next_round(Stage stage) {
 void Attempt::retry() {
   ++tries_;
   ++runtime_.metrics.stale_retries;
-  start_round();
+  if (drop_overdue()) start_round();
 }
 
 void Attempt::advance() {

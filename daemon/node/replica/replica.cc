@@ -101,6 +101,8 @@ void Replica::read(const Asker& asker, const Entry& entry, Answers& answers) {
     return above_ceiling_.push_back({asker, head, std::string(entry.key), now});
   }
   const Promises::KeyId key = id_of(entry.key);
+  // Else a coordinator that tries again would pass those that have waited for its release.
+  if (std::ranges::find(released_, key) != released_.end()) return wait(key, asker, entry, kNever);
   const bool is_blind = head.wanted == storage::Wanted::kIfTyped;
   const Promises::Answer answer =
       promises_.ask(key, {head.time, asker.id}, head.may_retry != 0, now,
