@@ -56,11 +56,8 @@ void Attempt::begin() {
 
 void Attempt::take_more() {
   if (!sent_.empty()) return;
-  const bool is_blind = stage_ == Stage::kAsking && wanted_ == Wanted::kIfTyped;
-  while (taken_ < std::min(commands_.size(), kCommandsMax) && commands_[taken_].level() == level_ &&
-         (!is_blind || commands_[taken_].is_blind())) {
+  while (taken_ < std::min(commands_.size(), kCommandsMax) && commands_[taken_].level() == level_)
     ++taken_;
-  }
 }
 
 void Attempt::start_round() {
@@ -75,8 +72,7 @@ void Attempt::start_round() {
   early_ = taken_;
   if (!has_enough_owners() || (mode_ != Mode::kRead && !take_ballot())) return;
   const auto commands = std::span(commands_).first(taken_);
-  const bool is_blind = !must_read_ && sent_.empty() &&
-                        std::ranges::all_of(commands, &Command::is_blind);
+  const bool is_blind = !must_read_ && sent_.empty() && are_all_blind();
   if (mode_ == Mode::kWeak || (is_blind && !runtime_.keeps(Rule::kBlindAsks))) {
     wanted_ = Wanted::kIfTyped;
     return run({}, facts());
@@ -85,6 +81,10 @@ void Attempt::start_round() {
   ask_first(is_blind                              ? Wanted::kIfTyped
             : std::ranges::all_of(commands, is_put) ? Wanted::kHead
                                                     : Wanted::kWhole);
+}
+
+bool Attempt::are_all_blind() const {
+  return std::ranges::all_of(std::span(commands_).first(taken_), &Command::is_blind);
 }
 
 bool Attempt::has_enough_owners() {
@@ -313,8 +313,7 @@ void Attempt::ask(ReplicaSet owners) {
     head.lease_ms = lease_ms_of(renewed_at_ != Instant()
                                     ? kLeaseMax
                                     : std::max(4 * cycle, kLeaseMin) * (1 << std::min(tries_ / 2, 6u)));
-    head.may_retry =
-        !std::ranges::all_of(std::span(commands_).first(taken_), &Command::is_blind) ? 1 : 0;
+    head.may_retry = are_all_blind() ? 0 : 1;
     locked_ |= owners;
   }
   round_.asked |= owners;
@@ -437,7 +436,8 @@ void Attempt::conclude_heal() {
 }
 
 void Attempt::conclude_ask() {
-  take_more();
+  // Blind writes may count as just before another, which could have ended before the later ones came.
+  if (!are_all_blind()) take_more();
   RunFacts known = facts();
   if (wanted_ == Wanted::kIfTyped) return run({}, known);
   const Copy& base = copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes));
@@ -574,8 +574,7 @@ bool Attempt::look_up_sent(const storage::RecordView& base) {
   const auto found = std::ranges::find(sent_, own, &Sent::ballot);
   if (found != sent_.end()) {
     if (runtime_.keeps(Rule::kFindInLog)) outcomes_ = &found->outcomes;
-  } else if (log.base >= first &&
-             std::ranges::all_of(std::span(commands_).first(taken_), &Command::is_blind)) {
+  } else if (log.base >= first && are_all_blind()) {
     // Whether or not they were stored: they count as just before that write, and nobody saw them.
     if (runtime_.keeps(Rule::kFindBase)) outcomes_ = &sent_.front().outcomes;
   } else if (std::max({log.base, log.forgotten, own}) >= first &&

@@ -90,6 +90,7 @@ class Attempt {
   void begin();
   // Lets commands join that have come meanwhile.
   void take_more();
+  bool are_all_blind() const;
   void start_round();
   bool has_enough_owners();
   bool take_ballot();
