@@ -651,7 +651,7 @@ void Attempt::begin_storing(Verb verb, uint64_t time, ReplicaSet owners) {
 void Attempt::store(ReplicaSet owners) {
   round_.asked |= owners;
   round_.later &= ~owners;
-  if (heal() != nullptr) runtime_.metrics.healed_records += std::popcount(owners);
+  if (heal() != nullptr) runtime_.metrics.healed_records += count_of(owners);
   for_each_of(owners, [&](uint32_t owner) {
     context_.links.send(round_.link(owner), round_.epoch(), store_, key(), record_);
   });

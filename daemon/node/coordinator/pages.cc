@@ -19,7 +19,7 @@ void Pages::start(Reading moved, uint32_t partition) {
   const auto quorum = reading.round.quorum_of(reading.query.level);
   if (!quorum) return end(operation, ErrorReply{ErrorReply::kError, quorum.error()});
   const ReplicaSet living = reading.round.reachable();
-  const Quorum::Group all{living, static_cast<uint32_t>(std::popcount(living))};
+  const Quorum::Group all{living, count_of(living)};
   reading.quorum = reading.query.wants_differences && living != 0 ? Quorum(all, all) : *quorum;
   ask(operation, reading);
 }

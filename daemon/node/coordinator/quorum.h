@@ -4,7 +4,6 @@
 #pragma once
 
 #include <algorithm>
-#include <bit>
 #include <cstdint>
 
 namespace torc::node {
@@ -12,17 +11,24 @@ namespace torc::node {
 // Bit i stands for replica i of a round.
 using ReplicaSet = uint32_t;
 
+// For sets this small, far quicker than the call that std::popcount is on baseline x86-64.
+constexpr uint32_t count_of(ReplicaSet set) {
+  uint32_t count = 0;
+  for (; set != 0; set >>= 4) count += 0x4332'3221'3221'2110 >> (set & 15) * 4 & 15;
+  return count;
+}
+
 class Quorum {
  public:
   struct Group {
     ReplicaSet members = 0;
     uint32_t needed = 0;
 
-    uint32_t size() const { return static_cast<uint32_t>(std::popcount(members)); }
+    uint32_t size() const { return count_of(members); }
     uint32_t lacks(ReplicaSet set) const {
-      return needed - std::min(needed, static_cast<uint32_t>(std::popcount(members & set)));
+      return needed - std::min(needed, count_of(members & set));
     }
-    bool is_met_by(ReplicaSet set) const { return lacks(set) == 0; }
+    bool is_met_by(ReplicaSet set) const { return count_of(members & set) >= needed; }
   };
 
   Quorum() = default;  // needs nothing

@@ -47,7 +47,7 @@ std::optional<uint32_t> Round::index_of(NodeId member) const {
 
 Quorum Round::majority() const {
   const auto of = [](ReplicaSet members) {
-    return Quorum::Group{members, static_cast<uint32_t>(std::popcount(members)) / 2 + 1};
+    return Quorum::Group{members, count_of(members) / 2 + 1};
   };
   return {of(from_), of(to_)};
 }
