@@ -110,7 +110,6 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: later requests of a batch see earlie
   CHECK(record_in(results[2]) == value_record(2, "x"));
   CHECK(get<MergeRecordResult>(results[3]).existed);
   CHECK(get<MergeRecordResult>(results[3]).stored == Version{3, kNode});
-  CHECK(get<MergeRecordResult>(results[3]).before == Version{2, kNode});
   CHECK_FALSE(get<MergeRecordResult>(results[4]).existed);
   CHECK(get<MergeRecordResult>(results[4]).stored == Version{3, kNode});  // it was stale
   CHECK(record_in(results[5]) == tombstone(3));
@@ -130,21 +129,18 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: merges that change nothing write not
 }
 
 TEST_CASE_FIXTURE(Fixture, "batch executor: a value that has expired did not exist") {
-  const Version version{2, kNode};
-  run(batch(merge("a", encode({.version = version,
-                               .value = "x",
-                               .expiry = {.version = version, .of = version, .expires_at = 10}}))));
+  run(batch(merge("a", encode({.version = {2, kNode}, .value = "x", .expiry_ms = 10}))));
   CHECK(get<MergeRecordResult>(run(batch(merge("a", tombstone(1), 9)))[0]).existed);
   CHECK_FALSE(get<MergeRecordResult>(run(batch(merge("a", tombstone(1), 10)))[0]).existed);
 }
 
-TEST_CASE_FIXTURE(Fixture, "batch executor: an expiry joins the value it finds") {
+TEST_CASE_FIXTURE(Fixture, "batch executor: an old expiry joins the old value that it finds") {
   const Version version{2, kNode};
   const Expiry expiry{.version = {3, kNode}, .of = version, .expires_at = 10};
-  run(batch(merge("a", value_record(2, "x"))));
-  const auto results = run(batch(merge("a", encode({.expiry = expiry}))));
+  run(batch(merge("a", encode({.version = version, .value = "x", .old = OldForm()}))));
+  const auto results = run(batch(merge("a", encode({.old = OldForm{expiry}}))));
   CHECK(get<MergeRecordResult>(results[0]).stored == version);
-  CHECK(stored("a") == encode({.version = version, .value = "x", .expiry = expiry}));
+  CHECK(stored("a") == encode({.version = version, .value = "x", .old = OldForm{expiry}}));
 }
 
 TEST_CASE_FIXTURE(Fixture,
@@ -266,9 +262,8 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: whatever else is merged reads what i
   CHECK(reads(merge("a", value_record(6, "x"))));  // a repair
   CHECK(reads(client_write("a", value_record(5, "x"))));
   CHECK(reads(client_write("a", tombstone(9))));  // says whether there was something
-  CHECK(reads(client_write("a", encode({.expiry = {version, version, 10}}))));
-  CHECK_FALSE(reads(client_write(
-      "a", encode({.version = version, .value = "x", .expiry = {version, version, 10}}))));
+  CHECK(reads(client_write("a", encode({.version = version, .value = "x", .old = OldForm()}))));
+  CHECK_FALSE(reads(client_write("a", encode({.version = version, .value = "x", .expiry_ms = 10}))));
 }
 
 TEST_CASE_FIXTURE(Fixture, "batch executor: a late write finds the newer one, over a crash too") {
@@ -289,12 +284,12 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: a late write finds the newer one, ov
   CHECK(stored("a") == value_record(4, "late"));
 }
 
-TEST_CASE_FIXTURE(Fixture, "batch executor: an expiry that came before its value is not lost") {
-  const Version version{5, kNode};
-  const Expiry expiry{.version = {2, kNode}, .of = version, .expires_at = 10};
-  run(batch(merge("a", encode({.expiry = expiry}))));
+TEST_CASE_FIXTURE(Fixture, "batch executor: a write replaces an old record, which never returns") {
+  const std::string old = encode({.version = {9, kNode}, .value = "old", .old = OldForm()});
+  run(batch(merge("a", old)));
   run(batch(client_write("a", value_record(5, "x"))));
-  CHECK(stored("a") == encode({.version = version, .value = "x", .expiry = expiry}));
+  CHECK(get<MergeRecordResult>(run(batch(merge("a", old)))[0]).stored == Version{5, kNode});
+  CHECK(stored("a") == value_record(5, "x"));
 }
 
 TEST_CASE_FIXTURE(Fixture, "batch executor: a client's write heals a record that cannot be read") {

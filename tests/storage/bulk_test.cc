@@ -330,7 +330,8 @@ TEST_CASE("bulk: a block of several records keeps its limit, a large record has 
 }
 
 TEST_CASE("bulk: the claim of an absent key keeps no purged value, and is not dropped itself") {
-  const std::string claim = encode({.version = kNeverWritten, .tombstone = true, .claimed_at = 12});
+  const std::string claim =
+      encode({.version = kNeverWritten, .tombstone = true, .old = OldForm{.claimed_at = 12}});
   Disk source;
   source.put(3, "deleted", claim);
   const ReadBlockResult block = source.read({.partitions = {3}});

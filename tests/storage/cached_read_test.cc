@@ -8,8 +8,8 @@
 namespace torc::storage::cached_read_test {
 namespace {
 
-StorageRequest read(const std::string& key, bool in_order = false) {
-  return {7, ReadRecord{.partition = 3, .key = key, .in_order = in_order}};
+StorageRequest read(const std::string& key) {
+  return {7, ReadRecord{.partition = 3, .key = key}};
 }
 
 TEST_CASE("batch: a read of a record in memory gives at once what the disk would") {
@@ -50,9 +50,6 @@ TEST_CASE("batch: a read of a record in memory gives at once what the disk would
   CHECK(std::get<ReadRecordResult>(results[1].value).left_out == 0);
   CHECK(std::get<ReadRecordResult>(results[2].value).record.empty());
 
-  // It has to wait for the writes before it.
-  CHECK_FALSE(cached(read("k", true)));
-
   std::vector<StorageRequest> drop{{0, DropPartitions{.partitions = {3}}}};
   REQUIRE(executor.execute_writes(drop, true).front().status.ok());
   CHECK_FALSE(cached(read("k")));
@@ -65,9 +62,8 @@ TEST_CASE("batch: the summary of a large record needs no disk, unless it is long
   const std::string value(kLargeRecordBytes, 'v');
   uint64_t hlc = 100;
   for (const std::string& log : {std::string(), std::string(50, 'l'), std::string(1000, 'l')}) {
-    const std::string record = encode(
-        {.version = {++hlc, NodeId{1}}, .value = value, .ballot = {1, NodeId{1}}, .log = log});
-    std::vector<StorageRequest> writes{{0, MergeRecord{3, "k", record, 0, Origin::kAccept}}};
+    const std::string record = encode({.version = {++hlc, NodeId{1}}, .value = value, .log = log});
+    std::vector<StorageRequest> writes{{0, MergeRecord{3, "k", record, 0, Origin::kClient}}};
     REQUIRE(executor.execute_writes(writes, true).front().status.ok());
     StorageRequest request = read("k");
     CHECK_FALSE(executor.execute_cached(request));

@@ -115,15 +115,16 @@ TEST_CASE("causal: siblings that nothing in the vector covers are refused") {
 }
 
 // Some hold plain values as well, or only these.
-TEST_CASE("causal: replicas that joined the same records in any order hold equal bytes") {
+TEST_CASE("causal: replicas that joined the same old records in any order hold equal bytes") {
   CHECK(rc::check("any order", [] {
     std::vector<std::string> records;
     for (const CausalValue& value : any_replicas()) {
       const std::string causal = value.encode();
       if (!causal.empty()) {
-        records.push_back(encode({.version = value.newest(), .tombstone = true, .causal = causal}));
+        records.push_back(
+            encode(in_old_form({.version = value.newest(), .tombstone = true, .causal = causal})));
       }
-      records.push_back(encode(any_record()));
+      records.push_back(encode(any_old_plain_record()));
     }
     const auto join_all = [&] {
       std::string all;
@@ -141,14 +142,28 @@ TEST_CASE("causal: replicas that joined the same records in any order hold equal
   }));
 }
 
-TEST_CASE("causal: an atomic value replaces siblings, also newer ones that no majority took") {
+TEST_CASE("causal: an old atomic value replaces old siblings, also newer ones") {
   CausalValue value;
   value.write({}, at(5, 1), "sibling");
   const std::string causal = value.encode();
-  const RecordView concurrent{.version = at(5, 1), .tombstone = true, .causal = causal};
-  const RecordView atomic{.version = at(3, 1), .value = "a", .ballot = at(2, 1), .log = "log"};
+  const RecordView concurrent =
+      in_old_form({.version = at(5, 1), .tombstone = true, .causal = causal});
+  const RecordView atomic = in_old_form({.version = at(3, 1), .value = "a"}, {.ballot = at(2, 1)});
   CHECK(join(atomic, concurrent) == atomic);
   CHECK(encode(join(concurrent, atomic)) == encode(atomic));
+}
+
+TEST_CASE("causal: the siblings of old records are joined, those of format 4 are not") {
+  CausalValue here;
+  here.write({}, at(1, 1), "here");
+  CausalValue there;
+  there.write({}, at(2, 2), "there");
+  const std::string bytes[] = {here.encode(), there.encode()};
+  const RecordView a{.version = at(1, 1), .tombstone = true, .causal = bytes[0]};
+  const RecordView b{.version = at(2, 2), .tombstone = true, .causal = bytes[1]};
+  std::string siblings;
+  CHECK(join(in_old_form(a), in_old_form(b), siblings).causal == join(here, there).encode());
+  CHECK(join(a, b, siblings) == b);
 }
 
 TEST_CASE("causal: a record with siblings is a key, though its plain value is deleted") {

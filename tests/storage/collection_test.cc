@@ -43,16 +43,14 @@ TEST_CASE("collection: what no command leaves is not well formed") {
 
 TEST_CASE("record: a locked one neither expires nor is garbage") {
   const Version version{2, {1}};
-  RecordView record{
-      .version = version, .value = "v", .expiry = {version, version, 5}, .ballot = {1, {1}}};
+  RecordView record{.version = version, .value = "v", .expiry_ms = 5};
   const PurgeMark mark{10, 10};
   CHECK(is_garbage(record, mark));
   record.lock = "L";
   CHECK(record.is_live(10));
   CHECK_FALSE(can_shed(record, 10));
   CHECK_FALSE(is_garbage(record, mark));
-  CHECK_FALSE(
-      is_garbage({.version = version, .tombstone = true, .ballot = {1, {1}}, .lock = "L"}, mark));
+  CHECK_FALSE(is_garbage({.version = version, .tombstone = true, .lock = "L"}, mark));
 }
 
 }  // namespace

@@ -72,8 +72,9 @@ TEST_CASE("joined copies: what one copy has purged stays deleted, though another
   copies.put(0, "newer", "v", 11);
   copies.purge(1, 10);
   CHECK(copies.read() == Keys{{"newer", "v"}});
-  // Nor does a later claim to the key bring it back.
-  copies.store(1, "deleted", {.version = kNeverWritten, .tombstone = true, .claimed_at = 12});
+  // Nor does the claim of an older format bring it back.
+  copies.store(1, "deleted",
+               {.version = kNeverWritten, .tombstone = true, .old = OldForm{.claimed_at = 12}});
   CHECK(copies.read() == Keys{{"newer", "v"}});
   // A copy that has the key did not purge it.
   copies.put(1, "deleted", "v", 5);

@@ -54,26 +54,6 @@ TEST_CASE("large heads: writes that lose, and a deletion, do not read the value"
   CHECK(engine.multi_gets == reads);
 }
 
-TEST_CASE("large heads: the summary for a promise is read without the value") {
-  for (const size_t log_bytes : {0, 100, 5000}) {
-    FaultyEngine engine;
-    BatchExecutor executor(engine);
-    const std::string log(log_bytes, 'l');
-    const Version ballot = log.empty() ? Version{} : kOld;
-    merged(executor, {.version = kNow, .value = kLargeValue, .ballot = ballot, .log = log});
-    const std::string whole = stored(engine).value();
-    const ReadRecord summary{0, "k", true, 16 << 10};
-    const int reads = engine.multi_gets;
-    auto found = std::get<ReadRecordResult>(run(executor, {{0, summary}}).at(0).value);
-    CHECK(found.record == whole.substr(0, whole.size() - kLargeValue.size()));
-    CHECK(found.left_out == kLargeValue.size());
-    CHECK(engine.multi_gets == reads + (log_bytes == 5000));
-    const auto both = run(executor, {{0, summary}, {0, ReadRecord{0, "k", true}}});
-    CHECK(std::get<ReadRecordResult>(both.at(0).value).left_out == kLargeValue.size());
-    CHECK(std::get<ReadRecordResult>(both.at(1).value).record == whole);
-  }
-}
-
 TEST_CASE("large heads: nor do they read one that is too small for the lane of large reads") {
   FaultyEngine engine;
   BatchExecutor executor(engine);
@@ -95,7 +75,7 @@ TEST_CASE("large heads: long keys do not displace the others") {
 TEST_CASE("large heads: a record that was dropped or purged wins no more") {
   MemoryEngine engine;
   BatchExecutor executor(engine);
-  merged(executor, {.version = kNow, .value = kLargeValue, .expiry = {kNow, kNow, 10}});
+  merged(executor, {.version = kNow, .value = kLargeValue, .expiry_ms = 10});
   SUBCASE("dropped") {
     run(executor, {{0, DropPartitions{{0}}}});
   }
@@ -112,13 +92,13 @@ std::string large_siblings(const Version& version) {
   return causal.encode();
 }
 
-TEST_CASE("large heads: a plain write to a large causal key is refused unread") {
+TEST_CASE("large heads: a weak write to a large causal key is refused unread") {
   FaultyEngine engine;
   BatchExecutor executor(engine);
   merged(executor, {.version = kNow, .tombstone = true, .causal = large_siblings(kNow)});
   const int reads = engine.multi_gets;
-  const auto results = run(executor, {merge({.version = kNew}, Origin::kClient)});
-  CHECK(std::get<MergeRecordResult>(results.at(0).value).wrong_type);
+  const auto results = run(executor, {merge({.version = kNew}, Origin::kWeak)});
+  CHECK(std::get<MergeRecordResult>(results.at(0).value).is_typed);
   CHECK(engine.multi_gets == reads);
 }
 
@@ -126,7 +106,7 @@ TEST_CASE("large records: a batch holds few copies of siblings, though summaries
   MemoryEngine engine;
   BatchExecutor executor(engine, 4 * kLargeRecordBytes);
   merged(executor, {.version = kNow, .tombstone = true, .causal = large_siblings(kNow)});
-  std::vector<StorageRequest> reads(100, {0, ReadRecord{0, "k", false, 1000}});
+  std::vector<StorageRequest> reads(100, {0, ReadRecord{0, "k", 1000}});
   CHECK(executor.execute_reads(reads).size() == 4);
 }
 
@@ -135,7 +115,7 @@ auto seen(const StorageResult& result) {
   const auto* const is_merge = std::get_if<MergeRecordResult>(&result.value);
   const MergeRecordResult is = is_merge != nullptr ? *is_merge : MergeRecordResult{};
   return std::tuple(result.status.ok(), read != nullptr ? read->record : "", is.stored, is.existed,
-                    is.before, is.refused, is.outvoted, is.wrong_type);
+                    is.refused, is.is_typed);
 }
 
 TEST_CASE("large heads: results and records are those of an executor that reads everything") {
@@ -147,12 +127,13 @@ TEST_CASE("large heads: results and records are those of an executor that reads 
     for (int batches = 0; batches < 12; ++batches) {
       std::vector<StorageRequest> requests;
       for (int i = *rc::gen::inRange(1, 4); i > 0; --i) {
-        RecordView record = any_record_of_any_key();
+        RecordView record = any_record();
         if (record.value.size() % 2 == 1) record.value = kLargeValue;
         const bool is_causal = record.tombstone && *rc::gen::inRange(0, 3) == 0;
         const std::string siblings = is_causal ? large_siblings(record.version) : "";
         record.causal = siblings;
-        const auto origin = *rc::gen::element(Origin::kRepair, Origin::kCopy, Origin::kClient);
+        const auto origin =
+            *rc::gen::element(Origin::kRepair, Origin::kCopy, Origin::kClient, Origin::kWeak);
         requests.push_back(merge(record, origin));
         std::get<MergeRecord>(requests.back().op).must_be_held = *rc::gen::inRange(0, 5) == 0;
         if (*rc::gen::inRange(0, 6) == 0) requests.push_back({0, ReadRecord{0, "k"}});

@@ -16,7 +16,7 @@ namespace {
 constexpr Version kVersion{5, NodeId{1}};
 
 void store(MemoryEngine& engine, uint32_t partition, const std::string& key, std::string value) {
-  const RecordView record{.version = kVersion, .tombstone = false, .value = value, .expiry = {}};
+  const RecordView record{.version = kVersion, .value = value};
   CHECK(engine.write(std::vector<Mutation>{{data_key(partition, key), encode(record)}}, true).ok());
 }
 

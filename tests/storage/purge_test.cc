@@ -58,9 +58,7 @@ struct PurgeBench {
 };
 
 RecordView value_of(uint64_t hlc, uint64_t expires_at = 0) {
-  RecordView record{.version = at(hlc), .value = "value"};
-  if (expires_at != 0) record.expiry = {at(hlc), at(hlc), expires_at};
-  return record;
+  return {.version = at(hlc), .value = "value", .expiry_ms = expires_at};
 }
 RecordView tombstone_of(uint64_t hlc) {
   return {.version = at(hlc), .tombstone = true};
@@ -103,24 +101,22 @@ TEST_CASE("purge: a disk that is nearly full gets its space back, however little
   }
 }
 
-TEST_CASE("purge: a value whose expiry was changed lately stays") {
+TEST_CASE("purge: an old value whose expiry was changed lately stays") {
   PurgeBench bench;
   RecordView record = value_of(5);
-  record.expiry = {at(11), at(5), 1000};
+  record.old = OldForm{.expiry = {at(11), at(5), 1000}};
   bench.store("k", record);
   bench.purge({10, 1000});
   CHECK(bench.holds("k"));
 }
 
-TEST_CASE("purge: an old tombstone that was claimed lately stays") {
+TEST_CASE("purge: an old atomic tombstone goes like any other, and a locked one stays") {
   PurgeBench bench;
-  RecordView claim = tombstone_of(5);
-  claim.claimed_at = 11;
-  bench.store("key", claim);
-  for (const uint64_t mark : {10, 11}) {
-    bench.purge({mark, 0});
-    CHECK(bench.holds("key") == (mark < 11));
-  }
+  bench.store("atomic", {.version = at(5), .tombstone = true, .old = OldForm{.ballot = at(4)}});
+  bench.store("locked", {.version = at(5), .tombstone = true, .lock = "L"});
+  bench.purge({10, 0});
+  CHECK_FALSE(bench.holds("atomic"));
+  CHECK(bench.holds("locked"));
 }
 
 TEST_CASE("purge: a large partition is purged in pieces") {
@@ -138,7 +134,7 @@ TEST_CASE("purge: a record that may have been purged is stored only where it is 
   CHECK(bench.store("k", value_of(5), true).refused);
   CHECK_FALSE(bench.holds("k"));
   bench.store("k", value_of(5));
-  CHECK_FALSE(bench.store("k", value_of(5, 1000), true).refused);  // it gets an expiry
+  CHECK_FALSE(bench.store("k", value_of(5), true).refused);
   CHECK(bench.store("k", value_of(6), true).refused);
 }
 
@@ -175,26 +171,15 @@ TEST_CASE("digest: garbage is counted apart, as the mark says") {
   CHECK(digest.leaves[0].live != bench.digest(1).leaves[0].live);
 }
 
-// A key that was purged and written anew: what came before must not join the new value.
-TEST_CASE("purge: a causal key takes an old sibling only where it is still held") {
-  PurgeBench bench;
-  CausalValue old;
-  old.write({}, at(5), "old");
-  CausalValue anew;
-  anew.write({}, {20, NodeId{2}}, "new");
-  const CausalValue both = join(old, anew);
-  const auto record = [](const CausalValue& value, const std::string& bytes) {
-    return RecordView{.version = value.newest(), .tombstone = true, .causal = bytes};
-  };
-  const std::string bytes_of_new = anew.encode();
-  const std::string bytes_of_both = both.encode();
-  CHECK(oldest_hlc(record(both, bytes_of_both)) == 5);
-  CHECK(oldest_hlc(record(anew, bytes_of_new)) == 20);
-
-  bench.store("k", record(anew, bytes_of_new));
-  CHECK(bench.store("k", record(both, bytes_of_both), true).refused);
-  CHECK_FALSE(bench.store("k", record(both, bytes_of_both)).refused);
-  CHECK_FALSE(bench.store("k", record(both, bytes_of_both), true).refused);
+TEST_CASE("purge: an old causal record is as old as its oldest sibling") {
+  CausalValue value;
+  value.write({}, at(5), "old");
+  value.write({}, {20, NodeId{2}}, "new");
+  const std::string bytes = value.encode();
+  RecordView record{.version = value.newest(), .tombstone = true, .causal = bytes};
+  CHECK(oldest_hlc(record) == 20);
+  record.old.emplace();
+  CHECK(oldest_hlc(record) == 5);
 }
 
 }  // namespace

@@ -5,18 +5,10 @@
 
 #include <array>
 
-#include "storage/reconcile.h"
-#include "storage/record.pb.h"
 #include "tests/storage/any_record.h"
 
 namespace torc::storage::record_test {
 namespace {
-
-std::string with_header(const pb::RecordHeader& header, std::string_view value) {
-  const std::string bytes = header.SerializeAsString();
-  std::string out(1, static_cast<char>(bytes.size()));
-  return out.append(bytes).append(value);
-}
 
 StatusCode parse_code(std::string_view encoded) {
   const auto record = RecordView::parse(encoded);
@@ -37,7 +29,10 @@ TEST_CASE("record: what was encoded is parsed again, and the value is not copied
   const RecordView record{.version = {7, NodeId{1}},
                           .tombstone = false,
                           .value = "a value",
-                          .expiry = {{9, NodeId{2}}, {7, NodeId{1}}, 100}};
+                          .expiry_ms = 100,
+                          .log = "log",
+                          .type = ValueType::kList,
+                          .lock = "lock"};
   const std::string encoded = encode(record);
   const auto parsed = RecordView::parse(encoded);
   REQUIRE(parsed);
@@ -75,110 +70,68 @@ TEST_CASE("record: any bytes at all are parsed or refused") {
   }));
 }
 
-TEST_CASE("record: a header length that is cut off, out of bounds or not canonical is refused") {
-  const std::string encoded = encode({.version = {7, NodeId{1}}, .value = "v"});
-  for (size_t kept = 1; kept + 1 < encoded.size(); ++kept) {
+TEST_CASE("record: the bytes of format 4 are fixed") {
+  using namespace std::string_literals;
+  CHECK(encode({.version = {7, NodeId{1}}, .value = "v"}) ==
+        "\0\0\7\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0v"s);
+  CHECK(encode({.version = {7, NodeId{1}},
+                .value = "v",
+                .expiry_ms = 5,
+                .log = "log",
+                .type = ValueType::kList,
+                .lock = "L"}) ==
+        "\0\x3c\7\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\2\5\0\0\0\0\0\0\0\3\0log\1\0Lv"s);
+}
+
+TEST_CASE("record: its head can be parsed, and nothing shorter") {
+  RecordView record{
+      .version = {7, NodeId{1}}, .value = "v", .expiry_ms = 5, .log = "log", .lock = "lock"};
+  std::string encoded = encode(record);
+  encoded.pop_back();
+  record.value = {};
+  CHECK(RecordView::parse(encoded) == record);
+  for (size_t kept = 1; kept < encoded.size(); ++kept)
     CHECK(parse_code(std::string_view(encoded).substr(0, kept)) == StatusCode::kCorruption);
-  }
-  CHECK(parse_code("\x7f") == StatusCode::kCorruption);
-  CHECK(parse_code(std::string("\x80\x00", 2)) == StatusCode::kCorruption);
-  CHECK(parse_code("\xff\xff\xff\xff\x0f") == StatusCode::kCorruption);
-  CHECK(parse_code(std::string("\xff\x7f").append(20000, '\0')) == StatusCode::kCorruption);
 }
 
 TEST_CASE("record: what no writer can have meant is refused") {
   struct Case {
     const char* what;
-    void (*fill)(pb::RecordHeader&);
-    const char* value;
+    size_t at;
+    char byte;
+    std::string_view value;
   };
-  const std::array cases{
-      Case{"neither value nor expiry", [](pb::RecordHeader&) {}, ""},
-      Case{"value bytes without a version", [](pb::RecordHeader&) {}, "v"},
-      Case{"a node without a time", [](pb::RecordHeader& h) { h.set_node(1); }, ""},
-      Case{"a tombstone without a version", [](pb::RecordHeader& h) { h.set_tombstone(true); }, ""},
-      Case{"a tombstone with a value",
-           [](pb::RecordHeader& h) {
-             h.set_hlc(1);
-             h.set_tombstone(true);
-           },
-           "v"},
-      Case{"an expiry of no value",
-           [](pb::RecordHeader& h) {
-             h.set_hlc(1);
-             h.set_expiry_hlc(2);
-           },
-           "v"},
-      Case{"an expiry time without a version",
-           [](pb::RecordHeader& h) {
-             h.set_hlc(1);
-             h.set_expires_at(2);
-           },
-           "v"},
-  };
+  const std::array cases{Case{"an unknown flag", 1, '\x80', "v"},
+                         Case{"a tombstone with a value", 1, 1, "v"},
+                         Case{"shed, but with its bytes", 1, 2, "v"},
+                         Case{"an unknown type", 1, 4, "\5v"},
+                         Case{"a tombstone with a type", 1, 1 | 4, "\1"},
+                         Case{"malformed siblings", 1, 1 | 64, {"\1\0\0\0\xff", 5}},
+                         Case{"no version", 2, 0, "v"}};
   for (const Case& c : cases) {
     CAPTURE(c.what);
-    pb::RecordHeader header;
-    c.fill(header);
-    CHECK(parse_code(with_header(header, c.value)) == StatusCode::kCorruption);
+    std::string bytes = encode({.version = {7, NodeId{1}}, .value = c.value});
+    bytes[c.at] = c.byte;
+    CHECK(parse_code(bytes) == StatusCode::kCorruption);
   }
 }
 
-TEST_CASE("record: a claim without a time, as older versions write it, is kept as it is") {
-  pb::RecordHeader header;
-  header.set_hlc(7);
-  header.set_is_claimed(true);
-  const std::string older = with_header(header, "v");
-  CHECK(RecordView::parse(older)->claimed_at != 0);
-  CHECK(encode(*RecordView::parse(older)) == older);
-}
-
-TEST_CASE("record: fields of a later version are passed over") {
-  const std::string encoded = encode({.version = {7, NodeId{1}}, .value = "v"});
-  const std::string_view unknown_field = "\xa0\x06\x05";  // field 100, varint 5
-  std::string later(1, static_cast<char>(encoded[0] + 3));
-  later.append(encoded.substr(1, static_cast<size_t>(encoded[0])))
-      .append(unknown_field)
-      .append("v");
-  const auto parsed = RecordView::parse(later);
-  REQUIRE(parsed);
-  CHECK(parsed->version == Version{7, NodeId{1}});
-  CHECK(parsed->value == "v");
-}
-
-TEST_CASE("record: a join keeps the fields of a later version, with their value") {
-  const std::string long_field =
-      "\xa2\x06\xc8\x01" + std::string(200, 'f');  // field 100, 200 bytes
-  const Version version{7, NodeId{1}};
-  const std::string later =
-      encode({.version = version, .value = "v", .unknown_fields = long_field});
-  CHECK(RecordView::parse(later)->unknown_fields == long_field);
-
-  std::string joined = encode({.expiry = {{8, NodeId{1}}, version, 5}});
-  REQUIRE(join_into(joined, later).ok());
-  CHECK(RecordView::parse(joined)->unknown_fields == long_field);
-  CHECK(RecordView::parse(joined)->expires_at() == 5);
-
-  const std::string newer = encode({.version = {9, NodeId{1}}, .value = "w"});
-  REQUIRE(join_into(joined, newer).ok());
-  CHECK(joined == newer);
-}
-
-TEST_CASE("record: is live from its writing until it is deleted or its own expiry has come") {
+TEST_CASE("record: is live from its writing until it is deleted or its expiry has come") {
   RecordView record{.version = {7, NodeId{1}}, .value = "v"};
-  CHECK(record.is_live(0));
-  record.expiry = {.version = {8, NodeId{1}}, .of = record.version, .expires_at = 100};
+  CHECK(record.is_live(100));
+  record.expiry_ms = 100;
   CHECK(record.is_live(99));
   CHECK_FALSE(record.is_live(100));
-
-  record.expiry.of = {6, NodeId{1}};  // of another value: void
-  CHECK(record.is_live(100));
-  record.expiry.of = record.version;
-  record.expiry.expires_at = 0;  // PERSIST
-  CHECK(record.is_live(100));
-
   CHECK_FALSE(RecordView{}.is_live(0));
   CHECK_FALSE(RecordView{.version = {7, NodeId{1}}, .tombstone = true}.is_live(0));
+}
+
+TEST_CASE("record: what is taken for a bare value can neither expire nor be garbage") {
+  CHECK(rc::check("bare", [] {
+    const RecordView record = any_record();
+    if (is_bare_value(encode(record)))
+      RC_ASSERT(is_key(record) && record.expiry_ms == 0 && record.lock.empty());
+  }));
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ constexpr uint32_t kPartition = 3;
 constexpr Version kWritten{5, NodeId{1}};
 
 RecordView expiring(std::string_view value, uint64_t expires_at) {
-  return {.version = kWritten, .value = value, .expiry = {kWritten, kWritten, expires_at}};
+  return {.version = kWritten, .value = value, .expiry_ms = expires_at};
 }
 
 template <typename Result, typename Op>
@@ -99,7 +99,7 @@ TEST_CASE("sweep: expired values shed their bytes, and the copy still compares e
   CHECK(read(executor, "alive0") == encode(expiring(value, 1001)));
 
   RecordView renewed = expiring(value, 5000);
-  renewed.expiry.version.hlc = 6;
+  renewed.version.hlc = 6;
   store(executor, "expired", 1, renewed);
   CHECK(read(executor, "expired0") == encode(renewed));
 }

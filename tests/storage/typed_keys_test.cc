@@ -31,14 +31,14 @@ struct Store {
     executor = std::make_unique<BatchExecutor>(engine);
   }
 
-  // A client's write; returns whether it was refused because of its type.
+  // A weak write; returns whether it was refused because of its type.
   bool write(uint32_t partition, const std::string& key, const RecordView& record) {
     std::vector<StorageRequest> requests{
-        {.tag = 1, .op = MergeRecord{partition, key, encode(record), 0, Origin::kClient}}};
+        {.tag = 1, .op = MergeRecord{partition, key, encode(record), 0, Origin::kWeak}}};
     engine.multi_gets = 0;
     const StorageResult result = executor->execute_writes(requests, true).front();
     REQUIRE(result.status.ok());
-    return std::get<MergeRecordResult>(result.value).wrong_type;
+    return std::get<MergeRecordResult>(result.value).is_typed;
   }
   bool set(uint32_t partition, const std::string& key, uint64_t hlc) {
     return write(partition, key, {.version = {hlc, kNode}, .value = "plain"});
@@ -92,7 +92,7 @@ TEST_CASE("typed keys: what a failed write would have told is told by the next o
   CHECK(store.set(1, "causal", 11));
 }
 
-TEST_CASE("typed keys: a plain write reads only what may be a causal key") {
+TEST_CASE("typed keys: a weak write reads only what may be a causal key") {
   Store store;
   store.set_causal(1, "causal", 10);
   CHECK_FALSE(store.set(1, "k", 11));
@@ -101,7 +101,7 @@ TEST_CASE("typed keys: a plain write reads only what may be a causal key") {
   CHECK(store.engine.multi_gets == 1);
 }
 
-TEST_CASE("typed keys: a plain write does not replace a causal key, in a later life either") {
+TEST_CASE("typed keys: a weak write does not replace a causal key, in a later life either") {
   Store store;
   store.set_causal(1, "causal", 10);
   CHECK(store.set(1, "causal", 11));
@@ -109,28 +109,35 @@ TEST_CASE("typed keys: a plain write does not replace a causal key, in a later l
   CHECK(store.set(1, "causal", 12));
 }
 
-TEST_CASE("typed keys: nothing replaces an atomic key but a record with a newer ballot") {
+TEST_CASE("typed keys: a weak write does not replace a lock, but a coordinator's does, unread") {
   Store store;
-  const auto merge = [&](const RecordView& record, Origin origin) {
-    std::vector<StorageRequest> requests{
-        {.tag = 1, .op = MergeRecord{1, "k", encode(record), 0, origin}}};
-    store.engine.multi_gets = 0;
-    return std::get<MergeRecordResult>(
-        store.executor->execute_writes(requests, true).front().value);
-  };
-  const auto record = [](uint64_t ballot, uint64_t version) {
-    return RecordView{.version = {version, kNode}, .value = "a", .ballot = {ballot, kNode}};
-  };
-  CHECK_FALSE(merge(record(10, 11), Origin::kAccept).outvoted);
+  CHECK_FALSE(store.write(1, "k", {.version = {10, kNode}, .value = "a", .lock = "L"}));
+  CHECK(store.set(1, "k", 11));
+  const std::string unlocked = encode({.version = {12, kNode}, .value = "b"});
+  std::vector<StorageRequest> requests{{1, MergeRecord{1, "k", unlocked, 0, Origin::kClient}}};
+  store.engine.multi_gets = 0;
+  REQUIRE(store.executor->execute_writes(requests, true).front().status.ok());
   CHECK(store.engine.multi_gets == 0);
-  CHECK(merge({.version = {50, kNode}, .value = "plain"}, Origin::kClient).outvoted);
-  CHECK(merge({.version = {50, kNode}, .value = "plain"}, Origin::kRepair).outvoted);
-  CHECK(merge(record(9, 60), Origin::kRepair).outvoted);
-  CHECK_FALSE(merge(record(10, 11), Origin::kRepair).outvoted);
-  CHECK(merge(record(12, 13), Origin::kRepair).stored == Version{13, kNode});
-  // A partition that moves here holds what its source has; the newest ballot stays.
-  CHECK(merge({.version = {70, kNode}, .value = "plain"}, Origin::kCopy).stored ==
-        Version{13, kNode});
+  CHECK_FALSE(store.set(1, "k", 13));
+}
+
+TEST_CASE("typed keys: for a blind write only the head of a typed key is read") {
+  Store store;
+  const RecordView locked{.version = {10, kNode}, .value = "value", .lock = "L"};
+  store.write(1, "locked", locked);
+  store.set(1, "plain", 11);
+  const auto head_of = [&](const std::string& key) {
+    ReadRecords reads{.keys = data_key(1, key), .record_bytes_max = 1024};
+    reads.items.push_back({static_cast<uint32_t>(reads.keys.size()), Wanted::kIfTyped});
+    std::vector<StorageRequest> requests{{1, std::move(reads)}};
+    store.engine.multi_gets = 0;
+    reads = std::get<ReadRecords>(store.executor->execute_reads(requests).front().value);
+    REQUIRE(reads.items[0].is_read);
+    return reads.records.substr(reads.items[0].begin, reads.items[0].kept);
+  };
+  CHECK(head_of("locked") + "value" == encode(locked));
+  CHECK(head_of("plain").empty());
+  CHECK(store.engine.multi_gets == 0);
 }
 
 }  // namespace

@@ -44,8 +44,8 @@ std::string counter(uint64_t number) {
 
 std::string value_record(const std::string& value, uint64_t expires_at = 0) {
   const Version version{Hlc::from_ms(kWrittenMs), NodeId{7}};
-  RecordView record{.version = version, .value = value};
-  if (expires_at != 0) record.expiry = {version, version, expires_at};
+  RecordView record{.version = version, .value = value, .old = OldForm()};
+  if (expires_at != 0) record.old->expiry = {version, version, expires_at};
   return encode(record);
 }
 
