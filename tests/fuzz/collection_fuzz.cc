@@ -25,7 +25,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto commands = node::value_commands();
   sim::Words words{std::string(commands[data[1] % commands.size()].name)};
   for (const auto word : std::views::split(line, ' ')) words.emplace_back(word.begin(), word.end());
-  // As on one key, which is all that the leader of a key gets.
+  // As on one key, which is all that an attempt has.
   const std::string packed = sim::packed(words);
   const node::UnpackedWords unpacked(packed);
   const node::ValueCommand& row = *node::find_value_command(words.front());

@@ -263,7 +263,8 @@ TEST_CASE_FIXTURE(Fixture, "batch executor: whatever else is merged reads what i
   CHECK(reads(client_write("a", value_record(5, "x"))));
   CHECK(reads(client_write("a", tombstone(9))));  // says whether there was something
   CHECK(reads(client_write("a", encode({.version = version, .value = "x", .old = OldForm()}))));
-  CHECK_FALSE(reads(client_write("a", encode({.version = version, .value = "x", .expiry_ms = 10}))));
+  CHECK_FALSE(
+      reads(client_write("a", encode({.version = version, .value = "x", .expiry_ms = 10}))));
 }
 
 TEST_CASE_FIXTURE(Fixture, "batch executor: a late write finds the newer one, over a crash too") {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/causal.h"
 #include "storage/key_codec.h"
 #include "storage/memory_engine.h"
 #include "storage/record.h"
@@ -18,10 +19,7 @@ namespace {
 constexpr Version kVersion{.hlc = 5, .node = NodeId{1}};
 
 std::string value(uint64_t expires_at = 0) {
-  RecordView record{.version = kVersion, .value = "v"};
-  if (expires_at != 0)
-    record.expiry = {.version = kVersion, .of = kVersion, .expires_at = expires_at};
-  return encode(record);
+  return encode({.version = kVersion, .value = "v", .expiry_ms = expires_at});
 }
 
 struct WatchedEngine : MemoryEngine {
@@ -86,6 +84,22 @@ TEST_CASE("key count: deleted, expired and reserved keys do not count, nor other
   CHECK(store.tally(999) == KeyTally{.keys = 120, .expiring = 20});
   CHECK(store.tally(1000) == KeyTally{.keys = 100, .expiring = 0});
   CHECK(store.count(1000).counted.size() == 63);
+}
+
+TEST_CASE("key count: old records, siblings and locked keys count as a reader sees them") {
+  CausalValue siblings;
+  siblings.write({}, kVersion, "sibling");
+  const std::string causal = siblings.encode();
+  const OldForm expiring{.expiry = {.version = kVersion, .of = kVersion, .expires_at = 1000}};
+  Store store(1);
+  store.put(0, "old", encode({.version = kVersion, .value = "v", .old = OldForm()}));
+  store.put(0, "old and brief", encode({.version = kVersion, .value = "v", .old = expiring}));
+  store.put(0, "only an expiry", encode({.old = expiring}));
+  store.put(0, "causal", encode({.version = kVersion, .tombstone = true, .causal = causal}));
+  store.put(0, "shed", encode({.version = kVersion, .expiry_ms = 1000, .is_shed = true}));
+  store.put(0, "locked", encode({.version = kVersion, .value = "v", .expiry_ms = 1, .lock = "L"}));
+  CHECK(store.tally(999) == KeyTally{.keys = 4, .expiring = 1});
+  CHECK(store.tally(1000) == KeyTally{.keys = 3, .expiring = 0});
 }
 
 TEST_CASE("key count: it is exact over many steps, and reads again only what has changed") {

@@ -63,6 +63,14 @@ TEST_CASE("large heads: nor do they read one that is too small for the lane of l
   CHECK(engine.multi_gets == reads);
 }
 
+TEST_CASE("large heads: a read behind a write that loses has the value") {
+  MemoryEngine engine;
+  BatchExecutor executor(engine);
+  merged(executor, {.version = kNow, .value = kLargeValue});
+  const auto results = run(executor, {merge({.version = kOld}), {0, ReadRecord{0, "k"}}});
+  CHECK(std::get<ReadRecordResult>(results.at(1).value).record.ends_with(kLargeValue));
+}
+
 TEST_CASE("large heads: long keys do not displace the others") {
   const std::string record = encode({.version = kNow, .value = kLargeValue});
   LargeHeads heads;

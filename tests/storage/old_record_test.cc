@@ -1,5 +1,5 @@
-// Records as the programs of formats 1 to 3 have written them. Their bytes are made by hand here, so
-// that no change of record.proto or of the encoder goes unnoticed.
+// Records as the programs of formats 1 to 3 have written them. Their bytes are made by hand here,
+// so that no change of record.proto or of the encoder goes unnoticed.
 #include "storage/old_record.h"
 
 #include <doctest/doctest.h>

@@ -136,6 +136,11 @@ TEST_CASE("purge: a record that may have been purged is stored only where it is 
   bench.store("k", value_of(5));
   CHECK_FALSE(bench.store("k", value_of(5), true).refused);
   CHECK(bench.store("k", value_of(6), true).refused);
+
+  RecordView old{.version = at(5), .value = "value", .old = OldForm()};
+  bench.store("old", old);
+  old.old = OldForm{.expiry = {at(6), at(5), 1000}};
+  CHECK_FALSE(bench.store("old", old, true).refused);  // it gets an expiry
 }
 
 TEST_CASE(
@@ -171,15 +176,28 @@ TEST_CASE("digest: garbage is counted apart, as the mark says") {
   CHECK(digest.leaves[0].live != bench.digest(1).leaves[0].live);
 }
 
-TEST_CASE("purge: an old causal record is as old as its oldest sibling") {
-  CausalValue value;
-  value.write({}, at(5), "old");
-  value.write({}, {20, NodeId{2}}, "new");
-  const std::string bytes = value.encode();
-  RecordView record{.version = value.newest(), .tombstone = true, .causal = bytes};
-  CHECK(oldest_hlc(record) == 20);
-  record.old.emplace();
-  CHECK(oldest_hlc(record) == 5);
+// A key that was purged and written anew: what came before must not join the new value.
+TEST_CASE("purge: an old causal record takes an old sibling only where it is still held") {
+  PurgeBench bench;
+  CausalValue old;
+  old.write({}, at(5), "old");
+  CausalValue anew;
+  anew.write({}, {20, NodeId{2}}, "new");
+  const CausalValue both = join(old, anew);
+  const auto record = [](const CausalValue& value, const std::string& bytes) {
+    return RecordView{
+        .version = value.newest(), .tombstone = true, .causal = bytes, .old = OldForm()};
+  };
+  const std::string bytes_of_new = anew.encode();
+  const std::string bytes_of_both = both.encode();
+  CHECK(oldest_hlc(record(both, bytes_of_both)) == 5);
+  CHECK(oldest_hlc(record(anew, bytes_of_new)) == 20);
+  CHECK(oldest_hlc({.version = both.newest(), .tombstone = true, .causal = bytes_of_both}) == 20);
+
+  bench.store("k", record(anew, bytes_of_new));
+  CHECK(bench.store("k", record(both, bytes_of_both), true).refused);
+  CHECK_FALSE(bench.store("k", record(both, bytes_of_both)).refused);
+  CHECK_FALSE(bench.store("k", record(both, bytes_of_both), true).refused);
 }
 
 }  // namespace

@@ -4,7 +4,6 @@
 #include <doctest/doctest.h>
 
 #include <cstdint>
-#include <utility>
 #include <vector>
 
 #include "storage/batch_executor.h"
@@ -14,7 +13,6 @@ namespace torc::storage {
 
 struct Purged {
   uint64_t records = 0;
-  uint64_t deletions = 0;  // of single records
   int pieces = 0;
 };
 
@@ -27,10 +25,9 @@ inline Purged purge_partition(BatchExecutor& executor, FindGarbage find, bool is
     REQUIRE(piece.next > find.from);
     find.from = piece.next;
     purged.records += piece.records;
-    purged.deletions += piece.keys.size();
     ++purged.pieces;
     piece.is_disk_low = is_disk_low;
-    std::vector<StorageRequest> requests{{0, std::move(piece)}};
+    std::vector<StorageRequest> requests{{0, piece}};
     REQUIRE(executor.execute_writes(requests, true).at(0).status.ok());
   }
   return purged;

@@ -61,7 +61,7 @@ bool shrinks_below(Engine& engine, size_t bytes_max) {
   return false;
 }
 
-TEST_CASE("sweep: a purge deletes no record, a restart hides the rest, a compaction drops them") {
+TEST_CASE("sweep: purged records stay hidden over a restart, and a compaction drops them") {
   const TempDir dir;
   const auto engine = RocksEngine::open(dir.data()).value();
   auto executor = std::make_unique<BatchExecutor>(*engine);
@@ -70,7 +70,6 @@ TEST_CASE("sweep: a purge deletes no record, a restart hides the rest, a compact
   store(*executor, "kept", 1000, expiring("v", 1001));
   const Purged purged = purge_partition(*executor, {.partition = kPartition, .mark = {10, 1000}});
   CHECK(purged.records == 100'000);
-  CHECK(purged.deletions == 0);
   CHECK(shrinks_below(*engine, 100'000));
 
   store(*executor, "late", 1, expiring("v", 1000));

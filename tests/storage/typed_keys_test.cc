@@ -20,12 +20,10 @@ namespace {
 
 constexpr NodeId kNode{1};
 
-// So large that it follows hardly any key, which it would read to count it.
 struct Store {
   Store() {
     pb::StoreSummary summary;
     summary.set_version_bound(1);
-    summary.set_level(40);
     const Mutation mutation{summary_key(), summary.SerializeAsString()};
     REQUIRE(engine.write(std::span(&mutation, 1), true).ok());
     executor = std::make_unique<BatchExecutor>(engine);
