@@ -90,7 +90,8 @@ TEST_CASE("large heads: a record that was dropped or purged wins no more") {
   SUBCASE("purged") {
     purge_partition(executor, {.mark = {.hlc = 100, .expired_ms = 100}});
   }
-  REQUIRE_FALSE(stored(engine));
+  const auto results = run(executor, {{0, ReadRecord{0, "k"}}});
+  REQUIRE(std::get<ReadRecordResult>(results.at(0).value).record.empty());
   CHECK(merged(executor, {.version = kOld}).stored == kOld);
 }
 

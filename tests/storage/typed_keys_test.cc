@@ -62,12 +62,12 @@ TEST_CASE("typed keys: few others are taken for one, and all are known again aft
   CHECK(keys.unsaved().empty());
   const auto again = TypedKeys::load(engine);
   REQUIRE(again);
-  for (const TypedKeys& known : {keys, *again}) {
+  for (const TypedKeys* known : {&std::as_const(keys), &*again}) {
     int taken = 0;
     for (int i = 0; i < 100; ++i) {
-      CHECK(known.may_hold(data_key(7, "typed" + std::to_string(i))));
-      CHECK_FALSE(known.may_hold(data_key(8, "typed" + std::to_string(i))));
-      taken += known.may_hold(data_key(7, "plain" + std::to_string(i)));
+      CHECK(known->may_hold(data_key(7, "typed" + std::to_string(i))));
+      CHECK_FALSE(known->may_hold(data_key(8, "typed" + std::to_string(i))));
+      taken += known->may_hold(data_key(7, "plain" + std::to_string(i)));
     }
     CHECK(taken < 10);  // 2.4 of 100 expected
   }
@@ -129,7 +129,10 @@ TEST_CASE("typed keys: for a blind write only the head of a typed key is read") 
     reads.items.push_back({static_cast<uint32_t>(reads.keys.size()), Wanted::kIfTyped});
     std::vector<StorageRequest> requests{{1, std::move(reads)}};
     store.engine.multi_gets = 0;
-    reads = std::get<ReadRecords>(store.executor->execute_reads(requests).front().value);
+    // As the queue of a daemon does it.
+    auto result = store.executor->execute_cached(requests.front());
+    if (!result) result = store.executor->execute_reads(requests).front();
+    reads = std::get<ReadRecords>(result->value);
     REQUIRE(reads.items[0].is_read);
     return reads.records.substr(reads.items[0].begin, reads.items[0].kept);
   };
