@@ -66,7 +66,10 @@ Batch::Batch(std::vector<StorageRequest> requests, Overview* overview)
       result.status = bad_partition(partition);
       return nullptr;
     };
-    std::visit(Overloaded{[&](const ReadRecord& read) { add_record(read.partition, read.key); },
+    std::visit(Overloaded{[&](const ReadRecord& read) {
+                            Slot* const slot = add_record(read.partition, read.key);
+                            if (slot != nullptr) slot->head = nullptr;
+                          },
                           [&](const MergeRecord& merge) {
                             Slot* const slot = add_record(merge.partition, merge.key);
                             if (slot != nullptr) prepare(merge, *slot);
