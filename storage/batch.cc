@@ -273,8 +273,9 @@ Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
   std::string siblings;
   const RecordView joined = join(*stored, *incoming, siblings);
   const bool is_unchanged = joined == *stored;
-  if (request.must_be_held && !is_unchanged && stored->version != incoming->version)
-    return MergeRecordResult{.refused = true};
+  // Old records of one version can differ in their siblings, which are values, too.
+  const bool is_held = stored->version == incoming->version && stored->causal == joined.causal;
+  if (request.must_be_held && !is_unchanged && !is_held) return MergeRecordResult{.refused = true};
   const MergeRecordResult result{.stored = joined.version,
                                  .existed = incoming->tombstone && stored->is_live(request.now_ms)};
   if (is_unchanged) return result;
