@@ -64,8 +64,9 @@ struct Sample {
     add(0, "", value_record("no name"), value_record("no name"));
     add(1, "later", value_record("v", Hlc::from_ms(kExpiresMs)), value_record("v", kExpiresMs));
     add(2, "never lived", value_record("v", 1), value_record("v", 1));
-    const std::string deletion =
-        encode({.version = {Hlc::from_ms(kWrittenMs) + 5, NodeId{7}}, .tombstone = true});
+    const std::string deletion = encode({.version = {Hlc::from_ms(kWrittenMs) + 5, NodeId{7}},
+                                         .tombstone = true,
+                                         .old = OldForm()});
     add(3, "deleted", deletion, deletion);
     for (Entries* entries : {&old_entries, &new_entries}) {
       (*entries)[meta_key("identity")] = "who";
