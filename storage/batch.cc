@@ -122,7 +122,6 @@ void Batch::prepare(const MergeRecord& merge, Slot& slot) {
                         (merge.origin == Origin::kWeak && !overview_->typed.may_hold(engine_key));
   if (is_first && is_blind && !record->tombstone && !record->old &&
       record->version.hlc > overview_->bounds.of(merge.partition)) {
-    slot.is_replaced = true;
     slot.is_wanted = false;
   }
   if (is_first) slot.head = overview_->heads.find(engine_key);
@@ -133,7 +132,7 @@ void Batch::prepare(const MergeRecord& merge, Slot& slot) {
 
 void Batch::use_head(Slot& slot) {
   const LargeHeads::Head* const head = std::exchange(slot.head, nullptr);
-  if (head == nullptr || slot.is_replaced) return;
+  if (head == nullptr || !slot.is_wanted) return;
   slot.value = head->record;
   slot.left_out = head->bytes - head->record.size();
   slot.is_wanted = false;
@@ -228,7 +227,7 @@ void Batch::run() {
   assert(slots_used_ == slot_order_.size());
 }
 
-Result<ReadRecordResult> Batch::run_one(ReadRecord& request) {
+Result<ReadRecordResult> Batch::run_one(const ReadRecord& request) {
   Slot& slot = next_slot();
   if (!slot.value) return std::unexpected(slot.value.error());
   const auto record = parse_stored(*slot.value);
@@ -240,12 +239,7 @@ Result<ReadRecordResult> Batch::run_one(ReadRecord& request) {
     const bool is_kept = result.left_out > 0 || slot.uses_left > 0 || slot.changed;
     result.record = is_kept ? stored.substr(0, stored.size() - result.left_out) : std::move(stored);
   }
-  result.key = std::move(request.key);
   return result;
-}
-
-Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
-  return merge(request, next_slot());
 }
 
 Result<MergeRecordsResult> Batch::run_one(MergeRecords& request) {
@@ -255,7 +249,8 @@ Result<MergeRecordsResult> Batch::run_one(MergeRecords& request) {
   return many;
 }
 
-Result<MergeRecordResult> Batch::merge(MergeRecord& request, Slot& slot) {
+Result<MergeRecordResult> Batch::run_one(MergeRecord& request) {
+  Slot& slot = next_slot();
   if (!slot.value) return std::unexpected(slot.value.error());
   const auto stored = parse_stored(*slot.value);
   if (!stored) return std::unexpected(stored.error());

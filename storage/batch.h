@@ -64,9 +64,7 @@ class Batch {
   struct Slot {
     Result<std::optional<std::string>> value;
     uint32_t uses_left = 0;  // by requests that have not run
-    // The first request replaces whatever stands there, unread.
-    bool is_replaced = false;
-    bool is_wanted = true;  // must be read
+    bool is_wanted = true;   // must be read: it is not replaced unseen, and no head will do
     // While the batch is made: it is enough for all requests so far.
     const LargeHeads::Head* head = nullptr;
     size_t left_out = 0;        // bytes that `value` lacks, since it is such a head
@@ -93,10 +91,9 @@ class Batch {
   static void use_head(Slot& slot);
   Slot& next_slot();
 
-  Result<ReadRecordResult> run_one(ReadRecord& request);
+  Result<ReadRecordResult> run_one(const ReadRecord& request);
   Result<MergeRecordResult> run_one(MergeRecord& request);
   Result<MergeRecordsResult> run_one(MergeRecords& request);
-  Result<MergeRecordResult> merge(MergeRecord& request, Slot& slot);
   Result<ReadMetaResult> run_one(const ReadMeta& request);
   Result<WriteMetaResult> run_one(WriteMeta& request);
   Result<ReadUsageResult> run_one(const ReadUsage& request);

@@ -12,7 +12,6 @@
 #include "storage/page.h"
 #include "storage/purge.h"
 #include "storage/read_records.h"
-#include "storage/reconcile.h"
 #include "storage/record.h"
 #include "storage/record.pb.h"
 #include "storage/stored_number.h"
@@ -163,7 +162,7 @@ std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& reque
     if (!read_cached_records(engine_, *reads)) return {};
     return StorageResult{request.tag, {}, std::move(*reads), disk_mark_};
   }
-  auto* const read = std::get_if<ReadRecord>(&request.op);
+  const auto* const read = std::get_if<ReadRecord>(&request.op);
   if (read == nullptr || read->partition >= kPartitionsMax) return {};
   auto cached = engine_.find_cached(data_key(read->partition, read->key));
   if (!cached) return {};
@@ -174,8 +173,7 @@ std::optional<StorageResult> BatchExecutor::execute_cached(StorageRequest& reque
   if (is_summary)
     cached->bytes = cached->bytes.substr(0, cached->bytes.size() - record->value.size());
   const size_t left_out = bytes - cached->bytes.size();
-  StorageResult result{
-      request.tag, {}, ReadRecordResult{std::move(cached->bytes), left_out, std::move(read->key)}};
+  StorageResult result{request.tag, {}, ReadRecordResult{std::move(cached->bytes), left_out}};
   result.disk_mark = disk_mark_;
   return result;
 }
@@ -301,8 +299,8 @@ Result<StoreBlockResult> BatchExecutor::store(StoreBlock& request) {
   while (reader.next(engine_key, record)) {
     const auto key = decode_data_key(engine_key);
     if (!key) return std::unexpected(Status(StatusCode::kInvalidArgument, "a malformed key"));
-    requests.push_back({0, MergeRecord{key->partition, std::string(key->key), std::string(record),
-                                       0, Origin::kCopy}});
+    requests.push_back(
+        {0, MergeRecord{key->partition, std::string(key->key), std::string(record), 0}});
   }
   if (!reader.ok() || reader.summary() != request.expected) {
     return std::unexpected(Status(StatusCode::kCorruption, "the block is not what was sent"));

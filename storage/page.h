@@ -9,7 +9,7 @@
 
 namespace torc::storage {
 
-// Room for the few keys that share a position by chance, each with its atomic log.
+// Room for the few keys that share a position by chance, each with its log.
 constexpr size_t kPositionBytesMax = 1 << 20;
 
 Result<ReadPageResult> read_page(Engine& engine, const ReadPage& request);

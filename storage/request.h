@@ -39,7 +39,6 @@ struct ReadRecord {
 struct ReadRecordResult {
   std::string record;   // encoded (record.h); empty = absent
   size_t left_out = 0;  // bytes of the value, which are missing at the end of `record`
-  std::string key{};    // taken from the request
 };
 // How much of a record is wanted. kIfTyped: its head, but only if it may have siblings or a lock;
 // else it counts as absent (typed_keys.h).
@@ -75,10 +74,9 @@ struct RecordSeemsLarge {
 
 // Why a record is written here.
 enum class Origin : uint8_t {
-  kRepair,  // a replica lacked what others hold
+  kRepair,  // a replica lacked what others hold, or the partition moves here
   kClient,  // a coordinator's write, under a version minted for it
   kWeak,    // the same without a promise: it replaces neither siblings nor a lock
-  kCopy,    // the partition moves here
 };
 
 // Joins `record` with what is stored and stores the join if it differs.

@@ -51,7 +51,7 @@ size_t bytes_of(const StorageRequest& request) {
 size_t bytes_of(const StorageResult& result) {
   size_t bytes = sizeof(StorageResult);
   if (const auto* read = std::get_if<storage::ReadRecordResult>(&result.value)) {
-    bytes += read->key.size() + read->record.size();
+    bytes += read->record.size();
   } else if (const auto* reads = std::get_if<storage::ReadRecords>(&result.value)) {
     bytes += reads->keys.size() + reads->records.size();
   } else if (const auto* page = std::get_if<storage::ReadPageResult>(&result.value)) {

@@ -32,7 +32,6 @@ TEST_CASE("batch: a read of a record in memory gives at once what the disk would
     CHECK(found->disk_mark == on_disk.disk_mark);
     for (const StorageResult* result : {&*found, &on_disk}) {
       CHECK(std::get<ReadRecordResult>(result->value).record == record);
-      CHECK(std::get<ReadRecordResult>(result->value).key == "k");
     }
   }
   // The value of a record above the limit is left out, where others read it whole.

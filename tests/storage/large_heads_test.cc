@@ -141,8 +141,7 @@ TEST_CASE("large heads: results and records are those of an executor that reads 
         const bool is_causal = record.tombstone && *rc::gen::inRange(0, 3) == 0;
         const std::string siblings = is_causal ? large_siblings(record.version) : "";
         record.causal = siblings;
-        const auto origin =
-            *rc::gen::element(Origin::kRepair, Origin::kCopy, Origin::kClient, Origin::kWeak);
+        const auto origin = *rc::gen::element(Origin::kRepair, Origin::kClient, Origin::kWeak);
         requests.push_back(merge(record, origin));
         std::get<MergeRecord>(requests.back().op).must_be_held = *rc::gen::inRange(0, 5) == 0;
         if (*rc::gen::inRange(0, 6) == 0) requests.push_back({0, ReadRecord{0, "k"}});

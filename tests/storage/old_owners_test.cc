@@ -124,7 +124,7 @@ class History {
 
   void deliver_stale_copy() {
     const std::string copy = copies_[*rc::gen::inRange<size_t>(0, copies_.size())];
-    store(any_owner(), copy, *rc::gen::element(Origin::kRepair, Origin::kCopy));
+    store(any_owner(), copy, Origin::kRepair);
   }
 
   void restart() { owners_[any_owner()].restart(); }
