@@ -20,14 +20,13 @@ struct SheddingStory : ExpiryStory {
   explicit SheddingStory(node::RuleSet rules = {})
       : ExpiryStory(ClusterOptions{.partitions = 4, .rules = rules}) {}
 
-  // "value", "marker", "tombstone", "claim" or "nothing"
+  // "value", "marker", "tombstone" or "nothing"
   std::string held(size_t i, const std::string& key) {
     const auto owners = std::get<node::OwnersReply>(*call(0, node::OwnersRequest{key}));
     node(i).disk().sweep();
     const auto stored = node(i).disk().read(storage::data_key(owners.partition, key));
     if (!stored) return "nothing";
     const auto record = storage::RecordView::parse(*stored);
-    if (record->version == storage::kNeverWritten) return "claim";
     return record->is_shed ? "marker" : record->tombstone ? "tombstone" : "value";
   }
   void run_step(size_t i, const std::string& key, pb::AtomicStep::Kind kind,
@@ -58,12 +57,7 @@ struct SheddingStory : ExpiryStory {
     set_for(1, key, 5000);
     run_for(milliseconds(100));
     isolate(0);
-    node::PutRequest renewal;
-    renewal.key = key;
-    renewal.value = "v";
-    renewal.expiry_of = std::get<node::GetReply>(*get(1, key)).version;
-    renewal.expires_in_ms = kHourMs;
-    REQUIRE(heard(call(1, renewal)) == "OK");
+    run_step(1, key, pb::AtomicStep::EXPIRE, {}, kHourMs);
     switch_off(2);
     crash(1);  // before it has stored what n1 has missed
     REQUIRE(run_until([&] { return held(0, key) == "marker"; }, minutes(2)));
@@ -150,24 +144,21 @@ TEST_CASE("purging: an owner that has missed a purge makes up for it") {
   CHECK(story.node(0).metrics().partitions_to_compare == 0);
 }
 
-TEST_CASE("rules: purge-to-claim: an atomic deletion that one owner keeps hides no later write") {
-  for (const bool keeps : {true, false}) {
-    SheddingStory story(keeps ? node::RuleSet()
-                              : node::RuleSet::all_but(node::Rule::kPurgeToClaim));
-    story.run_step(0, "k", pb::AtomicStep::SET, "v");
-    story.purge_without_n3("k");
-    REQUIRE(story.set(0, "other", "syncs the purge") == "OK");
-    for (const size_t i : {0, 1}) {  // they forget their promises
-      story.crash(i);
-      story.start(i);
-    }
-    story.run_for(seconds(20));
-    REQUIRE(story.set(0, "k", "later") == "OK");
-    story.crash(1);  // no second purge comes in between
-    story.start(2);
-    story.run_for(seconds(20));
-    CHECK_MESSAGE((story.read(2, "k") == "later") == keeps, story.held(2, "k"));
+TEST_CASE("purging: a deletion that one owner keeps hides no later write") {
+  SheddingStory story;
+  story.run_step(0, "k", pb::AtomicStep::SET, "v");
+  story.purge_without_n3("k");
+  REQUIRE(story.set(0, "other", "syncs the purge") == "OK");
+  for (const size_t i : {0, 1}) {  // they forget their promises
+    story.crash(i);
+    story.start(i);
   }
+  story.run_for(seconds(20));
+  REQUIRE(story.set(0, "k", "later") == "OK");
+  story.crash(1);
+  story.start(2);
+  story.run_for(seconds(20));
+  CHECK(story.read(2, "k") == "later");
 }
 
 TEST_CASE("purging: it keeps up in a partition that is written without a pause") {
