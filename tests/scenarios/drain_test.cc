@@ -51,7 +51,7 @@ struct DrainStory : Story {
   Duration slowest{};
 };
 
-TEST_CASE("drain: the leader of a key answers its clients, and those of others notice nothing") {
+TEST_CASE("drain: a daemon answers its clients, and those of others notice nothing") {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     CAPTURE(seed);
     DrainStory story(seed);
@@ -65,8 +65,21 @@ TEST_CASE("drain: the leader of a key answers its clients, and those of others n
     story.run_for(milliseconds(500));
     CHECK(story.counted > before);
     CHECK(story.errors == 0);
-    CHECK(story.slowest < milliseconds(250));  // no bundle has waited to be sent again
+    CHECK(story.slowest < milliseconds(250));  // nothing has waited to be sent again
     CHECK(story.read(1, story.key) == std::to_string(story.counted));
+  }
+}
+
+TEST_CASE("hot key: daemons that race for it do not keep refusing each other") {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    DrainStory story(seed);
+    story.count_at_all();
+    story.run_for(seconds(3));
+    story.goes_on = false;
+    story.run_for(seconds(6));
+    CHECK(story.errors == 0);
+    CHECK(story.slowest < milliseconds(250));
   }
 }
 

@@ -112,9 +112,12 @@ bool Attempt::take_ballot() {
   // Nothing but its version orders a weak write.
   if (mode_ == Mode::kWeak && context_.clock.may_lag()) return false;
   if (tries_ > 1) {
-    // From afar a ballot is old when it arrives, and would lose to those of the neighbours for ever.
-    const Duration lead = std::min(usual(&Link::read_limit, round_.reachable()), kLeaseMax);
-    const uint64_t ticks = uint64_t{1} << std::min(2 * tries_, 12u);
+    // From afar a ballot is old when it arrives, and would lose to those of the neighbours for
+    // ever. With equal leads, each would always have just promised itself more than the others ask
+    // for.
+    const auto times = static_cast<uint32_t>(1 + runtime_.env.random() % std::min(tries_, 8u));
+    const Duration lead = std::min(times * usual(&Link::read_limit, round_.reachable()), kLeaseMax);
+    const uint64_t ticks = uint64_t{times} << std::min(2 * tries_, 12u);
     runtime_.hlc.observe(
         std::max(storage::Hlc::from_ms(runtime_.time_ms() + lead / std::chrono::milliseconds(1)),
                  runtime_.clock() + ticks));
