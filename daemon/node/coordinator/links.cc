@@ -40,40 +40,39 @@ void Links::judge_anew(Link& link) {
 void Links::send(Link& link, uint64_t epoch, RequestHead head, std::string_view key,
                  std::string_view record) {
   const size_t bytes = key.size() + record.size();
-  const bool is_large = runtime_.is_large(bytes);
-  if (link.count > 0 && (is_large || link.epoch != epoch || link.count == kBatchEntriesMax ||
-                         link.entries.size() >= kBatchBytesMax)) {
-    flush(link);
-  }
+  const Channel stream = runtime_.stream_for(bytes);
+  Link::Batch& open = link.batches[std::to_underlying(stream)];
+  if (open.epoch != epoch || open.count == kBatchEntriesMax ||
+      open.entries.size() >= kBatchBytesMax)
+    flush(link, stream);
   head.key_bytes = static_cast<uint32_t>(key.size());
   if (carries_record(head.verb)) head.record_bytes = static_cast<uint32_t>(record.size());
-  if (link.count++ == 0) {
+  if (open.count++ == 0) {
     constexpr size_t kUsualBytes = 1000;
-    link.entries.reserve(std::max(sizeof head + bytes, kUsualBytes));
-    link.epoch = epoch;
+    open.entries.reserve(std::max(sizeof head + bytes, kUsualBytes));
+    open.epoch = epoch;
     if (unsent_.empty()) runtime_.deadlines.set(runtime_.now.at, *this, 0);
-    unsent_.push_back(&link);
+    unsent_.emplace_back(&link, stream);
   }
-  storage::append_fixed(link.entries, head);
-  link.entries.append(key).append(record);
-  link.largest = std::max(link.largest, bytes);
-  if (is_large) flush(link, head.round);
+  storage::append_fixed(open.entries, head);
+  open.entries.append(key).append(record);
+  if (runtime_.is_large(bytes)) flush(link, stream, head.round);
 }
 
-void Links::flush(Link& link, RoundId large_round) {
-  if (std::exchange(link.count, 0) == 0) return;
+void Links::flush(Link& link, Channel stream, RoundId large_round) {
+  Link::Batch& open = link.batches[std::to_underlying(stream)];
+  if (std::exchange(open.count, 0) == 0) return;
   pb::Envelope message;
   pb::Batch& batch = *message.mutable_batch();
-  batch.set_epoch(link.epoch);
-  batch.set_entries(std::exchange(link.entries, {}));
+  batch.set_epoch(open.epoch);
+  batch.set_entries(std::exchange(open.entries, {}));
   batch.set_large_round(large_round);
   if (large_round == 0) batch.set_sent_us(runtime_.now.at.time_since_epoch() / microseconds(1));
-  runtime_.send_to(link.member, cluster_.address_of(link.member),
-                   runtime_.stream_for(std::exchange(link.largest, 0)), message);
+  runtime_.send_to(link.member, cluster_.address_of(link.member), stream, message);
 }
 
 void Links::on_deadline(uint64_t /*cookie*/) {
-  for (Link* const link : unsent_) flush(*link);
+  for (const auto& [link, stream] : unsent_) flush(*link, stream);
   unsent_.clear();
 }
 

@@ -2,10 +2,12 @@
 // one batch, and how quickly the owners answer. Used by the parts of this room.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "daemon/node/base/batch_entries.h"
@@ -26,11 +28,13 @@ struct Link {
   Instant heard_at{};
   Instant judged_at{};  // for the first four; Instant(): they are out of date
 
-  // The batch so far.
-  std::string entries{};
-  size_t count = 0;
-  size_t largest = 0;
-  uint64_t epoch = 0;
+  struct Batch {
+    std::string entries{};
+    size_t count = 0;
+    uint64_t epoch = 0;
+  };
+  // So far, one for each stream: tiny entries must not wait for others on a slow link.
+  std::array<Batch, kStreams> batches{};
 };
 
 class Links final : public Part {
@@ -57,13 +61,13 @@ class Links final : public Part {
 
  private:
   void judge_anew(Link& link);
-  void flush(Link& link, RoundId large_round = 0);
+  void flush(Link& link, Channel stream, RoundId large_round = 0);
 
   Runtime& runtime_;
   const ClusterState& cluster_;
   const HealthState& health_;
   std::unordered_map<uint64_t, Link> links_;
-  std::vector<Link*> unsent_;  // the timer is set while there are any
+  std::vector<std::pair<Link*, Channel>> unsent_;  // the timer is set while there are any
   RoundTrips reads_;
   RoundTrips stores_;
 };

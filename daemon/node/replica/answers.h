@@ -23,11 +23,12 @@ struct Asker {
 
 class Answers {
  public:
-  void reserve(size_t bytes) { entries_.reserve(bytes); }
+  void reserve(size_t bytes) { tiny_.reserve(bytes); }
   void add(ReplyHead head, std::string_view record = {}) {
     head.kept_bytes = static_cast<uint32_t>(record.size());
-    storage::append_fixed(entries_, head);
-    entries_.append(record);
+    std::string& entries = record.size() > kTinyBytesMax ? others_ : tiny_;
+    storage::append_fixed(entries, head);
+    entries.append(record);
     largest_ = std::max(largest_, record.size());
     last_round_ = head.round;
   }
@@ -37,18 +38,24 @@ class Answers {
   // is the only entry; `permit` is for that.
   void send(Runtime& runtime, const ClusterState& cluster, const Asker& to,
             pb::BatchReply reply = {}, Permit permit = {}) {
-    if (entries_.empty()) return;
+    if (tiny_.empty() && others_.empty()) return;
     reply.set_epoch(cluster.view->epoch());
     reply.set_sent_us(to.sent_us);
-    reply.set_entries(std::exchange(entries_, {}));
     if (runtime.is_large(largest_)) reply.set_large_round(last_round_);
-    pb::Envelope message;
-    *message.mutable_batch_reply() = std::move(reply);
-    runtime.send_to(to.id, to.address, runtime.stream_for(largest_), message, std::move(permit));
+    const auto send_on = [&](Channel stream, std::string& entries) {
+      if (entries.empty()) return;
+      pb::Envelope message;
+      *message.mutable_batch_reply() = reply;
+      message.mutable_batch_reply()->set_entries(std::exchange(entries, {}));
+      runtime.send_to(to.id, to.address, stream, message, std::exchange(permit, {}));
+    };
+    send_on(Channel::kStream, tiny_);
+    send_on(runtime.stream_for(largest_), others_);
   }
 
  private:
-  std::string entries_;
+  std::string tiny_;  // they must not wait for the others on a slow link
+  std::string others_;
   size_t largest_ = 0;
   RoundId last_round_ = 0;
 };
