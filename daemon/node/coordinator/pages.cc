@@ -45,7 +45,13 @@ void Pages::ask(uint64_t operation, Reading& reading) {
     return wake_after(operation, reading, kRetrySoon);
   }
   const PageQuery& query = reading.query;
+  const Instant now = runtime_.now.at;
   for_each_of(round.reachable() & ~round.answered & ~round.failed, [&](uint32_t owner) {
+    const NodeId member = round.link(owner).member;
+    // A second page behind one that is still in a queue would make a slow link slower.
+    const Duration patience =
+        std::min(round_trips_.limit(member, now), request_timeout(*cluster_.view) / 2);
+    if ((round.awaited() >> owner & 1) != 0 && now < reading.began + patience) return;
     pb::Envelope message;
     pb::PageRequest& page = *message.mutable_page();
     page.set_operation(operation);
@@ -57,12 +63,10 @@ void Pages::ask(uint64_t operation, Reading& reading) {
     if (query.after) page.set_after(*query.after);
     // Else a few live keys among many expired ones would take a round trip for each `count` of those.
     if (!query.wants_differences) page.set_now_ms(expiry_.past_ms());
-    const NodeId member = round.link(owner).member;
     runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
   });
   round.asked |= round.reachable();
-  wake_after(operation, reading,
-             std::clamp(runtime_.now.at - reading.began, kResendAfter, 4 * kResendAfter));
+  wake_after(operation, reading, std::clamp(now - reading.began, kResendAfter, 4 * kResendAfter));
 }
 
 void Pages::on_reply(pb::Envelope& message) {
@@ -82,6 +86,7 @@ void Pages::on_reply(pb::Envelope& message) {
   }
   (reply.status() == pb::OK ? round.answered : round.failed) |= 1u << *owner;
   if (reply.status() == pb::OK) {
+    round_trips_.note({message.from()}, runtime_.now.at - reading.began, runtime_.now.at);
     storage::ReadPageResult& page = reading.pages.emplace_back();
     page.next = reply.next();
     page.is_cut = reply.is_cut() && !reply.keys().empty();

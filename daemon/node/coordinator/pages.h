@@ -63,6 +63,7 @@ class Pages final : public Part {
   TopologyHooks& hooks_;
   std::map<uint64_t, Reading> readings_;  // by operation
   uint64_t last_id_;
+  RoundTrips round_trips_;
 };
 
 }  // namespace torc::node
