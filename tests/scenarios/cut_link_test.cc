@@ -142,9 +142,8 @@ TEST_CASE("cut link: nobody counts on a link that keeps failing, also while it w
   }
 }
 
-TEST_CASE("cut link: a large answer that is lost does not hold up the next command on its key") {
-  int lost = 0;
-  for (int k = 0; k < 12; ++k) {  // for some of the keys n3 leads, and then n1
+TEST_CASE("cut link: an owner whose large answers are lost fails no command") {
+  for (int k = 0; k < 12; ++k) {
     CAPTURE(k);
     CutStory story(3);
     story.begin(3);
@@ -156,12 +155,11 @@ TEST_CASE("cut link: a large answer that is lost does not hold up the next comma
     REQUIRE(story.set(0, request.key, std::string(30'000, 'v')) == "OK");
     for (int i = 0; i < 2; ++i)
       REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
-    story.network().cut(2, 0);
+    story.network().cut(1 + k % 2, 0);
     const Instant began = story.now();
-    lost += std::holds_alternative<node::ErrorReply>(*story.call(0, request));
+    CHECK(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
     CHECK((story.now() - began) / std::chrono::milliseconds(1) < 3000);
   }
-  CHECK(lost > 0);
 }
 
 TEST_CASE("cut link: it is found in time although the member beyond it keeps being suspected") {

@@ -1,6 +1,7 @@
 #include "daemon/node/repair/settler.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "storage/key_codec.h"
@@ -37,7 +38,7 @@ void Settler::go_on(uint64_t number) {
   walk.must_repeat = false;
   walk.running = 1;
   walk.page.keys_max = kPageKeys;
-  walk.page.left_out.assign(health_.doubtful_members.begin(), health_.doubtful_members.end());
+  walk.page.left_out = left_out(walk.partition);
   healer_.find_differences(*this, number, walk.partition, walk.page);
 }
 
@@ -48,7 +49,8 @@ void Settler::on_healed(uint64_t cookie, const Reply& reply) {
   if (const auto* const found = std::get_if<ScanReply>(&reply)) {
     walk.found = *found;
     walk.running += found->keys.size();
-    for (const std::string& key : found->keys) healer_.heal(*this, cookie, {.key = key});
+    for (const std::string& key : found->keys)
+      healer_.heal(*this, cookie, {.key = key, .left_out = walk.page.left_out});
   }
   if (--walk.running > 0) return;
   if (walk.must_repeat) {
@@ -64,6 +66,17 @@ void Settler::on_healed(uint64_t cookie, const Reply& reply) {
 void Settler::finish(uint64_t number) {
   walks_.extract(number).mapped().then();
   begin_next();
+}
+
+std::vector<NodeId> Settler::left_out(uint32_t partition) const {
+  std::set<NodeId> members = health_.doubtful_members;
+  // Those beyond a cut link are like dead ones, but a minority that agrees has settled nothing.
+  const auto owners = cluster_.view->owners(partition);
+  const auto reached = std::ranges::count_if(
+      owners, [&](NodeId owner) { return health_.reaches(owner) && !members.contains(owner); });
+  if (2 * static_cast<size_t>(reached) > owners.size())
+    members.insert(health_.without_streams.begin(), health_.without_streams.end());
+  return {members.begin(), members.end()};
 }
 
 bool Settler::has_old_majority(uint32_t partition) const {

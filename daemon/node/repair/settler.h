@@ -40,6 +40,8 @@ class Settler final : public Part, public HealClient {
   void begin_next();
   void go_on(uint64_t number);
   void finish(uint64_t number);
+  // Members whose answers are not waited for.
+  std::vector<NodeId> left_out(uint32_t partition) const;
   bool has_old_majority(uint32_t partition) const;
 
   Runtime& runtime_;
