@@ -270,8 +270,7 @@ ReplyHead::Status Replica::check_store(const Entry& entry, const RecordView& rec
 
 bool Replica::may_be_purged(uint32_t partition, uint64_t closed, const RecordView& record) const {
   // Siblings of an older format could change the garbage after it was compared.
-  const uint64_t fence =
-      closed != 0 && record.causal.empty() ? fence_.purged_under(partition) : fence_.closed();
+  const uint64_t fence = record.causal.empty() ? fence_.purged_under(partition) : fence_.closed();
   return closed < fence && storage::oldest_hlc(record) <= fence_.closed() &&
          runtime_.keeps(Rule::kFenceRepairs);
 }
