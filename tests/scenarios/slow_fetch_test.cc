@@ -115,7 +115,7 @@ TEST_CASE(
 TEST_CASE("slow fetch: a member that is paused while it sends large writes holds up no others") {
   FetchStory story;
   for (int i = 0; i < 8; ++i) {
-    story.submit(3, put_request(story.key, std::string(node::kValueBytesMax, 'v')),
+    story.submit(3, put_request(std::to_string(i), std::string(node::kValueBytesMax, 'v')),
                  [](const node::Reply*) {});
   }
   story.run_for(milliseconds(3));
@@ -123,6 +123,9 @@ TEST_CASE("slow fetch: a member that is paused while it sends large writes holds
   const Instant began = story.now();
   CHECK(story.set(0, story.key, std::string(kValueBytes, 'w')) == "OK");
   CHECK(story.now() - began < milliseconds(500));
+  // Its own keys wait until their locks lapse.
+  CHECK(story.set(0, "0", std::string(kValueBytes, 'w')) == "OK");
+  CHECK(story.now() - began < milliseconds(1500));
 }
 
 TEST_CASE("slow fetch: a large write that an owner keeps pulling in vain ends") {

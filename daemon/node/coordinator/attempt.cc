@@ -205,7 +205,7 @@ void Attempt::on_wake() {
     if (moved == Instant()) return;
     moving |= 1u << owner;
     // Not for ever: it may be refused each time that it has arrived.
-    if (tries_ < 2)
+    if (tries_ < 2 && (round_.repeated >> owner & 1) == 0)
       extended_until_ = std::max(extended_until_, moved + request_timeout(*context_.cluster.view));
   });
   if (!drop_overdue()) return;
@@ -464,9 +464,11 @@ void Attempt::fetch_value(const Copy& copy) {
   const bool is_large = runtime_.is_large(copy.bytes);
   bool is_coming = false;
   for_each_of(fetching_ & round_.reachable(), [&](uint32_t owner) {
-    is_coming |= is_large ? now() < std::max(fetching_since_, moved_at(owner)) + kLeaseMax +
-                                        carrying_time(copy.bytes) / 4
-                          : !is_late_;
+    // It is busy with this record, or with those before it.
+    const Address address = context_.cluster.address_of(round_.link(owner).member);
+    const Instant moved =
+        std::max({fetching_since_, moved_at(owner), runtime_.parcels.moved_at(address)});
+    is_coming |= is_large ? now() < moved + kLeaseMax + carrying_time(copy.bytes) / 4 : !is_late_;
   });
   if (is_coming || !has_room_for(copy.bytes)) return;
   if (const ReplicaSet sources = copy.sources & round_.reachable() & ~fetched_)
@@ -652,6 +654,7 @@ void Attempt::begin_storing(Verb verb, uint64_t time, ReplicaSet owners) {
 }
 
 void Attempt::store(ReplicaSet owners) {
+  round_.repeated |= owners & round_.asked;
   round_.asked |= owners;
   round_.later &= ~owners;
   if (heal() != nullptr) runtime_.metrics.healed_records += count_of(owners);

@@ -35,7 +35,7 @@ class Round {
   // The owners as the view has them now, also the new ones by the rule `joint`. Nobody is asked.
   void address(uint32_t partition, Rule joint, std::span<const NodeId> left_out = {});
   // The same owners get another question.
-  void clear() { asked = answered = refused = later = failed = full = 0; }
+  void clear() { asked = repeated = answered = refused = later = failed = full = 0; }
   void judge_liveness();
 
   uint64_t epoch() const { return epoch_; }
@@ -71,6 +71,7 @@ class Round {
   std::string names(ReplicaSet owners) const;
 
   ReplicaSet asked = 0;
+  ReplicaSet repeated = 0;  // were sent the record more than once
   ReplicaSet answered = 0;
   ReplicaSet refused = 0;  // for good; a higher ballot may pass
   ReplicaSet later = 0;    // have done nothing, or the question may be lost: to be asked again
