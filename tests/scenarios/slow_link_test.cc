@@ -44,7 +44,17 @@ struct SlowLink : Story {
   void slow_down() { network().config().stream_bytes_per_ms = kBytesPerMs; }
   // Each asks once, and again until then.
   void start_clients(int count, const MakeRequest& make, Instant until = {}) {
-    for (int i = 0; i < count; ++i) ask(std::to_string(i), make, until);
+    for (int i = 0; i < count; ++i) ask(key_for(i), make, until);
+  }
+  // With four members it is one that node 0 does not own, so that its reads cross a link, too.
+  std::string key_for(int client) {
+    const auto is_owned = [this](const std::string& key) {
+      const auto reply = std::get<node::OwnersReply>(*call(0, node::OwnersRequest{key}));
+      return std::ranges::any_of(reply.owners, [](const auto& one) { return one.name == "n1"; });
+    };
+    std::string key = std::to_string(client);
+    while (size() > 3 && is_owned(key)) key += "k";
+    return key;
   }
   void ask(const std::string& key, const MakeRequest& make, Instant until) {
     submit(0, make(key), [=, this](const node::Reply* reply) {
@@ -83,7 +93,7 @@ struct SlowLink : Story {
 constexpr std::string_view kSlowWords = "messages take over a second, or large ones are lost";
 
 TEST_CASE("slow link: little of what still waits in a stream is sent again") {
-  SlowLink story;
+  SlowLink story(4);
   const MakeRequest make = story.writes_or_reads(30);
   story.slow_down();
   story.served = 0;
@@ -110,8 +120,8 @@ TEST_CASE("slow link: a large record that is alone in its stream crosses it once
   CHECK(story.lag(1, 0) < milliseconds(200));
 }
 
-TEST_CASE("slow link: an atomic command that waits in a stream is not sent to its leader again") {
-  SlowLink story(2, 1);  // so that leaders have nobody to write to
+TEST_CASE("slow link: a store that waits in a stream is not sent again") {
+  SlowLink story(2, 1);
   story.slow_down();
   int answered = 0;
   for (int i = 0; i < 60; ++i) {
@@ -140,7 +150,7 @@ TEST_CASE("slow link: an owner whose promise is late is sent the atomic value al
 }
 
 TEST_CASE("slow link: under overload small requests pass, and it ends with its load") {
-  SlowLink story;
+  SlowLink story(4);
   const MakeRequest make = story.writes_or_reads(150);
   story.slow_down();
   const Instant end = story.now() + seconds(30);
@@ -197,7 +207,7 @@ TEST_CASE("slow link: members whose answers come too late for any request count 
   story.network().config().stream_delay = seconds(3);
   story.run_for(seconds(25));
   CHECK(story.node(0).metrics().members_alive == 3);
-  CHECK(story.set(0, "k", "v") == "TIMEOUT");
+  CHECK(story.set(0, "k", "v") == "UNAVAILABLE");
   CHECK(story.node(0).metrics().partitions_unavailable > 0);
   story.network().config().stream_delay = {};
   story.run_for(seconds(10));
@@ -242,7 +252,7 @@ TEST_CASE("slow link: nobody counts on one between two other members") {
   CHECK(story.node(0).metrics().failures_survived == 1);
 }
 
-TEST_CASE("slow link: a daemon leads an atomic key itself if the owners need such a link") {
+TEST_CASE("slow link: commands need no link between the owners") {
   Story story(4);
   story.form();
   story.crash(3);
@@ -295,7 +305,7 @@ TEST_CASE("slow link: an atomic value that would not cross it in time can be del
       std::string(kHugeBytes, 'v'));
   REQUIRE(std::holds_alternative<node::AtomicReply>(*story.call(0, request)));
   story.run_for(seconds(1));
-  for (size_t i = 0; i < story.size(); ++i) story.crash(i);  // so that the leader has to read
+  for (size_t i = 0; i < story.size(); ++i) story.crash(i);
   story.form();
   story.slow_down();
   CHECK(heard(story.del(0, "k")) == "OK");

@@ -473,6 +473,9 @@ void Attempt::fetch_value(const Copy& copy) {
   if (is_coming || !has_room_for(copy.bytes)) return;
   if (const ReplicaSet sources = copy.sources & round_.reachable() & ~fetched_)
     return fetch(round_.best_of(sources));
+  // All are sending it. To ask for more would make a slow link slower.
+  const ReplicaSet senders = copy.sources & round_.reachable();
+  if (!is_large && senders != 0 && (senders & ~fetching_) == 0) return;
   if ((fetching_ & round_.reachable() & copy.sources) != 0 &&
       (is_large || now() - fetching_since_ < kResendAfter)) {
     if (now() - fetching_since_ < 4 * kLeaseMax || now() < extended_until_) return;
