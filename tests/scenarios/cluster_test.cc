@@ -269,22 +269,30 @@ TEST_CASE("cluster: a daemon that is not a member yet says so at once") {
   CHECK(story.now() - begin < milliseconds(100));
 }
 
-TEST_CASE(
-    "cluster: a daemon whose clock runs far ahead leaves writes to others until it is right") {
+std::string set_weakly(Story& story, size_t i, const std::string& value) {
+  auto put = std::get<node::PutRequest>(put_request("k", value));
+  put.level = {node::Level::kOne};
+  return heard(story.call(i, std::move(put)));
+}
+
+TEST_CASE("cluster: a daemon whose clock runs far ahead takes no weak writes until it is right") {
   Story story;
   story.form();
   CHECK(story.set(0, "k", "one") == "OK");
   story.node(0).wall().jump(60'000);
   story.run_for(seconds(5));
-  CHECK(story.set(0, "k", "two") == "UNAVAILABLE");
+  CHECK(set_weakly(story, 0, "two") == "UNAVAILABLE");
   CHECK(story.read(0, "k") == "one");
+  CHECK(story.set(0, "k", "two") == "OK");
   CHECK(story.set(1, "k", "three") == "OK");
+  CHECK(story.read(0, "k") == "three");
   CHECK(story.node(0).metrics().alarms == 1);
   CHECK(story.node(1).metrics().alarms == 0);
   story.node(0).wall().correct();
   story.run_for(seconds(3));
   CHECK(story.node(0).metrics().alarms == 0);
-  CHECK(story.set(0, "k", "four") == "OK");
+  CHECK(set_weakly(story, 0, "four") == "OK");
+  story.run_for(seconds(1));
   CHECK(story.read(2, "k") == "four");
 }
 
@@ -294,7 +302,8 @@ TEST_CASE("cluster: a daemon whose clock was centuries ahead takes part again on
   story.node(0).wall().jump(int64_t{300} * 365 * 24 * 3'600'000);
   for (int round = 0; round < 2; ++round) {
     story.run_for(seconds(5));
-    CHECK(story.set(0, "k", "one") == "UNAVAILABLE");
+    CHECK(set_weakly(story, 0, "one") == "UNAVAILABLE");
+    CHECK(story.set(0, "k", "one") == "OK");
     CHECK(story.set(1, "k", "two") == "OK");
     CHECK(story.read(0, "k") == "two");
     story.crash(0);

@@ -49,6 +49,16 @@ struct HandoffStory : Story {
     REQUIRE(heard(reply) == "OK");
     return std::get<node::PutReply>(*reply).kept_by;
   }
+  // One owner that answers would leave it to one keeper.
+  void leave_with_both(const std::string& value) {
+    for (const size_t owner : owners) {
+      if (node(owner).running()) crash(owner);
+    }
+    CHECK(put_sloppy(others[0], value).contains(' '));
+  }
+  void start_owners() {
+    for (const size_t owner : owners) start(owner);
+  }
   bool becomes(const std::string& value) {
     return run_until([&] { return read(owners[0], "k") == value; }, seconds(30));
   }
@@ -56,7 +66,7 @@ struct HandoffStory : Story {
   void delete_behind_keeper() {
     crash(others[1]);
     isolate(others[0]);
-    start_two();
+    start_owners();
     CHECK(run_until([&] { return set(owners[0], "k", "deleted") == "OK"; }, seconds(30)));
     CHECK(heard(del(owners[0], "k")) == "OK");
   }
@@ -107,8 +117,7 @@ TEST_CASE("handoff: what was kept outlives its keepers, and does not replace a n
 
 TEST_CASE("handoff: purges wait for a write that is kept, so a later deletion stays") {
   HandoffStory story;
-  story.crash_two();
-  CHECK_FALSE(story.put_sloppy(story.others[0], "kept").empty());
+  story.leave_with_both("kept");
   story.delete_behind_keeper();
   CHECK_FALSE(story.owners_purge());
   story.heal_network();
@@ -120,8 +129,7 @@ TEST_CASE("handoff: purges wait for a write that is kept, so a later deletion st
 
 TEST_CASE("handoff: a write that comes after the owners have purged is not lost") {
   HandoffStory story(seconds(5));
-  story.crash_two();
-  CHECK_FALSE(story.put_sloppy(story.others[0], "kept").empty());
+  story.leave_with_both("kept");
   story.purge_behind_keeper();
   story.heal_network();
   // Nobody knows that it was deleted since.
@@ -130,10 +138,9 @@ TEST_CASE("handoff: a write that comes after the owners have purged is not lost"
 
 TEST_CASE("handoff: a keeper that was out brings no deleted key back") {
   HandoffStory story;
-  story.crash_two();
-  CHECK_FALSE(story.put_sloppy(story.others[0], "kept").empty());
+  story.leave_with_both("kept");
   story.isolate(story.others[0]);
-  story.start_two();
+  story.start_owners();
   REQUIRE(story.becomes("kept"));  // by the other keeper
   CHECK(heard(story.del(story.owners[0], "k")) == "OK");
   REQUIRE(story.call(story.owners[0], node::AutopilotRequest{.out_after = seconds(20)}));
@@ -153,10 +160,9 @@ TEST_CASE("handoff: a keeper that was out brings no deleted key back") {
 
 TEST_CASE("handoff: a second keeper does not undo what the owners have counted since") {
   HandoffStory story;
-  story.crash_two();
-  CHECK_FALSE(story.put_sloppy(story.others[0], "5").empty());
+  story.leave_with_both("5");
   story.crash(story.others[1]);
-  story.start_two();
+  story.start_owners();
   CHECK(story.becomes("5"));
   CHECK(story.run_until([&] { return story.node(story.others[0]).metrics().hints == 0; },
                         seconds(30)));
@@ -176,9 +182,8 @@ TEST_CASE("handoff: a second keeper does not undo what the owners have counted s
 
 TEST_CASE("handoff: of two writes that were kept the later one stays, though the owners purged") {
   HandoffStory story(seconds(5));
-  story.crash_two();
-  CHECK_FALSE(story.put_sloppy(story.others[0], "first").empty());
-  CHECK_FALSE(story.put_sloppy(story.others[0], "second").empty());
+  story.leave_with_both("first");
+  story.leave_with_both("second");
   story.purge_behind_keeper();
   story.heal_network();
   CHECK(story.becomes("second"));

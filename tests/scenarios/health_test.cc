@@ -220,7 +220,7 @@ TEST_CASE("health: requests that keep timing out raise an alarm, though all keys
     story.node(2).pause();
     auto put = std::get<node::PutRequest>(put_request("k", "v"));
     put.level = {node::Level::kAll};
-    REQUIRE(heard(story.call(0, std::move(put))) == "TIMEOUT");
+    REQUIRE(heard(story.call(0, std::move(put))) == "UNAVAILABLE");
     story.node(2).resume();
     story.run_for(seconds(2));
   }
@@ -238,7 +238,7 @@ TEST_CASE(
   for (int k = 0; k < 5 || (k == 5 && story.node(0).metrics().ready); ++k) {
     CHECK(story.node(0).metrics().ready);
     for (const size_t i : {1, 2}) story.network().clog(0, i, seconds(6));
-    REQUIRE(heard(story.call(0, put_request("k", "v"))) == "TIMEOUT");
+    REQUIRE(heard(story.call(0, put_request("k", "v"))) == "UNAVAILABLE");
     story.heal_network();
     story.run_for(seconds(3));
   }

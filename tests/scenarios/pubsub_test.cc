@@ -107,20 +107,25 @@ TEST_CASE("pubsub: a daemon that has restarted counts the subscribers of others"
   CHECK(story.publish(0, "first") == 1);
 }
 
-TEST_CASE("scripts: endless ones take turns with other requests") {
+TEST_CASE("scripts: endless ones run beside other requests, and end") {
   PubsubStory story;
-  const auto endless = [](const std::string& key) {
-    return request_on({key}, {script_step("while true do end", {key})});
-  };
-  story.call(0, endless("k"));
-  std::vector<Instant> ended;
-  for (size_t i = 0; i < 2; ++i) {
-    const node::Request keyless = request_on({}, {script_step("while true do end")});
-    story.submit(0, keyless, [&](const node::Reply*) { ended.push_back(story.now()); });
+  std::vector<std::string> keys;
+  SUBCASE("without a key") {}
+  SUBCASE("with one") {
+    keys = {"k"};
   }
+  const node::Request endless = request_on(keys, {script_step("while true do end", keys)});
+  story.call(0, endless);
+  // A simulated job takes as long as a read.
+  DiskConfig& disk = story.node(0).disk().config();
+  disk.read_min = disk.read_max = milliseconds(200);
+  bool has_ended = false;
+  story.submit(0, endless, [&](const node::Reply*) { has_ended = true; });
+  story.run_for(milliseconds(100));
+  CHECK(story.publish(0, "meanwhile") == 0);
+  CHECK_FALSE(has_ended);
   story.run_for(seconds(1));
-  REQUIRE(ended.size() == 2);
-  CHECK(ended[1] - ended[0] >= milliseconds(20));
+  CHECK(has_ended);
 }
 
 TEST_CASE("pubsub: a member that was cut off learns of a subscription afterwards") {

@@ -263,18 +263,13 @@ TEST_CASE("rules: an owner that comes back must not find what was deleted meanwh
     story.pause_moves(2, true);
     story.change(2, {.weights = {{"n1", 1}, {"n2", 0}}});
     REQUIRE(story.run_until([&] { return story.epoch(0) == story.epoch(2); }, seconds(20)));
-    size_t found = 0;
-    for (const auto& [key, value] : story.written) {
-      const auto deleted = story.del(2, key);
-      REQUIRE(deleted);
-      found += std::get<node::PutReply>(*deleted).existed;
-    }
-    return found;
+    story.run_for(seconds(1));
+    return std::get<node::ScanReply>(*story.call(2, node::KeysRequest{"k*", {}})).keys.size();
   });
 }
 
-// All data moves from n1 to n2, which n1 hears late. Until then writes fail, though n2 stores them;
-// then n1 deletes the keys, and purges the deletions. Returns how many values n3 reads.
+// All data moves from n1 to n2, which n1 hears late. Until then weak writes fail, though n2 stores
+// them; then n1 deletes the keys, and purges the deletions. Returns how many values n3 reads.
 size_t count_returned(node::RuleSet rules, bool while_it_moves) {
   MoveStory story(ClusterOptions{.nodes = 3, .replication = 1, .repair = kQuick, .rules = rules});
   story.begin(3);
@@ -283,10 +278,14 @@ size_t count_returned(node::RuleSet rules, bool while_it_moves) {
   story.pause_moves(2, while_it_moves);
   story.node(0).set_deaf(true);
   story.change(2, {.weights = {{"n1", 0}, {"n2", 1}}});
-  for (const auto& [key, answer] :
-       story.ask_all(2, [](const std::string& key) { return put_request(key, "failed"); })) {
-    CHECK(answer == "TIMEOUT");
+  for (const auto& [key, value] : story.written) {
+    auto put = std::get<node::PutRequest>(put_request(key, "failed"));
+    put.level = {node::Level::kOne};
+    story.submit(2, std::move(put), [](const node::Reply* reply) { CHECK(reply == nullptr); });
   }
+  story.run_for(seconds(1));
+  story.crash(2);  // or its hints would settle the keys
+  story.start(2);
   story.ask_all(0, delete_request);
   REQUIRE(
       story.run_until([&] { return story.node(0).metrics().purged_records == 60; }, seconds(40)));

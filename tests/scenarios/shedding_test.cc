@@ -69,6 +69,26 @@ struct SheddingStory : ExpiryStory {
     REQUIRE(run_until(serve, minutes(1)));
     REQUIRE(held(0, key) == "marker");
   }
+  // As if the time of n1 alone had been ahead. n2 has the same write with its bytes; n3 is gone.
+  void shed_early_at_n1(const std::string& key) {
+    set_for(1, key, kHourMs);
+    run_for(seconds(1));
+    const auto owners = std::get<node::OwnersReply>(*call(0, node::OwnersRequest{key}));
+    crash(0);
+    Disk::Copy disk = node(0).disk().copy();
+    for (storage::Mutation& stored : disk) {
+      if (stored.key != storage::data_key(owners.partition, key)) continue;
+      storage::RecordView record = *storage::RecordView::parse(*stored.value);
+      record.value = {};
+      record.is_shed = true;
+      stored.value = storage::encode(record);
+    }
+    node(0).disk().restore(disk);
+    start(0);
+    settle();
+    crash(2);
+    REQUIRE(held(0, key) == "marker");
+  }
 };
 
 TEST_CASE("shedding: with an owner dead, expired values leave markers, which go when it is back") {
@@ -99,9 +119,8 @@ TEST_CASE("shedding: a read does not write the bytes back over a marker") {
   story.set_for(0, "k", 1000);
   story.run_for(seconds(40));
   REQUIRE(story.held(0, "k") == "marker");  // n2 has not compacted
-  const uint64_t before = story.node(1).metrics().read_repairs;
   CHECK(story.read(1, "k") == "(nothing)");
-  CHECK(story.node(1).metrics().read_repairs == before);
+  CHECK(story.held(0, "k") == "tombstone");  // n3 might hold a renewal
 }
 
 TEST_CASE("shedding: it goes on while all partitions move") {
@@ -118,18 +137,26 @@ TEST_CASE("shedding: it goes on while all partitions move") {
   CHECK(story.held(0, "k") == "marker");
 }
 
-TEST_CASE("rules: prefer-bytes: a value that was renewed without one owner lives on") {
-  for (const bool keeps : {true, false}) {
-    const node::RuleSet rules =
-        keeps ? node::RuleSet() : node::RuleSet::all_but(node::Rule::kPreferBytes);
-    SheddingStory plain(rules);
-    plain.renew_without_n1("k");
-    CHECK((plain.read(1, "k") == "v") == keeps);
+TEST_CASE("shedding: a value that was renewed without one owner lives on") {
+  SheddingStory story;
+  story.renew_without_n1("k");
+  SUBCASE("for a read") {
+    CHECK(story.read(0, "k") == "v");
+  }
+  SUBCASE("for a write") {
+    story.run_step(0, "k", pb::AtomicStep::APPEND, "+");
+    CHECK(story.read(1, "k") == "v+");
+  }
+}
 
-    SheddingStory atomic(rules);
-    atomic.renew_without_n1("k");
-    atomic.run_step(0, "k", pb::AtomicStep::APPEND, "+");
-    CHECK(atomic.read(1, "k") == (keeps ? "v+" : "+"));
+TEST_CASE("rules: prefer-bytes: a value that one owner has shed too early lives on") {
+  for (const bool keeps : {true, false}) {
+    for (const size_t asked : {0, 1}) {
+      SheddingStory story(keeps ? node::RuleSet()
+                                : node::RuleSet::all_but(node::Rule::kPreferBytes));
+      story.shed_early_at_n1("k");
+      CHECK((story.read(asked, "k") == "v") == keeps);
+    }
   }
 }
 

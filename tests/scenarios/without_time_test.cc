@@ -29,7 +29,7 @@ TEST_CASE("without time: the only owner's own clock does not keep an expired key
     CHECK(refused(story.read(0, key)));
   }
   SUBCASE("through a daemon that knows the time") {
-    CHECK(refused(story.read(1, key)));
+    CHECK(story.read(1, key) == "(nothing)");
   }
   story.network().config().without_datagrams.clear();
   story.run_for(seconds(5));
@@ -45,7 +45,7 @@ TEST_CASE("without time: a key is alive if a second clock agrees with that of it
   CHECK(story.read(1, key) == "v");
 }
 
-TEST_CASE("without time: a leader that gives up for it fails no command that another can lead") {
+TEST_CASE("without time: one owner that lacks it fails no command of another daemon") {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     CAPTURE(seed);
     ExpiryStory story(ClusterOptions{.seed = seed, .nodes = 3});
