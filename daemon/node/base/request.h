@@ -349,7 +349,6 @@ struct PutReply {
 
 struct AtomicReply {
   pb::AtomicOutcome outcome;
-  int64_t now_ms = 0;  // as in GetReply
 };
 
 struct ScanReply {

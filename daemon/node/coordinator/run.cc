@@ -188,7 +188,7 @@ class Draft {
   }
 
   Outcome apply_steps(const pb::AtomicCommand& command) {
-    AtomicReply reply{.outcome = {}, .now_ms = static_cast<int64_t>(facts_.begin_ms.value_or(0))};
+    AtomicReply reply;
     if (command.is_watched() && !is_as_watched(command)) {
       reply.outcome.set_is_changed(true);
       return {std::move(reply)};
@@ -211,7 +211,7 @@ class Draft {
                       .is_hurried = !facts_.may_take_long};
     reply.outcome = apply(command, keyspace);
     work_ += keyspace.work;
-    answer_bytes_ += kValueBytesMax - keyspace.room;
+    answer_bytes_ += keyspace.answer_bytes();
     if ((keyspace.has_read_time && !facts_.knows_time) ||
         (keyspace.has_begun_lifetime && !facts_.begin_ms)) {
       run_.need = Run::Need::kTime;

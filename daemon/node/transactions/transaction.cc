@@ -191,10 +191,7 @@ void Transaction::on_run(const Keyspace& keyspace, pb::AtomicOutcome outcome) {
     }
   }
   if (decision_.ByteSizeLong() > kBytesMax) fail(too_large_error("write"));
-  if (!has_failed_) {
-    reply_ = AtomicReply{std::move(outcome),
-                         static_cast<int64_t>(keyspace.now_ms + keyspace.margin_ms)};
-  }
+  if (!has_failed_) reply_ = AtomicReply{std::move(outcome)};
   conclude();
 }
 

@@ -49,7 +49,7 @@ constexpr auto kRows = std::to_array<ValueCommand>({
     {{"BITCOUNT", -2, kReads, kOneKey, "bitmap", "Counts the bits that are 1"}, commands::bitcount},
     {{"BITPOS", -3, kReads, kOneKey, "bitmap", "Finds the first bit that is 0, or 1"}, commands::bitpos},
     {{"GETBIT", 3, kReadsFast, kOneKey, "bitmap", "Reads one bit"}, commands::getbit},
-    {{"SETBIT", 4, kWrites, kOneKey, "bitmap", "Writes one bit, and answers the one before"}, commands::setbit, outlooks::sets_bit},
+    {{"SETBIT", 4, kWrites, kOneKey, "bitmap", "Writes one bit, and answers the one before"}, commands::setbit},
     {{"COPY", -3, kWrites, kTwoKeys, "keyspace", "Copies a value and its expiry to another key"}, commands::copy},
     {{"DEL", -2, kRemoves, kAllKeys, "keyspace", "Deletes keys"}, commands::del, outlooks::del},
     {{"EXISTS", -2, kReadsFast, kAllKeys, "keyspace", "Counts which of the keys exist"}, commands::exists},

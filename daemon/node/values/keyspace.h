@@ -17,6 +17,8 @@ namespace torc::node {
 constexpr const char* kWrongType =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
 constexpr const char* kTooMuch = "TOOBIG the answers have more than 16 MiB together";
+// Of an outcome: the largest value, the framing of RESP, and short answers beside it.
+constexpr size_t kOutcomeBytesMax = kValueBytesMax + (256 << 10);
 
 // Work is counted in instructions of Lua, and all else by about how long it takes. A script ends
 // at this much, a tenth of a second or so, and an attempt takes no further command.
@@ -56,10 +58,12 @@ struct Keyspace {
   bool has_read_time = false;
   bool has_begun_lifetime = false;
   uint64_t work = 0;
-  size_t room = kValueBytesMax;  // for the values in the outcome
+  size_t room = kOutcomeBytesMax;  // for the values in the outcome
   // A few bytes of a transaction could else fill and delete 16 MiB hundreds of times.
   size_t zeros_left = kValueBytesMax;
   std::vector<pb::Publication> publications{};
+
+  size_t answer_bytes() const { return kOutcomeBytesMax - room; }
 
   // Null if it is none of these keys.
   Key* find(std::string_view name) const {

@@ -1,9 +1,6 @@
 #include "daemon/node/values/outlook.h"
 
-#include <algorithm>
-
 #include "daemon/node/values/step_options.h"
-#include "daemon/node/values/words.h"
 
 namespace torc::node::outlooks {
 namespace {
@@ -64,20 +61,12 @@ Outlook set(const Arguments& arguments) {
   return of_options(parse_set(arguments), arguments[2]);
 }
 
-Outlook sets_bit(const Arguments& arguments) {
-  const int64_t offset = std::max<int64_t>(parse_integer(arguments[2]).value_or(0), 0);
-  return {.padding_bytes = static_cast<size_t>(offset / 8)};
-}
-
 Outlook setex(const Arguments& arguments) {
   return of_options(parse_setex(arguments), arguments[3]);
 }
 
 Outlook setrange(const Arguments& arguments) {
-  const ParsedStep step = parse_setrange(arguments);
-  Outlook outlook = of_options(step, arguments[3]);
-  if (step && !outlook.value.empty()) outlook.padding_bytes = static_cast<size_t>(step->number());
-  return outlook;
+  return of_options(parse_setrange(arguments), arguments[3]);
 }
 
 Outlook takes_elements(const Arguments& /*arguments*/) {

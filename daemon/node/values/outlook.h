@@ -16,7 +16,6 @@ struct Outlook {
   std::string error{};        // its answer whatever the keys hold; empty: it has to run
   std::string_view value{};   // the string that it brings
   size_t compared_bytes = 0;  // of a second one, that the key must have
-  size_t padding_bytes = 0;   // the zeros that it may add to a value
   // The expiry that it sets: from now, or since the Unix epoch.
   std::optional<int64_t> expires_in_ms{};
   std::optional<int64_t> expires_at_ms{};
@@ -39,7 +38,6 @@ Outlook getex(const Arguments& arguments);
 Outlook incrbyfloat(const Arguments& arguments);
 Outlook mset(const Arguments& arguments);
 Outlook set(const Arguments& arguments);
-Outlook sets_bit(const Arguments& arguments);
 Outlook setex(const Arguments& arguments);
 Outlook setrange(const Arguments& arguments);
 Outlook takes_elements(const Arguments& arguments);

@@ -136,7 +136,7 @@ pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
     if (step.publishes() && keyspace.publications.size() > published)
       keyspace.publications.back().set_step(outcome.steps_size() - 1);
   }
-  if (const size_t bytes = kValueBytesMax - keyspace.room;
+  if (const size_t bytes = keyspace.answer_bytes();
       !is_simple && bytes_max != 0 && bytes > bytes_max) {
     std::ranges::move(before, keyspace.keys.begin());
     outcome.Clear();

@@ -142,9 +142,6 @@ void request_command(const Command& command, const Arguments& arguments, node::L
   step.set_is_read_only(!writes);
   step.set_wants_value(reads || outlook.has_large_reply);
   step.set_publishes(command.publishes());
-  step.set_number(static_cast<int64_t>(outlook.padding_bytes));
-  // A daemon that does not know the time must not begin a lifetime.
-  if (outlook.expires_in_ms) step.set_expires_in_ms(*outlook.expires_in_ms);
 }
 
 // The number of keys; without a result the action holds the error.

@@ -184,6 +184,22 @@ TEST_CASE("collections: a transaction that goes through too many elements writes
   CHECK(state == before);
 }
 
+TEST_CASE("script: the largest value is read beside short answers, as in a transaction") {
+  AtomicState state{std::string(kValueBytesMax, 'v')};
+  const std::string bulk = "$16777216\r\n" + *state.value + "\r\n";
+  for (const pb::AtomicStep& read :
+       {call_step({"GET", "k"}), script_step("return redis.call('GET', KEYS[1])", {"k"})}) {
+    pb::AtomicCommand command;
+    for (int i = 0; i < 4000; ++i) *command.add_steps() = call_step({"STRLEN", "k"});
+    *command.add_steps() = read;
+    *command.add_steps() = read;
+    const pb::AtomicOutcome outcome = apply(command, state, 0);
+    CHECK((outcome.steps(4000).value() == bulk));
+    CHECK(outcome.steps(4001).error().starts_with("TOOBIG"));
+  }
+  CHECK((run(call_step({"MGET", "k"}), state) == "*1\r\n" + bulk));
+}
+
 TEST_CASE("collections: a pop whose reply has no permit is undone") {
   AtomicState state;
   run(call_step({"RPUSH", "k", std::string(200, 'x')}), state);

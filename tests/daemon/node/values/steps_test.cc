@@ -141,7 +141,6 @@ TEST_CASE("atomic steps: the zeros of SET_RANGE count as bytes of the command") 
   far.set_value("x");
   pb::AtomicCommand command;
   *command.add_steps() = far;
-  CHECK(padding_bytes_max(command) == kOffset);
 
   AtomicState state;
   command.add_steps()->set_kind(pb::AtomicStep::GET);

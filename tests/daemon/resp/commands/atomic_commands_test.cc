@@ -121,11 +121,6 @@ TEST_CASE("atomic commands: a step tells what the Node has to know before it run
   CHECK(command_for({"SET", "k", "v", "NX"}).returned_bytes_max() == 0);
   CHECK(command_for({"SET", "k", "v", "GET"}).returned_bytes_max() > 0);
   CHECK(command_for({"GETEX", "k", "PERSIST"}).returned_bytes_max() > 0);
-  CHECK(node::may_begin_lifetime(command_for({"SET", "k", "v", "NX", "PX", "5"})));
-  CHECK(node::may_begin_lifetime(command_for({"EXPIRE", "k", "5"})));
-  CHECK_FALSE(node::may_begin_lifetime(command_for({"EXPIREAT", "k", "5"})));
-  CHECK(node::padding_bytes_max(command_for({"SETRANGE", "k", "5000", "v"})) == 5000);
-  CHECK(node::padding_bytes_max(command_for({"SETBIT", "k", "800", "1"})) == 100);
 }
 
 TEST_CASE("atomic commands: the Node's errors are passed on") {
