@@ -2,11 +2,15 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "daemon/node/operators/status_desk.h"
+#include "storage/hlc.h"
+#include "tests/daemon/node/batches.h"
 #include "tests/daemon/node/node_harness.h"
 
 namespace torc::node::hostile_test {
@@ -27,16 +31,37 @@ struct Cluster : NodeHarness {
   // Without waiting for the answer.
   void send(Request request) { daemon(1).node->on_command(++sent, std::move(request), now()); }
 
-  // Does what is due until a daemon sends commands on an atomic key to another; the message.
-  pb::Envelope next_bundle() {
-    for (size_t seen = delivered().size();; seen = delivered().size()) {
-      step();
-      pb::Envelope message;
-      if (delivered().size() > seen && message.ParseFromString(delivered().back()) &&
-          message.has_atomic_bundle()) {
-        return message;
+  // n1 gets a batch with these entries from n2. Returns its answers to the rounds below 1000.
+  std::map<RoundId, ReplyEntry> forge(const std::string& entries) {
+    std::map<RoundId, ReplyEntry> answers;
+    bool is_sent = false;
+    on_the_way = [&](const Address& to, pb::Envelope& message) {
+      if (message.has_batch() && to == peer_of(1) && !std::exchange(is_sent, true))
+        *message.mutable_batch()->mutable_entries() = entries;
+      for (ReplyEntry& entry : entries_of(message.batch_reply())) {
+        if (const RoundId round = entry.head.round; round < 1000) answers[round] = std::move(entry);
       }
-    }
+    };
+    daemon(2).node->on_command(++sent, GetRequest{"other", {.kind = Level::kAll}}, now());
+    run(seconds(1));
+    on_the_way = {};
+    REQUIRE(is_sent);
+    return answers;
+  }
+  uint64_t refusals() { return daemon(1).node->metrics().replica_refusals; }
+
+  // Its value, or the error.
+  std::string read(uint32_t number, Level level = {}) {
+    const Reply reply = ask(number, GetRequest{"k", level});
+    const auto* const error = std::get_if<ErrorReply>(&reply);
+    return error != nullptr ? "-" + error->message : std::string(std::get<GetReply>(reply).value());
+  }
+  bool writes(std::string value, Level level = {}) {
+    PutRequest request;
+    request.key = "k";
+    request.value = std::move(value);
+    request.level = level;
+    return std::holds_alternative<PutReply>(ask(1, std::move(request)));
   }
 
   RequestId sent = 1'000'000;
@@ -56,6 +81,24 @@ PutRequest deletion(std::string key) {
   request.key = std::move(key);
   request.tombstone = true;
   return request;
+}
+
+constexpr Level kAll{.kind = Level::kAll};
+
+std::string read_entry(RoundId round) {
+  return bytes_of({.round = round, .key_bytes = 1, .record_bytes = 100}, "k");
+}
+
+std::string store_entry(RoundId round, Verb verb, const std::string& record) {
+  const auto bytes = static_cast<uint32_t>(record.size());
+  return bytes_of({.round = round, .key_bytes = 1, .record_bytes = bytes, .verb = verb},
+                  "k" + record);
+}
+
+// It would win against all that the cluster has written.
+std::string later_record(const Cluster& cluster) {
+  const uint64_t hlc = storage::Hlc::from_ms(cluster.now().wall_ms + 60'000);
+  return storage::encode({.version = {hlc, {9}}, .value = "forged"});
 }
 
 }  // namespace
@@ -118,7 +161,7 @@ TEST_CASE("hostile: no time of a stranger or a single member decides when keys e
 }
 
 // Together the writes are too large for one message, and so are the answers of the reads.
-TEST_CASE("hostile: large commands on one atomic key, through all daemons at once") {
+TEST_CASE("hostile: large commands on one key, through all daemons at once") {
   Cluster cluster;
   const std::string value(4 << 20, 'v');
   RequestId next = 1'000'000;
@@ -159,35 +202,139 @@ TEST_CASE("hostile: the largest value fits beside what its key remembers of earl
   CHECK(std::get<GetReply>(read).value() == value);
 }
 
-TEST_CASE("hostile: a reply to atomic commands that cannot be one is an unknown outcome") {
-  pb::AtomicReply none;
-  pb::AtomicReply empty;
-  empty.add_outcomes();
-  pb::AtomicReply too_many;
-  for (int i = 0; i < 2; ++i) too_many.add_outcomes()->add_steps();
-  pb::AtomicReply not_watched;
-  not_watched.add_outcomes()->set_is_changed(true);
-  for (const pb::AtomicReply& forged : {none, empty, too_many, not_watched}) {
-    Cluster cluster;
-    for (int i = 0; i < 20; ++i) {  // some of the keys are led by others
-      cluster.send(step("k" + std::to_string(i), pb::AtomicStep::GET));
+TEST_CASE("hostile: a batch is served up to its first entry that cannot be one") {
+  Cluster cluster;
+  REQUIRE(cluster.writes("v", kAll));
+  std::vector<std::string> broken;
+  const std::string whole = store_entry(2, Verb::kWeak, later_record(cluster));
+  for (size_t bytes = 1; bytes < whole.size(); ++bytes) broken.push_back(whole.substr(0, bytes));
+  constexpr auto kLongKey = static_cast<uint32_t>(kKeyBytesMax + 1);
+  for (const std::string& entry : {
+           bytes_of({.round = 2, .verb = Verb{8}}, ""),
+           bytes_of({.round = 2, .verb = Verb{255}}, ""),
+           bytes_of({.round = 2, .wanted = storage::Wanted{3}}, ""),
+           bytes_of({.round = 2, .key_bytes = UINT32_MAX}, "k"),
+           bytes_of({.round = 2, .record_bytes = UINT32_MAX, .verb = Verb::kStore}, "k"),
+           bytes_of({.round = 2, .key_bytes = kLongKey}, std::string(kLongKey, 'k')),
+       }) {
+    broken.push_back(entry + read_entry(3));
+  }
+  for (size_t i = 0; i < broken.size(); ++i) {
+    CAPTURE(i);
+    const uint64_t before = cluster.refusals();
+    const auto answers = cluster.forge(read_entry(1) + broken[i]);
+    REQUIRE(answers.size() == 1);
+    CHECK(storage::RecordView::parse(answers.at(1).record)->value == "v");
+    CHECK(cluster.refusals() == before + 1);
+  }
+  CHECK(cluster.read(1, kAll) == "v");
+}
+
+TEST_CASE("hostile: a batch gets no more than the most entries, and a read no more than there is") {
+  Cluster cluster;
+  REQUIRE(cluster.writes("v", kAll));
+  std::string entries;
+  for (RoundId round = 1; round < 1000; ++round) entries += read_entry(round);
+  CHECK(cluster.forge(entries).size() == kBatchEntriesMax);
+
+  const auto answers =
+      cluster.forge(bytes_of({.round = 1, .key_bytes = 1, .record_bytes = UINT32_MAX}, "k"));
+  CHECK(storage::RecordView::parse(answers.at(1).record)->value == "v");
+  CHECK(cluster.daemon(1).node->metrics().operation_bytes == 0);
+}
+
+TEST_CASE("hostile: a record that cannot be one is not stored, and the batch goes on") {
+  Cluster cluster;
+  REQUIRE(cluster.writes("v", kAll));
+  const std::string endless = storage::encode({.version = {UINT64_MAX, {9}}, .value = "forged"});
+  for (const Verb verb : {Verb::kStore, Verb::kSettle, Verb::kWeak, Verb::kRepair}) {
+    for (const std::string& record :
+         {std::string(), std::string(40, '\xff'), later_record(cluster).substr(0, 5), endless}) {
+      const auto answers = cluster.forge(store_entry(1, verb, record) + read_entry(2));
+      CHECK((answers.at(1).head.status == ReplyHead::kFailed));
+      CHECK(storage::RecordView::parse(answers.at(2).record)->value == "v");
     }
-    pb::Envelope message = cluster.next_bundle();
-    const pb::AtomicBundle bundle = message.atomic_bundle();
-    message.set_from(1);  // anyone but n1
-    *message.mutable_atomic_reply() = forged;
-    message.mutable_atomic_reply()->set_operation(bundle.operation());
-    message.mutable_atomic_reply()->set_id(bundle.id());
-    message.mutable_atomic_reply()->set_is_final(true);
-    const auto unknown = [&] {
-      return std::ranges::count_if(cluster.daemon(1).answers, [](const auto& answer) {
-        const auto* error = std::get_if<ErrorReply>(&answer.second);
-        return error != nullptr && error->code == ErrorReply::kTimeout;
-      });
+  }
+  CHECK(cluster.writes("w", kAll));
+}
+
+TEST_CASE("hostile: a ballot from the end of time is not promised") {
+  Cluster cluster;
+  const RequestHead ask{
+      .round = 1, .time = UINT64_MAX, .key_bytes = 1, .lease_ms = UINT16_MAX, .verb = Verb::kAsk};
+  CHECK(cluster.forge(bytes_of(ask, "k")).empty());
+  CHECK(cluster.writes("v", kAll));
+}
+
+TEST_CASE("hostile: an answer that cannot be one counts for no majority") {
+  using Damage = std::function<std::string(ReplyHead, const std::string&)>;
+  const std::map<std::string, Damage> damages{
+      {"a head is cut", [](ReplyHead head, auto&) { return bytes_of(head).substr(0, 9); }},
+      {"a record is cut",
+       [](ReplyHead head, auto& record) { return bytes_of(head, record.substr(1)); }},
+      {"an unknown status",
+       [](ReplyHead head, auto& record) {
+         head.status = ReplyHead::Status{99};
+         return bytes_of(head, record);
+       }},
+      {"an unknown round",
+       [](ReplyHead head, auto& record) {
+         head.round = UINT64_MAX;
+         return bytes_of(head, record);
+       }},
+      {"more is to follow than does",
+       [](ReplyHead head, auto& record) {
+         head.kept_bytes = UINT32_MAX;
+         return bytes_of(head, record);
+       }},
+      {"more follows than the record has",
+       [](ReplyHead head, auto& record) {
+         head.record_bytes = 1;
+         return bytes_of(head, record);
+       }},
+      {"a head of too large a record",
+       [](ReplyHead head, auto& record) {
+         head.record_bytes = UINT32_MAX;
+         return bytes_of(head, record);
+       }},
+      {"nothing of too large a record",
+       [](ReplyHead head, auto&) {
+         return bytes_of(ReplyHead{.round = head.round, .record_bytes = UINT32_MAX});
+       }},
+      {"a broken record",
+       [](ReplyHead head, auto& record) {
+         return bytes_of(head, std::string(record.size(), '\xff'));
+       }},
+  };
+  for (const auto& [name, damage] : damages) {
+    CAPTURE(name);
+    Cluster cluster;
+    REQUIRE(cluster.writes("v", kAll));
+    std::vector<uint32_t> faulty;
+    cluster.on_the_way = [&](const Address& /*to*/, pb::Envelope& message) {
+      const auto has_sent = [&](uint32_t i) { return message.sender() == peer_of(i).to_bytes(); };
+      if (!message.batch_reply().has_records() || std::ranges::none_of(faulty, has_sent)) return;
+      std::string entries;
+      for (const ReplyEntry& entry : entries_of(message.batch_reply()))
+        entries += damage(entry.head, entry.record);
+      message.mutable_batch_reply()->set_entries(entries);
     };
-    REQUIRE(unknown() == 0);
-    cluster.daemon(1).node->on_peer_message(message, cluster.now());
-    CHECK(unknown() == 1);
+    const auto appends = [&] {
+      return std::holds_alternative<AtomicReply>(
+          cluster.ask(1, step("k", pb::AtomicStep::APPEND, "+")));
+    };
+    const GetRequest limited{.key = "k", .level = {}, .bytes_max = kSmallBytesMax};
+    for (const uint32_t one : {2, 3}) {
+      faulty = {one};
+      CHECK(std::holds_alternative<GetReply>(cluster.ask(1, limited)));
+      CHECK(appends());
+    }
+    faulty = {2, 3};
+    CHECK(std::holds_alternative<ErrorReply>(cluster.ask(1, limited)));
+    CHECK_FALSE(appends());
+    faulty = {};
+    CHECK(cluster.read(1) == "v++");
+    CHECK(cluster.daemon(1).node->metrics().operation_bytes == 0);
   }
 }
 

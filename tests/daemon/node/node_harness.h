@@ -158,6 +158,8 @@ class NodeHarness {
 
   // The first messages that were delivered, for those who want to damage some.
   const std::vector<std::string>& delivered() const { return delivered_; }
+  // Sees each message before its receiver does, and may change it.
+  std::function<void(const Address& to, pb::Envelope& message)> on_the_way;
 
  private:
   void deliver(const Address& to, std::string bytes) {
@@ -167,6 +169,7 @@ class NodeHarness {
       Daemon& receiver = *at->second;
       FrameReader().feed(bytes, receiver.cluster_id, [&](pb::Envelope& message) {
         if (delivered_.size() < kDeliveredMax) delivered_.push_back(message.SerializeAsString());
+        if (on_the_way) on_the_way(to, message);
         receiver.node->on_peer_message(message, now_);
       });
     });

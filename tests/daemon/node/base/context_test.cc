@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "daemon/node/coordinator/links.h"
+#include "daemon/node/replica/answers.h"
 #include "tests/daemon/node/fake_env.h"
 
 namespace torc::node::context_test {
@@ -22,6 +24,7 @@ TEST_CASE("context: every message says who sends it, from where, and what time i
 TEST_CASE(
     "context: keys and values take a stream by their size, and none waits behind larger ones") {
   Bench bench(2);
+  bench.context.cluster.view = joined(*founded(), {2});
   const std::string small(bench.config.summary_bytes_min, 'v');
   const std::string large = small + 'v';
   const auto channel_of = [&](pb::Envelope message) {
@@ -35,20 +38,26 @@ TEST_CASE(
                                                    {large, Channel::kBulk}};
   for (const auto& [value, wanted] : cases) {
     pb::Envelope message;
-    message.mutable_merge()->set_key(value);
+    message.mutable_handoff()->set_key(value);
     CHECK(channel_of(message) == wanted);
-    message.mutable_read()->set_key(value);
-    CHECK(channel_of(message) == wanted);
-    message.mutable_merge()->set_record(value);
+    message.mutable_page_reply()->add_keys()->set_key(value);
     CHECK(channel_of(message) == wanted);
     message.mutable_handoff()->set_record(value);
     CHECK(channel_of(message) == wanted);
-    message.mutable_read_reply()->set_record(value);
-    CHECK(channel_of(message) == wanted);
+
+    // A batch goes by its largest entry.
+    Links links(bench.context.runtime, bench.context.cluster, bench.context.health);
+    for (const std::string& record : {std::string(), value})
+      links.send(links.to(id_of(1)), 1, {.round = 1, .verb = Verb::kStore}, {}, record);
+    bench.advance({});
+    CHECK(bench.env.sent.back().message.has_batch());
+    CHECK(bench.env.sent.back().channel == wanted);
+    Answers answers;
+    answers.add({.round = 1}, value);
+    answers.send(bench.context.runtime, bench.context.cluster, {id_of(1), peer_of(1)});
+    CHECK(bench.env.sent.back().message.has_batch_reply());
+    CHECK(bench.env.sent.back().channel == wanted);
   }
-  pb::Envelope message;
-  message.mutable_atomic_bundle()->add_commands()->add_steps()->set_value(large);
-  CHECK(channel_of(message) == Channel::kBulk);
 }
 
 TEST_CASE(

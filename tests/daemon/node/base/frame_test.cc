@@ -6,8 +6,7 @@
 
 #include <vector>
 
-#include "daemon/node/data/replica.h"
-
+#include "daemon/node/base/batch_entries.h"
 #include "membership/gossip.h"
 
 namespace torc::node::frame_test {
@@ -18,8 +17,8 @@ constexpr uint64_t kCluster = 0x1122334455667788;
 pb::Envelope merge(const std::string& record) {
   pb::Envelope message;
   message.set_from(9);
-  message.mutable_merge()->set_key("k");
-  message.mutable_merge()->set_record(record);
+  message.mutable_handoff()->set_key("k");
+  message.mutable_handoff()->set_record(record);
   return message;
 }
 
@@ -110,7 +109,7 @@ TEST_CASE("frame: a newcomer who learns its cluster starts a new frame") {
 
 TEST_CASE("frame: the largest record fits") {
   pb::Envelope largest = merge(std::string(kRecordBytesMax, 'v'));
-  largest.mutable_merge()->set_key(std::string(kKeyBytesMax, 'k'));
+  largest.mutable_handoff()->set_key(std::string(kKeyBytesMax, 'k'));
   const std::string bytes = framed({merge("small"), largest});
   Reading reading;
   CHECK(reading.feed(std::string_view(bytes).substr(0, 1'000'000)) == FrameError::kNone);

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data_env.h"
 
 namespace torc::node::outcomes_test {
 namespace {

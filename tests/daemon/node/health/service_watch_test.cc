@@ -4,7 +4,7 @@
 
 #include "daemon/node/identity/spare_copies.h"
 #include "daemon/node/operators/status_json.h"
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data_env.h"
 #include "tests/daemon/node/fake_env.h"
 
 namespace torc::node::service_watch_test {

@@ -209,6 +209,37 @@ TEST_CASE("copy receiver: what an owner cannot give is merged from the others") 
   CHECK(copy_all(bench) == expected);
 }
 
+TEST_CASE("copy receiver: a merged copy is confirmed once it is settled, any other at once") {
+  ReceiverBench bench;
+  bench.defers_settling = true;
+  bench.set_liveness(id_of(3), pb::DEAD);
+  bench.load();
+  std::set<uint32_t> merged;
+  std::set<uint32_t> expected;
+  for (const auto& [partition, sources] : copy_all(bench))
+    (sources.size() > 1 ? merged : expected).insert(partition);
+  REQUIRE(merged.size() > 1);
+  REQUIRE_FALSE(expected.empty());
+  const auto confirmed = [&] {
+    for (int i = 0; i < 3; ++i) {
+      bench.advance(CopyReceiver::kTellInterval);
+      while (!bench.env.submitted.empty()) bench.write();
+    }
+    const auto told = bench.take(1, &pb::Envelope::has_copy_progress, &pb::Envelope::copy_progress);
+    REQUIRE_FALSE(told.empty());
+    const std::vector<uint32_t> partitions = PartitionSet(told.back().copied(), 64).partitions();
+    return std::set(partitions.begin(), partitions.end());
+  };
+  CHECK(confirmed() == expected);
+  CHECK(bench.asked().empty());
+  CHECK(bench.settling.size() == merged.size());
+  for (const uint32_t partition : merged) {
+    bench.settling.at(partition)();
+    expected.insert(partition);
+    CHECK(confirmed() == expected);
+  }
+}
+
 TEST_CASE("copy receiver: where the owners become fewer, it also asks one with a hung disk") {
   EpochChange change;
   change.joins.push_back(member(4));

@@ -2,6 +2,7 @@
 // by the test. For the tests of what it copies and at which pace.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -91,8 +92,15 @@ struct ReceiverBench : MovesBench {
 
   Cutover cutover{context.runtime, context.cluster, [](const Proposal&) {}};
   PurgeFence fence{context.runtime};
-  CopyReceiver receiver{context.runtime, context.cluster, context.health, context.disk,
-                        expiry,          fence,           cutover,        throttle, [](uint32_t, const std::function<void()>& then) { then(); }};
+  // What the receiver wants settled, by partition. It is at once, unless the test defers that.
+  bool defers_settling = false;
+  std::map<uint32_t, std::function<void()>> settling;
+  const CopyReceiver::Settle settle = [this](uint32_t partition, std::function<void()> then) {
+    if (!defers_settling) return then();
+    CHECK(settling.emplace(partition, std::move(then)).second);
+  };
+  CopyReceiver receiver{context.runtime, context.cluster, context.health, context.disk, expiry,
+                        fence,           cutover,         throttle,       settle};
 };
 
 inline std::vector<uint32_t> partitions_of(const pb::CopyRequest& request) {

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data_env.h"
 
 namespace torc::node::ring_json_test {
 namespace {

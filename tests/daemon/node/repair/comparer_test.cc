@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data_env.h"
 
 namespace torc::node::comparer_test {
 namespace {
@@ -34,7 +34,6 @@ struct HandoverEnv : DataEnv {
     }
   }
 
-  Healer healer{*coordinator};
   DigestDesk desk{context.runtime, context.cluster, context.disk, expiry, fence, replica, *this};
   Throttle throttle{context.runtime, context.cluster, context.disk};
   Comparer comparer{context.runtime, context.cluster, context.health, context.disk,

@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "storage/key_codec.h"
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data_env.h"
 
 namespace torc::node::digest_desk_test {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data_env.h"
 
 namespace torc::node::purge_hold_test {
 namespace {

@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "daemon/node/base/durable_counter.h"
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data_env.h"
 
 namespace torc::node::clock_keeper_test {
 namespace {

@@ -3,21 +3,22 @@
 #include <doctest/doctest.h>
 
 #include "daemon/node/base/durable_counter.h"
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data_env.h"
 
 namespace torc::node::expiry_clock_test {
 namespace {
 
-using Verdict = ExpiryClock::Verdict;
 constexpr uint64_t kStart = DataEnv::kStartWallMs;
 
 TEST_CASE("expiry clock: what is past becomes so for ever, by one write for all until now") {
   DataEnv env;
-  CHECK(env.expiry.judge(0) == Verdict::kSettled);  // never
-  CHECK(env.expiry.judge(kStart + 1) == Verdict::kSettled);
+  env.expiry.judge(0);  // never
+  env.expiry.judge(kStart + 1);
   CHECK(env.submitted.empty());
-  CHECK(env.expiry.judge(kStart - 500) == Verdict::kRising);
-  CHECK(env.expiry.judge(kStart) == Verdict::kRising);
+  CHECK(env.expiry.refused() == 0);
+  env.expiry.judge(kStart - 500);
+  env.expiry.judge(kStart);
+  CHECK(env.expiry.refused() == kStart);
   REQUIRE(env.submitted.size() == 1);
   const auto& write = std::get<storage::WriteMeta>(env.submitted[0].op);
   CHECK(write.values ==
@@ -25,7 +26,8 @@ TEST_CASE("expiry clock: what is past becomes so for ever, by one write for all 
   CHECK(env.expiry.floor() == 0);
   env.run_storage();
   CHECK(env.expiry.floor() == kStart);
-  CHECK(env.expiry.judge(kStart) == Verdict::kSettled);
+  env.expiry.judge(kStart);
+  CHECK(env.submitted.empty());
 }
 
 TEST_CASE("expiry clock: ahead of the time it goes on, slower, until the time has caught up") {
@@ -71,7 +73,7 @@ TEST_CASE("expiry clock: a restart is neither ahead of the time nor behind the s
   SUBCASE("the clocks went back") {
     clock.start(kStart + 3000);
     CHECK(clock.now_ms() == kStart + 3000);
-    CHECK(clock.judge(kStart + 3000) == Verdict::kSettled);
+    CHECK(clock.floor() == kStart + 3000);
   }
 }
 
@@ -83,8 +85,8 @@ TEST_CASE("expiry clock: it judges nothing new until it knows the time") {
   clock.start(1000);
   env.run_storage();
   CHECK_FALSE(clock.now_ms());
-  CHECK(clock.judge(1000) == Verdict::kSettled);
-  CHECK(clock.judge(1001) == Verdict::kUnknown);
+  clock.judge(1001);
+  CHECK(clock.refused() == 1000);
   CHECK(env.submitted.empty());
 }
 
@@ -122,7 +124,8 @@ TEST_CASE("expiry clock: a floor that one member alone has ahead moves no time, 
 TEST_CASE("expiry clock: keys end by the earliest time, and are told their rest by the latest") {
   DataEnv env;
   env.context.time.cluster_ahead->latest_ms += 700;
-  CHECK(env.expiry.judge(kStart + 1) == Verdict::kSettled);
+  env.expiry.judge(kStart + 1);
+  CHECK(env.submitted.empty());
   CHECK(env.expiry.begin_ms() == kStart + 700);
 }
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "daemon/node/time/clock_alarms.h"
-#include "tests/daemon/node/data/data_env.h"
+#include "tests/daemon/node/data_env.h"
 
 namespace torc::node::interval_clock_test {
 namespace {
@@ -70,7 +70,7 @@ struct ClockEnv : DataEnv {
     });
   }
   std::string error_of_put() {
-    const auto* const refusal = reply<ErrorReply>(put("k", "v"));
+    const auto* const refusal = reply<ErrorReply>(put("k", "v", {.kind = Level::kOne}));
     return refusal == nullptr ? "" : refusal->message;
   }
   bool has_alarm(std::string_view words) const {
@@ -181,7 +181,8 @@ TEST_CASE("interval clock: without a majority writes soon go on, and later an al
   CHECK(env.context.runtime.conditions.alarms().empty());
 }
 
-TEST_CASE("interval clock: ahead of its peers a daemon writes nothing, says so, and recovers") {
+TEST_CASE(
+    "interval clock: ahead of its peers a daemon takes no weak write, says so, and recovers") {
   ClockEnv env;
   env.run(2, {-14'000, -14'000});
   CHECK(env.context.time.clock_lead_ms == 14'000);
@@ -194,15 +195,15 @@ TEST_CASE("interval clock: ahead of its peers a daemon writes nothing, says so, 
   CHECK(env.error_of_put().empty());
 }
 
-TEST_CASE("interval clock: a write that a replica may have goes on under a clock found fast") {
+TEST_CASE("interval clock: a write that asks a majority goes on under a clock found fast") {
   DataEnv env;
-  const RequestId put = env.put("k", "v");
-  env.run_storage();
   env.context.time.clock_lead_ms = 14'000;
-  env.reply_merge(2, env.take_merge(2).operation(), pb::STALE, version_at(9, 3));
-  env.reply_merge(3, env.take_merge(3).operation(), pb::STALE, version_at(9, 3));
-  env.reply_merge(2, env.take_merge(2).operation());
-  env.run_storage();
+  const RequestId put = env.put("k", "v");
+  for (const int member : {2, 3}) env.answer_batches(member, ReplyHead::kRefused);
+  for (int round = 0; round < 4; ++round) {
+    for (const int member : {2, 3}) env.answer_batches(member);
+    env.run_storage();
+  }
   CHECK(env.reply<PutReply>(put) != nullptr);
 }
 

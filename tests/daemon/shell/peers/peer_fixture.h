@@ -23,7 +23,7 @@ constexpr uint64_t kPatienceMs = 20'000;
 inline pb::Envelope message(uint64_t number, size_t bytes = 0) {
   pb::Envelope envelope;
   envelope.set_from(number);
-  envelope.mutable_merge()->set_key(std::string(bytes, 'x'));
+  envelope.mutable_handoff()->set_key(std::string(bytes, 'x'));
   return envelope;
 }
 
@@ -90,7 +90,7 @@ class Peer : public PeerEvents {
 
   void on_message(pb::Envelope& heard) override {
     numbers.push_back(heard.from());
-    key_bytes.push_back(heard.merge().key().size());
+    key_bytes.push_back(heard.handoff().key().size());
   }
   void on_lost(const Address& peer) override { lost.push_back(peer); }
 

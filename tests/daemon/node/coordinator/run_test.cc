@@ -1,0 +1,198 @@
+#include "daemon/node/coordinator/run.h"
+
+#include <doctest/doctest.h>
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "daemon/node/coordinator/key_log.h"
+#include "storage/hlc.h"
+#include "tests/sim/calls.h"
+
+namespace torc::node::run_test {
+namespace {
+
+using Need = Run::Need;
+using storage::Hlc;
+using storage::RecordView;
+
+constexpr uint64_t kNowMs = 1'000'000;
+const storage::Version kBefore{Hlc::from_ms(kNowMs - 1000), {2}};
+const storage::Version kBallot{Hlc::from_ms(kNowMs), {1}};
+
+Command get() {
+  return {.request = GetRequest{"k", {}}};
+}
+
+Command set(std::string value, std::optional<int64_t> written_at_ms = {}) {
+  PutRequest request;
+  request.value = std::move(value);
+  request.written_at_ms = written_at_ms;
+  return {.request = std::move(request)};
+}
+
+Command call(const sim::Words& words) {
+  AtomicRequest request{.key = "k", .command = {}};
+  *request.command.add_steps() = sim::call_step(words);
+  return {.request = std::move(request)};
+}
+
+pb::AtomicCommand& steps_of(Command& command) {
+  return std::get<AtomicRequest>(command.request).command;
+}
+
+struct Attempted {
+  explicit Attempted(const RecordView& record = {}) : base{storage::encode(record)} {
+    base.bytes = base.record.size();
+  }
+
+  Need run(const std::vector<Command>& commands) {
+    done = run_commands(commands, base, facts);
+    return done.need;
+  }
+  RecordView stored() const { return *RecordView::parse(done.record); }
+  template <typename Kind>
+  const Kind& reply(size_t i) const {
+    return std::get<Kind>(done.outcomes.at(i).reply.value());
+  }
+  std::string text(size_t i) const { return reply<AtomicReply>(i).outcome.steps(0).value(); }
+
+  Copy base;
+  RunFacts facts{.ballot = kBallot, .past_ms = kNowMs, .knows_time = true, .begin_ms = kNowMs};
+  Run done;
+};
+
+TEST_CASE("run: commands run in order and make one record; reads count as the first") {
+  Attempted key({.version = kBefore, .value = "1"});
+  key.run({call({"INCR", "k"}), set("7"), get(), call({"INCR", "k"})});
+  CHECK(key.text(0) == ":2\r\n");
+  CHECK(key.reply<PutReply>(1).existed);
+  CHECK(key.reply<GetReply>(2).value() == "1");
+  CHECK(key.text(3) == ":8\r\n");
+  CHECK(key.done.has_effect);
+  CHECK(key.stored().value == "8");
+  CHECK(key.stored().version == kBallot);
+  CHECK(KeyLog::of(key.stored()).last_of(kBallot.node) == kBallot.hlc);
+}
+
+TEST_CASE("run: a blind write stores no log") {
+  Attempted key;
+  key.facts.is_blind = true;
+  key.run({set("a"), set("b")});
+  CHECK(key.done.record == storage::encode({.version = kBallot, .value = "b"}));
+}
+
+TEST_CASE("run: what changes nothing is stored only if it must be, and ends no WATCH") {
+  Attempted key({.version = kBefore, .value = "v"});
+  key.run({call({"SETNX", "k", "w"})});
+  CHECK(key.done.record.empty());
+  key.facts.must_store = true;
+  key.run({call({"SETNX", "k", "w"})});
+  CHECK_FALSE(key.done.has_effect);
+  CHECK(key.stored().version == kBallot);
+  CHECK(key.stored().value == "v");
+  CHECK(KeyLog::of(key.stored()).last_of(kBallot.node) == 0);
+
+  Attempted next(key.stored());
+  next.facts.ballot.hlc += 1;
+  Command watched = call({"APPEND", "k", "w"});
+  steps_of(watched).set_is_watched(true);
+  steps_of(watched).set_had_value(true);
+  steps_of(watched).set_watched_hlc(kBefore.hlc);
+  next.run({watched, watched});
+  CHECK(next.text(0) == ":2\r\n");
+  CHECK(next.reply<AtomicReply>(1).outcome.is_changed());
+}
+
+TEST_CASE("run: the end of a value is stored, and a renewal tells what it builds on") {
+  Attempted over({.version = kBefore, .value = "v", .expiry_ms = kNowMs});
+  over.run({get()});
+  CHECK_FALSE(over.reply<GetReply>(0).found);
+  CHECK(over.stored().tombstone);
+  CHECK(over.done.alive_until == 0);
+
+  Attempted alive({.version = kBefore, .value = "v", .expiry_ms = kNowMs + 1});
+  alive.run({call({"PEXPIRE", "k", "500"})});
+  CHECK(alive.stored().expiry_ms == kNowMs + 500);
+  CHECK(alive.done.alive_until == kNowMs + 1);
+}
+
+TEST_CASE("run: it asks for the time only to judge or to begin a lifetime") {
+  Attempted lasting({.version = kBefore, .value = "1"});
+  lasting.facts = {.ballot = kBallot};
+  CHECK(lasting.run({call({"INCR", "k"})}) == Need::kNothing);
+  CHECK(lasting.run({call({"EXPIRE", "k", "5"})}) == Need::kTime);
+  CHECK(lasting.run({call({"SET", "k", "v", "XX", "PX", "5"})}) == Need::kTime);
+  CHECK(lasting.done.record.empty());
+
+  Attempted expiring({.version = kBefore, .value = "1", .expiry_ms = kNowMs});
+  expiring.facts = {.ballot = kBallot};
+  CHECK(expiring.run({get()}) == Need::kTime);
+  CHECK(expiring.run({call({"INCR", "k"})}) == Need::kTime);
+  CHECK(expiring.run({set("v")}) == Need::kNothing);
+}
+
+TEST_CASE("run: the head of a record is enough only to replace its value") {
+  Attempted key({.version = kBefore});
+  key.base.bytes += 100'000;
+  CHECK(key.run({get()}) == Need::kValue);
+  CHECK(key.run({call({"APPEND", "k", "w"})}) == Need::kValue);
+  CHECK(key.run({set("v"), call({"APPEND", "k", "w"})}) == Need::kNothing);
+  CHECK(key.stored().value == "vw");
+  key.facts.must_store = true;
+  CHECK(key.run({}) == Need::kValue);
+}
+
+TEST_CASE("run: long work needs another thread, and large answers end the run early") {
+  const std::string large(1 << 20, 'v');
+  Attempted key({.version = kBefore, .value = large});
+  CHECK(key.run({call({"APPEND", "k", "w"})}) == Need::kThread);
+  key.facts.may_take_long = true;
+  CHECK(key.run({get(), call({"APPEND", "k", "w"})}) == Need::kNothing);
+  CHECK(key.done.outcomes.size() == 2);
+  key.facts.may_stop_early = true;
+  key.run({get(), call({"APPEND", "k", "w"})});
+  CHECK(key.done.outcomes.size() == 1);
+  CHECK(key.done.record.empty());
+}
+
+TEST_CASE("run: a backdated write leaves what was made later") {
+  Attempted key({.version = kBefore, .value = "v"});
+  key.run({set("older", kNowMs - 1001)});
+  CHECK(key.done.record.empty());
+  key.run({set("newer", kNowMs - 500), set("between", kNowMs - 700)});
+  CHECK(key.stored().value == "newer");
+  CHECK(key.stored().version == kBallot);
+  CHECK(Hlc::to_ms(KeyLog::of(key.stored()).made) == kNowMs - 500);
+}
+
+TEST_CASE("run: the lock of a transaction holds writes back until that is known to be aborted") {
+  Attempted key({.version = kBefore, .value = "v", .lock = "lock"});
+  Command write = set("w");
+  write.aborted_lock = "another";
+  key.run({write, get()});
+  CHECK_FALSE(key.done.outcomes[0].reply);
+  CHECK(key.reply<GetReply>(1).value() == "v");
+  for (const Outcome& outcome : key.done.outcomes) CHECK(outcome.lock == "lock");
+  CHECK(key.done.record.empty());
+  write.aborted_lock = "lock";
+  key.run({write});
+  CHECK(key.stored().value == "w");
+  CHECK(key.stored().lock.empty());
+}
+
+TEST_CASE("run: a key is either plain or causal") {
+  const Command causal{.request = CausalPutRequest{"k", {"sibling"}, {}}};
+  Attempted key;
+  key.run({causal, set("v")});
+  CHECK(key.reply<ErrorReply>(1).code == ErrorReply::kWrongType);
+  CHECK(key.stored().has_siblings());
+  key.run({set("v"), causal});
+  CHECK(key.reply<ErrorReply>(1).code == ErrorReply::kWrongType);
+  CHECK(key.stored().value == "v");
+}
+
+}  // namespace
+}  // namespace torc::node::run_test
