@@ -70,7 +70,8 @@ struct FakeNode : SessionEnv {
                             .value_offset = 4,
                             .expires_at_ms = found->second.expires_at_ms,
                             .now_ms = now_ms,
-                            .version = {found->second.version, NodeId{1}}};
+                            .version = {found->second.version, NodeId{1}},
+                            .changed = found->second.version};
     }
     if (const auto* put = std::get_if<node::PutRequest>(&request)) {
       if (broken.contains(put->key)) return broken[put->key];

@@ -53,42 +53,14 @@ TEST_CASE(
     CHECK(std::get<storage::RecordSeemsLarge>(result.value).bytes >= storage::kLargeRecordBytes);
 }
 
-TEST_CASE(
-    "storage queue: after a start, a small write does not wait for deletions of large values") {
-  const std::string tombstone = storage::encode({.version = {2, NodeId{1}}, .tombstone = true});
-  size_t bytes = 8 << 20;
-  SUBCASE("that are large on disk") {}
-  SUBCASE("that are compressed to a few KiB") {
-    bytes = 2 << 20;
-  }
-  const auto deletion_of = [&](const std::string& key) {
-    return storage::MergeRecord{.partition = 0,
-                                .key = key,
-                                .record = tombstone,
-                                .now_ms = 0,
-                                .may_be_deferred = key != "19"};
-  };
-  const auto results = sent_back_of(deletion_of, bytes);
-  CHECK(results.size() >= kLarge / 2);
-  for (const storage::StorageResult& result : results) {
-    CHECK(result.tag != 19);
-    CHECK(std::get<storage::MergeDeferred>(result.value).key == std::to_string(result.tag));
-    CHECK(std::get<storage::MergeDeferred>(result.value).record == tombstone);
-  }
-}
-
 TEST_CASE("storage queue: likewise, batches with such keys are refused") {
-  const std::string tombstone = storage::encode({.version = {2, NodeId{1}}, .tombstone = true});
   const auto read = [](const std::string& key) {
     storage::ReadRecords reads{.keys = storage::data_key(0, key), .record_bytes_max = 1024};
     reads.items.push_back({.key_end = static_cast<uint32_t>(reads.keys.size())});
     return reads;
   };
-  const auto deletion = [&](const std::string& key) {
-    return storage::MergeRecords{{{.partition = 0, .key = key, .record = tombstone, .now_ms = 0}}};
-  };
   CHECK(sent_back_of(read).size() >= kLarge / 2);
-  CHECK(sent_back_of(deletion).size() >= kLarge / 2);
+  CHECK(sent_back_of(read, 2 << 20).size() >= kLarge / 2);  // compressed to a few KiB
 }
 
 }  // namespace

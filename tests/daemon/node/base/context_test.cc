@@ -23,40 +23,40 @@ TEST_CASE("context: every message says who sends it, from where, and what time i
 
 TEST_CASE(
     "context: keys and values take a stream by their size, and none waits behind larger ones") {
-  Bench bench(2);
-  bench.context.cluster.view = joined(*founded(), {2});
-  const std::string small(bench.config.summary_bytes_min, 'v');
-  const std::string large = small + 'v';
-  const auto channel_of = [&](pb::Envelope message) {
-    bench.context.runtime.send(peer_of(1), Channel::kStream, message);
-    return bench.env.sent.back().channel;
-  };
-  const std::string tiny(kTinyBytesMax, 'v');
-  const std::pair<std::string, Channel> cases[] = {{tiny, Channel::kStream},
-                                                   {tiny + 'v', Channel::kMedium},
-                                                   {small, Channel::kMedium},
-                                                   {large, Channel::kBulk}};
-  for (const auto& [value, wanted] : cases) {
-    pb::Envelope message;
-    message.mutable_handoff()->set_key(value);
-    CHECK(channel_of(message) == wanted);
-    message.mutable_page_reply()->add_keys()->set_key(value);
-    CHECK(channel_of(message) == wanted);
-    message.mutable_handoff()->set_record(value);
-    CHECK(channel_of(message) == wanted);
+  const size_t small_max = NodeConfig().summary_bytes_min;
+  for (const size_t bytes : {kTinyBytesMax, kTinyBytesMax + 1, small_max, small_max + 1}) {
+    CAPTURE(bytes);
+    Bench bench(2);
+    Runtime& runtime = bench.context.runtime;
+    bench.context.cluster.view = joined(*founded(), {2});
+    // A large one is only offered, and goes in pieces when it is pulled.
+    const bool is_large = bytes > small_max;
+    const auto check_sent = [&] {
+      const auto sent = bench.env.take_sent();
+      REQUIRE_FALSE(sent.empty());
+      CHECK(sent.back().message.has_parcel_offer() == is_large);
+      CHECK(sent.back().channel ==
+            (is_large || bytes == kTinyBytesMax ? Channel::kStream : Channel::kMedium));
+    };
+    const std::string value(bytes, 'v');
+    std::vector<pb::Envelope> messages(3);
+    messages[0].mutable_handoff()->set_key(value);
+    messages[1].mutable_handoff()->set_record(value);
+    messages[1].mutable_handoff()->set_operation(1);
+    messages[2].mutable_page_reply()->add_keys()->set_key(value);
+    for (pb::Envelope& message : messages) {
+      runtime.send(peer_of(1), Channel::kStream, message);
+      check_sent();
+    }
 
-    // A batch goes by its largest entry.
-    Links links(bench.context.runtime, bench.context.cluster, bench.context.health);
-    for (const std::string& record : {std::string(), value})
-      links.send(links.to(id_of(1)), 1, {.round = 1, .verb = Verb::kStore}, {}, record);
+    Links links(runtime, bench.context.cluster, bench.context.health);
+    links.send(links.to(id_of(1)), 1, {.round = 1, .verb = Verb::kStore}, {}, value);
     bench.advance({});
-    CHECK(bench.env.sent.back().message.has_batch());
-    CHECK(bench.env.sent.back().channel == wanted);
+    check_sent();
     Answers answers;
     answers.add({.round = 1}, value);
-    answers.send(bench.context.runtime, bench.context.cluster, {id_of(1), peer_of(1)});
-    CHECK(bench.env.sent.back().message.has_batch_reply());
-    CHECK(bench.env.sent.back().channel == wanted);
+    answers.send(runtime, bench.context.cluster, {id_of(1), peer_of(1)});
+    check_sent();
   }
 }
 

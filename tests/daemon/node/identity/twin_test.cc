@@ -35,6 +35,7 @@ struct TwinBench : Bench {
     word.set_is_confirmed(is_other_confirmed);
     word.set_epoch(context.cluster.view->epoch() + epochs_ahead);
     word.set_lone_epoch(lone_epoch);
+    word.set_is_search(is_search);
     twin.on_message(message);
   }
   // What the twin was told last.
@@ -46,6 +47,7 @@ struct TwinBench : Bench {
   }
 
   bool is_other_confirmed = false;
+  bool is_search = false;
   uint64_t lone_epoch = 0;  // of the other
   int epochs_ahead = 0;
   TopologyKeeper keeper{context.runtime, context.cluster};
@@ -220,7 +222,7 @@ TEST_CASE("twin: an elder from before the cluster grew stops, also if this daemo
 
 TEST_CASE("twin: a flood of searches, or of gossip in its name, gets one call in an interval") {
   TwinBench bench;
-  bench.lone_epoch = 1;
+  bench.is_search = true;
   for (int i = 0; i < 10; ++i) bench.hear(bench.own() - 1, 0, seconds(1));
   CHECK(bench.env.take_sent().size() == 1);
   pb::Envelope gossip = Bench::message(1);
