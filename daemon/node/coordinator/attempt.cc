@@ -333,7 +333,7 @@ void Attempt::take_record(uint32_t owner, const ReplyHead& head, std::string_vie
                           const pb::BatchReply& reply) {
   const ReplicaSet bit = 1u << owner;
   if (record.size() == head.record_bytes || head.record_bytes > room_) fetching_ &= ~bit;
-  if (record.empty() && head.record_bytes != 0) {
+  if (record.empty() && head.record_bytes != 0 && head.record_bytes <= kRecordBytesMax) {
     // Its siblings alone are large, so it has to come whole from each owner.
     if ((fetching_ & bit) != 0) return;
     round_.later |= bit;
