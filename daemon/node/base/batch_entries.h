@@ -14,8 +14,9 @@ namespace torc::node {
 constexpr size_t kBatchEntriesMax = 256;
 constexpr size_t kBatchBytesMax = 64 << 10;
 
-// The largest value and its head. An older format could keep 4 MiB of siblings beside it.
-constexpr size_t kRecordBytesMax = kValueBytesMax + (5 << 20);
+// The largest value and its head. An older format could keep 4 MiB of siblings and a log of 256 KiB
+// beside it. With the largest key it fits a frame.
+constexpr size_t kRecordBytesMax = kValueBytesMax + (4 << 20) + (512 << 10);
 
 // Names one round of one attempt, so that late replies count for no other.
 using RoundId = uint64_t;
