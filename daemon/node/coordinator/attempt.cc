@@ -109,8 +109,8 @@ bool Attempt::has_enough_owners() {
 }
 
 bool Attempt::take_ballot() {
-  // Nothing but its version orders a weak write.
-  if (mode_ == Mode::kWeak && context_.clock.may_lag()) return false;
+  // Nothing but its time orders a write against weak, backdated and handed-over ones.
+  if (heal() == nullptr && context_.clock.may_lag()) return false;
   if (tries_ > 1) {
     // From afar a ballot is old when it arrives, and would lose to those of the neighbours for
     // ever. With equal leads, each would always have just promised itself more than the others ask
@@ -811,7 +811,7 @@ ErrorReply Attempt::overdue_error(const Command& command) const {
     return ErrorReply{ErrorReply::kUnavailable, std::move(why)};
   };
   const bool is_read = command.as<GetRequest>() != nullptr;
-  if (lacks_time_ || (mode_ == Mode::kWeak && context_.clock.may_lag())) {
+  if (lacks_time_ || (stage_ == Stage::kWaiting && !is_read && context_.clock.may_lag())) {
     if (is_read) return no_time_error();
     return unavailable(context_.time.refuses_lifetimes() ? kClocksDifferWords : kNoClocksWords);
   }
