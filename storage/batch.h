@@ -67,7 +67,7 @@ class Batch {
     bool is_wanted = true;   // must be read: it is not replaced unseen, and no head will do
     // While the batch is made: it is enough for all requests so far.
     const LargeHeads::Head* head = nullptr;
-    size_t left_out = 0;        // bytes that `value` lacks, since it is such a head
+    size_t left_out = 0;  // bytes that `value` lacks, since it is such a head
     bool changed = false;
 
     // Of the record. REQUIRES: `value` is no error.

@@ -251,7 +251,8 @@ Status BatchExecutor::purge(const PurgeRecords& request) {
                      request.mark.covers(engine_.marks().of(request.partition));
   std::vector<Mutation> marking;
   if (marks) marking.push_back(SweptEngine::marking(request.partition, request.mark));
-  if (Status removed = remove({.bytes = request.bytes}, request.partition, *purged, std::move(marking));
+  if (Status removed =
+          remove({.bytes = request.bytes}, request.partition, *purged, std::move(marking));
       !removed.ok()) {
     return removed;
   }
@@ -336,8 +337,7 @@ Result<uint64_t> BatchExecutor::drop_purged(const PurgedRange& range,
       if (record && record->version == kNeverWritten) continue;  // it replaces nothing
       kept.insert(data_key(merge.partition, merge.key));
     }
-    std::erase_if(found->keys,
-                  [&](const std::string& key) { return kept.contains(key); });
+    std::erase_if(found->keys, [&](const std::string& key) { return kept.contains(key); });
   }
   const auto purged = purged_with(range.partition, range.hlc);
   if (!purged) return purged;

@@ -15,7 +15,7 @@ namespace torc::storage {
 
 struct Garbage {
   std::vector<std::string> keys{};  // of the engine
-  uint64_t bytes = 0;  // of these records
+  uint64_t bytes = 0;               // of these records
 };
 
 // Any thread.

@@ -93,9 +93,9 @@ struct MergeRecord {
 struct MergeRecordResult {
   // The version stored afterwards. Newer than the request's version: the request has lost.
   Version stored{};
-  bool existed = false;     // of a weak deletion: the key had a live value before
-  bool is_typed = false;    // a weak write met siblings or a lock, and was not stored
-  bool refused = false;     // must_be_held, and it was not; nothing was stored
+  bool existed = false;   // of a weak deletion: the key had a live value before
+  bool is_typed = false;  // a weak write met siblings or a lock, and was not stored
+  bool refused = false;   // must_be_held, and it was not; nothing was stored
 };
 
 // Many merges. Those behind too many large stored records get kBusy.

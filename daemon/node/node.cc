@@ -178,7 +178,7 @@ void Node::Impl::take(pb::Envelope& message, bool tells_health, Permit permit) {
     case Message::kParcelPull:
     case Message::kParcelPiece:
     case Message::MESSAGE_NOT_SET:
-      return;  // a message of a later minor version
+      return;
   }
 }
 

@@ -10,13 +10,11 @@
 #include "daemon/node/base/health_state.h"
 #include "daemon/node/base/runtime.h"
 #include "daemon/node/base/time_state.h"
+#include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/coordinator/flusher.h"
 #include "daemon/node/coordinator/redialer.h"
-#include "daemon/node/replica/page_server.h"
-#include "daemon/node/replica/replica.h"
 #include "daemon/node/coordinator/scanner.h"
-#include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/epochs/agreement_link.h"
 #include "daemon/node/epochs/autopilot.h"
 #include "daemon/node/epochs/bootstrap.h"
@@ -57,6 +55,8 @@
 #include "daemon/node/operators/tag_desk.h"
 #include "daemon/node/pubsub/broker.h"
 #include "daemon/node/repair/repairer.h"
+#include "daemon/node/replica/page_server.h"
+#include "daemon/node/replica/replica.h"
 #include "daemon/node/scripts/script_desk.h"
 #include "daemon/node/time/clock_alarms.h"
 #include "daemon/node/time/clock_keeper.h"
@@ -167,10 +167,10 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
  private:
   bool is_member() const { return cluster_.view != nullptr; }
   size_t operations_running() const {
-    return coordinator_.running() + stand_ins_.running() +
-           scanner_.running() + status_.running() + changes_.running() + backups_.running() +
-           time_desk_.running() + resolver_.running() + transactions_.running() +
-           flusher_.running() + broker_.running() + scripts_.running() + tags_.running();
+    return coordinator_.running() + stand_ins_.running() + scanner_.running() + status_.running() +
+           changes_.running() + backups_.running() + time_desk_.running() + resolver_.running() +
+           transactions_.running() + flusher_.running() + broker_.running() + scripts_.running() +
+           tags_.running();
   }
 
   void on_heard(const pb::Envelope& message, bool tells_health);
@@ -229,11 +229,13 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   PurgeFence fence_{runtime_};
   Ownership ownership_{runtime_, cluster_, disk_};
   DiskGuard disk_guard_{runtime_, disk_};
-  Replica replica_{runtime_, cluster_, disk_, clock_, expiry_clock_, fence_, ownership_, disk_guard_, *this, *this};
+  Replica replica_{runtime_, cluster_,   disk_,       clock_, expiry_clock_,
+                   fence_,   ownership_, disk_guard_, *this,  *this};
   PageServer page_server_{runtime_, cluster_, disk_, expiry_clock_, ownership_, disk_guard_, *this};
   Links links_{runtime_, cluster_, health_};
   StandIns stand_ins_{runtime_, cluster_, health_};
-  Coordinator coordinator_{runtime_, cluster_, time_, health_, disk_, clock_, expiry_clock_, links_, redialer_, stand_ins_, *this, *this};
+  Coordinator coordinator_{runtime_,      cluster_, time_,     health_,    disk_, clock_,
+                           expiry_clock_, links_,   redialer_, stand_ins_, *this, *this};
   Pages pages_{runtime_, cluster_, time_, expiry_clock_, links_, redialer_, *this};
   Scanner scanner_{runtime_, cluster_, pages_};
   Flusher flusher_{runtime_};
@@ -246,13 +248,24 @@ class Node::Impl final : public TopologyHooks, public MissedWrites {
   Autopilot autopilot_{runtime_, cluster_, time_, health_, propose_};
   Cutover cutover_{runtime_, cluster_, propose_};
   Throttle throttle_{runtime_, cluster_, disk_};
-  CopyReceiver copy_receiver_{runtime_,      cluster_, health_,  disk_,
-                              expiry_clock_, fence_,   cutover_, throttle_, [this](uint32_t partition, std::function<void()> then) { repairer_.settler().settle(partition, std::move(then)); }};
+  CopyReceiver copy_receiver_{runtime_,
+                              cluster_,
+                              health_,
+                              disk_,
+                              expiry_clock_,
+                              fence_,
+                              cutover_,
+                              throttle_,
+                              [this](uint32_t partition, std::function<void()> then) {
+                                repairer_.settler().settle(partition, std::move(then));
+                              }};
   CopySource copy_source_{runtime_, cluster_, disk_, expiry_clock_, keeper_, throttle_};
   CatchUp catch_up_{runtime_, cluster_, health_, disk_, fence_};
   Cleanup cleanup_{runtime_, cluster_, health_};
-  Repairer repairer_{runtime_, cluster_, time_,        health_,   disk_, expiry_clock_,
-                     fence_,   replica_, {runtime_.inner, coordinator_, pages_, stand_ins_}, throttle_, *this};
+  Repairer repairer_{runtime_,  cluster_, time_,
+                     health_,   disk_,    expiry_clock_,
+                     fence_,    replica_, {runtime_.inner, coordinator_, pages_, stand_ins_},
+                     throttle_, *this};
   MoveLog move_log_{runtime_, cluster_};
   KeyCounter key_counter_{runtime_, cluster_, expiry_clock_};
   StatusDesk status_{

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "daemon/node/base/node_config.h"
+#include "daemon/node/values/keyspace.h"
 
 namespace torc::resp {
 namespace {
@@ -236,6 +237,8 @@ void Pipeline::on_reply(node::RequestId id, node::Reply&& reply) {
   assert(running.state == State::kRunning);
   if (const auto* const large = std::get_if<node::LargeReply>(&reply)) {
     wait_for_permit(sequence, large->bytes);
+    if (running.rendering == Rendering::kCall && large->bytes > node::kQuickWorkMax)
+      leave_call_to_node(sequence);
   } else {
     for (uint32_t left = running.sharers; left > 0; --left) {
       complete(sequence, node::Reply(reply));
@@ -266,6 +269,30 @@ void Pipeline::wait_for_permit(uint32_t sequence, size_t bytes) {
     if (other.state == State::kDone) done_permit_bytes_ -= held;
   }
   make_ready(sequence);
+}
+
+void Pipeline::leave_call_to_node(uint32_t sequence) {
+  auto call = calls_.begin();
+  for (uint32_t earlier = head_; earlier != sequence; ++earlier) {
+    if (entry(earlier).rendering == Rendering::kCall) ++call;
+  }
+  Entry& large = entry(sequence);
+  auto& request = std::get<node::Request>(large.content);
+  auto& get = std::get<node::GetRequest>(request);
+  // TYPE has no work, and a step would need a majority at any level.
+  if (get.wanted != node::ValueKind::kPlain || get.level != node::Level()) return;
+  node::AtomicRequest atomic{std::move(get.key), {}, get.level};
+  pb::AtomicStep& step = *atomic.command.add_steps();
+  step.set_kind(pb::AtomicStep::CALL);
+  step.set_is_read_only(true);
+  step.set_wants_value(true);
+  step.set_is_resp3(call->caller.protocol == Protocol::kResp3);
+  step.set_seed(call->caller.random);
+  waiting_bytes_ -= call->words.size();
+  step.set_value(std::move(call->words));
+  calls_.erase(call);
+  request = std::move(atomic);
+  large.rendering = Rendering::kReply;
 }
 
 void Pipeline::complete(uint32_t sequence, node::Reply&& reply) {

@@ -159,6 +159,8 @@ class Pipeline {
   void count_running(int requests);
   // Its value has so many bytes.
   void wait_for_permit(uint32_t sequence, size_t bytes);
+  // A read of a large value becomes a step, which the Node runs on another thread.
+  void leave_call_to_node(uint32_t sequence);
   void complete(uint32_t sequence, node::Reply&& reply);
 
   // Writes all answers that are next in order (pipeline_output.cc).

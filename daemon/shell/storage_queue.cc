@@ -342,7 +342,7 @@ Status StorageQueue::stop() {
 
 StorageQueue::Counters StorageQueue::counters() const {
   Counters counters;
-  LaneCounters* const by_lane[] = {&counters.reads, &counters.writes, &counters.scans,
+  LaneCounters* const by_lane[] = {&counters.reads,       &counters.writes,     &counters.scans,
                                    &counters.large_reads, &counters.huge_reads, &counters.jobs};
   for (size_t i = 0; i < lanes_.size(); ++i) {
     const std::lock_guard lock(lanes_[i].mutex);

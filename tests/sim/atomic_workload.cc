@@ -53,8 +53,7 @@ void AtomicWorkload::start() {
 void AtomicWorkload::replace(Kind kind) {
   static constexpr std::array<const char*, kKinds> kNames = {"counter", "lock", "text",
                                                              "collection"};
-  keys_.push_back({.name = kNames[kind] + std::to_string(keys_.size()),
-                   .kind = kind});
+  keys_.push_back({.name = kNames[kind] + std::to_string(keys_.size()), .kind = kind});
   current_[kind] = &keys_.back();
 }
 

@@ -1,8 +1,8 @@
 // AtomicWorkload: clients of atomic keys, beside those of plain ones: of a counter, a lock, a
 // text and a collection at a time, each for some hundred commands before a new one takes its place.
-// Every command goes through a random daemon. Blind writes, deletions and reads meet them on the same
-// keys. What clients hear is kept in a LinearHistory for each key. Driven by the
-// cluster's event queue.
+// Every command goes through a random daemon. Blind writes, deletions and reads meet them on the
+// same keys. What clients hear is kept in a LinearHistory for each key. Driven by the cluster's
+// event queue.
 #pragma once
 
 #include <array>

@@ -18,7 +18,8 @@ std::string describe_record(std::string_view encoded) {
   if (!record || !record->version) return "";
   return " " + describe_hlc(record->version.hlc) +
          (record->tombstone ? " deleted" : " '" + node::printable(record->value, 24) + "'") +
-         (record->expiry_ms != 0 ? " until " + std::to_string(record->expiry_ms % 10'000'000) : "") +
+         (record->expiry_ms != 0 ? " until " + std::to_string(record->expiry_ms % 10'000'000)
+                                 : "") +
          (record->lock.empty() ? "" : " locked");
 }
 
@@ -29,7 +30,8 @@ std::string describe_round(node::RoundId round) {
 }  // namespace
 
 std::string describe(const pb::Envelope& message) {
-  constexpr std::array kVerbs{"read", "ask", "renew", "release", "store", "settle", "weak", "repair"};
+  constexpr std::array kVerbs{"read",  "ask",    "renew", "release",
+                              "store", "settle", "weak",  "repair"};
   constexpr std::array kStatuses{"ok", "refused", "must read", "later", "disk full", "failed"};
   if (!message.has_batch() && !message.has_batch_reply()) return message.ShortDebugString();
   std::string text = Address::from_bytes(message.sender()).to_string() + " epoch " +
@@ -63,7 +65,8 @@ std::string describe(const node::Request& request) {
     return words + (put->values.empty() ? " (deletes)" : "");
   }
   if (const auto* atomic = std::get_if<node::AtomicRequest>(&request))
-    return node::printable(atomic->key, 40) + ": " + atomic->command.ShortDebugString().substr(0, 200);
+    return node::printable(atomic->key, 40) + ": " +
+           atomic->command.ShortDebugString().substr(0, 200);
   const auto* get = std::get_if<node::GetRequest>(&request);
   return get != nullptr ? "GET " + get->key : "something";
 }

@@ -1,7 +1,8 @@
 // History: checks the results that clients saw against the guarantees at level quorum, as
 // operations begin and end. An operation's version must be at least the newest one acknowledged or
 // read before it began, a version always has the same value, a value that was overwritten or has
-// ended is not read again, and none goes without a cause. Pure; it uses only the order of the calls.
+// ended is not read again, and none goes without a cause. Pure; it uses only the order of the
+// calls.
 #pragma once
 
 #include <cstdint>
@@ -61,7 +62,7 @@ class History {
     std::string name;
     Progress seen{};
     std::map<storage::Version, OperationId> writers{};  // of the values that were read
-    uint64_t last_end = 0;  // the newest deletion, or value that expires, that was acknowledged
+    uint64_t last_end = 0;   // the newest deletion, or value that expires, that was acknowledged
     uint32_t open_ends = 0;  // those that may still take effect
   };
 

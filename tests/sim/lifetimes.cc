@@ -7,7 +7,8 @@
 
 namespace torc::sim {
 
-void Lifetimes::begin_put(size_t node, const std::string& key, std::string_view value, int64_t expires_in_ms) {
+void Lifetimes::begin_put(size_t node, const std::string& key, std::string_view value,
+                          int64_t expires_in_ms) {
   puts_.emplace(value, Put{key, ms(cluster_.now()), expires_in_ms,
                            cluster_.node(node).paused() ? Faults::kPauseMax : Duration()});
 }

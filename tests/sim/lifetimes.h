@@ -23,7 +23,8 @@ class Lifetimes {
   explicit Lifetimes(Cluster& cluster) : cluster_(cluster) {}
 
   // Through this node.
-  void begin_put(size_t node, const std::string& key, std::string_view value, int64_t expires_in_ms);
+  void begin_put(size_t node, const std::string& key, std::string_view value,
+                 int64_t expires_in_ms);
   void begin_expire(const std::string& key) { renewed_.insert(key); }
   // How much too early or too late a value may be found to expire.
   static int64_t slack_ms(Cluster& cluster);

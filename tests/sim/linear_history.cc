@@ -71,8 +71,7 @@ std::string to_string(const LinearHistory::Operation& operation) {
 }  // namespace
 
 LinearHistory::Id LinearHistory::begin(Instant now, pb::AtomicCommand command) {
-  operations_.push_back(
-      {.command = std::move(command), .called_at = now, .call = ++events_});
+  operations_.push_back({.command = std::move(command), .called_at = now, .call = ++events_});
   return operations_.size() - 1;
 }
 

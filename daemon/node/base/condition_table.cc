@@ -198,7 +198,8 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .rises = "the daemon hears too few clocks that agree, or the expiry clock is ahead because "
               "clocks were set back",
      .clears = "it hears enough of them, and the clocks have caught up",
-     .impairs = "lifetimes, transactions and scripts through this daemon; without any time, not ready",
+     .impairs =
+         "lifetimes, transactions and scripts through this daemon; without any time, not ready",
      .advice = "start the other members, open UDP on the peer port of {member}, both ways, and "
                "compare the clocks with `timedatectl`"},
     {.condition = Condition::kRequestsTimeOut,

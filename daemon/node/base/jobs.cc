@@ -10,8 +10,8 @@ Jobs::Id Jobs::run(std::function<void()> job, std::function<void(bool)> then) {
   const auto is_wanted = std::make_shared<std::atomic<bool>>(true);
   waiting_.emplace(++last_id_, Waiting{is_wanted, std::move(then)});
   runtime_.submit(*this, last_id_, storage::RunJob{[is_wanted, job = std::move(job)] {
-                    if (*is_wanted) job();
-                  }});
+    if (*is_wanted) job();
+  }});
   return last_id_;
 }
 

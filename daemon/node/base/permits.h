@@ -34,9 +34,7 @@ struct Permits {
       has_granted |= one->grant();
     return has_granted;
   }
-  size_t held() const {
-    return records.held() + repairs.held() + serving.held() + arrivals.held();
-  }
+  size_t held() const { return records.held() + repairs.held() + serving.held() + arrivals.held(); }
 };
 
 }  // namespace torc::node

@@ -74,7 +74,8 @@ void Runtime::answer(RequestId id, Reply reply, Instant deadline, bool is_strict
   if (error == nullptr) {
     outcomes.has_served = true;
   } else {
-    const bool is_out_of_time = now.at + kNear >= deadline &&
+    const bool is_out_of_time =
+        now.at + kNear >= deadline &&
         (error->code == ErrorReply::kTimeout || error->code == ErrorReply::kUnavailable);
     outcomes.has_timeout |= is_out_of_time;
     outcomes.has_quorum_timeout |= is_out_of_time && !is_strict;

@@ -78,7 +78,7 @@ void Attempt::start_round() {
     return run({}, facts());
   }
   const auto is_put = [](const Command& command) { return command.as<PutRequest>() != nullptr; };
-  ask_first(is_blind                              ? Wanted::kIfTyped
+  ask_first(is_blind                                ? Wanted::kIfTyped
             : std::ranges::all_of(commands, is_put) ? Wanted::kHead
                                                     : Wanted::kWhole);
 }
@@ -179,8 +179,11 @@ void Attempt::on_answer(NodeId from, const ReplyHead& head, std::string_view rec
     case ReplyHead::kRefused:
       round_.refused |= bit;
       // The owners that are left may be silent, and others wait for this attempt's locks.
-      wake_after(std::min(wake_at_ - now(), std::max(usual(stage_ == Stage::kStoring ? &Link::store_limit : &Link::read_limit, round_.reachable() & ~bit),
-                                                     kRetrySoon / 2)));
+      wake_after(std::min(
+          wake_at_ - now(),
+          std::max(usual(stage_ == Stage::kStoring ? &Link::store_limit : &Link::read_limit,
+                         round_.reachable() & ~bit),
+                   kRetrySoon / 2)));
       break;
     case ReplyHead::kLater:
       round_.later |= bit;
@@ -313,9 +316,9 @@ void Attempt::ask(ReplicaSet owners) {
     const Duration cycle = usual(&Link::read_limit, owners) + usual(&Link::store_limit, owners);
     head.verb = Verb::kAsk;
     head.time = ballot_.hlc;
-    head.lease_ms = lease_ms_of(renewed_at_ != Instant()
-                                    ? kLeaseMax
-                                    : std::max(4 * cycle, kLeaseMin) * (1 << std::min(tries_ / 2, 6u)));
+    head.lease_ms = lease_ms_of(renewed_at_ != Instant() ? kLeaseMax
+                                                         : std::max(4 * cycle, kLeaseMin) *
+                                                               (1 << std::min(tries_ / 2, 6u)));
     head.may_retry = are_all_blind() ? 0 : 1;
     locked_ |= owners;
   }
@@ -439,7 +442,8 @@ void Attempt::conclude_heal() {
 }
 
 void Attempt::conclude_ask() {
-  // Blind writes may count as just before another, which could have ended before the later ones came.
+  // Blind writes may count as just before another, which could have ended before the later ones
+  // came.
   if (!are_all_blind()) take_more();
   RunFacts known = facts();
   if (wanted_ == Wanted::kIfTyped) return run({}, known);
@@ -511,8 +515,9 @@ bool Attempt::has_room_for(size_t bytes) {
     };
     // Twice as much if it has grown, or a record that keeps growing would never fit.
     const size_t wanted = std::max(bytes, std::min(2 * permit_.bytes(), kRecordBytesMax));
-    if (permit_.is_waiting() || !(heal() != nullptr ? permits.repairs : permits.records)
-                                     .acquire(permit_, wanted, connection_of(command.id), on_grant)) {
+    if (permit_.is_waiting() ||
+        !(heal() != nullptr ? permits.repairs : permits.records)
+             .acquire(permit_, wanted, connection_of(command.id), on_grant)) {
       return false;
     }
   }
@@ -561,16 +566,17 @@ RunFacts Attempt::facts() const {
   const bool has_read = round_.answered != 0;
   std::optional<uint64_t> now_ms = expiry.now_ms();
   if (!now_ms && has_read && time_lowest_ != UINT64_MAX) now_ms = time_lowest_;
-  return {.ballot = ballot_,
-          .is_blind = mode_ != Mode::kRead && wanted_ == Wanted::kIfTyped,
-          .may_stop_early = sent_.empty(),
-          .may_be_out = commands_.front().id >> 32 == kInnerConnection && context_.cluster.may_be_out(),
-          .purged = has_read ? closed_highest_ : 0,
-          .clock = runtime_.hlc.read(0),
-          .past_ms = std::max(now_ms.value_or(0), has_read ? floor_lowest_ : 0),
-          .knows_time = now_ms.has_value(),
-          .begin_ms = expiry.begin_ms(),
-          .rules = runtime_.config.rules};
+  return {
+      .ballot = ballot_,
+      .is_blind = mode_ != Mode::kRead && wanted_ == Wanted::kIfTyped,
+      .may_stop_early = sent_.empty(),
+      .may_be_out = commands_.front().id >> 32 == kInnerConnection && context_.cluster.may_be_out(),
+      .purged = has_read ? closed_highest_ : 0,
+      .clock = runtime_.hlc.read(0),
+      .past_ms = std::max(now_ms.value_or(0), has_read ? floor_lowest_ : 0),
+      .knows_time = now_ms.has_value(),
+      .begin_ms = expiry.begin_ms(),
+      .rules = runtime_.config.rules};
 }
 
 bool Attempt::look_up_sent(const storage::RecordView& base) {
@@ -595,7 +601,8 @@ bool Attempt::look_up_sent(const storage::RecordView& base) {
 
 void Attempt::run(const Copy& base, const RunFacts& facts) {
   // Commands that have happened only need their record to stay.
-  const auto commands = std::span<const Command>(commands_).first(outcomes_ == nullptr ? taken_ : 0);
+  const auto commands =
+      std::span<const Command>(commands_).first(outcomes_ == nullptr ? taken_ : 0);
   Run done = run_commands(commands, base, facts);
   if (done.need == Run::Need::kValue) return fetch_value(base);
   if (done.need == Run::Need::kThread) return run_elsewhere(commands, base, facts);
@@ -607,16 +614,14 @@ void Attempt::run_elsewhere(std::span<const Command> commands, const Copy& base,
   stage_ = Stage::kRunning;
   hold_locks();
   const auto done = std::make_shared<Run>();
-  job_ = runtime_.jobs.run(
-      [done, own = std::vector(commands.begin(), commands.end()), base, facts] {
-        *done = run_commands(own, base, facts);
-      },
-      [this, done](bool has_run) {
-        job_ = 0;
-        stage_ = Stage::kAsking;
-        if (has_run) on_run(std::move(*done));
-        context_.on_changed(slot_);
-      });
+  job_ = runtime_.jobs.run([done, own = std::vector(commands.begin(), commands.end()), base,
+                            facts] { *done = run_commands(own, base, facts); },
+                           [this, done](bool has_run) {
+                             job_ = 0;
+                             stage_ = Stage::kAsking;
+                             if (has_run) on_run(std::move(*done));
+                             context_.on_changed(slot_);
+                           });
 }
 
 void Attempt::on_run(Run run) {
@@ -637,7 +642,8 @@ void Attempt::on_run(Run run) {
     outcomes_ = run.has_effect ? &sent_.emplace_back(ballot_.hlc).outcomes : &unsent_;
     *outcomes_ = std::move(run.outcomes);
   }
-  if (run.record.empty()) return heal() != nullptr ? end_heal(round_.answered) : deliver(*outcomes_);
+  if (run.record.empty())
+    return heal() != nullptr ? end_heal(round_.answered) : deliver(*outcomes_);
   record_ = std::move(run.record);
   runtime_.metrics.read_repairs += !run.has_effect && heal() == nullptr;
   if (runtime_.is_large(record_.size())) hold_locks();
@@ -709,7 +715,8 @@ bool Attempt::leaves_to_stand_ins() {
 void Attempt::note_missed() {
   // One that has promised a higher ballot gets that record.
   const ReplicaSet open = round_.all() & ~round_.answered;
-  const ReplicaSet hopeful = quorum_.is_met_by(round_.answered) ? round_.awaited() | round_.refused : 0;
+  const ReplicaSet hopeful =
+      quorum_.is_met_by(round_.answered) ? round_.awaited() | round_.refused : 0;
   if ((open & hopeful) != 0) context_.missed.unanswered(round_.partition());
   for_each_of(open & ~hopeful,
               [&](uint32_t owner) { context_.missed.missed(round_.link(owner).member, key()); });
@@ -729,7 +736,8 @@ void Attempt::deliver(Command& command, Outcome&& outcome) {
     // The key is still needed for the release.
     return context_.locked.push_back({command, std::move(outcome)});
   }
-  if (command.as<HealRequest>() != nullptr) return runtime_.reply(command.id, *std::move(outcome.reply));
+  if (command.as<HealRequest>() != nullptr)
+    return runtime_.reply(command.id, *std::move(outcome.reply));
   const bool is_strict = std::holds_alternative<ErrorReply>(*outcome.reply) &&
                          exceeds_majority(command.level(), *context_.cluster.view);
   runtime_.answer(command.id, *std::move(outcome.reply), command.deadline, is_strict);
@@ -762,9 +770,9 @@ void Attempt::fail(const ErrorReply& error) {
   for (size_t i = 0; i < taken_; ++i) {
     const bool is_unknown = may_count && error.code != ErrorReply::kDiskFull &&
                             commands_[i].as<GetRequest>() == nullptr;
-    deliver(commands_[i], {is_unknown ? ErrorReply{ErrorReply::kTimeout,
-                                                   "outcome unknown: " + error.message}
-                                      : error});
+    deliver(commands_[i],
+            {is_unknown ? ErrorReply{ErrorReply::kTimeout, "outcome unknown: " + error.message}
+                        : error});
   }
   end(taken_);
 }
@@ -792,8 +800,9 @@ bool Attempt::drop_overdue() {
   const auto waiting = commands_.begin() + static_cast<std::ptrdiff_t>(taken_);
   const auto overdue = std::stable_partition(waiting, commands_.end(), is_in_time);
   for (Command& command : std::span(overdue, commands_.end())) {
-    deliver(command, {ErrorReply{ErrorReply::kUnavailable,
-                                 "nothing has happened: earlier commands on the key took too long"}});
+    deliver(command,
+            {ErrorReply{ErrorReply::kUnavailable,
+                        "nothing has happened: earlier commands on the key took too long"}});
     --context_.commands;
   }
   commands_.erase(overdue, commands_.end());
@@ -804,7 +813,8 @@ bool Attempt::drop_overdue() {
     return false;
   }
   const auto late = std::stable_partition(taken.begin(), taken.end(), std::not_fn(is_in_time));
-  for (Command& command : std::span(taken.begin(), late)) deliver(command, {overdue_error(command)});
+  for (Command& command : std::span(taken.begin(), late))
+    deliver(command, {overdue_error(command)});
   end(static_cast<size_t>(late - taken.begin()));
   return false;
 }
@@ -820,9 +830,10 @@ ErrorReply Attempt::overdue_error(const Command& command) const {
   }
   if (stage_ == Stage::kWaiting) {
     if (!quorum_.is_met_by(round_.reachable())) return round_.too_few_error(quorum_);
-    return unavailable(context_.disk.is_doubtful        ? kDoubtWords
-                       : context_.disk.is_disk_stuck() ? "this daemon's disk hangs"
-                                                       : "this daemon's disk is too slow or too full");
+    return unavailable(context_.disk.is_doubtful ? kDoubtWords
+                       : context_.disk.is_disk_stuck()
+                           ? "this daemon's disk hangs"
+                           : "this daemon's disk is too slow or too full");
   }
   std::string why = round_.who_answered();
   if (stage_ == Stage::kRunning) why = "other scripts have kept this daemon busy";
@@ -838,9 +849,10 @@ void Attempt::wake_after(Duration delay) {
     wake_at_ = std::min(wake_at_, deadline);
 }
 
-Duration Attempt::usual(Duration Link::*limit, ReplicaSet owners) const {
+Duration Attempt::usual(Duration Link::* limit, ReplicaSet owners) const {
   Duration longest{};
-  for_each_of(owners, [&](uint32_t owner) { longest = std::max(longest, round_.link(owner).*limit); });
+  for_each_of(owners,
+              [&](uint32_t owner) { longest = std::max(longest, round_.link(owner).*limit); });
   return longest;
 }
 

@@ -148,7 +148,7 @@ class Attempt {
   ErrorReply overdue_error(const Command& command) const;
 
   void wake_after(Duration delay);
-  Duration usual(Duration Link::*limit, ReplicaSet owners) const;
+  Duration usual(Duration Link::* limit, ReplicaSet owners) const;
   // When bytes of this round's large message last passed; Instant(): there is none.
   Instant moved_at(uint32_t owner) const;
   const HealRequest* heal() const { return commands_.front().as<HealRequest>(); }

@@ -1,8 +1,10 @@
 #include "daemon/node/coordinator/causal_context.h"
 
-#include <charconv>
+#include <absl/strings/str_cat.h>
+
 #include <utility>
 
+#include "daemon/input/number.h"
 #include "placement/hash.h"
 
 namespace torc::node {
@@ -11,16 +13,12 @@ namespace {
 constexpr size_t kDigits = 16;
 
 void append_hex(std::string& text, uint64_t value) {
-  for (int shift = 60; shift >= 0; shift -= 4) text += "0123456789abcdef"[value >> shift & 15];
+  absl::StrAppend(&text, absl::Hex(value, absl::kZeroPad16));
 }
 
 // REQUIRES: `at` is at least kDigits before the end.
 std::optional<uint64_t> hex_at(std::string_view text, size_t at) {
-  const char* const begin = text.data() + at;
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(begin, begin + kDigits, value, 16);
-  if (error != std::errc() || end != begin + kDigits) return std::nullopt;
-  return value;
+  return input::to_number<uint64_t>(text.substr(at, kDigits), 16);
 }
 
 }  // namespace

@@ -21,9 +21,17 @@ Coordinator::Coordinator(Runtime& runtime, const ClusterState& cluster, const Ti
       cluster_(cluster),
       health_(health),
       hooks_(hooks),
-      context_{runtime,   cluster, time,  disk,
-               clock,     expiry,  links, redialer,
-               stand_ins, missed,  [this](uint32_t slot) { settle(slot); },
+      context_{runtime,
+               cluster,
+               time,
+               disk,
+               clock,
+               expiry,
+               links,
+               redialer,
+               stand_ins,
+               missed,
+               [this](uint32_t slot) { settle(slot); },
                runtime.env.random() >> (Attempt::kSlotBits + 1)} {}
 
 void Coordinator::run(Command&& command) {
@@ -54,7 +62,7 @@ Mode Coordinator::mode_of(const Command& command) const {
   if (const auto* const atomic = command.as<AtomicRequest>())
     return only_reads(atomic->command) ? Mode::kRead : Mode::kWrite;
   return is_weak(command.level(), *cluster_.view) && command.is_unconditional() ? Mode::kWeak
-                                                                                 : Mode::kWrite;
+                                                                                : Mode::kWrite;
 }
 
 std::optional<ErrorReply> Coordinator::refusal_of(const Command& command, Mode mode) const {

@@ -11,7 +11,8 @@ bool Copies::add(uint32_t owner, std::string_view record, size_t bytes) {
   if (record.size() > bytes) return false;
   // A version has one value, so the heads tell.
   auto same = std::ranges::find_if(copies_, [&](const Copy& copy) {
-    return copy.bytes == bytes && (record.starts_with(copy.record) || copy.record.starts_with(record));
+    return copy.bytes == bytes &&
+           (record.starts_with(copy.record) || copy.record.starts_with(record));
   });
   if (same == copies_.end()) {
     if (!storage::RecordView::parse(record)) return false;
@@ -26,8 +27,8 @@ bool Copies::add(uint32_t owner, std::string_view record, size_t bytes) {
 }
 
 Copy* Copies::held_by(const Quorum& quorum) {
-  const auto held =
-      std::ranges::find_if(copies_, [&](const Copy& copy) { return quorum.is_met_by(copy.holders); });
+  const auto held = std::ranges::find_if(
+      copies_, [&](const Copy& copy) { return quorum.is_met_by(copy.holders); });
   return held != copies_.end() ? &*held : nullptr;
 }
 

@@ -30,8 +30,8 @@ void Links::judge_anew(Link& link) {
   if (member == cluster_.self) {
     // It needs no network, unless its disk is slow.
     if (link.rank < milliseconds(10)) link.rank = Duration::min();
-  } else if (runtime_.has_just_lost(member) ||
-             health_.stalling.contains(member) || health_.doubtful_members.contains(member) ||
+  } else if (runtime_.has_just_lost(member) || health_.stalling.contains(member) ||
+             health_.doubtful_members.contains(member) ||
              health_.without_streams.contains(member)) {
     link.rank = Duration::max();
   }

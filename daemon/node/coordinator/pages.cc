@@ -61,7 +61,8 @@ void Pages::ask(uint64_t operation, Reading& reading) {
     page.set_count(query.keys_max);
     page.set_is_repeated((round.asked >> owner & 1) != 0);
     if (query.after) page.set_after(*query.after);
-    // Else a few live keys among many expired ones would take a round trip for each `count` of those.
+    // Else a few live keys among many expired ones would take a round trip for each `count` of
+    // those.
     if (!query.wants_differences) page.set_now_ms(expiry_.past_ms());
     runtime_.send_to(member, cluster_.address_of(member), Channel::kStream, message);
   });
@@ -103,7 +104,8 @@ void Pages::advance(uint64_t operation, Reading& reading) {
   const PageQuery& query = reading.query;
   const bool is_overdue = runtime_.now.at >= reading.began + request_timeout(*cluster_.view);
   if (!reading.quorum.is_met_by(round.all() & ~round.failed))
-    return end(operation, ErrorReply{ErrorReply::kError, "storage failed: " + round.who_answered()});
+    return end(operation,
+               ErrorReply{ErrorReply::kError, "storage failed: " + round.who_answered()});
   if (!reading.quorum.is_met_by(round.answered)) {
     if (is_overdue) end(operation, ErrorReply{ErrorReply::kTimeout, round.who_answered()});
     return;

@@ -37,7 +37,9 @@ class Quorum {
   bool is_met_by(ReplicaSet set) const { return from_.is_met_by(set) && to_.is_met_by(set); }
   // How many more replicas `set` needs, in the group that lacks most.
   uint32_t lacks(ReplicaSet set) const { return std::max(from_.lacks(set), to_.lacks(set)); }
-  bool are_majorities() const { return 2 * from_.needed > from_.size() && 2 * to_.needed > to_.size(); }
+  bool are_majorities() const {
+    return 2 * from_.needed > from_.size() && 2 * to_.needed > to_.size();
+  }
   // The group that `set` does not suffice for. REQUIRES: !is_met_by(set).
   const Group& missed_by(ReplicaSet set) const { return from_.is_met_by(set) ? to_ : from_; }
   // Only of those that data moves from.

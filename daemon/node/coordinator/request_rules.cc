@@ -43,7 +43,8 @@ std::optional<ErrorReply> refusal_of_level(const Runtime& runtime, const Cluster
                                            const std::string& key, Level level) {
   if (level.kind != Level::kAll && level.kind != Level::kCount) return std::nullopt;
   const uint32_t partition = cluster.view->partition_of(key);
-  for (const auto owners : {cluster.view->owners(partition), cluster.view->next_owners(partition)}) {
+  for (const auto owners :
+       {cluster.view->owners(partition), cluster.view->next_owners(partition)}) {
     if (owners.empty()) continue;
     const auto size = static_cast<uint32_t>(owners.size());
     const auto needed = replicas_needed(level, size);

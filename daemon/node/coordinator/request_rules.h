@@ -24,7 +24,7 @@ bool may_yet_be_heard(const Runtime& runtime, const ClusterState& cluster, NodeI
 
 // Why a level above a majority cannot be met for the key now, if it cannot.
 std::optional<ErrorReply> refusal_of_level(const Runtime& runtime, const ClusterState& cluster,
- const std::string& key, Level level);
+                                           const std::string& key, Level level);
 // Such a request can wait for an owner that those at quorum do without.
 bool exceeds_majority(Level level, const ClusterView& view);
 // A write at this level may do without promises.

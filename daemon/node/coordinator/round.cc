@@ -84,7 +84,8 @@ std::optional<ErrorReply> Round::redial(const Quorum& quorum, Instant since) {
   ReplicaSet hopeful = reachable_;
   for_each_of(all() & ~reachable_ & ~left_out_, [&](uint32_t owner) {
     const NodeId member = link(owner).member;
-    const bool may_answer = runtime_.now.at < since + Redialer::kInterval && redialer_.redial(member);
+    const bool may_answer =
+        runtime_.now.at < since + Redialer::kInterval && redialer_.redial(member);
     if (may_answer || may_yet_be_heard(runtime_, cluster_, member)) hopeful |= 1u << owner;
   });
   if (quorum.is_met_by(hopeful)) return std::nullopt;

@@ -128,7 +128,8 @@ class Draft {
     const RecordView stored = base_.view();
     need_time_for(stored.expires_at());
     const size_t bytes_max = command.as<GetRequest>()->bytes_max;
-    const bool is_shown = stored.is_live(facts_.past_ms) && (bytes_max == 0 || base_.bytes <= bytes_max);
+    const bool is_shown =
+        stored.is_live(facts_.past_ms) && (bytes_max == 0 || base_.bytes <= bytes_max);
     if (is_shown && !base_.is_whole()) run_.need = Run::Need::kValue;
     if (run_.need != Run::Need::kNothing) return {};
     const size_t kept = base_.record.size() - (is_shown ? 0 : stored.value.size());

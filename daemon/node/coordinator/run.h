@@ -21,12 +21,12 @@ struct RunFacts {
   bool is_blind = false;      // nothing was read
   bool must_store = false;    // also if nothing changes
   bool may_stop_early = false;
-  bool may_take_long = false;  // it is not on the thread of the Node
-  bool may_be_out = false;     // as ClusterState tells
-  uint64_t purged = 0;         // the highest fence of the owners
-  uint64_t clock = 0;          // this daemon's HLC
-  uint64_t past_ms = 0;        // what expires at or before it is over
-  bool knows_time = false;     // and nothing else is
+  bool may_take_long = false;          // it is not on the thread of the Node
+  bool may_be_out = false;             // as ClusterState tells
+  uint64_t purged = 0;                 // the highest fence of the owners
+  uint64_t clock = 0;                  // this daemon's HLC
+  uint64_t past_ms = 0;                // what expires at or before it is over
+  bool knows_time = false;             // and nothing else is
   std::optional<uint64_t> begin_ms{};  // as ExpiryClock tells
   RuleSet rules{};
 };

@@ -127,13 +127,13 @@ void Scanner::read_on(uint32_t number, Call& call) {
   for (uint32_t i = 0; i < count; ++i) {
     const RequestId id = RequestId{number} << kPlaceBits | i;
     pages_.read(first + i,
-                           {.from = i == 0 ? static_cast<uint32_t>(call.cursor) : 0,
-                            .keys_max = call.count - call.looked_at,
-                            .level = call.level,
-                            .wanted = call.wanted,
-                            .after = i == 0 ? call.after : std::nullopt,
-                            .type = call.type},
-[this, id](Reply& page) { read_.emplace_back(id, std::move(page)); });
+                {.from = i == 0 ? static_cast<uint32_t>(call.cursor) : 0,
+                 .keys_max = call.count - call.looked_at,
+                 .level = call.level,
+                 .wanted = call.wanted,
+                 .after = i == 0 ? call.after : std::nullopt,
+                 .type = call.type},
+                [this, id](Reply& page) { read_.emplace_back(id, std::move(page)); });
   }
 }
 

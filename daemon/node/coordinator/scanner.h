@@ -112,7 +112,7 @@ class Scanner final : public Part {
   const ClusterState& cluster_;
   Pages& pages_;
   std::vector<std::pair<RequestId, Reply>> read_;  // pages, by call and place
-  std::map<uint32_t, Call> calls_;  // by number
+  std::map<uint32_t, Call> calls_;                 // by number
   uint32_t last_number_ = 0;
   uint32_t batch_max_ = kPartitionsAtOnce;  // of the call that took in the last batch
 

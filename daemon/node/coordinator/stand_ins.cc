@@ -93,8 +93,8 @@ void StandIns::on_deadline(uint64_t cookie) {
   }
   // A member keeps each copy that it is sent, so it gets a second one late.
   const Duration delay = kResendAfter * (running.asked < running.order.members.size() ? 1 : 4);
-  running.timer = runtime_.deadlines.set(
-      std::min(runtime_.now.at + delay, running.order.deadline), *this, cookie);
+  running.timer = runtime_.deadlines.set(std::min(runtime_.now.at + delay, running.order.deadline),
+                                         *this, cookie);
   ask(running, running.order.needed - running.keepers.size());
 }
 

@@ -18,7 +18,10 @@ namespace torc::node {
 class StandIns final : public Part {
  public:
   StandIns(Runtime& runtime, const ClusterState& cluster, const HealthState& health)
-      : runtime_(runtime), cluster_(cluster), health_(health), last_id_(runtime.env.random() >> 9) {}
+      : runtime_(runtime),
+        cluster_(cluster),
+        health_(health),
+        last_id_(runtime.env.random() >> 9) {}
 
   // The living members that are no owners of the partition, in the order in which they are asked.
   std::vector<NodeId> for_partition(uint32_t partition) const;

@@ -14,9 +14,9 @@
 #include "daemon/node/base/disk_state.h"
 #include "daemon/node/base/purge_fence.h"
 #include "daemon/node/base/runtime.h"
-#include "daemon/node/replica/replica.h"
 #include "daemon/node/base/topology_hooks.h"
 #include "daemon/node/repair/shedder.h"
+#include "daemon/node/replica/replica.h"
 #include "daemon/node/time/expiry_clock.h"
 
 namespace torc::node {
@@ -102,7 +102,7 @@ class DigestDesk final : public Part {
   Shedder shedder_;
   std::deque<Task> tasks_;  // the first one of each partition runs
   uint64_t last_cookie_ = 0;
-  std::vector<Remembered> remembered_;   // by partition
+  std::vector<Remembered> remembered_;  // by partition
   // What the last digest has seen of it, so that a purge need not read the partition again.
   std::map<uint32_t, storage::PurgeRecords> garbage_;
   std::vector<pb::Envelope> replies_;

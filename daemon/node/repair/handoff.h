@@ -35,10 +35,7 @@ class Handoff final : public Part, public HealClient {
   static constexpr Duration kRelayMax = std::chrono::seconds(10);  // then an alarm is raised
 
   Handoff(Runtime& runtime, const ClusterState& cluster, DiskState& disk, Healer& healer)
-      : runtime_(runtime),
-        cluster_(cluster),
-        disk_(disk),
-        healer_(healer) {}
+      : runtime_(runtime), cluster_(cluster), disk_(disk), healer_(healer) {}
 
   void start();
   // A coordinator's write.

@@ -20,7 +20,7 @@ class HealClient {
 class Healer {
  public:
   Healer(InnerRequests& inner, Coordinator& coordinator, Pages& pages, StandIns& stand_ins)
- : inner_(inner), coordinator_(coordinator), pages_(pages), stand_ins_(stand_ins) {}
+      : inner_(inner), coordinator_(coordinator), pages_(pages), stand_ins_(stand_ins) {}
 
   // Makes the living owners of a key equal.
   void heal(HealClient& client, uint64_t cookie, HealRequest request);

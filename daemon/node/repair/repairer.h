@@ -17,8 +17,7 @@ class Repairer {
  public:
   Repairer(Runtime& runtime, const ClusterState& cluster, const TimeState& time,
            const HealthState& health, DiskState& disk, ExpiryClock& expiry, PurgeFence& fence,
-           const Replica& replica, const Healer& healer, Throttle& throttle,
-           TopologyHooks& hooks)
+           const Replica& replica, const Healer& healer, Throttle& throttle, TopologyHooks& hooks)
       : healer_(healer),
         digests_(runtime, cluster, disk, expiry, fence, replica, hooks),
         comparer_(runtime, cluster, health, disk, expiry, replica, digests_, healer_, throttle),

@@ -31,10 +31,10 @@ class Settler final : public Part, public HealClient {
   struct Walk {
     uint32_t partition;
     std::function<void()> then;
-    PageQuery page{};                 // whose differences are being settled
+    PageQuery page{};                  // whose differences are being settled
     std::optional<ScanReply> found{};  // in it
-    size_t running = 0;               // requests to the Healer
-    bool must_repeat = false;         // the page
+    size_t running = 0;                // requests to the Healer
+    bool must_repeat = false;          // the page
   };
 
   void begin_next();

@@ -297,9 +297,9 @@ void Replica::on_storage_done(uint64_t cookie, storage::StorageResult& result) {
           merged.error().code() == StatusCode::kBusy ? ReplyHead::kLater : ReplyHead::kFailed;
     } else if (merged->is_typed) {
       head.status = ReplyHead::kMustRead;
-    } else if (merged->refused || (store.weak_version != 0 &&
-                                   merged->stored.hlc > store.weak_version &&
-                                   runtime_.observe(merged->stored.hlc))) {
+    } else if (merged->refused ||
+               (store.weak_version != 0 && merged->stored.hlc > store.weak_version &&
+                runtime_.observe(merged->stored.hlc))) {
       head.status = ReplyHead::kRefused;
     } else {
       head.existed = merged->existed ? 1 : 0;

@@ -63,19 +63,41 @@ void ScriptDesk::on_refreshed(uint64_t number, const ErrorReply* error) {
   if (found == waiting_.end()) return;
   if (error != nullptr) return run_waiter(number, error);
   // As in Redis, EVAL makes its script known.
-  std::map<std::string_view, const std::string*> unknown;
+  std::map<std::string, std::string> unknown;
   for (const pb::AtomicStep& step : command_of(found->second.request)->steps()) {
     if (is_script(step) && step.has_script() && cache_.find(step.sha()) == nullptr)
-      unknown.emplace(step.sha(), &step.script());
+      unknown.emplace(step.sha(), step.script());
   }
-  std::erase_if(unknown, [](const auto& entry) { return !flaw_of_script(*entry.second).empty(); });
   if (unknown.empty()) return run_waiter(number, nullptr);
   const auto awaited = std::make_shared<size_t>(unknown.size());
-  for (const auto& [sha, script] : unknown) {
-    cache_.add(*script, false, found->second.deadline, [this, number, awaited](const ErrorReply*) {
-      if (--*awaited == 0) run_waiter(number, nullptr);
-    });
+  const Instant deadline = found->second.deadline;
+  for (auto& [sha, script] : unknown) {
+    add(std::move(script), false, deadline,
+        [this, number, awaited](const ErrorReply*, const std::string&) {
+          if (--*awaited == 0) run_waiter(number, nullptr);
+        });
   }
+}
+
+void ScriptDesk::add(std::string script, bool is_for_good, Instant deadline, Added then) {
+  struct Check {
+    std::string script;
+    std::string flaw{};
+  };
+  const auto check = std::make_shared<Check>(std::move(script));
+  const auto compile = [check] { check->flaw = flaw_of_script(check->script); };
+  const auto go_on = [this, check, is_for_good, deadline, then = std::move(then)](bool has_run) {
+    const ErrorReply busy{ErrorReply::kUnavailable, "other scripts have kept this daemon busy"};
+    if (!has_run || !check->flaw.empty()) return then(has_run ? nullptr : &busy, check->flaw);
+    cache_.add(std::move(check->script), is_for_good, deadline,
+               [then](const ErrorReply* error) { then(error, {}); });
+  };
+  if (check->script.size() * kWorkPerScriptByte > kQuickWorkMax) {
+    runtime_.jobs.run(compile, go_on);
+    return;
+  }
+  compile();
+  go_on(true);
 }
 
 void ScriptDesk::on_waited(uint64_t number) {
@@ -146,7 +168,13 @@ void ScriptDesk::on_script(RequestId id, ScriptRequest request) {
   };
   switch (request.verb) {
     case ScriptRequest::Verb::kLoad:
-      return cache_.add(std::move(request.words.front()), true, {}, std::move(answer));
+      return add(std::move(request.words.front()), true, {},
+                 [this, id, answer](const ErrorReply* error, const std::string& flaw) {
+                   if (flaw.empty()) return answer(error);
+                   TextReply reply;
+                   ReplyWriter(reply.text, Protocol::kResp2).error(flaw);
+                   runtime_.answer(id, std::move(reply));
+                 });
     case ScriptRequest::Verb::kExists:
     case ScriptRequest::Verb::kList:
       return cache_.refresh(std::move(answer));

@@ -1,9 +1,10 @@
 // ScriptDesk: answers SCRIPT, and runs the requests that hold scripts or PUBLISH. It puts each
-// script's text into its step, so the leader of a key needs to know none. What the steps have
+// script's text into its step, so that it can run on any thread. What the steps have
 // published goes out when they have happened. Driven by its Node, and by its inner requests.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -37,6 +38,9 @@ class ScriptDesk {
 
   // Gives the steps their texts. False: some are not known.
   bool complete(pb::AtomicCommand& command) const;
+  // Makes it known to the cluster, if it compiles. `then` is told of the error, or else why not.
+  using Added = std::function<void(const ErrorReply* error, const std::string& flaw)>;
+  void add(std::string script, bool is_for_good, Instant deadline, Added then);
   void on_refreshed(uint64_t number, const ErrorReply* error);
   void on_waited(uint64_t number);
   void run_waiter(uint64_t number, const ErrorReply* error);

@@ -102,7 +102,8 @@ void LockResolver::on_ended(uint64_t number, bool is_committed) {
     return go_on(number);
   }
   // As a rule the coordinator has unlocked the key by now.
-  if (command.met_lock == locked.outcome.lock) return help(locked.outcome.lock, command.key(), number);
+  if (command.met_lock == locked.outcome.lock)
+    return help(locked.outcome.lock, command.key(), number);
   command.met_lock = locked.outcome.lock;
   go_on(number);
 }

@@ -1,6 +1,6 @@
 // LockResolver: takes the commands that have met the lock of a transaction, asks the decision, and
-// gives them back to the Coordinator; README.md has the table. All that wait for one lock share each
-// question. Driven by its Node, and by its inner requests.
+// gives them back to the Coordinator; README.md has the table. All that wait for one lock share
+// each question. Driven by its Node, and by its inner requests.
 #pragma once
 
 #include <map>
@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/node/coordinator/coordinator.h"
 #include "daemon/node/base/runtime.h"
+#include "daemon/node/coordinator/coordinator.h"
 
 namespace torc::node {
 
@@ -19,7 +19,8 @@ class LockResolver {
   // A transaction that has held a writer up for so long is taken to have lost its coordinator.
   static constexpr Duration kPatience = std::chrono::seconds(2);
 
-  LockResolver(Runtime& runtime, Coordinator& coordinator) : runtime_(runtime), coordinator_(coordinator) {}
+  LockResolver(Runtime& runtime, Coordinator& coordinator)
+      : runtime_(runtime), coordinator_(coordinator) {}
 
   void on_locked(LockedCommand locked);
   size_t running() const { return waiting_.size(); }

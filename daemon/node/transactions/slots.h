@@ -1,6 +1,5 @@
 // Slots: the reserved keys that hold the decisions on transactions, and the requests about them. A
-// daemon uses first those that it leads itself, so that coordinators seldom meet, and no message is
-// needed to reach the leader.
+// daemon uses first those whose first owner it is, so that coordinators seldom meet.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Arguments: the words of a command, as views, and how they travel to the leader of a key. Pure.
+// Arguments: the words of a command, as views, and how they are packed into a step. Pure.
 #pragma once
 
 #include <cstddef>

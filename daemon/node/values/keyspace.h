@@ -29,7 +29,8 @@ constexpr uint64_t kQuickWorkMax = kWorkMax / 100;
 constexpr uint64_t kAllWorkMax = 4 * kWorkMax;
 constexpr const char* kTooMuchWork =
     "TOOBIG the commands go through too many elements, and nothing is written: send fewer at once";
-constexpr uint64_t kBytesPerWork = 32;  // that are copied
+constexpr uint64_t kBytesPerWork = 32;      // that are copied
+constexpr uint64_t kWorkPerScriptByte = 8;  // to compile it
 
 // What the steps see of a key, and leave behind.
 struct AtomicState {

@@ -13,19 +13,6 @@
 namespace torc::node {
 namespace {
 
-constexpr const char* kUnknownStep =
-    "ERR the daemon that leads this key does not know the command, and nothing has happened: "
-    "upgrade it";
-
-// A daemon of a later version may send kinds and conditions that this one cannot carry out.
-bool is_known(const pb::AtomicStep& step) {
-  static_assert(pb::AtomicStep::Kind_MAX == pb::AtomicStep::DECIDE, "add it to run_step()");
-  static_assert(pb::AtomicStep::Condition_MAX == pb::AtomicStep::EQUAL, "add it to holds()");
-  return pb::AtomicStep::Kind_IsValid(step.kind()) &&
-         pb::AtomicStep::Condition_IsValid(step.condition()) &&
-         step.type() <= std::to_underlying(ValueType::kSortedSet);
-}
-
 pb::AtomicOutcome all_refused(const pb::AtomicCommand& command, const char* error) {
   pb::AtomicOutcome outcome;
   for (int i = 0; i < command.steps_size(); ++i) outcome.add_steps()->set_error(error);
@@ -43,7 +30,7 @@ pb::StepOutcome run_call_step(const pb::AtomicStep& step, Keyspace& keyspace) {
       arguments.size() > 0 ? find_value_command(arguments[0]) : nullptr;
   pb::StepOutcome outcome;
   if (command == nullptr || !command->takes(arguments.size())) {
-    outcome.set_error(kUnknownStep);
+    outcome.set_error("ERR unknown command");
     return outcome;
   }
   Caller caller = Caller::of(step);
@@ -63,7 +50,7 @@ pb::StepOutcome run_step(const pb::AtomicStep& step, Keyspace& keyspace) {
       return keep_script(step, key);
     case pb::AtomicStep::DECIDE:
       return decide(step.decide(), key);
-    case pb::AtomicStep::LOCK: {  // the lock itself is the leader's business
+    case pb::AtomicStep::LOCK: {  // the coordinator sets the lock itself
       pb::AtomicStep read;
       read.set_omits_value(!step.wants_value());
       return run_simple_step(read, key, keyspace);
@@ -100,18 +87,17 @@ bool returns_value(const pb::AtomicStep& step) {
 }
 
 bool takes_long(const pb::AtomicCommand& command, size_t value_bytes) {
-  constexpr size_t kWorkPerScriptByte = 8;  // to compile it
   for (const pb::AtomicStep& step : command.steps())
     value_bytes += step.value().size() + kWorkPerScriptByte * step.script().size();
   return value_bytes > kQuickWorkMax && std::ranges::any_of(command.steps(), has_reply);
 }
 
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace) {
-  if (!std::ranges::all_of(command.steps(), is_known)) return all_refused(command, kUnknownStep);
   // Where the size of the outcome cannot be told before, the steps are undone if it is too large.
   pb::AtomicOutcome outcome;
   const size_t bytes_max = command.returned_bytes_max();
-  const bool is_simple = keyspace.keys.size() == 1 && std::ranges::none_of(command.steps(), has_reply);
+  const bool is_simple =
+      keyspace.keys.size() == 1 && std::ranges::none_of(command.steps(), has_reply);
   std::vector<Key> before;
   if (is_simple && bytes_max != 0) {
     outcome.set_refused_bytes(refused_bytes(command, keyspace.keys.front().state));

@@ -18,8 +18,7 @@ bool takes_long(const pb::AtomicCommand& command, size_t value_bytes);
 
 // Runs all steps of the command in order. A step that ends in an error changes nothing, unless it
 // is a script, and the others still count. The values in the outcome have at most kOutcomeBytesMax
-// together. Beyond kAllWorkMax, or if the kind or the condition of any step is unknown, all steps
-// end in an error and nothing changes.
+// together. Beyond kAllWorkMax all steps end in an error and nothing changes.
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, Keyspace& keyspace);
 // The same for one key.
 pb::AtomicOutcome apply(const pb::AtomicCommand& command, AtomicState& state, uint64_t now_ms,

@@ -219,8 +219,6 @@ void script(const Arguments& arguments, Connection& /*connection*/, Action& acti
   if (what == "load") {
     if (arguments.size() != 3) return answer_wrong_arity("script|load", action);
     if (!check_script(arguments[2], action)) return;
-    if (const std::string flaw = node::flaw_of_script(arguments[2]); !flaw.empty())
-      return answer_error(flaw, action);
     asked = {Verb::kLoad, {std::string(arguments[2])}};
   } else if (what == "exists") {
     if (arguments.size() < 3) return answer_wrong_arity("script|exists", action);

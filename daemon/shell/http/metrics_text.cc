@@ -78,8 +78,8 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.counter("torc_timeouts_total", "Requests answered TIMEOUT.", node.timeouts);
   families.counter("torc_stale_retries_total", "Writes that began again under a higher ballot.",
                    node.stale_retries);
-  families.counter("torc_read_repairs_total", "Records stored by reads that found differing copies.",
-                   node.read_repairs);
+  families.counter("torc_read_repairs_total",
+                   "Records stored by reads that found differing copies.", node.read_repairs);
   families.counter("torc_healed_records_total",
                    "Records sent to replicas that lacked them, unasked.", node.healed_records);
   families.counter("torc_compared_bytes_total", "Bytes read to compare copies.",

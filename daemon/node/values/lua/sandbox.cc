@@ -24,8 +24,13 @@ static_assert(kWorkMax == 25'000'000 && kNsPerWork == 20 && kMemoryBytesMax == 6
 
 }  // namespace
 
-Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max, uint64_t* random, void* owner)
-    : snapshot_(snapshot), work_(work), work_limit_(work + work_max), random_(random), owner_(owner) {
+Sandbox::Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max, uint64_t* random,
+                 void* owner)
+    : snapshot_(snapshot),
+      work_(work),
+      work_limit_(work + work_max),
+      random_(random),
+      owner_(owner) {
   work_ += kInstructionsPerLook;  // those behind the last look
   lua_sethook(state_, look, LUA_MASKCOUNT, kInstructionsPerLook);
 }

@@ -26,7 +26,8 @@ class Sandbox {
 
   // Adds to `work`, by up to `work_max`. `random` is the state of next_random(). It and `owner` are
   // for the functions that a script calls.
-  Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max = kWorkMax, uint64_t* random = nullptr, void* owner = nullptr);
+  Sandbox(Snapshot& snapshot, uint64_t& work, uint64_t work_max = kWorkMax,
+          uint64_t* random = nullptr, void* owner = nullptr);
   ~Sandbox();
   Sandbox(const Sandbox&) = delete;
   Sandbox& operator=(const Sandbox&) = delete;

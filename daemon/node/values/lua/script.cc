@@ -35,7 +35,8 @@ class Run {
         words_(step.value()),
         caller_{.may_read = !step.denies_read(), .random = step.seed()},
         published_(keyspace.publications.size()),
-        sandbox_(snapshot, keyspace.work, keyspace.is_hurried ? kQuickWorkMax : kWorkMax, &caller_.random, this) {}
+        sandbox_(snapshot, keyspace.work, keyspace.is_hurried ? kQuickWorkMax : kWorkMax,
+                 &caller_.random, this) {}
 
   pb::StepOutcome run(const Compiled& script) {
     is_read_only_ = script.is_read_only || step_.is_read_only();

@@ -112,27 +112,6 @@ TEST_CASE("atomic steps: a read that omits the value tells its length, and needs
   }
 }
 
-TEST_CASE("atomic steps: an unknown kind or condition fails the whole command") {
-  pb::AtomicCommand command;
-  command.add_steps()->set_kind(pb::AtomicStep::DELETE);
-  pb::AtomicStep& later = *command.add_steps();
-  later.set_kind(pb::AtomicStep::SET);
-  SUBCASE("kind") {
-    later.set_kind(static_cast<pb::AtomicStep::Kind>(99));
-  }
-  SUBCASE("condition") {
-    later.set_condition(static_cast<pb::AtomicStep::Condition>(99));
-  }
-  AtomicState state{"v"};
-  const pb::AtomicOutcome outcome = apply(command, state, 1000);
-  CHECK(state.value == "v");
-  REQUIRE(outcome.steps_size() == 2);
-  for (const pb::StepOutcome& step : outcome.steps()) {
-    CHECK_FALSE(step.is_done());
-    CHECK(step.error().starts_with("ERR the daemon that leads this key does not know"));
-  }
-}
-
 TEST_CASE("atomic steps: the zeros of SET_RANGE count as bytes of the command") {
   constexpr size_t kOffset = 10 << 20;
   pb::AtomicStep far;
