@@ -612,6 +612,9 @@ void Attempt::run_elsewhere(std::span<const Command> commands, const Copy& base,
 }
 
 void Attempt::on_run(Run run) {
+  // On another thread it may have got further, to a command that needs the value.
+  if (run.need == Run::Need::kValue)
+    return fetch_value(copies_.newest(round_.compared(), runtime_.keeps(Rule::kPreferBytes)));
   if (run.need != Run::Need::kNothing) return wait_for_time();
   // A blind write's value has its client's permit.
   if (wanted_ == Wanted::kWhole && runtime_.is_large(run.record.size()) &&

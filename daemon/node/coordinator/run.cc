@@ -197,9 +197,9 @@ class Draft {
       reply.outcome.add_steps()->set_is_done(true);
       return {std::move(reply)};
     }
-    if (!has_value_) run_.need = Run::Need::kValue;
     if (!facts_.may_take_long && takes_long(command, record_.value.size()))
       run_.need = Run::Need::kThread;
+    if (!has_value_) run_.need = Run::Need::kValue;
     if (run_.need != Run::Need::kNothing) return {};
 
     Key key{.state = {.expires_at_ms = record_.expiry_ms, .type = record_.type}};
