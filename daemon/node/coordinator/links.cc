@@ -106,7 +106,11 @@ void Links::on_peer_lost(const Address& peer) {
 }
 
 void Links::on_liveness_changed() {
-  for (auto& [id, link] : links_) link.judged_at = {};
+  if (cluster_.view == nullptr) return;
+  for (const pb::TopologyMember& member : cluster_.view->topology().body().members()) {
+    if (const auto link = links_.find(member.id()); link != links_.end())
+      link->second.judged_at = {};
+  }
 }
 
 }  // namespace torc::node
