@@ -193,11 +193,8 @@ class Restorer {
       const bool is_absent = (*types)[i] == "none";
       if (is_absent && written[i].has_expired(*now_ms)) {
         ++expired_;
-      } else if (!of_other_kind_.contains(written[i].key)) {
+      } else if (is_absent || !of_other_kind_.contains(written[i].key)) {
         ++(is_absent ? deleted_ : restored_);
-      } else if (is_absent) {
-        refused_.emplace(written[i].key,
-                         "it was deleted as a key of another kind, and does not take this one yet");
       } else {
         ++kept_;  // a client has written it meanwhile
       }
