@@ -115,7 +115,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} differs by {{ $value | humanizeDuration }}"
-          action: Check time synchronization there (`timedatectl`). Beyond 10 s ahead it coordinates no plain writes.
+          action: Check time synchronization there (`timedatectl`). Beyond 10 s ahead it refuses weak writes.
       - alert: TorcCopiesNotCompared
         expr: sum(torc_partitions_to_compare) > 0
         for: 6h

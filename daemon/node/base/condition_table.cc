@@ -60,7 +60,7 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "a daemon was held up for 0.1 s five times, with less than 3 s in between",
      .clears = "it has run for 3 s",
-     .impairs = "its own clients; the others read elsewhere, and lead its atomic keys",
+     .impairs = "its own clients; the others ask elsewhere first",
      .advice = "on {member}: look for a limit on its processor time, swapping, or a busy host"},
     {.condition = Condition::kLinkBad,
      .id = "link_bad",
@@ -190,7 +190,7 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .severity = Severity::kWarning,
      .rises = "a clock differs from the cluster's time by more than 10 s",
      .clears = "it is right again",
-     .impairs = "a daemon whose clock is ahead coordinates no plain writes, and is not ready",
+     .impairs = "a daemon whose clock is ahead refuses weak writes, and is not ready",
      .advice = "on {names}: `timedatectl` shows whether the clock is synchronized"},
     {.condition = Condition::kTimeUnknown,
      .id = "time_unknown",
@@ -198,7 +198,7 @@ constexpr std::array<ConditionRow, kConditionCount> kConditionRows{{
      .rises = "the daemon hears too few clocks that agree, or the expiry clock is ahead because "
               "clocks were set back",
      .clears = "it hears enough of them, and the clocks have caught up",
-     .impairs = "lifetimes and atomic commands through this daemon; without any time, not ready",
+     .impairs = "lifetimes, transactions and scripts through this daemon; without any time, not ready",
      .advice = "start the other members, open UDP on the peer port of {member}, both ways, and "
                "compare the clocks with `timedatectl`"},
     {.condition = Condition::kRequestsTimeOut,
@@ -340,9 +340,9 @@ constexpr std::array<SymptomRow, kSymptomCount> kSymptomRows{{
     {Symptom::kRingDiffers, Condition::kVersionUnfit,
      "the ring of epoch {detail} is not the one that its policy computes here"},
     {Symptom::kClockAhead, Condition::kClockOff,
-     "this daemon's clock runs more than 10 s ahead of its peers': it coordinates no plain writes "
+     "this daemon's clock runs more than 10 s ahead of its peers': it refuses weak writes "
      "until it is right again",
-     "the clock is too far ahead to coordinate writes"},
+     "the clock is too far ahead"},
     {Symptom::kClockOff, Condition::kClockOff,
      "this daemon's clock is more than 10 s {detail} the cluster's time: that alone stops no "
      "request, but the cluster bears one wrong clock less"},

@@ -71,7 +71,7 @@ std::string own_fault(const ClusterState& cluster, const TimeState& time, const 
   if (cluster.is_forked) return "other daemons follow another topology";
   if (health.is_stray()) return "this daemon is alone, and has met another cluster";
   if (disk.is_disk_stuck()) return "this daemon's disk hangs, so requests through it can fail";
-  if (time.clock_lead_ms) return "this daemon's clock is ahead, so it refuses plain writes";
+  if (time.clock_lead_ms) return "this daemon's clock is ahead, so it refuses weak writes";
   return time.has_no_time ? "requests that need the time fail through this daemon" : "";
 }
 

@@ -72,14 +72,14 @@ void add_node(const MetricsSnapshot& snapshot, MetricFamilies& families) {
   families.counter("torc_served_bytes_total", "Bytes of moving data that this daemon has sent.",
                    node.served_bytes);
   families.gauge("torc_copy_bytes_per_second", "The same, at present.", node.copy_rate);
-  families.counter("torc_batched_total", "Reads and writes answered in a batch.", node.batched);
   families.counter("torc_gets_total", "Reads coordinated.", node.gets);
   families.counter("torc_puts_total", "Writes and deletions coordinated.", node.puts);
   families.counter("torc_unavailable_total", "Requests answered UNAVAILABLE.", node.unavailable);
   families.counter("torc_timeouts_total", "Requests answered TIMEOUT.", node.timeouts);
-  families.counter("torc_stale_retries_total", "Writes retried above a newer version.",
+  families.counter("torc_stale_retries_total", "Writes that began again under a higher ballot.",
                    node.stale_retries);
-  families.counter("torc_read_repairs_total", "Records written back by reads.", node.read_repairs);
+  families.counter("torc_read_repairs_total", "Records stored by reads that found differing copies.",
+                   node.read_repairs);
   families.counter("torc_healed_records_total",
                    "Records sent to replicas that lacked them, unasked.", node.healed_records);
   families.counter("torc_compared_bytes_total", "Bytes read to compare copies.",

@@ -7,7 +7,7 @@
 namespace torc::shell {
 namespace {
 
-// By commands, as clients count: the node's own counters lack atomic keys and most errors.
+// By commands, as clients count: the node's own counters lack most commands and errors.
 Traffic traffic_of(const ClientStats& clients) {
   Traffic traffic;
   traffic.errors = clients.refused;

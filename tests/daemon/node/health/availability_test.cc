@@ -221,7 +221,7 @@ TEST_CASE("availability: the status fails while a clock makes requests through t
   }
   SUBCASE("its own clock is ahead") {
     bench.context.time.clock_lead_ms = 3'600'000;
-    CHECK(status()["service"].get<std::string>().contains("it refuses plain writes"));
+    CHECK(status()["service"].get<std::string>().contains("it refuses weak writes"));
   }
   CHECK(status()["serves_all"] == false);
 }
