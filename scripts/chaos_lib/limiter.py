@@ -23,8 +23,8 @@ WINDOW_MS = 1000
 # TIME is the earliest time of an interval that may be so wide (docs/CONSISTENCY.md, "Clocks").
 INTERVAL_MS_MAX = 10_000
 
-# ARGV: the window, the limit, a name for the request. Answers 1 or 0, the time that counts, and TIME. The next leader of
-# the key may know a slightly earlier time, so the window never moves back behind its newest entry.
+# ARGV: the window, the limit, a name for the request. Answers 1 or 0, the time that counts, and TIME. The next daemon
+# may know a slightly earlier time, so the window never moves back behind its newest entry.
 ADMIT = """
 local time = redis.call('TIME')
 local clock = time[1] * 1000 + math.floor(time[2] / 1000)
