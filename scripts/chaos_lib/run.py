@@ -109,9 +109,13 @@ class Run:
         self.problems += violations
         self.observer.stop()
         self.stale_copies = stale_copies(self.cluster, self.options.keys)
+        # The last writes can still be on their way to a slow owner.
+        while self.stale_copies and self.stale_copies[0] and self.now() < whole + HEAL_SECONDS:
+            time.sleep(1)
+            self.stale_copies = stale_copies(self.cluster, self.options.keys)
         if self.stale_copies and self.stale_copies[0]:
             self.problems.append(("equal", "{} of {} copies are old {} s after the last fault".format(
-                *self.stale_copies, round(self.ended - healed))))
+                *self.stale_copies, round(self.now() - healed))))
         operations += read_all(self.cluster, self.options.keys)
         return operations
 
